@@ -70,12 +70,13 @@ class PeerDoor {
     const { openDoor } = await import('../web/door.ts')
     const file = join(data, PORT_FILE)
     const last = Number(await readFile(file, 'utf8').catch(() => ''))
+    const meshKey = await readMeshKey(data)
     const door = await openDoor({
       ...this.#options,
       hosts: [...this.#options.hosts, ...peer.addresses().map(hostOf)],
       mesh: peer.mesh,
       meshId: peer.meshId,
-      meshKey: await readMeshKey(data),
+      meshKey: () => meshKey,
       ...(last > 0 && last < 65_536 ? { likelyPort: last } : {}),
       log: log.child({ part: 'http' }),
       signal: this.#closing.signal,

@@ -5,7 +5,7 @@ import { hostAndPort } from './http-address.ts'
 import { text, type Answer, type Route } from './route.ts'
 
 export interface AdmissionOptions {
-  meshKey: Uint8Array
+  meshKey: () => Uint8Array
   meshId: string
   /** `read`: readers need no token. */
   open?: 'read'
@@ -24,16 +24,22 @@ const LOOPBACK = ['localhost', '127.0.0.1', '[::1]']
  */
 export class Admission {
   readonly #options: AdmissionOptions
-  readonly #token: string
-  readonly #tickets: TicketTaker
+  readonly #tickets = new TicketTaker()
   readonly #cookie: string
 
   constructor(options: AdmissionOptions) {
     this.#options = options
-    this.#token = doorToken(options.meshKey)
-    this.#tickets = new TicketTaker(options.meshKey)
     // Browsers send cookies to all ports of a host: two meshes on one machine must not take each other's.
     this.#cookie = `shoal-${options.meshId.slice(0, 16)}`
+  }
+
+  get #token(): string {
+    return doorToken(this.#options.meshKey())
+  }
+
+  /** Whether a request shows the token, or the cookie for it. */
+  knows(request: IncomingMessage, url: URL): boolean {
+    return this.#hasToken(request, url) || this.#hasCookie(request)
   }
 
   /** @returns what somebody hears who is not let in, or has to come again; undefined lets the request in */
@@ -77,7 +83,8 @@ export class Admission {
     const token = url.searchParams.get('token')
     const isPage = request.method === 'GET' && request.headers.accept?.includes('text/html') === true
     if (token === null || !isPage) return undefined
-    if (!isSame(token, this.#token) && !this.#tickets.take(token, Date.now())) return undefined
+    if (!isSame(token, this.#token) && !this.#tickets.take(token, this.#options.meshKey(), Date.now()))
+      return undefined
     const clean = new URLSearchParams(url.searchParams)
     clean.delete('token')
     const query = clean.size === 0 ? '' : `?${clean.toString()}`

@@ -20,19 +20,14 @@ export function doorTicket(meshKey: Uint8Array, nowMs: number): string {
 
 /** Takes each ticket once. */
 export class TicketTaker {
-  readonly #meshKey: Uint8Array
   /** Used ones with their ends. */
   readonly #used = new Map<string, number>()
 
-  constructor(meshKey: Uint8Array) {
-    this.#meshKey = meshKey
-  }
-
-  take(ticket: string, nowMs: number): boolean {
+  take(ticket: string, meshKey: Uint8Array, nowMs: number): boolean {
     const [, text = '', end = '', signature = ''] = /^(([\da-z]+)\.\w+)\.(\w+)$/.exec(ticket) ?? []
     const endMs = Number.parseInt(end, 36)
     for (const [used, untilMs] of this.#used) if (untilMs < nowMs) this.#used.delete(used)
-    if (!isSame(signature, sign(this.#meshKey, `shoal http ticket ${text}`))) return false
+    if (!isSame(signature, sign(meshKey, `shoal http ticket ${text}`))) return false
     // A peer whose clock is behind takes it for longer, but not for ever.
     if (!(endMs > nowMs && endMs < nowMs + 10 * DOOR.ticketMs) || this.#used.has(ticket)) return false
     this.#used.set(ticket, endMs)

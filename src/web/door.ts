@@ -11,6 +11,7 @@ import { ShoalError, sleep, toWire, type Logger } from '../base/index.ts'
 import type { Mesh } from '../node/index.ts'
 import { Admission } from './admission.ts'
 import { DOOR } from './config.ts'
+import { doorTicket } from './door-token.ts'
 import { hostAndPort, type HttpAddress } from './http-address.ts'
 import { Places } from './places.ts'
 import { requestBody } from './request-body.ts'
@@ -22,7 +23,8 @@ import { sendAnswer, statusOf } from './send-answer.ts'
 export interface DoorOptions {
   mesh: Mesh
   meshId: string
-  meshKey: Uint8Array
+  /** The door asks at each use, so that the token follows a new key. */
+  meshKey: () => Uint8Array
   /** @default loopback, at the first free port from 4040 on */
   at?: Partial<HttpAddress>
   /** The port to try first where none is given, as that of the last time. */
@@ -139,7 +141,7 @@ class Visitors {
 
   constructor({ mesh, meshId, meshKey, open, hosts = [], tls, log }: DoorOptions) {
     this.#log = log
-    this.#router = new Router(allRoutes({ mesh }))
+    this.#router = new Router(allRoutes({ mesh, ticket: () => doorTicket(meshKey(), Date.now()) }))
     this.#admission = new Admission({
       meshKey,
       meshId,
@@ -198,7 +200,8 @@ class Visitors {
   ): Promise<Answer> {
     try {
       const body = requestBody(request, response, signal)
-      return await route.answer({ request, url, params, signal, body })
+      const hasToken = (): boolean => this.#admission.knows(request, url)
+      return await route.answer({ request, url, params, hasToken, signal, body })
     } catch (error) {
       const { code, message, details } = toWire(error)
       const status = statusOf(error)

@@ -8,6 +8,11 @@ export interface Visit {
   readonly url: URL
   /** Decoded parts of the path that the route names: `:id`, `*`. */
   readonly params: Readonly<Record<string, string | undefined>>
+  /**
+   * Whether the visitor shows the token or its cookie; false for a reader whom only `--http-open read` let in. It turns false when
+   * the mesh's key is replaced, so an answer without end asks again from time to time.
+   */
+  readonly hasToken: () => boolean
   /** Aborts when the client is gone, or the peer stops. */
   readonly signal: AbortSignal
   /**
@@ -41,6 +46,8 @@ export interface Route {
 /** What routes may use. */
 export interface RouteParts {
   mesh: Mesh
+  /** Makes a ticket for `?token=` at any door of the mesh. It is worth the token, so only a visitor who `hasToken` may get one. */
+  ticket: () => string
 }
 
 export function json(value: unknown, status = 200): Answer {

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { silentLogger } from '../../../../src/base/index.ts'
 import { DOOR } from '../../../../src/web/config.ts'
 import { doorTicket, doorToken } from '../../../../src/web/door-token.ts'
-import { openDoor, type Door } from '../../../../src/web/door.ts'
+import { openDoor, type Door, type DoorOptions } from '../../../../src/web/door.ts'
 import { InProcessMesh } from '../../../support/in-process-mesh.ts'
 import { waitFor } from '../../../support/wait-for.ts'
 
@@ -26,14 +26,12 @@ afterAll(async () => {
   await mesh[Symbol.asyncDispose]()
 })
 
-async function openAnother(
-  options: { open?: 'read'; hosts?: string[]; likelyPort?: number } = {},
-): Promise<Door> {
+async function openAnother(options: Partial<DoorOptions> = {}): Promise<Door> {
   const [peer] = mesh.peers
   return await openDoor({
     mesh: peer!.mesh,
     meshId: peer!.meshId,
-    meshKey: KEY,
+    meshKey: () => KEY,
     log: silentLogger,
     signal: stop.signal,
     ...options,
@@ -118,6 +116,15 @@ test('an open door lets readers in, and nobody else; a further name is its own',
   await using open = await openAnother({ open: 'read', hosts: ['Shoal.example'] })
   expect((await ask('/nowhere', { host: 'shoal.example' }, 'GET', open.port)).status).toBe(404)
   expect((await ask('/nowhere', {}, 'PUT', open.port)).status).toBe(401)
+})
+
+test('the token follows a new key of the mesh', async () => {
+  let key = KEY
+  await using other = await openAnother({ meshKey: () => key })
+  expect((await ask('/nowhere', BEARER, 'GET', other.port)).status).toBe(404)
+  key = Buffer.alloc(32, 8)
+  expect((await ask('/nowhere', BEARER, 'GET', other.port)).status).toBe(401)
+  expect((await ask(`/nowhere?token=${doorToken(key)}`, {}, 'GET', other.port)).status).toBe(404)
 })
 
 test('a taken port is skipped, and the one of last time comes first', async () => {
