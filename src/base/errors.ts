@@ -71,6 +71,9 @@ export interface ErrorDetails {
     partition: number
     attempt: number
     stack?: string
+    /** The file that the task was reading, and the place in it: `line 17`. */
+    path?: string
+    line?: string
   }
   TASK_OOM: { peer: string; stage: number; partition: number; limitBytes: number }
   TASK_MEMORY: { operator: string; bytes: number; limitBytes: number }

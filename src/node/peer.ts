@@ -517,7 +517,7 @@ class RunningPeer implements Peer {
 
   async *#readBlock(
     blockId: string,
-    range: { start: number; end: number },
+    range: { start: number; end: number; onRemote?: (peer: string) => void },
     holders: string[],
     signal: AbortSignal,
   ): AsyncGenerator<Uint8Array> {

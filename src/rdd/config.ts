@@ -80,6 +80,10 @@ export const JOB_EVENTS = {
   lateMs: 500,
   /** Characters of an error in an event; the rest is cut. */
   messageMax: 500,
+  /** Characters of an error's stack in an event. */
+  stackMax: 2_000,
+  /** Files that the events of a job name as read by its stages. */
+  readsMax: 50,
   /** Events in one message to the requester; older ones are dropped, and can be read from the log. */
   pushedMax: 100,
   /** Bytes of one answer to who reads a log; the rest is asked for again. */

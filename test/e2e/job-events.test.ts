@@ -4,6 +4,7 @@ import { expect, test } from 'vitest'
 import { viewJob, type JobEvent, type JobView, type Mesh } from '../../src/node/index.ts'
 import { shoal } from '../support/cli-process.ts'
 import { useCluster } from '../support/use-cluster.ts'
+import { ownPath } from '../support/own-path.ts'
 import { waitFor } from '../support/wait-for.ts'
 
 const cluster = useCluster(4)
@@ -93,6 +94,37 @@ test('the events of a job say what its stages, tasks and peers did; a second one
   expect(lines.map(line => JSON.parse(line) as unknown)).toEqual(events)
 })
 
+test('events say which file a stage reads, where and when a task ran, and at which line one failed', async () => {
+  const mesh = await cluster().connect()
+  const path = ownPath('lines.txt')
+  await mesh.fs.put(path, 'one\ntwo\nthree\n')
+  const eventsOf = async name =>
+    await Array.fromAsync(mesh.jobEvents(await idOf(mesh, name), { follow: true }))
+  await mesh.textFile(path, 1).count({ name: `read ${path}` })
+  const read = await eventsOf(`read ${path}`)
+  expect(read[0].stages[0].reads).toEqual([{ path, partitions: 1 }])
+  const { figures, timeMs } = read.find(event => event.figures !== undefined)
+  expect(figures.worker).toBe(0)
+  expect([
+    'disk',
+    ...cluster()
+      .running()
+      .map(({ id }) => id),
+  ]).toContain(figures.readFrom)
+  expect(figures.startedMs).toBeGreaterThanOrEqual(read[0].timeMs - 2)
+  expect(figures.startedMs + figures.durationMs).toBeLessThanOrEqual(timeMs + 2)
+
+  const picky = mesh.textFile(path, 1).map(line => {
+    if (line === 'two') throw new Error('not two')
+    return line
+  })
+  await expect(picky.collect({ name: `fail ${path}` })).rejects.toThrow('not two')
+  expect((await eventsOf(`fail ${path}`)).find(({ outcome }) => outcome === 'failed')).toMatchObject({
+    at: { path, line: 'line 2' },
+    stack: expect.stringContaining('job-events.test.ts'),
+  })
+})
+
 test('an executor and the leader are killed: whoever follows sees all of it, and what the dead leader kept is there again with it', async () => {
   const leader = await cluster().leader()
   const { members } = await leader.status()
@@ -148,6 +180,18 @@ test('an executor and the leader are killed: whoever follows sees all of it, and
   expect(view.stages.map(({ state }) => state)).toEqual(['done', 'done'])
   expect(view.peers.find(({ peer }) => peer === victim.id)).toMatchObject({ isGone: true })
   expect(followed.filter(event => event.type === 'job-started').at(-1)).toMatchObject({ resumed: true })
+  expect(followed.find(event => event.former?.isDead && event.former.peer === leader.id)).toBeDefined()
+  expect(view).toMatchObject({
+    running: [],
+    stages: [
+      { done: 48, running: 0 },
+      { done: 4, running: 0 },
+    ],
+  })
+  const listed = await waitFor('the end to be listed', async () =>
+    (await mesh.jobs()).find(job => job.jobId === jobId && job.status === 'done'),
+  )
+  expect(listed.retried).toBeGreaterThan(0)
 
   const history = await mesh.jobHistory(jobId)
   expect(history.silent.toSorted()).toEqual([leader.id, victim.id].toSorted())

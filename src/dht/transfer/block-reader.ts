@@ -22,6 +22,8 @@ export interface BlockRange extends AbortOptions {
   start?: number
   /** One past the last byte. @default the end */
   end?: number
+  /** Called when another peer is asked for the bytes. */
+  onRemote?: (peer: PeerId) => void
 }
 
 /** A replica that is not what it should be: gone, unreadable, short, or with other bytes. */
@@ -72,6 +74,7 @@ export class BlockReader {
       for (const peer of this.#ranking.order(block)) {
         if (progress.bad.has(peer) || progress.at >= end) continue
         const from = progress.at
+        if (peer !== this.#ports.transport.self) range.onRemote?.(peer)
         yield* this.#readFrom(peer, block, progress, signal)
         // Each round with progress is a new beginning, or a long read would use up its tries.
         if (progress.at > from) round = 0

@@ -68,7 +68,7 @@ export interface ExecutorPorts {
   leader(): PeerId | undefined
   readBlock(
     blockId: string,
-    range: { start: number; end: number },
+    range: { start: number; end: number; onRemote?: (peer: string) => void },
     holders: string[],
     signal: AbortSignal,
   ): AsyncIterable<Uint8Array>
@@ -262,8 +262,8 @@ export class Executor {
   #services(): WorkerServices {
     const ports = this.#ports
     return {
-      readBlock: (blockId, start, end, holders, signal) =>
-        ports.readBlock(blockId, { start, end }, holders, signal),
+      readBlock: (blockId, start, end, holders, signal, onRemote) =>
+        ports.readBlock(blockId, { start, end, onRemote }, holders, signal),
       fetchBuckets: (locations, reduce, signal) => this.#shuffles.fetch(locations, reduce, signal),
       keptRoom: (task, place, key, bytes) => this.#kept.cache.room(task, place, key, bytes),
       keepPartition: (task, content) => {

@@ -20,6 +20,7 @@ export class ServedTask {
   /** Lines that were printed and passed on, and those left out. */
   #printed = 0
   #suppressed = 0
+  #readFrom: string | undefined
   #isOver = false
 
   constructor(
@@ -50,6 +51,7 @@ export class ServedTask {
       outcome.metrics.outputLines = this.#printed
       outcome.metrics.outputSuppressed = this.#suppressed
     }
+    if ('metrics' in outcome && this.#readFrom !== undefined) outcome.metrics.readFrom = this.#readFrom
     return outcome
   }
 
@@ -60,7 +62,11 @@ export class ServedTask {
       case 'read-block': {
         const { stream, blockId, start, end, holders } = message
         void this.#streams.feed(stream, signal =>
-          plain(services.readBlock(blockId, start, end, holders, signal)),
+          plain(
+            services.readBlock(blockId, start, end, holders, signal, peer => {
+              this.#readFrom = peer
+            }),
+          ),
         )
         break
       }

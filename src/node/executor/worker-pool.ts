@@ -21,6 +21,7 @@ interface Pooled {
   plan: Uint8Array
   broadcasts: readonly SharedBroadcast[]
   place: Place
+  addedMs: number
   /** It was told to stop because its time is over. */
   isLate: boolean
   /** End its worker when it does not stop. */
@@ -30,6 +31,8 @@ interface Pooled {
 
 interface Seat {
   readonly host: TaskHost
+  /** The number that people are shown: the lowest that was free when the worker started. */
+  readonly lane: number
   isReady: boolean
   /** Ends the task that runs when its time is over. */
   limit: { task: Pooled; timer: NodeJS.Timeout } | undefined
@@ -79,7 +82,16 @@ export class WorkerPool {
     place: Place = 'any',
   ): Promise<PoolOutcome> {
     const done = Promise.withResolvers<PoolOutcome>()
-    const pooled = { task, plan, broadcasts, place, isLate: false, graces: [], done }
+    const pooled = {
+      task,
+      plan,
+      broadcasts,
+      place,
+      addedMs: performance.now(),
+      isLate: false,
+      graces: [],
+      done,
+    }
     this.#step({ type: 'added', task: pooled })
     this.#soon()
     return done.promise
@@ -194,6 +206,9 @@ export class WorkerPool {
   }
 
   #start(worker: number, isLarge: boolean): void {
+    const taken = new Set(Array.from(this.#seats.values(), seat => seat.lane))
+    let lane = 0
+    while (taken.has(lane)) lane += 1
     const host = this.#hosts.start({
       worker,
       isLarge,
@@ -207,7 +222,15 @@ export class WorkerPool {
           const ended = this.#machine.running(worker)
           this.#step({ type: 'ended', worker })
           this.#limit(worker)
-          if (ended !== undefined) settle(ended, outcome)
+          if (ended === undefined) return
+          if ('metrics' in outcome) {
+            outcome.metrics.worker = lane
+            outcome.metrics.waitedMs = Math.max(
+              0,
+              performance.now() - ended.addedMs - outcome.metrics.durationMs,
+            )
+          }
+          settle(ended, outcome)
         },
         onRetiring: () => this.#step({ type: 'retiring', worker }),
         onTakenBack: begun => {
@@ -223,7 +246,7 @@ export class WorkerPool {
         },
       },
     })
-    this.#seats.set(worker, { host, isReady: false, limit: undefined })
+    this.#seats.set(worker, { host, lane, isReady: false, limit: undefined })
     for (const entry of this.#cached()) host.shareCached(entry)
   }
 

@@ -10,6 +10,7 @@ export interface WorkerServices {
     end: number,
     holders: string[],
     signal: AbortSignal,
+    onRemote: (peer: string) => void,
   ): AsyncIterable<Uint8Array>
   /** Buckets in map order. */
   fetchBuckets(locations: ShuffleLocations, reduce: number, signal: AbortSignal): AsyncIterable<FetchedPiece>

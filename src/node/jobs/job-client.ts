@@ -46,6 +46,7 @@ import { JOB_CLIENT } from '../config.ts'
 import type { MeshAccess } from '../mesh-access.ts'
 import { JobClosings } from './job-closings.ts'
 import { OutputClient } from './output-client.ts'
+import { earlierProgress } from './repeated-work.ts'
 import { ResultQueue } from './result-queue.ts'
 import { SharedClient } from './shared-client.ts'
 
@@ -283,6 +284,7 @@ export class JobClient implements JobRunner {
           accepted: job.results.accepted(),
           ...(job.packages === undefined ? {} : { packages: job.packages }),
           ...(over.length === 0 ? {} : { over }),
+          ...(job.progress === undefined ? {} : { earlier: earlierProgress(job.progress) }),
         },
         { body: job.plan, signal: job.over.signal },
       )

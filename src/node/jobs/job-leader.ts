@@ -27,6 +27,7 @@ import {
   type dropBroadcast,
   type SchedulerEvent,
   type Inventory,
+  type InheritedWork,
 } from '../../rdd/index.ts'
 import { JOB_LEADER } from '../config.ts'
 import type { Deliver } from '../mesh-access.ts'
@@ -39,6 +40,7 @@ import { JobListing, type JobListingPorts } from './job-listing.ts'
 import { jobSpec } from './job-spec.ts'
 import type { LedJob, Submission } from './led-job.ts'
 import { checkExecutors } from './package-check.ts'
+import { RepeatedWork, type EarlierProgress } from './repeated-work.ts'
 import { RequesterNews } from './requester-news.ts'
 import { runRequest } from './run-request.ts'
 
@@ -49,6 +51,8 @@ export interface JobLeaderPorts extends JobListingPorts {
   holdersOf(blockId: string): string[]
   /** Peers that may run tasks, this one among them. */
   livePeers(): PeerId[]
+  /** The leader that this peer followed last, and when it last heard of it, by the wall clock. */
+  former?: { peer: PeerId; heardMs: number } | undefined
   deliver: Deliver
   answers: HeldAnswers
   /** Stores the events of jobs on this peer's disk. */
@@ -70,6 +74,8 @@ export class JobLeader {
   /** Jobs that their requester has closed, while the tracer waits for the reports of their last tasks. */
   readonly #ending = new Map<string, { news: RequesterNews; resolve: () => void }>()
   readonly #jobs = new Map<string, LedJob>()
+  /** Jobs that ran when this term began, until their plans come or they end. */
+  readonly #unled: Set<string>
   readonly #executors: ExecutorRoll
   readonly #orders: ExecutorOrders
   readonly #listing: JobListing
@@ -90,6 +96,7 @@ export class JobLeader {
     this.#scheduler = new Scheduler({ term: ports.term, self: ports.transport.self })
     this.#tracer = new JobTracer({ term: ports.term })
     this.#tickedMs = ports.clock.nowMs()
+    this.#unled = new Set(ports.listedAsRunning())
     this.#listing = new JobListing(ports)
     this.#orders = new ExecutorOrders(ports)
     this.#executors = new ExecutorRoll({
@@ -186,10 +193,8 @@ export class JobLeader {
     if (known === undefined) {
       const name = submission.name.slice(0, NAME_MAX)
       const { client, relay } = requester
-      this.#announce(
-        { ...job, spec },
-        submission.accepted.length > 0 || this.#ports.listedAsRunning().includes(jobId),
-      )
+      const { accepted, earlier } = submission
+      this.#announce(job, this.#unled.delete(jobId) || accepted.length > 0 || earlier !== undefined, earlier)
       this.#record({ type: 'job-start', jobId, name, requester: client, relay, planHash, agoMs: 0 })
     }
     this.#step({ type: 'job-submitted', job: spec })
@@ -200,15 +205,25 @@ export class JobLeader {
     return await this.#ports.answers.hold(jobId, wanted)
   }
 
-  #announce({ name, plan, spec, requester }: LedJob, resumed: boolean): void {
+  #announce(job: LedJob, resumed: boolean, earlier?: EarlierProgress): void {
+    const { name, plan, spec, requester } = job
+    const { former, transport } = this.#ports
+    const inherited = (): InheritedWork => {
+      const work = this.#scheduler.inherited(spec.jobId)
+      if (earlier !== undefined) job.repeated = new RepeatedWork(earlier, work)
+      return work
+    }
     this.#tracer.announce({
       jobId: spec.jobId,
       name: name.slice(0, NAME_MAX),
-      leader: this.#ports.transport.self,
+      leader: transport.self,
       requester: requester.client,
       action: plan.action.kind,
       resumed,
       stages: plannedStages(plan, spec),
+      ...(resumed && { inherited }),
+      ...(resumed &&
+        former !== undefined && { former: { ...former, isDead: !this.#executors.has(former.peer) } }),
     })
   }
 
@@ -230,7 +245,7 @@ export class JobLeader {
     const job = this.#newJob(submission, planBytes)
     job.kept = { directory: partsDirectory(jobId), suffix: detached?.suffix ?? '' }
     this.#jobs.set(jobId, job)
-    this.#announce(job, done.length > 0)
+    this.#announce(job, done.length > 0 || record.startedMs < (this.#ports.former?.heardMs ?? 0))
     this.#step({ type: 'job-submitted', job: job.spec })
   }
 
@@ -274,6 +289,7 @@ export class JobLeader {
   /** Lists a job as ended that this leader never led, and has executors drop what they keep for it. */
   #endUntold(jobId: string, end: { status: 'done' | 'cancelled'; reason?: string }): void {
     this.#record({ type: 'job-end', jobId, ...end })
+    if (this.#unled.delete(jobId)) this.#tellOf([this.#tracer.endedUnled(jobId, end.status, Date.now())])
     for (const peer of this.#executors) this.#forget(peer, jobId)
   }
 
@@ -424,7 +440,7 @@ export class JobLeader {
       if (event.type === 'task-ended' && isOrdinary(event.outcome)) continue
       const ending = this.#ending.get(event.jobId)
       const news = ending?.news ?? this.#jobs.get(event.jobId)?.news
-      news?.add(event)
+      news?.add(withoutTasks(event))
       if (ending === undefined || event.type !== 'job-ended') continue
       this.#ending.delete(event.jobId)
       ending.resolve()
@@ -493,6 +509,7 @@ export class JobLeader {
     if (job === undefined) return
     const { peer } = effect
     this.#orders.flushBefore(peer, effect.jobId)
+    job.repeated?.handedOut(effect.stage.id, effect.tasks.length)
     const isFirst = !job.sentTo.has(peer)
     job.sentTo.add(peer)
     try {
@@ -526,7 +543,8 @@ export class JobLeader {
       this.detached?.completed(jobId, { tasks, retried: progress.retried })
       return
     }
-    this.#record({ type: 'job-end', jobId, status: 'done', tasks, retried: progress.retried })
+    const retried = progress.retried + (job.repeated?.retried ?? 0)
+    this.#record({ type: 'job-end', jobId, status: 'done', tasks, retried })
     if (!job.news.isAwaited) return
     job.news.done(this.#tracer.progress({ type: 'progress', jobId, progress }, Date.now()))
   }
@@ -563,6 +581,13 @@ export class JobLeader {
     this.#orders.flush()
     void this.#listing.write()
   }
+}
+
+/** The list of what a new leader found may be too long for a message. */
+function withoutTasks(event: JobEvent): JobEvent {
+  if (event.type !== 'job-started') return event
+  const { found: _, ...rest } = event
+  return rest
 }
 
 /** Job ids are `<session>/<number>`. */

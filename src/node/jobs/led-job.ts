@@ -1,4 +1,5 @@
 import type { JobSpec, Plan, Requester } from '../../rdd/index.ts'
+import type { EarlierProgress, RepeatedWork } from './repeated-work.ts'
 import type { RequesterNews } from './requester-news.ts'
 
 export interface Submission {
@@ -10,6 +11,7 @@ export interface Submission {
   accepted: number[]
   /** Earlier small jobs that the requester has closed. */
   over?: string[]
+  earlier?: EarlierProgress
 }
 
 /** What the leader knows of a job, beside the scheduler's state. */
@@ -26,4 +28,6 @@ export interface LedJob {
   /** Executors that have the plan. */
   sentTo: Set<string>
   news: RequesterNews
+  /** Set for a job that was taken over. */
+  repeated?: RepeatedWork
 }

@@ -4,7 +4,7 @@ import type { MembershipDriver } from '../../gossip/index.ts'
 import type { EventLog } from '../jobs/event-log.ts'
 import { detachedPorts } from '../jobs/detached-ports.ts'
 import type { HeldAnswers } from '../jobs/held-answers.ts'
-import { JobLeader } from '../jobs/job-leader.ts'
+import { JobLeader, type JobLeaderPorts } from '../jobs/job-leader.ts'
 import type { JobService } from '../jobs/job-service.ts'
 import { MembersKeeper } from './members-keeper.ts'
 import type { MembersView } from '../status/members-view.ts'
@@ -75,6 +75,7 @@ export class LeaderRole {
         term,
         holdersOf: blockId => this.#holdersOf(blockId),
         livePeers: () => this.#parts.members.executors(),
+        former: this.#former(term),
         record: command => meshLog.proposeJob(command),
         listedAsRunning: () =>
           meshLog.state.jobs
@@ -97,6 +98,14 @@ export class LeaderRole {
     this.#versions.stop()
     this.#parts.repair.stop()
     this.#parts.jobs.lead(undefined)
+  }
+
+  #former(term: number): JobLeaderPorts['former'] {
+    const { changes, heardLeaderMs, nowMs } = this.#parts.meshLog.log.story()
+    const peer = changes.findLast(change => change.term < term && change.leader !== undefined)?.leader
+    if (peer === undefined || peer === this.#parts.transport.self || heardLeaderMs === undefined)
+      return undefined
+    return { peer, heardMs: Math.round(Date.now() - (nowMs - heardLeaderMs)) }
   }
 
   async #knownVersions(): Promise<(number | undefined)[]> {

@@ -66,7 +66,7 @@ function userError(thrown: unknown, { id }: TaskInput, line: LinePlace | undefin
   return toWire(
     new ShoalError(
       'TASK_FAILED',
-      { message, peer: '', stage, partition, attempt, ...(stack !== '' && { stack }) },
+      { message, peer: '', stage, partition, attempt, ...(stack !== '' && { stack }), ...line },
       `${message}${place === undefined ? '' : `, ${place}`} (stage ${stage}, partition ${partition}${of})`,
     ),
   )

@@ -25,6 +25,8 @@ export const submitJob = message({
     packages: packageNeeds.exactOptional(),
     /** Earlier jobs of which the requester has all it wants, as in `closeJob`. */
     over: z.array(z.string()).max(JOBS.overMax).exactOptional(),
+    /** The last progress that the requester was told: tasks that ran again, and for each stage those that had begun. */
+    earlier: z.object({ retried: count, begun: z.array(count) }).exactOptional(),
   }),
   reply: z.object({
     term: count,

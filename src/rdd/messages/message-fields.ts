@@ -61,6 +61,9 @@ export const metrics = z.object({
   cpuMs: z.number().exactOptional(),
   outputLines: count.exactOptional(),
   outputSuppressed: count.exactOptional(),
+  waitedMs: z.number().exactOptional(),
+  worker: count.exactOptional(),
+  readFrom: z.string().max(JOB_EVENTS.messageMax).exactOptional(),
 })
 
 export const endedOutcome = z.discriminatedUnion('type', [

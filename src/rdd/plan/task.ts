@@ -78,6 +78,11 @@ export interface TaskMetrics {
   /** Lines written with console.log and the like that were passed on, and those that were too many. */
   outputLines?: number
   outputSuppressed?: number
+  /** How long the attempt waited for a worker of its executor, and the number of that worker. */
+  waitedMs?: number
+  worker?: number
+  /** The other peer that sent it bytes of a file; the last one of several. */
+  readFrom?: string
 }
 
 /** Of a task that has done nothing yet. */

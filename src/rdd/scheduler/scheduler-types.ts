@@ -97,6 +97,13 @@ export interface JobProgress {
   executors: number
 }
 
+/** What is left of the work that was done for a job under earlier leaders. */
+export interface InheritedWork {
+  /** For each stage, the partitions whose outputs are there. */
+  done: number[][]
+  running: { id: TaskId; peer: string }[]
+}
+
 export type SchedulerEffect =
   | {
       type: 'run-tasks'

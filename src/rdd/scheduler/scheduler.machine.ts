@@ -10,7 +10,7 @@ import { NearJobs } from './near-jobs.ts'
 import { Orphans, type TaskEnded } from './orphans.ts'
 import { OutputRegistry } from './output-registry.ts'
 import type { SchedulerBooks } from './scheduler-books.ts'
-import type { JobSpec, SchedulerEffect, SchedulerEvent } from './scheduler-types.ts'
+import type { InheritedWork, JobSpec, SchedulerEffect, SchedulerEvent } from './scheduler-types.ts'
 import { SessionLeases } from './session-leases.ts'
 import { speculate } from './speculate.ts'
 import type { Attempt, Task } from './task-state.ts'
@@ -138,6 +138,19 @@ export class Scheduler {
       name: job.spec.name,
       progress: job.progress(executors.size),
     }))
+  }
+
+  /** Of a job that was submitted in the last step. */
+  inherited(jobId: string): InheritedWork {
+    const { jobs, outputs, term } = this.#books
+    const job = jobs.get(jobId)
+    if (job === undefined) return { done: [], running: [] }
+    const work: InheritedWork = { done: job.spec.stages.map(() => []), running: [] }
+    for (const task of job.tasks()) {
+      if (job.isDone(task, outputs)) work.done[task.stage]!.push(task.partition)
+      for (const { id, peer } of task.attempts.values()) if (id.term < term) work.running.push({ id, peer })
+    }
+    return work
   }
 
   /** Somebody renews its lease, or did not long ago. */

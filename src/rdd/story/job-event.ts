@@ -57,6 +57,12 @@ const taskFigures = z.object({
   /** Values of the largest group, and its key as text where it is known. */
   largestGroup: amount,
   largestKey: z.string().exactOptional(),
+  /** When the worker began it, by the leader's wall clock. The attempt waited at its executor until then. */
+  startedMs: z.number().exactOptional(),
+  /** The executor's worker, from 0. A worker that replaces another takes its number. */
+  worker: count.exactOptional(),
+  /** `disk`, `cache`, or the id of the peer that sent bytes of a file. Absent when it read neither files nor kept partitions. */
+  readFrom: z.string().exactOptional(),
 })
 export type TaskFigures = z.infer<typeof taskFigures>
 
@@ -116,8 +122,28 @@ const plannedStage = z.object({
   sink: z.enum(['shuffle', 'result']),
   /** Tasks whose input is kept in memory somewhere, as far as the leader knows. */
   kept: count,
+  /** The first files that it reads, in the order of its tasks, with the number of tasks that read each. */
+  reads: z.array(z.object({ path: z.string(), partitions: count })).exactOptional(),
 })
 export type PlannedStage = z.infer<typeof plannedStage>
+
+/** The leader before the one that took a job over. */
+const formerLeader = z.object({
+  peer: z.string(),
+  /** When the new leader last heard of it, by the new leader's wall clock. */
+  heardMs: z.number(),
+  /** It did not answer when the new leader asked all executors. */
+  isDead: z.boolean(),
+})
+export type FormerLeader = z.infer<typeof formerLeader>
+
+/** What a new leader found of a job. An earlier attempt that is not listed here, and whose task is not done, is lost. */
+const foundWork = z.object({
+  /** For each stage, the partitions whose outputs are there, as ranges [first, last]. */
+  done: z.array(z.array(z.tuple([count, count]))),
+  /** Attempts of earlier leaders whose ends this leader will tell. */
+  running: z.array(z.object(attempt)),
+})
 
 export const jobEventSchema = z.discriminatedUnion('type', [
   // Said by the requester to those who listen in its process, and kept nowhere.
@@ -148,6 +174,8 @@ export const jobEventSchema = z.discriminatedUnion('type', [
     /** It began under an earlier leader, or this one was told of it again. */
     resumed: z.boolean(),
     stages: z.array(plannedStage),
+    former: formerLeader.exactOptional(),
+    found: foundWork.exactOptional(),
   }),
   z.object({
     ...base,
@@ -196,6 +224,10 @@ export const jobEventSchema = z.discriminatedUnion('type', [
     figures: taskFigures.exactOptional(),
     code: z.string().exactOptional(),
     message: z.string().exactOptional(),
+    /** The frames of the user's functions. */
+    stack: z.string().exactOptional(),
+    /** What a failed attempt was reading: a file, and where known a place in it, such as `line 17`. */
+    at: z.object({ path: z.string(), line: z.string().exactOptional() }).exactOptional(),
   }),
   /** A second attempt beside one that takes long. */
   z.object({ ...base, ...attempt, type: z.literal('speculated'), besides: z.string(), ranMs: amount }),

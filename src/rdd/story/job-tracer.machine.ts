@@ -6,9 +6,11 @@ import {
   type JobEvent,
   type JobEventOf,
   type PlannedStage,
-  type TaskFigures,
+  type FormerLeader,
 } from './job-event.ts'
-import type { EndedOutcome, SchedulerEffect, SchedulerEvent } from '../scheduler/scheduler-types.ts'
+import { attemptEnd, short } from './attempt-end.ts'
+import { EarlyReports } from './early-reports.ts'
+import type { InheritedWork, SchedulerEffect, SchedulerEvent } from '../scheduler/scheduler-types.ts'
 import { StageFigures } from './stage-figures.ts'
 import { attemptKey, type TaskId } from '../plan/task.ts'
 
@@ -22,6 +24,9 @@ export interface AnnouncedJob {
   action: string
   resumed: boolean
   stages: PlannedStage[]
+  former?: FormerLeader
+  /** Of a resumed job: asked once, when the scheduler has taken it. */
+  inherited?: () => InheritedWork
 }
 
 export interface TraceTime {
@@ -46,6 +51,8 @@ interface TracedStage {
   /** Attempts under way. */
   running: number
   figures: StageFigures
+  /** Tasks that were done when this leader took the job over. */
+  inherited: number
 }
 
 interface TracedJob {
@@ -91,12 +98,14 @@ type Unstamped = JobEvent extends infer Event
  * Reviewer's checklist:
  * - `#announced`: removed by the job-submitted event that follows in the same step.
  * - `#jobs`: removed by the forget-job effect, which ends every job; of one that is done, once its last attempts were heard of.
+ * - `#early`: removed by job-submitted, or when nobody has sent the plan in time.
  * - in a job, `told` and `begun` are bounded by its tasks, `running` by what runs.
  */
 export class JobTracer {
   readonly #term: number
   readonly #announced = new Map<string, AnnouncedJob>()
   readonly #jobs = new Map<string, TracedJob>()
+  readonly #early = new EarlyReports()
   #events: JobEvent[] = []
   /** Stages of which the last task may have ended in this step. */
   #maybeFinished: { job: TracedJob; stage: TracedStage }[] = []
@@ -149,6 +158,18 @@ export class JobTracer {
     return this.#events
   }
 
+  /** The end of a job that was over before this leader got its plan. */
+  endedUnled(jobId: string, status: 'done' | 'cancelled', epochMs: number): JobEvent {
+    const stamp = {
+      v: JOB_EVENT_VERSION,
+      jobId,
+      term: this.#term,
+      seq: 0,
+      timeMs: Math.round(epochMs),
+    } as const
+    return { ...stamp, type: 'job-ended', status, durationMs: 0, started: 0, retried: 0 }
+  }
+
   /** It is done, and what its last attempts did is still awaited. */
   isEnding(jobId: string): boolean {
     const job = this.#jobs.get(jobId)
@@ -188,6 +209,9 @@ export class JobTracer {
         if (job !== undefined) this.#say(job, { type: 'result-lost', partition, peer })
         break
       }
+      case 'tick':
+        this.#early.expire(this.#nowMs)
+        break
       default:
         break
     }
@@ -205,6 +229,7 @@ export class JobTracer {
       startedMs: 0,
       running: 0,
       figures: new StageFigures(),
+      inherited: 0,
     }))
     const job: TracedJob = {
       jobId,
@@ -226,8 +251,30 @@ export class JobTracer {
       dropped: 0,
     }
     this.#jobs.set(jobId, job)
-    const { jobId: _, ...said } = announced
-    this.#say(job, { type: 'job-started', ...said })
+    const { jobId: _, inherited, ...said } = announced
+    if (inherited === undefined) this.#say(job, { type: 'job-started', ...said })
+    else this.#takeOver(job, { type: 'job-started', ...said }, inherited())
+  }
+
+  /** Tells what is left of the work under earlier leaders, and what ended while nobody led. */
+  #takeOver(job: TracedJob, started: Extract<Unstamped, { type: 'job-started' }>, work: InheritedWork): void {
+    const reports = this.#early.take(job.jobId).filter(({ id }) => id.stage < job.stages.length)
+    const byKey = new Map([...work.running, ...reports].map(each => [attemptKey(each.id), each]))
+    const attempts = [...byKey.values()].sort((a, b) => a.id.stage - b.id.stage)
+    const running = attempts.map(({ id, peer }) => this.#named(id, peer))
+    this.#say(job, { ...started, found: { done: work.done.map(asRanges), running } })
+    if (started.former?.isDead === true)
+      this.#say(job, { type: 'executor-lost', peer: started.former.peer, attempts: 0 })
+    for (const [id, done] of work.done.entries()) job.stages[id]!.inherited = done.length
+    for (const { id, peer } of attempts) {
+      const stage = job.stages[id.stage]!
+      if (stage.state !== 'running') this.#beginStage(job, stage)
+      stage.running += 1
+      job.peers.add(peer)
+      const beside = job.running.get(taskKey(id)) ?? []
+      job.running.set(taskKey(id), [...beside, { id, peer, startedMs: this.#nowMs, isRetry: false }])
+    }
+    for (const report of reports) this.#onTaskEnded(report)
   }
 
   #onNondeterministic({
@@ -282,8 +329,10 @@ export class JobTracer {
     this.#say(job, { type: 'stage-started', stage: id, tasks, again })
   }
 
-  #onTaskEnded({ peer, jobId, id, outcome }: Extract<SchedulerEvent, { type: 'task-ended' }>): void {
+  #onTaskEnded(report: Extract<SchedulerEvent, { type: 'task-ended' }>): void {
+    const { peer, jobId, id, outcome } = report
     const job = this.#jobs.get(jobId)
+    if (job === undefined && id.term < this.#term) this.#early.keep(report, this.#nowMs)
     if (job === undefined || job.ended || job.stages[id.stage] === undefined) return
     const attempt = this.#take(job, id)
     if (attempt === undefined) {
@@ -294,13 +343,16 @@ export class JobTracer {
     }
     job.peers.add(peer)
     const named = this.#named(id, peer)
-    const leaderMs = attempt === undefined ? 0 : this.#nowMs - attempt.startedMs
+    const isOwn = attempt !== undefined && id.term === this.#term
+    const leaderMs = isOwn ? this.#nowMs - attempt.startedMs : 0
     if (outcome.type === 'returned') {
-      if (attempt !== undefined) this.#neverBegan(job, attempt)
+      if (isOwn) this.#neverBegan(job, attempt)
       this.#sayEnd(job, { type: 'task-ended', ...named, leaderMs, outcome: 'returned' })
       return
     }
-    const { fields, figures } = endOf(outcome)
+    const heardMs = this.#epochMs
+    const fields = attemptEnd(outcome, { handedMs: isOwn ? heardMs - leaderMs : undefined, heardMs })
+    const { figures } = fields
     if (outcome.type === 'failed' && outcome.fetch !== undefined) {
       const { node, map, peer: from } = outcome.fetch
       this.#say(job, { type: 'fetch-failed', ...named, node, map, from, code: outcome.error.code })
@@ -351,11 +403,11 @@ export class JobTracer {
   #endAttempt(job: TracedJob, id: TaskId, outcome: 'lost' | 'cancelled'): void {
     const attempt = this.#take(job, id)
     if (attempt === undefined) return
-    const leaderMs = this.#nowMs - attempt.startedMs
+    const leaderMs = id.term === this.#term ? this.#nowMs - attempt.startedMs : 0
     this.#sayEnd(job, { type: 'task-ended', ...this.#named(id, attempt.peer), leaderMs, outcome })
   }
 
-  /** The attempt, which is over now; undefined when it was before, or began under another leader. */
+  /** The attempt, which is over now; undefined when it was before, or this leader never knew that it ran. */
   #take(job: TracedJob, id: TaskId): Attempt | undefined {
     const key = taskKey(id)
     const attempts = job.running.get(key)
@@ -365,6 +417,7 @@ export class JobTracer {
     const [attempt] = attempts.splice(index, 1)
     if (attempts.length === 0) job.running.delete(key)
     job.stages[id.stage]!.running -= 1
+    if (id.term !== this.#term) job.told.add(attemptKey(id))
     return attempt
   }
 
@@ -384,7 +437,7 @@ export class JobTracer {
         for (const { id } of [...job.running.values()].flat()) this.#endAttempt(job, id, 'cancelled')
       }
       for (const stage of job.stages) {
-        const isShort = job.isClosed && stage.figures.finished < stage.plan.tasks
+        const isShort = job.isClosed && stage.figures.finished + stage.inherited < stage.plan.tasks
         if (stage.state === 'waiting') this.#endStage(job, stage, 'skipped')
         else if (stage.state === 'running') this.#endStage(job, stage, isShort ? 'enough' : 'done')
       }
@@ -518,48 +571,19 @@ function ancestors(job: TracedJob, stage: TracedStage): TracedStage[] {
   return [...found].sort((a, b) => a.plan.id - b.plan.id)
 }
 
+function asRanges(numbers: readonly number[]): [number, number][] {
+  const ranges: [number, number][] = []
+  for (const number of numbers) {
+    const last = ranges.at(-1)
+    if (last?.[1] === number - 1) last[1] = number
+    else ranges.push([number, number])
+  }
+  return ranges
+}
+
 /** More than a plan may have partitions. */
 const PARTITIONS = 2 ** 24
 
 function taskKey({ stage, partition }: TaskId): number {
   return stage * PARTITIONS + partition
-}
-
-function endOf(outcome: Exclude<EndedOutcome, { type: 'returned' }>): {
-  fields: Pick<Ended, 'outcome'> & Partial<Pick<Ended, 'figures' | 'code' | 'message'>>
-  figures: TaskFigures | undefined
-} {
-  if (outcome.type === 'failed' || outcome.type === 'worker-died') {
-    const { code, message } = outcome.error
-    const kind =
-      outcome.type === 'worker-died' ? 'worker-died' : outcome.fetch === undefined ? 'failed' : 'fetch-failed'
-    return { fields: { outcome: kind, code, message: short(message) }, figures: undefined }
-  }
-  const { metrics } = outcome
-  const isMap = outcome.type === 'map-output'
-  const figures: TaskFigures = {
-    durationMs: toTenth(metrics.durationMs),
-    cpuMs: toTenth(metrics.cpuMs ?? 0),
-    inBytes: metrics.bytesRead,
-    inRecords: metrics.recordsRead,
-    outBytes: isMap ? 0 : metrics.bytesWritten,
-    outRecords: metrics.recordsWritten ?? 0,
-    shuffleReadBytes: metrics.bytesFetched,
-    shuffleWriteBytes: isMap ? outcome.sizeBytes : 0,
-    spilledBytes: metrics.spilledBytes,
-    spilledRecords: metrics.spilledRecords,
-    peakBytes: metrics.peakBytes,
-    cacheHits: metrics.cacheHits,
-    largestGroup: metrics.largestGroup,
-  }
-  if (metrics.largestKey !== undefined) figures.largestKey = metrics.largestKey
-  return { fields: { outcome: 'done', figures }, figures }
-}
-
-function short(message: string): string {
-  return message.length <= JOB_EVENTS.messageMax ? message : `${message.slice(0, JOB_EVENTS.messageMax)}…`
-}
-
-function toTenth(ms: number): number {
-  return Math.round(ms * 10) / 10
 }

@@ -165,6 +165,7 @@ export class JobViewer {
         this.#view.status = event.status
         this.#view.endedMs = event.timeMs
         this.#view.error = event.error
+        this.#onJobEnded(event)
         break
       case 'stage-started': {
         const stage = this.#stage(event.stage)
@@ -208,7 +209,12 @@ export class JobViewer {
   view(): JobView {
     return {
       ...this.#view,
-      stages: this.#view.stages.map(stage => ({ ...stage, ...this.#figuresOf(stage) })),
+      stages: this.#view.stages.map(stage => ({
+        ...stage,
+        ...this.#figuresOf(stage),
+        // Events of single tasks may be missing.
+        done: stage.state === 'done' ? Math.max(stage.done, stage.tasks) : stage.done,
+      })),
       peers: [...this.#peers.values()].map(peer => ({ ...peer })),
       running: [...this.#running.values()],
     }
@@ -228,12 +234,63 @@ export class JobViewer {
     view.leaders.push({ peer: leader, term, sinceMs: timeMs })
     // Planning is deterministic: the stages are those of the leader before. Its attempts are adopted or begun again.
     for (const planned of event.stages) Object.assign(this.#stage(planned.id), planned)
+    this.#onFound(event)
+  }
+
+  /** Nobody tells the ends of attempts that died with a leader, or of those whose reports did. */
+  #onFound({ found, former, term, timeMs }: JobEventOf<'job-started'>): void {
+    if (found === undefined) return
+    const there = new Set<string>()
+    for (const [stage, ranges] of found.done.entries()) {
+      for (const [first, last] of ranges) {
+        for (let partition = first; partition <= last; partition++) {
+          there.add(`${stage}.${partition}`)
+          this.#countDone(stage, partition)
+        }
+      }
+    }
+    const goingOn = new Map(found.running.map(attempt => [keyOf({ ...attempt, term }), attempt]))
+    for (const [key, span] of this.#running) {
+      if (goingOn.delete(key)) continue
+      const isDone = there.has(`${span.stage}.${span.partition}`)
+      this.#endUntold(key, span, isDone ? 'done' : 'lost', former?.heardMs ?? timeMs)
+    }
+    // The events of their beginnings are with the former leader, or it had not written them yet.
+    for (const attempt of goingOn.values())
+      this.#onTaskStarted({ ...attempt, term, timeMs: former?.heardMs ?? timeMs, speculative: false })
+  }
+
+  #onJobEnded({ status, timeMs }: JobEventOf<'job-ended'>): void {
+    for (const [key, span] of this.#running) {
+      const wasNeeded = status === 'done' && !this.#doneTasks.has(`${span.stage}.${span.partition}`)
+      this.#endUntold(key, span, wasNeeded ? 'done' : 'cancelled', timeMs)
+    }
+    for (const stage of this.#view.stages) {
+      if (status !== 'done' && stage.state === 'running') stage.state = 'stopped'
+      if (status === 'done' && (stage.state === 'running' || stage.state === 'waiting')) stage.state = 'done'
+    }
+  }
+
+  #endUntold(key: string, span: Span, outcome: 'done' | 'lost' | 'cancelled', timeMs: number): void {
+    this.#running.delete(key)
+    this.#stage(span.stage).running -= 1
+    const counts = this.#peer(span.peer)
+    counts.running -= 1
+    if (outcome !== 'cancelled') counts[outcome] += 1
+    if (outcome === 'done') this.#countDone(span.stage, span.partition)
+    this.#view.spans.push({ ...span, endedMs: Math.max(span.startedMs, timeMs), outcome })
+  }
+
+  #countDone(stage: number, partition: number): void {
+    const task = `${stage}.${partition}`
+    if (!this.#doneTasks.has(task)) this.#stage(stage).done += 1
+    this.#doneTasks.add(task)
   }
 
   #onStageEnded({ stage: id, term, outcome, durationMs, totals, skew }: JobEventOf<'stage-ended'>): void {
     const stage = this.#stage(id)
     // One that ran under the leader before is not skipped because the next finds it done.
-    if (outcome !== 'skipped' || stage.started === 0) stage.state = outcome
+    if (outcome !== 'skipped' || stage.started + stage.done === 0) stage.state = outcome
     else stage.state = 'done'
     stage.durationMs += durationMs
     if (skew !== undefined) stage.skew = skew
@@ -243,7 +300,7 @@ export class JobViewer {
     if (!this.#times.has(id)) this.#times.set(id, [taskMsMedian, taskMsMax])
   }
 
-  #onTaskStarted(event: JobEventOf<'task-started'>): void {
+  #onTaskStarted(event: Omit<JobEventOf<'task-started'>, 'v' | 'type' | 'jobId' | 'seq'>): void {
     const { stage: id, partition, attempt, peer, speculative, timeMs: startedMs } = event
     const task = `${id}.${partition}`
     const stage = this.#stage(id)
@@ -287,8 +344,7 @@ export class JobViewer {
       if (this.#view.failures.length > FAILURES_MAX) this.#view.failures.shift()
     }
     if (figures === undefined) return
-    if (!this.#doneTasks.has(task)) stage.done += 1
-    this.#doneTasks.add(task)
+    this.#countDone(id, partition)
     counts.done += 1
     counts.taskMs += figures.durationMs
     counts.inBytes += figures.inBytes + figures.shuffleReadBytes
@@ -366,7 +422,9 @@ const SUMMED = [
   'cpuMs',
 ] as const
 
-function keyOf(event: JobEventOf<'task-started' | 'task-ended'>): string {
+function keyOf(
+  event: Pick<JobEventOf<'task-ended'>, 'stage' | 'partition' | 'attempt' | 'attemptTerm' | 'term'>,
+): string {
   const { stage, partition, attempt, attemptTerm, term } = event
   return `${stage}.${partition}.${attemptTerm ?? term}.${attempt}`
 }

@@ -1,6 +1,8 @@
+import { JOB_EVENTS } from '../config.ts'
+import { piecesOf } from '../plan/text-splits.ts'
 import { stageNodes } from '../plan/explain.ts'
 import type { PlannedStage } from './job-event.ts'
-import type { Plan } from '../plan/plan.ts'
+import type { Plan, PlanNode } from '../plan/plan.ts'
 import type { JobSpec } from '../scheduler/scheduler-types.ts'
 
 /** More operators are left out in the middle. */
@@ -8,11 +10,12 @@ const OPERATORS_MAX = 6
 
 /** The stages of a job for those who look on: what each runs through, source first. */
 export function plannedStages(plan: Plan, spec: Pick<JobSpec, 'stages' | 'keptAt'>): PlannedStage[] {
+  let readsLeft: number = JOB_EVENTS.readsMax
   return spec.stages.map(stage => {
-    const labels = stageNodes(plan, stage).map(id => {
-      const { label, name } = plan.nodes[id]!
-      return name === undefined ? label : `${label} "${name}"`
-    })
+    const nodes = stageNodes(plan, stage).map(id => plan.nodes[id]!)
+    const labels = nodes.map(({ label, name }) => (name === undefined ? label : `${label} "${name}"`))
+    const reads = filesRead(nodes, readsLeft)
+    readsLeft -= reads.length
     if (stage.sink.kind === 'result') labels.push(plan.action.kind)
     return {
       id: stage.id,
@@ -21,8 +24,27 @@ export function plannedStages(plan: Plan, spec: Pick<JobSpec, 'stages' | 'keptAt
       parents: stage.parents,
       sink: stage.sink.kind,
       kept: Object.keys(spec.keptAt[stage.id] ?? {}).length,
+      ...(reads.length > 0 && { reads }),
     }
   })
+}
+
+function filesRead(nodes: readonly PlanNode[], filesMax: number): NonNullable<PlannedStage['reads']> {
+  const counts = new Map<string, number>()
+  for (const path of nodes.values().flatMap(pathsRead)) {
+    if (counts.size === filesMax && !counts.has(path)) break
+    counts.set(path, (counts.get(path) ?? 0) + 1)
+  }
+  return Array.from(counts, ([path, partitions]) => ({ path, partitions }))
+}
+
+/** Gives a path once for each partition that reads of it. */
+function* pathsRead(node: PlanNode): Generator<string, undefined> {
+  if (node.op === 'textFile')
+    for (const split of node.splits)
+      for (const { path } of piecesOf(split)) if (path !== undefined) yield path
+  if (node.op === 'files')
+    for (const part of node.parts) yield* new Set(part.map(({ file }) => node.files[file]!.path))
 }
 
 function shortened(labels: readonly string[]): string[] {

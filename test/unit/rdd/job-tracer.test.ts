@@ -58,6 +58,7 @@ class TracedScene {
       requester: 'client',
       action: 'collect',
       resumed,
+      ...(resumed && { inherited: () => this.scheduler.inherited(spec.jobId) }),
       stages: spec.stages.map(({ id, partitions, parents, sink }) => ({
         id,
         label: `stage ${id}`,
@@ -206,6 +207,8 @@ describe('what is told of a job', () => {
     }
     expect(scene.of('task-ended')[0]!.figures).toEqual({
       durationMs: 12.3,
+      startedMs: 1_700_000_000_007.7,
+      readFrom: 'disk',
       cpuMs: 5,
       inBytes: 100,
       inRecords: 10,
@@ -365,6 +368,50 @@ describe('another leader', () => {
       ['leader2', 2],
     ])
     expect(view.stages[0]).toMatchObject({ state: 'done', started: 2, done: 2, running: 0 })
+  })
+
+  test('accounts for attempts that died with the leader, whose reports did, or that ended while nobody led', () => {
+    const spec = jobOf({ stages: [4] })
+    const old = new TracedScene(1, { a: 1, b: 1, c: 1, d: 1 })
+    const [died, unheard, early, goingOn] = starts(old.submit(spec))
+    const next = new TracedScene(2, { [unheard.peer]: 1, [early.peer]: 1, [goingOn.peer]: 1 })
+    next.step({
+      type: 'inventory-received',
+      peer: goingOn.peer,
+      running: [{ jobId: 's/1', id: goingOn.id }],
+      outputs: [],
+    })
+    next.ended(early, withFigures(resultOf(), { recordsRead: 77 }))
+    const again = next.submit({ ...spec, accepted: [unheard.id.partition, early.id.partition] }, true)
+    const view = () => viewJob('s/1', [...old.told, ...next.told])
+    expect(view().stages[0]).toMatchObject({ done: 2, running: 2, retried: 1, sums: { inRecords: 77 } })
+    expect(view().spans.map(({ peer, outcome }) => [peer, outcome])).toEqual([
+      [died.peer, 'lost'],
+      [unheard.peer, 'done'],
+      [early.peer, 'done'],
+    ])
+    // The former leader's own events are away as long as it is.
+    expect(viewJob('s/1', next.told).stages[0]).toMatchObject({ done: 2, running: 2 })
+    next.finish(again, spec)
+    next.finish(next.step({ type: 'executor-gone', peer: goingOn.peer }), spec)
+    next.step({ type: 'job-closed', jobId: 's/1' })
+    expect(view()).toMatchObject({
+      status: 'done',
+      running: [],
+      stages: [{ state: 'done', done: 4, retried: 2 }],
+    })
+  })
+
+  test('ends when the job was over before the next leader had its plan', () => {
+    const old = new TracedScene(1, TWO)
+    old.submit(jobOf({ stages: [2] }))
+    const view = viewJob('s/1', [...old.told, new JobTracer({ term: 2 }).endedUnled('s/1', 'done', 5)])
+    expect(view).toMatchObject({
+      status: 'done',
+      running: [],
+      gaps: [],
+      stages: [{ state: 'done', done: 2 }],
+    })
   })
 
   test('a plan that comes once more, of a job that is over, begins nothing', () => {
