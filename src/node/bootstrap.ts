@@ -13,7 +13,9 @@ import {
 } from '../base/index.ts'
 import { MEMBERS_KEEPER, PEER } from './config.ts'
 import type { DataDirectory } from './disk/data-directory.ts'
+import { KeyStore } from './disk/key-store.ts'
 import { KnownAddresses } from './disk/known-addresses.ts'
+import { handleKeyOrders } from './key-orders.ts'
 import { asMultiaddr, newMeshKey, readMeshKey, writeMeshKey } from './net/client.ts'
 import { loadIdentity, PeerTransport } from './net/index.ts'
 import { isErrno } from './net/secret-file.ts'
@@ -21,6 +23,7 @@ import type { PeerOptions } from './peer-options.ts'
 
 export interface Bootstrapped {
   transport: PeerTransport
+  keys: KeyStore
   meshId: MeshId
   name: string
   /** True when this start founds the mesh. */
@@ -45,7 +48,8 @@ export async function bootstrap(
   const seeds = options.join ?? []
   // True also for a founder that stopped before its log was made, as others may have joined it by then.
   const founding = record === undefined ? seeds.length === 0 : record.founding === true
-  const secret = await meshSecret(directory, options.meshKey, record !== undefined && !founding, founding)
+  await ensureMeshKey(directory, options.meshKey, record !== undefined && !founding, founding)
+  const keys = await KeyStore.open(directory.path)
   const name = options.name ?? record?.name ?? identity.id.slice(-6)
   const known = record?.meshId ?? (founding ? asMeshId(randomBytes(16).toString('hex')) : undefined)
   if (founding && known !== undefined)
@@ -53,7 +57,7 @@ export async function bootstrap(
   const open = (listen: readonly string[]): Promise<PeerTransport> =>
     PeerTransport.open({
       key: identity.key,
-      secret,
+      secret: keys.ring,
       meshId: known,
       name,
       listen,
@@ -70,6 +74,7 @@ export async function bootstrap(
       return open(listen)
     },
   )
+  handleKeyOrders(transport, keys, log)
   try {
     let meshId = known
     if (meshId === undefined) {
@@ -83,7 +88,7 @@ export async function bootstrap(
     // The founder records its mesh as founded only once its log says so too: see `createPeer`.
     if (!founding)
       await directory.writeMesh({ ...record, meshId, name, generation: (record?.generation ?? 0) + 1 })
-    return { transport, meshId, name, genesis: founding, directoryId }
+    return { transport, keys, meshId, name, genesis: founding, directoryId }
   } catch (error) {
     await transport.close()
     throw error
@@ -111,15 +116,17 @@ async function atLastPorts(
   })
 }
 
-async function meshSecret(
+/** Sees to it that the directory has a `mesh.key`. */
+async function ensureMeshKey(
   directory: DataDirectory,
   given: Uint8Array | undefined,
   member: boolean,
   founding: boolean,
-): Promise<Uint8Array> {
+): Promise<void> {
   if (member) {
     try {
-      return await readMeshKey(directory.path)
+      await readMeshKey(directory.path)
+      return
     } catch (error) {
       // Only its copy is lost: the others tell whether the given one is right.
       if (given === undefined) throw error
@@ -128,9 +135,8 @@ async function meshSecret(
   if (founding) {
     // An earlier start may have stopped right after it stored the key.
     const kept = given ?? (await readMeshKey(directory.path).catch(() => undefined))
-    const secret = kept ?? newMeshKey()
-    await writeMeshKey(directory.path, secret)
-    return secret
+    await writeMeshKey(directory.path, kept ?? newMeshKey())
+    return
   }
   const secret = given ?? (await readMeshKey(directory.path).catch(() => undefined))
   if (secret === undefined) {
@@ -141,7 +147,6 @@ async function meshSecret(
     )
   }
   await writeMeshKey(directory.path, secret)
-  return secret
 }
 
 /**

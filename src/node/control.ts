@@ -8,6 +8,7 @@ import { MeshControl, type ControlOptions } from './client/mesh-control.ts'
 import { patient } from './client/patient-access.ts'
 
 export { findMesh } from './client/find-mesh.ts'
+export { rotateKey } from './client/rotate-key.ts'
 export { isOrdinary, JobViewer, viewJob } from '../rdd/watch.ts'
 export type { JobEvent, JobView, Skew, Span, StageView } from '../rdd/watch.ts'
 export type { ElectionView, JobListing, LeaderWhy, PeerStatus } from './messages/log-messages.ts'

@@ -29,6 +29,7 @@ import {
 import { wantBroadcast } from './broadcast/messages.ts'
 import type { LeaderCaller } from './log/leader-caller.ts'
 import type { Deliver } from './mesh-access.ts'
+import { keyRound, keyStep } from './messages/key-messages.ts'
 import { peerStatus } from './messages/log-messages.ts'
 import { relayToClient, relayToLeader, relayToPeer } from './messages/relay-messages.ts'
 
@@ -50,7 +51,7 @@ const TO_LEADER = table(
   detachJob,
   takeResult,
 )
-const TO_PEER = table(fetchResult, acceptResult, jobEvents, peerStatus)
+const TO_PEER = table(fetchResult, acceptResult, jobEvents, peerStatus, keyRound, keyStep)
 /** The messages that peers may send to a client. */
 const TO_CLIENT = table(jobUpdate, resultReady, accumulatorUpdates, taskOutput, wantBroadcast)
 

@@ -19,6 +19,8 @@ export interface ClientOptions {
   peers: readonly string[]
   /** The mesh's secret. */
   meshKey: Uint8Array
+  /** The file of the secret. The client reads it when it attaches again, and so outlasts `shoal key rotate`. */
+  keyFile?: string
   /** Shown in the peer's list of clients. @default 'client' */
   name?: string
   /** How long one peer may take to answer. The next is tried beside it after 1.5 s. @default 5_000 */
@@ -35,8 +37,8 @@ export interface ClientOptions {
 export async function openAccess(
   options: ClientOptions,
 ): Promise<{ access: MeshAccess; close: () => Promise<void> }> {
-  const { meshKey: secret, name = 'client', log: logger = silentLogger } = options
-  const transport = new ClientTransport({ secret, name, logger })
+  const { meshKey: secret, keyFile, name = 'client', log: logger = silentLogger } = options
+  const transport = new ClientTransport({ secret, keyFile, name, logger })
   try {
     const peer = await firstThatAnswers(transport, options)
     const attachment = new Attachment({ transport, peer, addresses: options.peers })

@@ -1,3 +1,4 @@
+import { resolve } from 'node:path'
 import { ShoalError } from '../../base/index.ts'
 import { MeshDirectory } from '../disk/mesh-directory.ts'
 import { isAddress, readMeshKeyFile } from '../net/client.ts'
@@ -11,20 +12,25 @@ export interface MeshPlace {
   from?: string
 }
 
+interface FoundKey {
+  meshKey: Uint8Array
+  keyFile: string
+}
+
 /**
  * Where peers of a mesh listen, and its secret.
  * @throws NOT_A_MESH when none is found, UNREACHABLE when no local peer has that name
  */
-export async function findMesh(place: MeshPlace): Promise<{ peers: string[]; meshKey: Uint8Array }> {
+export async function findMesh(place: MeshPlace): Promise<FoundKey & { peers: string[] }> {
   const { peer = process.env['SHOAL_PEER'], keyFile = process.env['SHOAL_KEY'], from } = place
   const directory = MeshDirectory.find(from)
-  const meshKey = await keyOf(directory, keyFile)
-  return { peers: await addressesOf(directory, peer), meshKey }
+  const key = await keyOf(directory, keyFile)
+  return { peers: await addressesOf(directory, peer), ...key }
 }
 
-async function keyOf(directory: MeshDirectory | undefined, keyFile: string | undefined): Promise<Uint8Array> {
-  if (keyFile !== undefined) return await readMeshKeyFile(keyFile)
-  if (directory !== undefined) return await directory.meshKey()
+async function keyOf(directory: MeshDirectory | undefined, keyFile: string | undefined): Promise<FoundKey> {
+  if (keyFile !== undefined) return { meshKey: await readMeshKeyFile(keyFile), keyFile: resolve(keyFile) }
+  if (directory !== undefined) return { meshKey: await directory.meshKey(), keyFile: directory.keyFile }
   throw new ShoalError(
     'NOT_A_MESH',
     { directory: process.cwd() },

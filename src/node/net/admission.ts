@@ -18,6 +18,7 @@ import {
   REFUSAL,
   Refused,
 } from './admission-proof.ts'
+import type { KeyRing } from './key-ring.ts'
 import { lenientWrites } from './lenient-writes.ts'
 
 /** How long writing the refusal may take before the connection is torn down. */
@@ -38,14 +39,14 @@ type EncrypterFactory<Components> = (components: Components) => ConnectionEncryp
  */
 export function admitted<Components>(
   inner: EncrypterFactory<Components>,
-  secret: Uint8Array,
+  keys: KeyRing,
   logger: Logger,
 ): EncrypterFactory<Components & AdmissionComponents> {
   return components => {
     const encrypter = inner(components)
     const self = components.peerId.toString()
     const gate = (secured: SecuredConnection, dialler: boolean, options?: SecureConnectionOptions) =>
-      prove(secured, { secret, self, dialler, logger, signal: options?.signal })
+      prove(secured, { keys, self, dialler, logger, signal: options?.signal })
     const withoutMuxer = (options?: SecureConnectionOptions) => ({
       ...options,
       skipStreamMuxerNegotiation: true,
@@ -61,7 +62,7 @@ export function admitted<Components>(
 }
 
 interface ProofContext {
-  secret: Uint8Array
+  keys: KeyRing
   self: string
   dialler: boolean
   logger: Logger
@@ -69,7 +70,7 @@ interface ProofContext {
 }
 
 async function prove(secured: SecuredConnection, context: ProofContext): Promise<SecuredConnection> {
-  const { secret, self, dialler, logger } = context
+  const { keys, self, dialler, logger } = context
   const remote = secured.remotePeer.toString()
   const timeout = AbortSignal.timeout(ADMISSION_TIMEOUT_MS)
   const signal = context.signal === undefined ? timeout : AbortSignal.any([timeout, context.signal])
@@ -81,18 +82,21 @@ async function prove(secured: SecuredConnection, context: ProofContext): Promise
     await stream.write(nonce, { signal })
     const us = { peer: self, nonce }
     const them = { peer: remote, nonce: (await stream.read({ bytes: NONCE_BYTES, signal })).subarray() }
-    const proofs = dialler ? proofsOf(secret, us, them) : proofsOf(secret, them, us)
-    if (dialler) await stream.write(proofs.dialler, { signal })
+    const { current } = keys
+    if (dialler) await stream.write(proofsOf(current, us, them).dialler, { signal })
     const given = (await stream.read({ bytes: PROOF_BYTES, signal })).subarray()
-    if (dialler) {
-      checkListener(given, proofs.listener, remote)
-    } else if (timingSafeEqual(given, proofs.dialler)) {
-      await stream.write(proofs.listener, { signal })
-    } else {
+    const key = dialler
+      ? current
+      : keys.accepted.find(each => timingSafeEqual(given, proofsOf(each, them, us).dialler))
+    if (key === undefined) {
       await stream.write(REFUSAL, { signal })
       await secured.connection.close({ signal: AbortSignal.timeout(REFUSAL_TIMEOUT_MS) })
       throw new Refused(`${remote} does not hold the secret of this mesh`)
     }
+    if (dialler) checkListener(given, proofsOf(key, us, them).listener, remote)
+    else await stream.write(proofsOf(key, them, us).listener, { signal })
+    if (!keys.accepts(key)) throw new Refused('the secret was replaced during the handshake')
+    keys.admit(secured.connection, remote, key)
     stream.unwrap()
     return secured
   } catch (error) {

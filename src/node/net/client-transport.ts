@@ -10,11 +10,14 @@ import { Dispatcher, parseReply } from './dispatcher.ts'
 import { FrameChannel } from './frame-channel.ts'
 import { checkMesh, decodeHello, encodeHello, HELLO_VERSION, NAME_CHARS_MAX } from './hello.ts'
 import { passingIdentity } from './identity.ts'
+import { readMeshKeyFile } from './mesh-key.ts'
 import { socketPort } from './socket-port.ts'
 
 export interface ClientTransportOptions {
   /** The mesh's secret. */
   secret: Uint8Array
+  /** Has the secret after a rotation. It is read when the client attaches again. */
+  keyFile?: string | undefined
   /** Shown to people; cut after 64 characters. */
   name: string
   logger: Logger
@@ -57,10 +60,9 @@ export class ClientTransport implements AsyncDisposable {
       AbortSignal.any(signals),
     )
     try {
-      const { secret } = this.#options
       const { peer, socket } = await dialAsClient(address, {
         identity: this.#identity,
-        secret,
+        secret: await this.#secret(),
         signal: deadline,
       })
       this.#sockets.add(socket)
@@ -106,6 +108,13 @@ export class ClientTransport implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close()
+  }
+
+  async #secret(): Promise<Uint8Array> {
+    const { secret, keyFile } = this.#options
+    // The first dial has the secret as it was just read, and the file may be a pipe that gives it only once.
+    if (keyFile === undefined || this.#meshId === undefined) return secret
+    return await readMeshKeyFile(keyFile).catch(() => secret)
   }
 
   #open(peer: PeerId, socket: TLSSocket): FrameChannel {

@@ -2,4 +2,13 @@
 export { asMultiaddr, isAddress } from './address-text.ts'
 export { dialFirst } from './dial-first.ts'
 export { ClientTransport } from './client-transport.ts'
-export { MESH_KEY_FILE, newMeshKey, readMeshKey, readMeshKeyFile, writeMeshKey } from './mesh-key.ts'
+export { KeyRing } from './key-ring.ts'
+export { afterStep, type KeyState, type KeyStep } from './key-rotation.machine.ts'
+export {
+  MESH_KEY_FILE,
+  newMeshKey,
+  readMeshKey,
+  readMeshKeyFile,
+  replaceMeshKeyFile,
+  writeMeshKey,
+} from './mesh-key.ts'

@@ -21,7 +21,7 @@ export function dialError(peer: string, addresses: string[], error: unknown): Sh
   const texts = textsOf(error)
   const refusal = texts.find(text => text.includes(ADMISSION_FAILED))
   if (refusal !== undefined) {
-    const text = `not admitted by ${peer}: ${refusal}. Is ${MESH_KEY_FILE} the same on both?`
+    const text = `not admitted by ${peer}: ${refusal}. Is ${MESH_KEY_FILE} the same on both? After \`shoal key rotate\`, earlier copies open nothing`
     return new ShoalError('NOT_ADMITTED', { peer, reason: refusal }, text, { cause: error })
   }
   if (error instanceof ShoalError && PASSED_ON.has(error.code)) return error

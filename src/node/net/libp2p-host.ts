@@ -16,6 +16,7 @@ import { admitted } from './admission.ts'
 import { makeCertificate } from './certificate.ts'
 import { clientEntrance } from './client-entrance.ts'
 import { rawKey } from './identity.ts'
+import { KeyRing } from './key-ring.ts'
 import { meshTls } from './mesh-tls.ts'
 
 export interface HostOptions {
@@ -26,8 +27,8 @@ export interface HostOptions {
   dialFrom?: string
   /** Connections with these peers are refused in both directions. @default none */
   refuses?: (peer: string) => boolean
-  /** The mesh's secret. */
-  secret: Uint8Array
+  /** The mesh's secret: one for ever, or a ring whose keys may change. */
+  secret: Uint8Array | KeyRing
   logger: Logger
 }
 
@@ -67,7 +68,8 @@ export async function createHost(options: HostOptions): Promise<Host> {
   const listen = [...options.listen]
   const { dialFrom, refuses = () => false } = options
   const dialOpts: DialOptions = dialFrom === undefined ? {} : { localAddress: dialFrom }
-  const secured = admitted(meshTls(makeCertificate(options.key)), options.secret, options.logger)
+  const keys = options.secret instanceof KeyRing ? options.secret : new KeyRing(options.secret)
+  const secured = admitted(meshTls(makeCertificate(options.key)), keys, options.logger)
   let host: Host | undefined
   try {
     host = await createLibp2p<HostServices>({

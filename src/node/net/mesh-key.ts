@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
 import { ShoalError } from '../../base/index.ts'
-import { createSecretFile, readSecretFile, SECRET_BYTES } from './secret-file.ts'
+import { createSecretFile, readSecretFile, replaceSecretFile, SECRET_BYTES } from './secret-file.ts'
 
 export const MESH_KEY_FILE = 'mesh.key'
 
@@ -20,6 +20,24 @@ export async function writeMeshKey(directory: string, secret: Uint8Array): Promi
   const present = await readSecretFile(path)
   if (present !== undefined && Buffer.compare(present, secret) === 0) return
   throw new ShoalError('ALREADY_EXISTS', { path }, `${path} holds the secret of another mesh`)
+}
+
+/**
+ * Puts a key into a file that holds one of the `former` keys.
+ * @returns whether the file holds the key now
+ * @throws LOCAL_FILE
+ */
+export async function replaceMeshKeyFile(
+  path: string,
+  former: readonly Uint8Array[],
+  key: Uint8Array,
+): Promise<boolean> {
+  const present = await readSecretFile(path)
+  const isPresent = (each: Uint8Array): boolean =>
+    present !== undefined && Buffer.compare(present, each) === 0
+  if (!former.some(isPresent)) return isPresent(key)
+  await replaceSecretFile(path, Buffer.from(key).toString('hex'))
+  return true
 }
 
 /** @throws NOT_A_MESH when there is none, DATA_DIR_INVALID when it is not 64 hexadecimal digits. */

@@ -19,6 +19,7 @@ import type { FrameChannel } from './frame-channel.ts'
 import { GossipTopics } from './gossip-topics.ts'
 import { FRAME_PROTOCOL } from './hello.ts'
 import type { Role } from './hello.ts'
+import type { KeyRing } from './key-ring.ts'
 import { createHost } from './libp2p-host.ts'
 import type { Host } from './libp2p-host.ts'
 import { localCall } from './local-call.ts'
@@ -30,8 +31,8 @@ import { tooLarge } from './refusals.ts'
 export interface PeerTransportOptions {
   /** The key that is this peer's identity. */
   key: KeyObject
-  /** The mesh's secret. */
-  secret: Uint8Array
+  /** The mesh's secret: one for ever, or a ring whose keys may change. */
+  secret: Uint8Array | KeyRing
   /** Undefined for a new peer: it learns the mesh from the first remote that knows it. */
   meshId?: MeshId | undefined
   /** Shown to people. At most 64 characters. */

@@ -1,5 +1,17 @@
 import { randomBytes } from 'node:crypto'
-import { access, link, open, readFile, rename, rm } from 'node:fs/promises'
+import {
+  access,
+  chmod,
+  chown,
+  link,
+  open,
+  readFile,
+  realpath,
+  rename,
+  rm,
+  stat,
+  writeFile,
+} from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { ShoalError } from '../../base/index.ts'
 
@@ -20,7 +32,7 @@ export async function createSecretFile(
   linkFile: typeof link = link,
 ): Promise<boolean> {
   const directory = dirname(path)
-  const draft = join(directory, `.${basename(path)}.${randomBytes(6).toString('hex')}`)
+  const draft = draftOf(path)
   try {
     const file = await open(draft, 'wx', 0o600)
     try {
@@ -45,6 +57,36 @@ export async function createSecretFile(
   } catch (error) {
     throw invalid(directory, `cannot write ${basename(path)}: ${textOf(error)}`, error)
   }
+}
+
+/**
+ * Replaces a file by one line, durable and whole or not at all. Its mode, its owner and symbolic links to it stay.
+ * @throws LOCAL_FILE
+ */
+export async function replaceSecretFile(path: string, line: string): Promise<void> {
+  const target = await realpath(path).catch(() => path)
+  const before = await stat(target).catch(() => undefined)
+  const draft = draftOf(target)
+  try {
+    await writeFile(draft, `${line}\n`, { flag: 'wx', mode: 0o600, flush: true })
+    // Some file systems refuse to change owners and modes, and give all files the same.
+    const made = await stat(draft)
+    const { uid, gid, mode } = before ?? made
+    if (uid !== made.uid || gid !== made.gid) await chown(draft, uid, gid)
+    if (mode !== made.mode) await chmod(draft, mode)
+    await rename(draft, target)
+    await syncDirectory(dirname(target))
+  } catch (error) {
+    await rm(draft, { force: true }).catch(() => {})
+    const reason = textOf(error)
+    throw new ShoalError('LOCAL_FILE', { path, reason }, `cannot replace ${path}: ${reason}`, {
+      cause: error,
+    })
+  }
+}
+
+function draftOf(path: string): string {
+  return join(dirname(path), `.${basename(path)}.${randomBytes(6).toString('hex')}`)
 }
 
 /** @returns undefined when there is no such file. @throws DATA_DIR_INVALID when it holds anything but 64 hexadecimal digits. */

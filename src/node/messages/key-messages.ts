@@ -1,0 +1,24 @@
+import { z } from 'zod'
+import { message } from '../../base/index.ts'
+
+/** Asks a peer for the latest round of key rotation that it knows. */
+export const keyRound = message({
+  name: 'node.key.round',
+  from: 'everyone',
+  request: z.object({}),
+  reply: z.object({ round: z.int().nonnegative() }),
+})
+
+/** Has a peer take a step of a key rotation (net/key-rotation.machine.ts). */
+export const keyStep = message({
+  name: 'node.key.step',
+  from: 'everyone',
+  request: z.object({
+    step: z.enum(['offer', 'use', 'retire']),
+    round: z.int().positive(),
+    key: z.string().regex(/^[0-9a-f]{64}$/),
+    /** The peers and the client that have the new key. Their connections outlast the old one. */
+    spared: z.array(z.string().max(128)),
+  }),
+  reply: z.object({}),
+})
