@@ -30,6 +30,7 @@ export interface ErrorDetails {
   PORT_TAKEN: { address: string }
   LOG_CORRUPT: { file: string; offset: number; reason: string }
   DRAIN_REFUSED: { peer: string; reason: string }
+  ROTATION_FAILED: { reason: string; peers: string[] }
   NOT_A_MESH: { directory: string }
   CONFIG_INVALID: { option: string; reason: string }
   NODE_TOO_OLD: { version: string; needed: string }

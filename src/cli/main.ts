@@ -8,6 +8,7 @@ import { chaosCommand } from './commands/chaos.ts'
 import { downCommand } from './commands/down.ts'
 import { drainCommand, forgetCommand, weighCommand } from './commands/drain.ts'
 import { fsCommand } from './commands/fs.ts'
+import { keyCommand } from './commands/key.ts'
 import { leaderCommand } from './commands/leader.ts'
 import { openCommand, tokenCommand } from './commands/open.ts'
 import { startCommand, stopCommand } from './commands/one-peer.ts'
@@ -83,6 +84,7 @@ export function program(): Command {
     statusCommand(),
     openCommand(),
     tokenCommand(),
+    keyCommand(),
     reportCommand(),
     logsCommand(),
     fsCommand(),

@@ -71,6 +71,8 @@ export interface Peer extends AsyncDisposable {
   addresses(): string[]
   /** Multiaddrs that it listens on. They differ from `addresses()` only where it was told to announce others. */
   listening(): string[]
+  /** The mesh's secret as it is now: `shoal key rotate` replaces it. */
+  meshKey(): Uint8Array
   /** Files and datasets, with this peer as requester. */
   readonly mesh: Mesh
   /** Has the peer tell the others where it serves HTTP. */
@@ -375,6 +377,10 @@ class RunningPeer implements Peer {
 
   addresses(): string[] {
     return this.#transport.addresses()
+  }
+
+  meshKey(): Uint8Array {
+    return this.#base.keys.ring.current
   }
 
   listening(): string[] {

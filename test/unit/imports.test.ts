@@ -59,7 +59,7 @@ const FLOORS: Record<string, Record<string, string>[]> = {
   'src/node': [
     { leader: 'leader-role drain-watch placement-orders session-sweeper' },
     {
-      client: 'mesh mesh-control attach connect client-access patient-access find-mesh',
+      client: 'mesh mesh-control attach connect client-access patient-access find-mesh rotate-key',
       status: 'members-view peer-reporter peer-status',
     },
     {
