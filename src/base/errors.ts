@@ -95,6 +95,11 @@ export interface ErrorDetails {
   RESULT_GONE: { job: string }
   ALREADY_COMMITTED: { path: string; winner: string }
   SYNTAX_ERROR: { file: string; line?: number; reason: string }
+  // SQL
+  /** `position`: of the character of the query at which the parser stopped, from 0. */
+  SQL_INVALID: { reason: string; position?: number }
+  SQL_REFUSED: { reason: string }
+  SQL_FAILED: { reason: string }
   // Ours
   INTERNAL: { reason: string }
 }
