@@ -95,6 +95,7 @@ export interface ErrorDetails {
   RESULT_GONE: { job: string }
   ALREADY_COMMITTED: { path: string; winner: string }
   SYNTAX_ERROR: { file: string; line?: number; reason: string }
+  COMMAND_FAILED: { command: string; reason: string }
   // SQL
   /** `position`: of the character of the query at which the parser stopped, from 0. */
   SQL_INVALID: { reason: string; position?: number }
