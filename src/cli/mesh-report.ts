@@ -34,6 +34,7 @@ export function describePeers(report: MeshReport): string {
       'too few copies',
       `${files.underReplicated - files.missing} of partitions; ${files.short} more for want of peers`,
     ],
+    ['one copy left', counted(files.lastCopies ?? 0, 'partition')],
     ['no living copy', counted(files.missing, 'partition')],
     ['corrupt', `${copies(sum('corrupt'))}; ${sum('missing')} gone from disk`],
     ['slots moving', String(files.slotsMoving)],
@@ -66,7 +67,11 @@ function describePeer(member: MemberStatus, vitals: PeerVitals | undefined): str
     ...known,
     ['capacity', humanBytes(usedBytes + freeBytes)],
     ['used', `${humanBytes(usedBytes)} (${share(usedBytes, usedBytes + freeBytes)}) by ${copies(blocks)}`],
-    ['free', humanBytes(freeBytes)],
+    [
+      'free',
+      humanBytes(freeBytes) +
+        (store.diskBytes === undefined ? '' : ` of a disk of ${humanBytes(store.diskBytes)}`),
+    ],
     ['slots', `${slotsOwned}, by weight ${weight}`],
     [
       'bad copies',

@@ -197,6 +197,28 @@ export const REPORT = {
   cpuWindowMs: 5_000,
 } as const
 
+export const HISTORY = {
+  /** How often a peer notes its load, memory and disk… */
+  sampleEveryMs: 2_000,
+  /** …and how many of these samples it keeps: ten minutes. */
+  samplesMax: 300,
+  /** Events of the mesh that a peer keeps beside those that still hold. The oldest go first. */
+  eventsMax: 1_000,
+  /** Changes of members and leader that come within this time are noted together. */
+  gatherMs: 50,
+} as const
+
+export const PLACEMENT = {
+  /** Paths in one request of `mesh.placement()`; more are refused. */
+  pathsMax: 100,
+  /** Partitions in its answer. The others are counted. */
+  placesMax: 800,
+  /** It ends sooner when it has looked at so many files and folders… */
+  namesVisitedMax: 2_000,
+  /** …or when the paths in it have so many bytes. */
+  pathBytesMax: 256 * 1024,
+} as const
+
 export const MEMBERS_KEEPER = {
   /** How often the leader compares gossip's view with the log's. */
   intervalMs: 250,

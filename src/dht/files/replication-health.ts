@@ -23,8 +23,11 @@ export function replicationHealth(
   const living = ports.peers().filter(peer => ports.isAlive(peer.peerId))
   const live: ReadonlySet<PeerId> = new Set(living.map(peer => peer.peerId))
   const namespace = ports.namespace()
+  const { underReplicated, missing, short } = namespace.replicaCounts(live)
   return {
-    ...namespace.replicaCounts(live),
+    underReplicated,
+    missing,
+    short,
     movingSlots: ports.slots().moving().length,
     worst: namespace.underReplicated(live, worstMax),
   }

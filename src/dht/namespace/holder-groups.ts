@@ -47,12 +47,13 @@ export class HolderGroups {
   }
 
   counts(live: ReadonlySet<PeerId>): ReplicaCounts {
-    const counts: ReplicaCounts = { underReplicated: 0, missing: 0, short: 0 }
+    const counts: ReplicaCounts = { underReplicated: 0, missing: 0, lastCopies: 0, short: 0 }
     for (const group of this.#groups.values()) {
       const holders = livingOf(group, live)
       for (const [replication, blocks] of group.shown) {
         if (holders >= replication) continue
         if (holders === 0) counts.missing += blocks
+        if (holders === 1) counts.lastCopies += blocks
         if (holders < Math.min(replication, live.size)) counts.underReplicated += blocks
         else counts.short += blocks
       }

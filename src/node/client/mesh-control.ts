@@ -13,6 +13,8 @@ import {
   type PeerStatus,
 } from '../messages/log-messages.ts'
 import type { MeshAccess } from '../mesh-access.ts'
+import { placedPartitions, type MeshHistory, type Placement } from '../messages/history-messages.ts'
+import { meshHistory, type HistoryOptions } from './mesh-history.ts'
 import type { Patience } from './patient-access.ts'
 import { persistently } from '../persistently.ts'
 import {
@@ -75,6 +77,16 @@ export class MeshControl implements AsyncDisposable {
       all.push(...peers)
       if (!more || peers.length === 0) return all
     }
+  }
+
+  /** The last ten minutes of each living peer, and what the attached one saw happen to the mesh. Works without a leader. */
+  async history(options: HistoryOptions = {}): Promise<MeshHistory> {
+    return await persistently(() => meshHistory(this.#access, options), options)
+  }
+
+  /** Slots and holders of the first 800 partitions below some paths, as the attached peer knows them. Works without a leader. */
+  async placement(paths: readonly string[] = ['/'], options: AbortOptions = {}): Promise<Placement> {
+    return await this.#ask(placedPartitions, { paths: [...paths] }, options)
   }
 
   /** The status as another peer sees it. */

@@ -90,6 +90,8 @@ export const peerStatus = message({
       /** Blocks with fewer living copies than wanted; `missing` are those of them with none. */
       underReplicated: z.number(),
       missing: z.number(),
+      /** Blocks that want several copies and have one living one. Peers of 0.1.0 do not say. */
+      lastCopies: z.number().optional(),
       /**
        * Blocks that are on every living peer, where there are fewer peers than copies wanted. Not counted in
        * `underReplicated`.

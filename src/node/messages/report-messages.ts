@@ -53,6 +53,8 @@ const peerVitals = z.object({
     freeBytes: count,
     /** Names the disk: peers with the same one share its free bytes. */
     disk: z.string().max(64).optional(),
+    /** The size of that disk, with all that others keep on it. */
+    diskBytes: count.optional(),
     /** Set when the whole store has failed: the reason. */
     failure: z.string().max(REASON_MAX).optional(),
     /** Bad copies that nobody could mend so far, by what is wrong with them. */

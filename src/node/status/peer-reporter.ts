@@ -2,6 +2,7 @@ import { asPeerId } from '../../base/index.ts'
 import { REPORT } from '../config.ts'
 import { MESH_VERSION } from '../log/mesh-version.machine.ts'
 import { CpuMeter, processorMs } from './cpu-meter.ts'
+import { PeerHistorian } from './peer-historian.ts'
 import type { StatusParts } from './peer-status.ts'
 import { meshVitals, vitals, type PeerVitals, type ReportedPeer } from '../messages/report-messages.ts'
 
@@ -12,8 +13,8 @@ export interface ReporterParts extends StatusParts {
   /** The peer's memory budget; undefined when it was started without one. */
   memoryBytes: number | undefined
   kept(): PeerVitals['kept']
-  /** Names the disk of the copies. */
-  diskId(): Promise<string>
+  /** Names the disk of the copies, with its size. */
+  diskId(): Promise<{ disk: string; diskBytes: number }>
   /** Where the peer serves HTTP, if it does. */
   http(): string | undefined
 }
@@ -22,9 +23,11 @@ export interface ReporterParts extends StatusParts {
 export class PeerReporter implements Disposable {
   readonly #parts: ReporterParts
   readonly #cpu: CpuMeter
+  readonly #historian: PeerHistorian
 
   constructor(parts: ReporterParts) {
     this.#parts = parts
+    this.#historian = new PeerHistorian(parts)
     this.#cpu = new CpuMeter(parts.clock, () => processorMs() + parts.workerUsage().processorMs)
   }
 
@@ -37,10 +40,12 @@ export class PeerReporter implements Disposable {
       return { peers: await this.#ask(page, signal), more: startAt + page.length < living.length }
     })
     this.#cpu.start()
+    this.#historian.start()
   }
 
   [Symbol.dispose](): void {
     this.#cpu[Symbol.dispose]()
+    this.#historian[Symbol.dispose]()
   }
 
   /** Members to ask, in the order in which they joined. */
@@ -120,7 +125,7 @@ export class PeerReporter implements Disposable {
         blocks: store.blocks,
         usedBytes: store.usedBytes,
         freeBytes: store.freeBytes,
-        ...(disk === undefined ? {} : { disk }),
+        ...disk,
         ...(store.failure === undefined ? {} : { failure: store.failure }),
         corrupt,
         missing: damagedCount - corrupt,

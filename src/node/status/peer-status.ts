@@ -1,14 +1,16 @@
 import type { Clock, Transport } from '../../base/index.ts'
-import { replicationHealth, type FileServicePorts, type StoreHealth } from '../../dht/index.ts'
+import type { FileServicePorts, ReplicaCounts, StoreHealth } from '../../dht/index.ts'
 import type { MemberRecord, MembershipDriver } from '../../gossip/index.ts'
 import { listJobs, peerStatus, type PeerStatus } from '../messages/log-messages.ts'
 import type { MeshLog } from '../log/mesh-log.ts'
+import { placedPartitions } from '../messages/history-messages.ts'
+import { placementOf } from './placement-of.ts'
 
 export interface StatusParts {
   transport: Transport
   meshLog: MeshLog
   membership: MembershipDriver
-  files: Pick<FileServicePorts, 'namespace' | 'slots' | 'peers' | 'isAlive'>
+  files: Pick<FileServicePorts, 'namespace' | 'slots' | 'peers' | 'isAlive' | 'nameOf' | 'store'>
   /** Health of this peer's own blocks. */
   blocks(): Promise<StoreHealth>
   meshId: string
@@ -28,13 +30,19 @@ export interface StatusParts {
 export function statusOf(parts: StatusParts): void {
   parts.transport.handle(peerStatus, async () => snapshot(parts, await parts.blocks()))
   parts.transport.handle(listJobs, () => ({ jobs: parts.meshLog.state.jobs.list() }))
+  parts.transport.handle(placedPartitions, ({ head }) => placementOf(parts.files, head.paths))
+}
+
+/** How safe the files are with the peers that live now. */
+export function copyCounts(files: StatusParts['files']): ReplicaCounts {
+  const living = files.peers().flatMap(({ peerId }) => (files.isAlive(peerId) ? [peerId] : []))
+  return files.namespace().replicaCounts(new Set(living))
 }
 
 function snapshot(parts: StatusParts, storeHealth: StoreHealth): PeerStatus {
   const { transport, meshLog, meshId, name, workers, version } = parts
   const log = meshLog.log.status()
   const { state } = meshLog
-  const health = replicationHealth(parts.files, 0)
   const { files, directories, blocks, sizeBytes, storedBytes } = state.namespace.usage()
   let slotsOwned = 0
   for (let slot = 0; slot < state.slots.slotCount; slot++) {
@@ -65,17 +73,15 @@ function snapshot(parts: StatusParts, storeHealth: StoreHealth): PeerStatus {
       blocks,
       sizeBytes,
       storedBytes,
-      underReplicated: health.underReplicated,
-      missing: health.missing,
-      short: health.short,
-      slotsMoving: health.movingSlots,
+      ...copyCounts(parts.files),
+      slotsMoving: state.slots.moving().length,
       slotsOwned,
     },
     store: storeHealth,
   }
 }
 
-function memberStatus(
+export function memberStatus(
   member: MemberRecord,
   { membership, transport }: StatusParts,
   log: { leader?: string | undefined; voters: string[] },

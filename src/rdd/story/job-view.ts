@@ -1,11 +1,5 @@
-import {
-  isOrdinary,
-  type JobEvent,
-  type JobEventOf,
-  type PlannedStage,
-  type Skew,
-  type TaskFigures,
-} from './job-event.ts'
+import type { JobEvent, JobEventOf, PlannedStage, Skew, TaskFigures } from './job-event.ts'
+import { isOrdinary } from './task-outcome.ts'
 
 /** A job as its events show it, from the first to the last that is known. */
 export interface JobView {
@@ -110,11 +104,17 @@ export interface Span {
   outcome: JobEventOf<'task-ended'>['outcome'] | undefined
 }
 
+/** Hears of each attempt that has ended, with the event that says so, if there is one. */
+export type SpanListener = (span: Span, ended?: JobEventOf<'task-ended'>) => void
+
 const SLOWEST_MAX = 10
 const FAILURES_MAX = 20
 const NOTES_MAX = 50
 
-/** Reads the events of one job, in order, and can be asked for what they come to at any time. */
+/**
+ * Reads the events of one job, in order, and can be asked for what they come to at any time.
+ * The page runs it in the browser, so this file imports no schemas.
+ */
 export class JobViewer {
   readonly #view: JobView
   readonly #running = new Map<string, Span>()
@@ -124,9 +124,11 @@ export class JobViewer {
   readonly #times = new Map<number, number[]>()
   readonly #doneTasks = new Set<string>()
   readonly #begunTasks = new Set<string>()
+  readonly #onSpan: SpanListener | undefined
   #last: JobEvent | undefined
 
-  constructor(jobId: string) {
+  constructor(jobId: string, onSpan?: SpanListener) {
+    this.#onSpan = onSpan
     this.#view = {
       jobId,
       name: '',
@@ -278,7 +280,12 @@ export class JobViewer {
     counts.running -= 1
     if (outcome !== 'cancelled') counts[outcome] += 1
     if (outcome === 'done') this.#countDone(span.stage, span.partition)
-    this.#view.spans.push({ ...span, endedMs: Math.max(span.startedMs, timeMs), outcome })
+    this.#addSpan({ ...span, endedMs: Math.max(span.startedMs, timeMs), outcome })
+  }
+
+  #addSpan(span: Span, ended?: JobEventOf<'task-ended'>): void {
+    this.#view.spans.push(span)
+    this.#onSpan?.(span, ended)
   }
 
   #countDone(stage: number, partition: number): void {
@@ -333,7 +340,7 @@ export class JobViewer {
         else this.#begunTasks.delete(task)
         return
       }
-      this.#view.spans.push({ ...span, endedMs: event.timeMs, outcome })
+      this.#addSpan({ ...span, endedMs: event.timeMs, outcome }, event)
     }
     if (outcome === 'lost') counts.lost += 1
     if (!isOrdinary(outcome)) {

@@ -16,10 +16,11 @@ test('counts of too few, missing and short blocks are those of looking at every 
     })
     for (const { holders, replication } of blocks) groups.show(groups.take(holders), 0, replication, 1)
     const live: ReadonlySet<PeerId> = new Set(shuffled(random, PEERS).slice(0, 1 + below(random, 6)))
-    const expected = { underReplicated: 0, missing: 0, short: 0 }
+    const expected = { underReplicated: 0, missing: 0, lastCopies: 0, short: 0 }
     for (const { holders, replication } of blocks) {
       const living = holders.filter(peer => live.has(peer)).length
       if (living === 0) expected.missing++
+      if (living === 1 && replication > 1) expected.lastCopies++
       if (living < replication && living < live.size) expected.underReplicated++
       if (living < replication && living === live.size) expected.short++
     }
@@ -32,6 +33,16 @@ test('counts of too few, missing and short blocks are those of looking at every 
 test('a block on both of two living peers is short of a third copy, and no more than that', () => {
   const groups = new HolderGroups()
   groups.show(groups.take(PEERS.slice(0, 3)), 0, 3, 1)
-  expect(groups.counts(new Set(PEERS.slice(0, 2)))).toEqual({ underReplicated: 0, missing: 0, short: 1 })
-  expect(groups.counts(new Set(PEERS.slice(0, 3)))).toEqual({ underReplicated: 0, missing: 0, short: 0 })
+  expect(groups.counts(new Set(PEERS.slice(0, 2)))).toEqual({
+    underReplicated: 0,
+    missing: 0,
+    lastCopies: 0,
+    short: 1,
+  })
+  expect(groups.counts(new Set(PEERS.slice(0, 3)))).toEqual({
+    underReplicated: 0,
+    missing: 0,
+    lastCopies: 0,
+    short: 0,
+  })
 })

@@ -293,6 +293,7 @@ describe('limits', () => {
     expect(log.namespace.replicaCounts(new Set([asPeerId('zed')]))).toEqual({
       underReplicated: 1,
       missing: 1,
+      lastCopies: 0,
       short: 0,
     })
     expect(log.code({ type: 'delete-snapshot', path: '/d', name: 's' })).toBe('ok')
@@ -300,6 +301,7 @@ describe('limits', () => {
     expect(log.namespace.replicaCounts(new Set([asPeerId('zed')]))).toEqual({
       underReplicated: 0,
       missing: 0,
+      lastCopies: 0,
       short: 0,
     })
   })

@@ -1,0 +1,39 @@
+import { asPeerId, type AbortOptions } from '../../base/index.ts'
+import { REPORT } from '../config.ts'
+import type { MeshAccess } from '../mesh-access.ts'
+import { peerHistory, type MeshHistory } from '../messages/history-messages.ts'
+import { peerStatus } from '../messages/log-messages.ts'
+
+export interface HistoryOptions extends AbortOptions {
+  /** Only what is at most so old. @default all that peers remember */
+  lastMs?: number
+}
+
+/** Asks the attached peer what it saw, and every living peer how it was. */
+export async function meshHistory(
+  access: MeshAccess,
+  { lastMs, signal }: HistoryOptions,
+): Promise<MeshHistory> {
+  const { members } = (await access.callAttached(peerStatus, {}, { signal })).head
+  const { nowMs, events } = (await access.callAttached(peerHistory, { lastMs, withEvents: true }, { signal }))
+    .head
+  const askedMs = performance.now()
+  const peers: MeshHistory['peers'] = []
+  const waiting = members.filter(({ state, liveness }) => state === 'up' && liveness === 'alive').values()
+  const options = { timeoutMs: REPORT.peerTimeoutMs, signal }
+  const asker = async (): Promise<void> => {
+    for (const { peerId, name } of waiting) {
+      const reply = await access
+        .callPeer(asPeerId(peerId), peerHistory, { lastMs, withEvents: false }, options)
+        .catch(() => undefined)
+      signal?.throwIfAborted()
+      if (reply === undefined) continue
+      // The clocks of two machines differ, but they agree on how long ago something was.
+      const shiftMs = Math.round(nowMs + performance.now() - askedMs - reply.head.nowMs)
+      const samples = reply.head.samples.map(sample => ({ ...sample, timeMs: sample.timeMs + shiftMs }))
+      peers.push({ peerId, name, samples })
+    }
+  }
+  await Promise.all(Array.from({ length: REPORT.parallel }, asker))
+  return { nowMs, events, peers: peers.sort((a, b) => a.name.localeCompare(b.name)) }
+}
