@@ -7,9 +7,12 @@ export type {
   JobEventsOptions,
   JobHistory,
   JobView,
+  MeshEvent,
+  MeshHistory,
   MeshOptions,
   Peer,
   PeerOptions,
+  Placement,
 } from './node/index.ts'
 export { createLocal, portableHash, RDD, StorageLevel } from './rdd/index.ts'
 export type {

@@ -15,7 +15,7 @@ const FLOORS: Record<string, Record<string, string>[]> = {
     { cli: 'main' },
     { web: 'door door-token http-address' },
     { chaos: 'index', node: 'index control config garbage-collection disk/recover files/*' },
-    { dht: 'index client worker', gossip: 'index', rdd: 'index client watch worker messages/plan-codec' },
+    { dht: 'index client worker', gossip: 'index', rdd: 'index client watch worker messages/plan-codec story/job-view' },
     { base: '*' },
   ],
   'src/dht': [
@@ -40,7 +40,7 @@ const FLOORS: Record<string, Record<string, string>[]> = {
   'src/rdd': [
     { local: 'local-runner' },
     { dataset: 'context dataset rdd run' },
-    { lineage: '*', messages: '*', story: 'job-event job-tracer.machine job-view stage-label' },
+    { lineage: '*', messages: '*', story: 'job-event job-tracer.machine job-view stage-label task-outcome' },
     {
       engine: 'index task-runner builtins kept-rows builtins/* formats/*',
       output: '*',

@@ -75,6 +75,8 @@ export class Mesh extends DatasetContext implements MeshOperations, AsyncDisposa
   // What MeshControl does, and describes.
   readonly status: MeshOperations['status'] = (...given) => this.#control.status(...given)
   readonly report: MeshOperations['report'] = (...given) => this.#control.report(...given)
+  readonly history: MeshOperations['history'] = (...given) => this.#control.history(...given)
+  readonly placement: MeshOperations['placement'] = (...given) => this.#control.placement(...given)
   readonly statusOf: MeshOperations['statusOf'] = (...given) => this.#control.statusOf(...given)
   readonly cutOff: MeshOperations['cutOff'] = (...given) => this.#control.cutOff(...given)
   readonly fillDisk: MeshOperations['fillDisk'] = (...given) => this.#control.fillDisk(...given)

@@ -257,11 +257,6 @@ export const jobEventSchema = z.discriminatedUnion('type', [
 export type JobEvent = z.infer<typeof jobEventSchema>
 export type JobEventOf<Type extends JobEvent['type']> = Extract<JobEvent, { type: Type }>
 
-/** How most attempts end: nothing went wrong, and nothing was lost. */
-export function isOrdinary(outcome: JobEventOf<'task-ended'>['outcome']): boolean {
-  return outcome === 'done' || outcome === 'cancelled' || outcome === 'returned'
-}
-
 /** The event, when it is one that this version knows. */
 export function asJobEvent(value: unknown): JobEvent | undefined {
   const parsed = jobEventSchema.safeParse(value)

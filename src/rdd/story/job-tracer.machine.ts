@@ -1,13 +1,13 @@
 import { invariant, type WireError } from '../../base/errors.ts'
 import { JOB_EVENTS } from '../config.ts'
 import {
-  isOrdinary,
   JOB_EVENT_VERSION,
   type JobEvent,
   type JobEventOf,
   type PlannedStage,
   type FormerLeader,
 } from './job-event.ts'
+import { isOrdinary } from './task-outcome.ts'
 import { attemptEnd, short } from './attempt-end.ts'
 import { EarlyReports } from './early-reports.ts'
 import type { InheritedWork, SchedulerEffect, SchedulerEvent } from '../scheduler/scheduler-types.ts'
