@@ -1,5 +1,6 @@
 import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'vitest/config'
+import { isFull } from './test/support/thorough.ts'
 
 /**
  * Every test file, every peer that one starts, and every worker thread of such a peer loads the program anew: from compiled
@@ -49,6 +50,11 @@ const UNIT = 'test/unit/**/*.test.ts'
 /** Of whole processes, with their threads, timers and sockets. */
 const NODE = 'test/unit/node/**/*.test.ts'
 
+/** Each of these starts many peers for a few tests, so only `npm run test:full` runs them. */
+const LONG = ['chaos', 'operator', 'promises', 'public-addresses', 'service', 'upgrade'].map(
+  name => `test/e2e/${name}.test.ts`,
+)
+
 export default defineConfig({
   test: {
     projects: [
@@ -61,7 +67,12 @@ export default defineConfig({
       }),
       project({ name: 'node', include: [NODE], testTimeout: UNIT_TEST_MS }),
       project({ name: 'sim', include: ['test/sim/**/*.test.ts'], testTimeout: SLOW_TEST_MS }),
-      project({ name: 'e2e', include: ['test/e2e/**/*.test.ts'], testTimeout: SLOW_TEST_MS }),
+      project({
+        name: 'e2e',
+        include: ['test/e2e/**/*.test.ts'],
+        exclude: isFull ? [] : LONG,
+        testTimeout: SLOW_TEST_MS,
+      }),
       project({
         name: 'chaos',
         include: ['test/chaos/**/*.test.ts'],

@@ -56,12 +56,16 @@ test.runIf(isFull)(
   },
 )
 
-test('the demo interrupted among its questions ends with 130 and leaves nothing', async () => {
+test.runIf(isFull)('the demo interrupted among its questions ends with 130 and leaves nothing', async () => {
   const child = startDemo()
   const ended = once(child, 'close') as Promise<[number | null]>
   let output = ''
   child.stdout.on('data', chunk => (output += String(chunk)))
-  await waitFor('the questions to begin', () => output.includes('Questions') || child.exitCode !== null)
+  await waitFor(
+    'the questions to begin',
+    () => output.includes('Questions') || child.exitCode !== null,
+    DEMO_TIMEOUT_MS,
+  )
   expect((await leftovers()).length).toBeGreaterThan(4)
   child.kill('SIGINT')
   const [code] = await ended

@@ -8,6 +8,7 @@ import type { PeerProcess } from '../support/peer-process.ts'
 import { noteAttempt, readAttempts } from '../support/run-record.ts'
 import { useCluster } from '../support/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
+import { isFull } from '../support/thorough.ts'
 
 const MIB = 2 ** 20
 const PARTITIONS = 6
@@ -67,6 +68,10 @@ describe.each([4, 1])('on peers with %i workers', workers => {
     const { numbers, computed } = noted(mesh, 16)
     numbers.persist('MEMORY_AND_DISK')
     expect(await numbers.sum()).toBe(sumOf(16))
+    // Results may reach the program before the leader has heard what their tasks keep.
+    await waitFor('all to be kept', async () =>
+      (await numbers.toDebugString()).includes('CachedPartitions: 16;'),
+    )
     const once = computed()
     expect([await numbers.sum(), await numbers.max()]).toEqual([sumOf(16), 20_000 * 16 - 0.5])
     expect(computed()).toBe(once)
@@ -78,26 +83,29 @@ describe.each([4, 1])('on peers with %i workers', workers => {
     await waitFor('the files to go', async () => (await keptFiles(cluster().running())).length === 0)
   })
 
-  test('one copy that dies with its peer is computed again, unless the lineage was cut: then an action says so', async () => {
-    const leader = await cluster().leader()
-    const mesh = await cluster().connect(leader)
-    const { numbers, computed } = noted(mesh, 12)
-    numbers.persist('DISK_ONLY')
-    const { numbers: cut, computed: cutComputed } = noted(mesh, 12)
-    const later = cut.map(n => n * 2)
-    cut.persist('DISK_ONLY')
-    await numbers.count()
-    await cut.localCheckpoint()
-    const once = [computed(), cutComputed()]
-    expect(await later.sum()).toBe(2 * sumOf(12))
-    expect([computed(), cutComputed()]).toEqual(once)
-    const victim = await keeper()
-    await victim.kill()
-    expect(await numbers.sum()).toBe(sumOf(12))
-    expect(computed()).toBeGreaterThan(once[0]!)
-    await expect(later.sum()).rejects.toMatchObject({ code: 'CHECKPOINT_LOST' })
-    numbers.unpersist()
-  })
+  test.runIf(isFull)(
+    'one copy that dies with its peer is computed again, unless the lineage was cut: then an action says so',
+    async () => {
+      const leader = await cluster().leader()
+      const mesh = await cluster().connect(leader)
+      const { numbers, computed } = noted(mesh, 12)
+      numbers.persist('DISK_ONLY')
+      const { numbers: cut, computed: cutComputed } = noted(mesh, 12)
+      const later = cut.map(n => n * 2)
+      cut.persist('DISK_ONLY')
+      await numbers.count()
+      await cut.localCheckpoint()
+      const once = [computed(), cutComputed()]
+      expect(await later.sum()).toBe(2 * sumOf(12))
+      expect([computed(), cutComputed()]).toEqual(once)
+      const victim = await keeper()
+      await victim.kill()
+      expect(await numbers.sum()).toBe(sumOf(12))
+      expect(computed()).toBeGreaterThan(once[0]!)
+      await expect(later.sum()).rejects.toMatchObject({ code: 'CHECKPOINT_LOST' })
+      numbers.unpersist()
+    },
+  )
 
   // What follows does not depend on how many there are.
   if (workers > 1) return
@@ -128,26 +136,29 @@ describe.each([4, 1])('on peers with %i workers', workers => {
     numbers.unpersist()
   })
 
-  test('a new leader knows what is kept where, and a damaged file is computed again', async () => {
-    const leader = await cluster().leader()
-    const [attached] = await cluster().followers()
-    const mesh = await cluster().connect(attached)
-    const { numbers, computed } = noted(mesh)
-    numbers.persist('DISK_ONLY_2')
-    await numbers.count()
-    const once = computed()
-    await leader.kill()
-    expect(await numbers.sum()).toBe(sumOf(PARTITIONS))
-    // A new leader waits half a second for what executors keep: a starved one may say it later.
-    expect(computed()).toBeLessThan(once + PARTITIONS)
-    const undamaged = computed()
-    for (const path of await keptFiles(cluster().running())) {
-      const bytes = await readFile(path)
-      bytes[Math.floor(PARTITION_BYTES / 2)]! ^= 1
-      await writeFile(path, bytes)
-    }
-    expect(await numbers.sum()).toBe(sumOf(PARTITIONS))
-    expect(computed()).toBeGreaterThan(undamaged)
-    numbers.unpersist()
-  })
+  test.runIf(isFull)(
+    'a new leader knows what is kept where, and a damaged file is computed again',
+    async () => {
+      const leader = await cluster().leader()
+      const [attached] = await cluster().followers()
+      const mesh = await cluster().connect(attached)
+      const { numbers, computed } = noted(mesh)
+      numbers.persist('DISK_ONLY_2')
+      await numbers.count()
+      const once = computed()
+      await leader.kill()
+      expect(await numbers.sum()).toBe(sumOf(PARTITIONS))
+      // A new leader waits half a second for what executors keep: a starved one may say it later.
+      expect(computed()).toBeLessThan(once + PARTITIONS)
+      const undamaged = computed()
+      for (const path of await keptFiles(cluster().running())) {
+        const bytes = await readFile(path)
+        bytes[Math.floor(PARTITION_BYTES / 2)]! ^= 1
+        await writeFile(path, bytes)
+      }
+      expect(await numbers.sum()).toBe(sumOf(PARTITIONS))
+      expect(computed()).toBeGreaterThan(undamaged)
+      numbers.unpersist()
+    },
+  )
 })

@@ -5,6 +5,7 @@ import { gzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { LocalCluster } from '../support/local-cluster.ts'
 import { PackageFolder } from '../support/package-folder.ts'
+import { isFull } from '../support/thorough.ts'
 
 const LIB = `
   export const twice = x => 2 * x
@@ -16,69 +17,72 @@ interface Program {
   late: (x: number) => Promise<number>
 }
 
-test('packages that closures use are found on every peer, and a peer that lacks one is named before any task runs', async () => {
-  using folder = new PackageFolder()
-  using bare = new PackageFolder()
-  using newer = new PackageFolder()
-  const manifest = { type: 'module', exports: { '.': './index.js', './late': './late.js' } }
-  folder.install('coins', { version: '1.2.0', ...manifest }, { 'index.js': LIB, 'late.js': LIB })
-  newer.install('coins', { version: '1.3.0', ...manifest }, { 'index.js': LIB, 'late.js': LIB })
-  const program = await folder.program<Program>(
-    'program.mjs',
-    `import { twice, Money } from 'coins'
+test.runIf(isFull)(
+  'packages that closures use are found on every peer, and a peer that lacks one is named before any task runs',
+  async () => {
+    using folder = new PackageFolder()
+    using bare = new PackageFolder()
+    using newer = new PackageFolder()
+    const manifest = { type: 'module', exports: { '.': './index.js', './late': './late.js' } }
+    folder.install('coins', { version: '1.2.0', ...manifest }, { 'index.js': LIB, 'late.js': LIB })
+    newer.install('coins', { version: '1.3.0', ...manifest }, { 'index.js': LIB, 'late.js': LIB })
+    const program = await folder.program<Program>(
+      'program.mjs',
+      `import { twice, Money } from 'coins'
     export const double = x => twice(x)
     export const price = x => [x % 2, new Money(x).cents]
     export const late = async x => (await import('coins/late')).twice(x)`,
-  )
-  await using cluster = await LocalCluster.start(1, { packages: folder.directory })
-  await cluster.add({ packages: newer.directory })
-  await cluster.ready()
-  const mesh = await cluster.connect()
-  const warned: string[] = []
-  const onWarning = (warning: Error): void => void warned.push(warning.message)
-  process.on('warning', onWarning)
+    )
+    await using cluster = await LocalCluster.start(1, { packages: folder.directory })
+    await cluster.add({ packages: newer.directory })
+    await cluster.ready()
+    const mesh = await cluster.connect()
+    const warned: string[] = []
+    const onWarning = (warning: Error): void => void warned.push(warning.message)
+    process.on('warning', onWarning)
 
-  expect(await mesh.range(100).map(program.double).sum()).toBe(9_900)
-  expect(
-    await mesh
-      .range(10)
-      .map(x => program.price(x) as [number, number])
-      .reduceByKey((a, b) => a + b)
-      .collectAsMap(),
-  ).toEqual(
-    new Map([
-      [0, 20],
-      [1, 25],
-    ]),
-  )
-  expect(await mesh.range(4).mapAsync(program.late).collect()).toEqual([0, 2, 4, 6])
-  await expect
-    .poll(() => warned, { timeout: 20_000 })
-    .toEqual(['peer p2 has coins 1.3.0; the closure was captured with 1.2.0'])
-  process.off('warning', onWarning)
+    expect(await mesh.range(100).map(program.double).sum()).toBe(9_900)
+    expect(
+      await mesh
+        .range(10)
+        .map(x => program.price(x) as [number, number])
+        .reduceByKey((a, b) => a + b)
+        .collectAsMap(),
+    ).toEqual(
+      new Map([
+        [0, 20],
+        [1, 25],
+      ]),
+    )
+    expect(await mesh.range(4).mapAsync(program.late).collect()).toEqual([0, 2, 4, 6])
+    await expect
+      .poll(() => warned, { timeout: 20_000 })
+      .toEqual(['peer p2 has coins 1.3.0; the closure was captured with 1.2.0'])
+    process.off('warning', onWarning)
 
-  const lacking = await cluster.add({ packages: bare.directory })
-  await cluster.ready()
-  const missing = {
-    code: 'PACKAGE_MISSING',
-    details: { package: 'coins', wanted: '1.2.0', peer: lacking.id },
-    message:
-      `peer p3 has no package "coins" in ${bare.directory} or above (the closure was captured with 1.2.0): ` +
-      'npm install coins@1.2.0 there, or start the peer with --packages DIR',
-  }
-  // The leader asks whom it knows to run tasks, which a peer that joined does within a second.
-  await expect
-    .poll(() => failureOf(mesh.range(100, undefined, 1, 50).map(program.double).sum()), { timeout: 30_000 })
-    .toMatchObject(missing)
-  const mark = join(folder.directory, 'ran')
-  const marked = mesh.range(100, undefined, 1, 50).map(x => {
-    appendFileSync(mark, 'x')
-    return program.double(x)
-  })
-  expect(await failureOf(marked.sum())).toMatchObject(missing)
-  expect(existsSync(mark), 'no task ran').toBe(false)
-  expect(await mesh.range(10).count(), 'jobs without packages run').toBe(10)
-})
+    const lacking = await cluster.add({ packages: bare.directory })
+    await cluster.ready()
+    const missing = {
+      code: 'PACKAGE_MISSING',
+      details: { package: 'coins', wanted: '1.2.0', peer: lacking.id },
+      message:
+        `peer p3 has no package "coins" in ${bare.directory} or above (the closure was captured with 1.2.0): ` +
+        'npm install coins@1.2.0 there, or start the peer with --packages DIR',
+    }
+    // The leader asks whom it knows to run tasks, which a peer that joined does within a second.
+    await expect
+      .poll(() => failureOf(mesh.range(100, undefined, 1, 50).map(program.double).sum()), { timeout: 30_000 })
+      .toMatchObject(missing)
+    const mark = join(folder.directory, 'ran')
+    const marked = mesh.range(100, undefined, 1, 50).map(x => {
+      appendFileSync(mark, 'x')
+      return program.double(x)
+    })
+    expect(await failureOf(marked.sum())).toMatchObject(missing)
+    expect(existsSync(mark), 'no task ran').toBe(false)
+    expect(await mesh.range(10).count(), 'jobs without packages run').toBe(10)
+  },
+)
 
 test('local files and streams are read through the mesh, and go with their session', async () => {
   using local = new PackageFolder()

@@ -322,7 +322,7 @@ describe('peer transport', () => {
   test('however many programs are attached, other peers get in', async () => {
     const a = await start()
     // libp2p itself takes 300 connections, whosever they are.
-    for (let wave = 0; wave < 8; wave++) await Promise.all(Array.from({ length: 40 }, () => attach(a)))
+    for (let wave = 0; wave < 64; wave++) await Promise.all(Array.from({ length: 5 }, () => attach(a)))
     await until(() => a.connections().length === 320)
     const b = await start()
     expect(await b.dialAddress(a.addresses()[0]!)).toBe(a.self)
@@ -344,10 +344,10 @@ describe('peer transport', () => {
   })
 
   test('others are told what is to be announced, and where one listens otherwise', async () => {
-    const [a, b] = await Promise.all([start({ announce: ['203.0.113.7:4001'] }), start()])
+    const [a, b] = await Promise.all([start({ announce: ['127.0.0.7:9'] }), start()])
     await b.dialAddress(a.listening()[0]!)
     await until(() => b.addressesOf(a.self).length === 2)
-    expect(b.addressesOf(a.self)).toContain(`/ip4/203.0.113.7/tcp/4001/p2p/${a.self}`)
+    expect(b.addressesOf(a.self)).toContain(`/ip4/127.0.0.7/tcp/9/p2p/${a.self}`)
     expect(b.addresses()).toEqual(b.listening())
   })
 
