@@ -26,9 +26,9 @@ const NOT_FOR_USERS: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** Completes paths of the mesh in quotes, members of known values, and names. It runs nothing that was typed. */
-export async function complete(line: string, mesh: Mesh): Promise<Completions> {
+export async function complete(line: string, mesh: Mesh | undefined): Promise<Completions> {
   const path = OPEN_PATH.exec(line)?.[1]
-  if (path !== undefined) return await completePath(path, mesh)
+  if (path !== undefined) return mesh === undefined ? [[], path] : await completePath(path, mesh)
   const [, chain = '', part = ''] = MEMBER.exec(line) ?? []
   const names = chain === '' ? globalNames() : membersOf(valueOf(chain.replace(/\??\.$/, '')))
   return [names.filter(name => name.startsWith(part)).sort(), part]
@@ -67,7 +67,7 @@ const KEYWORDS = [
 ]
 
 /** The value of a chain of members. Calls are not run: it is only known that operators of datasets give datasets. */
-function valueOf(chain: string): unknown {
+export function valueOf(chain: string): unknown {
   const head = /^([\w$]+)(\(.*\))?/.exec(chain)
   if (head === null || head[2] !== undefined) return undefined
   let value: unknown = Reflect.get(globalThis, head[1]!)

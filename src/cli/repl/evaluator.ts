@@ -1,5 +1,6 @@
 import vm from 'node:vm'
-import { snippetOf } from './snippet.ts'
+import { Interrupted } from '../interrupt.ts'
+import { AWAITED, snippetOf, type Snippet } from './snippet.ts'
 
 /** The result of a line that was interrupted. */
 export const INTERRUPTED = Symbol('interrupted')
@@ -7,32 +8,31 @@ export const INTERRUPTED = Symbol('interrupted')
 /** How long jobs may take to end by themselves after Ctrl-C. */
 const GRACE_MS = 1_500
 
-export interface Prepared {
+export interface Prepared extends Omit<Snippet, 'code'> {
   script: vm.Script
   /** True when the code has a loop, which might never end. */
   hasLoop: boolean
-  /** See Snippet. */
-  isAsync: boolean
 }
 
 /** @throws IncompleteSnippet, SYNTAX_ERROR */
 export function prepare(source: string, file: string): Prepared {
-  const { code, isAsync } = snippetOf(source, file)
+  const { code, ...facts } = snippetOf(source, file)
   const script = new vm.Script(code, {
     filename: file,
     // Modules are looked up from the folder that the user is in.
     importModuleDynamically: vm.constants.USE_MAIN_CONTEXT_DEFAULT_LOADER,
   })
-  return { script, isAsync, hasLoop: /\b(?:while|for|do)\b/.test(code) }
+  return { script, ...facts, hasLoop: /\b(?:while|for|do)\b/.test(code) }
 }
 
-/** Runs what is typed in this thread's global scope. Ctrl-C ends a loop, and gives up waiting for a promise. */
+/** Runs what is typed in this thread's global scope. Ctrl-C ends a loop, and ends a line at its next `await`. */
 export class Evaluator {
-  readonly #input: NodeJS.ReadStream
+  readonly #terminal: NodeJS.ReadStream | undefined
   #interrupt: ((graceMs: number) => void) | undefined
 
-  constructor(input: NodeJS.ReadStream) {
-    this.#input = input
+  /** @param terminal what the user types into; a notebook has none */
+  constructor(terminal?: NodeJS.ReadStream) {
+    this.#terminal = terminal
   }
 
   get isBusy(): boolean {
@@ -43,14 +43,22 @@ export class Evaluator {
   async run({ script, isAsync, hasLoop }: Prepared): Promise<unknown> {
     const interrupted = Promise.withResolvers<symbol>()
     let timer: NodeJS.Timeout | undefined
+    let isInterrupted = false
+    Reflect.set(globalThis, Symbol.for(AWAITED), (value: unknown) => {
+      if (!isInterrupted) return value
+      interrupted.resolve(INTERRUPTED)
+      throw new Interrupted()
+    })
     this.#interrupt = graceMs => {
+      isInterrupted = true
       clearTimeout(timer)
       timer = setTimeout(() => interrupted.resolve(INTERRUPTED), graceMs)
     }
     try {
-      const result = hasLoop
-        ? this.#runInterruptibly(script)
-        : script.runInThisContext({ displayErrors: false })
+      const result =
+        hasLoop || this.#terminal === undefined
+          ? this.#runInterruptibly(script)
+          : script.runInThisContext({ displayErrors: false })
       const settled = await Promise.race([Promise.resolve(result), interrupted.promise])
       if (settled === INTERRUPTED || !isAsync) return settled
       const value = (settled as { value?: unknown } | undefined)?.value
@@ -71,15 +79,15 @@ export class Evaluator {
    * loop. Without it the terminal shows what is typed ahead, so this is done for loops only.
    */
   #runInterruptibly(script: vm.Script): unknown {
-    const wasRaw = this.#input.isTTY && this.#input.isRaw
-    if (wasRaw) this.#input.setRawMode(false)
+    const raw = this.#terminal?.isTTY === true && this.#terminal.isRaw ? this.#terminal : undefined
+    raw?.setRawMode(false)
     try {
       return script.runInThisContext({ displayErrors: false, breakOnSigint: true })
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ERR_SCRIPT_EXECUTION_INTERRUPTED') return INTERRUPTED
+      if (Reflect.get(Object(error), 'code') === 'ERR_SCRIPT_EXECUTION_INTERRUPTED') return INTERRUPTED
       throw error
     } finally {
-      if (wasRaw) this.#input.setRawMode(true)
+      raw?.setRawMode(true)
     }
   }
 }

@@ -1,5 +1,5 @@
 import { stripTypeScriptTypes } from 'node:module'
-import { parse, type Node, type Pattern, type Program } from 'acorn'
+import { parse, type AnyNode, type Pattern, type Program } from 'acorn'
 import { ShoalError } from '../../base/errors.ts'
 
 /** Typed code, ready to run as a script in the global scope. */
@@ -7,7 +7,17 @@ export interface Snippet {
   code: string
   /** True when the code awaits at its top level. Then its value is a promise. */
   isAsync: boolean
+  /** False when it ends with a declaration or a loop, whose value is that of some statement before or inside. */
+  endsInExpression: boolean
+  /** The global variables that it sets by declarations and imports. */
+  names: string[]
 }
+
+/**
+ * Key of a global function that a snippet takes when it begins. Whatever the snippet awaits at its top level passes through
+ * that function, which ends the snippet by throwing.
+ */
+export const AWAITED = 'shoal.awaited'
 
 /** Thrown when the code is not complete: an open bracket, a template, a class without its end. */
 export class IncompleteSnippet extends Error {
@@ -36,15 +46,22 @@ export function snippetOf(source: string, file: string): Snippet {
 function scriptOf(source: string, file: string): Snippet {
   const text = withoutTypes(source, file)
   const program = parsed(text, file)
-  const isAsync = program.body.some(statement => statement.type === 'ImportDeclaration' || awaits(statement))
-  const edits = new Edits(text)
-  const names: string[] = []
-  for (const statement of program.body) {
-    if (isAsync) assign(statement, edits, names)
-    else redeclare(statement, edits)
-  }
-  if (!isAsync) return { code: edits.apply(), isAsync }
+  const waits = waitsIn(program)
+  const isAsync = waits.length > 0 || program.body.some(({ type }) => type === 'ImportDeclaration')
   const last = program.body.at(-1)
+  const names = program.body.flatMap(declaredBy)
+  const facts = { isAsync, endsInExpression: last?.type === 'ExpressionStatement', names }
+  const edits = new Edits(text)
+  if (!isAsync) {
+    for (const statement of program.body) redeclare(statement, edits)
+    return { code: edits.apply(), ...facts }
+  }
+  // Gates close before all other edits and open after them, so that they lie innermost.
+  const gates = waits.flatMap(gateOf)
+  for (const { around, close } of gates.toReversed()) edits.insert(around.end, close)
+  const early = calledEarly(program, text)
+  for (const statement of program.body) if (!early.includes(statement)) assign(statement, edits)
+  const hoisted = early.flatMap(declaredBy).map(name => `globalThis.${name} = ${name}; `)
   if (last?.type === 'ExpressionStatement') {
     // The value is wrapped in an object. Else a promise that is the value would be awaited, too.
     edits.insert(last.start, 'return { value: (')
@@ -52,8 +69,37 @@ function scriptOf(source: string, file: string): Snippet {
     const end = text.endsWith(';', last.end) ? last.end - 1 : last.end
     edits.replace(end, last.end, ') }')
   }
+  for (const { around, open } of gates) edits.insert(around.start, open)
   const declared = names.length === 0 ? '' : `var ${names.join(', ')}; `
-  return { code: `${declared}(async () => { ${edits.apply()}\n})()`, isAsync }
+  const gate = `globalThis[Symbol.for('${AWAITED}')] ?? (value => value)`
+  return {
+    code: `${declared}(async $awaited => { ${hoisted.join('')}${edits.apply()}\n})(${gate})`,
+    ...facts,
+  }
+}
+
+/**
+ * The functions that are declared below code which may call them. They stay declarations, which JavaScript hoists. All others
+ * become assignments, so that their callers see it when a later snippet declares them again.
+ */
+function calledEarly({ body }: Program, text: string): Statement[] {
+  const wordsOf = ({ start, end }: Statement): string[] =>
+    text.slice(start, end).split(/[^\p{ID_Continue}$]+/u)
+  const functions = new Map(
+    body.flatMap(each => (each.type === 'FunctionDeclaration' ? [[each.id.name, each]] : [])),
+  )
+  const reached = new Set<Statement>()
+  const reach = (statement: Statement | undefined): void => {
+    if (statement === undefined || reached.has(statement)) return
+    reached.add(statement)
+    for (const word of wordsOf(statement)) reach(functions.get(word))
+  }
+  const early: Statement[] = []
+  for (const statement of body) {
+    if (statement.type !== 'FunctionDeclaration') reach(statement)
+    else if (reached.has(statement)) early.push(statement)
+  }
+  return early
 }
 
 function withoutTypes(source: string, file: string): string {
@@ -115,17 +161,19 @@ function redeclare(statement: Statement, edits: Edits): void {
     // `const { a } = …` needs its value; `let a` typed again must forget the old one.
     for (const { id, init } of statement.declarations) if (init == null) edits.insert(id.end, ' = undefined')
   }
-  if (statement.type === 'ClassDeclaration') edits.insert(statement.start, `var ${statement.id.name} = `)
+  if (statement.type === 'ClassDeclaration') {
+    edits.insert(statement.start, `var ${statement.id.name} = `)
+    edits.insert(statement.end, ';')
+  }
 }
 
 /** Turns declarations inside the async function into assignments to variables outside. */
-function assign(statement: Statement, edits: Edits, names: string[]): void {
+function assign(statement: Statement, edits: Edits): void {
   switch (statement.type) {
     case 'VariableDeclaration': {
       if (statement.kind === 'using' || statement.kind === 'await using') return
       edits.replace(statement.start, statement.start + statement.kind.length, ';(')
       for (const { id, init } of statement.declarations) {
-        names.push(...namesIn(id))
         if (init == null) edits.insert(id.end, ' = undefined')
         // Without parentheses a pattern at the start of an expression would be read as an object.
         else if (id.type !== 'Identifier') {
@@ -138,7 +186,6 @@ function assign(statement: Statement, edits: Edits, names: string[]): void {
     }
     case 'ClassDeclaration':
     case 'FunctionDeclaration':
-      names.push(statement.id.name)
       edits.insert(statement.start, `;${statement.id.name} = `)
       edits.insert(statement.end, ';')
       return
@@ -146,14 +193,15 @@ function assign(statement: Statement, edits: Edits, names: string[]): void {
       const parts: string[] = []
       let whole = ''
       for (const { type, local, ...rest } of statement.specifiers) {
-        names.push(local.name)
         if (type === 'ImportNamespaceSpecifier') whole = `${local.name} = `
         else parts.push(`${importedName(rest)}: ${local.name}`)
       }
-      const module = `await import(${statement.source.raw ?? ''})`
+      const attributes = statement.attributes.map(attribute => edits.textOf(attribute)).join(', ')
+      const module = `await import(${statement.source.raw ?? ''}, { with: { ${attributes} } })`
+      const lineEnds = edits.textOf(statement).replaceAll(/[^\n]/g, '')
       const code =
         parts.length === 0 ? `;(${whole}${module})` : `;({ ${parts.join(', ')} } = ${whole}${module})`
-      edits.replace(statement.start, statement.end, `${code};`)
+      edits.replace(statement.start, statement.end, `${code};${lineEnds}`)
       return
     }
     default:
@@ -164,6 +212,20 @@ function importedName(specifier: object): string {
   if (!('imported' in specifier)) return 'default'
   const imported = specifier.imported as { type: string; name?: string; raw?: string }
   return imported.name ?? imported.raw ?? 'default'
+}
+
+function declaredBy(statement: Statement): string[] {
+  switch (statement.type) {
+    case 'VariableDeclaration':
+      return statement.kind.endsWith('using') ? [] : statement.declarations.flatMap(({ id }) => namesIn(id))
+    case 'ClassDeclaration':
+    case 'FunctionDeclaration':
+      return [statement.id.name]
+    case 'ImportDeclaration':
+      return statement.specifiers.map(({ local }) => local.name)
+    default:
+      return []
+  }
 }
 
 function namesIn(pattern: Pattern): string[] {
@@ -185,19 +247,24 @@ function namesIn(pattern: Pattern): string[] {
   }
 }
 
-/** True when the code awaits outside of functions. */
-function awaits(node: Node): boolean {
-  if (node.type === 'AwaitExpression') return true
-  if (node.type === 'ForOfStatement' && 'await' in node && node.await === true) return true
-  if (node.type === 'VariableDeclaration' && 'kind' in node && /using/.test(String(node.kind))) return true
-  if (/Function/.test(node.type)) return false
-  return Object.values(node).some(child => {
-    if (Array.isArray(child)) return child.some(each => isNode(each) && awaits(each))
-    return isNode(child) && awaits(child)
-  })
+/** The places outside of functions where the code awaits, outer ones first. */
+function waitsIn(node: AnyNode): AnyNode[] {
+  if (node.type.includes('Function')) return []
+  const inner = Object.values(node).flat().filter(isNode).flatMap(waitsIn)
+  const waits =
+    node.type === 'AwaitExpression' ||
+    (node.type === 'ForOfStatement' && node.await) ||
+    (node.type === 'VariableDeclaration' && node.kind.endsWith('using'))
+  return waits ? [node, ...inner] : inner
 }
 
-function isNode(value: unknown): value is Node {
+/** The call of AWAITED for a place that awaits. */
+function gateOf(node: AnyNode): { around: AnyNode; open: string; close: string }[] {
+  if (node.type === 'AwaitExpression') return [{ around: node, open: '$awaited(', close: ')' }]
+  return node.type === 'ForOfStatement' ? [{ around: node.body, open: '{ $awaited(); ', close: '}' }] : []
+}
+
+function isNode(value: unknown): value is AnyNode {
   return typeof value === 'object' && value !== null && 'type' in value && typeof value.type === 'string'
 }
 
@@ -208,6 +275,10 @@ class Edits {
 
   constructor(text: string) {
     this.#text = text
+  }
+
+  textOf({ start, end }: { start: number; end: number }): string {
+    return this.#text.slice(start, end)
   }
 
   insert(at: number, text: string): void {

@@ -48,6 +48,11 @@ test.each<[claim: string, lines: string[], value: unknown]>([
   ['types alone are nothing', ['interface A { x: number }', 'type B = A | string', '1 as unknown as B'], 1],
   ['an object in braces', ['{ a: 1, b: 2 }.b'], 2],
   ['a block in braces', ['{ const a = 1; a + 1 }'], 2],
+  ['a function above its declaration, beside an await', ['function f() { return g() }\nconst a = await later(f())\nfunction g() { return 4 }', 'a + g()'], 8], // prettier-ignore
+  ['callers see a function that is declared again', ['await 1\nfunction f() { return g() }\nfunction g() { return 1 }', 'function g() { return 2 }', 'f()'], 2], // prettier-ignore
+  ['a bracket behind a class', ['class A {}\n[1, 2].length'], 2],
+  ['awaits within awaits and loops', ['let n = 0; for await (const a of [1, 2]) n += await later(await a)', 'n'], 3], // prettier-ignore
+  ['imports with attributes', ['import manifest from "./package.json" with { type: "json" }', 'manifest.name'], 'shoal'], // prettier-ignore
   ['generic arrows', ['const id = <T>(x: T): T => x', 'id<string>("x")'], 'x'],
 ])('%s', async (_claim, lines, value) => {
   expect(await session(...lines)).toBe(value)
@@ -83,6 +88,9 @@ test.each([
 })
 
 test('lines keep their numbers, so that errors point to them', () => {
-  const { code } = snippetOf('const a: number = 1\nconst b = await a\nb.c.d\n', 'REPL1')
-  expect(code.split('\n')[2]).toContain('b.c.d')
+  const { code } = snippetOf(
+    'import {\n sep } from "node:path"\nconst a: number = 1\nconst b = await a\nb.c.d\n',
+    'REPL1',
+  )
+  expect(code.split('\n')[4]).toContain('b.c.d')
 })
