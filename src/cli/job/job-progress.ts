@@ -1,0 +1,68 @@
+import type { JobEvent } from '../../node/control.ts'
+import { counted, humanMs } from '../units.ts'
+
+export type Progress = Extract<JobEvent, { type: 'progress' }>['progress']
+
+interface Followed {
+  name: string
+  startedMs: number
+  progress?: Progress
+  /** What has happened to the mesh meanwhile, as the end of a line. */
+  note: string
+}
+
+/** Shorter jobs get no bar, which would only flicker. */
+const QUIET_MS = 300
+
+/** Follows the running jobs of a program, for the one bar that a terminal or a notebook draws of them. */
+export class JobProgress {
+  readonly #running = new Map<string, Followed>()
+
+  get isIdle(): boolean {
+    return this.#running.size === 0
+  }
+
+  onEvent(event: JobEvent): void {
+    if (event.type === 'submitted')
+      this.#running.set(event.jobId, { name: event.name, startedMs: performance.now(), note: '' })
+    const job = this.#running.get(event.jobId)
+    if (job === undefined) return
+    if (event.type === 'progress') job.progress = event.progress
+    if (event.type === 'leader-changed') job.note = ', another peer leads now'
+    if (event.type === 'reattached') job.note = ', attached to another peer now'
+    if (event.type === 'settled') this.#running.delete(event.jobId)
+  }
+
+  /** The oldest job, once it deserves a bar. Its note counts the others. */
+  shown(): (Followed & { elapsedMs: number }) | undefined {
+    const [job] = this.#running.values()
+    if (job === undefined) return undefined
+    const elapsedMs = performance.now() - job.startedMs
+    if (elapsedMs < QUIET_MS) return undefined
+    const more = this.#running.size === 1 ? '' : ` (and ${counted(this.#running.size - 1, 'other job')})`
+    return { ...job, elapsedMs, note: job.note + more }
+  }
+}
+
+/** How much is done, from 0 to 1, and in words: '4 of 8 tasks, stage 1 of 2, 2 running on 5 peers, 1 again, 1.2 s'. */
+export function describeProgress(
+  progress: Progress | undefined,
+  elapsedMs: number,
+): { part: number; words: string } {
+  if (progress === undefined) return { part: 0, words: `waits for the leader, ${humanMs(elapsedMs)}` }
+  const { stages, retried, executors } = progress
+  const sum = (pick: (stage: Progress['stages'][number]) => number): number =>
+    stages.reduce((total, stage) => total + pick(stage), 0)
+  const [tasks, done, running] = [
+    sum(({ tasks }) => tasks),
+    sum(({ done }) => done),
+    sum(({ running }) => running),
+  ]
+  const ended = stages.filter(stage => stage.done === stage.tasks).length
+  const parts = [`${done} of ${counted(tasks, 'task')}`]
+  if (stages.length > 1) parts.push(`stage ${Math.min(ended + 1, stages.length)} of ${stages.length}`)
+  if (running > 0) parts.push(`${running} running on ${counted(executors, 'peer')}`)
+  if (retried > 0) parts.push(`${retried} again`)
+  parts.push(humanMs(elapsedMs))
+  return { part: tasks === 0 ? 0 : done / tasks, words: parts.join(', ') }
+}
