@@ -1,0 +1,63 @@
+import { Command } from 'commander'
+import type { InstallOptions } from '../notebook/kernel-spec.ts'
+import type { NotebookOptions } from '../notebook/open-notebook.ts'
+import { settingsOf, shared, wholeNumber } from '../settings.ts'
+
+export function notebookCommand(): Command {
+  const command = new Command('notebook')
+    .description('Open JupyterLab, with cells of TypeScript on the mesh. Starts a mesh when none runs here.')
+    .argument('[file]', 'notebook to open, or to make')
+    .option('--lecture', 'copy the six notebooks of the lecture to ./lecture, and start their five peers')
+    .option('--no-browser', 'only print the address')
+    .option(
+      '--port <n>',
+      "JupyterLab's port (default: the first free one from 8888 on)",
+      wholeNumber('--port', 1, 65_535),
+    )
+  return shared(command, 'shoal notebook', 'shoal notebook flights.ipynb', 'shoal notebook --lecture').action(
+    async (file: string | undefined, options: NotebookOptions, self: Command) => {
+      const { openNotebook } = await import('../notebook/open-notebook.ts')
+      await openNotebook(file, options, settingsOf(self))
+    },
+  )
+}
+
+export function jupyterCommand(version: string): Command {
+  return new Command('jupyter')
+    .description('The kernel that runs notebooks in Jupyter and VS Code.')
+    .addHelpText('after', '\nExample:\n  $ shoal jupyter install')
+    .addCommand(installCommand())
+    .addCommand(kernelCommand(version), { hidden: true })
+}
+
+function installCommand(): Command {
+  const command = new Command('install')
+    .description(
+      'Tell Jupyter and VS Code of the kernel. With --peer and --key it always attaches to that mesh.',
+    )
+    .option(
+      '--sys-prefix <dir>',
+      "install into this Python environment (default: your own Jupyter's data folder)",
+    )
+    .option('--remove', 'remove the kernel')
+  return shared(command, 'shoal jupyter install', 'shoal jupyter install --sys-prefix .venv').action(
+    async (options: InstallOptions, self: Command) => {
+      const { install } = await import('../notebook/kernel-spec.ts')
+      await install(options, settingsOf(self))
+    },
+  )
+}
+
+/** Some frontends, such as `jupyter run`, pass their own arguments on to the kernel. */
+function kernelCommand(version: string): Command {
+  return new Command('kernel')
+    .description('Be the kernel of one notebook. Jupyter starts this.')
+    .argument('<file>', "Jupyter's connection file")
+    .argument('[ignored...]', 'what the frontend adds')
+    .allowUnknownOption()
+    .addHelpText('after', '\nExample:\n  $ shoal jupyter kernel kernel-1234.json')
+    .action(async (file: string) => {
+      const { runKernel } = await import('../notebook/kernel-process.ts')
+      await runKernel(file, version)
+    })
+}

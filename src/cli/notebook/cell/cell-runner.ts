@@ -1,0 +1,94 @@
+import { raceAbort } from '../../../base/deadline.ts'
+import { Evaluator, INTERRUPTED, type Prepared } from '../../repl/evaluator.ts'
+import { bundleOf } from '../display/bundle.ts'
+import type { Bundle } from '../display/showable.ts'
+import { captureOutput, furnishCells } from './cell-globals.ts'
+import { runShell } from './cell-shell.ts'
+import { sourceOf } from './cell-source.ts'
+import type { Cell } from './cell.ts'
+import { dotCommand } from './dot-commands.ts'
+import { NotebookMesh } from './notebook-mesh.ts'
+
+/** Runs one cell at a time in the global scope of this process, and interrupts it. */
+export class CellRunner {
+  readonly mesh = new NotebookMesh()
+  #running: { cell: Cell; evaluator: Evaluator } | undefined
+
+  start(): void {
+    furnishCells()
+    captureOutput()
+    this.mesh.start()
+  }
+
+  /** @returns the cell's value as it is shown; undefined when it has none. @throws what the cell throws */
+  async run(cell: Cell, text: string, file: string): Promise<Bundle | undefined> {
+    const evaluator = new Evaluator()
+    this.#running = { cell, evaluator }
+    try {
+      const value = await this.#valueOf(cell, evaluator, text, file)
+      cell.signal.throwIfAborted()
+      return await raceAbort(
+        cell.within(() => shown(cell, value)),
+        cell.signal,
+      )
+    } catch (error) {
+      this.mesh.onFailure(error)
+      throw error
+    } finally {
+      this.#running = undefined
+    }
+  }
+
+  /** Jobs are cancelled, and get a moment to fail with the line that waits for them. A second interrupt does not wait. */
+  interrupt(): void {
+    const hadJobs = this.mesh.cancelJobs()
+    if (this.#running === undefined) return
+    const { cell, evaluator } = this.#running
+    evaluator.interrupt({ atOnce: !hadJobs || cell.signal.aborted })
+    cell.interrupt()
+  }
+
+  async #valueOf(cell: Cell, evaluator: Evaluator, text: string, file: string): Promise<unknown> {
+    const source = sourceOf(text, file)
+    const { signal } = cell
+    switch (source.type) {
+      case 'shell':
+        for (const command of source.commands) await runShell(command, cell)
+        return undefined
+      case 'dot':
+        return await raceAbort(
+          dotCommand(source.name).run(() => this.mesh.attach(), source.argument, signal),
+          signal,
+        )
+      case 'code':
+        // Without a mesh the code runs all the same, and fails where it reads `mesh`.
+        if (/\bmesh\b/.test(text)) await raceAbort(Promise.allSettled([this.mesh.attach()]), signal)
+        return await evaluate(cell, evaluator, source.prepared)
+    }
+  }
+}
+
+/**
+ * Runs the code in a turn of its own. When the guard ends it, its callers and all pending promise callbacks end with it, so none
+ * of them may be the kernel's.
+ */
+async function evaluate(cell: Cell, evaluator: Evaluator, prepared: Prepared): Promise<unknown> {
+  const outcome = Promise.withResolvers<unknown>()
+  const giveUp = (): void => outcome.resolve(INTERRUPTED)
+  cell.signal.addEventListener('abort', giveUp)
+  setImmediate(() => {
+    if (cell.signal.aborted) return giveUp()
+    cell.within(() => evaluator.run(prepared)).then(outcome.resolve, outcome.reject)
+    // The code has reached its first await. From here on the evaluator decides how long an interrupt waits.
+    cell.signal.removeEventListener('abort', giveUp)
+  })
+  const value = await outcome.promise
+  if (value !== INTERRUPTED) return prepared.endsInExpression ? value : undefined
+  cell.interrupt()
+  throw cell.signal.reason
+}
+
+async function shown(cell: Cell, value: unknown): Promise<Bundle | undefined> {
+  await cell.displayed()
+  return value === undefined ? undefined : await bundleOf(value, cell.signal)
+}

@@ -1,0 +1,47 @@
+import { stripVTControlCharacters } from 'node:util'
+import { ShoalError } from '../../../base/errors.ts'
+import type { Mesh } from '../../../node/index.ts'
+import { OPERATOR_COMMANDS } from '../../repl/operator-commands.ts'
+import { preformatted } from '../display/markup.ts'
+
+interface DotCommand {
+  help: string
+  /** Gives the value that the cell shows. */
+  run: (mesh: () => Promise<Mesh>, argument: string, signal: AbortSignal) => Promise<unknown>
+}
+
+const ALSO_THERE = [
+  ['!command', 'A line of the shell: !shoal fs ls /'],
+  ['mesh', 'Datasets and files: mesh.range(100), mesh.textFile(path), mesh.fs.ls(path)'],
+  ['plot', "A chart: plot(rows, { x: 'year', y: 'price' })"],
+  ['display', 'Shows a value in the middle of a cell: display(rows)'],
+  ['html', 'Your own HTML: html`<b>${name}</b>`'],
+  ['clear', 'Lets the next output replace what the cell has shown: clear()'],
+] as const
+
+const DOT_COMMANDS: ReadonlyMap<string, DotCommand> = new Map([
+  ...Object.entries(OPERATOR_COMMANDS).map(([name, { help, run }]): [string, DotCommand] => [
+    name,
+    {
+      help,
+      run: async (mesh, argument, signal) =>
+        preformatted(stripVTControlCharacters(await run(await mesh(), argument, signal))),
+    },
+  ]),
+  ['help', { help: 'This list', run: async () => preformatted(helpText()) }],
+])
+
+export const DOT_NAMES: readonly string[] = [...DOT_COMMANDS.keys()].map(name => `.${name}`)
+
+/** @throws SYNTAX_ERROR */
+export function dotCommand(name: string): DotCommand {
+  const command = DOT_COMMANDS.get(name)
+  if (command !== undefined) return command
+  const reason = `there is no command .${name}, and a cell cannot continue the one before. There are ${DOT_NAMES.join(', ')}`
+  throw new ShoalError('SYNTAX_ERROR', { file: 'cell', reason }, reason)
+}
+
+function helpText(): string {
+  const commands = [...DOT_COMMANDS].map(([name, { help }]) => [`.${name}`, help] as const)
+  return [...commands, ...ALSO_THERE].map(([name, help]) => `${name.padEnd(10)}${help}`).join('\n')
+}

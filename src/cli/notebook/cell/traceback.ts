@@ -1,0 +1,65 @@
+import { inspect } from 'node:util'
+import { hasCode, ShoalError } from '../../../base/errors.ts'
+import { colors } from '../../terminal.ts'
+import { shortened } from '../display/showable.ts'
+
+/** An error as Jupyter's messages have it. */
+export interface Failure {
+  ename: string
+  evalue: string
+  traceback: string[]
+}
+
+type CodeOf = (count: number) => string | undefined
+
+const FRAMES_MAX = 6
+const MESSAGE_CHARS_MAX = 10_000
+const LINE_CHARS_MAX = 200
+const OWN_SOURCES = new URL('../../../', import.meta.url).href
+/** All frontends draw the colours of errors. */
+const { red, dim } = colors.createColors(true)
+
+/** The name under which a cell stands in stacks and plans. */
+export function cellName(count: number): string {
+  return `In[${count}]`
+}
+
+/** Name and message, where a task failed, and then the lines of cells that led there, each with its text. */
+export function failureOf(error: unknown, codeOf: CodeOf): Failure {
+  const { ename, evalue } = headOf(error)
+  const traceback = [`${red(ename)}: ${evalue}`]
+  if (hasCode(error, 'TASK_FAILED')) {
+    const { peer, peerName = peer, stage, partition } = error.details
+    traceback.push(dim(`  on peer ${peerName}, stage ${stage}, partition ${partition}`))
+  }
+  if (error instanceof Error) traceback.push(...placesOf(error, codeOf))
+  // Shoal's messages tell their causes themselves.
+  if (error instanceof Error && !(error instanceof ShoalError) && error.cause !== undefined)
+    traceback.push(`caused by: ${headOf(error.cause).evalue}`)
+  const missing = /^Cannot find package '([\w@/.-]+)'/.exec(evalue)?.[1]
+  if (missing !== undefined)
+    traceback.push(`Run \`!npm install ${missing}\` in a cell, then restart the kernel.`)
+  return { ename, evalue, traceback }
+}
+
+/** Code may throw anything, and may give an error any name and message. */
+function headOf(error: unknown): Omit<Failure, 'traceback'> {
+  const text = (value: unknown): string =>
+    shortened(typeof value === 'string' ? value : inspect(value, { customInspect: false }), MESSAGE_CHARS_MAX)
+  if (!(error instanceof Error)) return { ename: 'Error', evalue: text(error) }
+  return { ename: text(error instanceof ShoalError ? error.code : error.name), evalue: text(error.message) }
+}
+
+/** The frames in cells, and in the user's own modules. */
+function placesOf({ stack }: Error, codeOf: CodeOf): string[] {
+  const places = new Set<string>()
+  for (const [, file = '', count, line] of String(stack).matchAll(
+    /^ +at .*?(In\[(\d+)\]|file:\S+?):(\d+)/gm,
+  )) {
+    const text = codeOf(Number(count))?.split('\n')[Number(line) - 1]?.trim() ?? ''
+    if (text !== '') places.add(`  ${file}, line ${line}:  ${shortened(text, LINE_CHARS_MAX)}`)
+    else if (count === undefined && !file.startsWith(OWN_SOURCES) && !file.includes('/node_modules/'))
+      places.add(`  ${file}, line ${line}`)
+  }
+  return [...places].slice(0, FRAMES_MAX)
+}

@@ -1,0 +1,57 @@
+import { inspect, stripVTControlCharacters } from 'node:util'
+import { ShoalError } from '../../../base/errors.ts'
+import { Mesh } from '../../../node/index.ts'
+import { RDD } from '../../../rdd/client.ts'
+import { describeReport } from '../../mesh-status.ts'
+import { humanBytes } from '../../units.ts'
+import { NOTEBOOK } from '../config.ts'
+import { preformatted } from './markup.ts'
+import { isRow, isRows, rowsBundle } from './rows-table.ts'
+import { isShowable, shortened, SHOW, type Bundle } from './showable.ts'
+
+const ONLY_A_PLAN =
+  'Nothing has run: this is a plan. Call an action, such as .take(5), .count() or .collect()'
+
+/** The first bytes of each kind of picture. */
+const PICTURES = {
+  'image/png': Buffer.from('89504e470d0a1a0a', 'hex'),
+  'image/jpeg': Buffer.from('ffd8ff', 'hex'),
+}
+
+/** How a cell shows a value. It is a promise only where somebody has to be asked. */
+export function bundleOf(value: unknown, signal: AbortSignal): Bundle | Promise<Bundle> {
+  if (value instanceof Promise) return value.then(settled => bundleOf(settled, signal))
+  if (isShowable(value)) {
+    const bundle = value[SHOW]()
+    return bundle instanceof Promise ? bundle.then(checked) : checked(bundle)
+  }
+  if (value instanceof RDD) return value.explain().then(plan => preformatted(plan, ONLY_A_PLAN)[SHOW]())
+  if (value instanceof Mesh)
+    return value
+      .report({ signal })
+      .then(report => preformatted(stripVTControlCharacters(describeReport(report)))[SHOW]())
+  if (isRows(value)) return rowsBundle(value)
+  return pictureOf(value) ?? { 'text/plain': shortened(inspect(value, { depth: 4 }), NOTEBOOK.textBytesMax) }
+}
+
+function pictureOf(value: unknown): Bundle | undefined {
+  if (!(value instanceof Uint8Array)) return undefined
+  const [type] =
+    Object.entries(PICTURES).find(([, start]) => start.equals(value.subarray(0, start.length))) ?? []
+  if (type === undefined) return undefined
+  return {
+    [type]: Buffer.from(value).toString('base64'),
+    'text/plain': `a picture of ${humanBytes(value.length)}`,
+  }
+}
+
+/** Jupyter calls a notebook invalid that has any other bundle in it. */
+function checked(bundle: unknown): Bundle {
+  if (
+    isRow(bundle) &&
+    Object.entries(bundle).every(([type, data]) => typeof data === 'string' || type.endsWith('json'))
+  )
+    return bundle
+  const reason = "it must give texts by MIME type, such as { 'text/html': '<b>bold</b>' }"
+  throw new ShoalError('VALUE_REFUSED', { value: 'Jupyter.display', reason }, `Jupyter.display: ${reason}`)
+}

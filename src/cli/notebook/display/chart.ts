@@ -1,0 +1,47 @@
+/** A chart as plain data: what `plot` makes of rows, and what is drawn as Vega-Lite and as SVG. */
+export interface Chart {
+  mark: Mark
+  title: string | undefined
+  /** Of the area between the axes, in pixels. */
+  width: number
+  height: number
+  x: Axis
+  y: Axis
+  /** The names in the legend. A chart without one has a single empty name. */
+  series: readonly string[]
+  points: readonly Point[]
+}
+
+export const MARKS = ['line', 'point', 'bar', 'area'] as const
+export type Mark = (typeof MARKS)[number]
+
+export interface Axis {
+  title: string
+  /** On `time`, values are milliseconds since 1970. On `labels` they are texts, in the order in which they come. */
+  scale: 'linear' | 'log' | 'time' | 'labels'
+}
+
+export interface Point {
+  x: number | string
+  y: number
+  series: string
+}
+
+/** Hues that are a golden angle apart stay distinct, however many there are. */
+export function colorOf(series: number): string {
+  return `hsl(${Math.round(210 + series * 137.5) % 360},55%,${series < 8 ? 48 : series < 16 ? 70 : 30}%)`
+}
+
+export function hasLegend({ series }: Chart): boolean {
+  return series.some(name => name !== '')
+}
+
+/** Labels that would run into each other are set at a slant. */
+export function hasSlantedLabels({ x, points, width }: Chart): boolean {
+  const labels = new Set(points.map(point => String(point.x)))
+  return (
+    x.scale === 'labels' && labels.values().some(label => label.length * CHAR_PIXELS > width / labels.size)
+  )
+}
+
+export const CHAR_PIXELS = 6.5

@@ -1,0 +1,65 @@
+import { SHOW, type Bundle, type Showable } from './showable.ts'
+
+/** HTML or SVG. Whatever else goes into it is escaped, so that the text of rows stays text. */
+export class Markup implements Showable {
+  readonly text: string
+
+  constructor(text: string) {
+    this.text = text
+  }
+
+  [SHOW](): Bundle {
+    return { 'text/html': this.text, 'text/plain': this.text }
+  }
+}
+
+/** Without these classes Jupyter sets what stands between two dollar signs as a formula. */
+export const NO_FORMULAS = 'tex2jax_ignore mathjax_ignore'
+
+/**
+ * HTML to show: html`<b>${name}</b>`. Values are escaped unless `html` has made them, and arrays are joined.
+ * Called with a string, it takes that as it is.
+ */
+export function html(parts: TemplateStringsArray | string, ...values: unknown[]): Markup {
+  return new Markup(
+    typeof parts === 'string'
+      ? parts
+      : String.raw({ raw: parts.map((part, i) => part ?? parts.raw[i]) }, ...values.map(inserted)),
+  )
+}
+
+export function element(
+  name: string,
+  attributes: Record<string, string | number>,
+  ...children: unknown[]
+): Markup {
+  const pairs = Object.entries(attributes).map(([key, value]) => ` ${key}="${inserted(value)}"`)
+  return new Markup(`<${name}${pairs.join('')}>${inserted(children)}</${name}>`)
+}
+
+/** Text whose columns must stay aligned: it scrolls, where plain text would wrap. */
+export function preformatted(text: string, caption?: string): Showable {
+  const box = element('pre', { style: 'white-space:pre;overflow:auto;max-height:40em;margin:0' }, text)
+  const captions = caption === undefined ? [] : [caption]
+  return {
+    [SHOW]: () => ({
+      'text/plain': [...captions, text].join('\n'),
+      'text/html': inserted([captions.map(remark), box]),
+    }),
+  }
+}
+
+export function remark(text: string): Markup {
+  return element('p', {}, element('em', {}, text))
+}
+
+function inserted(value: unknown): string {
+  if (value instanceof Markup) return value.text
+  if (Array.isArray(value)) return value.map(inserted).join('')
+  return (
+    String(value)
+      .replaceAll(/[&<>"']/g, char => `&#${char.charCodeAt(0)};`)
+      // An SVG with a control character in it is not drawn at all.
+      .replaceAll(/[^\P{Cc}\t\n\r]/gu, '\ufffd')
+  )
+}

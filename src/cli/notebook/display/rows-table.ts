@@ -1,0 +1,87 @@
+import { inspect } from 'node:util'
+import { counted } from '../../units.ts'
+import { NOTEBOOK } from '../config.ts'
+import { element, NO_FORMULAS, remark, type Markup } from './markup.ts'
+import { shortened, type Bundle } from './showable.ts'
+
+type Row = Record<string, unknown>
+
+interface TableOptions {
+  /** @default the keys of the rows that are shown */
+  columns?: readonly string[] | undefined
+  /** What to say when rows are left out. @default how many they are */
+  moreRows?: string
+}
+
+export function isRow(value: unknown): value is Row {
+  if (typeof value !== 'object' || value === null) return false
+  const prototype: unknown = Object.getPrototypeOf(value)
+  return prototype === Object.prototype || prototype === null
+}
+
+/** True for an array that begins with plain objects, as far as a table shows it. */
+export function isRows(value: unknown): value is Row[] {
+  if (!Array.isArray(value)) return false
+  const first: unknown[] = Array.from(value.slice(0, NOTEBOOK.tableRowsMax))
+  return first.every(isRow) && first.some(row => Object.keys(row).length > 0)
+}
+
+/** The first rows as a table, in HTML and as text, with a note of what is left out. */
+export function rowsBundle(all: readonly Row[], options: TableOptions = {}): Bundle {
+  const rows = all.slice(0, NOTEBOOK.tableRowsMax)
+  const names = options.columns ?? [...new Set(rows.flatMap(row => Object.keys(row)))]
+  const columns = names.slice(0, NOTEBOOK.tableColumnsMax).map(name => columnOf(name, rows))
+  const notes = [
+    ...(rows.length === 0 ? ['no rows'] : []),
+    ...(all.length > rows.length ? [options.moreRows ?? counted(all.length - rows.length, 'more row')] : []),
+    ...(names.length > columns.length ? [counted(names.length - columns.length, 'more column')] : []),
+  ]
+  const htmlLine = (tag: string, line: number): Markup =>
+    element(
+      'tr',
+      {},
+      columns.map(({ texts, side }) => element(tag, { style: `text-align:${side}` }, texts[line])),
+    )
+  const textLine = (line: number): string =>
+    columns
+      .map(({ texts, side, width }) => texts[line]?.[side === 'right' ? 'padStart' : 'padEnd'](width))
+      .join('  ')
+      .trimEnd()
+  const table = element(
+    'table',
+    {},
+    element('thead', {}, htmlLine('th', 0)),
+    element(
+      'tbody',
+      {},
+      rows.map((_, i) => htmlLine('td', i + 1)),
+    ),
+  )
+  return {
+    'text/html': element('div', { class: NO_FORMULAS }, table, notes.map(remark)).text,
+    'text/plain': [textLine(0), ...rows.map((_, i) => textLine(i + 1)), ...notes].join('\n'),
+  }
+}
+
+/** The first text is the column's name. */
+function columnOf(
+  name: string,
+  rows: readonly Row[],
+): { texts: string[]; side: 'left' | 'right'; width: number } {
+  const values = rows.map(row => (Object.hasOwn(row, name) ? row[name] : undefined))
+  const isNumeric = values.every(
+    value => value == null || typeof value === 'number' || typeof value === 'bigint',
+  )
+  const texts = [name, ...values].map(value =>
+    shortened(textOf(value), NOTEBOOK.tableCharsMax).replaceAll(/\r?\n/g, '↵'),
+  )
+  return { texts, side: isNumeric ? 'right' : 'left', width: Math.max(...texts.map(text => text.length)) }
+}
+
+/** A value as a table or a label has it. */
+export function textOf(value: unknown): string {
+  if (value === undefined) return ''
+  if (typeof value === 'string' || typeof value === 'bigint') return String(value)
+  if (value instanceof Date) return inspect(value).replace('T00:00:00.000Z', '')
+  return inspect(value, { breakLength: Infinity, compact: true })
+}

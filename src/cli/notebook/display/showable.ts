@@ -1,0 +1,17 @@
+/** One value by MIME type. A frontend shows the richest type that it knows. */
+export type Bundle = Record<string, unknown>
+
+/** An object with this method says itself how it is shown. Deno's kernel has the same one, so packages know it. */
+export const SHOW: unique symbol = Symbol.for('Jupyter.display')
+
+export interface Showable {
+  [SHOW](): Bundle | Promise<Bundle>
+}
+
+export function isShowable(value: unknown): value is Showable {
+  return typeof value === 'object' && value !== null && SHOW in value && typeof value[SHOW] === 'function'
+}
+
+export function shortened(text: string, charsMax: number): string {
+  return text.length <= charsMax ? text : `${text.slice(0, charsMax).replace(/[\ud800-\udbff]$/, '')}…`
+}

@@ -1,0 +1,21 @@
+import { getHeapStatistics, setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
+
+const IDLE_MS = 5_000
+/** A larger heap holds the user's data. Collecting it would delay the next cell. */
+const HEAP_BYTES_MAX = 256 * 2 ** 20
+
+/**
+ * Gives memory back to the system when nothing has run for a while. People leave many notebooks open, and V8 keeps what
+ * loading and the last cell took.
+ * @returns the timer, to be refreshed after each cell
+ */
+export function shrinkWhenIdle(isIdle: () => boolean): NodeJS.Timeout {
+  return setTimeout(() => {
+    if (!isIdle() || getHeapStatistics().used_heap_size > HEAP_BYTES_MAX) return
+    // Only this one context gets the function: in others a user's `gc` would count as a global of the language.
+    setFlagsFromString('--expose-gc')
+    runInNewContext("gc({ type: 'major', flavor: 'last-resort' })")
+    setFlagsFromString('--no-expose-gc')
+  }, IDLE_MS).unref()
+}

@@ -1,0 +1,14 @@
+import { openChannels } from './channels.ts'
+import { readConnection } from './protocol/connection-file.ts'
+
+/** `shoal jupyter kernel`. It never returns: the kernel ends the process when Jupyter asks for that, or is gone. */
+export async function runKernel(connectionFile: string, version: string): Promise<never> {
+  // The parent may die while datasets are loaded, which takes most of the start.
+  const parentPid = process.ppid
+  const connection = await readConnection(connectionFile)
+  const { Kernel } = await import('./kernel.ts')
+  const kernel = new Kernel(version)
+  await openChannels({ connection, parentPid }, kernel)
+  kernel.start()
+  return await new Promise<never>(() => {})
+}

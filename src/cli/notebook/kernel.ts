@@ -1,0 +1,160 @@
+import { z } from 'zod'
+import { sleep } from '../../base/deadline.ts'
+import { CellQueue, tellState } from './cell-queue.ts'
+import { Cell } from './cell/cell.ts'
+import { CellRunner } from './cell/cell-runner.ts'
+import { completenessOf, isCode } from './cell/cell-source.ts'
+import { cellName, failureOf, type Failure } from './cell/traceback.ts'
+import type { Request } from './channels.ts'
+import { NOTEBOOK } from './config.ts'
+import { TypingHelp } from './help/typing-help.ts'
+import { History } from './history.ts'
+import { shrinkWhenIdle } from './idle-memory.ts'
+import { PROTOCOL_VERSION, type Content } from './protocol/wire.ts'
+
+const execution = z.object({
+  code: z.string(),
+  silent: z.boolean().nullish(),
+  store_history: z.boolean().nullish(),
+})
+const typing = z.object({ code: z.string(), cursor_pos: z.int().min(0).default(0) })
+
+/** How long the last reply may take on its way through the guard. */
+const LAST_REPLY_MS = 100
+
+/** Answers the requests of Jupyter's protocol. Cells wait for each other; everything else is answered while one awaits. */
+export class Kernel {
+  readonly #version: string
+  readonly #queue = new CellQueue(request => this.#execute(request))
+  readonly #runner = new CellRunner()
+  readonly #history = new History()
+  readonly #help = new TypingHelp(() => this.#runner.mesh.attached)
+  readonly #idle = shrinkWhenIdle(() => this.#queue.running === undefined)
+
+  constructor(version: string) {
+    this.#version = version
+  }
+
+  /** Gives this process to the cells: its globals, its output, and the errors that nobody catches. */
+  start(): void {
+    this.#runner.start()
+    const onStray = (error: unknown): void =>
+      Cell.current()?.output.write('stderr', `${this.#failure(error).traceback.join('\n')}\n`)
+    process.removeAllListeners('uncaughtException')
+    process.on('uncaughtException', onStray)
+    process.on('unhandledRejection', onStray)
+    process.on('SIGINT', () => this.#interrupt())
+  }
+
+  onRequest(request: Request): void {
+    if (request.type === 'execute_request') this.#queue.add(request)
+    else void this.#answer(request)
+  }
+
+  onOrphaned(): void {
+    void this.#exit()
+  }
+
+  async #execute({ content, publish }: Request): Promise<Content> {
+    const cell = new Cell(content['silent'] === true ? undefined : publish)
+    try {
+      const { code, silent, store_history } = execution.parse(content)
+      const isCounted = silent !== true && store_history !== false
+      if (isCounted) this.#history.add(code)
+      const execution_count = this.#history.count
+      cell.output.publish('execute_input', { code, execution_count })
+      const data = await this.#runner.run(cell, code, cellName(isCounted ? execution_count : 0))
+      if (data !== undefined) cell.output.result(data, execution_count)
+      if (isCode(code)) this.#help.learn(code)
+      return { status: 'ok', execution_count, payload: [], user_expressions: {} }
+    } catch (error) {
+      const failure = this.#failure(error)
+      cell.output.publish('error', { ...failure })
+      return { status: 'error', execution_count: this.#history.count, ...failure }
+    } finally {
+      cell.end()
+      this.#idle.refresh()
+    }
+  }
+
+  async #answer(request: Request): Promise<void> {
+    tellState(request, 'busy')
+    try {
+      const answer = await this.#answerTo(request)
+      if (answer !== undefined) request.reply({ status: 'ok', ...answer })
+    } catch (error) {
+      request.reply({ status: 'error', ...this.#failure(error) })
+    }
+    tellState(request, 'idle')
+    // Frontends show the last state that they have heard of, whoever asked.
+    if (this.#queue.running !== undefined) tellState(this.#queue.running, 'busy')
+  }
+
+  async #answerTo({ type, content, publish }: Request): Promise<Content | undefined> {
+    switch (type) {
+      case 'kernel_info_request':
+        return kernelInfo(this.#version)
+      case 'is_complete_request':
+        return completenessOf(typing.parse(content).code)
+      case 'complete_request':
+        return await this.#help.complete(typing.parse(content))
+      case 'inspect_request':
+        return await this.#help.inspect(typing.parse(content))
+      case 'history_request':
+        return { history: this.#history.find(content) }
+      case 'comm_info_request':
+        return { comms: {} }
+      case 'comm_open':
+        // There are no widgets. The frontend would wait for them.
+        publish('comm_close', { comm_id: content['comm_id'], data: {} })
+        return undefined
+      case 'interrupt_request':
+        this.#interrupt()
+        return {}
+      case 'shutdown_request':
+        void this.#exit()
+        return { restart: content['restart'] === true }
+      default:
+        return undefined
+    }
+  }
+
+  #failure(error: unknown): Failure {
+    return failureOf(error, count => this.#history.codeOf(count))
+  }
+
+  #interrupt(): void {
+    this.#queue.abortWaiting()
+    this.#runner.interrupt()
+  }
+
+  async #exit(): Promise<void> {
+    this.#interrupt()
+    this.#help[Symbol.dispose]()
+    await Promise.race([
+      Promise.allSettled([this.#runner.mesh.close(), sleep(LAST_REPLY_MS)]),
+      sleep(NOTEBOOK.shutdownMs),
+    ])
+    process.exit(0)
+  }
+}
+
+function kernelInfo(version: string): Content {
+  return {
+    protocol_version: PROTOCOL_VERSION,
+    implementation: 'shoal',
+    implementation_version: version,
+    language_info: {
+      name: 'typescript',
+      // Node strips the types, so its version says what a cell may use.
+      version: process.versions.node,
+      mimetype: 'text/typescript',
+      file_extension: '.ts',
+      codemirror_mode: 'typescript',
+      pygments_lexer: 'typescript',
+    },
+    banner: `Shoal ${version}: TypeScript on a mesh. Try \`await mesh.range(100).sum()\`, or \`.help\`.`,
+    help_links: [],
+    debugger: false,
+  }
+}
