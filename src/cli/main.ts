@@ -10,6 +10,7 @@ import { drainCommand, forgetCommand, weighCommand } from './commands/drain.ts'
 import { fsCommand } from './commands/fs.ts'
 import { keyCommand } from './commands/key.ts'
 import { leaderCommand } from './commands/leader.ts'
+import { jupyterCommand, notebookCommand } from './commands/notebook.ts'
 import { openCommand, tokenCommand } from './commands/open.ts'
 import { startCommand, stopCommand } from './commands/one-peer.ts'
 import { logsCommand } from './commands/logs.ts'
@@ -90,6 +91,8 @@ export function program(): Command {
     fsCommand(),
     runCommand(),
     replCommand(),
+    notebookCommand(),
+    jupyterCommand(version),
     jobsCommand(),
     jobCommand(),
     cancelCommand(),

@@ -84,8 +84,14 @@ const FLOORS: Record<string, Record<string, string>[]> = {
   ],
   'src/cli': [
     { commands: '*' },
-    { repl: 'repl' },
+    { notebook: 'kernel-process kernel-spec open-notebook' },
+    { repl: 'repl completion evaluator operator-commands snippet' },
     { chaos: 'run-chaos check-history names', files: '*', job: '*', log: '*' },
+  ],
+  'src/cli/notebook': [
+    { help: 'typing-help' },
+    { cell: 'cell cell-runner cell-source dot-commands traceback' },
+    { display: 'bundle markup plot rows-table showable', protocol: '*' },
   ],
   'src/cli/commands': [{ fs: '*' }],
 }
