@@ -55,6 +55,7 @@ import type { PeerTransport } from './net/index.ts'
 import { outputHandler } from './log/output-commits.ts'
 import { storePart } from './executor/part-storage.ts'
 import { SessionSweeper } from './leader/session-sweeper.ts'
+import { METERS, PeerMeter } from './peer-meter.ts'
 import type { PeerOptions } from './peer-options.ts'
 import { PeerReporter } from './status/peer-reporter.ts'
 import { statusOf } from './status/peer-status.ts'
@@ -271,6 +272,7 @@ class RunningPeer implements Peer {
       log: log.child({ part: 'drain' }),
     })
     this.mesh = new Mesh(this.#access(), log)
+    METERS.set(this.mesh, new PeerMeter({ transport, meshLog, executor: this.#executor, events, directory }))
     this.#sessions = new SessionSweeper({
       files: this.mesh.fs,
       knows: session => this.#jobs.leading?.knowsSession(session),

@@ -51,6 +51,7 @@ import { shortened } from './shorten-error.ts'
 import { ShuffleExchange } from './shuffle-exchange.ts'
 import { TakenTasks } from './taken-tasks.ts'
 import type { Place, RunningTask, TaskHosts, WorkerUsage } from './task-host.ts'
+import type { TaskTally } from './task-tally.ts'
 import { TaskOutputSender } from './task-output-sender.ts'
 import { TaskParts } from './task-parts.ts'
 import { TaskReports } from './task-reports.ts'
@@ -390,6 +391,10 @@ export class Executor {
   /** What its workers take beside this process. */
   get workerUsage(): WorkerUsage {
     return this.#pool.usage
+  }
+
+  get tally(): Readonly<TaskTally> {
+    return this.#pool.tally
   }
 
   /** Tasks that were taken on and have not ended. */

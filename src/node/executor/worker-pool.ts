@@ -4,6 +4,7 @@ import type { SharedBroadcast } from '../broadcast/index.ts'
 import { EXECUTOR } from '../config.ts'
 import { PoolMachine, type PoolEffect, type PoolEvent } from './pool.machine.ts'
 import type { Place, RunningTask, TaskHost, TaskHosts, WorkerUsage } from './task-host.ts'
+import { TaskTally } from './task-tally.ts'
 import type { CachedPartition } from './worker/partition-cache.ts'
 
 /** How a task ended, that its worker died under it, or that it was called back before a worker began it. */
@@ -43,6 +44,7 @@ interface Seat {
  * replaced. Which of them runs what is decided by `PoolMachine`.
  */
 export class WorkerPool {
+  readonly tally = new TaskTally()
   readonly #machine: PoolMachine<Pooled>
   readonly #hosts: TaskHosts
   readonly #log: Logger
@@ -82,6 +84,7 @@ export class WorkerPool {
     place: Place = 'any',
   ): Promise<PoolOutcome> {
     const done = Promise.withResolvers<PoolOutcome>()
+    void done.promise.then(outcome => this.tally.add(outcome))
     const pooled = {
       task,
       plan,
@@ -240,6 +243,7 @@ export class WorkerPool {
         onExit: (begun, error) => {
           clearTimeout(this.#seat(worker).limit?.timer)
           this.#seats.delete(worker)
+          this.tally.workerExits += 1
           const level = this.#machine.running(worker) === undefined ? 'debug' : 'warn'
           if (!this.#isClosed) this.#log[level]({ workers: this.#seats.size, error }, 'a worker ended')
           this.#step({ type: 'exited', worker, begun, error })

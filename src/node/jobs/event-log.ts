@@ -53,6 +53,7 @@ export class EventLog implements AsyncDisposable {
   #timer: NodeJS.Timeout | undefined
   #failing = false
   #closing = false
+  onAppend: ((event: JobEvent) => void) | undefined
 
   private constructor(options: { directory: string; log: Logger }) {
     this.#directory = options.directory
@@ -91,6 +92,7 @@ export class EventLog implements AsyncDisposable {
         this.#open.set(event.jobId, job)
       }
       job.events.push(event)
+      this.onAppend?.(event)
       job.isLed = true
       job.ended = event.type === 'job-ended'
     }

@@ -3,6 +3,7 @@ import { pack, raceAbort, ShoalError, unpack } from '../../base/index.ts'
 import type { Handler, MessageType, PeerId, Reply } from '../../base/index.ts'
 import { discard } from './body-streams.ts'
 import type { ChannelReply } from './outbound-requests.ts'
+import { watchedBody, type RequestWatch, type RequestWatcher } from './request-watch.ts'
 
 /** A request as it came from the wire: nothing of it has been checked but the sender's identity. */
 export interface RawRequest {
@@ -45,6 +46,7 @@ export class Dispatcher {
   readonly #starting: StartingLimits
   #isComplete: boolean
   #waiting = 0
+  watcher: RequestWatcher | undefined
 
   /** @param handlersFollow requests of unknown types wait, within bounds, until `complete` is called */
   constructor(handlersFollow = false, starting: StartingLimits = STARTING) {
@@ -106,7 +108,8 @@ export class Dispatcher {
         `client ${request.from} may not send ${request.type}: only peers of the mesh may`,
       )
     }
-    return entry.run(request)
+    const watch = this.watcher?.(request.type)
+    return watch === undefined ? entry.run(request) : runWatched(entry, request, watch)
   }
 
   async #untilComplete(signal: AbortSignal): Promise<void> {
@@ -121,6 +124,24 @@ export class Dispatcher {
     } finally {
       this.#waiting--
     }
+  }
+}
+
+async function runWatched(entry: Entry, request: RawRequest, watch: RequestWatch): Promise<RawAnswer> {
+  try {
+    const body = watchedBody(request.body, bytes => watch.onBytes('in', bytes))
+    const answer = await entry.run({ ...request, body })
+    if (answer.body === undefined) watch.onEnd()
+    else
+      answer.body = watchedBody(
+        answer.body,
+        bytes => watch.onBytes('out', bytes),
+        error => watch.onEnd(error),
+      )
+    return answer
+  } catch (error) {
+    watch.onEnd(error)
+    throw error
   }
 }
 

@@ -1,0 +1,96 @@
+import { Counter, Histogram, type Registry } from 'prom-client'
+import { toWire } from '../../base/index.ts'
+import type { JobEvent, RequestWatcher } from '../../node/index.ts'
+
+/** Series that count things as they happen. They begin at 0 where they can, so that `rate` sees the first one. */
+
+const SECONDS = [0.002, 0.01, 0.05, 0.25, 1, 5, 30, 120, 600, 3_600]
+
+/** The messages that carry data, and the kind of it. */
+const KINDS: Readonly<Record<string, string>> = {
+  'dht.file.put': 'file',
+  'dht.file.append': 'file',
+  'dht.file.get': 'file',
+  'dht.block.write': 'block',
+  'dht.block.read': 'block',
+  'rdd.shuffle.fetch': 'shuffle',
+  'rdd.cache.fetch': 'kept',
+  'rdd.cache.copy': 'kept',
+  'rdd.result.fetch': 'result',
+  'node.broadcast.put': 'broadcast',
+  'node.broadcast.fetch': 'broadcast',
+  'gossip.raft.snapshot': 'log',
+}
+
+export function countRequests(registry: Registry): RequestWatcher {
+  const registers = [registry]
+  const operations = new Counter({
+    name: 'shoal_file_operations_total',
+    help: 'Operations on files that this peer answered; the outcome is ok or the code of the error.',
+    labelNames: ['operation', 'outcome'],
+    registers,
+  })
+  const durations = new Histogram({
+    name: 'shoal_file_operation_duration_seconds',
+    help: 'Time from the request of an operation on files to its last byte.',
+    labelNames: ['operation'],
+    buckets: SECONDS,
+    registers,
+  })
+  const served = new Counter({
+    name: 'shoal_served_bytes_total',
+    help: 'Bytes of data in the requests that this peer answered, and in its replies.',
+    labelNames: ['kind', 'direction'],
+    registers,
+  })
+  for (const operation of ['put', 'get']) {
+    operations.inc({ operation, outcome: 'ok' }, 0)
+    durations.zero({ operation })
+  }
+  for (const kind of Object.values(KINDS))
+    for (const direction of ['in', 'out']) served.inc({ kind, direction }, 0)
+  return type => {
+    const kind = KINDS[type]
+    const [, operation] = /^dht\.(?:file|namespace)\.(.+)/.exec(type) ?? []
+    if (kind === undefined && operation === undefined) return undefined
+    const startMs = performance.now()
+    return {
+      onBytes(direction, bytes) {
+        if (kind !== undefined) served.inc({ kind, direction }, bytes)
+      },
+      onEnd(error) {
+        if (operation === undefined) return
+        operations.inc({ operation, outcome: error === undefined ? 'ok' : toWire(error).code })
+        durations.observe({ operation }, (performance.now() - startMs) / 1000)
+      },
+    }
+  }
+}
+
+export function countJobs(registry: Registry): (event: JobEvent) => void {
+  const registers = [registry]
+  const jobs = new Counter({
+    name: 'shoal_jobs_total',
+    help: 'Jobs that ended while this peer led.',
+    labelNames: ['outcome'],
+    registers,
+  })
+  const durations = new Histogram({
+    name: 'shoal_job_duration_seconds',
+    help: 'Time that jobs took under this leader.',
+    buckets: SECONDS,
+    registers,
+  })
+  const retries = new Counter({
+    name: 'shoal_task_retries_total',
+    help: 'Attempts beyond the first of their task, in jobs that ended while this peer led.',
+    registers,
+  })
+  for (const outcome of ['done', 'failed', 'cancelled']) jobs.inc({ outcome }, 0)
+  return event => {
+    if (event.type !== 'job-ended') return
+    jobs.inc({ outcome: event.status })
+    durations.observe(event.durationMs / 1000)
+    retries.inc(event.retried)
+  }
+}

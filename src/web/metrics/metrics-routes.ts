@@ -1,0 +1,49 @@
+import { Counter, Gauge, Registry } from 'prom-client'
+import { METERS, type MeterReading } from '../../node/index.ts'
+import type { Route, RouteParts } from '../route.ts'
+import { countJobs, countRequests } from './counted-series.ts'
+import { READ_SERIES } from './read-series.ts'
+
+/** `/metrics`, for Prometheus. A peer tells what it knows itself, so it answers also while others hang or nobody leads. */
+export function metricsRoutes({ mesh }: RouteParts): Route[] {
+  const meter = METERS.get(mesh)
+  if (meter === undefined) return []
+  const counted = new Registry()
+  meter.watch(countRequests(counted), countJobs(counted))
+  return [
+    {
+      method: 'GET',
+      path: '/metrics',
+      answer: async ({ signal }) => {
+        const all = Registry.merge([registryOf(await meter.read(signal)), counted])
+        return { headers: { 'content-type': all.contentType }, body: await all.metrics() }
+      },
+    },
+  ]
+}
+
+/** Each scrape has its own, so that two at a time do not mix their values. */
+function registryOf(reading: MeterReading): Registry {
+  const registry = new Registry()
+  const registers = [registry]
+  const { name: peer, meshId: mesh, version } = reading.status
+  const labelNames = ['peer', 'mesh', 'version']
+  new Gauge({ name: 'shoal_info', help: 'Always 1; the labels name this peer.', labelNames, registers }).set(
+    { peer, mesh, version },
+    1,
+  )
+  for (const [name, series] of Object.entries(READ_SERIES)) {
+    const options = {
+      name,
+      help: series.help,
+      labelNames: 'label' in series ? [series.label] : [],
+      registers,
+    }
+    const metric = name.endsWith('_total') ? new Counter(options) : new Gauge(options)
+    if ('label' in series) {
+      for (const [key, value] of Object.entries(series.read(reading)))
+        metric.inc({ [series.label]: key }, value)
+    } else metric.inc(Number(series.read(reading)))
+  }
+  return registry
+}
