@@ -1,7 +1,9 @@
+import { resolve } from 'node:path'
 import { ShoalError } from '../base/errors.ts'
 import { findMesh } from '../node/control.ts'
 import { doorTicket, doorToken } from '../web/door-token.ts'
 import { attached } from './attached.ts'
+import { writeHadoopToken } from './hadoop-token-file.ts'
 import type { Settings } from './settings.ts'
 import { note, print, printJson } from './terminal.ts'
 
@@ -36,11 +38,24 @@ export async function openPage(
 }
 
 /** `shoal token` */
-export async function showToken(settings: Settings): Promise<void> {
+export async function showToken(
+  { hadoop: file, address = [] }: { hadoop?: string; address?: string[] },
+  settings: Settings,
+): Promise<void> {
   const { meshKey } = await findMesh(placeOf(settings))
   const token = doorToken(meshKey)
-  if (settings.json) printJson({ token })
-  else print(token)
+  if (file === undefined) {
+    if (settings.json) printJson({ token })
+    else print(token)
+    return
+  }
+  const { peers } = await attached(settings, (mesh, signal) => mesh.report({ signal }))
+  const doors = peers.flatMap(({ vitals }) => vitals?.http?.split('/')[2] ?? [])
+  const addresses = [...doors, ...address]
+  await writeHadoopToken(file, token, addresses)
+  if (settings.json) printJson({ file: resolve(file), addresses })
+  else
+    print(`${resolve(file)} has the token for ${addresses.join(', ')}: name it in HADOOP_TOKEN_FILE_LOCATION`)
 }
 
 function placeOf({ peer, key }: Settings): { peer?: string; keyFile?: string } {

@@ -1,7 +1,8 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { createSecureContext } from 'node:tls'
 import { ShoalError, toWire, type Logger } from '../base/index.ts'
-import { readMeshKey, type Peer } from '../node/index.ts'
+import type { Peer } from '../node/index.ts'
 import type { Door, DoorOptions } from '../web/door.ts'
 import { parseHttpAddress } from '../web/http-address.ts'
 
@@ -39,7 +40,7 @@ export async function prepareDoor(settings: DoorSettings): Promise<PeerDoor | un
     ...(open === undefined ? {} : { open }),
     ...(httpCert === undefined || httpKey === undefined
       ? {}
-      : { tls: { cert: await readPem(httpCert), key: await readPem(httpKey) } }),
+      : { tls: await readCertificate(httpCert, httpKey) }),
   })
 }
 
@@ -70,13 +71,12 @@ class PeerDoor {
     const { openDoor } = await import('../web/door.ts')
     const file = join(data, PORT_FILE)
     const last = Number(await readFile(file, 'utf8').catch(() => ''))
-    const meshKey = await readMeshKey(data)
     const door = await openDoor({
       ...this.#options,
       hosts: [...this.#options.hosts, ...peer.addresses().map(hostOf)],
       mesh: peer.mesh,
       meshId: peer.meshId,
-      meshKey: () => meshKey,
+      meshKey: () => peer.meshKey(),
       ...(last > 0 && last < 65_536 ? { likelyPort: last } : {}),
       log: log.child({ part: 'http' }),
       signal: this.#closing.signal,
@@ -89,6 +89,17 @@ class PeerDoor {
     this.#closing.abort(new ShoalError('CANCELLED', { what: 'the door of a peer that stops' }))
     const door = await this.#opening?.catch(() => undefined)
     await door?.[Symbol.asyncDispose]()
+  }
+}
+
+async function readCertificate(certFile: string, keyFile: string): Promise<{ cert: Buffer; key: Buffer }> {
+  const pair = { cert: await readPem(certFile), key: await readPem(keyFile) }
+  try {
+    createSecureContext(pair)
+    return pair
+  } catch (error) {
+    const reason = `${certFile} and ${keyFile} are not a certificate and its key in PEM (${toWire(error).message})`
+    throw new ShoalError('CONFIG_INVALID', { option: '--http-cert', reason }, reason)
   }
 }
 

@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http'
 import { networkInterfaces } from 'node:os'
 import { doorToken, isSame, TicketTaker } from './door-token.ts'
+import { delegatedToken } from './hadoop-token.ts'
 import { hostAndPort } from './http-address.ts'
 import { text, type Answer, type Route } from './route.ts'
 
@@ -45,8 +46,9 @@ export class Admission {
   /** @returns what somebody hears who is not let in, or has to come again; undefined lets the request in */
   answer(request: IncomingMessage, url: URL, route: Route | undefined): Answer | undefined {
     const { host = '' } = request.headers
+    const refuse = route?.refusal ?? text
     if (!this.#isOurs(host)) {
-      return text(
+      return refuse(
         `This peer does not know itself as ${host}. Start it with --http-host ${host.replace(/:\d+$/, '')}, or use its address.`,
         403,
       )
@@ -54,25 +56,23 @@ export class Admission {
     if (route?.open === true) return undefined
     const welcome = this.#welcome(request, url)
     if (welcome !== undefined) return welcome
-    const changes = request.method !== 'GET' && request.method !== 'HEAD'
+    const changes = !isRead(request)
     const { origin } = request.headers
     if (changes && origin !== undefined && URL.parse(origin)?.host !== host)
-      return text('A page of another server may change nothing here.', 403)
+      return refuse('A page of another server may change nothing here.', 403)
     if (this.#hasToken(request, url)) return undefined
     if (this.#hasCookie(request)) {
       return changes && request.headers[OWN_HEADER] === undefined
-        ? text(`A request that changes something needs the token, or the header ${OWN_HEADER}.`, 403)
+        ? refuse(`A request that changes something needs the token, or the header ${OWN_HEADER}.`, 403)
         : undefined
     }
     if (!changes && this.#options.open === 'read') return undefined
-    return {
-      ...text(
-        'This needs the token of the mesh: `shoal open` opens the page with it, `shoal token` prints it.',
-        401,
-      ),
-      // Basic would make browsers ask for a password, and send it for pages of others from then on.
-      headers: { 'content-type': 'text/plain; charset=utf-8', 'www-authenticate': 'Bearer realm="shoal"' },
-    }
+    const refusal = refuse(
+      'This needs the token of the mesh: `shoal open` opens the page with it, `shoal token` prints it.',
+      401,
+    )
+    // Basic would make browsers ask for a password, and send it for pages of others from then on.
+    return { ...refusal, headers: { ...refusal.headers, 'www-authenticate': 'Bearer realm="shoal"' } }
   }
 
   /**
@@ -94,7 +94,8 @@ export class Admission {
       headers: {
         // With two slashes in front it would be an address of somebody else.
         location: `${url.pathname.replace(/^\/+/, '/')}${query}`,
-        'set-cookie': `${this.#cookie}=${this.#token}; Path=/; HttpOnly; SameSite=Strict${secure}`,
+        // A browser that comes from the page of a peer on another host would not send a strict cookie.
+        'set-cookie': `${this.#cookie}=${this.#token}; Path=/; HttpOnly; SameSite=Lax${secure}`,
       },
     }
   }
@@ -112,8 +113,8 @@ export class Admission {
       const pair = Buffer.from(given, 'base64').toString()
       return isSame(pair.slice(pair.indexOf(':') + 1), this.#token)
     }
-    const token = url.searchParams.get('token') ?? url.searchParams.get('delegation')
-    return token !== null && isSame(token, this.#token)
+    const token = url.searchParams.get('token') ?? delegatedToken(url.searchParams.get('delegation') ?? '')
+    return isSame(token, this.#token)
   }
 
   #hasCookie({ headers: { cookie = '' } }: IncomingMessage): boolean {
@@ -121,6 +122,10 @@ export class Admission {
     const own = cookie.split(/; */).find(pair => pair.startsWith(start))
     return own !== undefined && isSame(own.slice(start.length), this.#token)
   }
+}
+
+export function isRead({ method }: IncomingMessage): boolean {
+  return method === 'GET' || method === 'HEAD'
 }
 
 /** Looked up each time: a machine may get another address while the peer runs. */

@@ -13,14 +13,14 @@ export const DOOR = {
   headerBytes: 16 * 1024,
   /** How long a header may take to arrive; then the request gets status 408. */
   headerMs: 30_000,
-  /** How long a body that is wanted may stand still; then the request gets status 408. */
-  bodyIdleMs: 60_000,
+  /** How long a body that is wanted may stand still; then the request gets status 408, before the mesh gives up on it. */
+  bodyIdleMs: 55_000,
   /** How long a reader may take nothing of an answer, as a program does that works on what it has. Then it is cut off. */
   readerIdleMs: 600_000,
   /** How long an unused connection stays open for the next request. */
   keepAliveMs: 75_000,
-  /** Bytes of an unwanted body that are read and thrown away, so that the connection can be used again. */
-  dumpedBytes: 1024 * 1024,
+  /** How long the rest of an admitted visitor's unwanted body is read and thrown away; then its connection is cut. */
+  dumpMs: 30_000,
   /** Requests of one connection that wait for their answers; more get status 429. */
   requestsMax: 100,
   /** Connections of which no request was admitted yet. Another one closes the oldest of them. */
@@ -33,4 +33,15 @@ export const DOOR = {
   ticketMs: 120_000,
   /** Answers to `/readyz` are this old at most, however often it is asked. */
   readyAgeMs: 500,
+} as const
+
+export const WEBHDFS = {
+  /** Files that one door reads or writes at a time, each with up to 4 MiB under way. Another one gets a RetriableException. */
+  transfersMax: 256,
+  /** Entries in one batch of a listing, and in one piece of a whole one. */
+  listedMax: 1_000,
+  /** Smallest `blocksize`, as in HDFS: each block costs all peers memory. */
+  blockBytesMin: 2 ** 20,
+  /** Largest `blocksize`: that of a partition. */
+  blockBytesMax: 2 ** 30,
 } as const

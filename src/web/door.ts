@@ -9,12 +9,12 @@ import { createServer as createSecureServer } from 'node:https'
 import type { AddressInfo, Socket } from 'node:net'
 import { ShoalError, sleep, toWire, type Logger } from '../base/index.ts'
 import type { Mesh } from '../node/index.ts'
-import { Admission } from './admission.ts'
+import { Admission, isRead } from './admission.ts'
 import { DOOR } from './config.ts'
 import { doorTicket } from './door-token.ts'
 import { hostAndPort, type HttpAddress } from './http-address.ts'
 import { Places } from './places.ts'
-import { requestBody } from './request-body.ts'
+import { RequestBody } from './request-body.ts'
 import { json, text, type Answer, type Route } from './route.ts'
 import { Router } from './router.ts'
 import { allRoutes } from './routes.ts'
@@ -60,7 +60,7 @@ export async function openDoor(options: DoorOptions): Promise<Door> {
   const settings = {
     maxHeaderSize: DOOR.headerBytes,
     headersTimeout: DOOR.headerMs,
-    // Files take as long as they take. `requestBody` sees to those that stand still.
+    // Files take as long as they take. `RequestBody` sees to those that stand still.
     requestTimeout: 0,
     keepAliveTimeout: DOOR.keepAliveMs,
     connectionsCheckingInterval: 5_000,
@@ -82,6 +82,7 @@ export async function openDoor(options: DoorOptions): Promise<Door> {
     log.warn({ address: hostAndPort(host, port) }, 'the port for HTTP is taken; trying again')
     await sleep(DOOR.portAgainMs, { signal })
   }
+  server.on('error', error => log.warn({ error: toWire(error) }, 'a connection could not be accepted'))
   // It must not keep a process that has nothing else to do.
   server.unref()
   const { port } = server.address() as AddressInfo
@@ -121,11 +122,12 @@ async function listen(server: Server, host: string, port: number): Promise<boole
     }
   }
   server.once('error', onError)
-  server.listen({ host, port }, () => resolve(true))
+  const onListening = (): void => resolve(true)
+  server.once('listening', onListening).listen({ host, port })
   try {
     return await promise
   } finally {
-    server.off('error', onError)
+    server.off('error', onError).off('listening', onListening)
   }
 }
 
@@ -182,7 +184,10 @@ class Visitors {
   async #answer(request: IncomingMessage, response: ServerResponse, signal: AbortSignal): Promise<Answer> {
     const url = request.url?.startsWith('/') === true ? URL.parse(`http://door${request.url}`) : null
     if (url === null) return lastly(text('The request names no path.', 400))
+    if (!isDecodable(pathOf(request)))
+      return lastly(text('The path is not percent-encoded UTF-8: a % in a name is written %25.', 400))
     const found = this.#router.find(request.method ?? '', url.pathname)
+    if (isRead(request) && hasBody(request)) return lastly(text('A request that reads has no body.', 413))
     const refusal = this.#admission.answer(request, url, found?.route)
     if (refusal !== undefined) return lastly(refusal)
     if (found?.route.open !== true && !this.places.admit(request.socket))
@@ -198,15 +203,17 @@ class Visitors {
     url: URL,
     signal: AbortSignal,
   ): Promise<Answer> {
+    const body = new RequestBody(request, response, signal)
     try {
-      const body = requestBody(request, response, signal)
       const hasToken = (): boolean => this.#admission.knows(request, url)
       return await route.answer({ request, url, params, hasToken, signal, body })
     } catch (error) {
       const { code, message, details } = toWire(error)
-      const status = statusOf(error)
-      if (status === 500) this.#log.warn({ url: pathOf(request), error: toWire(error) }, 'a request failed')
-      return json({ error: { code, message, details } }, status)
+      const answer = route.failure?.(error) ?? json({ error: { code, message, details } }, statusOf(error))
+      if (body.stoodStill) return lastly({ ...answer, status: 408 })
+      if (answer.status === 500 && !signal.aborted)
+        this.#log.warn({ url: pathOf(request), error: toWire(error) }, 'a request failed')
+      return answer
     }
   }
 }
@@ -214,6 +221,19 @@ class Visitors {
 /** The connection ends with this answer. */
 function lastly(answer: Answer): Answer {
   return { ...answer, headers: { ...answer.headers, connection: 'close' } }
+}
+
+function hasBody({ headers }: IncomingMessage): boolean {
+  return headers['transfer-encoding'] !== undefined || Number(headers['content-length']) > 0
+}
+
+function isDecodable(path: string): boolean {
+  try {
+    decodeURIComponent(path)
+    return true
+  } catch {
+    return false
+  }
 }
 
 /** Without the query, which may hold the token. */

@@ -8,7 +8,7 @@ export interface HttpAddress {
 }
 
 /** Reads `10.0.0.1:4040`, `[::1]:4040`, `0.0.0.0` or `4040`. @throws CONFIG_INVALID */
-export function parseHttpAddress(text: string): HttpAddress {
+export function parseHttpAddress(text: string, option = '--http'): HttpAddress {
   const isPort = /^\d+$/.test(text)
   // Of a scheme that it does not know, URL takes neither 80 for the default nor 4040 for an address.
   const url = URL.parse(`shoal://${isPort ? `${DOOR.host}:${text}` : text}`)
@@ -16,8 +16,8 @@ export function parseHttpAddress(text: string): HttpAddress {
     const host = url.hostname.replaceAll(/[[\]]/g, '')
     return url.port === '' ? { host } : { host, port: Number(url.port) }
   }
-  const reason = `${JSON.stringify(text)} is no address such as 10.0.0.1:4040, or 0.0.0.0 for the first free port`
-  throw new ShoalError('CONFIG_INVALID', { option: '--http', reason }, `--http: ${reason}`)
+  const reason = `${JSON.stringify(text)} is no address such as 10.0.0.1:4040, with or without its port`
+  throw new ShoalError('CONFIG_INVALID', { option, reason }, `${option}: ${reason}`)
 }
 
 /** As it stands in a link: `10.0.0.1:4040`, `[::1]:4040`. */

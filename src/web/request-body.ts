@@ -4,32 +4,61 @@ import { DOOR } from './config.ts'
 
 /**
  * The body of a request. A client that asks before it sends (`Expect: 100-continue`) is told to go on when somebody begins to
- * read. @throws TIMEOUT when nothing comes for a while
+ * read. Reading throws TIMEOUT when nothing comes for a while.
  */
-export async function* requestBody(
-  request: IncomingMessage,
-  response: ServerResponse,
-  signal: AbortSignal,
-): AsyncGenerator<Uint8Array, void> {
-  if (request.headers.expect !== undefined) response.writeContinue()
-  const idle = new AbortController()
-  let isWaiting = true
-  const timer = setTimeout(() => {
-    if (isWaiting) idle.abort(stoodStill())
-  }, DOOR.bodyIdleMs)
-  try {
-    for await (const chunk of untilAborted<Uint8Array>(request, AbortSignal.any([signal, idle.signal]))) {
-      isWaiting = false
-      yield chunk
-      isWaiting = true
-      timer.refresh()
+export class RequestBody implements AsyncIterable<Uint8Array> {
+  readonly #request: IncomingMessage
+  readonly #response: ServerResponse
+  readonly #signal: AbortSignal
+  readonly #idle = new AbortController()
+
+  constructor(request: IncomingMessage, response: ServerResponse, signal: AbortSignal) {
+    this.#request = request
+    this.#response = response
+    this.#signal = signal
+  }
+
+  get stoodStill(): boolean {
+    return this.#idle.signal.aborted
+  }
+
+  async *[Symbol.asyncIterator](): AsyncGenerator<Uint8Array, void> {
+    if (this.#request.headers.expect !== undefined) this.#response.writeContinue()
+    let isWaiting = true
+    const timer = setTimeout(() => {
+      if (isWaiting) this.#idle.abort(timeout())
+    }, DOOR.bodyIdleMs)
+    // A reader that gives up must leave the connection open for the answer that says why.
+    const chunks = this.#request.iterator({ destroyOnReturn: false })
+    try {
+      for await (const chunk of untilAborted<Uint8Array>(
+        chunks,
+        AbortSignal.any([this.#signal, this.#idle.signal]),
+      )) {
+        isWaiting = false
+        yield chunk
+        isWaiting = true
+        timer.refresh()
+      }
+    } finally {
+      clearTimeout(timer)
     }
-  } finally {
-    clearTimeout(timer)
   }
 }
 
-function stoodStill(): ShoalError {
+/**
+ * Reads what is left of a body that nobody wanted, for a while: many clients look at the answer only when they have sent all, and
+ * would report a broken connection instead of the cause.
+ */
+export function dumpBody(request: IncomingMessage): void {
+  if (request.destroyed) return
+  request.on('data', () => {}).on('error', () => {})
+  if (request.complete) return
+  const timer = setTimeout(() => request.destroy(), DOOR.dumpMs).unref()
+  request.once('close', () => clearTimeout(timer))
+}
+
+function timeout(): ShoalError {
   const details = { what: 'the body of the request', timeoutMs: DOOR.bodyIdleMs }
   return new ShoalError('TIMEOUT', details, `nothing of the body came for ${DOOR.bodyIdleMs / 1000} s`)
 }

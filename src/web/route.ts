@@ -13,7 +13,7 @@ export interface Visit {
    * the mesh's key is replaced, so an answer without end asks again from time to time.
    */
   readonly hasToken: () => boolean
-  /** Aborts when the client is gone, or the peer stops. */
+  /** Aborts when the answer is over, the client is gone, or the peer stops. */
   readonly signal: AbortSignal
   /**
    * The body, once. Only reading it makes a client send it that asked first (`Expect: 100-continue`), so a route may answer
@@ -41,6 +41,10 @@ export interface Route {
   open?: true
   /** What it throws becomes an answer with a fitting status and the error as `--json` prints it. */
   answer(visit: Visit): Answer | Promise<Answer>
+  /** Answers what was thrown, where a protocol has its own form for that. */
+  failure?: (error: unknown) => Answer
+  /** Answers a visitor who is not let in, likewise. @default a line of text */
+  refusal?: (message: string, status: number) => Answer
 }
 
 /** What routes may use. */

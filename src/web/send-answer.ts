@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { ShoalError, withDeadline } from '../base/index.ts'
 import { DOOR } from './config.ts'
+import { dumpBody } from './request-body.ts'
 import type { Answer } from './route.ts'
 
 /** For all answers, unless they say otherwise: what users stored must not run as part of our page. */
@@ -33,23 +34,12 @@ export async function sendAnswer(
     }
     response.end()
   }
-  dump(request)
+  dumpBody(request)
 }
 
 async function drained(response: ServerResponse, signal: AbortSignal): Promise<void> {
   using deadline = withDeadline('the reader of an answer', DOOR.readerIdleMs, signal)
   await once(response, 'drain', { signal: deadline })
-}
-
-/** Reads what is left of a body that nobody wanted, up to a bound. */
-function dump(request: IncomingMessage): void {
-  if (request.complete || request.destroyed) return
-  let bytes = 0
-  request.on('data', (chunk: Uint8Array) => {
-    bytes += chunk.length
-    if (bytes > DOOR.dumpedBytes) request.destroy()
-  })
-  request.on('error', () => {})
 }
 
 const STATUS: Partial<Record<string, number>> = {

@@ -15,15 +15,27 @@ export function openCommand(): CommandType {
 }
 
 export function tokenCommand(): CommandType {
-  const command = new Command('token').description(
-    'Print what programs need to come in over HTTP. Whoever has it can read and change all files.',
-  )
+  const command = new Command('token')
+    .description(
+      'Print what programs need to come in over HTTP. Whoever has it can read and change all files.',
+    )
+    .option(
+      '--hadoop <file>',
+      'write it into a file for HADOOP_TOKEN_FILE_LOCATION, for the peers that run now',
+    )
+    .option(
+      '--address <address...>',
+      'with --hadoop: also for this HOST:PORT (a proxy, a published port) or name service',
+    )
   return shared(
     command,
     'shoal token',
     'curl -H "Authorization: Bearer $(shoal token)" http://127.0.0.1:4040/metrics',
-  ).action(async (_options: object, self: CommandType) => {
+    'shoal token --hadoop shoal.token',
+  ).action(async (options: { hadoop?: string; address?: string[] }, self: CommandType) => {
+    if (options.address !== undefined && options.hadoop === undefined)
+      self.error('error: --address needs --hadoop')
     const { showToken } = await import('../open-page.ts')
-    await showToken(settingsOf(self))
+    await showToken(options, settingsOf(self))
   })
 }

@@ -17,7 +17,7 @@ import {
   type PutReply,
   type VerifiedBlock,
 } from '../messages/file-messages.ts'
-import type { AsOf } from '../messages/message-fields.ts'
+import { PAGE_MAX, type AsOf } from '../messages/message-fields.ts'
 import {
   namespaceLs,
   namespaceMkdir,
@@ -162,22 +162,28 @@ export class FileClient extends OperatorClient {
     )
   }
 
-  /** All entries of a directory, by name; of a file, the file itself. */
-  async ls(path: string, options: ReadOptions = {}): Promise<FileEntry[]> {
-    const { signal, ...head } = options
+  /**
+   * The entries of a directory, by name; of a file, the file itself.
+   * @param options.startAfter a name: only entries behind it. @default from the first
+   * @param options.limit @default all
+   */
+  async ls(
+    path: string,
+    options: ReadOptions & { startAfter?: string | undefined; limit?: number } = {},
+  ): Promise<FileEntry[]> {
+    const { signal, limit = Infinity, startAfter: first, ...head } = options
     const all: FileEntry[] = []
-    let startAfter: { startAfter: string } | undefined
-    for (;;) {
-      const { entries, more } = await this.#requests.ask(
-        namespaceLs,
-        { path, ...head, ...startAfter },
-        signal,
-      )
+    while (all.length < limit) {
+      const startAfter = all.at(-1)?.name ?? first
+      const page = {
+        ...(startAfter !== undefined && { startAfter }),
+        limit: Math.min(limit - all.length, PAGE_MAX),
+      }
+      const { entries, more } = await this.#requests.ask(namespaceLs, { path, ...head, ...page }, signal)
       all.push(...entries)
-      const last = entries.at(-1)
-      if (!more || last === undefined) return all
-      startAfter = { startAfter: last.name }
+      if (!more || entries.length === 0) break
     }
+    return all
   }
 
   /** Resolves with the new path: inside the target when that is a directory. */

@@ -91,7 +91,7 @@ test('a browser gets a cookie for the token, and an address without it; a ticket
   const came = await ask(`//jobs?t=1&token=${TOKEN}`, html)
   expect(came).toMatchObject({ status: 303, headers: { location: '/jobs?t=1' } })
   const cookie = came.headers['set-cookie']![0]!
-  expect(cookie).toMatch(/; HttpOnly; SameSite=Strict$/)
+  expect(cookie).toMatch(/; HttpOnly; SameSite=Lax$/)
   const own = { cookie: `other=1; ${cookie.split(';')[0]!}` }
   expect((await ask('/nowhere', own)).status).toBe(404)
   // Forms and images of other pages bring the cookie, but no header.

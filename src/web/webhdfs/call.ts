@@ -1,0 +1,49 @@
+import { hasCode, type ErrorCode } from '../../base/index.ts'
+import { invalidPath, normalisePath } from '../../dht/client.ts'
+import type { Mesh } from '../../node/index.ts'
+import type { Answer, Visit } from '../route.ts'
+import { Parameters } from './parameters.ts'
+
+export const PREFIX = '/webhdfs/v1'
+
+/** One request of WebHDFS, as an operation sees it. */
+export interface Call {
+  readonly mesh: Mesh
+  readonly fs: Mesh['fs']
+  /** The decoded path in the mesh. */
+  readonly path: string
+  readonly query: Parameters
+  readonly signal: AbortSignal
+  readonly visit: Visit
+}
+
+export type Operation = (call: Call) => Answer | Promise<Answer>
+
+/** @throws INVALID_PATH */
+export function callOf(mesh: Mesh, visit: Visit): Call {
+  // The parsed URL would name another file: it turns backslashes into slashes.
+  const [written = ''] = (visit.request.url ?? '').split('?', 1)
+  if (!`${written}/`.startsWith(`${PREFIX}/`)) throw invalidPath(written, `it must begin with ${PREFIX}`)
+  const path = normalisePath(`/${decodeURIComponent(written.slice(PREFIX.length))}`)
+  return {
+    mesh,
+    fs: mesh.fs,
+    path,
+    query: new Parameters(visit.url.searchParams),
+    signal: visit.signal,
+    visit,
+  }
+}
+
+/** Resolves to undefined where the work fails with one of these codes. */
+export async function unless<Result>(
+  codes: readonly ErrorCode[],
+  work: Promise<Result>,
+): Promise<Result | undefined> {
+  try {
+    return await work
+  } catch (error) {
+    if (codes.some(code => hasCode(error, code))) return undefined
+    throw error
+  }
+}

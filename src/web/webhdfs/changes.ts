@@ -1,0 +1,130 @@
+import { posix } from 'node:path'
+import { ShoalError } from '../../base/index.ts'
+import { invalidPath, normalisePath, REPLICATION } from '../../dht/index.ts'
+import { json, type Answer } from '../route.ts'
+import { unless, type Call } from './call.ts'
+import { USUAL_MODE } from './file-status.ts'
+import { invalidParameter } from './parameters.ts'
+
+/** Operations that change names and what is noted of them. Where HDFS answers false instead of an error, so do they. */
+
+const ABSENT = ['NOT_FOUND', 'NOT_A_DIRECTORY'] as const
+
+/** Owner and mode that a call wants for what it makes; undefined when there is nothing to note. */
+export function attributesOf(
+  { query }: Call,
+  type: 'file' | 'directory',
+): { mode: number; owner?: string } | undefined {
+  const { mode = USUAL_MODE[type] } = query
+  const owner = query.name('user.name')
+  if (owner !== undefined) return { mode, owner }
+  return mode === USUAL_MODE[type] ? undefined : { mode }
+}
+
+export async function mkdirs(call: Call): Promise<Answer> {
+  const { fs, path, signal } = call
+  const attributes = attributesOf(call, 'directory')
+  const { created } = await fs.mkdir(path, { parents: true, signal })
+  if (created && attributes !== undefined) await fs.setAttributes(path, attributes, { signal })
+  return json({ boolean: true })
+}
+
+export async function rename(call: Call): Promise<Answer> {
+  const { fs, path, query, signal } = call
+  const to = normalisePath(query.required('destination'))
+  const options = query.text('renameoptions')
+  if (options !== undefined) return await renameExactly(call, to, /\boverwrite\b/i.test(options))
+  if (path === '/' || to.startsWith(`${path}/`)) return json({ boolean: false })
+  const moving = to === path ? fs.stat(path, { signal }) : fs.mv(path, to, { signal })
+  return json({ boolean: (await unless([...ABSENT, 'ALREADY_EXISTS'], moving)) !== undefined })
+}
+
+/** The rename of Hadoop's FileContext never moves into a directory, and fails with errors. */
+async function renameExactly({ fs, path, signal }: Call, to: string, overwrite: boolean): Promise<Answer> {
+  if (to.startsWith(posix.join(path, '/'))) throw invalidPath(to, `it lies inside ${path}`)
+  const source = await fs.stat(path, { signal })
+  const target = await unless(['NOT_FOUND'], fs.stat(to, { signal }))
+  if (target !== undefined) {
+    if (!overwrite || to === path || target.type !== source.type)
+      throw new ShoalError('ALREADY_EXISTS', { path: to }, `${to} already exists, and is a ${target.type}`)
+    await fs.rm(to, { signal })
+  }
+  // These calls have no signal: a client that goes away must not leave the name empty.
+  try {
+    await fs.mv(path, to)
+  } catch (error) {
+    if (target !== undefined) await fs.undelete(to)
+    throw error
+  }
+  return {}
+}
+
+export async function remove({ fs, path, query, signal }: Call): Promise<Answer> {
+  const options = { recursive: query.flag('recursive'), skipTrash: query.flag('skiptrash'), signal }
+  return json({ boolean: path !== '/' && (await unless(ABSENT, fs.rm(path, options))) !== undefined })
+}
+
+export async function setReplication({ fs, path, query, signal }: Call): Promise<Answer> {
+  const setting = fs.setReplication(path, query.replication ?? REPLICATION, { signal })
+  return json({ boolean: (await unless([...ABSENT, 'IS_A_DIRECTORY'], setting)) !== undefined })
+}
+
+export async function setPermission({ fs, path, query, signal }: Call): Promise<Answer> {
+  await fs.setAttributes(path, { mode: query.mode ?? USUAL_MODE.directory }, { signal })
+  return {}
+}
+
+export async function setOwner({ fs, path, query, signal }: Call): Promise<Answer> {
+  const [owner, group] = [query.name('owner'), query.name('group')]
+  if (owner === undefined && group === undefined)
+    throw invalidParameter('owner', 'give an owner, a group, or both')
+  const names = { ...(owner !== undefined && { owner }), ...(group !== undefined && { group }) }
+  await fs.setAttributes(path, names, { signal })
+  return {}
+}
+
+/** The mesh keeps no times of access. A time of -1 changes nothing. */
+export async function setTimes({ fs, path, query, signal }: Call): Promise<Answer> {
+  const modifiedMs = query.integer('modificationtime', -1, DATE_MS_MAX) ?? -1
+  if (modifiedMs === -1) await fs.stat(path, { signal })
+  else await fs.setAttributes(path, { modifiedMs }, { signal })
+  return {}
+}
+
+/** No `Date` could show a later time. */
+const DATE_MS_MAX = 8.64e15
+
+/** A limit of -1 is lifted, and one of Java's largest number stays as it is. */
+export async function setQuota({ fs, path, query, signal }: Call): Promise<Answer> {
+  const limits: { names?: number | null; bytes?: number | null } = {}
+  for (const [what, name] of [
+    ['names', 'namespacequota'],
+    ['bytes', 'storagespacequota'],
+  ] as const) {
+    const limit = query.integer(name, -1) ?? Infinity
+    if (Number.isSafeInteger(limit)) limits[what] = limit === -1 ? null : limit
+  }
+  await fs.setQuota(path, limits, { signal })
+  return {}
+}
+
+/** Every directory may have snapshots. */
+export async function allowSnapshot({ fs, path, signal }: Call): Promise<Answer> {
+  await fs.snapshots(path, { signal })
+  return {}
+}
+
+export async function createSnapshot({ fs, path, query, signal }: Call): Promise<Answer> {
+  const snapshot = await fs.createSnapshot(path, query.text('snapshotname'), { signal })
+  return json({ Path: snapshot.path })
+}
+
+export async function renameSnapshot({ fs, path, query, signal }: Call): Promise<Answer> {
+  await fs.renameSnapshot(path, query.required('oldsnapshotname'), query.required('snapshotname'), { signal })
+  return {}
+}
+
+export async function deleteSnapshot({ fs, path, query, signal }: Call): Promise<Answer> {
+  await fs.deleteSnapshot(path, query.required('snapshotname'), { signal })
+  return {}
+}

@@ -1,0 +1,127 @@
+import { FILE_DEFAULTS, REPLICATION, type FileEntry } from '../../dht/index.ts'
+import { WEBHDFS } from '../config.ts'
+import { json, type Answer } from '../route.ts'
+import { unless, type Call } from './call.ts'
+import { fileStatus, USUAL_OWNER } from './file-status.ts'
+import { remoteException } from './remote-exception.ts'
+
+/** Operations that look at names and sizes, and change nothing. */
+
+const NO_QUOTA = -1
+
+export async function getFileStatus({ fs, path, signal }: Call): Promise<Answer> {
+  return json({ FileStatus: fileStatus(await fs.stat(path, { signal })) })
+}
+
+/** A large directory is sent page by page, so that it neither fills the memory nor holds up the peer. */
+export async function listStatus({ fs, path, signal }: Call): Promise<Answer> {
+  const limit = WEBHDFS.listedMax
+  let page = await fs.ls(path, { limit, signal })
+  if (page.length < limit) return json(fileStatuses(path, page))
+  async function* pieces(): AsyncGenerator<string, void> {
+    let before = '{"FileStatuses":{"FileStatus":['
+    for (let last = page.at(-1); last !== undefined; last = page.at(-1)) {
+      yield before + page.map(entry => JSON.stringify(fileStatus(entry, entry.name))).join(',')
+      before = ','
+      page = await fs.ls(path, { startAfter: last.name, limit, signal })
+    }
+    yield ']}}\n'
+  }
+  return { ...json({}), body: pieces() }
+}
+
+export async function listStatusBatch({ fs, path, query, signal }: Call): Promise<Answer> {
+  const { listedMax } = WEBHDFS
+  const entries = await fs.ls(path, { startAfter: query.text('startafter'), limit: listedMax + 1, signal })
+  // Clients only ask whether any remain. To count them would cost each batch a walk of the directory.
+  const remainingEntries = entries.splice(listedMax).length
+  return json({ DirectoryListing: { partialListing: fileStatuses(path, entries), remainingEntries } })
+}
+
+function fileStatuses(path: string, entries: readonly FileEntry[]): object {
+  const statuses = entries.map(entry => fileStatus(entry, entry.path === path ? '' : entry.name))
+  return { FileStatuses: { FileStatus: statuses } }
+}
+
+export async function getContentSummary(call: Call): Promise<Answer> {
+  return json({ ContentSummary: await summaryOf(call) })
+}
+
+export async function getQuotaUsage(call: Call): Promise<Answer> {
+  const { directoryCount, fileCount, length: _, ...quotas } = await summaryOf(call)
+  return json({ QuotaUsage: { fileAndDirectoryCount: directoryCount + fileCount, ...quotas } })
+}
+
+type Summed = 'directoryCount' | 'fileCount' | 'length' | 'quota' | 'spaceConsumed' | 'spaceQuota'
+
+async function summaryOf({
+  fs,
+  path,
+  signal,
+}: Call): Promise<Record<Summed, number> & { typeQuota: object }> {
+  const [{ type }, usage] = await Promise.all([fs.stat(path, { signal }), fs.usage(path, { signal })])
+  // What lies in a snapshot has no quota.
+  const quota = type === 'directory' ? await unless(['NOT_FOUND'], fs.quota(path, { signal })) : undefined
+  return {
+    directoryCount: usage.directories,
+    fileCount: usage.files,
+    length: usage.sizeBytes,
+    quota: quota?.names.limit ?? NO_QUOTA,
+    // Quotas count all copies that are wanted, and clients subtract this from them.
+    spaceConsumed: quota?.bytes.used ?? usage.storedBytes,
+    spaceQuota: quota?.bytes.limit ?? NO_QUOTA,
+    typeQuota: {},
+  }
+}
+
+export async function getStatus({ mesh, signal }: Call): Promise<Answer> {
+  const { peers } = await mesh.report({ signal })
+  // Peers that share a disk share its free bytes.
+  const free = new Map(
+    peers.map(({ peerId, vitals }) => [vitals?.store.disk ?? peerId, vitals?.store.freeBytes ?? 0]),
+  )
+  const remaining = free.values().reduce((sum, bytes) => sum + bytes, 0)
+  const used = peers.reduce((sum, { vitals }) => sum + (vitals?.store.usedBytes ?? 0), 0)
+  return json({ FsStatus: { used, remaining, capacity: used + remaining } })
+}
+
+export function getHomeDirectory(call: Call): Answer {
+  return json({ Path: homeOf(call) })
+}
+
+/** A client that keeps a trash of its own moves files there, as into any directory. */
+export function getTrashRoot(call: Call): Answer {
+  return json({ Path: `${homeOf(call)}/.Trash` })
+}
+
+function homeOf({ query }: Call): string {
+  return `/user/${query.name('user.name') ?? USUAL_OWNER}`
+}
+
+/** Modes give and take no right. Only the token does. */
+export async function checkAccess({ fs, path, query, signal, visit }: Call): Promise<Answer> {
+  const action = query.matching('fsaction', /^[r-][w-][x-]$/, 'an action such as r-x')
+  await fs.stat(path, { signal })
+  if (action?.includes('w') !== true || visit.hasToken()) return {}
+  return remoteException('AccessControlException', `Writing to ${path} needs the token of the mesh.`)
+}
+
+export function getServerDefaults(): Answer {
+  const { partitionBytes: blockSize } = FILE_DEFAULTS
+  // Hadoop's client needs a type of checksum; 2 is CRC32C.
+  const checksums = { bytesPerChecksum: 512, checksumType: 2 }
+  return json({
+    FsServerDefaults: {
+      blockSize,
+      replication: REPLICATION,
+      ...checksums,
+      trashInterval: 0,
+      keyProviderUri: '',
+    },
+  })
+}
+
+/** An HDFS without Kerberos gives out no tokens either. Jobs ask before they start, and go on with what they have. */
+export function getDelegationToken(): Answer {
+  return json({ Token: null })
+}

@@ -1,0 +1,93 @@
+import { ShoalError } from '../../base/index.ts'
+import type { Mesh } from '../../node/index.ts'
+import { WEBHDFS } from '../config.ts'
+import type { Answer, Route, Visit } from '../route.ts'
+import { getBlockLocations, getFileBlockLocations } from './block-locations.ts'
+import { callOf, type Operation } from './call.ts'
+import * as changes from './changes.ts'
+import * as lookups from './lookups.ts'
+import { invalidParameter } from './parameters.ts'
+import { getFileChecksum, open } from './reads.ts'
+import { remoteException } from './remote-exception.ts'
+import { isSecondStep } from './second-step.ts'
+import { append, create } from './writes.ts'
+
+/** Nothing that changes anything may stand under GET: an open door lets everybody ask for those. */
+const OPERATIONS: Record<Route['method'], Partial<Record<string, Operation>>> = {
+  GET: {
+    OPEN: open,
+    GETFILESTATUS: lookups.getFileStatus,
+    GETFILELINKSTATUS: lookups.getFileStatus,
+    LISTSTATUS: lookups.listStatus,
+    LISTSTATUS_BATCH: lookups.listStatusBatch,
+    GETCONTENTSUMMARY: lookups.getContentSummary,
+    GETQUOTAUSAGE: lookups.getQuotaUsage,
+    GETFILECHECKSUM: getFileChecksum,
+    GETHOMEDIRECTORY: lookups.getHomeDirectory,
+    GETTRASHROOT: lookups.getTrashRoot,
+    GETSTATUS: lookups.getStatus,
+    GETSERVERDEFAULTS: lookups.getServerDefaults,
+    GETDELEGATIONTOKEN: lookups.getDelegationToken,
+    CHECKACCESS: lookups.checkAccess,
+    GETFILEBLOCKLOCATIONS: getFileBlockLocations,
+    GET_BLOCK_LOCATIONS: getBlockLocations,
+  },
+  PUT: {
+    CREATE: create,
+    MKDIRS: changes.mkdirs,
+    RENAME: changes.rename,
+    SETREPLICATION: changes.setReplication,
+    SETPERMISSION: changes.setPermission,
+    SETOWNER: changes.setOwner,
+    SETTIMES: changes.setTimes,
+    SETQUOTA: changes.setQuota,
+    ALLOWSNAPSHOT: changes.allowSnapshot,
+    CREATESNAPSHOT: changes.createSnapshot,
+    RENAMESNAPSHOT: changes.renameSnapshot,
+  },
+  POST: { APPEND: append },
+  DELETE: { DELETE: changes.remove, DELETESNAPSHOT: changes.deleteSnapshot },
+}
+
+/** Operations of HDFS for which the mesh has nothing. */
+const UNSUPPORTED =
+  /^(CONCAT|TRUNCATE)$|ACL|XATTR|LINK|STORAGE|ECPOLIC|ECCODECS|SNAPSHOT|DELEGATIONTOKEN|TRASHROOTS/
+
+/** Finds the operation that a request names, and carries it out. */
+export class Operations {
+  readonly #mesh: Mesh
+  #transfers = 0
+
+  constructor(mesh: Mesh) {
+    this.#mesh = mesh
+  }
+
+  async answer(method: Route['method'], visit: Visit): Promise<Answer> {
+    const call = callOf(this.#mesh, visit)
+    const op = call.query.required('op').toUpperCase()
+    const operation = OPERATIONS[method][op]
+    if (operation === undefined) return unknown(method, op)
+    if (isSecondStep(call)) this.#beginTransfer(visit.signal)
+    return await operation(call)
+  }
+
+  /** @throws BUSY */
+  #beginTransfer(ended: AbortSignal): void {
+    ended.throwIfAborted()
+    const limit = WEBHDFS.transfersMax
+    if (this.#transfers >= limit) {
+      const message = `this peer reads or writes ${limit} files over HTTP already; try again, or at another peer`
+      throw new ShoalError('BUSY', { what: 'transfers over HTTP', limit }, message)
+    }
+    this.#transfers += 1
+    ended.addEventListener('abort', () => (this.#transfers -= 1), { once: true })
+  }
+}
+
+function unknown(method: string, op: string): Answer {
+  const [right] = Object.entries(OPERATIONS).find(([, operations]) => op in operations) ?? []
+  if (right !== undefined) throw invalidParameter('op', `${op} needs the method ${right}, not ${method}`)
+  if (UNSUPPORTED.test(op))
+    return remoteException('UnsupportedOperationException', `Shoal does not support ${op}.`)
+  throw invalidParameter('op', `there is no operation ${op}`)
+}

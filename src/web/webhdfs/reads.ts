@@ -1,0 +1,100 @@
+import type { IncomingHttpHeaders } from 'node:http'
+import { hasCode, type FileId } from '../../base/index.ts'
+import { json, type Answer } from '../route.ts'
+import type { Call } from './call.ts'
+import { blockBytesOf, fileOf } from './file-status.ts'
+import { hdfsChecksum } from './hdfs-checksum.ts'
+import { remoteException } from './remote-exception.ts'
+import { isSecondStep, toSecondStep } from './second-step.ts'
+
+interface Range {
+  start: number
+  /** One past the last byte. */
+  end: number
+}
+
+export async function open(call: Call): Promise<Answer> {
+  const { path, query, visit } = call
+  const offset = query.integer('offset') ?? 0
+  const wanted = query.integer('length') ?? Infinity
+  const { fileId, name, sizeBytes, modifiedMs } = await fileOf(call)
+  if (offset > sizeBytes)
+    return remoteException(
+      'EOFException',
+      `Offset ${offset} is past the end of ${path}, which has ${sizeBytes} bytes.`,
+    )
+  if (!isSecondStep(call)) return toSecondStep(call, 'OPEN')
+
+  const length = Math.min(wanted, sizeBytes - offset)
+  // An append keeps the id and changes the size.
+  const version = { etag: `"${fileId}-${sizeBytes}"`, 'last-modified': new Date(modifiedMs).toUTCString() }
+  const range = rangeOf(visit.request.headers, length, version.etag)
+  if (range !== undefined && range.start >= range.end)
+    return { status: 416, headers: { 'content-range': `bytes */${length}` } }
+  const { start, end } = range ?? { start: 0, end: length }
+  const isEmpty = start === end || visit.request.method === 'HEAD'
+  return {
+    status: range === undefined ? 200 : 206,
+    headers: {
+      'content-type': 'application/octet-stream',
+      'content-length': end - start,
+      'content-disposition': `attachment; filename*=UTF-8''${headerName(name)}`,
+      'accept-ranges': 'bytes',
+      ...version,
+      ...(range !== undefined && { 'content-range': `bytes ${start}-${end - 1}/${length}` }),
+    },
+    body: isEmpty ? '' : await begun(bytesOf(call, fileId, { start: offset + start, end: offset + end })),
+  }
+}
+
+export async function getFileChecksum(call: Call): Promise<Answer> {
+  const file = await fileOf(call)
+  if (!isSecondStep(call)) return toSecondStep(call, 'GETFILECHECKSUM')
+  const bytes = bytesOf(call, file.fileId, { start: 0, end: file.sizeBytes })
+  return json({ FileChecksum: await hdfsChecksum(bytes, blockBytesOf(file)) })
+}
+
+/** The one range that plain HTTP clients ask for. Who asks for several, or for those of another version, gets all bytes. */
+function rangeOf(headers: IncomingHttpHeaders, length: number, etag: string): Range | undefined {
+  const [, first = '', last = ''] = /^bytes=(\d*)-(\d*)$/.exec(headers.range ?? '') ?? []
+  if (first + last === '' || (headers['if-range'] ?? etag) !== etag) return undefined
+  if (first === '') return { start: Math.max(length - Number(last), 0), end: length }
+  return { start: Number(first), end: last === '' ? length : Math.min(Number(last) + 1, length) }
+}
+
+/** The mesh gives up on a reader that pauses sooner than the door does. The read then goes on where it was. */
+async function* bytesOf(
+  { fs, path, query: { consistency }, signal }: Call,
+  fileId: FileId,
+  range: Range,
+): AsyncGenerator<Uint8Array, void> {
+  for (let at = range.start; at < range.end;) {
+    const start = at
+    try {
+      for await (const chunk of fs.get(path, { fileId, start, end: range.end, consistency, signal })) {
+        at += chunk.length
+        yield chunk
+      }
+      return
+    } catch (error) {
+      if (!hasCode(error, 'TIMEOUT') || at === start) throw error
+    }
+  }
+}
+
+/** Waits for the first bytes, so that a file that cannot be read gets an error with its cause, and no broken connection. */
+async function begun(bytes: AsyncGenerator<Uint8Array, void>): Promise<AsyncIterable<Uint8Array>> {
+  const first = await bytes.next()
+  return (async function* () {
+    if (first.done !== true) yield first.value
+    yield* bytes
+  })()
+}
+
+/** RFC 8187 allows fewer characters than a URL does. */
+function headerName(name: string): string {
+  return encodeURIComponent(name).replaceAll(
+    /['()*]/g,
+    character => `%${character.charCodeAt(0).toString(16)}`,
+  )
+}

@@ -1,0 +1,39 @@
+import { TLSSocket } from 'node:tls'
+import { json, type Answer } from '../route.ts'
+import { PREFIX, type Call } from './call.ts'
+
+/**
+ * In HDFS a name node sends the client on to a data node for the bytes, and clients insist on these two steps. Here both are at
+ * the same door, and `data=true` marks the second one.
+ */
+export function isSecondStep({ query }: Call): boolean {
+  return query.flag('data')
+}
+
+/** Sends the client to the address that it has used: behind a proxy or outside a container it can reach no other. */
+export function toSecondStep(call: Call, op: string): Answer {
+  const given = [...call.visit.url.searchParams].filter(([name]) => !/^(op|data|noredirect)$/i.test(name))
+  const query = new URLSearchParams([['op', op], ['data', 'true'], ...given])
+  // fsspec makes the address for APPEND by replacing each CREATE in this one.
+  const path = encodedPath(call).replaceAll('CREATE', 'CRE%41TE')
+  const location = `${isSecure(call) ? 'https' : 'http'}://${hostOf(call)}${PREFIX}${path}?${query.toString()}`
+  return call.query.flag('noredirect') ? json({ Location: location }) : { status: 307, headers: { location } }
+}
+
+/** `webhdfs://10.0.0.1:4040/data/flights.csv` */
+export function fileUri(call: Call): string {
+  return `${isSecure(call) ? 'swebhdfs' : 'webhdfs'}://${hostOf(call)}${encodedPath(call)}`
+}
+
+function encodedPath({ path }: Call): string {
+  return path.split('/').map(encodeURIComponent).join('/')
+}
+
+/** Admission has checked it. */
+function hostOf({ visit }: Call): string {
+  return visit.request.headers.host ?? ''
+}
+
+function isSecure({ visit: { request } }: Call): boolean {
+  return request.socket instanceof TLSSocket || request.headers['x-forwarded-proto'] === 'https'
+}

@@ -1,0 +1,43 @@
+import { ShoalError } from '../../base/index.ts'
+import { WEBHDFS } from '../config.ts'
+import type { Answer } from '../route.ts'
+import { unless, type Call } from './call.ts'
+import { attributesOf } from './changes.ts'
+import { fileOf } from './file-status.ts'
+import { fileUri, isSecondStep, toSecondStep } from './second-step.ts'
+
+/** The file becomes visible when its last byte is stored, or not at all. */
+export async function create(call: Call): Promise<Answer> {
+  const { fs, path, query, signal, visit } = call
+  const overwrite = query.flag('overwrite') || /\boverwrite\b/i.test(query.text('createflag') ?? '')
+  const parents = query.flag('createparent', true)
+  const partitionBytes = query.integer('blocksize', WEBHDFS.blockBytesMin, WEBHDFS.blockBytesMax)
+  const { replication } = query
+  const attributes = attributesOf(call, 'file')
+  if (!isSecondStep(call)) {
+    // Most clients read no answer before they have sent all bytes, so they hear it now.
+    if ((await unless(['NOT_FOUND'], fileOf(call))) !== undefined && !overwrite)
+      throw new ShoalError('ALREADY_EXISTS', { path }, `${path} already exists; overwrite=true replaces it`)
+    return toSecondStep(call, 'CREATE')
+  }
+  await fs.put(path, visit.body, {
+    overwrite,
+    parents,
+    ...(partitionBytes !== undefined && { partitionBytes }),
+    ...(replication !== undefined && { replication }),
+    signal,
+  })
+  // Somebody may have moved the file since.
+  if (attributes !== undefined) await unless(['NOT_FOUND'], fs.setAttributes(path, attributes, { signal }))
+  return { status: 201, headers: { location: fileUri(call) } }
+}
+
+/** The address of the second step may be used again and again, as fsspec does for each of its buffers. */
+export async function append(call: Call): Promise<Answer> {
+  const { fs, path, signal, visit } = call
+  // An append of nothing would write the last partition again.
+  const hasBytes = isSecondStep(call) && visit.request.headers['content-length'] !== '0'
+  if (hasBytes) await fs.append(path, visit.body, { signal })
+  else await fileOf(call)
+  return isSecondStep(call) ? {} : toSecondStep(call, 'APPEND')
+}
