@@ -1,7 +1,9 @@
 import { healthRoutes } from './health.ts'
+import { metricsRoutes } from './metrics/metrics-routes.ts'
 import type { Route, RouteParts } from './route.ts'
+import { webHdfsRoutes } from './webhdfs/webhdfs-routes.ts'
 
 /** All that the door answers. */
 export function allRoutes(parts: RouteParts): Route[] {
-  return [...healthRoutes(parts)]
+  return [...healthRoutes(parts), ...metricsRoutes(parts), ...webHdfsRoutes(parts)]
 }

@@ -13,7 +13,7 @@ import { expect, test } from 'vitest'
 const FLOORS: Record<string, Record<string, string>[]> = {
   src: [
     { cli: 'main' },
-    { web: 'door door-token http-address' },
+    { web: 'door door-token hadoop-token http-address' },
     { chaos: 'index', node: 'index control config garbage-collection disk/recover files/*' },
     { dht: 'index client worker', gossip: 'index', rdd: 'index client watch worker messages/plan-codec story/job-view' },
     { base: '*' },
@@ -82,6 +82,7 @@ const FLOORS: Record<string, Record<string, string>[]> = {
         'partition-cache resident-bytes task-console',
     },
   ],
+  'src/web': [{ metrics: 'metrics-routes', webhdfs: 'webhdfs-routes' }],
   'src/cli': [
     { commands: '*' },
     { notebook: 'kernel-process kernel-spec open-notebook' },

@@ -27,6 +27,7 @@ import type { ChannelReply } from './outbound-requests.ts'
 import { CHANNEL_STREAMS_MAX, PeerChannels } from './peer-channels.ts'
 import type { ConnectedPeer } from './peer-channels.ts'
 import { tooLarge } from './refusals.ts'
+import type { RequestWatcher } from './request-watch.ts'
 
 export interface PeerTransportOptions {
   /** The key that is this peer's identity. */
@@ -250,6 +251,11 @@ export class PeerTransport implements Transport, AsyncDisposable {
     handler: Handler<Request, ReplyHead>,
   ): void {
     this.#dispatcher.handle(type, handler)
+  }
+
+  /** Tells of each request that this peer answers, its own included. */
+  watchRequests(watcher: RequestWatcher): void {
+    this.#dispatcher.watcher = watcher
   }
 
   /** All handlers are set. Requests of other types are answered with UNKNOWN_MESSAGE from now on. */
