@@ -242,6 +242,8 @@ export class Executor {
         dataDirectory: options.dataDirectory,
         self: this.#ports.transport.self,
         memoryLimitBytes: options.taskBytes,
+        workers: options.workers,
+        tasksBytes: options.tasksBytes,
         spillDirectory: options.outputDirectory,
         keptDirectory: this.#kept.files.directory,
         diskReserveBytes: options.diskReserveBytes,
