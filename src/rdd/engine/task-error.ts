@@ -12,14 +12,15 @@ import type { TaskInput, TaskOutcome } from '../plan/task.ts'
 /** Stack frames that say nothing to the user: those of the engine and of Node. */
 const OWN_FRAMES = [
   GENERATED_FILE,
-  '/src/rdd/engine/',
-  '/src/rdd/codec/',
-  '/src/rdd/values/',
-  '/src/rdd/local/',
-  '/src/node/executor/',
+  // An installed package has them below `dist`, and a user's own folders may have the same names.
+  ...['./', '../codec/', '../values/', '../local/', '../../node/executor/'].map(
+    folder => new URL(folder, import.meta.url).href,
+  ),
   '(node:',
   'at node:',
 ]
+/** What is thrown there is about the user's values, and no fault of the engine. */
+const VALUE_CHECKS = new URL('../values/', import.meta.url).href
 /** An error is reported with so many causes of causes. */
 const CAUSES_MAX = 4
 
@@ -82,7 +83,8 @@ function userStack(thrown: unknown): string {
   for (let error = thrown, i = 0; error instanceof Error && i < CAUSES_MAX; error = error.cause, i++) {
     const lines = (error.stack ?? headline(error)).split('\n')
     const theirs = lines.filter(line => !isOwn(line))
-    const kept = theirs.some(isFrame) || !lines.some(isFrame) ? theirs : lines
+    const kept =
+      theirs.some(isFrame) || lines.find(isFrame)?.includes(VALUE_CHECKS) !== false ? theirs : lines
     stacks.push(kept.join('\n'))
   }
   return stacks.join('\ncaused by: ')

@@ -23,6 +23,13 @@ describe('sums of what is no number', () => {
     )
   })
 
+  test('the stack has no frames of the engine', async () => {
+    const { details } = await anyOf(['1'])
+      .sum()
+      .catch(error => error)
+    expect(details.stack).not.toContain('number-sum')
+  })
+
   test('null is refused, and no 0', async () => {
     await expect(anyOf([4, null, 8]).mean()).rejects.toThrow(/an element is null.*filter/)
     // The frames of the engine say nothing to whoever called it.
