@@ -1,5 +1,13 @@
 import { ShoalError } from '../base/errors.ts'
-import type { MeshReport, PeerStatus, PeerVitals } from '../node/control.ts'
+import { byName } from '../base/units.ts'
+import {
+  copyWorries,
+  peerWorries,
+  type MeshReport,
+  type PeerStatus,
+  type PeerVitals,
+  type Worry,
+} from '../node/control.ts'
 import { attached } from './attached.ts'
 import { wholeDisks } from './disks.ts'
 import type { Settings } from './settings.ts'
@@ -7,6 +15,8 @@ import { table } from './table.ts'
 import { colors, print, printJson } from './terminal.ts'
 import { counted, humanBytes, humanMs } from './units.ts'
 import { watch } from './watch.ts'
+
+export { byName }
 
 type MemberStatus = PeerStatus['members'][number]
 
@@ -61,6 +71,7 @@ export function describeReport(report: MeshReport): string {
   const { status } = report
   const { members, name, version, upMs } = status
   const vitals = vitalsOf(report)
+  const page = vitals.get(status.peerId)?.http
   return [
     ...describeLeader(status),
     '',
@@ -68,6 +79,7 @@ export function describeReport(report: MeshReport): string {
     '',
     ...describeFiles(report),
     ...localProcesses(report),
+    ...(page === undefined ? [] : [`page: ${page} (shoal open)`]),
     ...worries(report),
     '',
     colors.dim(
@@ -140,10 +152,6 @@ function describeFiles({ status, peers }: MeshReport): string[] {
 /** What is not as it should be with the copies of files. */
 export function filesTrouble({ status: { files }, peers }: MeshReport): string[] {
   const { red, yellow } = colors
-  const sum = (of: (vitals: PeerVitals) => number): number =>
-    peers.reduce((total, { vitals }) => total + (vitals === undefined ? 0 : of(vitals)), 0)
-  const corrupt = sum(({ store }) => store.corrupt)
-  const lost = sum(({ store }) => store.missing)
   const parts: string[] = []
   if (files.missing > 0)
     parts.push(red(`${counted(files.missing, 'partition')} with no living copy (shoal fs fsck / names them)`))
@@ -153,10 +161,9 @@ export function filesTrouble({ status: { files }, peers }: MeshReport): string[]
     parts.push(
       yellow(`${counted(files.short, 'partition')} in fewer copies than wanted, for want of living peers`),
     )
-  if (corrupt > 0) parts.push(red(`${corrupt} corrupt ${corrupt === 1 ? 'copy' : 'copies'}, being mended`))
-  if (lost > 0)
-    parts.push(yellow(`${lost} ${lost === 1 ? 'copy' : 'copies'} gone from disk, being made again`))
-  return parts
+  if (files.lastCopies !== undefined && files.lastCopies > 0 && few > 0)
+    parts.push(red(`${files.lastCopies} with one copy left`))
+  return [...parts, ...copyWorries(peers).map(colored)]
 }
 
 /** Process ids, for peers that are on the machine of the asked one: others cannot reach them. */
@@ -173,44 +180,13 @@ function localProcesses({ status: { members }, peers }: MeshReport): string[] {
 }
 
 /** What is wrong with peers, one line each. */
-export function worries({ status, peers }: MeshReport): string[] {
-  const lines: string[] = []
-  for (const { name, peerId, vitals } of peers) {
-    if (vitals !== undefined) lines.push(...peerWorries(name, vitals))
-    else if (status.members.some(member => member.peerId === peerId && member.liveness === 'alive'))
-      lines.push(colors.yellow(`${name} did not say how it is`))
-  }
-  lines.push(...mixedVersions(peers))
+export function worries(report: MeshReport): string[] {
+  const lines = peerWorries(report).map(colored)
   return lines.length === 0 ? [] : ['', ...lines]
 }
 
-/** Peers are upgraded one by one, and somebody may have forgotten some. */
-function mixedVersions(peers: MeshReport['peers']): string[] {
-  const names = new Map<string, string[]>()
-  for (const { name, vitals } of peers)
-    if (vitals !== undefined) names.set(vitals.version, [...(names.get(vitals.version) ?? []), name])
-  if (names.size < 2) return []
-  const each = [...names].map(([version, of]) => `${of.toSorted(byName).join(', ')} with ${version}`)
-  return [colors.yellow(`an upgrade is not finished: ${each.join('; ')}`)]
-}
-
-function peerWorries(name: string, { space, forgot, damagedLog, damagedLogs, store }: PeerVitals): string[] {
-  const { red, yellow } = colors
-  const lines: string[] = []
-  if (store.failure !== undefined)
-    lines.push(red(`${name}: the disk of its copies failed and is given up: ${store.failure}`))
-  if (space === 'low') lines.push(yellow(`${name}: its disk is nearly full`))
-  if (space === 'reserve')
-    lines.push(red(`${name}: its disk is full: it writes only metadata, from its reserve`))
-  if (space === 'full') lines.push(red(`${name}: its disk is full: it is read-only`))
-  if (forgot) lines.push(red(`${name}: it lost its log, and has no vote until it is fetched again`))
-  if (damagedLog !== undefined) {
-    const others = damagedLogs > 1 ? `, the newest of ${damagedLogs}` : ''
-    lines.push(
-      yellow(`${name}: a damaged log is kept in meta/${damagedLog.folder} (${damagedLog.reason})${others}`),
-    )
-  }
-  return lines
+function colored({ level, text }: Worry): string {
+  return level === 'bad' ? colors.red(text) : colors.yellow(text)
 }
 
 export function memberTable(
@@ -283,8 +259,4 @@ export function health({ state, liveness, quarantined, draining }: MemberStatus)
   const seen = state === 'up' ? liveness : `${state}${liveness === 'alive' ? ', back' : ''}`
   const shown = draining ? `${seen}, draining` : seen
   return liveness === 'suspect' || liveness === 'unknown' ? yellow(shown) : red(shown)
-}
-
-export function byName(a: string, b: string): number {
-  return a.localeCompare(b, 'en', { numeric: true })
 }

@@ -1,0 +1,68 @@
+import type { FileEntry, Located, Usage } from '../../dht/client.ts'
+import type { JobEvent, JobListing, MeshReport, PeerStatus, Worry } from '../../node/control.ts'
+import type { MeshHistory, Placement } from '../../node/index.ts'
+
+/** What `/api/v1` answers. The page imports these types, and nothing else of this room. */
+
+export type { JobEvent, JobView, PeerVitals, Skew, Span, StageView } from '../../node/control.ts'
+export type { MeshEvent, MeshHistory, PeerSample, Placement } from '../../node/index.ts'
+
+/** What `shoal status --json` prints, and the worries that it prints for people. */
+export interface MeshNow extends PeerStatus {
+  peers: MeshReport['peers']
+  worries: Worry[]
+}
+
+/** How far a job is, and when its stages ran, in ms since 1970. */
+export interface JobOutline {
+  tasks: number
+  done: number
+  peersLost: number
+  stages: { id: number; startedMs: number; durationMs?: number }[]
+}
+
+export interface ListedJob extends JobListing {
+  outline?: JobOutline
+}
+
+/** One page of a folder. The `sizeBytes` of folders in it is that of all below them. */
+export interface Listing {
+  /** What the path names. When it is a file, the rest is about the folder in which it lies. */
+  entry: FileEntry
+  usage: Usage
+  entries: FileEntry[]
+  more: boolean
+}
+
+/** Where a page can go on when its peer dies. */
+export interface OtherDoors {
+  /** A door has no `url` when it listens on the loopback of another machine. */
+  doors: { name: string; url?: string }[]
+  /** Opens each of them once. Readers without the token get none. */
+  ticket?: string
+}
+
+/** Path below `/api/v1/` → its answer. */
+export interface Answers {
+  mesh: MeshNow
+  history: MeshHistory
+  placement: Placement
+  jobs: JobListing[]
+  files: Listing
+  'files/locate': Located
+  /** No `text`: the file is binary. */
+  'files/head': { text?: string }
+}
+
+/** Name of a server-sent event → its data. */
+export interface LiveEvents {
+  beat: { nowMs: number }
+  mesh: MeshNow
+  news: MeshHistory
+  placement: Placement
+  jobs: ListedJob[]
+  doors: OtherDoors
+  job: JobEvent[]
+  /** No more events of the job will come. */
+  'job-end': { error?: { code: string; message: string } }
+}

@@ -1,0 +1,28 @@
+/** Limits and timers of what the page is sent: unit, reason, what happens at the bound. */
+
+export const PAGE = {
+  /** How often a peer looks at the mesh while pages are open, however many. With none open it does not look. */
+  meshEveryMs: 2_000,
+  /** The same for the list of jobs. */
+  jobsEveryMs: 500,
+  /** How far back each look goes. Looks overlap, so a page that misses one misses nothing. */
+  newsMs: 10_000,
+  /** How often a live stream sends what is new… */
+  liveEveryMs: 250,
+  /** …a sign of life… */
+  beatEveryMs: 2_000,
+  /** …and a new ticket for the other doors. */
+  ticketEveryMs: 30_000,
+  /** Events of a job that are handled in one go. No more are read until a slow reader has taken them. */
+  eventsAtOnce: 500,
+  /** The list of jobs shows the stages of so many jobs, the running and the latest ones… */
+  outlinesMax: 20,
+  /** …if they last so long: the events of short jobs are dear to find… */
+  outlineMinMs: 1_000,
+  /** …and reads the events of so many at a time. */
+  outlinesAtOnce: 4,
+  /** Entries of a folder in one answer. */
+  entriesAtOnce: 200,
+  /** Bytes of the beginning of a file that are shown. */
+  beginningBytes: 4_096,
+} as const

@@ -1,0 +1,42 @@
+import { sleep } from '../../base/index.ts'
+import type { RouteParts, Visit } from '../route.ts'
+import { PAGE } from './config.ts'
+import { JobFeed } from './job-feed.ts'
+import { liveEvent, type MeshWatch } from './mesh-watch.ts'
+
+/**
+ * The server-sent events for one page. Nothing queues up for a slow reader: it gets the latest of the mesh when it is ready, and
+ * the events of its job wait at their source.
+ */
+export async function* liveStream(
+  { mesh, ticket, watch }: Pick<RouteParts, 'mesh' | 'ticket'> & { watch: MeshWatch },
+  { url: { searchParams }, request, hasToken, signal }: Visit,
+): AsyncGenerator<string> {
+  using _ = watch.join()
+  const jobId = searchParams.get('job')
+  const after = String(request.headers['last-event-id'] ?? searchParams.get('after'))
+  using job = jobId === null ? undefined : new JobFeed(mesh, jobId, after)
+  const sent = new Map<string, string>()
+  const isNew = (name: string, version: string): boolean => {
+    const before = sent.get(name)
+    sent.set(name, version)
+    return before !== version
+  }
+  const hadToken = hasToken()
+  // The first looks are ready within a moment, and somebody is waiting for them.
+  let pauseMs = PAGE.liveEveryMs / 16
+  // When the mesh's key is replaced, whoever came in by the old one has to leave.
+  while (hasToken() === hadToken) {
+    const nowMs = Date.now()
+    const { doors, latest } = watch
+    let text = isNew('beat', `${Math.floor(nowMs / PAGE.beatEveryMs)}`) ? liveEvent('beat', { nowMs }) : ''
+    for (const [name, event] of latest) if (isNew(name, event)) text += event
+    if (latest.has('mesh') && isNew('doors', JSON.stringify([doors, Math.floor(nowMs / PAGE.ticketEveryMs)])))
+      text += liveEvent('doors', { doors, ...(hadToken && { ticket: ticket() }) })
+    const isBehind = job?.isFull === true
+    text += job?.take() ?? ''
+    if (text !== '') yield text
+    await sleep(isBehind ? 0 : pauseMs, { signal })
+    pauseMs = Math.min(PAGE.liveEveryMs, pauseMs * 2)
+  }
+}

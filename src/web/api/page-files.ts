@@ -1,0 +1,93 @@
+import { createHash } from 'node:crypto'
+import { readFile } from 'node:fs/promises'
+import { stripTypeScriptTypes } from 'node:module'
+import { extname } from 'node:path'
+import { moduleBeside } from '../../base/module-url.ts'
+
+export interface PageFile {
+  type: string
+  text: string
+  etag: string
+}
+
+/** All that a browser loads of the page. */
+export interface PageFiles {
+  html: string
+  /** The content security policy for `html`. */
+  policy: string
+  /** Address → file. Nothing else is served, whatever lies beside these on the disk. */
+  files: ReadonlyMap<string, PageFile>
+}
+
+/** `src` of a checkout, `dist` of the package. */
+const ROOT = new URL('../../', import.meta.url)
+const MAIN = moduleBeside(import.meta.url, '../page/main')
+const STYLES = ['base', 'frames', 'views', 'drawings'].map(
+  name => new URL(`web/page/styles/${name}.css`, ROOT),
+)
+const ICON = new URL('web/page/styles/icon.svg', ROOT)
+const LIBRARIES = { preact: '/page/preact.js', 'preact/hooks': '/page/preact-hooks.js' }
+const IMPORT_MAP = JSON.stringify({ imports: LIBRARIES })
+const TYPES: Partial<Record<string, string>> = { '.css': 'text/css', '.svg': 'image/svg+xml' }
+
+/** Reads the page's main module with all that it imports. A checkout has them as TypeScript, the package as JavaScript. */
+export async function readPageFiles(): Promise<PageFiles> {
+  const files = new Map<string, PageFile>()
+  const modules = new Map([[addressOf(MAIN), MAIN]])
+  for (const [name, address] of Object.entries(LIBRARIES))
+    modules.set(address, new URL(import.meta.resolve(name)))
+  for (const [address, url] of modules) {
+    const file = await pageFile(url)
+    files.set(address, file)
+    for (const [, path = ''] of file.text.matchAll(/ from ['"](\.[^'"]+)['"]/g)) {
+      const imported = new URL(path, url)
+      modules.set(addressOf(imported), imported)
+    }
+  }
+  for (const url of [...STYLES, ICON]) files.set(addressOf(url), await pageFile(url))
+  const policy = [
+    "default-src 'none'",
+    `script-src 'self' 'sha256-${hashOf(IMPORT_MAP)}'`,
+    "style-src 'self'",
+    "img-src 'self'",
+    // Peers may join after the page was loaded, so their doors cannot be named here. Only their health may be asked for.
+    "connect-src 'self' http://*:*/healthz https://*:*/healthz",
+    "base-uri 'none'",
+    "form-action 'none'",
+    "frame-ancestors 'none'",
+  ].join('; ')
+  return { html: htmlOf([...modules.keys()]), policy, files }
+}
+
+async function pageFile(url: URL): Promise<PageFile> {
+  const source = await readFile(url, 'utf8')
+  const extension = extname(url.pathname)
+  const text = extension === '.ts' ? stripTypeScriptTypes(source) : source
+  return { type: `${TYPES[extension] ?? 'text/javascript'}; charset=utf-8`, text, etag: `"${hashOf(text)}"` }
+}
+
+/** It names all modules, so that the browser need not find them one import after the other. */
+function htmlOf(modules: readonly string[]): string {
+  return `<!doctype html>
+<html lang="en">
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<meta name="color-scheme" content="light dark">
+<title>Shoal</title>
+<link rel="icon" href="${addressOf(ICON)}">
+${STYLES.map(url => `<link rel="stylesheet" href="${addressOf(url)}">`).join('\n')}
+<script type="importmap">${IMPORT_MAP}</script>
+${modules.map(address => `<link rel="modulepreload" href="${address}">`).join('\n')}
+<script type="module" src="${addressOf(MAIN)}"></script>
+<body>
+<noscript>This page needs JavaScript. <code>shoal status</code> says the same in a terminal.</noscript>
+`
+}
+
+function addressOf({ href }: URL): string {
+  return `/page/${href.slice(ROOT.href.length)}`
+}
+
+function hashOf(text: string): string {
+  return createHash('sha256').update(text).digest('base64')
+}

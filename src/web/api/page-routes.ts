@@ -1,0 +1,34 @@
+import { text, type Answer, type Route, type Visit } from '../route.ts'
+import { readPageFiles, type PageFiles } from './page-files.ts'
+
+/** All have the same HTML: the page reads its address itself. */
+const VIEWS = ['/', '/jobs', '/jobs/*', '/files', '/files/*', '/how', '/how/*']
+
+/** The page and its modules. They are read when the first browser comes. */
+export function pageRoutes(): Route[] {
+  let reading: Promise<PageFiles> | undefined
+  const read = (): Promise<PageFiles> =>
+    (reading ??= readPageFiles().catch((error: unknown) => {
+      reading = undefined
+      throw error
+    }))
+  const view = async (): Promise<Answer> => {
+    const { html, policy } = await read()
+    return {
+      headers: { 'content-type': 'text/html; charset=utf-8', 'content-security-policy': policy },
+      body: html,
+    }
+  }
+  const file = async ({ url, request }: Visit): Promise<Answer> => {
+    const found = (await read()).files.get(url.pathname)
+    if (found === undefined) return text('The page has no such file.', 404)
+    const headers = { 'content-type': found.type, 'cache-control': 'private, no-cache', etag: found.etag }
+    return request.headers['if-none-match'] === found.etag
+      ? { status: 304, headers }
+      : { headers, body: found.text }
+  }
+  return [
+    ...VIEWS.map((path): Route => ({ method: 'GET', path, answer: view })),
+    { method: 'GET', path: '/page/*', answer: file },
+  ]
+}

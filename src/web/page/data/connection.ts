@@ -1,0 +1,158 @@
+import type { ListedJob, LiveEvents, MeshHistory, MeshNow, OtherDoors } from '../../api/api-types.ts'
+import { JobRecorder } from '../model/job-recorder.ts'
+import { mergeHistory, PAST_MS } from '../model/moment.ts'
+import { partitionsOf, type Partition } from '../model/partitions.ts'
+import { ask } from './ask.ts'
+import { KNOCK_MS, viewElsewhere } from './other-peers.ts'
+
+/** Three signs of life in a row may fail to come before the peer is in doubt. */
+const SILENCE_MS = 6_000
+const AGAIN_MS = 1_000
+/** Browsers open six connections to one address, so a tab that nobody looks at gives its own back. */
+const HIDDEN_MS = 30_000
+/** Changes come in bursts, and a burst is drawn once. */
+const DRAW_MS = 100
+
+/** All that the page knows of the mesh. */
+export interface Known {
+  /** `searching`: the peer does not answer; `alone`: nor does any other; `refused`: the cookie opens the door no more. */
+  link: 'open' | 'searching' | 'alone' | 'refused'
+  /** By the peer's clock. It stands still while the peer does not answer. */
+  nowMs: number
+  mesh?: MeshNow
+  history?: MeshHistory
+  /** Where the copies lay, each time that it changed while this page was open. */
+  placements: { atMs: number; total: number; partitions: Partition[] }[]
+  jobs?: ListedJob[]
+  others: OtherDoors
+  /** The job that is looked at, or was last. It is a new object whenever the recorder has new events. */
+  job?: { recorder: JobRecorder; end?: LiveEvents['job-end'] }
+}
+
+/** The live stream of one tab. It comes back after a break, and takes the tab to another peer when its own is gone. */
+export class Connection {
+  known: Known = { link: 'open', nowMs: Date.now(), placements: [], others: { doors: [] } }
+  readonly #onChange: () => void
+  #current = new AbortController()
+  #aheadMs = 0
+  #watchdog: number | undefined
+  #drawing: number | undefined
+
+  constructor(onChange: () => void) {
+    this.#onChange = onChange
+    let hiding: number | undefined
+    document.addEventListener('visibilitychange', () => {
+      clearTimeout(hiding)
+      if (document.hidden) hiding = window.setTimeout(() => this.#close(), HIDDEN_MS)
+      else if (this.#current.signal.aborted) this.#open()
+    })
+    if (document.hidden) hiding = window.setTimeout(() => this.#close(), HIDDEN_MS)
+    this.#open()
+  }
+
+  /** Has the stream bring the events of this job, in place of those of any other. */
+  follow(jobId: string): void {
+    const { job } = this.known
+    if (job?.recorder.jobId === jobId && job.end?.error === undefined) return
+    this.#learn({ job: { recorder: new JobRecorder(jobId) } })
+    this.#open()
+  }
+
+  #open(): void {
+    const signal = this.#beginAnew()
+    const { recorder } = this.known.job ?? {}
+    const query = new URLSearchParams(
+      recorder === undefined ? {} : { job: recorder.jobId, after: recorder.cursor },
+    )
+    const source = new EventSource(`/api/v1/live?${query.toString()}`)
+    const expect = (): void => this.#after(SILENCE_MS, () => void this.#search())
+    const on = <Name extends keyof LiveEvents>(
+      name: Name,
+      take: (data: LiveEvents[Name]) => Partial<Known>,
+    ): void => {
+      source.addEventListener(name, (event: MessageEvent<string>) => {
+        expect()
+        this.#learn({ ...take(JSON.parse(event.data)), link: 'open', nowMs: Date.now() + this.#aheadMs })
+      })
+    }
+    signal.addEventListener('abort', () => source.close())
+    source.addEventListener('error', () => void this.#search())
+    expect()
+    on('beat', ({ nowMs }) => {
+      this.#aheadMs = nowMs - Date.now()
+      return {}
+    })
+    on('mesh', mesh => ({ mesh }))
+    on('jobs', jobs => ({ jobs }))
+    on('doors', others => ({ others }))
+    on('news', news =>
+      this.known.history === undefined ? {} : { history: mergeHistory(this.known.history, news) },
+    )
+    on('placement', placement => {
+      const atMs = Date.now() + this.#aheadMs
+      const kept = this.known.placements.filter((_, at, all) => (all[at + 1]?.atMs ?? atMs) > atMs - PAST_MS)
+      return {
+        placements: [...kept, { atMs, total: placement.partitions, partitions: partitionsOf(placement) }],
+      }
+    })
+    if (recorder !== undefined) {
+      on('job', events => {
+        recorder.add(events)
+        return { job: { recorder } }
+      })
+      on('job-end', end => ({ job: { recorder, end } }))
+    }
+    void this.#askForThePast(signal)
+  }
+
+  async #askForThePast(signal: AbortSignal): Promise<void> {
+    try {
+      const past = await ask('history', '', signal)
+      this.#learn({ history: mergeHistory(this.known.history, past) })
+    } catch {
+      if (!signal.aborted) await this.#search()
+    }
+  }
+
+  /** The own peer is asked first: the stream also breaks when a laptop sleeps, or a proxy tires. */
+  async #search(): Promise<void> {
+    const signal = this.#beginAnew()
+    const own = await fetch('/', { method: 'HEAD', signal: AbortSignal.timeout(KNOCK_MS) }).catch(
+      () => undefined,
+    )
+    if (signal.aborted) return
+    if (own?.status === 401) this.#learn({ link: 'refused' })
+    else if (own?.ok !== true) {
+      if (this.known.link !== 'alone') this.#learn({ link: 'searching' })
+      const there = await viewElsewhere(this.known.others, this.known.mesh?.name ?? '')
+      if (signal.aborted) return
+      if (there !== undefined) return location.replace(there)
+      this.#learn({ link: 'alone' })
+    }
+    this.#after(this.known.link === 'open' ? AGAIN_MS : KNOCK_MS, () => this.#open())
+  }
+
+  #beginAnew(): AbortSignal {
+    this.#close()
+    this.#current = new AbortController()
+    return this.#current.signal
+  }
+
+  #close(): void {
+    this.#current.abort()
+    clearTimeout(this.#watchdog)
+  }
+
+  #after(delayMs: number, act: () => void): void {
+    clearTimeout(this.#watchdog)
+    this.#watchdog = window.setTimeout(act, delayMs)
+  }
+
+  #learn(news: Partial<Known>): void {
+    this.known = { ...this.known, ...news }
+    this.#drawing ??= window.setTimeout(() => {
+      this.#drawing = undefined
+      this.#onChange()
+    }, DRAW_MS)
+  }
+}

@@ -1,0 +1,75 @@
+import type { Presence } from '../model/moment.ts'
+import type { Partition } from '../model/partitions.ts'
+import { shortName } from '../model/words.ts'
+import { classes, el, type Child } from '../parts/el.ts'
+import { squareAt, type CardSize, type Place, type RingLayout } from './ring-layout.ts'
+import { around, xy } from './shapes.ts'
+
+/** Of more peers, only those are named that lead or are not well. */
+const NAMES_MAX = 60
+
+export interface RingPeer {
+  name: string
+  state: Presence
+  leads: boolean
+  /** A line at the foot of its card. */
+  caption?: Child
+  /** The length of its bar where it is a dot, against that of the others. */
+  amount: number
+}
+
+/** @param attributesOf says how the square of a copy looks and acts */
+export function peerCard(
+  { name, state, leads, caption }: RingPeer,
+  place: Place,
+  card: CardSize,
+  attributesOf: (copy: Partition) => { class: string },
+): Child {
+  const { width, height, square } = card
+  const left = place.at[0] - width / 2
+  const top = place.at[1] - height / 2
+  const squares = place.copies.map((copy, at) => {
+    const [x, y] = squareAt(place, card, at)
+    return el('rect.copy', { x, y, width: square, height: square, rx: 2, ...attributesOf(copy) })
+  })
+  const letters = Math.max(3, Math.floor((width - (state === 'up' ? 32 : 58)) / 7.5))
+  return el(
+    'g.card',
+    { key: name, class: classes(state, leads && 'leads') },
+    el('rect.box', { x: left, y: top, width, height, rx: 9 }),
+    el('text.name', { x: left + 8, y: top + 18 }, shortName(name, letters), el('title', name)),
+    state === 'up'
+      ? leads &&
+          el('path.crown', { d: `M${xy([left + width - 21, top + 17])}v-8l3.5 3.5 3-4.5 3 4.5 3.5-3.5v8z` })
+      : el('text.word', { x: left + width - 7, y: top + 18 }, state),
+    squares,
+    state === 'up' &&
+      caption !== undefined &&
+      el('text.doing', { x: left + 8, y: top + height - 8 }, caption),
+  )
+}
+
+export function peerDot(
+  { name, state, leads, amount }: RingPeer,
+  { at, turn }: Place,
+  { radius, width, places }: RingLayout,
+  most: number,
+): Child {
+  const isLeft = turn > 0.5
+  const isNamed = places.size <= NAMES_MAX || leads || state !== 'up'
+  const transform = `translate(${xy(around(at, turn, 10))}) rotate(${turn * 360 + (isLeft ? 90 : -90)})`
+  const mark = state === 'up' ? (leads ? '♛ ' : '') : state === 'silent' ? '? ' : '✕ '
+  return el(
+    'g.dot',
+    { key: name, class: classes(state, leads && 'leads') },
+    el('title', `${name}: ${state}`),
+    el('path', { d: `M${xy(at)}L${xy(around(at, turn, (-0.28 * radius * amount) / most))}` }),
+    el('circle', { cx: at[0], cy: at[1], r: leads ? 5 : 3.5 }),
+    isNamed &&
+      el(
+        'text',
+        { transform, 'text-anchor': isLeft ? 'end' : 'start', dy: 4 },
+        mark + shortName(name, width < 440 ? 6 : 12),
+      ),
+  )
+}

@@ -1,0 +1,73 @@
+import type { MeshHistory } from '../../api/api-types.ts'
+import { periodsOf } from '../model/moment.ts'
+import { el, type Child } from '../parts/el.ts'
+import { box, xy } from './shapes.ts'
+
+/** Strips are stretched to their cell, so these are no pixels. */
+const WIDTH = 1_000
+const HEIGHT = 24
+/** Between samples that are further apart the peer did not run. */
+const PAUSE_MS = 6_000
+
+export interface Strips {
+  /** The area is its processor, a line on top says that it led, one in the middle that it was away. */
+  ofPeer: (peerId: string) => Child
+  ofMissingCopies: Child
+}
+
+/** The last minutes, all on one axis. Each strip is drawn once. */
+export function stripsOf({ events, peers, nowMs }: MeshHistory, startMs: number): Strips {
+  const x = (atMs: number): number => Math.max(0, (WIDTH * (atMs - startMs)) / (nowMs - startMs))
+  const line = (kind: string, y: number, { fromMs, toMs }: { fromMs: number; toMs: number }): Child =>
+    el('path', { class: kind, d: `M${xy([x(fromMs), y])}H${x(toMs).toFixed(1)}` })
+  const coresMax = Math.max(
+    1,
+    ...peers.map(({ samples }) => Math.max(0, ...samples.map(({ cpuCores }) => cpuCores))),
+  )
+  const leaders = periodsOf(
+    events.filter(event => event.type === 'leader'),
+    startMs,
+    nowMs,
+  )
+  const presences = Map.groupBy(
+    events.filter(event => event.type === 'peer'),
+    ({ peerId }) => peerId,
+  )
+  const draw = (peerId: string): Child => {
+    const samples = peers.find(peer => peer.peerId === peerId)?.samples ?? []
+    const area = samples.map(({ timeMs, cpuCores }, at) => {
+      const begins = timeMs - (samples[at - 1]?.timeMs ?? 0) > PAUSE_MS
+      const ends = (samples[at + 1]?.timeMs ?? Infinity) - timeMs > PAUSE_MS
+      return `${begins ? `M${xy([x(timeMs), HEIGHT])}` : ''}L${xy([x(timeMs), HEIGHT - 1 - (18 * cpuCores) / coresMax])}${ends ? `V${HEIGHT}z` : ''}`
+    })
+    return strip(
+      el('path.load', { d: area.join('') }),
+      leaders.map(period => period.event.leader === peerId && line('led', 2, period)),
+      periodsOf(presences.get(peerId) ?? [], startMs, nowMs).map(
+        period => period.event.state !== 'up' && line(`away ${period.event.state}`, 14, period),
+      ),
+    )
+  }
+  const copies = periodsOf(
+    events.filter(event => event.type === 'copies'),
+    startMs,
+    nowMs,
+  )
+  const missingMax = Math.max(1, ...copies.map(({ event }) => event.underReplicated))
+  const missing = copies.map(({ event, fromMs, toMs }) =>
+    box([x(fromMs), HEIGHT], x(toMs) - x(fromMs), (-20 * event.underReplicated) / missingMax),
+  )
+  const drawn = new Map<string, Child>()
+  return {
+    ofPeer: peerId => drawn.get(peerId) ?? drawn.set(peerId, draw(peerId)).get(peerId),
+    ofMissingCopies: strip(el('path.missing', { d: missing.join('') })),
+  }
+}
+
+function strip(...shapes: Child[]): Child {
+  return el(
+    'svg',
+    { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: 'none', 'aria-hidden': true },
+    shapes,
+  )
+}

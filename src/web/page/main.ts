@@ -1,0 +1,75 @@
+import { h, render } from 'preact'
+import { currentAddress, followLink } from './data/address.ts'
+import { Connection } from './data/connection.ts'
+import { arrive } from './data/other-peers.ts'
+import { Uploads } from './data/uploads.ts'
+import { el, type Child } from './parts/el.ts'
+import { loading } from './parts/frames.ts'
+import { FilesView } from './views/files-view.ts'
+import { HowChoice, HowView } from './views/how-view.ts'
+import { JobView } from './views/job-view.ts'
+import { JobsView } from './views/jobs-view.ts'
+import { MeshView } from './views/mesh-view.ts'
+import { Announcer, Banner } from './views/notices.ts'
+import { TopBar, VIEW_NAMES } from './views/top-bar.ts'
+import type { ViewProps } from './views/view-props.ts'
+import { WithReplay } from './views/with-replay.ts'
+
+/** What the browser runs: it draws what is known, at the address, whenever one of them changes. */
+
+const cameFrom = arrive()
+const connection = new Connection(draw)
+const uploads = new Uploads(draw)
+/** Counts changes of the address: a view begins anew with each. */
+let visits = 0
+
+addEventListener('click', followLink)
+addEventListener('popstate', () => {
+  visits++
+  draw()
+  scrollTo(0, 0)
+  document.querySelector('main')?.focus({ preventScroll: true })
+})
+draw()
+
+function draw(): void {
+  const { known } = connection
+  const { mesh, jobs } = known
+  const address = currentAddress()
+  const { view, rest } = address
+  const follow = (jobId: string): void => connection.follow(jobId)
+  const subject = jobs?.find(({ jobId }) => jobId === rest)?.name ?? rest
+  document.title = [subject, VIEW_NAMES.get(view), 'Shoal'].filter(Boolean).join(' · ')
+  const page = el(
+    'div.app',
+    h(TopBar, { view, known }),
+    h(Banner, { view, known, cameFrom }),
+    el(
+      'main',
+      { key: visits, tabindex: -1 },
+      mesh === undefined || jobs === undefined
+        ? loading()
+        : viewOf({ ...known, mesh, jobs, address, uploads, follow }),
+    ),
+    mesh !== undefined &&
+      el('footer', `Shoal ${mesh.version} · mesh ${mesh.meshId.slice(0, 8)}`, h(Announcer, { known })),
+  )
+  render(page, document.body)
+}
+
+function viewOf(props: ViewProps): Child {
+  const {
+    address: { view, rest },
+    history,
+  } = props
+  switch (view) {
+    case 'jobs':
+      return rest === '' ? h(JobsView, props) : h(WithReplay, { ...props, view: JobView })
+    case 'how':
+      return rest === '' ? h(HowChoice, props) : h(WithReplay, { ...props, view: HowView })
+    case 'files':
+      return h(FilesView, props)
+    default:
+      return history === undefined ? loading() : h(MeshView, { ...props, history })
+  }
+}

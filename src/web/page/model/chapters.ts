@@ -1,0 +1,123 @@
+import type { Absence, Replay, Stage, TakeOver } from './replay.ts'
+import { storyOf } from './story.ts'
+import { capital, listed, sentences, spelled, took } from './words.ts'
+
+/** A moment of a job at which one of the ideas shows, with what to say about it. */
+export interface Chapter {
+  atMs: number
+  idea: 'data' | 'plan' | 'tasks' | 'shuffle' | 'death' | 'election' | 'inventory' | 'again' | 'end'
+  title: string
+  text: string
+}
+
+/** An idea is explained so often at most. After that the pictures show it without words. */
+const REPEATS_MAX = 3
+
+/** What this very job did, as a lesson. A job that runs gains chapters as it goes. */
+export function chaptersOf(replay: Replay): Chapter[] {
+  const { stages, absences, takeOvers, status, durationMs } = replay
+  const chapters = [
+    ...opening(replay),
+    ...stages.flatMap(shuffle).slice(0, REPEATS_MAX),
+    ...absences.slice(0, REPEATS_MAX).map(death),
+    ...takeOvers.slice(0, REPEATS_MAX).flatMap(takeOver),
+    ...again(replay),
+  ].sort((a, b) => a.atMs - b.atMs)
+  if (status === 'running') return chapters
+  const title = { done: 'The answer is there', failed: 'The job fails', cancelled: 'The job is cancelled' }[
+    status
+  ]
+  const how =
+    status === 'done'
+      ? 'The program took exactly one result for each partition of the last stage.'
+      : replay.view.error?.message
+  return [...chapters, { atMs: durationMs, idea: 'end', title, text: sentences(storyOf(replay), how) }]
+}
+
+function opening({ stages, firstLeader, attempts }: Replay): Chapter[] {
+  const paths = [...new Set(stages.flatMap(({ reads = [] }) => reads.map(({ path }) => path)))]
+  const waiting = stages.find(({ parents }) => parents.length > 0)
+  const chapters: Chapter[] = []
+  if (paths.length > 0) {
+    const text = `This job reads ${listed(paths)}. A file is cut into partitions, and a hash gives each a place on the ring: the dots. The peers that own that place keep a copy: the squares.`
+    chapters.push({ atMs: 0, idea: 'data', title: 'The data lies on a ring', text })
+  }
+  chapters.push({
+    atMs: 0,
+    idea: 'plan',
+    title: 'The leader makes a plan',
+    text: sentences(
+      `Any peer could lead; ${firstLeader} was elected. It cuts the program into ${spelled(stages.length, 'stage')}, with a task for each partition.`,
+      waiting === undefined
+        ? 'No task needs the rows of another, so none has to wait.'
+        : `Stage ${waiting.id} waits for ${stageNames(waiting.parents)}, because it needs rows from all over.`,
+    ),
+  })
+  const [first] = attempts
+  if (first === undefined) return chapters
+  const [title, text] =
+    paths.length > 0
+      ? [
+          'Tasks go to the data',
+          'Functions are small and data is large, so the leader prefers a peer that has a copy. A coloured square is being read. A dashed line means that the data had to travel after all.',
+        ]
+      : [
+          'Tasks go to free workers',
+          'This job reads no files, so any peer will do. The functions travel there with the variables that they use, and each worker runs one task at a time.',
+        ]
+  return [...chapters, { atMs: (first.fromMs + first.toMs) / 2, idea: 'tasks', title, text }]
+}
+
+function shuffle({ id, parents, attempts: [first] }: Stage): Chapter[] {
+  if (parents.length === 0 || first === undefined) return []
+  const text = `The tasks of ${stageNames(parents)} have sorted their rows into buckets. Now each task of stage ${id} fetches its bucket from all of them, from peer to peer. The leader only says where they are.`
+  return [
+    { atMs: (first.fromMs + first.toMs) / 2, idea: 'shuffle', title: `A shuffle feeds stage ${id}`, text },
+  ]
+}
+
+function death({ peer, fromMs, led }: Absence): Chapter {
+  const text = sentences(
+    `What ${peer} was running is lost, and so are the outputs that only it had. Files live on in their other copies.`,
+    led
+      ? 'It was also the only one to know which task runs where.'
+      : 'The leader gives its tasks to the others.',
+  )
+  return { atMs: fromMs, idea: 'death', title: led ? `The leader ${peer} dies` : `${peer} dies`, text }
+}
+
+function takeOver({ next, fromMs, toMs, found }: TakeOver): Chapter[] {
+  const done = (found?.done ?? []).flat().reduce((sum, [first, last]) => sum + last - first + 1, 0)
+  return [
+    {
+      atMs: (fromMs + toMs) / 2,
+      idea: 'election',
+      title: 'The others vote',
+      text: `For ${took(toMs - fromMs)} nobody leads the job, but workers go on with the tasks that they have. A new leader needs most of the votes, so one election never makes two.`,
+    },
+    {
+      atMs: toMs,
+      idea: 'inventory',
+      title: `${next} leads, and asks around`,
+      text: sentences(
+        `${next} gets the plan again, and asks every peer what it runs and what it has finished.`,
+        found !== undefined &&
+          `It finds ${spelled(done, 'task')} done and ${spelled(found.running.length, 'task')} handed out, and goes on from there.`,
+      ),
+    },
+  ]
+}
+
+function again({ attempts }: Replay): Chapter[] {
+  const repeated = attempts.filter(({ isAgain }) => isAgain)
+  if (repeated.length === 0) return []
+  const { stage, partition, peer, fromMs, toMs } = repeated.reduce((first, each) =>
+    each.fromMs < first.fromMs ? each : first,
+  )
+  const text = `${peer} runs task ${partition} of stage ${stage} once more: the plan says how to make any partition from its input. ${capital(spelled(repeated.length, 'task has', 'tasks have'))} this sign: ↻. All other work is kept.`
+  return [{ atMs: (fromMs + toMs) / 2, idea: 'again', title: 'Only what is missing runs again', text }]
+}
+
+function stageNames(ids: readonly number[]): string {
+  return `${ids.length === 1 ? 'stage' : 'stages'} ${listed(ids.map(String))}`
+}

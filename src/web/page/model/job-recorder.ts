@@ -1,0 +1,210 @@
+import { byName } from '../../../base/units.ts'
+import { JobViewer } from '../../../rdd/story/job-view.ts'
+import type { JobEvent, JobView, ListedJob, Span } from '../../api/api-types.ts'
+import { lanesOf } from './lanes.ts'
+import type { Absence, Attempt, JobEventOf, Replay, Stage, TakeOver } from './replay.ts'
+import { plural } from './words.ts'
+
+/** What the events of a job do not say. */
+export interface Surroundings {
+  nameOf: (peerId: string) => string
+  /** By name. */
+  workersOf: (peer: string) => number
+  /** The job in the list of the mesh, which knows its start and end when their events are lost. */
+  listed: ListedJob | undefined
+  nowMs: number
+}
+
+/** Turns times and ids of events into those of a replay. */
+interface Terms {
+  since: (timeMs: number) => number
+  nameOf: (peerId: string) => string
+}
+
+/** Takes the events of one job as they come. `JobViewer` counts them as for `shoal job`; this adds when and where. */
+export class JobRecorder {
+  readonly jobId: string
+  readonly #viewer: JobViewer
+  readonly #ends = new Map<Span, JobEventOf<'task-ended'> | undefined>()
+  /** The events that are not about single tasks. */
+  readonly #turns: JobEvent[] = []
+  #last: JobEvent | undefined
+
+  constructor(jobId: string) {
+    this.jobId = jobId
+    this.#viewer = new JobViewer(jobId, (span, ended) => this.#ends.set(span, ended))
+  }
+
+  /** Names the last event, for a stream that is to go on behind it. */
+  get cursor(): string {
+    return this.#last === undefined ? '' : `${this.#last.term}.${this.#last.seq}`
+  }
+
+  add(events: readonly JobEvent[]): void {
+    for (const event of events) {
+      this.#viewer.add(event)
+      if (!('partition' in event)) this.#turns.push(event)
+      this.#last = event
+    }
+  }
+
+  /** Undefined until a leader has said that the job began. */
+  replay({ nameOf, workersOf, listed, nowMs }: Surroundings): Replay | undefined {
+    const first = this.#turns.find(event => event.type === 'job-started')
+    if (first === undefined) return undefined
+    const view = this.#viewer.view()
+    const status = (view.endedMs === undefined ? listed?.status : view.status) ?? 'running'
+    const startedMs = first.resumed
+      ? Math.min(first.former?.heardMs ?? first.timeMs, listed?.startedMs ?? Infinity)
+      : first.timeMs
+    const endedMs = view.endedMs ?? Math.max(listed?.endedMs ?? nowMs, this.#last?.timeMs ?? 0)
+    const durationMs = Math.max(1, endedMs - startedMs)
+    const terms: Terms = { nameOf, since: timeMs => Math.min(durationMs, Math.max(0, timeMs - startedMs)) }
+    const { absences, takeOvers } = changesOf(this.#turns, terms)
+    const given = [...view.spans, ...view.running]
+      .map(span => attemptOf(span, this.#ends.get(span), status === 'running', terms))
+      .sort((a, b) => a.givenMs - b.givenMs)
+    const lanes = lanesOf(given, workersOf)
+    const begun = new Set(lanes.flatMap(lane => lane.attempts))
+    const attempts = given.filter(attempt => begun.has(attempt))
+    markRepeats(given, begun, absences)
+    const firstLeader = nameOf(first.former?.peer ?? first.leader)
+    const peers = new Set([
+      firstLeader,
+      ...takeOvers.map(({ next }) => next),
+      ...[...lanes, ...absences].map(({ peer }) => peer),
+    ])
+    const stages = stagesOf(view, this.#turns, attempts, terms)
+    const missing = missingOf(view, first.resumed ? firstLeader : undefined)
+    return {
+      view,
+      status,
+      durationMs,
+      stages,
+      attempts,
+      lanes,
+      peers: [...peers].sort(byName),
+      firstLeader,
+      absences,
+      takeOvers,
+      missing,
+    }
+  }
+}
+
+function attemptOf(
+  span: Span,
+  ended: JobEventOf<'task-ended'> | undefined,
+  goesOn: boolean,
+  { since, nameOf }: Terms,
+): Attempt {
+  const { stage, partition, startedMs, endedMs = Infinity, outcome = goesOn ? 'running' : 'cancelled' } = span
+  const figures = ended?.figures
+  const beganMs = figures === undefined ? startedMs : (figures.startedMs ?? endedMs - figures.durationMs)
+  const readFrom = figures?.readFrom ?? 'disk'
+  return {
+    stage,
+    partition,
+    peer: nameOf(span.peer),
+    givenMs: since(startedMs),
+    toldMs: since(endedMs),
+    fromMs: since(beganMs),
+    toMs: since(figures === undefined ? endedMs : beganMs + figures.durationMs),
+    outcome,
+    isAgain: false,
+    isSpeculative: span.speculative,
+    wastedMs: undefined,
+    source: readFrom === 'disk' || readFrom === 'cache' ? undefined : nameOf(readFrom),
+    ended,
+  }
+}
+
+/** Finds the attempts that did a task again, and the finished ones whose outputs they replaced. */
+function markRepeats(
+  given: readonly Attempt[],
+  begun: ReadonlySet<Attempt>,
+  absences: readonly Absence[],
+): void {
+  const earlier = new Map<string, Attempt[]>()
+  for (const attempt of given) {
+    const task = `${attempt.stage}.${attempt.partition}`
+    const before = earlier.get(task) ?? []
+    attempt.isAgain = before.length > 0 && !attempt.isSpeculative
+    for (const done of before.filter(({ outcome }) => outcome === 'done'))
+      done.wastedMs ??= absences.find(
+        ({ peer, fromMs }) => peer === done.peer && fromMs >= done.givenMs && fromMs <= attempt.givenMs,
+      )?.fromMs
+    if (begun.has(attempt)) earlier.set(task, [...before, attempt])
+  }
+}
+
+function changesOf(
+  turns: readonly JobEvent[],
+  { since, nameOf }: Terms,
+): Pick<Replay, 'absences' | 'takeOvers'> {
+  const absences: Absence[] = []
+  const takeOvers: TakeOver[] = []
+  const absenceOf = (peerId: string): Absence | undefined =>
+    absences.find(({ peer, toMs }) => peer === nameOf(peerId) && toMs === Infinity)
+  let leading: JobEventOf<'job-started'> | undefined
+  for (const event of turns) {
+    const atMs = since(event.timeMs)
+    if (event.type === 'job-started') {
+      const former = event.former?.peer ?? leading?.leader
+      if (former !== undefined && event.term !== leading?.term) {
+        const fromMs = Math.min(atMs, since(event.former?.heardMs ?? event.timeMs))
+        takeOvers.push({
+          former: nameOf(former),
+          next: nameOf(event.leader),
+          fromMs,
+          toMs: atMs,
+          found: event.found,
+        })
+        if (event.former?.isDead === true)
+          absences.push({ peer: nameOf(former), fromMs, toMs: Infinity, led: true })
+      }
+      leading = event
+    } else if (event.type === 'executor-lost' && absenceOf(event.peer) === undefined) {
+      absences.push({ peer: nameOf(event.peer), fromMs: atMs, toMs: Infinity, led: false })
+    } else if (event.type === 'executor-joined') {
+      const absence = absenceOf(event.peer)
+      if (absence !== undefined) absence.toMs = atMs
+    }
+  }
+  return { absences, takeOvers }
+}
+
+function stagesOf(
+  view: JobView,
+  turns: readonly JobEvent[],
+  attempts: readonly Attempt[],
+  { since }: Terms,
+): Stage[] {
+  const ends = new Map<number, number>()
+  for (const event of turns) {
+    if (event.type === 'stage-started') ends.delete(event.stage)
+    // The next leader tells of its end once more.
+    if (event.type === 'stage-ended' && !ends.has(event.stage)) ends.set(event.stage, event.timeMs)
+  }
+  const byStage = Map.groupBy(attempts, ({ stage }) => stage)
+  return view.stages.map(stage => {
+    const endedMs = ends.get(stage.id) ?? view.endedMs
+    return {
+      ...stage,
+      fromMs: stage.startedMs === undefined ? undefined : since(stage.startedMs),
+      toMs: endedMs === undefined ? undefined : since(endedMs),
+      attempts: byStage.get(stage.id) ?? [],
+    }
+  })
+}
+
+function missingOf({ dropped, gaps }: JobView, silentLeader: string | undefined): string[] {
+  const lost = gaps.reduce((sum, { after, before }) => sum + before - after - 1, 0)
+  return [
+    silentLeader !== undefined &&
+      `The beginning is missing: its events are with ${silentLeader}, which led first. Reload when it is back.`,
+    dropped > 0 &&
+      `About ${plural(Math.ceil(dropped / 2), 'task is', 'tasks are')} not shown: a leader keeps the events of the first 10,000.`,
+    lost > 0 && `${plural(lost, 'event')} could not be read.`,
+  ].filter(line => line !== false)
+}

@@ -1,0 +1,66 @@
+import { byName } from '../../../base/units.ts'
+import type { Attempt, Lane } from './replay.ts'
+
+/** An attempt for which a worker was free no longer than this was waiting: the gap is the time that reports take. */
+const GAP_MS = 1
+
+/**
+ * Puts attempts on the workers that ran them, and sets their `fromMs` and `toMs`. Those that ended well say where and when they ran.
+ * The others take the worker that had been free the longest. Where none was free they were still waiting, and are left out.
+ * @param attempts in the order in which they were handed out
+ */
+export function lanesOf(attempts: readonly Attempt[], workersOf: (peer: string) => number): Lane[] {
+  return [...Map.groupBy(attempts, ({ peer }) => peer)]
+    .sort(([a], [b]) => byName(a, b))
+    .flatMap(([peer, own]) => workersWith(own, workersOf(peer)).map(lane => ({ peer, attempts: lane })))
+}
+
+function workersWith(attempts: readonly Attempt[], workers: number): Attempt[][] {
+  const byWorker = Map.groupBy(attempts, ({ ended }) => ended?.figures?.worker ?? -1)
+  const lanes = [...byWorker]
+    .filter(([worker]) => worker >= 0)
+    .sort(([a], [b]) => a - b)
+    .map(([, lane]) => inOrder(lane))
+  while (lanes.length < Math.max(1, workers)) lanes.push([])
+  for (const attempt of byWorker.get(-1) ?? []) fitIn(attempt, lanes)
+  return lanes.filter(lane => lane.length > 0)
+}
+
+/** The leader knows times by way of reports, so neighbours may seem to overlap by what those took. */
+function inOrder(lane: Attempt[]): Attempt[] {
+  let endMs = 0
+  for (const attempt of lane.sort((a, b) => a.fromMs - b.fromMs)) {
+    attempt.fromMs = Math.max(attempt.fromMs, endMs)
+    endMs = attempt.toMs = Math.max(attempt.toMs, attempt.fromMs)
+  }
+  return lane
+}
+
+function fitIn(attempt: Attempt, lanes: readonly Attempt[][]): void {
+  // Those that a worker ended were told of a moment later, when it may have begun the next already.
+  const hasRun =
+    attempt.outcome !== 'running' && attempt.outcome !== 'lost' && attempt.outcome !== 'cancelled'
+  const gaps = lanes.flatMap(lane => {
+    const last = countBefore(lane, attempt.toMs)
+    return (hasRun && last > 0 ? [last, last - 1] : [last]).map(at => {
+      const freeMs = lane[at - 1]?.toMs ?? 0
+      const toMs = Math.max(freeMs, Math.min(attempt.toMs, lane[at]?.fromMs ?? Infinity))
+      return { lane, at, fromMs: Math.min(toMs, Math.max(attempt.fromMs, freeMs)), toMs }
+    })
+  })
+  const { lane, at, fromMs, toMs } = gaps.reduce((best, gap) =>
+    gap.toMs - gap.fromMs > best.toMs - best.fromMs ? gap : best,
+  )
+  if (hasRun || toMs - fromMs > GAP_MS) lane.splice(at, 0, Object.assign(attempt, { fromMs, toMs }))
+}
+
+/** How many attempts of a lane begin before a moment. */
+function countBefore(lane: readonly Attempt[], atMs: number): number {
+  let low = 0
+  for (let high = lane.length; low < high;) {
+    const middle = (low + high) >> 1
+    if (lane[middle]!.fromMs < atMs) low = middle + 1
+    else high = middle
+  }
+  return low
+}

@@ -1,0 +1,107 @@
+import { byName } from '../../../base/units.ts'
+import type { MeshEvent, MeshHistory } from '../../api/api-types.ts'
+
+export type MeshEventOf<Type extends MeshEvent['type']> = Extract<MeshEvent, { type: Type }>
+export type Presence = MeshEventOf<'peer'>['state']
+
+export interface PeerThen {
+  peerId: string
+  name: string
+  state: Presence
+  leads: boolean
+  votes: boolean
+}
+
+/** The mesh at one moment. */
+export interface Moment {
+  /** By name, without those that have left. */
+  peers: PeerThen[]
+  copies: Omit<MeshEventOf<'copies'>, 'type' | 'timeMs'>
+}
+
+/** How far the page looks back: as far as peers keep samples. */
+export const PAST_MS = 600_000
+/** Samples are two seconds apart. Their times are estimates, so two that are closer than this are the same one. */
+const SAME_SAMPLE_MS = 1_000
+/** Events that a page keeps beside the latest of each subject, however long it is open. */
+const EVENTS_MAX = 2_000
+
+/** A moment before the first event is taken for that of the first event. */
+export function momentAt(events: readonly MeshEvent[], timeMs: number): Moment {
+  const untilMs = Math.max(timeMs, events[0]?.timeMs ?? 0)
+  const peers = new Map<string, MeshEventOf<'peer'>>()
+  let copies: Moment['copies'] = {
+    underReplicated: 0,
+    missing: 0,
+    lastCopies: 0,
+    isShort: false,
+    isMoving: false,
+  }
+  let leader: string | undefined
+  let voters: string[] = []
+  for (const event of events) {
+    if (event.timeMs > untilMs) break
+    if (event.type === 'peer') peers.set(event.peerId, event)
+    else if (event.type === 'leader') leader = event.leader
+    else if (event.type === 'voters') voters = event.voters
+    else copies = event
+  }
+  return {
+    peers: [...peers.values()]
+      .filter(({ state }) => state !== 'left')
+      .map(({ peerId, name, state }) => ({
+        peerId,
+        name,
+        state,
+        leads: peerId === leader,
+        votes: voters.includes(peerId),
+      }))
+      .sort((a, b) => byName(a.name, b.name)),
+    copies,
+  }
+}
+
+/** Puts two looks together, which may overlap and come in any order. Peers that answer no more keep their samples. */
+export function mergeHistory(known: MeshHistory | undefined, more: MeshHistory): MeshHistory {
+  if (known === undefined) return more
+  const nowMs = Math.max(known.nowMs, more.nowMs)
+  const distinct = new Map(
+    [...known.events, ...more.events].map(event => [`${event.timeMs} ${subjectOf(event)}`, event]),
+  )
+  const all = [...distinct.values()].sort((a, b) => a.timeMs - b.timeMs)
+  const holding = new Map(all.map(event => [subjectOf(event), event]))
+  const events = all.filter(
+    (event, at) => at >= all.length - EVENTS_MAX || holding.get(subjectOf(event)) === event,
+  )
+  const peers = new Map(known.peers.map(peer => [peer.peerId, peer]))
+  for (const peer of more.peers) {
+    const fromMs = (peer.samples[0]?.timeMs ?? Infinity) - SAME_SAMPLE_MS
+    const toMs = (peer.samples.at(-1)?.timeMs ?? Infinity) + SAME_SAMPLE_MS
+    const had = peers.get(peer.peerId)?.samples ?? []
+    const earlier = had.filter(({ timeMs }) => timeMs < fromMs && timeMs > nowMs - PAST_MS)
+    peers.set(peer.peerId, {
+      ...peer,
+      samples: [...earlier, ...peer.samples, ...had.filter(({ timeMs }) => timeMs > toMs)],
+    })
+  }
+  return { nowMs, events, peers: [...peers.values()] }
+}
+
+/** Each event with the time for which it held, as far as that lies between the two moments. */
+export function periodsOf<Event extends MeshEvent>(
+  events: readonly Event[],
+  fromMs: number,
+  toMs: number,
+): { event: Event; fromMs: number; toMs: number }[] {
+  return events
+    .map((event, at) => ({
+      event,
+      fromMs: Math.max(fromMs, event.timeMs),
+      toMs: events[at + 1]?.timeMs ?? toMs,
+    }))
+    .filter(period => period.toMs > period.fromMs)
+}
+
+function subjectOf(event: MeshEvent): string {
+  return event.type === 'peer' ? event.peerId : event.type
+}

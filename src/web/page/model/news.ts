@@ -1,0 +1,64 @@
+import type { MeshEvent } from '../../api/api-types.ts'
+import type { MeshEventOf, Presence } from './moment.ts'
+import type { Level } from './verdict.ts'
+import { plural } from './words.ts'
+
+/** A line of "What happened". */
+export interface Happening {
+  atMs: number
+  level: Level
+  text: string
+}
+
+type Line = [Level, string]
+
+const OF_PEER: Record<Presence, Line> = {
+  up: ['ok', 'is back'],
+  silent: ['warn', 'does not answer'],
+  gone: ['bad', 'is gone'],
+  stopped: ['warn', 'was stopped'],
+  left: ['ok', 'has left the mesh'],
+}
+
+/** The events of a mesh as sentences, the oldest first. What the peer found at its start is no news. */
+export function newsOf(events: readonly MeshEvent[]): Happening[] {
+  const names = new Map<string, string>()
+  let copies: MeshEventOf<'copies'> | undefined
+  return events.flatMap(event => {
+    const lines: Line[] = []
+    if (event.type === 'peer') {
+      const [level, text] = OF_PEER[event.state]
+      const isNew = event.state === 'up' && !names.has(event.peerId)
+      lines.push([level, `${event.name} ${isNew ? 'joins' : text}.`])
+      names.set(event.peerId, event.name)
+    } else if (event.type === 'leader') {
+      const { leader, term } = event
+      lines.push(
+        leader === undefined
+          ? ['warn', 'Nobody leads: an election begins.']
+          : ['ok', `${names.get(leader) ?? leader.slice(-6)} leads, in term ${term}.`],
+      )
+    } else if (event.type === 'copies') {
+      if (copies !== undefined) lines.push(...ofCopies(copies, event))
+      copies = event
+    }
+    return event.timeMs === events[0]?.timeMs
+      ? []
+      : lines.map(([level, text]) => ({ atMs: event.timeMs, level, text }))
+  })
+}
+
+function* ofCopies(before: MeshEventOf<'copies'>, now: MeshEventOf<'copies'>): Generator<Line> {
+  const lacks = ({ underReplicated, isShort }: typeof now): boolean => underReplicated > 0 || isShort
+  if (now.underReplicated > before.underReplicated)
+    yield ['warn', `${plural(now.underReplicated, 'partition lacks', 'partitions lack')} a copy.`]
+  if (now.missing > before.missing) yield ['bad', `${plural(now.missing, 'partition')} cannot be read.`]
+  if (now.isShort && !before.isShort) yield ['warn', 'There are fewer living peers than copies wanted.']
+  if (now.isMoving && !before.isMoving)
+    yield [
+      'ok',
+      now.underReplicated > 0 ? 'New copies are being made.' : 'Slots of the ring move to their new owners.',
+    ]
+  if (lacks(before) && !lacks(now)) yield ['ok', 'Every partition has all its copies again.']
+  else if (before.isMoving && !now.isMoving) yield ['ok', 'The moves have ended.']
+}

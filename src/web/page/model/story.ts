@@ -1,0 +1,98 @@
+import type { Happening } from './news.ts'
+import { doneAt, leaderAt, runningAt, type Replay } from './replay.ts'
+import { capital, plural, sentences, spelled, took, whole } from './words.ts'
+
+/** Changes of peers and leaders that the story names. The marks have them all. */
+const TOLD_MAX = 4
+
+/** A job in a few sentences. */
+export function storyOf(replay: Replay): string {
+  const { status, durationMs, attempts, lanes, absences, takeOvers, missing } = replay
+  const stages = replay.stages.filter(({ state }) => state !== 'skipped')
+  const tasks = plural(
+    stages.reduce((sum, stage) => sum + stage.tasks, 0),
+    'task',
+  )
+  const done = stages.reduce((sum, stage) => sum + doneAt(replay, stage, durationMs), 0)
+  const peers = new Set(lanes.map(({ peer }) => peer)).size
+  const again = spelled(attempts.filter(({ isAgain }) => isAgain).length, 'task')
+  const changes = [
+    ...absences
+      .filter(({ led }) => !led)
+      .map(({ peer, fromMs }) => ({ fromMs, text: `${peer} was lost at ${took(fromMs)}.` })),
+    ...takeOvers.map(({ former, next, fromMs, toMs }) => {
+      const how = absences.some(absence => absence.led && absence.fromMs === fromMs)
+        ? 'was lost'
+        : 'stepped down'
+      return {
+        fromMs,
+        text: `${former}, which led, ${how} at ${took(fromMs)}; ${next} took over ${took(toMs - fromMs)} later.`,
+      }
+    }),
+  ].sort((a, b) => a.fromMs - b.fromMs)
+  return sentences(
+    status === 'done'
+      ? `${tasks} in ${spelled(stages.length, 'stage')}${peers > 0 ? ` on ${spelled(peers, 'peer')}` : ''}.`
+      : `${whole(done)} of ${tasks} done${status === 'running' ? '' : ' when it stopped'}.`,
+    ...changes.slice(0, TOLD_MAX).map(({ text }) => text),
+    status === 'done' &&
+      attempts.some(({ isAgain }) => isAgain) &&
+      `${missing.length > 0 ? `At least ${again}` : capital(again)} ran again, and the answer is whole.`,
+  )
+}
+
+export interface Mark extends Happening {
+  sign: string
+}
+
+/** Deaths, returns and take-overs, in order. */
+export function marksOf({ absences, takeOvers }: Replay): Mark[] {
+  const marks: Mark[] = []
+  for (const { peer, fromMs, toMs, led } of absences) {
+    marks.push({
+      atMs: fromMs,
+      level: 'bad',
+      sign: '✕',
+      text: `${peer} is gone.${led ? ' It led the mesh.' : ''}`,
+    })
+    if (toMs !== Infinity) marks.push({ atMs: toMs, level: 'ok', sign: '+', text: `${peer} is back.` })
+  }
+  for (const { next, toMs } of takeOvers)
+    marks.push({ atMs: toMs, level: 'ok', sign: '♛', text: `${next} leads, and goes on with the job.` })
+  return marks.sort((a, b) => a.atMs - b.atMs)
+}
+
+/** `4 tasks running` */
+export function doingAt(replay: Replay, atMs: number): string {
+  if (atMs >= replay.durationMs && replay.status !== 'running') return replay.status
+  const running = `${plural(runningAt(replay, atMs).length, 'task')} running`
+  return leaderAt(replay, atMs) === undefined ? `nobody leads, ${running}` : running
+}
+
+export interface Spent {
+  usefulMs: number
+  lostMs: number
+  idleMs: number
+  /** For how much of their time the finished tasks had a processor, from 0 to 1. */
+  processorShare: number
+}
+
+/** Where the time of the workers that took part went. */
+export function spentOf({ lanes, attempts, absences, durationMs }: Replay): Spent {
+  const sum = { usefulMs: 0, lostMs: 0, cpuMs: 0, measuredMs: 0, presentMs: lanes.length * durationMs }
+  for (const { fromMs, toMs, outcome, wastedMs, ended } of attempts) {
+    const counts = (outcome === 'done' || outcome === 'running') && wastedMs === undefined
+    sum[counts ? 'usefulMs' : 'lostMs'] += toMs - fromMs
+    sum.cpuMs += ended?.figures?.cpuMs ?? 0
+    sum.measuredMs += ended?.figures?.durationMs ?? 0
+  }
+  for (const { peer, fromMs, toMs } of absences)
+    sum.presentMs -= (Math.min(toMs, durationMs) - fromMs) * lanes.filter(lane => lane.peer === peer).length
+  const { usefulMs, lostMs, presentMs, cpuMs, measuredMs } = sum
+  return {
+    usefulMs,
+    lostMs,
+    idleMs: Math.max(0, presentMs - usefulMs - lostMs),
+    processorShare: measuredMs > 0 ? cpuMs / measuredMs : 1,
+  }
+}

@@ -1,0 +1,108 @@
+import type { Moment, PeerThen, Presence } from './moment.ts'
+import { capital, listed, plural, sentences, spelled } from './words.ts'
+
+export type Level = 'ok' | 'warn' | 'bad'
+
+export interface Verdict {
+  level: Level
+  head: string
+  text: string
+}
+
+/** One sentence about the worst that is true, and what follows from it. */
+export function verdictOf({ peers, copies }: Moment, isEmpty: boolean): Verdict {
+  const { missing, underReplicated, lastCopies, isShort, isMoving } = copies
+  const leader = peers.find(({ leads }) => leads)
+  const voters = peers.filter(({ votes }) => votes)
+  const absent = voters.filter(({ state }) => state !== 'up').map(({ name }) => name)
+  const spare = voters.length - absent.length - (Math.floor(voters.length / 2) + 1)
+  const away = awayOf(peers)
+  const margin = marginOf(spare, voters.length, absent.length)
+  if (voters.length === 0)
+    return verdict('warn', 'This peer is joining.', 'It does not know the members of its mesh yet.')
+  if (spare < 0 && leader === undefined) {
+    const some = -spare < absent.length ? `${spelled(-spare, 'of', 'of')} ` : ''
+    return verdict(
+      'bad',
+      'Nobody leads.',
+      `Writes and jobs wait until ${some}${listed(absent)} ${spare === -1 ? 'is' : 'are'} back.`,
+      missing > 0
+        ? `${capital(spelled(missing, 'partition is', 'partitions are'))} only on peers that are gone; all others can be read.`
+        : 'Files can still be read.',
+    )
+  }
+  if (leader === undefined)
+    return verdict(
+      'warn',
+      'A new leader is being elected.',
+      away,
+      'This takes a second or two when most voters answer.',
+    )
+  if (missing > 0)
+    return verdict(
+      'bad',
+      `${plural(missing, 'partition')} cannot be read.`,
+      away,
+      'No living peer has a copy. “shoal fs fsck /” names the files.',
+    )
+  if (underReplicated > 0) {
+    return verdict(
+      'warn',
+      `${plural(underReplicated, 'partition lacks', 'partitions lack')} a copy.`,
+      away,
+      lastCopies > 0 && `${capital(spelled(lastCopies, 'has', 'have'))} one copy left.`,
+      isMoving || away === ''
+        ? 'New copies are being made.'
+        : 'New copies are made unless it is a short absence.',
+      margin,
+    )
+  }
+  if (isShort) {
+    return verdict(
+      'warn',
+      lastCopies > 0
+        ? 'All can be read, but from one copy.'
+        : 'All can be read, but from fewer copies than wanted.',
+      away,
+      'More copies need more living peers.',
+      margin,
+    )
+  }
+  if (away !== '')
+    return verdict(
+      'warn',
+      'Not all peers are here.',
+      away,
+      !isEmpty && 'No copy is known to be missing.',
+      margin,
+    )
+  if (isEmpty)
+    return verdict(
+      'ok',
+      'Ready.',
+      `${leader.name} leads a mesh of ${spelled(peers.length, 'peer')}. Nothing is stored yet.`,
+    )
+  return verdict('ok', 'All is well.', `Every partition has all its copies. ${leader.name} leads.`, margin)
+}
+
+function verdict(level: Level, head: string, ...text: (string | false)[]): Verdict {
+  return { level, head, text: sentences(...text) }
+}
+
+function awayOf(peers: readonly PeerThen[]): string {
+  const those = (state: Presence, one: string, many: string): string | false => {
+    const names = peers.filter(peer => peer.state === state).map(({ name }) => name)
+    return names.length > 0 && `${listed(names)} ${names.length === 1 ? one : many}.`
+  }
+  return sentences(
+    those('gone', 'is gone', 'are gone'),
+    those('stopped', 'is stopped', 'are stopped'),
+    those('silent', 'does not answer', 'do not answer'),
+  )
+}
+
+function marginOf(spare: number, voters: number, absent: number): string {
+  const more = absent > 0 ? 'more ' : ''
+  if (spare > 0) return `${capital(spelled(spare, `${more}peer`))} may die, and work goes on.`
+  return `If ${voters === 1 ? 'the leader' : `one ${more}voter`} dies, writes and jobs wait.`
+}

@@ -1,0 +1,94 @@
+import type { Happening } from '../model/news.ts'
+import type { Replay } from '../model/replay.ts'
+import type { Level } from '../model/verdict.ts'
+import { classes, el, stageColor, type Child } from './el.ts'
+
+/** The small things of which all views are made. */
+
+export function headline(
+  { head, text, level, crumbs }: { head: Child; text: Child; level?: Level; crumbs?: Child },
+  ...below: Child[]
+): Child {
+  return el(
+    'header.headline',
+    { class: level },
+    crumbs !== undefined && el('p.crumbs', crumbs),
+    el('h1', head),
+    el('p.lead', text),
+    below,
+  )
+}
+
+export interface PanelHead {
+  title: string
+  /** Stands in the line of the title. */
+  beside?: Child
+  /** For learners; shown when Explain is on. */
+  explain?: string
+  kind?: string
+}
+
+export function panel({ title, beside, explain, kind }: PanelHead, ...content: Child[]): Child {
+  return el(
+    'section.panel',
+    { class: kind, 'aria-label': title },
+    el('div.panel-head', el('h2', title), beside),
+    explain !== undefined && el('p.explain', explain),
+    content,
+  )
+}
+
+/** What is not there, and the command that changes it. */
+export function empty(text: string, command: string): Child {
+  return el('div.empty', el('p', text), el('pre', command))
+}
+
+export function loading(): Child {
+  return el(
+    'div.loading',
+    { 'aria-busy': true },
+    headline({ head: 'Asking the peers …', text: '' }),
+    el('div.pair', el('div.panel'), el('div.panel')),
+  )
+}
+
+const SIGNS = { running: '◐', done: '●', failed: '✕', cancelled: '○' }
+
+export function statusPill(status: Replay['status'], more = ''): Child {
+  return el('span.pill', { class: status }, sign(SIGNS[status]), `${status}${more}`)
+}
+
+/** It repeats what a word beside it says, so screen readers skip it. */
+export function sign(text: string): Child {
+  return el('i.sign', { 'aria-hidden': true }, text)
+}
+
+export function swatch(of: number | string): Child {
+  return el('i.swatch', { class: typeof of === 'number' ? stageColor(of) : of })
+}
+
+export function playButton(isPlaying: boolean, onClick: () => void, word = 'Replay'): Child {
+  return el('button.play', { onClick }, sign(isPlaying ? '❚❚' : '▶\uFE0E'), isPlaying ? 'Pause' : word)
+}
+
+/** A click on a line goes to its moment. Those after `atMs` are pale. */
+export function happenings(
+  all: readonly Happening[],
+  atMs: number,
+  time: (ms: number) => string,
+  onTime: (ms: number) => void,
+): Child {
+  const line = (each: Happening): Child =>
+    el(
+      'li',
+      { key: `${each.atMs} ${each.text}`, class: classes(each.atMs > atMs && 'later') },
+      el(
+        'button',
+        { onClick: () => onTime(each.atMs) },
+        el('time', time(each.atMs)),
+        el('i.light', { class: each.level }),
+        el('span', each.text),
+      ),
+    )
+  return el('ol.news', all.map(line))
+}

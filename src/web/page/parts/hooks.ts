@@ -1,0 +1,85 @@
+import type { RefObject } from 'preact'
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import type { Answers } from '../../api/api-types.ts'
+import { currentAddress, noteInAddress } from '../data/address.ts'
+import { ask } from '../data/ask.ts'
+
+/** Browsers refuse to change an address many times a second. */
+const ADDRESS_REST_MS = 300
+/** A frame counts no longer than this: a tab that was hidden goes on where it was. */
+const FRAME_MS_MAX = 250
+
+/** The width of an element as it changes. Drawings are laid out in real pixels, so that their text keeps its size. */
+export function useWidth(): [RefObject<HTMLDivElement | null>, number] {
+  const ref = useRef<HTMLDivElement>(null)
+  const [width, setWidth] = useState(240)
+  useLayoutEffect(() => {
+    const look = (): void => setWidth(Math.max(240, ref.current?.clientWidth ?? 0))
+    const observer = new ResizeObserver(look)
+    if (ref.current !== null) observer.observe(ref.current)
+    look()
+    return () => observer.disconnect()
+  }, [])
+  return [ref, width]
+}
+
+/** A number that stands in the address, there divided by `unit`. */
+export function useInAddress(
+  name: string,
+  unit = 1,
+): [number | undefined, (value: number | undefined) => void] {
+  const [value, setValue] = useState(() => {
+    const given = Math.round(Number.parseFloat(currentAddress().query.get(name) ?? '') * unit)
+    return Number.isSafeInteger(given) && given >= 0 ? given : undefined
+  })
+  useEffect(() => {
+    const timer = setTimeout(
+      () => noteInAddress(name, value === undefined ? undefined : `${Math.ceil(value) / unit}`),
+      ADDRESS_REST_MS,
+    )
+    return () => clearTimeout(timer)
+  }, [value])
+  return [value, setValue]
+}
+
+/** What the API answers. It is asked again when `version` changes, and the old answer stays meanwhile. */
+export function useAnswer<Path extends keyof Answers>(
+  path: Path,
+  parameters: string[][] | undefined,
+  version: unknown,
+): { answer?: Answers[Path]; error?: Error } {
+  const query = parameters === undefined ? undefined : new URLSearchParams(parameters).toString()
+  const [got, setGot] = useState<{ query: string; version: unknown; answer?: Answers[Path]; error?: Error }>()
+  const isStale = got?.query !== query || got?.version !== version
+  // A new version does not call off the question on its way: a slow peer in a busy mesh would never be heard.
+  useEffect(() => {
+    if (query === undefined || !isStale) return undefined
+    const asking = new AbortController()
+    ask(path, query, asking.signal).then(
+      answer => setGot({ query, version, answer }),
+      (error: Error) => asking.signal.aborted || setGot({ query, version, error }),
+    )
+    return () => asking.abort()
+  }, [query, isStale, got])
+  return got !== undefined && got.query === query ? got : {}
+}
+
+/** Calls back before each frame with the time since the one before. */
+export function useFrames(isOn: boolean, onFrame: (passedMs: number) => void): void {
+  const latest = useRef(onFrame)
+  latest.current = onFrame
+  useEffect(() => {
+    if (!isOn) return undefined
+    let lastMs: number | undefined
+    let frame = requestAnimationFrame(function next(nowMs) {
+      frame = requestAnimationFrame(next)
+      latest.current(Math.min(FRAME_MS_MAX, nowMs - (lastMs ?? nowMs)))
+      lastMs = nowMs
+    })
+    return () => cancelAnimationFrame(frame)
+  }, [isOn])
+}
+
+export function wantsStillness(): boolean {
+  return matchMedia('(prefers-reduced-motion: reduce)').matches
+}

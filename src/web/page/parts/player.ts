@@ -1,0 +1,52 @@
+import { useRef, useState } from 'preact/hooks'
+import type { Child } from './el.ts'
+import { playButton } from './frames.ts'
+import { useFrames, useInAddress, wantsStillness } from './hooks.ts'
+
+/** A replay takes about as long as a person needs to follow, whatever the thing took. */
+const REPLAY_MS_MIN = 5_000
+const REPLAY_MS_MAX = 20_000
+/** For those who want no motion it steps from one happening to the next. */
+const STEP_MS = 1_500
+
+export interface Player {
+  /** The moment that the view shows. At the end it moves along with the end. */
+  atMs: number
+  isAtEnd: boolean
+  seek: (atMs: number) => void
+  button: Child
+}
+
+/** The moment of a view: `t` in the address, in seconds. Replay moves it through `span`. */
+export function usePlayer(
+  [fromMs, toMs]: readonly [number, number],
+  endMs: number,
+  stops: readonly number[],
+): Player {
+  const [chosenMs, choose] = useInAddress('t', 1_000)
+  const [isPlaying, setPlaying] = useState(false)
+  const stoodMs = useRef(0)
+  const atMs = Math.min(chosenMs ?? endMs, endMs)
+  const seek = (nextMs: number): void => {
+    setPlaying(false)
+    choose(nextMs >= endMs ? undefined : nextMs)
+  }
+  useFrames(isPlaying, passedMs => {
+    const lengthMs = toMs - fromMs
+    let nextMs =
+      atMs + (passedMs * lengthMs) / Math.min(REPLAY_MS_MAX, Math.max(REPLAY_MS_MIN, lengthMs * 0.6))
+    if (wantsStillness()) {
+      stoodMs.current += passedMs
+      if (stoodMs.current < STEP_MS) return
+      stoodMs.current = 0
+      nextMs = Math.min(...stops.filter(stop => stop > atMs))
+    }
+    if (nextMs >= toMs) seek(toMs)
+    else choose(nextMs)
+  })
+  const toggle = (): void => {
+    if (!isPlaying && (atMs >= toMs || atMs < fromMs)) choose(fromMs)
+    setPlaying(!isPlaying)
+  }
+  return { atMs, isAtEnd: atMs >= endMs, seek, button: playButton(isPlaying, toggle) }
+}

@@ -1,0 +1,40 @@
+import { el, type Child } from './el.ts'
+
+/** Its title, the cell of a row, and classes: `num` stands to the right, `wide` is left out on phones. */
+export type Column<Row> = [title: Child, cell: (row: Row) => Child, kind?: string]
+
+export interface TableOptions<Row> {
+  kind: string
+  /** Keeps the focus with its row when rows come and go. */
+  keyOf?: (row: Row) => string
+  isChosen?: (row: Row) => boolean
+  foot?: Child
+}
+
+/** The first column names the rows. */
+export function table<Row>(
+  rows: readonly Row[],
+  columns: readonly Column<Row>[],
+  { kind, keyOf, isChosen, foot }: TableOptions<Row>,
+): Child {
+  const titles = columns.map(([title, , kind]) => el('th', { scope: 'col', class: kind }, title))
+  const cells = (row: Row): Child =>
+    columns.map(([, cell, kind], at) =>
+      at === 0 ? el('th', { scope: 'row', class: kind }, cell(row)) : el('td', { class: kind }, cell(row)),
+    )
+  const body = rows.map(row =>
+    el('tr', { key: keyOf?.(row), class: isChosen?.(row) === true ? 'chosen' : '' }, cells(row)),
+  )
+  return el(
+    'table',
+    { class: kind },
+    el('thead', el('tr', titles)),
+    el('tbody', body),
+    foot !== undefined && el('tfoot', foot),
+  )
+}
+
+/** For what may be larger than its panel. Keyboards can scroll it. */
+export function scrolling(label: string, content: Child): Child {
+  return el('div.scroll', { tabindex: 0, role: 'group', 'aria-label': label }, content)
+}

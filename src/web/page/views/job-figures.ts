@@ -1,0 +1,92 @@
+import { outcomeOf } from '../drawings/timeline.ts'
+import type { Attempt, Replay, Stage } from '../model/replay.ts'
+import { spentOf } from '../model/story.ts'
+import { bytes, capital, sentences, spelled, took, whole } from '../model/words.ts'
+import { el, type Child } from '../parts/el.ts'
+import { swatch } from '../parts/frames.ts'
+import { scrolling, table, type Column } from '../parts/table.ts'
+
+const LONGEST_SHOWN = 50
+/** Tasks that had a processor for less of their time are worth a remark. */
+const PROCESSOR_SHARE_LOW = 0.6
+
+/** The timeline in words. */
+export function longestTasks({ attempts }: Replay): Child {
+  const longest = attempts.toSorted((a, b) => b.toMs - b.fromMs - (a.toMs - a.fromMs)).slice(0, LONGEST_SHOWN)
+  const columns: Column<Attempt>[] = [
+    [
+      'Task',
+      ({ stage, partition, isAgain }) => [swatch(stage), `${stage}.${partition}${isAgain ? ' ↻' : ''}`],
+    ],
+    ['Peer', ({ peer }) => peer],
+    ['Outcome', outcomeOf],
+    ['From', ({ fromMs }) => took(fromMs), 'num'],
+    ['Ran', ({ fromMs, toMs }) => took(toMs - fromMs), 'num'],
+    ['Processor', ({ ended }) => took(ended?.figures?.cpuMs), 'num'],
+    [
+      'Read',
+      ({ ended }) => bytes(ended?.figures && ended.figures.inBytes + ended.figures.shuffleReadBytes),
+      'num',
+    ],
+    ['Rows', ({ ended }) => (ended?.figures === undefined ? '–' : whole(ended.figures.inRecords)), 'num'],
+  ]
+  return el(
+    'details',
+    el('summary', 'Longest tasks, as a table'),
+    scrolling('Longest tasks', table(longest, columns, { kind: 'dense' })),
+  )
+}
+
+/** The same sums as `shoal job` prints. */
+export function stageTable({ stages }: Replay, nameOf: (id: number) => Child): Child {
+  const some = (count: number): string => bytes(count === 0 ? undefined : count)
+  const columns: Column<Stage>[] = [
+    ['Stage', ({ id }) => nameOf(id)],
+    [
+      'Done',
+      ({ done, tasks, state }) =>
+        state === 'skipped' ? state : [whole(done), el('small', `/${whole(tasks)}`)],
+      'num',
+    ],
+    ['Read', ({ sums }) => some(sums.inBytes + sums.shuffleReadBytes), 'num'],
+    ['Rows', ({ sums }) => whole(sums.inRecords), 'num wide'],
+    ['Shuffled', ({ sums }) => some(sums.shuffleWriteBytes), 'num wide'],
+    ['Median task', ({ taskMsMedian }) => took(taskMsMedian || undefined), 'num wide'],
+    ['Longest', ({ taskMsMax }) => took(taskMsMax || undefined), 'num'],
+  ]
+  return scrolling('Stages', table(stages, columns, { kind: 'of-stages' }))
+}
+
+/** The first answer to "why is it slow?". */
+export function timeSpent(replay: Replay): Child {
+  const { lanes, stages, takeOvers, missing } = replay
+  if (lanes.length === 0) return el('p.quiet', 'No task has run.')
+  const { usefulMs, lostMs, idleMs, processorShare } = spentOf(replay)
+  const parts = [
+    { kind: 'useful', ms: usefulMs, text: 'work that counts' },
+    { kind: 'wrong', ms: lostMs, text: 'lost, failed or done twice' },
+    { kind: 'idle', ms: idleMs, text: missing.length === 0 ? 'idle' : 'idle or not known' },
+  ].filter(({ ms }) => ms >= 0.5)
+  const spilledBytes = stages.reduce((sum, { sums }) => sum + sums.spilledBytes, 0)
+  const text = sentences(
+    `${capital(spelled(lanes.length, 'worker'))} had ${took(usefulMs + lostMs + idleMs)} in all.`,
+    takeOvers.length > 0 &&
+      `Nobody led for ${took(takeOvers.reduce((sum, { fromMs, toMs }) => sum + toMs - fromMs, 0))}; tasks that were under way went on.`,
+    processorShare < PROCESSOR_SHARE_LOW &&
+      `Tasks had a processor for ${Math.round(processorShare * 100)} % of their time: they waited for something, or there are more workers than free cores.`,
+    spilledBytes > 0 &&
+      `${bytes(spilledBytes)} went to disk for want of memory; more partitions make tasks smaller.`,
+  )
+  return el(
+    'div.spent',
+    el(
+      'div.stack',
+      parts.map(({ kind, ms }) => el('i.swatch', { class: kind, style: { flexGrow: ms } })),
+    ),
+    el(
+      'ul.legend',
+      parts.map(part => el('li', swatch(part.kind), `${took(part.ms)} ${part.text}`)),
+    ),
+    el('p.quiet', text),
+  )
+}

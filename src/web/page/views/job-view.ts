@@ -1,0 +1,149 @@
+import { h } from 'preact'
+import { useMemo } from 'preact/hooks'
+import { linkTo } from '../data/address.ts'
+import { JobRing } from '../drawings/job-ring.ts'
+import { Plan } from '../drawings/plan.ts'
+import { Timeline } from '../drawings/timeline.ts'
+import { doneAt, wentWrong, type Replay, type Stage } from '../model/replay.ts'
+import { doingAt, marksOf, storyOf } from '../model/story.ts'
+import { shorten, took } from '../model/words.ts'
+import { el, percent, stageColor, type Child } from '../parts/el.ts'
+import { happenings, headline, panel, statusPill, swatch } from '../parts/frames.ts'
+import { useInAddress } from '../parts/hooks.ts'
+import { usePlayer } from '../parts/player.ts'
+import { longestTasks, stageTable, timeSpent } from './job-figures.ts'
+import { troublesOf } from './job-troubles.ts'
+
+/** The table of stages has a button for each of the others. */
+const LEGEND_STAGES_MAX = 8
+const EXPLAIN = {
+  timeline:
+    'Each row is a worker, each bar a task: one partition of one stage. When a peer dies its rows stop, and others do its work again. What other peers had finished is kept.',
+  plan: 'The program became stages. Inside a stage each task works alone on its partition. Between stages rows travel to where their key belongs (a shuffle), so a stage waits for all of the one before.',
+  ring: 'Squares are copies of the input. A coloured one is being read, mostly by the peer that holds it: tasks go to the data. A dashed line means that data travels.',
+}
+
+/** How far is it, why is it slow, what failed? */
+export function JobView({ replay }: { replay: Replay }): Child {
+  const { stages, durationMs } = replay
+  const [zoomed, zoom] = useInAddress('stage')
+  const onChoose = (stage: number): void => zoom(stage === zoomed ? undefined : stage)
+  const span = spanOf(
+    stages.find(({ id }) => id === zoomed),
+    durationMs,
+  )
+  const marks = marksOf(replay)
+  const { atMs, seek, button } = usePlayer(span, durationMs, [
+    ...marks.map(mark => mark.atMs),
+    ...stages.map(({ toMs = 0 }) => toMs),
+  ])
+  // What does not change with the moment is made once, not for each frame of a replay.
+  const still = useMemo(() => {
+    const stageButton = (id: number): Child =>
+      el(
+        'button.plain',
+        { 'aria-pressed': id === zoomed, title: 'Only the time of this stage', onClick: () => onChoose(id) },
+        swatch(id),
+        `stage ${id}`,
+      )
+    return {
+      head: [jobHeadline(replay), troublesOf(replay)],
+      legend: legendOf(replay, stageButton),
+      longest: longestTasks(replay),
+      stages: stageTable(replay, stageButton),
+      spent: panel({ title: 'Where the time went' }, timeSpent(replay)),
+    }
+  }, [replay, zoomed])
+  const beside = [button, el('span.moment', el('b', took(atMs)), ` ${doingAt(replay, atMs)}`), still.legend]
+  return [
+    still.head,
+    panel(
+      { title: 'Who did what, when', explain: EXPLAIN.timeline, beside },
+      h(Timeline, { replay, span, atMs, onTime: seek }),
+      still.longest,
+    ),
+    el(
+      'div.pair',
+      el(
+        'div.column',
+        panel(
+          { title: 'The plan', explain: EXPLAIN.plan },
+          h(Plan, { replay, atMs, chosen: zoomed, onChoose }),
+          still.stages,
+        ),
+        still.spent,
+      ),
+      panel(
+        { title: 'Where it ran', explain: EXPLAIN.ring, beside: el('span.quiet', `at ${took(atMs)}`) },
+        h(JobRing, { replay, atMs }),
+        marks.length > 0 && happenings(marks, atMs, took, seek),
+      ),
+    ),
+  ]
+}
+
+function jobHeadline(replay: Replay): Child {
+  const {
+    view: { jobId, name },
+    status,
+    durationMs,
+  } = replay
+  const word = { running: 'for', done: 'in', failed: 'after', cancelled: 'after' }[status]
+  return headline(
+    {
+      crumbs: [
+        el('a', { href: '/jobs' }, 'Jobs'),
+        ` / ${jobId} · `,
+        el('a', { href: linkTo('how', jobId) }, 'step by step'),
+      ],
+      head: [shorten(name, 120), ' ', statusPill(status, ` ${word} ${took(durationMs)}`)],
+      text: storyOf(replay),
+    },
+    status === 'running' && progress(replay),
+  )
+}
+
+/** A part for each stage, as wide as it has tasks. */
+function progress(replay: Replay): Child {
+  const stages = replay.stages.map(stage => ({ ...stage, done: doneAt(replay, stage, replay.durationMs) }))
+  const sum = (of: 'tasks' | 'done'): number => stages.reduce((total, stage) => total + stage[of], 0)
+  const parts = stages.map(({ id, tasks, done }) =>
+    el(
+      'span',
+      { style: { flexGrow: tasks } },
+      el('i', { class: stageColor(id), style: { width: percent(done / tasks) } }),
+    ),
+  )
+  return el(
+    'div.progress',
+    {
+      role: 'progressbar',
+      'aria-label': 'Tasks done',
+      'aria-valuemax': sum('tasks'),
+      'aria-valuenow': sum('done'),
+    },
+    parts,
+  )
+}
+
+/** It names only what the timeline has. */
+export function legendOf({ stages, attempts, takeOvers }: Replay, ofStage: (id: number) => Child): Child {
+  const entries = [
+    ...stages.slice(0, LEGEND_STAGES_MAX).map(({ id }) => ofStage(id)),
+    attempts.some(({ wastedMs }) => wastedMs !== undefined) && [swatch('wasted'), 'output lost later'],
+    attempts.some(wentWrong) && [swatch('wrong'), 'lost or failed'],
+    takeOvers.length > 0 && [swatch('leaderless'), 'nobody led'],
+    attempts.some(({ isAgain }) => isAgain) && '↻ ran again',
+  ]
+  return el(
+    'ul.legend.far',
+    entries.map(entry => entry !== false && el('li', entry)),
+  )
+}
+
+function spanOf(stage: Stage | undefined, durationMs: number): [number, number] {
+  if (stage?.fromMs === undefined) return [0, durationMs]
+  const { fromMs, toMs = durationMs } = stage
+  const marginMs = Math.max(5, (toMs - fromMs) * 0.03)
+  return [Math.max(0, fromMs - marginMs), Math.min(durationMs, toMs + marginMs)]
+}

@@ -1,0 +1,85 @@
+import { h } from 'preact'
+import { useMemo } from 'preact/hooks'
+import type { MeshHistory } from '../../api/api-types.ts'
+import { momentAt, PAST_MS } from '../model/moment.ts'
+import { newsOf } from '../model/news.ts'
+import { verdictOf } from '../model/verdict.ts'
+import { clock } from '../model/words.ts'
+import { el, type Child } from '../parts/el.ts'
+import { happenings, headline, panel } from '../parts/frames.ts'
+import { usePlayer } from '../parts/player.ts'
+import { DataPanel } from './data-panel.ts'
+import { jobTable } from './jobs-view.ts'
+import { PeersPanel } from './peers-panel.ts'
+import type { ViewProps } from './view-props.ts'
+
+const JOBS_SHOWN = 5
+const NEWS_SHOWN = 100
+const WORRIES_SHOWN = 6
+
+/** Is all well, and how was it then? */
+export function MeshView({
+  mesh,
+  history,
+  placements,
+  jobs,
+  nowMs,
+}: ViewProps & { history: MeshHistory }): Child {
+  const { events, nowMs: endMs } = history
+  const news = useMemo(() => newsOf(events).slice(-NEWS_SHOWN).reverse(), [history])
+  const startMs = Math.min(endMs - 10_000, Math.max(endMs - PAST_MS, events[0]?.timeMs ?? 0))
+  const player = usePlayer(
+    [startMs, endMs],
+    endMs,
+    news.map(({ atMs }) => atMs),
+  )
+  const { atMs, isAtEnd, seek } = player
+  const moment = momentAt(events, isAtEnd ? Infinity : atMs)
+  const worries = mesh.worries.toSorted((a, b) => a.level.localeCompare(b.level))
+  const verdict = verdictOf(moment, mesh.files.files === 0)
+  const isWorried = isAtEnd && verdict.level === 'ok' && worries.length > 0
+  const worryLines = [
+    worries.slice(0, WORRIES_SHOWN).map(({ level, text }) => el('li', { class: level }, text)),
+    worries.length > WORRIES_SHOWN &&
+      el('li.warn', `and ${worries.length - WORRIES_SHOWN} more: “shoal status” lists them`),
+  ]
+  const { level, head } = isWorried
+    ? ({ level: 'warn', head: 'The mesh works, but needs a look.' } as const)
+    : verdict
+  const then = !isAtEnd && [' ', el('span.pill', `at ${clock(atMs, nowMs)}`)]
+  const latest = jobs
+    .toReversed()
+    .sort((a, b) => Number(b.status === 'running') - Number(a.status === 'running'))
+    .slice(0, JOBS_SHOWN)
+  return [
+    headline(
+      { level, head: [head, then], text: verdict.text },
+      worries.length > 0 && el('ul.worries', { class: isAtEnd ? '' : 'unseen' }, worryLines),
+    ),
+    el(
+      'div.pair.overview',
+      el(
+        'div.column',
+        h(DataPanel, { mesh, moment, placements, atMs: isAtEnd ? nowMs : atMs }),
+        panel(
+          {
+            title: 'Latest jobs',
+            kind: 'of-jobs',
+            beside: jobs.length > 0 && el('a.far', { href: '/jobs' }, `all ${jobs.length}`),
+          },
+          jobTable(latest, nowMs, 'short'),
+        ),
+      ),
+      el(
+        'div.column',
+        h(PeersPanel, { mesh, history, moment, player, startMs }),
+        panel(
+          { title: 'What happened', kind: 'of-news' },
+          news.length === 0
+            ? el('p.quiet', `Nothing since ${mesh.name} was started.`)
+            : happenings(news, atMs, timeMs => clock(timeMs, nowMs), seek),
+        ),
+      ),
+    ),
+  ]
+}

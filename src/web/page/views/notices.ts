@@ -1,0 +1,99 @@
+import { useEffect, useRef, useState } from 'preact/hooks'
+import type { Known } from '../data/connection.ts'
+import { newsOf } from '../model/news.ts'
+import { clock, listed } from '../model/words.ts'
+import { el, type Child } from '../parts/el.ts'
+
+/** Screen readers hear of the mesh no more often than this. */
+const SPEAK_EVERY_MS = 5_000
+
+/** What is the matter with the page itself. @param cameFrom the peer whose page sent the reader here */
+export function Banner({
+  known,
+  view,
+  cameFrom,
+}: {
+  known: Known
+  view: string
+  cameFrom: string | undefined
+}): Child {
+  const [isRead, setRead] = useState(false)
+  const { mesh, link } = known
+  // Anybody can write a name into an address.
+  const hasMoved = !isRead && link === 'open' && mesh?.members.some(({ name }) => name === cameFrom) === true
+  return el(
+    'div',
+    { role: 'status' },
+    trouble(known),
+    hasMoved &&
+      el(
+        'p.note.ok',
+        el('b', `${cameFrom} is gone. You are at ${mesh.name} now. `),
+        el('button.link', { onClick: () => setRead(true) }, 'Close'),
+      ),
+    link === 'open' &&
+      view !== '' &&
+      mesh !== undefined &&
+      mesh.leader === undefined &&
+      el(
+        'p.note.warn',
+        el('b', 'Nobody leads.'),
+        ` Writes and jobs wait. All is shown as ${mesh.name} knows it.`,
+      ),
+  )
+}
+
+function trouble({ link, mesh, others: { doors }, nowMs }: Known): Child {
+  const silent = el('b', `${mesh?.name ?? 'The peer'} does not answer.`)
+  const names = doors.map(({ name }) => name)
+  switch (link) {
+    case 'open':
+      return undefined
+    case 'refused':
+      return el(
+        'p.note.bad',
+        el('b', 'This browser is no longer let in.'),
+        ' ',
+        el('code', 'shoal open'),
+        ' opens the page with the present token.',
+      )
+    case 'searching':
+      return el(
+        'p.note.warn',
+        silent,
+        names.length > 0 && ` Every peer serves this page: asking ${listed(names)} …`,
+      )
+    case 'alone': {
+      const next = names.find(name => /^\w[\w.-]*$/.test(name))
+      return el(
+        'p.note.bad',
+        silent,
+        ` This browser reaches no other peer, so you see the mesh as at ${clock(nowMs)}. `,
+        el('code', next === undefined ? 'shoal open' : `shoal open ${next}`),
+        ' opens the page of one that lives. This one keeps trying.',
+      )
+    }
+  }
+}
+
+/** Tells screen readers the latest of what happened. */
+export function Announcer({ known }: { known: Known }): Child {
+  const [text, setText] = useState('')
+  const latest = useRef(known)
+  latest.current = known
+  useEffect(() => {
+    let toldMs = known.nowMs
+    const timer = setInterval(() => {
+      const news = newsOf(latest.current.history?.events ?? []).filter(({ atMs }) => atMs > toldMs)
+      toldMs = news.at(-1)?.atMs ?? toldMs
+      setText(
+        news
+          .slice(-3)
+          .map(each => each.text)
+          .join(' '),
+      )
+    }, SPEAK_EVERY_MS)
+    return () => clearInterval(timer)
+  }, [])
+  return el('div.spoken', { 'aria-live': 'polite' }, text)
+}

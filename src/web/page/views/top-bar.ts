@@ -1,0 +1,71 @@
+import { useState } from 'preact/hooks'
+import type { Known } from '../data/connection.ts'
+import { prefer, preference, type Preference } from '../data/preferences.ts'
+import { shortName } from '../model/words.ts'
+import { el, type Child } from '../parts/el.ts'
+import { sign } from '../parts/frames.ts'
+
+/** The first part of an address → the name of its view. */
+export const VIEW_NAMES = new Map([
+  ['', 'Mesh'],
+  ['jobs', 'Jobs'],
+  ['files', 'Files'],
+  ['how', 'How it works'],
+])
+
+const THEMES = [
+  ['', '◐'],
+  ['dark', '☾'],
+  ['light', '☀\uFE0E'],
+] as const
+
+export function TopBar({ view, known: { link, mesh } }: { view: string; known: Known }): Child {
+  const [theme, setTheme] = usePreference('theme')
+  const [explain, setExplain] = usePreference('explain')
+  const at = Math.max(
+    0,
+    THEMES.findIndex(([name]) => name === theme),
+  )
+  const colours = `Colours: ${theme || 'as the system'}`
+  const links = [...VIEW_NAMES].map(([each, name]) =>
+    el('a', { href: `/${each}`, 'aria-current': each === view && 'page' }, name),
+  )
+  return el(
+    'header.top',
+    el('button.skip', { onClick: () => document.querySelector('main')?.focus() }, 'Skip to the content'),
+    el('a.logo', { href: '/' }, el('i'), 'shoal'),
+    el('nav', { 'aria-label': 'Views' }, links),
+    el(
+      'div.side.far',
+      el(
+        'button',
+        { 'aria-pressed': explain !== '', onClick: () => setExplain(explain === '' ? 'on' : '') },
+        'Explain',
+      ),
+      el(
+        'button',
+        { 'aria-label': colours, title: colours, onClick: () => setTheme(THEMES[at + 1]?.[0] ?? '') },
+        sign(THEMES[at]![1]),
+      ),
+      mesh !== undefined &&
+        el(
+          'span.server',
+          el('i.light', { class: link === 'open' ? 'ok' : 'bad' }),
+          link === 'open'
+            ? el('span', el('span.wide', 'seen by '), el('b', shortName(mesh.name, 12)))
+            : 'not live',
+        ),
+    ),
+  )
+}
+
+function usePreference(name: Preference): [string, (value: string) => void] {
+  const [value, setValue] = useState(() => preference(name))
+  return [
+    value,
+    next => {
+      prefer(name, next)
+      setValue(next)
+    },
+  ]
+}

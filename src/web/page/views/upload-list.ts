@@ -1,0 +1,54 @@
+import type { Upload, Uploads } from '../data/uploads.ts'
+import { bytes, plural } from '../model/words.ts'
+import { el, type Child } from '../parts/el.ts'
+
+/** Of those that wait or are stored. All are shown that need the reader. */
+const CALM_SHOWN = 8
+
+export function uploadButton(uploads: Uploads, folder: string): Child {
+  const onChange = ({ currentTarget }: { currentTarget: HTMLInputElement }): void => {
+    uploads.add(folder, currentTarget.files ?? [])
+    // Else choosing the same file again would be no change.
+    currentTarget.value = ''
+  }
+  return el(
+    'label.button.far',
+    { title: 'Or drop files here' },
+    'Upload',
+    el('input.spoken', { type: 'file', multiple: true, onChange }),
+  )
+}
+
+export function uploadList(uploads: Uploads): Child {
+  const { all } = uploads
+  const shown = all.filter(({ state }, at) => at < CALM_SHOWN || (state !== 'waiting' && state !== 'stored'))
+  const stored = all.filter(({ state }) => state === 'stored').length
+  return el(
+    'ul.uploads',
+    { 'aria-live': 'polite' },
+    shown.map(upload =>
+      el('li', { class: upload.state }, el('b', upload.path), ' ', stateOf(upload, uploads)),
+    ),
+    shown.length < all.length && el('li', `${stored} of ${plural(all.length, 'file')} are stored.`),
+  )
+}
+
+function stateOf(upload: Upload, uploads: Uploads): Child {
+  const { state, file, sentBytes, reason } = upload
+  const drop = (word: string): Child => el('button', { onClick: () => uploads.drop(upload) }, word)
+  switch (state) {
+    case 'waiting':
+    case 'sending':
+      return [el('progress', { max: file.size, value: sentBytes, 'aria-label': 'Sent' }), drop('Cancel')]
+    case 'stored':
+      return el('span', `is stored, ${bytes(file.size)}.`)
+    case 'taken':
+      return [
+        el('span', 'exists already.'),
+        el('button', { onClick: () => uploads.replace(upload) }, 'Replace'),
+        drop('Keep'),
+      ]
+    case 'failed':
+      return [el('span', `failed: ${reason}`), drop('Close')]
+  }
+}

@@ -1,0 +1,64 @@
+import { h, type FunctionComponent } from 'preact'
+import { useEffect, useMemo, useState } from 'preact/hooks'
+import type { Replay } from '../model/replay.ts'
+import { sentences } from '../model/words.ts'
+import { el, type Child } from '../parts/el.ts'
+import { headline, loading, statusPill } from '../parts/frames.ts'
+import { namesOf, type ViewProps } from './view-props.ts'
+
+/** Follows the job that the address names, and shows a view of it once its events are there. */
+export function WithReplay({
+  view,
+  ...props
+}: ViewProps & { view: FunctionComponent<ViewProps & { replay: Replay }> }): Child {
+  const {
+    address: { rest: jobId },
+    mesh,
+    jobs,
+    nowMs,
+    follow,
+  } = props
+  useEffect(() => follow(jobId), [jobId])
+  const job = props.job?.recorder.jobId === jobId ? props.job : undefined
+  const listed = jobs.find(each => each.jobId === jobId)
+  // A peer that dies says no more how many workers it had.
+  const [workers] = useState(new Map<string, number>())
+  for (const { name, vitals } of mesh.peers) if (vitals !== undefined) workers.set(name, vitals.workers)
+  // The events of a job that has ended come in many pieces, and it is drawn once.
+  const isComing =
+    useState(listed?.status !== 'running')[0] && listed?.status !== 'running' && job?.end === undefined
+  const replay = useMemo(
+    () =>
+      isComing
+        ? undefined
+        : job?.recorder.replay({
+            nameOf: namesOf(mesh),
+            workersOf: peer => workers.get(peer) ?? 1,
+            listed,
+            nowMs,
+          }),
+    [job, listed?.status, listed?.status === 'running' && nowMs],
+  )
+  if (replay !== undefined) return h(view, { ...props, replay })
+  const all = el('a', { href: '/jobs' }, 'All jobs')
+  if (listed?.status === 'running' && mesh.leader === undefined)
+    return headline({
+      head: [listed.name, ' ', statusPill('running')],
+      text: ['It waits for a leader. ', all],
+    })
+  if (job?.end === undefined) return loading()
+  const { error } = job.end
+  if (listed === undefined)
+    return headline({
+      level: 'bad',
+      head: 'No such job.',
+      text: [`The mesh does not remember ${jobId}. `, all],
+    })
+  const why =
+    error?.message ??
+    'No peer that answers has its events: they are with the one that led it, unless newer ones took their place.'
+  return headline({
+    head: [listed.name, ' ', statusPill(listed.status)],
+    text: [sentences(listed.reason, why), ' ', all],
+  })
+}
