@@ -16,6 +16,7 @@ const FILES = [
   'src/node/config.ts',
   'src/node/net/config.ts',
   'src/web/config.ts',
+  'src/web/api/config.ts',
   'src/cli/notebook/config.ts',
 ]
 const HEADING = '## Timers and limits\n'

@@ -25,9 +25,14 @@ export async function openPage(
         : `${wanted} serves no HTTP: it was started with --no-http, or its port is taken (see its log)`
     throw new ShoalError('UNREACHABLE', { peer: wanted }, why)
   })
-  const address = (token: string): string => `${url}?token=${token}`
   if (settings.json) printJson({ url, token: doorToken(meshKey) })
-  else if (isPrinted || !hasBrowser()) print(address(doorToken(meshKey)))
+  else await browse(url, meshKey, isPrinted)
+}
+
+/** Opens an address of a door in the browser, or prints it with the token where there is none. */
+export async function browse(url: string, meshKey: Uint8Array, isPrinted = false): Promise<void> {
+  const address = (token: string): string => `${url}?token=${token}`
+  if (isPrinted || !hasBrowser()) print(address(doorToken(meshKey)))
   else {
     const { default: open } = await import('open')
     // Others can see what a program was started with, so it gets nothing that opens the door twice.

@@ -1,3 +1,5 @@
+import { apiRoutes } from './api/api-routes.ts'
+import { pageRoutes } from './api/page-routes.ts'
 import { healthRoutes } from './health.ts'
 import { metricsRoutes } from './metrics/metrics-routes.ts'
 import type { Route, RouteParts } from './route.ts'
@@ -5,5 +7,11 @@ import { webHdfsRoutes } from './webhdfs/webhdfs-routes.ts'
 
 /** All that the door answers. */
 export function allRoutes(parts: RouteParts): Route[] {
-  return [...healthRoutes(parts), ...metricsRoutes(parts), ...webHdfsRoutes(parts)]
+  return [
+    ...healthRoutes(parts),
+    ...metricsRoutes(parts),
+    ...webHdfsRoutes(parts),
+    ...apiRoutes(parts),
+    ...pageRoutes(),
+  ]
 }

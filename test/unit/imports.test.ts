@@ -82,7 +82,11 @@ const FLOORS: Record<string, Record<string, string>[]> = {
         'partition-cache resident-bytes task-console',
     },
   ],
-  'src/web': [{ metrics: 'metrics-routes', webhdfs: 'webhdfs-routes' }],
+  'src/web': [
+    { page: 'main' },
+    { api: 'api-routes api-types page-routes', metrics: 'metrics-routes', webhdfs: 'webhdfs-routes' },
+  ],
+  'src/web/page': [{ views: '*' }, { drawings: '*' }, { parts: '*' }, { data: '*' }, { model: '*' }],
   'src/cli': [
     { commands: '*' },
     { notebook: 'kernel-process kernel-spec open-notebook' },
