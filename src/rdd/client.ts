@@ -14,6 +14,9 @@ export * from './messages/output-messages.ts'
 export { REASON_MAX, type KeptChange, type ResultOffer } from './messages/message-fields.ts'
 export * from './plan/plan.ts'
 export { RDD } from './dataset/rdd.ts'
+export { Table } from './dataset/table.ts'
+export type { SqlOptions } from './dataset/table-registry.ts'
+export type { Column } from './plan/fragment.ts'
 export type { Accumulator, AccumulatorParam } from './shared/accumulator.ts'
 export {
   chunkCount,

@@ -154,7 +154,8 @@ export class MeshFiles implements FileResolver {
         const packed = sizeBytes > 0 && (await this.#isReadWhole(path, fileId, options))
         const cut = midLine === undefined ? (format ?? 'lines') : 'binary'
         const blocks = partitions.map(({ blockId, bytes }) => ({ blockId, bytes }))
-        found[index] = { path: shown ?? path, fileId, cut, packed, midLine, blocks }
+        const holders = partitions.map(place => place.holders)
+        found[index] = { path: shown ?? path, fileId, cut, packed, midLine, blocks, holders }
       },
     )
     return found

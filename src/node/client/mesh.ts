@@ -9,6 +9,7 @@ import type { MeshAccess } from '../mesh-access.ts'
 import { ClosableAccess } from '../closable-access.ts'
 import { MeshControl, type ControlOptions, type MeshOperations } from './mesh-control.ts'
 import { MeshFiles } from './mesh-files.ts'
+import { meshWorkers } from './mesh-workers.ts'
 import { patient } from './patient-access.ts'
 
 export interface MeshOptions extends ControlOptions {
@@ -57,6 +58,7 @@ export class Mesh extends DatasetContext implements MeshOperations, AsyncDisposa
       runner: client,
       files: new MeshFiles(fs, access, client.session, sessionFiles),
       detacher: detached,
+      workers: meshWorkers(control),
       ...(defaultPartitions === undefined ? {} : { defaultPartitions }),
       ...(globals === undefined ? {} : { globals }),
     })

@@ -33,7 +33,8 @@ export function jobSpec(submission: Submission, plan: Plan, places: InputPlaces)
         ;(holdersHere[partition] ??= {})[blockId] = peers
         best.push(...peers)
       }
-      if (best.length > 0) preferredHere[partition] = best
+      if (best.length > 0)
+        preferredHere[partition] = inputs.isShare ? holdingMost(holdersHere[partition] ?? {}) : best
     }
   }
   const fillsCache = plan.nodes.some(({ cached }) => cached)
@@ -41,4 +42,11 @@ export function jobSpec(submission: Submission, plan: Plan, places: InputPlaces)
   const runsOnce = action.kind === 'forEach' || (action.kind === 'partition' && action.fn.kind === 'closure')
   const where = { preferred, keptAt, holders }
   return { jobId, name, session, requester, stages, shuffles, ...where, fillsCache, runsOnce, accepted }
+}
+
+/** The peers that hold the greatest number of these blocks. */
+function holdingMost(holders: Readonly<Record<string, string[]>>): string[] {
+  const held = Map.groupBy(Object.values(holders).flat(), peer => peer)
+  const most = Math.max(...held.values().map(({ length }) => length))
+  return [...held].flatMap(([peer, { length }]) => (length === most ? [peer] : []))
 }

@@ -17,6 +17,8 @@ import type { ActionOptions } from './run.ts'
 import type { DatasetEnvironment } from './environment.ts'
 import { JobGroups } from './job-groups.ts'
 import { insideOf, RDD } from './rdd.ts'
+import { TableRegistry, type SqlOptions, type TableContent, type WorkersOf } from './table-registry.ts'
+import type { Table } from './table.ts'
 
 /** RDDs know their context, which makes them: declared here, so that neither needs to import the other. */
 declare module './environment.ts' {
@@ -32,6 +34,8 @@ export interface DatasetOptions {
   files: FileResolver
   /** Takes on detached jobs. @default none: they are refused */
   detacher?: Detacher
+  /** Tells the workers of each peer, by which queries are cut. @default one worker */
+  workers?: WorkersOf
   /** Partitions of parallelize and range where the call names none: a constant, never who happens to be alive. @default 8 */
   defaultPartitions?: number
   /** Bytes of one captured closure before it is refused. @default 1 MiB */
@@ -49,6 +53,7 @@ const TEXT_PARTITIONS_MIN = 2
 export class DatasetContext {
   readonly #environment: DatasetEnvironment
   readonly #variables: SharedVariables
+  readonly #tables: TableRegistry
 
   constructor(options: DatasetOptions) {
     const {
@@ -83,6 +88,7 @@ export class DatasetContext {
       },
       onWarning,
     }
+    this.#tables = new TableRegistry(this.#environment, options.workers)
   }
 
   /**
@@ -180,6 +186,32 @@ export class DatasetContext {
     options: ParquetOptions = {},
   ): RDD<T> {
     return this.#made(sources.parquet(path, options))
+  }
+
+  /**
+   * A SELECT in DuckDB's dialect over files of the mesh (`FROM '/sales/*.parquet'`) and registered names. Like any RDD it runs
+   * with its first action. docs/sql.md has the rest.
+   */
+  sql<Result extends object = Record<string, unknown>>(
+    text: string,
+    options: SqlOptions<NoInfer<Result>> = {},
+  ): Table<Result> {
+    return this.#tables.query(text, options)
+  }
+
+  /** Gives a path, a query or a dataset of objects a name in the later queries of this context. Case does not matter. */
+  registerTable(name: string, content: TableContent): void {
+    this.#tables.register(name, content)
+  }
+
+  /** False when there was no such name. */
+  unregisterTable(name: string): boolean {
+    return this.#tables.unregister(name)
+  }
+
+  /** The registered names, each with its path, 'a query' or 'a dataset'. */
+  tables(): { name: string; source: string }[] {
+    return this.#tables.list()
   }
 
   /**

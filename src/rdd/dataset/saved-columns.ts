@@ -23,11 +23,21 @@ interface LookOptions extends AbortOptions {
 export async function withColumns(dataset: Dataset, sink: Sink, options: LookOptions): Promise<Sink> {
   const { look: needed } = sink
   if (needed === undefined) return sink
+  return needed.complete(await rowsSeen(dataset, sink.name, needed.isTyped, options))
+}
+
+/** @param isTyped Each column needs a value from which its type is told. */
+export async function rowsSeen(
+  dataset: Dataset,
+  name: string,
+  isTyped: boolean,
+  options: LookOptions,
+): Promise<RowsSeen> {
   const look = new RowsLook()
-  await lookAtRows(dataset, sink.name, [], look, options)
-  const open = needed.isTyped ? withoutValue(look.seen()) : []
-  if (open.length > 0) await lookAtRows(dataset, sink.name, open, look, options)
-  return needed.complete(look.seen())
+  await lookAtRows(dataset, name, [], look, options)
+  const open = isTyped ? withoutValue(look.seen()) : []
+  if (open.length > 0) await lookAtRows(dataset, name, open, look, options)
+  return look.seen()
 }
 
 async function lookAtRows(

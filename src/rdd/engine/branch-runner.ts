@@ -24,6 +24,7 @@ import { reduceSideSink } from './combine-sinks.ts'
 import { ENGINE } from './config.ts'
 import { fileInput, type FileReader } from './formats/file-input.ts'
 import { cogrouping, foldingOf, type Folding } from './tables/folding.ts'
+import { fragmentSource } from './fragment-source.ts'
 import type { SinkCode } from './fused-loop.ts'
 import { PartitionKeeper } from './kept-rows.ts'
 import { lineChunks } from './text/line-chunks.ts'
@@ -224,6 +225,14 @@ export class BranchRunner {
         return this.#lines(node, partition)
       case 'files':
         return this.#files(node, partition)
+      case 'fragment': {
+        const blocks = streamedBlocks(
+          fragmentSource(this.#task, this, node, partition),
+          nothing(),
+          this.#task,
+        )
+        return { kind: 'stream', blocks, memory: this.#task.holding(operatorName(node)) }
+      }
       case 'shuffle':
         return this.#shuffled(leaf, node, partition)
       case 'cogroup':

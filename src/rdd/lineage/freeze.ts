@@ -227,6 +227,11 @@ class Freezer {
         )
         return this.#nodes.add({ op: 'cartesian', parents, partitions }, lineage)
       }
+      case 'fragment': {
+        const { fragment, partitions } = lineage
+        const parents = lineage.parents.map(parent => this.#ids.get(parent)!)
+        return this.#nodes.add({ op: 'fragment', parents, fragment, partitions }, lineage)
+      }
       case 'prune': {
         const kept = [...lineage.kept]
         const parent = this.#ids.get(lineage.parent)!
@@ -254,6 +259,7 @@ class Freezer {
     const runsJobs = this.#options.sample !== false
     return {
       runsJobs,
+      options: this.#options,
       partitions: parent => nodeOf(parent).partitions,
       partitioner: parent => nodeOf(parent).partitioner,
       run: async (parent, action, what, only) => {

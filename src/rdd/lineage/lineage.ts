@@ -1,6 +1,9 @@
+import type { AbortOptions } from '../../base/deadline.ts'
 import type { TextReading } from '../../base/text-bytes.ts'
 import type { CapturedClosure, PackageNeed } from '../closure/index.ts'
 import type { FileLayout, FoundFile } from '../plan/file-layout.ts'
+import type { Fragment } from '../plan/fragment.ts'
+import type { JobLabels } from '../plan/job-runner.ts'
 import type {
   Action,
   CombineSpec,
@@ -87,6 +90,8 @@ export interface Marks {
 export interface Probe {
   /** False when the lineage is only explained: then `run` gives nothing, and what is made of it stands for the real thing. */
   readonly runsJobs: boolean
+  /** Of the action, for an operator that runs jobs over lineages of its own. */
+  readonly options: AbortOptions & { labels?: JobLabels; taskTimeoutMs?: number | undefined }
   partitions(parent: Lineage): number
   partitioner(parent: Lineage): PartitionerSpec | undefined
   /**
@@ -128,6 +133,7 @@ export type Lineage = LineageBase &
     /** Partitions side by side, as many of each; `fn` gets an iterator over each. */
     | { op: 'zip'; parents: readonly Lineage[]; fn: LineageFn }
     | { op: 'cartesian'; parents: readonly [Lineage, Lineage] }
+    | { op: 'fragment'; parents: readonly Lineage[]; fragment: Fragment; partitions: number }
     /** Only these partitions, ascending: the others need not be computed. */
     | { op: 'prune'; parent: Lineage; kept: readonly number[] }
     /** An operator that depends on what its parents come to: made when an action freezes it, once, from their lineages. */
@@ -152,6 +158,7 @@ export function parentsOf(lineage: Lineage): readonly Lineage[] {
     case 'cogroup':
     case 'zip':
     case 'cartesian':
+    case 'fragment':
     case 'deferred':
       return lineage.parents
   }

@@ -61,6 +61,7 @@ export class PlanNodes {
       case 'cogroup':
       case 'zip':
       case 'cartesian':
+      case 'fragment':
         content['parents'] = draft.parents.map(parent => this.all[parent]!.fingerprint)
         break
     }

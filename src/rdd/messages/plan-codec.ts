@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { ShoalError } from '../../base/errors.ts'
 import { pack, unpack } from '../../base/wire.ts'
 import { JOBS } from '../config.ts'
+import { fileRange, fragment, storedBlock, storedFile } from './fragment-schema.ts'
 import { broadcastRef } from './shared-messages.ts'
 import type {
   Action,
@@ -12,6 +13,7 @@ import type {
   Plan,
   PlanNode,
   Step,
+  StoredFile,
   TextSplit,
 } from '../plan/plan.ts'
 import { parentIds } from '../plan/plan-graph.ts'
@@ -65,8 +67,6 @@ const combine: z.ZodType<CombineSpec> = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('group') }),
 ])
 
-const storedBlock = z.object({ blockId: text, bytes: count, offset: count.exactOptional() })
-
 const splitOfFile = z.object({
   fileId: text,
   path: text.exactOptional(),
@@ -81,9 +81,6 @@ const splitOfFile = z.object({
 })
 
 const split: z.ZodType<TextSplit> = splitOfFile.extend({ more: z.array(splitOfFile).exactOptional() })
-
-const storedFile = z.object({ path: text, fileId: text, blocks: z.array(storedBlock) })
-const fileRange = z.object({ file: count, start: count, end: count })
 
 /** Of a kept partition: DISK_ONLY_3 has the most. */
 const COPIES_MAX = 3
@@ -134,6 +131,7 @@ const node: z.ZodType<PlanNode> = z.discriminatedUnion('op', [
   z.object({ ...base, op: z.literal('cartesian'), parents: z.array(count).length(2) }),
   z.object({ ...base, op: z.literal('prune'), parent: count, kept: z.array(count) }),
   z.object({ ...base, op: z.literal('kept') }),
+  z.object({ ...base, op: z.literal('fragment'), parents: z.array(count), fragment }),
 ])
 
 const action: z.ZodType<Action> = z.discriminatedUnion('kind', [
@@ -223,6 +221,7 @@ function contradictionIn(plan: Plan): string | undefined {
     if (node.op === 'files' && node.parts.some(ranges => ranges.some(range => !isWithin(node, range)))) {
       return `node ${id} reads beyond the end of a file`
     }
+    if (node.op === 'fragment' && !hasItsInputs(plan, node)) return `node ${id} reads what is not there`
     if (node.op === 'kept' && !node.cached) return `node ${id} is kept nowhere`
     if (node.op === 'prune' && node.kept.some(kept => kept >= plan.nodes[node.parent]!.partitions)) {
       return `node ${id} keeps a partition that its parent does not have`
@@ -237,7 +236,18 @@ function contradictionIn(plan: Plan): string | undefined {
   return undefined
 }
 
-function isWithin({ files }: PlanNode & { op: 'files' }, { file, start, end }: FileRange): boolean {
+function hasItsInputs({ nodes }: Plan, node: PlanNode & { op: 'fragment' }): boolean {
+  const isByPart = ({ length }: readonly unknown[]): boolean => length === 1 || length === node.partitions
+  return node.fragment.inputs.every(({ source, where }) => {
+    if (where !== undefined && !isByPart(where)) return false
+    if (source.kind === 'files')
+      return isByPart(source.ranges) && source.ranges.flat().every(range => isWithin(source.scan, range))
+    const buckets = nodes[node.parents[source.parent] ?? -1]?.partitions ?? 0
+    return isByPart(source.buckets) && source.buckets.flat().every(bucket => bucket < buckets)
+  })
+}
+
+function isWithin({ files }: { files: readonly StoredFile[] }, { file, start, end }: FileRange): boolean {
   const blocks = files[file]?.blocks
   return blocks !== undefined && start <= end && end <= blocks.reduce((sum, { bytes }) => sum + bytes, 0)
 }
@@ -262,6 +272,7 @@ function derivedPartitions(plan: Plan, node: PlanNode): number {
     case 'cogroup':
     case 'zip':
     case 'kept':
+    case 'fragment':
       return node.partitions
     case 'coalesce':
       return Math.min(node.partitions, plan.nodes[node.parent]!.partitions)

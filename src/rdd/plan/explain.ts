@@ -186,6 +186,8 @@ function describe(plan: Plan, id: NodeId): string {
     case 'zip':
     case 'cartesian':
       return `of ${ids(node.parents)}`
+    case 'fragment':
+      return node.parents.length === 0 ? 'in DuckDB' : `in DuckDB, of ${ids(node.parents)}`
     case 'coalesce':
       return `of the ${plan.nodes[node.parent]!.partitions} of #${node.parent}, no shuffle`
     case 'kept':

@@ -9,6 +9,8 @@ export interface FoundFile extends StoredFile {
   cut: 'lines' | 'csv' | 'binary'
   /** It is packed or in UTF-16: nobody can begin in the middle of it. */
   packed: boolean
+  /** The peers that held each block when the file was found. */
+  holders?: string[][]
 }
 
 export type FileLayout =

@@ -1,11 +1,14 @@
 import { narrowInputs } from './plan-graph.ts'
 import { blocksRead } from './file-layout.ts'
+import { ofPart } from './fragment.ts'
 import type { NodeId, Plan } from './plan.ts'
 import { piecesOf } from './text-splits.ts'
 
 export interface PartitionInputs {
   /** Ids of the file blocks that are read, in order. */
   blocks: string[]
+  /** The blocks were put together for a peer that holds them, so the task belongs where most of them are. */
+  isShare?: true
   /** Partitions that need not be computed where they are cached, outermost first. */
   cached: { fingerprint: string; partition: number }[]
 }
@@ -24,6 +27,15 @@ export function partitionInputs(plan: Plan, root: NodeId, partition: number): Pa
     if (node.op === 'files') {
       for (const range of node.parts[index] ?? [])
         inputs.blocks.push(...blocksRead(node.files[range.file]!, range))
+    }
+    for (const { source } of node.op === 'fragment' ? node.fragment.inputs : []) {
+      if (source.kind !== 'files') continue
+      inputs.isShare = true
+      for (const range of ofPart(source.ranges, index)) {
+        const file = source.scan.files[range.file]!
+        const footer = source.scan.format === 'parquet' ? file.blocks.slice(-1) : []
+        inputs.blocks.push(...blocksRead(file, range), ...footer.map(({ blockId }) => blockId))
+      }
     }
     for (const input of narrowInputs(plan, id, index)) walk(input.node, input.partition)
   }

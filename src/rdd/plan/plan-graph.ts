@@ -1,3 +1,4 @@
+import { ofPart } from './fragment.ts'
 import type { FunctionRef, NodeId, Plan, PlanNode } from './plan.ts'
 
 export function parentIds(node: PlanNode): readonly NodeId[] {
@@ -17,6 +18,7 @@ export function parentIds(node: PlanNode): readonly NodeId[] {
     case 'cogroup':
     case 'zip':
     case 'cartesian':
+    case 'fragment':
       return node.parents
   }
 }
@@ -49,6 +51,15 @@ export function narrowInputs(plan: Plan, id: NodeId, partition: number): Partiti
     case 'cogroup':
     case 'zip':
       return node.parents.map(parent => ({ node: parent, partition }))
+    case 'fragment':
+      return node.fragment.inputs.flatMap(({ source }) =>
+        source.kind === 'exchange'
+          ? ofPart(source.buckets, partition).map(bucket => ({
+              node: node.parents[source.parent]!,
+              partition: bucket,
+            }))
+          : [],
+      )
     case 'coalesce': {
       const inputs = plan.nodes[node.parent]!.partitions
       const cut = (i: number): number => Math.floor((i * inputs) / node.partitions)

@@ -2,7 +2,11 @@ import type { TextReading } from '../../base/text-bytes.ts'
 import type { BroadcastRef } from '../shared/broadcast.ts'
 import type { DeclaredClass } from './class-registry.ts'
 import type { PackageNeed } from '../closure/index.ts'
+import type { Fragment } from './fragment.ts'
 import type { KeptLevel } from './storage-level.ts'
+import type { FileRange, StoredBlock, StoredFile } from './stored-file.ts'
+
+export type { FileRange, StoredBlock, StoredFile }
 
 /**
  * The plan: what a job computes, as plain data. The requester freezes the lineage of an RDD into it once, when an action
@@ -96,28 +100,6 @@ export interface LineRange {
   end: number
 }
 
-export interface StoredBlock {
-  blockId: string
-  bytes: number
-  /** Where these bytes begin in a block that several files share. @default 0 */
-  offset?: number
-}
-
-/** One version of a file, as its blocks. */
-export interface StoredFile {
-  path: string
-  fileId: string
-  blocks: StoredBlock[]
-}
-
-/** Bytes [start, end) of a file of the node. */
-export interface FileRange {
-  /** Index in the node's files. */
-  file: number
-  start: number
-  end: number
-}
-
 interface NodeBase {
   /** How many partitions the node has: fixed in the plan, never from who is alive. */
   partitions: number
@@ -158,6 +140,8 @@ export type PlanNode = NodeBase &
     | { op: 'zip'; parents: NodeId[]; fn: FunctionRef }
     /** [left, right] for every left and right element; partition i·m + j is i of the left and j of the m of the right. */
     | { op: 'cartesian'; parents: NodeId[] }
+    /** SQL over stored files and over partitions of the parents. */
+    | { op: 'fragment'; parents: NodeId[]; fragment: Fragment }
     /** Partition p is partition kept[p] of the parent; ascending. */
     | { op: 'prune'; parent: NodeId; kept: number[] }
     /** Partitions that were kept under this fingerprint, and what they were computed from is forgotten: `cached`, always. */

@@ -181,6 +181,22 @@ export interface TaskPorts {
   free?(bytes: Uint8Array): void
   /** A new file for what there is no memory for. `kept`: it will be sealed and outlives the attempt. */
   openSpill(kind: 'scratch' | 'kept'): SpillFile
+  /** @default those of a process that is no peer */
+  native?: NativePorts
+}
+
+/** What native code needs, which opens files and takes memory by itself. */
+export interface NativePorts {
+  peer: string
+  /** Directories whose paths begin with this are the worker's own, and go when it ends. */
+  pathPrefix: string
+  /** Free space of that disk that is left to others. */
+  diskReserveBytes: number
+  /** Of the peer, and what all their tasks may hold together. */
+  workers: number
+  tasksBytes: number
+  /** The files of this peer's blocks. `read` throws for a block that is damaged or not here. */
+  blocks?: { pathOf(blockId: string): string; read(blockId: string): Iterable<Uint8Array> }
 }
 
 export interface KeptKey {

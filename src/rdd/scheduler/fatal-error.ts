@@ -2,6 +2,7 @@ import type { ErrorCode, WireError } from '../../base/errors.ts'
 import { SCHEDULER } from '../config.ts'
 import type { EndedOutcome } from './scheduler-types.ts'
 import type { Task } from './task-state.ts'
+import { DUCKDB_PACKAGE } from '../plan/fragment.ts'
 import type { TaskId } from '../plan/task.ts'
 
 /** What a task meets while leaders change or peers die, as when it stores a part file: neither its own fault nor its peer's. */
@@ -36,6 +37,12 @@ export function fatalError(task: Task, failure: TaskFailure, executors: number):
     task.fetchFailures += 1
     return task.fetchFailures > SCHEDULER.fetchFailuresMax ? error : undefined
   }
+  // A peer without the planner's DuckDB leaves fragments of SQL to the others.
+  if (error.code === 'PACKAGE_MISSING' && error.details['package'] === DUCKDB_PACKAGE) {
+    task.errors.push({ peer, error })
+    return task.errors.length >= executors ? error : undefined
+  }
+  if (error.code === 'SQL_FAILED') return error
   if (error.code === 'TASK_MEMORY' || error.code === 'PLAN_INVALID' || error.code === 'PACKAGE_MISSING')
     return error
   const sameElsewhere = task.errors.some(known => known.peer !== peer && isSame(known.error, error))

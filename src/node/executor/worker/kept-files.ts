@@ -62,7 +62,8 @@ export class KeptFiles {
 
   /** Who has it open reads on. */
   remove(path: string): void {
-    void rm(path, { force: true }).catch(() => {
+    // A worker that ran SQL leaves a directory.
+    void rm(path, { force: true, recursive: true }).catch(() => {
       // It goes when the peer starts again.
     })
   }

@@ -1,3 +1,4 @@
+import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { isMainThread, type TransferListItem } from 'node:worker_threads'
 import { asBlockId, fromWire, invariant, ShoalError, toWire } from '../../../base/index.ts'
@@ -152,6 +153,21 @@ const ports: TaskPorts = {
     if (buffer instanceof ArrayBuffer) buffer.transfer(0)
   },
   openSpill: kind => spills.open(kind === 'kept' ? keptFileName() : undefined),
+  native: {
+    peer: settings.self,
+    pathPrefix: join(settings.keptDirectory, filePrefix),
+    diskReserveBytes: settings.diskReserveBytes,
+    workers: settings.workers,
+    tasksBytes: settings.tasksBytes,
+    blocks: {
+      pathOf: blockPath,
+      read: block => readBlockFile(blockPath(block), { block, peer: settings.self }),
+    },
+  },
+}
+
+function blockPath(blockId: string): string {
+  return blockDataPath(settings.dataDirectory, asBlockId(blockId))
 }
 
 function keptFileName(): string {
@@ -210,7 +226,7 @@ async function* readBlock(
   let elsewhere = holders
   if (holders.includes(settings.self)) {
     try {
-      const path = blockDataPath(settings.dataDirectory, asBlockId(blockId))
+      const path = blockPath(blockId)
       for (const chunk of readBlockFile(path, { start, end, block: blockId, peer: settings.self })) {
         // The reader may free it.
         const { byteLength } = chunk

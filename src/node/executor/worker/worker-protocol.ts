@@ -38,6 +38,9 @@ export interface WorkerSettings {
   self: string
   /** What one task may hold. */
   memoryLimitBytes: number
+  /** Of the peer, and what all their tasks may hold together. */
+  workers: number
+  tasksBytes: number
   /** For what tasks have no memory for. */
   spillDirectory: string
   /** For partitions that are to be kept on disk. */

@@ -1,0 +1,29 @@
+import { withDeadline, type AbortOptions } from '../../base/index.ts'
+import type { MeshOperations } from './mesh-control.ts'
+
+/** The answer only decides how finely queries are cut, so an old one will do. */
+const KNOWN_MS = 10_000
+const ANSWER_TIMEOUT_MS = 2_000
+
+/** Makes the function that tells how many workers each living peer has. */
+export function meshWorkers(
+  control: Pick<MeshOperations, 'status' | 'statusOf'>,
+): (options: AbortOptions) => Promise<ReadonlyMap<string, number>> {
+  let known: { workers: Map<string, number>; atMs: number } | undefined
+  return async ({ signal }) => {
+    if (known !== undefined && performance.now() - known.atMs < KNOWN_MS) return known.workers
+    const own = await control.status({ signal })
+    const living = own.members.filter(({ state, liveness }) => state === 'up' && liveness === 'alive')
+    using deadline = withDeadline('asking peers for their workers', ANSWER_TIMEOUT_MS, signal)
+    const entries = await Promise.all(
+      living.map(async ({ peerId }) => {
+        // A peer that is slow to answer is taken to be like the attached one.
+        const { workers } =
+          peerId === own.peerId ? own : await control.statusOf(peerId, { signal: deadline }).catch(() => own)
+        return [peerId, workers] as const
+      }),
+    )
+    known = { workers: new Map(entries.filter(([, workers]) => workers > 0)), atMs: performance.now() }
+    return known.workers
+  }
+}

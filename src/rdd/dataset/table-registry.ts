@@ -1,0 +1,130 @@
+import type { AbortOptions } from '../../base/deadline.ts'
+import { sqlInvalid } from '../duckdb/sql-errors.ts'
+import { folded } from '../duckdb/sql-text.ts'
+import { parquetColumns, type ParquetType } from '../engine/formats/parquet-bytes.ts'
+import { steps } from '../lineage/builders.ts'
+import { freeze } from '../lineage/freeze.ts'
+import { builtin } from '../lineage/lineage.ts'
+import type { DeclaredColumns, Occasion, QueryOptions, SqlQuery, TableSource, Workers } from '../sql/index.ts'
+import type { DatasetEnvironment } from './environment.ts'
+import { insideOf, RDD } from './rdd.ts'
+import { rowsSeen } from './saved-columns.ts'
+import { queryOf, Table } from './table.ts'
+
+/** A dataset of objects with the types of its columns, named as for `saveAsParquet`. */
+interface TypedRows {
+  rows: RDD<object>
+  columns?: Readonly<Record<string, ParquetType>>
+}
+
+/** What a name in a query may stand for: a path of the mesh, the result of another query, or a dataset of objects. */
+export type TableContent = string | RDD<object> | TypedRows
+
+export interface SqlOptions<Row = Record<string, unknown>> extends Omit<QueryOptions, 'columns'> {
+  /** Names for this query, beside the registered ones. */
+  tables?: Readonly<Record<string, TableContent>>
+  /** What each column of `Row` is. The query is refused, before it runs, when its real columns differ. */
+  columns?: DeclaredColumns<Row>
+}
+
+export type WorkersOf = (options: AbortOptions) => Promise<Workers>
+
+/** The names of tables in one context, and the queries over them. */
+export class TableRegistry {
+  readonly #environment: DatasetEnvironment
+  readonly #workers: WorkersOf
+  /** By folded name. */
+  readonly #registered = new Map<string, { name: string; shown: string; source: string | TableSource }>()
+
+  constructor(environment: DatasetEnvironment, workers: WorkersOf = async () => new Map()) {
+    this.#environment = environment
+    this.#workers = workers
+  }
+
+  register(name: string, content: TableContent): void {
+    const source = this.#sourceOf(name, content)
+    const shown = typeof content === 'string' ? content : content instanceof Table ? 'a query' : 'a dataset'
+    this.#registered.set(folded(name), { name, shown, source })
+  }
+
+  unregister(name: string): boolean {
+    return this.#registered.delete(folded(name))
+  }
+
+  list(): { name: string; source: string }[] {
+    return Array.from(this.#registered.values(), ({ name, shown }) => ({ name, source: shown }))
+  }
+
+  /** Names and values mean what they mean now, whenever the query runs. */
+  query<Row extends object>(text: string, { tables = {}, ...given }: SqlOptions<Row>): Table<Row> {
+    const names = new Map([...this.#registered].map(([key, { source }]) => [key, source]))
+    for (const [name, content] of Object.entries(tables))
+      names.set(folded(name), this.#sourceOf(name, content))
+    const options = copyOf(given)
+    const context = {
+      environment: this.#environment,
+      workers: (occasion: Occasion) => this.#workers(occasion.options),
+    }
+    let query: Promise<SqlQuery> | undefined
+    return new Table(
+      this.#environment,
+      () =>
+        (query ??= import('../sql/index.ts').then(sql => new sql.SqlQuery(text, options, names, context))),
+    )
+  }
+
+  #sourceOf(name: string, content: TableContent): string | TableSource {
+    if (typeof name !== 'string' || name === '')
+      throw sqlInvalid('the name of a table is a text that is not empty')
+    if (typeof content === 'string') return content
+    const typed: TypedRows = content instanceof RDD ? { rows: content } : { ...content }
+    if (!(typed.rows instanceof RDD))
+      throw sqlInvalid(
+        `table ${name} must be a path, a query or an RDD of objects; parallelize() makes one of an array`,
+      )
+    if (insideOf(typed.rows).environment !== this.#environment)
+      throw sqlInvalid(`table ${name} belongs to another connection`)
+    let source: TableSource | undefined
+    const found = async (occasion: Occasion): Promise<TableSource> =>
+      (source ??= await (content instanceof Table ? queryOf(content) : ofDataset(name, typed, occasion)))
+    return {
+      columns: async occasion => (await found(occasion)).columns(occasion),
+      relation: async occasion => (await found(occasion)).relation(occasion),
+    }
+  }
+}
+
+function copyOf<Options>(options: Options): Options {
+  try {
+    return structuredClone(options)
+  } catch {
+    throw sqlInvalid('the values of a query are plain data, without functions or symbols')
+  }
+}
+
+/** Its rows become Parquet where they are computed. Unless their types are named, a small job looks at the first ones. */
+async function ofDataset(
+  name: string,
+  { rows, columns }: TypedRows,
+  { options: { signal, labels } }: Occasion,
+): Promise<TableSource> {
+  const dataset = insideOf(rows)
+  const options = { signal, ...(labels && { labels }) }
+  const types = columns ?? parquetColumns(await rowsSeen(dataset, 'sql', true, options))
+  const names = Object.keys(types)
+  if (names.length === 0)
+    throw sqlInvalid(
+      `table ${name} has no columns: its rows must be objects, and if there are none, name them with { rows, columns: { id: 'INT64' } }`,
+    )
+  if (new Set(names.map(folded)).size < names.length)
+    throw sqlInvalid(`table ${name} has columns whose names differ only in case, which SQL cannot tell apart`)
+  const fn = builtin('parquetBytes', [], [{ columns: { ...types }, codec: 'UNCOMPRESSED' }])
+  const { nodes } = await freeze(dataset.lineage, { kind: 'collect' }, dataset.environment, options)
+  const { datasetSource } = await import('../sql/index.ts')
+  return datasetSource(
+    steps(dataset.lineage, 'sql', [{ op: 'stream', fn }]),
+    types,
+    nodes.at(-1)!.partitions,
+    dataset.environment,
+  )
+}

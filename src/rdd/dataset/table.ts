@@ -1,0 +1,150 @@
+import type { AbortOptions } from '../../base/deadline.ts'
+import { tellAtCaller } from '../call-site.ts'
+import type { CsvSaveOptions } from '../engine/formats/csv-text.ts'
+import type { ParquetSaveOptions } from '../engine/formats/parquet-bytes.ts'
+import { invalid } from '../lineage/arguments.ts'
+import { deferred } from '../lineage/builders.ts'
+import { builtin, type Lineage } from '../lineage/lineage.ts'
+import { csvSink, jsonLinesSink, parquetSink, type Sink } from '../lineage/saved-lineage.ts'
+import type { Column } from '../plan/fragment.ts'
+import type { Occasion, SavedFormat, SqlQuery, SqlStep } from '../sql/index.ts'
+import type { DatasetEnvironment } from './environment.ts'
+import { insideOf, RDD } from './rdd.ts'
+import { empty, type ActionOptions } from './run.ts'
+import { save, type PackedSaveOptions, type SaveOptions } from './saving.ts'
+
+export interface ExplainOptions extends AbortOptions {
+  /** Runs all steps but the last, to tell what they really pass on. @default false: sizes are guessed, unless an action has run */
+  analyze?: boolean
+}
+
+/** The query of a table, for queries that read it. */
+export let queryOf: (table: Table<object>) => Promise<SqlQuery>
+
+/**
+ * The result of a query: an RDD of objects by column, which knows its columns and is saved without rows in JavaScript.
+ * Its methods reject with SQL_INVALID, SQL_REFUSED, SQL_FAILED, NOT_FOUND and BAD_CONTENT, beside the errors of any job.
+ */
+export class Table<Row extends object = Record<string, unknown>> extends RDD<Row> {
+  readonly #query: () => Promise<SqlQuery>
+
+  constructor(environment: DatasetEnvironment, query: () => Promise<SqlQuery>) {
+    super(
+      environment,
+      deferred([], 'sql', async probe => (await query()).rows(probe)),
+    )
+    this.#query = query
+  }
+
+  static {
+    queryOf = table => table.#query()
+  }
+
+  /** Names and types, in order. The query does not run for it. */
+  async columns(options: AbortOptions = {}): Promise<readonly Column[]> {
+    return structuredClone(await (await this.#query()).columns({ runsJobs: false, options }))
+  }
+
+  /** What `explain` tells, as data. */
+  async steps({ analyze = false, signal }: ExplainOptions = {}): Promise<SqlStep[]> {
+    return await (await this.#query()).steps({ runsJobs: analyze, options: { signal } })
+  }
+
+  /** The steps of the query: how each is cut or why it is not, and what it passes on. */
+  override async explain(options?: ExplainOptions): Promise<string> {
+    return (await this.steps(options)).map((step, index) => `${index + 1}. ${describeStep(step)}`).join('\n')
+  }
+
+  /** It depends on what earlier steps pass on, so these run. */
+  override async getNumPartitions(options?: AbortOptions): Promise<number> {
+    return (await this.steps({ ...options, analyze: true })).at(-1)!.parts
+  }
+
+  /** Plans the query with a LIMIT, so that it neither reads nor sorts more than it must. */
+  override async take(num: number, options?: ActionOptions): Promise<Row[]> {
+    if (this.#isKept || num <= 0 || (num | 0) !== num) return await super.take(num, options)
+    return await this.#made<Row>((query, occasion) => query.rows(occasion, num)).take(num, options)
+  }
+
+  override async first(options?: ActionOptions): Promise<Row> {
+    const [row] = await this.take(1, { name: 'first', ...options })
+    if (row === undefined) throw empty('first')
+    return row
+  }
+
+  override async count(options?: ActionOptions): Promise<number> {
+    // People count to fill a cache.
+    if (this.#isKept) return await super.count(options)
+    const counts = await this.#made<{ rows: number }>((query, occasion) => query.counts(occasion)).collect({
+      name: 'count',
+      ...options,
+    })
+    return counts.reduce((sum, { rows }) => sum + rows, 0)
+  }
+
+  /** With the types of the columns; whole numbers of 128 bits become DECIMAL(38,0). */
+  override async saveAsParquet(path: string, options?: SaveOptions & ParquetSaveOptions): Promise<void> {
+    await this.#save(path, { ...options, format: 'parquet' }, parquetSink(), options)
+  }
+
+  /** Each part file has a header, unless `header` is false. */
+  override async saveAsCsv(path: string, options?: PackedSaveOptions & CsvSaveOptions): Promise<void> {
+    await this.#save(path, { ...options, format: 'csv' }, csvSink(options), options)
+  }
+
+  override async saveAsJsonLines(path: string, options?: PackedSaveOptions): Promise<void> {
+    await this.#save(path, { ...options, format: 'json' }, jsonLinesSink(options), options)
+  }
+
+  /** All rows as one file, for a stream of this machine: CSV with a header, JSON lines, or Parquet. */
+  async *bytes(
+    format: SavedFormat['format'],
+    options?: ActionOptions,
+  ): AsyncGenerator<Uint8Array, void, undefined> {
+    if (!['csv', 'json', 'parquet'].includes(format))
+      throw invalid(`bytes() writes 'csv', 'json' or 'parquet', not ${JSON.stringify(format)}`)
+    // Files of JSON lines can simply follow each other.
+    const files = this.#made<Uint8Array>((query, occasion) =>
+      query.files({ format }, format !== 'json', occasion),
+    )
+    yield* files.toLocalIterator({ name: 'sql', ...options })
+  }
+
+  get #isKept(): boolean {
+    const { level, checkpoint } = insideOf(this).lineage.marks
+    return level !== undefined || checkpoint !== undefined
+  }
+
+  async #save(
+    path: string,
+    saved: SavedFormat,
+    { name, suffix, action }: Sink,
+    options?: SaveOptions,
+  ): Promise<void> {
+    const files = this.#made((query, occasion) => query.files(saved, false, occasion))
+    const format = action === 'saveText' ? 'lines' : action.format
+    await save(
+      insideOf(files),
+      path,
+      { name, suffix, action: { bytes: builtin('identity'), format } },
+      options,
+    )
+  }
+
+  /** Another dataset of the same query. */
+  #made<T>(make: (query: SqlQuery, occasion: Occasion) => Promise<Lineage>): RDD<T> {
+    return new RDD(
+      insideOf(this).environment,
+      deferred([], 'sql', async probe => make(await this.#query(), probe)),
+    )
+  }
+}
+
+tellAtCaller(Table.prototype)
+
+function describeStep({ how, what, parts, rows, bytes = 0 }: SqlStep): string {
+  const counted = (count: number, thing: string): string =>
+    `${count.toLocaleString('en-US')} ${thing}${count === 1 ? '' : 's'}`
+  const size = bytes < 2 ** 20 ? `${Math.ceil(bytes / 1024)} KiB` : `${(bytes / 2 ** 20).toFixed(1)} MiB`
+  return `${how} (${counted(parts, 'task')}): ${what}${rows === undefined ? '' : ` → ${counted(rows, 'row')}, ${size}`}`
+}

@@ -1,0 +1,56 @@
+import { CsvQuotes } from '../../base/csv-quotes.ts'
+import type { Reading } from '../plan/fragment.ts'
+
+const NEWLINE = 0x0a
+const RETURN = 0x0d
+
+/** Ends all records of a CSV text with \n, because DuckDB refuses files that mix their line ends. Quoted values stay as they are. */
+export async function* withPlainLineEnds(
+  text: AsyncIterable<Uint8Array>,
+  quoting?: Reading['quoting'],
+): AsyncGenerator<Uint8Array, void> {
+  const quotes = new CsvQuotes(
+    quoting && {
+      quote: quoting.quote.codePointAt(0),
+      escape: (quoting.escape || quoting.quote).codePointAt(0) ?? 0,
+      delimiters: [...Buffer.from(quoting.delimiter).subarray(-1)],
+    },
+  )
+  let endedWithReturn = false
+  for await (const bytes of text) {
+    if (bytes.length === 0) continue
+    const chunk = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+    const returns = unquotedReturns(chunk, quotes)
+    let from = endedWithReturn && chunk[0] === NEWLINE ? 1 : 0
+    endedWithReturn = returns.at(-1) === chunk.length - 1
+    if (returns.length === 0) {
+      yield chunk.subarray(from)
+      continue
+    }
+    const plain = Buffer.allocUnsafe(chunk.length)
+    let length = 0
+    for (const at of returns) {
+      length += chunk.copy(plain, length, from, at)
+      if (chunk[at + 1] !== NEWLINE) plain[length++] = NEWLINE
+      from = at + 1
+    }
+    yield plain.subarray(0, length + chunk.copy(plain, length, from))
+  }
+}
+
+function unquotedReturns(chunk: Buffer, quotes: CsvQuotes): number[] {
+  const found: number[] = []
+  let next = chunk.indexOf(RETURN)
+  for (let at = 0; at < chunk.length;) {
+    const { isQuoted } = quotes
+    at = quotes.stretchEnd(chunk, at)
+    for (; next >= 0 && next < at; next = chunk.indexOf(RETURN, next + 1)) if (!isQuoted) found.push(next)
+  }
+  return found
+}
+
+export function countLines(bytes: Uint8Array): number {
+  let lines = 0
+  for (let at = bytes.indexOf(NEWLINE); at >= 0; at = bytes.indexOf(NEWLINE, at + 1)) lines++
+  return lines
+}

@@ -1,0 +1,22 @@
+import type { StoredFile } from '../plan/stored-file.ts'
+import type { NativePorts } from '../plan/task.ts'
+import type { ByteSource } from './parquet-footer.ts'
+
+/** What a fragment needs of the task that runs it. */
+export interface FragmentHost {
+  partition: number
+  partitions: number
+  /** As the user knows it, for errors. */
+  operator: string
+  native: NativePorts
+  /** Reads with checksums verified, from whichever peer has the bytes. */
+  open(file: StoredFile): ByteSource
+  /** Hands over the elements of a partition of a parent. */
+  readParent(parent: number, partition: number, take: (piece: Uint8Array) => void): Promise<void>
+  /** Asks the peer for so much memory in all. */
+  reserve(totalBytes: number): boolean
+  /** Nobody refers to these bytes any more. */
+  free(bytes: Uint8Array): void
+  /** So many stored bytes are read in place. */
+  countRead(bytes: number): void
+}

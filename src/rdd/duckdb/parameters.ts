@@ -1,0 +1,60 @@
+import { types } from 'node:util'
+import type { DuckDBType, DuckDBValue } from '@duckdb/node-api'
+import type { Library } from './library.ts'
+import { literal } from './sql-text.ts'
+import { sqlInvalid } from './sql-errors.ts'
+
+/** What a parameter of a query may be. */
+export type SqlValue = null | boolean | number | bigint | string | Date | Uint8Array | readonly SqlValue[]
+
+/** A value is bound to a variable of the connection once, so any piece of the query can name it. */
+export function parameterText(name: string): string {
+  return `getvariable(${literal(name)})`
+}
+
+/** @throws SQL_INVALID for what is no SqlValue */
+export function boundValue(
+  duckdb: Library,
+  name: string,
+  given: unknown,
+): { value: DuckDBValue; type: DuckDBType } {
+  const type = typeOf(duckdb, [given])
+  if (type === undefined) {
+    throw sqlInvalid(
+      `the value of $${name} must be null, a boolean, a number, a bigint of 128 bits, a text, a valid Date, bytes, or an array of one of these`,
+    )
+  }
+  return { value: valueOf(duckdb, given, type), type }
+}
+
+/** The type that holds all of the values. */
+function typeOf(duckdb: Library, given: readonly unknown[]): DuckDBType | undefined {
+  const values = given.filter(value => value !== null)
+  const haveBits = (bits: number): boolean =>
+    values.every(value =>
+      typeof value === 'bigint'
+        ? BigInt.asIntN(bits, value) === value
+        : Number.isSafeInteger(value) && !Object.is(value, -0),
+    )
+  if (values.length === 0) return duckdb.SQLNULL
+  if (values.every(value => typeof value === 'string')) return duckdb.VARCHAR
+  if (values.every(value => typeof value === 'boolean')) return duckdb.BOOLEAN
+  if (values.every(value => typeof value === 'number' && Object.is(value | 0, value))) return duckdb.INTEGER
+  if (haveBits(64)) return duckdb.BIGINT
+  if (haveBits(128)) return duckdb.HUGEINT
+  if (values.every(value => typeof value === 'number')) return duckdb.DOUBLE
+  if (values.every(value => types.isDate(value) && !Number.isNaN(value.getTime()))) return duckdb.TIMESTAMPTZ
+  if (values.every(value => types.isUint8Array(value))) return duckdb.BLOB
+  const item = values.every(value => Array.isArray(value)) ? typeOf(duckdb, values.flat()) : undefined
+  return item && duckdb.LIST(item)
+}
+
+function valueOf(duckdb: Library, value: unknown, type: DuckDBType): DuckDBValue {
+  if (Array.isArray(value) && type instanceof duckdb.DuckDBListType)
+    return duckdb.listValue(value.map(item => valueOf(duckdb, item, type.valueType)))
+  if (types.isDate(value)) return duckdb.timestampTZValue(BigInt(value.getTime()) * 1_000n)
+  if (types.isUint8Array(value)) return duckdb.blobValue(value)
+  if (typeof value === 'number')
+    return type === duckdb.BIGINT || type === duckdb.HUGEINT ? BigInt(value) : value
+  return typeof value === 'string' || typeof value === 'boolean' || typeof value === 'bigint' ? value : null
+}

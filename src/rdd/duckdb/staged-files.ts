@@ -1,0 +1,164 @@
+import { closeSync, linkSync, openSync, rmSync, statSync, writeSync } from 'node:fs'
+import { isReadWhole, textBytes, utf8MarkBytes } from '../../base/text-bytes.ts'
+import type { Scan, ScannedFile } from '../plan/fragment.ts'
+import type { StoredBlock } from '../plan/stored-file.ts'
+import { withPlainLineEnds } from './clean-text.ts'
+import type { FragmentHost } from './fragment-host.ts'
+import { PARQUET_MAGIC, ParquetFooter, type ByteSource, type Extent } from './parquet-footer.ts'
+import { Recent } from './recent.ts'
+
+/**
+ * Brings ranges of stored files into DuckDB's directory. A block of this peer that DuckDB can read as it is gets a hard link
+ * there. Everything else is copied: of Parquet only the wanted columns of the wanted row groups, into a file with holes.
+ */
+
+/** Checksums of a linked block that has not changed are verified again after so long. */
+const VERIFIED_MS = 600_000
+/** Whether a block may be read in place, by block file and period. */
+const verdicts = new Recent<boolean>(10_000)
+/** By their column chunks, of some 200 bytes each. */
+const footers = new Recent<ParquetFooter>(100_000)
+/** Extents with less between them are read as one: checksums cover 64 KiB each anyway. */
+const GAP_BYTES = 64 * 1024
+const RETURN = 0x0d
+
+export interface Staging {
+  host: FragmentHost
+  signal: AbortSignal
+  file: ScannedFile
+  range: Extent
+  /** Where DuckDB is to find it. */
+  path: string
+}
+
+/** @param columns Those that DuckDB may read, by their index in the file. */
+export async function stageParquet(staging: Staging, columns: ReadonlySet<number>): Promise<void> {
+  const { host, file, range, signal } = staging
+  const source = host.open(file)
+  const footer = await footerOf(source, staging)
+  const groups = footer.groups.filter(({ start }) => start >= range.start && start < range.end)
+  const chunks = groups.flatMap(group => group.chunks.filter(({ column }) => columns.has(column)))
+  const extents = joined([...chunks, ...chunks.flatMap(({ bloomFilter }) => bloomFilter ?? [])])
+  const [only, other] = file.blocks
+  if (other === undefined && groups.length === footer.groups.length && (await linked(staging, only))) {
+    host.countRead(extents.reduce((sum, { start, end }) => sum + end - start, 0))
+    return
+  }
+  using copy = new CopiedFile(staging.path)
+  copy.write(PARQUET_MAGIC)
+  for (const { start, end } of extents) {
+    copy.at = start
+    for await (const chunk of source.bytes(start, end)) {
+      signal.throwIfAborted()
+      copy.write(chunk)
+      host.free(chunk)
+    }
+  }
+  copy.at = source.sizeBytes
+  copy.write(footer.tailFor(groups))
+}
+
+function footerOf(source: ByteSource, { file }: Staging): Promise<ParquetFooter> {
+  return footers.of(
+    JSON.stringify(file.blocks.at(-1)),
+    () => ParquetFooter.read(source),
+    ({ groups }) => groups.reduce((sum, { chunks }) => sum + chunks.length, 1),
+  )
+}
+
+/** Text arrives unpacked, in UTF-8, and with one kind of line end. */
+export async function stageText(staging: Staging, { format, encoding, readings }: Scan): Promise<void> {
+  const { host, file, range, signal } = staging
+  const isPlain = (chunk: Uint8Array, isFirst: boolean): boolean =>
+    !(isFirst && (isReadWhole(chunk) || utf8MarkBytes(chunk) > 0)) &&
+    !Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length).includes(RETURN)
+  if (encoding === 'utf-8' && (await linked(staging, blockAt(file, range), isPlain))) {
+    host.countRead(range.end - range.start)
+    return
+  }
+  const text = textBytes(file.path, host.open(file).bytes(range.start, range.end), { encoding, strict: true })
+  using copy = new CopiedFile(staging.path)
+  for await (const chunk of format === 'csv'
+    ? withPlainLineEnds(text, readings[file.reading]?.quoting)
+    : text) {
+    signal.throwIfAborted()
+    copy.write(chunk)
+  }
+}
+
+/** The block that has exactly this range. */
+function blockAt({ blocks }: ScannedFile, { start, end }: Extent): StoredBlock | undefined {
+  let at = 0
+  for (const block of blocks) {
+    if (at === start && block.bytes === end - start) return block
+    at += block.bytes
+  }
+  return undefined
+}
+
+/** Links a block of this peer whose checksums hold, and all of whose chunks fit. False when it has to be copied. */
+async function linked(
+  { host, path }: Staging,
+  block: StoredBlock | undefined,
+  fits?: (chunk: Uint8Array, isFirst: boolean) => boolean,
+): Promise<boolean> {
+  const { blocks } = host.native
+  if (blocks === undefined || block === undefined || block.offset !== undefined) return false
+  const verify = async (): Promise<boolean> => {
+    let isFirst = true
+    for (const chunk of blocks.read(block.blockId)) {
+      if (fits?.(chunk, isFirst) === false) return false
+      isFirst = false
+      host.free(chunk)
+    }
+    return true
+  }
+  try {
+    linkSync(blocks.pathOf(block.blockId), path)
+    const { ino, mtimeMs, size } = statSync(path)
+    const key = [
+      block.blockId,
+      ino,
+      mtimeMs,
+      fits === undefined,
+      Math.floor(performance.now() / VERIFIED_MS),
+    ].join(' ')
+    if (size === block.bytes && (await verdicts.of(key, verify))) return true
+  } catch {
+    // The block is not here or is damaged, or the disk has no hard links. The copy finds a good holder.
+  }
+  rmSync(path, { force: true })
+  return false
+}
+
+function joined(extents: readonly Extent[]): Extent[] {
+  const all: Extent[] = []
+  for (const { start, end } of extents.toSorted((a, b) => a.start - b.start)) {
+    const last = all.at(-1)
+    if (last !== undefined && start <= last.end + GAP_BYTES) last.end = Math.max(last.end, end)
+    else all.push({ start, end })
+  }
+  return all
+}
+
+/** A new file, written without waiting: a worker has nothing else to do meanwhile. */
+class CopiedFile implements Disposable {
+  /** Where the next bytes go. */
+  at = 0
+  readonly #descriptor: number
+
+  constructor(path: string) {
+    // An old name could be a link to a block.
+    this.#descriptor = openSync(path, 'wx')
+  }
+
+  write(bytes: Uint8Array): void {
+    for (let done = 0; done < bytes.length;)
+      done += writeSync(this.#descriptor, bytes, done, bytes.length - done, this.at + done)
+    this.at += bytes.length
+  }
+
+  [Symbol.dispose](): void {
+    closeSync(this.#descriptor)
+  }
+}

@@ -1,0 +1,66 @@
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { FragmentHost } from '../duckdb/fragment-host.ts'
+import type { PlanNode } from '../plan/plan.ts'
+import type { NativePorts } from '../plan/task.ts'
+import { branchOf, invalid, operatorName, type Branch } from './branch.ts'
+import { fileInput } from './formats/file-input.ts'
+import type { SinkCode } from './fused-loop.ts'
+import type { SinkHooks } from './pipeline.ts'
+import { rowsSink, type RowsState } from './sinks.ts'
+import type { StreamFunction } from './stream-step.ts'
+import type { TaskContext } from './task-context.ts'
+
+/** Runs the partitions of parents. */
+interface Driver {
+  drive(
+    branch: Branch,
+    destination: { name: string; sink: () => SinkCode; state: RowsState; hooks: SinkHooks },
+  ): Promise<void>
+}
+
+/** Gives the elements of one partition of a fragment of SQL. Only a worker that gets one loads DuckDB. */
+export function fragmentSource(
+  task: TaskContext,
+  driver: Driver,
+  node: PlanNode & { op: 'fragment' },
+  partition: number,
+): StreamFunction {
+  const { ports, plan, metrics } = task
+  const operator = operatorName(node)
+  const host: FragmentHost = {
+    partition,
+    partitions: node.partitions,
+    operator,
+    native: ports.native ?? withoutPeer(ports.memoryLimitBytes),
+    open: file => fileInput(task, file, { start: 0, end: 0 }, operator),
+    async readParent(parent, bucket, take) {
+      const state: RowsState = { rows: [] }
+      const slice = (): undefined => {
+        for (const piece of state.rows.splice(0)) {
+          if (!(piece instanceof Uint8Array)) throw invalid(`an input of ${operator} is no file`)
+          take(piece)
+        }
+      }
+      const branch = branchOf(plan, node.parents[parent]!, bucket)
+      await driver.drive(branch, { name: 'fragment', sink: () => rowsSink, state, hooks: { slice } })
+    },
+    reserve: totalBytes => task.decoded.reserve(totalBytes, ports),
+    free: bytes => ports.free?.(bytes),
+    countRead: bytes => void (metrics.bytesRead += bytes),
+  }
+  return async function* (_none, _partition, signal) {
+    const { runFragment } = await import('../duckdb/run-fragment.ts')
+    yield* runFragment(node.fragment, host, signal)
+  }
+}
+
+function withoutPeer(tasksBytes: number): NativePorts {
+  return {
+    peer: 'local',
+    pathPrefix: join(tmpdir(), 'shoal-task-'),
+    workers: 1,
+    tasksBytes,
+    diskReserveBytes: 0,
+  }
+}

@@ -1,0 +1,130 @@
+import type { FileRange, StoredFile } from './stored-file.ts'
+
+/**
+ * A fragment is one SELECT over named inputs, which each of its tasks runs in a DuckDB over its own part of them. Between two
+ * fragments stands an exchange: an ordinary shuffle whose values are the pieces of Parquet files.
+ */
+
+/** The optional dependency that runs fragments. */
+export const DUCKDB_PACKAGE = '@duckdb/node-api'
+
+export interface Column {
+  name: string
+  /** As DuckDB names it: 'DECIMAL(15,2)'. */
+  type: string
+}
+
+/** One item for each partition of the fragment, or a single one for all of them. */
+export type ByPart<T> = T[]
+
+export function ofPart<T>(items: ByPart<T>, partition: number): T {
+  return items[items.length === 1 ? 0 : partition]!
+}
+
+/** How the files of a table are read that have the same columns and the same dialect. */
+export interface Reading {
+  /** Columns that these files have. */
+  names: string[]
+  /** Arguments of DuckDB's reader, as SQL. */
+  options: string[]
+  /** More of them, only for the range that a file begins with. */
+  headOptions: string[]
+  /** Of CSV. An empty text stands for none. */
+  quoting?: { delimiter: string; quote: string; escape: string }
+}
+
+export interface ScannedFile extends StoredFile {
+  /** Index in the readings of the scan. */
+  reading: number
+  /** Its values of the scan's `constants`. */
+  constants: (string | null)[]
+}
+
+/** Stored files as a table. */
+export interface Scan {
+  format: 'parquet' | 'csv' | 'json'
+  encoding: string
+  files: ScannedFile[]
+  readings: Reading[]
+  /** Columns that have one value for each file: its path, or what its folders name. */
+  constants: string[]
+  /** Columns that only a sample has shown to be whole numbers. They are read as DOUBLE and checked, for DuckDB would round. */
+  guessedWhole: string[]
+}
+
+export type InputSource =
+  /** Of Parquet, a range stands for the row groups that begin in it. */
+  | { kind: 'files'; scan: Scan; ranges: ByPart<FileRange[]> }
+  /** Partitions of a parent, by its index. Their elements are pieces of Parquet files, and an empty piece ends a file. */
+  | { kind: 'exchange'; parent: number; buckets: ByPart<number[]> }
+
+export interface FragmentInput {
+  name: string
+  columns: Column[]
+  source: InputSource
+  /** A condition that the rows of a part meet, as SQL. */
+  where?: ByPart<string>
+}
+
+/** How values of SQL become values of JavaScript. */
+export interface RowOptions {
+  /** Whole numbers of more than 32 bits: 'number' fails, naming the column, beyond 2^53. @default 'bigint' */
+  integers?: 'bigint' | 'number'
+  /** 'string' gives all digits. @default 'number', which fails, naming the column, where it would change a digit */
+  decimals?: 'number' | 'string'
+  /** Dates and timestamps: 'string' gives DuckDB's text, with all digits. @default 'date', to the millisecond */
+  dates?: 'date' | 'string'
+  /** Every value is DuckDB's text of it, or null. @default false */
+  asText?: boolean
+}
+
+/** Which bucket of an exchange a row goes to. */
+export type Cut =
+  /** All go to bucket 0. */
+  | { by: 'nothing' }
+  /** Each task has its own bucket, so rows keep their order. */
+  | { by: 'part' }
+  /**
+   * By the remainder of `hash`, an expression. A task with fewer than `rowsMin` rows puts them uncut into one more bucket,
+   * which all readers sift: thousands of tiny files would cost more.
+   */
+  | { by: 'hash'; hash: string; buckets: number; rowsMin: number }
+
+export type FragmentOutput =
+  | { kind: 'rows'; options: RowOptions }
+  /** Pairs [bucket, piece of a file], and at last [sizesBucket, ExchangeSizes]. */
+  | { kind: 'exchange'; cut: Cut; sizesBucket: number }
+  /** The bytes of one file, written with these options of COPY. */
+  | { kind: 'file'; options: string[] }
+  /** The columns of the query, where its data decide them. */
+  | { kind: 'columns' }
+
+/** What one task has put into an exchange. */
+export interface ExchangeSizes {
+  rows: number
+  bytes: number
+  /** Buckets that got any of it. */
+  filled: number[]
+}
+
+/** What all fragments of a query share. */
+export interface QuerySettings {
+  /** Pairs [name, value] of its parameters, in the row codec. */
+  values: Uint8Array
+  timeZone: string
+  /** Of the planner's DuckDB: another one may hash and compute differently. */
+  version: string
+  /** Sets the query apart from equal ones whose exchanges it must not use. */
+  nonce: string
+}
+
+export interface Fragment {
+  sql: string
+  inputs: FragmentInput[]
+  /** What the query gives, by position. */
+  columns: Column[]
+  /** What a task fetches of exchanges, about. */
+  fetchedBytes: number
+  output: FragmentOutput
+  settings: QuerySettings
+}

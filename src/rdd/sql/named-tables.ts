@@ -1,0 +1,70 @@
+import { sqlInvalid } from '../duckdb/sql-errors.ts'
+import { folded } from '../duckdb/sql-text.ts'
+import type { Column } from '../plan/fragment.ts'
+import { storedTable, type NamedFiles, type TableLookup } from './sources/stored-table.ts'
+import type { Relation } from './steps/relation.ts'
+import type { Occasion } from './steps/step-runner.ts'
+import type { SqlStep } from './steps/step.ts'
+import type { Statement } from './syntax/statement.ts'
+
+/** What a query can read. Its columns are known before its rows are computed. */
+export interface TableSource {
+  columns(occasion: Occasion): Promise<Column[]>
+  relation(occasion: Occasion): Promise<{ relation: Relation; steps: readonly SqlStep[] }>
+}
+
+/** Paths of the mesh, datasets and other queries, by folded name. */
+export type TableNames = ReadonlyMap<string, string | TableSource>
+
+/** Finds what the names in a query's FROM stand for. Each is looked up once, so all actions read the same versions of files. */
+export class NamedTables {
+  readonly #names: TableNames
+  readonly #found = new Map<string, TableSource>()
+
+  constructor(names: TableNames) {
+    this.#names = names
+  }
+
+  has(name: string, { readers }: Statement): boolean {
+    return readers.has(name) || this.#names.has(folded(name))
+  }
+
+  /** What a table is called that has no alias: a file by its name up to the first dot, as in DuckDB. */
+  aliasOf(name: string, { readers }: Statement): string {
+    if (this.#names.has(folded(name)) || /[*?[{]/.test(name)) return name
+    return readers.get(name)?.name ?? /([^/:.]+)[^/:]*\/?$/.exec(name)?.[1] ?? name
+  }
+
+  /** @throws SQL_INVALID for a name that nobody has given */
+  async find(name: string, statement: Statement, lookup: TableLookup): Promise<TableSource> {
+    const registered = this.#names.get(folded(name))
+    if (typeof registered === 'object') return registered
+    const key = registered ?? name
+    if (!this.#found.has(key)) {
+      const relation = await storedTable(
+        registered === undefined ? await this.#filesOf(name, statement, lookup) : { paths: [registered] },
+        lookup,
+      )
+      if (!this.#found.has(key))
+        this.#found.set(key, {
+          columns: async () => relation.columns,
+          relation: async () => ({ relation, steps: [] }),
+        })
+    }
+    return this.#found.get(key)!
+  }
+
+  async #filesOf(name: string, { readers }: Statement, { database }: TableLookup): Promise<NamedFiles> {
+    const call = readers.get(name)
+    if (call !== undefined) {
+      const paths = (await database.rows(`SELECT ${call.paths}`))[0]!.flat()
+      if (paths.length > 0 && paths.every(path => typeof path === 'string')) return { ...call, paths }
+      throw sqlInvalid(`${call.name}() takes a path or a list of paths, not ${call.paths}`)
+    }
+    if (/[/:]|\.(?:parquet|[ct]sv|(?:nd)?jsonl?|gz|zst)$/i.test(name)) return { paths: [name] }
+    const known = this.#names.size === 0 ? '' : `; there are ${[...this.#names.keys()].join(', ')}`
+    throw sqlInvalid(
+      `there is no table ${name}${known}. Write a path in quotes, as in FROM '/sales/*.csv', or give the name with registerTable()`,
+    )
+  }
+}

@@ -1,0 +1,203 @@
+import { ShoalError } from '../../base/errors.ts'
+import { Database } from '../duckdb/database.ts'
+import { loadLibrary } from '../duckdb/library.ts'
+import { DuckError, sqlInvalid } from '../duckdb/sql-errors.ts'
+import { folded, withUniqueNames } from '../duckdb/sql-text.ts'
+import type { FreezeEnvironment } from '../lineage/freeze.ts'
+import type { Column, QuerySettings } from '../plan/fragment.ts'
+import type { NamedTables, TableSource } from './named-tables.ts'
+import { planQuery, planSmall } from './rules/planner.ts'
+import { Catalog } from './rules/planning.ts'
+import type { Relation } from './steps/relation.ts'
+import type { Workers } from './steps/shares.ts'
+import { StepRunner, type Occasion } from './steps/step-runner.ts'
+import { allOf, type SqlStep, type Step } from './steps/step.ts'
+import type { SqlTuning } from './steps/tuning.ts'
+import { Binder } from './syntax/binder.ts'
+import { Functions } from './syntax/functions.ts'
+import { limit } from './syntax/nodes.ts'
+import { settleClock, settleNames } from './syntax/settled-values.ts'
+import { readStatement, type Statement } from './syntax/statement.ts'
+import { guessedTables, outerTables } from './syntax/table-names.ts'
+import { copied, tablesIn, type BaseTable, type Query } from './syntax/tree.ts'
+import { unlessUnproven } from './syntax/unproven.ts'
+
+/** A query as it was given, and the context that can run it. */
+export interface QuerySpec {
+  text: string
+  /** Names of the parameters that have values. */
+  parameters: readonly string[]
+  settings: QuerySettings
+  tuning: SqlTuning
+  tables: NamedTables
+  environment: FreezeEnvironment
+  workers(occasion: Occasion): Promise<Workers>
+}
+
+/** A query whose columns are known. */
+export interface BoundQuery {
+  columns: Column[]
+  /** Runs all steps but the last. @param rowsMax Only so many of the first rows are wanted. */
+  plan(rowsMax?: number): Promise<{ last: Step; before: SqlStep[] }>
+}
+
+/** Binds a query in a DuckDB that lasts as long as `use`. Steps that still run when it ends are cancelled. */
+export async function withBound<T>(
+  spec: QuerySpec,
+  given: Occasion,
+  use: (query: BoundQuery) => Promise<T>,
+): Promise<T> {
+  const stop = new AbortController()
+  const signal = AbortSignal.any([stop.signal, ...(given.options.signal ? [given.options.signal] : [])])
+  const occasion = { runsJobs: given.runsJobs, options: { ...given.options, signal } }
+  await using database = await Database.open(loadLibrary(), { signal })
+  try {
+    await database.adopt(spec.settings)
+    const binder = new Binder(database)
+    const statement = await readStatement(spec.text, spec.parameters, binder)
+    return await use(await new QueryRun(spec, statement, binder, occasion).bind())
+  } catch (error) {
+    if (!(error instanceof DuckError)) throw error
+    throw sqlInvalid(error.reason)
+  } finally {
+    stop.abort()
+  }
+}
+
+/** The way from a statement to its steps. */
+class QueryRun {
+  readonly #spec: QuerySpec
+  readonly #statement: Statement
+  readonly #binder: Binder
+  readonly #occasion: Occasion
+  readonly #runner: StepRunner
+  readonly #relations = new Map<TableSource, Relation>()
+
+  constructor(spec: QuerySpec, statement: Statement, binder: Binder, occasion: Occasion) {
+    this.#spec = spec
+    this.#statement = statement
+    this.#binder = binder
+    this.#occasion = occasion
+    this.#runner = new StepRunner(spec.environment, spec.settings, occasion)
+  }
+
+  async bind(): Promise<BoundQuery> {
+    const statement = this.#statement
+    const { tables, environment } = this.#spec
+    const { tree, sql } = statement
+    const names =
+      tree === undefined
+        ? guessedTables(sql, name => tables.has(name, statement))
+        : outerTables(copied(tree)).map(nameOf)
+    const lookup = {
+      resolver: environment.files,
+      database: this.#binder.database,
+      signal: this.#occasion.options.signal,
+    }
+    const sources = new Map(
+      await Promise.all(
+        [...new Set(names)].map(async name => [name, await tables.find(name, statement, lookup)] as const),
+      ),
+    )
+    if (tree === undefined) return await this.#bindText(sources, 'its data decide the columns of its PIVOT')
+    return await unlessUnproven(
+      () => this.#bindTree(tree, sources),
+      reason => this.#bindText(sources, reason),
+    )
+  }
+
+  async #bindTree(tree: Query, sources: ReadonlyMap<string, TableSource>): Promise<BoundQuery> {
+    const binder = this.#binder
+    const { tables, tuning } = this.#spec
+    const catalog = new Catalog(binder)
+    const declared = new Map<string, TableSource>()
+    const known = new Set<string>()
+    await settleNames(tree, binder)
+    for (const table of outerTables(tree)) {
+      const source = sources.get(nameOf(table))!
+      const columns = await source.columns(this.#occasion)
+      for (const { name } of columns) known.add(folded(name))
+      table.alias ||= tables.aliasOf(nameOf(table), this.#statement)
+      Object.assign(table, { table_name: await catalog.declare(columns), schema_name: '', catalog_name: '' })
+      declared.set(table.table_name, source)
+    }
+    await settleClock(tree, known, binder)
+    const columns = withUniqueNames(await binder.describe(tree))
+    return this.#bound(columns, async rowsMax => {
+      if (rowsMax !== undefined && !tree.modifiers.some(({ type }) => type.startsWith('LIMIT')))
+        tree.modifiers.push(limit(rowsMax))
+      for (const [name, source] of declared) catalog.relations.set(name, await this.#relationOf(source))
+      const small = await planSmall(tree, { binder, catalog, tuning })
+      if (small !== undefined) return small
+      const [functions, workers] = await Promise.all([
+        Functions.of(binder.database),
+        this.#spec.workers(this.#occasion),
+      ])
+      return await planQuery(tree, { binder, catalog, tuning, functions, workers, runner: this.#runner })
+    })
+  }
+
+  /** Without a tree that prints and binds, the user's own text runs whole, or fails in its own words. */
+  async #bindText(sources: ReadonlyMap<string, TableSource>, reason: string): Promise<BoundQuery> {
+    const sql = `FROM (\n${this.#statement.sql}\n)`
+    const named = [...sources].filter(
+      ([name, source], index, all) =>
+        index === all.findIndex(other => other[1] === source && folded(other[0]) === folded(name)),
+    )
+    for (const [name, source] of named) await this.#binder.declare(name, await source.columns(this.#occasion))
+    const step = async (): Promise<Step> => {
+      const inputs = []
+      for (const [name, source] of named) {
+        const relation = await this.#relationOf(source)
+        inputs.push(allOf({ name, columns: relation.columns }, relation))
+      }
+      return { how: 'whole', what: `because ${reason}`, parts: 1, sql, columns: [], inputs }
+    }
+    const columns =
+      this.#statement.tree === undefined
+        ? await this.#runner.columnsOf(await step())
+        : await this.#binder.describeText(sql).catch(atUsersLine)
+    return this.#bound(withUniqueNames(columns), step)
+  }
+
+  #bound(columns: Column[], last: (rowsMax?: number) => Promise<Step>): BoundQuery {
+    return {
+      columns,
+      plan: async rowsMax => ({ last: { ...(await last(rowsMax)), columns }, before: this.#runner.told }),
+    }
+  }
+
+  async #relationOf(source: TableSource): Promise<Relation> {
+    const known = this.#relations.get(source)
+    if (known !== undefined) return known
+    const { tree } = this.#statement
+    const from = tree?.type === 'SELECT_NODE' ? tree.from_table : undefined
+    if (
+      from?.type === 'SHOW_REF' &&
+      from.show_type === 'DESCRIBE' &&
+      tablesIn(from).length === tablesIn(tree).length
+    ) {
+      // DESCRIBE needs no row.
+      const { relation } = await source.relation({ ...this.#occasion, runsJobs: false })
+      return relation.kind === 'stored' ? { ...relation, pieces: [] } : { ...relation, filled: [], bytes: 0 }
+    }
+    const { relation, steps } = await source.relation(this.#occasion)
+    if (relation.kind === 'exchange') this.#runner.expectChanges()
+    this.#runner.told.push(...steps)
+    this.#relations.set(source, relation)
+    return relation
+  }
+}
+
+/** The user's text begins in the second line of what DuckDB was given. */
+function atUsersLine(error: unknown): never {
+  if (!(error instanceof DuckError)) throw error
+  const reason = error.reason.replace(/\n+Please try installing[^]*/, ' Shoal loads no extensions.')
+  const [, line, rest] = /\nLINE (\d+)(: .*\n *\^)/.exec(error.message) ?? []
+  const place = line === undefined ? '' : `\nline ${String(Number(line) - 1).padStart(line.length)}${rest}`
+  throw new ShoalError('SQL_INVALID', { reason }, reason + place)
+}
+
+function nameOf(table: BaseTable): string {
+  return [table.catalog_name, table.schema_name, table.table_name].filter(Boolean).join('.')
+}

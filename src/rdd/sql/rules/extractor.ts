@@ -1,0 +1,138 @@
+import { DuckError } from '../../duckdb/sql-errors.ts'
+import { identifier, literalList, nameList } from '../../duckdb/sql-text.ts'
+import type { Column, Cut } from '../../plan/fragment.ts'
+import { bytesOf, type Exchange } from '../steps/relation.ts'
+import { allOf, type Input } from '../steps/step.ts'
+import { truth } from '../syntax/nodes.ts'
+import { become, ownExpressions } from '../syntax/tree.ts'
+import type { Facts } from './facts.ts'
+import { NeededColumns } from './needed-columns.ts'
+import { dealtOut, type Planning } from './planning.ts'
+import type { Occurrence, Origin } from './scope.ts'
+
+/** A table sifts another one by its keys when it is at most this part of it. */
+const SIEVE_SHARE = 1 / 4
+
+export function sizeOf({ relation, columns }: Occurrence): number {
+  return bytesOf(relation, columns)
+}
+
+/** As people know it. */
+export function titleOf({ table }: Occurrence): string {
+  return table.alias || 'an inner result'
+}
+
+/** Reads tables where they lie, and passes on no more rows and columns than their query needs. */
+export class Extractor {
+  readonly #facts: Facts
+  readonly #planning: Planning
+
+  constructor(facts: Facts, planning: Planning) {
+    this.#facts = facts
+    this.#planning = planning
+  }
+
+  /** Leaves out the files whose folders fail a condition. */
+  async pruneFiles(): Promise<void> {
+    for (const occurrence of this.#facts.occurrences) {
+      const { relation } = occurrence
+      if (relation.kind !== 'stored') continue
+      const { constants, files } = relation.scan
+      const conditions = occurrence.conditions.filter(({ own }) =>
+        ownExpressions(own).every(
+          ({ column_names: names }) => names === undefined || constants.includes(names[0]!),
+        ),
+      )
+      if (conditions.length === 0) continue
+      const items = constants.map((name, at) => {
+        const { type } = relation.columns.find(each => each.name === name)!
+        return `unnest(${literalList(files.map(file => file.constants[at] ?? null))})::${type} AS ${identifier(name)}`
+      })
+      const all = `SELECT unnest(range(${files.length}))::INTEGER AS __file, ${items.join(', ')}`
+      try {
+        const rows = await this.#planning.binder.database.rows<[number]>(
+          `SELECT __file FROM (${all})${where(await this.#printed(conditions))}`,
+        )
+        const kept = new Set(rows.flat())
+        occurrence.relation = { ...relation, pieces: relation.pieces.filter(({ file }) => kept.has(file)) }
+      } catch (error) {
+        // The query itself fails, if it comes to a row of that file.
+        if (!(error instanceof DuckError)) throw error
+      }
+    }
+  }
+
+  /** Whether a step of its own costs less than so many tasks that each read all of the table. */
+  isWorthIt(occurrence: Occurrence, readers: number): boolean {
+    const { relation, conditions } = occurrence
+    const isText = relation.kind === 'stored' && relation.shares === undefined
+    const shrinks = isText || conditions.length > 0 || this.#sievesOf(occurrence).length > 0
+    return shrinks && sizeOf(occurrence) * Math.max(1, readers - 1) >= this.#planning.tuning.wholeBytes
+  }
+
+  /** The query may lose conditions by this: from now on it must read what comes out here. */
+  async extract(occurrence: Occurrence, cut: Cut, keepsOrder = false): Promise<Exchange> {
+    const columns = this.#carried(occurrence)
+    const { input, parts } = dealtOut(occurrence, occurrence.relation, this.#planning, keepsOrder)
+    const inputs = new Map<Occurrence, Input>([[occurrence, input]])
+    const tests = await this.#printed(occurrence.conditions)
+    for (const {
+      by: { occurrence: sieve, column: key },
+      column,
+    } of this.#sievesOf(occurrence)) {
+      inputs.set(sieve, allOf(sieve, sieve.relation))
+      tests.push(
+        `${identifier(column.name)} IN (SELECT ${identifier(key.name)} FROM ${sieve.name}${where(await this.#printed(sieve.conditions))})`,
+      )
+    }
+    const [, ...sieves] = inputs.keys()
+    const what = [
+      `${columns.length} of ${occurrence.relation.columns.length} columns of ${titleOf(occurrence)}`,
+      ...(occurrence.conditions.length > 0 ? ['filtered'] : []),
+      ...sieves.map(sieve => `only keys of ${titleOf(sieve)}`),
+    ].join(', ')
+    const sql = `SELECT ${nameList(columns)} FROM ${occurrence.name}${where(tests)}`
+    return await this.#planning.runner.exchange(
+      { how: 'in place', what, parts, sql, columns, inputs: [...inputs.values()] },
+      cut,
+    )
+  }
+
+  /**
+   * Conditions stay in the query, because DuckDB orders its joins by them. They leave it only where the columns that nothing
+   * else needs are most of what would travel.
+   */
+  #carried(occurrence: Occurrence): Column[] {
+    const { table, relation, conditions, columns } = occurrence
+    const conjuncts = conditions.map(({ conjunct }) => conjunct)
+    const rest = new NeededColumns(this.#facts.query, conjuncts).of(table, relation)
+    if (bytesOf(relation, rest) > sizeOf(occurrence) / 2 || !rest.every(each => columns.includes(each)))
+      return columns
+    for (const conjunct of conjuncts) become(conjunct, truth())
+    return rest
+  }
+
+  /** Small tables, likely to have few of the keys, of which a column of this one needs a match. */
+  #sievesOf(occurrence: Occurrence): { by: Origin; column: Column }[] {
+    const bytesMax = Math.min(SIEVE_SHARE * sizeOf(occurrence), this.#planning.tuning.broadcastBytes)
+    return this.#facts.occurrences
+      .filter(
+        other =>
+          sizeOf(other) < bytesMax && (other.conditions.length > 0 || other.relation.kind === 'exchange'),
+      )
+      .flatMap(other => other.columns.map(column => ({ occurrence: other, column })))
+      .flatMap(by =>
+        this.#facts
+          .followersOf(by)
+          .flatMap(each => (each.occurrence === occurrence ? [{ by, column: each.column }] : [])),
+      )
+  }
+
+  #printed(conditions: Occurrence['conditions']): Promise<string[]> {
+    return Promise.all(conditions.map(({ own }) => this.#planning.binder.printExpression(own)))
+  }
+}
+
+function where(tests: readonly string[]): string {
+  return tests.length === 0 ? '' : ` WHERE (${tests.join(') AND (')})`
+}

@@ -1,0 +1,109 @@
+import type { Exchange } from '../steps/relation.ts'
+import { allOf, type Step } from '../steps/step.ts'
+import { constant, derivedTable, limit, select, star, table } from '../syntax/nodes.ts'
+import { become, copied, isExpression, isFrom, isQuery, tablesIn, walk, type Query } from '../syntax/tree.ts'
+import { unlessUnproven } from '../syntax/unproven.ts'
+import type { Planning } from './planning.ts'
+
+/** A small result in more buckets than this is put into one, or each of its readers would ask for each of them. */
+const SCATTERED_BUCKETS = 8
+
+/** Runs the queries within a query that bind on their own, and so see nothing of it. Their results take their places. */
+export class InnerQueries {
+  readonly #planning: Planning
+  readonly #plan: (query: Query) => Promise<Step>
+
+  constructor(planning: Planning, plan: (query: Query) => Promise<Step>) {
+    this.#planning = planning
+    this.#plan = plan
+  }
+
+  /** Changes the tree. The sides of a set operation are left to whoever plans it. */
+  async settle(query: Query): Promise<void> {
+    await this.#settleCtes(query)
+    const inner: { holder: { node: Query }; isTable: boolean; isExists: boolean }[] = []
+    walk(Object.values(query), node => {
+      if (isExpression(node) && node.subquery !== undefined)
+        inner.push({ holder: node.subquery, isTable: false, isExists: node.subquery_type === 'EXISTS' })
+      if (isFrom(node) && node.type === 'SUBQUERY')
+        inner.push({ holder: node.subquery, isTable: true, isExists: false })
+      return !isQuery(node)
+    })
+    for (const { holder, isTable, isExists } of inner) {
+      const { node } = holder
+      // A linear derived table is cut with the query around it.
+      const stays = tablesIn(node).length === 0 || (isTable && this.#planning.functions.isLinear(node))
+      const result = stays ? undefined : await this.#result(isExists ? anyRowOf(node) : node)
+      if (result === undefined) await this.settle(node)
+      else holder.node = select([star()], table(await this.#planning.catalog.add(result)))
+    }
+  }
+
+  /** One that is named once becomes a derived table. One that is named more often runs once. */
+  async #settleCtes(query: Query): Promise<void> {
+    for (const entry of query.cte_map.map) {
+      const {
+        aliases,
+        query: { node },
+      } = entry.value
+      const uses = tablesIn(query).filter(each => each.table_name === entry.key)
+      if (node.type === 'RECURSIVE_CTE_NODE' || !(await this.#standsAlone(node))) continue
+      const result = uses.length > 1 ? await this.#result(node) : undefined
+      if (uses.length > 1 && result === undefined) continue
+      const { length } = await this.#planning.binder.describe(node)
+      for (const use of uses) {
+        const names = [...use.column_name_alias, ...aliases.slice(use.column_name_alias.length, length)]
+        if (result === undefined) become(use, { ...derivedTable(node, use.alias, names), sample: use.sample })
+        else
+          Object.assign(use, {
+            table_name: await this.#planning.catalog.add(result),
+            column_name_alias: names,
+          })
+      }
+      query.cte_map.map = query.cte_map.map.filter(each => each !== entry)
+    }
+  }
+
+  #standsAlone(query: Query): Promise<boolean> {
+    return unlessUnproven(
+      async () => (await this.#planning.binder.describe(query)).length > 0,
+      () => false,
+    )
+  }
+
+  /** Undefined for a query that has to stay where it is. */
+  async #result(query: Query): Promise<Exchange | undefined> {
+    if (hasUntypedNull(query) || !(await this.#standsAlone(query))) return undefined
+    return await unlessUnproven<Exchange | undefined>(
+      async () => resultOf(await this.#plan(copied(query)), this.#planning),
+      () => undefined,
+    )
+  }
+}
+
+/** Runs a step, so that other queries can read its rows in their order. */
+export async function resultOf(
+  step: Step,
+  { runner, tuning }: Pick<Planning, 'runner' | 'tuning'>,
+): Promise<Exchange> {
+  const result = await runner.exchange(step, { by: 'part' })
+  if (step.parts <= SCATTERED_BUCKETS || result.bytes >= tuning.wholeBytes) return result
+  const { columns } = result
+  const inputs = [allOf({ name: '__parts', columns }, result)]
+  return await runner.exchange(
+    { how: 'merge', what: 'a small result', parts: 1, sql: 'FROM __parts', columns, inputs },
+    { by: 'nothing' },
+  )
+}
+
+/** A column of bare NULLs takes any type from the query around it, but would be an INTEGER once it is written down. */
+function hasUntypedNull(query: Query): boolean {
+  return query.type === 'SELECT_NODE' && query.select_list.some(({ value }) => value?.is_null === true)
+}
+
+function anyRowOf(query: Query): Query {
+  return {
+    ...select([constant(1)], derivedTable(query)),
+    modifiers: [limit(1)],
+  }
+}

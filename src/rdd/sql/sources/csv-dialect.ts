@@ -1,0 +1,113 @@
+import { badContent } from '../../../base/bad-content.ts'
+import { reader } from '../../duckdb/input-views.ts'
+import { literal } from '../../duckdb/sql-text.ts'
+import type { Column, Reading } from '../../plan/fragment.ts'
+import { ofSample, type FileLook } from './file-look.ts'
+import { passedOn } from './reader-options.ts'
+
+/** How a CSV file is written, said so that each of its blocks is read alike. */
+export interface Dialect extends Required<Omit<Reading, 'names'>> {
+  columns: Column[]
+  /** Lines before the first record. */
+  headLines: number
+}
+
+type Sniffed = [
+  delimiter: string,
+  quote: string,
+  escape: string,
+  comment: string,
+  skip: number,
+  header: boolean,
+  columns: { name: string; type: string }[],
+  date: string | null,
+  timestamp: string | null,
+]
+
+export const TYPE_OPTIONS = ['columns', 'types', 'dtypes', 'column_types']
+const DELIMITER_OPTIONS = ['delim', 'sep', 'delimiter', 'separator']
+/** What the sniffer's answer has taken in. */
+const SETTLED = [
+  ...TYPE_OPTIONS,
+  ...DELIMITER_OPTIONS,
+  'quote',
+  'escape',
+  'comment',
+  'skip',
+  'header',
+  'names',
+  'column_names',
+  'dateformat',
+  'date_format',
+  'timestampformat',
+  'timestamp_format',
+  'auto_detect',
+  'all_varchar',
+  'auto_type_candidates',
+  'normalize_names',
+]
+
+/**
+ * Asks DuckDB's sniffer, but refuses its ways out of a ragged file: skipping the lines that do not fit, or taking each line
+ * for one value. @param head What the file begins with.
+ */
+export async function sniffDialect(
+  path: string,
+  head: string,
+  sample: string,
+  { database, options }: FileLook,
+): Promise<Dialect> {
+  const { passed } = options
+  const given = passedOn(options, ['auto_detect'])
+  const sniffing = `sniff_csv(${[literal(sample), 'sample_size = -1', ...given].join(', ')})`
+  const sql = `SELECT Delimiter, Quote, "Escape", "Comment", SkipRows, HasHeader, "Columns", DateFormat, TimestampFormat FROM ${sniffing}`
+  const lines = head.split('\n')
+  const usual = /[,;\t|]/.exec(lines[0]!.replaceAll(/"[^"]*"/g, ''))?.[0]
+  const [sniffed] = await ofSample(path, sample, database.rows<Sniffed>(sql))
+  const [delimiter, seenQuote, seenEscape, seenComment, skip, hasHeader, columns, date, timestamp] = sniffed!
+  const comment = seenComment.replace('(empty)', '')
+  const isRecord = (line: string): boolean => line.includes(delimiter) && !line.startsWith('#')
+  const skipsRecords = !passed.has('skip') && lines.slice(0, skip).some(isRecord)
+  const isUncut =
+    columns.length === 1 &&
+    usual !== undefined &&
+    ![...DELIMITER_OPTIONS, 'columns'].some(name => passed.has(name))
+  if (skipsRecords || isUncut) {
+    // Read by its first line, the file fails where it is ragged.
+    const plain = usual ?? delimiter
+    const fields = lines[0]!
+      .replaceAll(/"[^"]*"/g, '')
+      .split(plain)
+      .map((_, index) => `c${index}: 'VARCHAR'`)
+    const strictly = ['auto_detect = false', `delim = ${literal(plain)}`, `columns = {${fields.join(', ')}}`]
+    await ofSample(
+      path,
+      sample,
+      database.run(`SELECT count(COLUMNS(*)) FROM ${reader('csv', [sample], strictly)}`),
+    )
+    throw badContent(
+      path,
+      `its lines have different numbers of values; name its form with read_csv(path, delim = '${plain}', skip = 0)`,
+    )
+  }
+  // The first quote of a file may come behind its sample.
+  const quote = seenQuote.replace('(empty)', passed.has('quote') || /(?:^|[,;\t|])"/m.test(head) ? '' : '"')
+  const escape = seenEscape.replace('(empty)', passed.has('escape') ? '' : quote)
+  const settings = { delim: delimiter, quote, escape, comment, dateformat: date, timestampformat: timestamp }
+  const header = lines.findIndex(
+    (line, index) => index >= skip && line !== '' && !(comment !== '' && line.startsWith(comment)),
+  )
+  return {
+    columns,
+    headLines: hasHeader ? Math.max(header, skip) + 1 : skip,
+    quoting: { delimiter, quote, escape },
+    headOptions: [`header = ${hasHeader}`, `skip = ${skip}`],
+    options: [
+      'auto_detect = false',
+      ...Object.entries(settings).flatMap(([name, value]) =>
+        value === null ? [] : [`${name} = ${literal(value)}`],
+      ),
+      ...passedOn(options, SETTLED),
+    ],
+  }
+}

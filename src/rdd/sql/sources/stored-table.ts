@@ -1,0 +1,137 @@
+import { createHash } from 'node:crypto'
+import { badContent } from '../../../base/bad-content.ts'
+import type { AbortOptions } from '../../../base/deadline.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import type { Database } from '../../duckdb/database.ts'
+import { Recent } from '../../duckdb/recent.ts'
+import { sqlInvalid, sqlRefused } from '../../duckdb/sql-errors.ts'
+import { folded } from '../../duckdb/sql-text.ts'
+import { sizeOf } from '../../plan/file-layout.ts'
+import type { Scan } from '../../plan/fragment.ts'
+import type { FileResolver } from '../../plan/job-runner.ts'
+import type { StoredTable } from '../steps/relation.ts'
+import { csvTable } from './csv-table.ts'
+import { fileConstants } from './file-constants.ts'
+import type { FileLook } from './file-look.ts'
+import { jsonTable } from './json-table.ts'
+import { parquetTable } from './parquet-table.ts'
+import { readerOptions } from './reader-options.ts'
+import { headOf } from './text-sample.ts'
+
+/** Files as a query names them. */
+export interface NamedFiles {
+  paths: readonly string[]
+  /** @default by the name of the first file, else by its content */
+  format?: Scan['format']
+  /** Of the reader, as SQL. */
+  options?: ReadonlyMap<string, string>
+}
+
+export interface TableLookup extends AbortOptions {
+  resolver: FileResolver
+  database: Database
+}
+
+const TABLES = { parquet: parquetTable, csv: csvTable, json: jsonTable } as const
+const ENDINGS = [
+  ['parquet', /\.(?:parquet|pq)$/i],
+  ['csv', /\.[ct]sv(?:\.gz|\.zst)?$/i],
+  ['json', /\.(?:json|jsonl|ndjson)(?:\.gz|\.zst)?$/i],
+] as const
+
+/** By the versions of their files; weighed by pieces times columns. */
+const known = new Recent<StoredTable>(1_000_000)
+
+/** Looks files up, and finds their columns unless it has seen these very files before. @throws NOT_FOUND, BAD_CONTENT, SQL_REFUSED */
+export async function storedTable(
+  { paths, format, options = new Map() }: NamedFiles,
+  { resolver, database, signal }: TableLookup,
+): Promise<StoredTable> {
+  for (const path of paths) refuseRemote(path)
+  const expected = format ?? formatByName(paths[0] ?? '')
+  const cut = expected === 'csv' ? 'csv' : expected === 'json' ? 'lines' : 'binary'
+  const found = await resolver.resolveFiles(paths, { signal, cut })
+  if (found.length === 0)
+    throw new ShoalError('NOT_FOUND', { path: paths.join(',') }, `there is no file in ${paths.join(', ')}`)
+  const files = found.map(file => {
+    const sizeBytes = sizeOf(file.blocks)
+    return {
+      ...file,
+      sizeBytes,
+      bytes: (start: number, end: number) =>
+        resolver.readStored(file, start, Math.min(end, sizeBytes), { signal }),
+    }
+  })
+  const look = async (): Promise<StoredTable> =>
+    tableOf({ files, database, options: await readerOptions(options, database) }, format)
+  // The text of a parameter does not tell its value.
+  if (options.values().some(sql => sql.includes('getvariable'))) return await look()
+  const key = createHash('sha256')
+    .update(JSON.stringify([found, format, [...options]]))
+    .digest('hex')
+  return await known.of(key, look, ({ pieces, columns }) => (pieces.length + files.length) * columns.length)
+}
+
+async function tableOf(look: FileLook, named: Scan['format'] | undefined): Promise<StoredTable> {
+  const format = named ?? (await formatOf(look))
+  const { columns: stored, readings, readingOf, guessedWhole, ...layout } = await TABLES[format](look)
+  const constants = await fileConstants(look)
+  const columns = new Map(stored.map(column => [folded(column.name), column]))
+  const { filename, encoding } = look.options
+  if (filename !== undefined && columns.has(folded(filename)))
+    throw sqlInvalid(
+      `${look.files[0]!.path} has a column "${filename}" of its own: name another, as in filename = 'path'`,
+    )
+  for (const { name, type } of constants) columns.set(folded(name), { name, type })
+  const files = look.files.map(({ path, fileId, blocks }, index) => ({
+    path,
+    fileId,
+    blocks,
+    reading: Math.max(0, readingOf[index]!),
+    constants: constants.map(({ values }) => values[index] ?? null),
+  }))
+  const scan = {
+    format,
+    encoding,
+    files,
+    readings,
+    constants: constants.map(({ name }) => name),
+    guessedWhole,
+  }
+  return { kind: 'stored', columns: [...columns.values()], scan, ...layout }
+}
+
+async function formatOf({ files }: FileLook): Promise<Scan['format']> {
+  const first = files.find(({ sizeBytes }) => sizeBytes > 0) ?? files[0]!
+  let format = formatByName(first.path)
+  if (format === undefined) {
+    const head = await headOf(first, 'json', 'utf-8')
+    format = head.startsWith('PAR1') ? 'parquet' : /^\s*[{[]/.test(head) ? 'json' : 'csv'
+    if (format === 'csv' && head.includes('\0'))
+      throw badContent(first.path, 'it is neither Parquet, nor CSV, nor JSON')
+  }
+  const odd = files.find(({ path }) => (formatByName(path) ?? format) !== format)
+  if (odd !== undefined)
+    throw badContent(
+      odd.path,
+      `it has another format than ${first.path}: choose the files with a pattern, such as '*.${format}'`,
+    )
+  return format
+}
+
+function formatByName(path: string): Scan['format'] | undefined {
+  return ENDINGS.find(([, ending]) => ending.test(path))?.[0]
+}
+
+function refuseRemote(path: string): void {
+  const scheme = /^([a-z][a-z\d+]*):\/\//i.exec(path)?.[1]?.toLowerCase()
+  if (scheme === undefined || scheme === 'file') return
+  const fetch = scheme.startsWith('s3')
+    ? 'aws s3 cp ADDRESS -'
+    : scheme === 'gs'
+      ? 'gcloud storage cat ADDRESS'
+      : 'curl -fL ADDRESS'
+  throw sqlRefused(
+    `a query reads the mesh, not ${scheme}:// addresses: store the file first, with \`${fetch} | shoal fs put - /PATH\``,
+  )
+}

@@ -1,0 +1,49 @@
+import { folded } from '../../duckdb/sql-text.ts'
+import type { Lineage } from '../../lineage/lineage.ts'
+import type { Column, Cut, ExchangeSizes, Scan } from '../../plan/fragment.ts'
+import type { FileRange } from '../../plan/stored-file.ts'
+
+/** The least of a file that a task can read by itself: a row group, a stored partition of text, or all of it. */
+export interface Piece extends FileRange {
+  /** Of the block in which it begins. */
+  blockId: string
+  holders: readonly string[]
+  /** By folded name, of the columns of whole numbers and dates that have no NULL in it. */
+  bounds?: ReadonlyMap<string, { min: bigint; max: bigint }>
+}
+
+/** Types whose bounds in a footer are their values. */
+export const RANGED_TYPE = /^(?:INTEGER|BIGINT|DATE)$/
+
+export interface StoredTable {
+  kind: 'stored'
+  columns: Column[]
+  scan: Scan
+  pieces: Piece[]
+  /** The part of the bytes that each column has, by folded name. Absent for text, of which all is read. */
+  shares?: ReadonlyMap<string, number>
+}
+
+/** What a step has left at the peers that ran it. */
+export interface Exchange extends ExchangeSizes {
+  kind: 'exchange'
+  columns: Column[]
+  /** Its partitions are the buckets, and their elements pieces of Parquet files. */
+  lineage: Lineage
+  cut: Cut
+}
+
+export type Relation = StoredTable | Exchange
+
+export function bytesOfPieces(pieces: readonly FileRange[]): number {
+  return pieces.reduce((sum, { start, end }) => sum + end - start, 0)
+}
+
+/** What it costs to read these of its columns. */
+export function bytesOf(relation: Relation, columns: readonly Column[]): number {
+  if (relation.kind === 'exchange') return relation.bytes
+  const { shares, pieces } = relation
+  const share =
+    shares === undefined ? 1 : columns.reduce((sum, { name }) => sum + (shares.get(folded(name)) ?? 0), 0)
+  return share * bytesOfPieces(pieces)
+}

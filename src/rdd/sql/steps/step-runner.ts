@@ -1,0 +1,91 @@
+import { canCarry } from '../../duckdb/carried-types.ts'
+import { combined, steps, VALUES } from '../../lineage/builders.ts'
+import { freeze, type FreezeEnvironment } from '../../lineage/freeze.ts'
+import { builtin, type Lineage, type Probe } from '../../lineage/lineage.ts'
+import { partials } from '../../lineage/requester.ts'
+import type { Column, Cut, ExchangeSizes, QuerySettings } from '../../plan/fragment.ts'
+import { Unproven } from '../syntax/unproven.ts'
+import { bytesOf, type Exchange } from './relation.ts'
+import { fragmentOf, type SqlStep, type Step } from './step.ts'
+
+/** Of the action that needs the query. */
+export type Occasion = Pick<Probe, 'runsJobs' | 'options'>
+
+/** Where nothing runs, a step is taken to pass on this part of what it reads, in rows of so many bytes. */
+const GUESSED = { share: 0.01, rowBytes: 32 } as const
+
+/**
+ * Runs the steps of a query, each as a job whose plan has the steps before it. Peers know their outputs by fingerprint, and
+ * make again what they have lost, as for any shuffle.
+ */
+export class StepRunner {
+  /** In the order in which they began. */
+  readonly told: SqlStep[] = []
+  readonly #environment: FreezeEnvironment
+  readonly #settings: QuerySettings
+  readonly #occasion: Occasion
+  #isSteady = true
+
+  constructor(environment: FreezeEnvironment, settings: QuerySettings, occasion: Occasion) {
+    this.#environment = environment
+    this.#settings = settings
+    this.#occasion = occasion
+  }
+
+  /** @throws Unproven for columns that no exchange carries */
+  async exchange(step: Step, cut: Cut): Promise<Exchange> {
+    const { how, what, parts, columns } = step
+    const odd = columns.find(({ type }) => !canCarry(type))
+    if (odd !== undefined) throw new Unproven(`values of the type ${odd.type} cannot travel between peers`)
+    const sizesBucket = cut.by === 'hash' ? cut.buckets + 1 : cut.by === 'part' ? parts : 1
+    const pairs = fragmentOf(step, { kind: 'exchange', cut, sizesBucket }, this.#settings)
+    const by = { kind: 'custom', partitions: sizesBucket + 1, fn: builtin('identity') } as const
+    const lineage = steps(combined(pairs, 'exchange', by, { kind: 'none' }), 'exchange', [VALUES])
+    const told: SqlStep = { how, what, parts }
+    this.told.push(told)
+    const exchange = { kind: 'exchange', columns, lineage, cut } as const
+    const buckets = Array.from({ length: sizesBucket }, (_, bucket) => bucket)
+    if (!this.#occasion.runsJobs) {
+      const bytes =
+        GUESSED.share * step.inputs.reduce((sum, input) => sum + bytesOf(input.relation, input.columns), 0)
+      return { ...exchange, bytes, rows: bytes / GUESSED.rowBytes, filled: buckets }
+    }
+    const sizes = await this.#collect<ExchangeSizes>(lineage, sizesBucket, pairs.label)
+    told.rows = sizes.reduce((sum, { rows }) => sum + rows, 0)
+    told.bytes = sizes.reduce((sum, { bytes }) => sum + bytes, 0)
+    const filled = new Set(sizes.flatMap(each => each.filled))
+    // A task that runs again over what is not the same each time may fill other buckets.
+    const isSteady = this.#isSteady && cut.by === 'hash'
+    return {
+      ...exchange,
+      rows: told.rows,
+      bytes: told.bytes,
+      filled: buckets.filter(bucket => !isSteady || filled.has(bucket)),
+    }
+  }
+
+  /** From now on steps may read rows that come out differently when they are made again. */
+  expectChanges(): void {
+    this.#isSteady = false
+  }
+
+  /** Runs a step for nothing but its columns. */
+  async columnsOf(step: Step): Promise<Column[]> {
+    return await this.#collect<Column>(
+      fragmentOf(step, { kind: 'columns' }, this.#settings),
+      0,
+      'sql: columns',
+    )
+  }
+
+  async #collect<Row>(lineage: Lineage, partition: number, name: string): Promise<Row[]> {
+    const { signal, labels, taskTimeoutMs } = this.#occasion.options
+    const options = { signal, ...(labels && { labels }) }
+    const plan = await freeze(lineage, { kind: 'collect' }, this.#environment, { ...options, taskTimeoutMs })
+    const run = { ...options, name, ordered: false, isHelper: true }
+    let found: unknown[] = []
+    for await (const { rows } of partials(this.#environment.runner, { ...plan, only: [partition] }, run))
+      found = rows
+    return found as Row[]
+  }
+}

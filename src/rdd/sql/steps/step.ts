@@ -1,0 +1,117 @@
+import { identifier } from '../../duckdb/sql-text.ts'
+import type { Lineage } from '../../lineage/lineage.ts'
+import type { ByPart, Column, FragmentInput, FragmentOutput, QuerySettings } from '../../plan/fragment.ts'
+import type { FileRange } from '../../plan/stored-file.ts'
+import type { Exchange, Piece, Relation, StoredTable } from './relation.ts'
+
+/** A step of a query, as `explain()` tells it. */
+export interface SqlStep {
+  how: 'whole' | 'in place' | 'by range' | 'by key' | 'merge'
+  what: string
+  /** Its tasks. */
+  parts: number
+  /** What it has passed on to later steps, once it has run. */
+  rows?: number
+  bytes?: number
+}
+
+/** A table as a step reads it. */
+export interface View {
+  name: string
+  columns: Column[]
+}
+
+export type Input = View & { where?: ByPart<string> } & (
+    | { relation: StoredTable; pieces: ByPart<Piece[]> }
+    | { relation: Exchange; buckets: ByPart<number[]> }
+  )
+
+/** A fragment that does not know yet where its rows go. */
+export interface Step extends SqlStep {
+  sql: string
+  columns: Column[]
+  inputs: Input[]
+}
+
+/** Every task reads all of it. */
+export function allOf({ name, columns }: View, relation: Relation): Input {
+  return relation.kind === 'stored'
+    ? { name, columns, relation, pieces: [relation.pieces] }
+    : { name, columns, relation, buckets: [relation.filled] }
+}
+
+/** Each task reads one bucket of a cut by hash, and its rows among those that were too few to cut. */
+export function bucketOf(view: View, relation: Exchange): Input {
+  const { cut, filled } = relation
+  if (cut.by !== 'hash') return allOf(view, relation)
+  const numbers = Array.from({ length: cut.buckets }, (_, bucket) => bucket)
+  return {
+    name: view.name,
+    columns: view.columns,
+    relation,
+    buckets: numbers.map(own => filled.filter(bucket => bucket === own || bucket === cut.buckets)),
+    ...(filled.includes(cut.buckets) && {
+      where: numbers.map(own => `${cut.hash} % ${cut.buckets} = ${own}`),
+    }),
+  }
+}
+
+/** Equal values have equal hashes only when they are of one type. */
+export function keyType(type: string): string {
+  return /^U?(?:TINYINT|SMALLINT|INTEGER)$/.test(type) ? 'BIGINT' : type
+}
+
+export function keyText({ name, type }: Column): string {
+  return `${identifier(name)}::${keyType(type)}`
+}
+
+export function fragmentOf(step: Step, output: FragmentOutput, settings: QuerySettings): Lineage {
+  const parents: Lineage[] = []
+  let fetchedBytes = 0
+  const inputs = step.inputs.map((input): FragmentInput => {
+    const { name, columns, where } = input
+    const view = { name, columns, ...(where !== undefined && { where }) }
+    if ('pieces' in input)
+      return {
+        ...view,
+        source: {
+          kind: 'files',
+          scan: input.relation.scan,
+          ranges: input.pieces.map(pieces => rangesOf(pieces, input.relation)),
+        },
+      }
+    fetchedBytes += Math.floor(input.relation.bytes / input.buckets.length)
+    return {
+      ...view,
+      source: { kind: 'exchange', parent: parents.push(input.relation.lineage) - 1, buckets: input.buckets },
+    }
+  })
+  const fragment = { sql: step.sql, columns: step.columns, inputs, fetchedBytes, output, settings }
+  return {
+    op: 'fragment',
+    label: labelOf(step),
+    marks: { keptAs: new Set() },
+    parents,
+    fragment,
+    partitions: step.parts,
+  }
+}
+
+/** Names of jobs and stages have so much of what a step does. */
+const LABEL_CHARS_MAX = 80
+
+function labelOf({ how, what }: SqlStep): string {
+  const label = `sql: ${how}, ${what}`
+  return label.length <= LABEL_CHARS_MAX ? label : `${label.slice(0, LABEL_CHARS_MAX)}…`
+}
+
+/** Neighbouring row groups are one range. Blocks of text stay apart, so that each can be read in place. */
+function rangesOf(pieces: readonly Piece[], { scan }: StoredTable): FileRange[] {
+  const ranges: FileRange[] = []
+  for (const { file, start, end } of pieces) {
+    const last = ranges.at(-1)
+    if (scan.format === 'parquet' && last?.file === file && last.end === start) last.end = end
+    else ranges.push({ file, start, end })
+  }
+  return ranges
+}

@@ -1,0 +1,111 @@
+import type { BaseTable, Expression, From, Modifier, Order, Query, Select } from './tree.ts'
+
+/** Nodes of the syntax tree, as DuckDB's parser would make them, and what simple ones say. */
+
+export function column(name: string): Expression {
+  return { class: 'COLUMN_REF', type: 'COLUMN_REF', alias: '', column_names: [name] }
+}
+
+export function constant(value: number | string): Expression {
+  const type = { id: typeof value === 'number' ? 'INTEGER' : 'VARCHAR', type_info: null }
+  return { class: 'CONSTANT', type: 'VALUE_CONSTANT', alias: '', value: { type, is_null: false, value } }
+}
+
+/** A value by its text. @param type One without arguments. */
+export function typed(text: string, type: string): Expression {
+  return {
+    class: 'CAST',
+    type: 'OPERATOR_CAST',
+    alias: '',
+    child: constant(text),
+    cast_type: { id: type, type_info: null },
+    try_cast: false,
+  }
+}
+
+export function truth(): Expression {
+  return typed('t', 'BOOLEAN')
+}
+
+export function star(): Expression {
+  return { class: 'STAR', type: 'STAR', alias: '', relation_name: '', columns: false, exclude_list: [] }
+}
+
+export function table(name: string): BaseTable {
+  return {
+    type: 'BASE_TABLE',
+    alias: '',
+    sample: null,
+    table_name: name,
+    schema_name: '',
+    catalog_name: '',
+    column_name_alias: [],
+  }
+}
+
+export function derivedTable(node: Query, alias = '', names: string[] = []): From {
+  return { type: 'SUBQUERY', alias, sample: null, subquery: { node }, column_name_alias: names }
+}
+
+export function select(items: Expression[], from: From = { type: 'EMPTY', alias: '', sample: null }): Select {
+  return {
+    type: 'SELECT_NODE',
+    modifiers: [],
+    cte_map: { map: [] },
+    select_list: items,
+    from_table: from,
+    where_clause: null,
+    group_expressions: [],
+    group_sets: [],
+    aggregate_handling: 'STANDARD_HANDLING',
+    having: null,
+    qualify: null,
+    sample: null,
+  }
+}
+
+export function limit(rows: number): Modifier {
+  return { type: 'LIMIT_MODIFIER', limit: constant(rows), offset: null }
+}
+
+export function conjuncts(condition: Expression | null): Expression[] {
+  if (condition === null) return []
+  return condition.type === 'CONJUNCTION_AND' ? (condition.children ?? []).flatMap(conjuncts) : [condition]
+}
+
+/** The name of a column that stands without its table. */
+export function bareName({ column_names: names }: Expression): string | undefined {
+  return names?.length === 1 ? names[0] : undefined
+}
+
+/** The index of the item that `ORDER BY 2` or `GROUP BY 2` means. */
+export function positionOf({ value }: Expression): number | undefined {
+  return value?.type.id === 'INTEGER' && typeof value.value === 'number' ? value.value - 1 : undefined
+}
+
+/** `*`, without a table, EXCLUDE, REPLACE or the like. */
+export function isPlainStar(item: Expression): boolean {
+  const hasList = Object.values(item).some(value => Array.isArray(value) && value.length > 0)
+  return item.class === 'STAR' && item.relation_name === '' && item.columns === false && !hasList
+}
+
+/** Equal for trees that say the same. Fields that are absent count as empty ones. */
+export function signature(tree: unknown): string {
+  if (typeof tree !== 'object' || tree === null) return JSON.stringify(tree)
+  if (Array.isArray(tree)) return `[${tree.map(signature).join(',')}]`
+  const fields: string[] = []
+  for (const [key, value] of Object.entries(tree)) {
+    const isEmpty = value === null || value === '' || (Array.isArray(value) && value.length === 0)
+    if (!isEmpty) fields.push(`${key}:${signature(value)}`)
+  }
+  return `{${fields.sort().join(',')}}`
+}
+
+export function isOrderByAll([first, second]: readonly Order[]): boolean {
+  return (
+    first !== undefined &&
+    second === undefined &&
+    !first.expression.expr &&
+    isPlainStar({ ...first.expression, columns: false })
+  )
+}

@@ -1,0 +1,66 @@
+export interface Token {
+  /** `name` stands in double quotes, `text` in single ones or between dollars. */
+  kind: 'word' | 'name' | 'text' | 'parameter' | 'sign'
+  /** A word in lower case; a name or a plain text without its quotes. */
+  value: string
+  start: number
+  end: number
+}
+
+const TOKEN = new RegExp(
+  [
+    String.raw`(?<blank>\s+|--[^\n\r]*)`,
+    String.raw`(?<text>[eE]'(?:[^'\\]|\\[^]|'')*'|(?:'[^']*')+|\$(?<tag>[\p{L}_][\p{L}\d_]*|)\$[^]*?\$\k<tag>\$)`,
+    String.raw`(?<name>(?:"[^"]*")+)`,
+    String.raw`(?<parameter>\$[\p{L}\d_]+|\?\d*)`,
+    String.raw`(?<word>[\p{L}\d_][\p{L}\d_$]*)`,
+    String.raw`/\*|:=|=>|[^]`,
+  ].join('|'),
+  'uy',
+)
+const KINDS = ['text', 'name', 'parameter', 'word'] as const
+
+/** Cuts SQL finely enough to tell what stands outside of quotes and comments. DuckDB alone says what it means. */
+export function tokensOf(sql: string): Token[] {
+  const tokens: Token[] = []
+  for (let start = 0, end = 0; start < sql.length; start = end) {
+    TOKEN.lastIndex = start
+    const { 0: text, groups = {} } = TOKEN.exec(sql)!
+    end = text === '/*' ? commentEnd(sql, start) : start + text.length
+    if (text === '/*' || groups['blank'] !== undefined) continue
+    const kind = KINDS.find(each => groups[each] !== undefined) ?? 'sign'
+    const quote = /^['"]/.exec(text)?.[0]
+    const value = quote === undefined ? text : text.slice(1, -1).replaceAll(quote + quote, quote)
+    tokens.push({ kind, value: kind === 'word' ? value.toLowerCase() : value, start, end })
+  }
+  return tokens
+}
+
+/** Comments nest. */
+function commentEnd(sql: string, start: number): number {
+  const marks = /\/\*|\*\//g
+  marks.lastIndex = start
+  for (let depth = 0, mark = marks.exec(sql); mark !== null; mark = marks.exec(sql)) {
+    depth += mark[0] === '/*' ? 1 : -1
+    if (depth === 0) return marks.lastIndex
+  }
+  return sql.length
+}
+
+export function isSign(token: Token | undefined, ...signs: string[]): boolean {
+  return token?.kind === 'sign' && signs.includes(token.value)
+}
+
+/** The tokens of each argument of a call, and where its closing parenthesis is. @param open Index of the opening one. */
+export function argumentsAt(tokens: readonly Token[], open: number): { items: Token[][]; close: number } {
+  const items: Token[][] = [[]]
+  let close = open + 1
+  for (let depth = 0; close < tokens.length - 1; close++) {
+    const token = tokens[close]!
+    if (isSign(token, '(', '[', '{')) depth++
+    if (isSign(token, ')', ']', '}') && --depth < 0) break
+    if (depth === 0 && isSign(token, ',')) items.push([])
+    else items.at(-1)!.push(token)
+  }
+  return { items: items.filter(({ length }) => length > 0), close }
+}

@@ -1,0 +1,192 @@
+/** DuckDB's syntax tree, as far as the planner looks at it. Nodes have more fields, which copies keep. */
+
+export interface Expression {
+  class: string
+  type: string
+  alias: string
+  /** COLUMN_REF */
+  column_names?: string[]
+  /** FUNCTION and WINDOW. Of `x.lower()`, the schema is `x`. */
+  function_name?: string
+  schema?: string
+  catalog?: string
+  children?: Expression[]
+  distinct?: boolean
+  export_state?: boolean
+  filter?: Expression | null
+  order_bys?: { orders: Order[] }
+  partitions?: Expression[]
+  /** COMPARISON */
+  left?: Expression
+  right?: Expression
+  /** SUBQUERY */
+  subquery?: { node: Query }
+  subquery_type?: 'SCALAR' | 'EXISTS' | 'ANY'
+  comparison_type?: string
+  child?: Expression | null
+  /** CONSTANT */
+  value?: { type: { id: string; type_info: unknown }; is_null: boolean; value?: unknown }
+  /** CAST */
+  cast_type?: { id: string; type_info: unknown }
+  try_cast?: boolean
+  /** STAR */
+  relation_name?: string
+  columns?: boolean
+  exclude_list?: string[]
+  expr?: Expression | null
+}
+
+export interface Order {
+  type: string
+  null_order: string
+  expression: Expression
+}
+
+export type Modifier =
+  | { type: 'DISTINCT_MODIFIER'; distinct_on_targets: Expression[] }
+  | { type: 'ORDER_MODIFIER'; orders: Order[] }
+  | { type: 'LIMIT_MODIFIER' | 'LIMIT_PERCENT_MODIFIER'; limit: Expression | null; offset: Expression | null }
+
+interface FromBase {
+  alias: string
+  sample: object | null
+}
+
+export interface BaseTable extends FromBase {
+  type: 'BASE_TABLE'
+  table_name: string
+  schema_name: string
+  catalog_name: string
+  column_name_alias: string[]
+}
+
+export interface Join extends FromBase {
+  type: 'JOIN'
+  left: From
+  right: From
+  condition: Expression | null
+  join_type: string
+  ref_type: string
+  using_columns: string[]
+}
+
+export interface DerivedTable extends FromBase {
+  type: 'SUBQUERY'
+  subquery: { node: Query }
+  column_name_alias: string[]
+}
+
+export type From =
+  | BaseTable
+  | Join
+  | DerivedTable
+  | (FromBase & { type: 'TABLE_FUNCTION'; function: Expression })
+  | (FromBase & { type: 'SHOW_REF'; show_type: string; query: Query | null })
+  | (FromBase & { type: 'EMPTY' | 'EXPRESSION_LIST' | 'PIVOT' })
+
+interface QueryBase {
+  modifiers: Modifier[]
+  cte_map: { map: { key: string; value: { aliases: string[]; query: { node: Query } } }[] }
+}
+
+export interface Select extends QueryBase {
+  type: 'SELECT_NODE'
+  select_list: Expression[]
+  from_table: From
+  where_clause: Expression | null
+  group_expressions: Expression[]
+  group_sets: number[][]
+  /** FORCE_AGGREGATES: GROUP BY ALL. */
+  aggregate_handling: 'STANDARD_HANDLING' | 'FORCE_AGGREGATES'
+  having: Expression | null
+  qualify: Expression | null
+  sample: object | null
+}
+
+export interface SetOperation extends QueryBase {
+  type: 'SET_OPERATION_NODE'
+  setop_type: 'UNION' | 'UNION_BY_NAME' | 'EXCEPT' | 'INTERSECT'
+  setop_all: boolean
+  left: Query
+  right: Query
+}
+
+export type Query = Select | SetOperation | (QueryBase & { type: 'RECURSIVE_CTE_NODE'; cte_name: string })
+
+export function isExpression(node: object): node is Expression {
+  return 'class' in node
+}
+
+export function isQuery(node: object): node is Query {
+  return 'cte_map' in node
+}
+
+export function isFrom(node: object): node is From {
+  return 'sample' in node && 'alias' in node
+}
+
+/** Numbers that keep their digits are frozen objects without a prototype. */
+function isNode(value: unknown): value is object {
+  return typeof value === 'object' && value !== null && !('rawJSON' in value)
+}
+
+/** Calls `visit` with each node, from the top down. It returns false to stay out of one. */
+export function walk(tree: unknown, visit: (node: object) => boolean | void): void {
+  if (!isNode(tree) || (!Array.isArray(tree) && visit(tree) === false)) return
+  for (const child of Object.values(tree)) walk(child, visit)
+}
+
+export function nodesIn<Node extends object>(tree: unknown, is: (node: object) => node is Node): Node[] {
+  const found: Node[] = []
+  walk(tree, node => void (is(node) && found.push(node)))
+  return found
+}
+
+export function tablesIn(tree: unknown): BaseTable[] {
+  return nodesIn(tree, isFrom).filter(from => from.type === 'BASE_TABLE')
+}
+
+/** All expressions and their parts, but not those of subqueries. */
+export function ownExpressions(tree: unknown): Expression[] {
+  const found: Expression[] = []
+  walk(tree, node => {
+    if (isExpression(node)) found.push(node)
+    return !isQuery(node)
+  })
+  return found
+}
+
+/** A copy in which each node is what `replace` gives for it, where that is anything. */
+export function copied<Tree>(
+  tree: Tree,
+  replace: (node: object) => object | undefined = () => undefined,
+): Tree {
+  const copy = (value: unknown): unknown => {
+    if (Array.isArray(value)) return value.map(copy)
+    if (!isNode(value)) return value
+    const made = replace(value)
+    if (made !== undefined) return made
+    const fields: Record<string, unknown> = { ...value }
+    for (const key in fields) fields[key] = copy(fields[key])
+    return fields
+  }
+  return copy(tree) as Tree
+}
+
+/** A copy with whole expressions replaced. Subqueries stay as they are, for the same names may mean other columns there. */
+export function rewritten<Tree>(
+  tree: Tree,
+  replace: (expression: Expression) => Expression | undefined,
+): Tree {
+  return copied(tree, node => {
+    if (!isExpression(node)) return isQuery(node) ? node : undefined
+    const made = replace(node)
+    return made && { ...made, alias: node.alias }
+  })
+}
+
+/** Makes a node another one, wherever it stands. */
+export function become(node: object, other: object): void {
+  for (const key of Object.keys(node)) Reflect.deleteProperty(node, key)
+  Object.assign(node, other)
+}
