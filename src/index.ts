@@ -14,13 +14,15 @@ export type {
   PeerOptions,
   Placement,
 } from './node/index.ts'
-export { createLocal, portableHash, RDD, StorageLevel } from './rdd/index.ts'
+export { createLocal, portableHash, RDD, StorageLevel, Table } from './rdd/index.ts'
 export type {
   ActionOptions,
+  Column,
   DetachedJob,
   DetachedStatus,
   LocalOptions,
   Pair,
+  SqlOptions,
   Stats,
   StorageLevelName,
 } from './rdd/index.ts'

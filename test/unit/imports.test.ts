@@ -39,17 +39,24 @@ const FLOORS: Record<string, Record<string, string>[]> = {
   ],
   'src/rdd': [
     { local: 'local-runner' },
-    { dataset: 'context dataset rdd run' },
+    { dataset: 'context dataset rdd run table table-registry' },
+    { sql: 'index' },
     { lineage: '*', messages: '*', story: 'job-event job-tracer.machine job-view stage-label task-outcome' },
     {
       engine: 'index task-runner builtins kept-rows builtins/* formats/*',
       output: '*',
       scheduler: 'scheduler.machine scheduler-types jobs.machine',
     },
+    { duckdb: '*' },
     { plan: '*' },
     { shared: '*' },
     { closure: 'index' },
     { codec: 'index compile generated-function batch-format', values: '*' },
+  ],
+  'src/rdd/sql': [
+    { rules: 'planner planning inner-queries', sources: 'stored-table' },
+    { steps: '*' },
+    { syntax: '*' },
   ],
   'src/rdd/engine': [
     { formats: '*', tables: '*', text: 'text-branch line-chunks' },
