@@ -87,7 +87,11 @@ export const JOB_EVENTS = {
   /** Events in one message to the requester; older ones are dropped, and can be read from the log. */
   pushedMax: 100,
   /** Bytes of one answer to who reads a log; the rest is asked for again. */
-  replyBytesMax: 4 * 1024 * 1024,
+  replyBytesMax: 1024 * 1024,
+  /** Bytes of such an answer that a reader takes: one line may be longer, and older peers send 4 MiB. */
+  takenBytesMax: 8 * 1024 * 1024,
+  /** Bytes of it that are parsed in one go. */
+  parsedBytes: 64 * 1024,
   /** How long a leader holds such an answer back when there is nothing new yet. */
   waitMaxMs: 5_000,
   /** A partition with so many times the median of its stage is called skewed… */

@@ -32,6 +32,8 @@ interface StoredFile {
 const SHARED = 'short.'
 const LINES = '.jsonl'
 const PACKED = '.jsonl.zst'
+/** Each piece costs a turn of the event loop, and the default of 16 KiB makes hundreds. */
+const UNPACKED_BYTES = 1024 * 1024
 const compress = promisify(zstdCompress)
 const decompress = promisify(zstdDecompress)
 
@@ -121,7 +123,8 @@ export class EventLog implements AsyncDisposable {
         bytesMax,
       )
     await this.flush()
-    const lines = await this.#linesOf(jobId)
+    const { lines, more } = await this.#linesOf(jobId, after, bytesMax)
+    if (more) return { text: cut(lines, bytesMax).text, more }
     const last = lines.length === 0 ? undefined : cursorOf(lines.at(-1)!)
     for (const event of this.#open.get(jobId)?.events ?? [])
       if (last === undefined || isAfter(event, last)) lines.push(JSON.stringify(event))
@@ -279,7 +282,12 @@ export class EventLog implements AsyncDisposable {
     await rm(join(this.#directory, name), { force: true })
   }
 
-  async #linesOf(jobId: string): Promise<string[]> {
+  /** Of a job's own files only the part is decoded that is asked for: all of it would hold up heartbeats. */
+  async #linesOf(
+    jobId: string,
+    after: EventCursor | undefined,
+    bytesMax: number,
+  ): Promise<{ lines: string[]; more: boolean }> {
     const mine = `"jobId":${JSON.stringify(jobId)},`
     const lines: string[] = []
     const files = [fileName(jobId) + PACKED, fileName(jobId) + LINES].filter(name => this.#files.has(name))
@@ -288,11 +296,15 @@ export class EventLog implements AsyncDisposable {
     const shared = [...this.#files.keys()].filter(name => name.startsWith(SHARED)).sort()
     for (const name of mayBeShort ? shared : files) {
       const bytes = await readFile(join(this.#directory, name))
-      const text = (name.endsWith(PACKED) ? await decompress(bytes) : bytes).toString('utf8')
+      const all = name.endsWith(PACKED) ? await decompress(bytes, { chunkSize: UNPACKED_BYTES }) : bytes
+      const start = mayBeShort || after === undefined ? 0 : startAfter(all, after)
+      const end = mayBeShort ? all.length : lineEnd(all, start + bytesMax)
+      const text = all.toString('utf8', start, end)
       // A killed peer may have written half of its last line.
       lines.push(...text.split('\n').filter(line => line.includes(mine) && line.endsWith('}')))
+      if (end < all.length) return { lines, more: true }
     }
-    return lines
+    return { lines, more: false }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -324,6 +336,24 @@ function isAfter(event: EventCursor, after: EventCursor): boolean {
 function cursorOf(line: string): EventCursor {
   const found = /"term":(\d+),"seq":(\d+),/.exec(line)
   return { term: Number(found?.[1] ?? -1), seq: Number(found?.[2] ?? -1) }
+}
+
+/** Where the first line after the cursor begins, in the lines of one job. */
+function startAfter(lines: Buffer, after: EventCursor): number {
+  let low = 0
+  // A killed peer may have left half a line at the end.
+  for (let high = lines.lastIndexOf('\n') + 1; low < high;) {
+    const middle = (low + high) >> 1
+    const start = lines.subarray(0, middle).lastIndexOf('\n') + 1
+    const end = lineEnd(lines, middle)
+    if (isAfter(cursorOf(lines.toString('utf8', start, end)), after)) high = start
+    else low = end
+  }
+  return low
+}
+
+function lineEnd(lines: Buffer, from: number): number {
+  return lines.indexOf('\n', from) + 1 || lines.length
 }
 
 function cut(lines: readonly string[], bytesMax: number): { text: string; more: boolean } {

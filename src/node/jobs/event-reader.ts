@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises'
 import { asPeerId, collect, hasCode, ShoalError, sleep, type AbortOptions } from '../../base/index.ts'
 import { compareJobEvents, JOB_EVENTS, jobEvents, parseJobEvents, type JobEvent } from '../../rdd/watch.ts'
 import { EVENT_READER } from '../config.ts'
@@ -109,9 +110,8 @@ async function ask(
         ...(waitMs === undefined ? {} : { waitMs }),
       }
       const reply = await access.callPeer(asPeerId(peer), jobEvents, head, options)
-      // The peer sends whole lines, so an answer may be longer than the limit by one line.
-      const bytes = await collect(reply.body, 2 * JOB_EVENTS.replyBytesMax)
-      const some = parseJobEvents(Buffer.from(bytes).toString('utf8'))
+      const bytes = await collect(reply.body, JOB_EVENTS.takenBytesMax)
+      const some = await parseInTurns(Buffer.from(bytes))
       events.push(...some)
       const last = some.at(-1)
       if (!reply.head.more || last === undefined) return { events, leads: reply.head.leads }
@@ -122,6 +122,18 @@ async function ask(
     if (!(error instanceof ShoalError) || hasCode(error, 'BAD_MESSAGE')) throw error
     return undefined
   }
+}
+
+/** A peer that serves the page reads events on its main thread, and gossip must get its turns. */
+async function parseInTurns(lines: Buffer): Promise<JobEvent[]> {
+  const events: JobEvent[] = []
+  for (let start = 0; start < lines.length;) {
+    if (start > 0) await setImmediate()
+    const end = lines.indexOf('\n', start + JOB_EVENTS.parsedBytes) + 1 || lines.length
+    events.push(...parseJobEvents(lines.toString('utf8', start, end)))
+    start = end
+  }
+  return events
 }
 
 async function isRunning(access: MeshAccess, jobId: string, options: AbortOptions): Promise<boolean> {
