@@ -18,8 +18,10 @@ import { complete, type Completions } from './completion.ts'
 import { Evaluator, INTERRUPTED, prepare, type Prepared } from './evaluator.ts'
 import { OPERATOR_COMMANDS } from './operator-commands.ts'
 import { IncompleteSnippet } from './snippet.ts'
+import { isQueryEnded, showQuery, showTables } from './sql-commands.ts'
 
 type Done = (error: Error | null, value?: unknown) => void
+type DotCommand = (signal: AbortSignal) => Promise<void>
 
 interface Key {
   name?: string
@@ -28,8 +30,9 @@ interface Key {
 
 const MESH_HELP = `the mesh: make datasets with mesh.textFile(path), mesh.parallelize(data) or mesh.range(end);
 files are at mesh.fs (ls, put, get, head, fsck, …); ask with mesh.jobs() and mesh.report(),
-or type .status, .report, .fsck, .jobs or .job`
+or type .sql, .tables, .status, .report, .fsck, .jobs or .job`
 
+const PROMPT = 'shoal> '
 const UNFINISHED = 'the input ends in the middle of a statement'
 
 /** `shoal repl`. Ends with Ctrl-D, `.exit`, or the end of a piped input. */
@@ -57,6 +60,8 @@ class Session {
   readonly #evaluator = new Evaluator(process.stdin)
   #snippets = 0
   #isAnswering = false
+  /** True after a line of `.sql` alone. */
+  #isQueryNext = false
   #asking: AbortController | undefined
   #isCancelling = false
   #onIdle: () => void = () => {}
@@ -81,17 +86,18 @@ class Session {
 
   async #converse(): Promise<void> {
     await this.#greet()
-    const server = repl.start({
-      prompt: 'shoal> ',
+    const server: REPLServer = repl.start({
+      prompt: PROMPT,
       useGlobal: true,
       ignoreUndefined: true,
       writer: shown,
-      eval: (source, _context, _file, done) => this.#answer(source, done),
+      eval: (source, _context, _file, done) =>
+        this.#isQueryNext ? this.#answerQuery(server, source, done) : this.#answer(source, done),
       completer: (line: string, done: (error: Error | null, found: Completions) => void) => {
         void this.#complete(line, done)
       },
     })
-    this.#addOperatorCommands(server)
+    this.#addCommands(server)
     explainDots(server)
     this.#holdKeys(server)
     this.#takeOverInterrupts(server)
@@ -100,25 +106,48 @@ class Session {
     await once(server, 'exit')
   }
 
-  /** Adds `.status` and the like. Ctrl-C cancels one. */
-  #addOperatorCommands(server: REPLServer): void {
+  /** Adds `.status`, `.sql` and the like. */
+  #addCommands(server: REPLServer): void {
+    const start = (command: DotCommand): void =>
+      void this.#carryOut(
+        () => this.#obey(command),
+        () => server.displayPrompt(),
+      )
     for (const [name, { help, run }] of Object.entries(OPERATOR_COMMANDS)) {
-      const show = async (argument: string): Promise<void> => {
-        this.#isAnswering = true
-        this.#asking = new AbortController()
-        try {
-          note(await run(this.#mesh, argument.trim(), this.#asking.signal))
-        } catch (error) {
-          if (this.#asking.signal.aborted) note('interrupted')
-          else this.#report(error)
-        }
-        this.#asking = undefined
-        this.#isAnswering = false
-        server.displayPrompt()
-        this.#onIdle()
-      }
-      server.defineCommand(name, { help, action: argument => void show(argument) })
+      const action = (argument: string): void =>
+        start(async signal => note(await run(this.#mesh, argument.trim(), signal)))
+      server.defineCommand(name, { help, action })
     }
+    server.defineCommand('tables', {
+      help: 'The tables that mesh.registerTable() has named, with their columns',
+      action: () => start(signal => showTables(this.#mesh, signal)),
+    })
+    server.defineCommand('sql', {
+      help: `Answer a query: .sql select * from '/sales.csv'; alone, it takes lines up to a semicolon`,
+      action: text => {
+        this.#expectQuery(server, text.trim() === '')
+        if (this.#isQueryNext) server.displayPrompt()
+        else start(signal => showQuery(this.#mesh, text, signal))
+      },
+    })
+  }
+
+  #expectQuery(server: REPLServer, isNext: boolean): void {
+    this.#isQueryNext = isNext
+    server.setPrompt(isNext ? 'sql> ' : PROMPT)
+  }
+
+  /** Runs a command, and reports errors instead of throwing them. Ctrl-C cancels it. */
+  async #obey(command: DotCommand): Promise<void> {
+    this.#asking = new AbortController()
+    try {
+      await command(this.#asking.signal)
+    } catch (error) {
+      this.#hasFailed = true
+      if (this.#asking.signal.aborted) note('interrupted')
+      else this.#report(error)
+    }
+    this.#asking = undefined
   }
 
   /** Runs piped input to its end, and prints results only. Errors do not end it, but make the exit code 1. */
@@ -128,15 +157,28 @@ class Session {
     let source = ''
     for await (const line of createInterface({ input: process.stdin })) {
       source += `${line}\n`
-      const prepared = this.#prepare(source)
-      if (prepared === 'incomplete') continue
-      source = ''
-      const value = prepared === undefined ? undefined : await this.#evaluate(prepared)
-      if (value !== undefined) print(shown(value))
+      if (await this.#runPiped(source)) source = ''
     }
     if (source.trim() !== '')
       this.#report(new ShoalError('SYNTAX_ERROR', { file: 'input', reason: UNFINISHED }, UNFINISHED))
     if (this.#hasFailed) process.exitCode = EXIT_FAILED
+  }
+
+  /** @returns false when the statement needs more lines */
+  async #runPiped(source: string): Promise<boolean> {
+    const query = /^\s*\.sql(?=\s)[ \t]*([^]*)/.exec(source)?.[1]
+    if (query !== undefined) {
+      if (query.startsWith('\n') && !isQueryEnded(query)) return false
+      await this.#obey(signal => showQuery(this.#mesh, query.trim(), signal))
+    } else if (source.trim() === '.tables') {
+      await this.#obey(signal => showTables(this.#mesh, signal))
+    } else {
+      const prepared = this.#prepare(source)
+      if (prepared === 'incomplete') return false
+      const value = prepared === undefined ? undefined : await this.#evaluate(prepared)
+      if (value !== undefined) print(shown(value))
+    }
+    return true
   }
 
   /**
@@ -177,12 +219,18 @@ class Session {
     // Called at once, because node:repl opens the next line before anything else happens.
     if (prepared === 'incomplete') done(new repl.Recoverable(new SyntaxError(prepared)))
     else if (prepared === undefined) done(null)
-    else void this.#carryOut(prepared, done)
+    else void this.#carryOut(() => this.#evaluate(prepared), done)
   }
 
-  async #carryOut(prepared: Prepared, done: Done): Promise<void> {
+  #answerQuery(server: REPLServer, lines: string, done: Done): void {
+    if (!isQueryEnded(lines)) return done(new repl.Recoverable(new SyntaxError('incomplete')))
+    this.#expectQuery(server, false)
+    void this.#carryOut(() => this.#obey(signal => showQuery(this.#mesh, lines, signal)), done)
+  }
+
+  async #carryOut(work: () => Promise<unknown>, done: Done): Promise<void> {
     this.#isAnswering = true
-    const value = await this.#evaluate(prepared)
+    const value = await work()
     this.#isAnswering = false
     done(null, value)
     this.#onIdle()
@@ -230,8 +278,8 @@ class Session {
     const usual = server.listeners('SIGINT')
     server.removeAllListeners('SIGINT')
     const onInterrupt = (): void => {
-      if (this.#asking !== undefined) this.#asking.abort(new Interrupted())
-      else if (this.#evaluator.isBusy) this.#interrupt()
+      this.#expectQuery(server, false)
+      if (this.#asking !== undefined || this.#evaluator.isBusy) this.#interrupt()
       else for (const listener of usual) Reflect.apply(listener, server, [])
     }
     server.on('SIGINT', onInterrupt)
@@ -241,6 +289,7 @@ class Session {
 
   /** The first Ctrl-C cancels the running jobs, which may still report. After the second nobody waits for them. */
   #interrupt(): void {
+    if (this.#asking !== undefined) return this.#asking.abort(new Interrupted())
     const atOnce = this.#isCancelling || this.#jobs.count === 0
     this.#evaluator.interrupt({ atOnce })
     if (!atOnce) void this.#cancelJobs()

@@ -1,0 +1,53 @@
+import { Command, Option } from 'commander'
+import { ShoalError } from '../../base/errors.ts'
+import { settingsOf, shared, wholeNumber } from '../settings.ts'
+import type { SqlCommandOptions } from '../sql/run-sql.ts'
+
+export function sqlCommand(): Command {
+  const formats = ['table', 'csv', 'json', 'jsonl', 'parquet']
+  const command = new Command('sql')
+    .description("Answer a SELECT over CSV, JSON and Parquet files of the mesh, in DuckDB's dialect.")
+    .argument('[query]', 'in quotes (default: read from stdin)')
+    .option('-f, --file <file>', 'read the query from a local file')
+    .addOption(
+      new Option('--format <format>', 'default: table; with --out, by its ending, else parquet').choices(
+        formats,
+      ),
+    )
+    .option('--out <path>', 'save the rows in this directory of the mesh')
+    .option('--overwrite', 'replace what is at --out')
+    .option(
+      '--max-rows <count>',
+      'rows that a table shows (default: 100 on a terminal, else all)',
+      wholeNumber('--max-rows', 1, 1e9),
+    )
+    .option('--table <name=path>', 'give files a name; may be repeated', named('--table'))
+    .option('--value <name=text>', 'the value of $name in the query; may be repeated', named('--value'))
+    .option('--time-zone <zone>', 'such as Europe/Berlin (default: UTC)')
+    .addOption(new Option('--explain', 'show the steps, and run nothing').conflicts(['out', 'format']))
+    .addOption(
+      new Option('--analyze', 'run the query, and show its steps with their sizes').conflicts([
+        'out',
+        'format',
+      ]),
+    )
+  return shared(
+    command,
+    `shoal sql "select origin, avg(delay) from '/flights/*.parquet' group by origin order by 2 desc limit 10"`,
+    `shoal sql "from '/flights'" --format csv > flights.csv`,
+    'shoal sql --file report.sql --table sales=/sales/2025 --value city=Oslo --out /report',
+  ).action(async (query: string | undefined, options: SqlCommandOptions, self: Command) => {
+    const { runSql } = await import('../sql/run-sql.ts')
+    await runSql(query, options, settingsOf(self))
+  })
+}
+
+/** A parser for options that gather `NAME=TEXT`. */
+function named(option: string): (text: string, before?: Record<string, string>) => Record<string, string> {
+  return (text, before = {}) => {
+    const at = text.indexOf('=')
+    if (at > 0) return { ...before, [text.slice(0, at)]: text.slice(at + 1) }
+    const reason = `it takes a name, "=" and what the name stands for, not ${JSON.stringify(text)}`
+    throw new ShoalError('CONFIG_INVALID', { option, reason }, `${option}: ${reason}`)
+  }
+}

@@ -1,0 +1,49 @@
+import { isUtf8 } from 'node:buffer'
+import { createReadStream } from 'node:fs'
+import { badContent } from '../../base/bad-content.ts'
+import { ShoalError } from '../../base/errors.ts'
+import { textBytes } from '../../base/text-bytes.ts'
+import { localFailure } from '../../node/files/local-file.ts'
+
+/** What is longer is data that was piped in by mistake. */
+const QUERY_BYTES_MAX = 4 * 2 ** 20
+
+/** The query of `shoal sql`: its argument, its file, or stdin. @throws CONFIG_INVALID, LOCAL_FILE, BAD_CONTENT */
+export async function queryText(argument: string | undefined, file: string | undefined): Promise<string> {
+  const text = await givenText(argument, file)
+  if (text.trim() === '')
+    throw misused('query', `there is none; try: shoal sql "select * from '/path/file.csv'"`)
+  if (/^\S+\.sql$/i.test(text)) throw misused('query', `to run that file, write --file ${text}`)
+  return text
+}
+
+async function givenText(argument: string | undefined, file: string | undefined): Promise<string> {
+  if (argument !== undefined && file !== undefined)
+    throw misused('--file', 'give a query or a file, not both')
+  if ((argument ?? file) === '-') return await read('stdin', process.stdin)
+  if (file !== undefined) return await read(file, createReadStream(file))
+  return argument ?? (process.stdin.isTTY ? '' : await read('stdin', process.stdin))
+}
+
+async function read(name: string, source: AsyncIterable<Uint8Array>): Promise<string> {
+  const chunks: Uint8Array[] = []
+  let sizeBytes = 0
+  try {
+    for await (const chunk of textBytes(name, source)) {
+      chunks.push(chunk)
+      sizeBytes += chunk.byteLength
+      if (sizeBytes > QUERY_BYTES_MAX)
+        throw badContent(name, 'it is too long for a query (4 MiB); data goes in with `shoal fs put`')
+    }
+  } catch (error) {
+    throw error instanceof ShoalError ? error : localFailure(name, 'read', error)
+  }
+  const bytes = Buffer.concat(chunks)
+  // A garbled constant would match no rows, and nobody would notice.
+  if (!isUtf8(bytes)) throw badContent(name, 'the query is neither UTF-8 nor UTF-16; save it as UTF-8')
+  return bytes.toString()
+}
+
+export function misused(option: string, reason: string): ShoalError {
+  return new ShoalError('CONFIG_INVALID', { option, reason }, `${option}: ${reason}`)
+}

@@ -1,0 +1,116 @@
+import { extname } from 'node:path'
+import type { Mesh } from '../../node/index.ts'
+import { attachedToCompute } from '../attached.ts'
+import { JobBar } from '../job/job-bar.ts'
+import type { Settings } from '../settings.ts'
+import { note, print, printBytes, printJson } from '../terminal.ts'
+import { jsonArray, strictJsonLines } from './json-rows.ts'
+import { misused, queryText } from './query-text.ts'
+import { showRows } from './show-rows.ts'
+
+type Format = 'table' | 'csv' | 'json' | 'jsonl' | 'parquet'
+
+export interface SqlCommandOptions {
+  file?: string
+  format?: Format
+  out?: string
+  overwrite?: boolean
+  maxRows?: number
+  table?: Record<string, string>
+  value?: Record<string, string>
+  timeZone?: string
+  explain?: boolean
+  analyze?: boolean
+}
+
+interface Request extends SqlCommandOptions {
+  text: string
+  format: Format
+  json: boolean
+}
+
+const ENDINGS: Readonly<Record<string, Format>> = {
+  '.csv': 'csv',
+  '.json': 'jsonl',
+  '.jsonl': 'jsonl',
+  '.ndjson': 'jsonl',
+}
+
+/** `shoal sql`. Ctrl-C cancels the query. */
+export async function runSql(
+  query: string | undefined,
+  options: SqlCommandOptions,
+  settings: Settings,
+): Promise<void> {
+  const { json } = settings
+  const format = formatOf(options, json)
+  if (options.maxRows !== undefined && format !== 'table')
+    throw misused('--max-rows', 'it shortens tables only; use LIMIT in the query')
+  const text = await queryText(query, options.file)
+  await attachedToCompute(settings, async (mesh, signal) => {
+    using bar = new JobBar()
+    using _events = mesh.onJobEvent(event => bar.onEvent(event))
+    try {
+      await answer(mesh, { ...options, text, format, json }, signal)
+    } catch (error) {
+      throw signal.aborted ? signal.reason : error
+    }
+  })
+}
+
+function formatOf({ format, out, overwrite }: SqlCommandOptions, json: boolean): Format {
+  if (out !== undefined) {
+    if (!out.startsWith('/'))
+      throw misused(
+        '--out',
+        `it takes a path of the mesh, such as /report; for a local file, write --format csv > ${out}`,
+      )
+    if (format === 'table') throw misused('--format', '--out saves parquet, csv or jsonl')
+    return format ?? ENDINGS[extname(out).toLowerCase()] ?? 'parquet'
+  }
+  if (overwrite === true) throw misused('--overwrite', 'it needs --out')
+  if (json && format !== undefined && format !== 'json')
+    throw misused('--format', `--json prints JSON, not ${format}`)
+  if (format === 'parquet' && process.stdout.isTTY)
+    throw misused('--format', 'Parquet is no text: add > rows.parquet, or --out /path')
+  return format ?? (json ? 'json' : 'table')
+}
+
+async function answer(mesh: Mesh, request: Request, signal: AbortSignal): Promise<void> {
+  const {
+    text,
+    format,
+    json,
+    out,
+    value,
+    timeZone,
+    maxRows,
+    explain = false,
+    analyze = false,
+    overwrite = false,
+  } = request
+  const table = mesh.sql(text, {
+    tables: request.table ?? {},
+    asText: format === 'table',
+    ...(value === undefined ? {} : { values: value }),
+    ...(timeZone === undefined ? {} : { timeZone }),
+  })
+  if (explain || analyze) {
+    if (json) printJson(await table.steps({ analyze, signal }))
+    else print(await table.explain({ analyze, signal }))
+  } else if (out !== undefined) {
+    if (format === 'parquet') await table.saveAsParquet(out, { overwrite, signal })
+    else if (format === 'csv') await table.saveAsCsv(out, { overwrite, signal })
+    else await table.saveAsJsonLines(out, { overwrite, signal })
+    if (json) printJson({ path: out })
+    else note(`saved in ${out}`)
+  } else if (format === 'table') {
+    await showRows(table, { maxRows, signal, more: '--max-rows or --format csv shows more' })
+  } else if (format === 'csv' || format === 'parquet') {
+    for await (const chunk of table.bytes(format, { signal })) await printBytes(chunk)
+  } else {
+    const lines = strictJsonLines(table.bytes('json', { signal }))
+    for await (const piece of format === 'json' ? jsonArray(lines) : lines)
+      await printBytes(Buffer.from(piece))
+  }
+}
