@@ -151,6 +151,12 @@ export function residentBytes(pid: number): number {
   return Number(found![1]) * 1024
 }
 
+/** The most that a process has had resident, in bytes. */
+export function peakResidentBytes(pid: number): number {
+  const found = /^VmHWM:\s+(\d+) kB/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))
+  return Number(found![1]) * 1024
+}
+
 /**
  * CPU time that a process has used, in seconds.
  * @param options.withChildren That of processes which it started and which have ended, too.

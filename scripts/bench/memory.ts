@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
-import { readFileSync, writeFileSync } from 'node:fs'
-import { BenchMesh, residentBytes, withWorkers } from './bench-mesh.ts'
+import { writeFileSync } from 'node:fs'
+import { BenchMesh, peakResidentBytes, residentBytes, withWorkers } from './bench-mesh.ts'
 import { sequence } from './bench-rows.ts'
 import { bookBytes } from './bench-text.ts'
 import { checkSorted } from './check-sorted.ts'
@@ -107,11 +107,6 @@ async function spilled({ mesh }: BenchMesh): Promise<number> {
 function forgetPeak(pid: number): number {
   writeFileSync(`/proc/${pid}/clear_refs`, '5')
   return residentBytes(pid)
-}
-
-function peakResidentBytes(pid: number): number {
-  const found = /^VmHWM:\s+(\d+) kB/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))
-  return Number(found![1]) * 1024
 }
 
 function mib(bytes: number): number {

@@ -1,0 +1,219 @@
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { sleep } from '../../src/base/index.ts'
+import { humanBytes } from '../../src/cli/units.ts'
+import { BenchMesh, cpuSeconds, peakResidentBytes, withWorkers } from './bench-mesh.ts'
+import { interleaved, median, ms, timeMs, type Figures } from './figures.ts'
+import { tpchFolder } from './tpch/data.ts'
+import { TABLES } from './tpch/generate.ts'
+import { answerOf, difference, Judge, type Answer } from './tpch/judge.ts'
+import { killInStep, stepTimesMs } from './tpch/kill-in-step.ts'
+import { questions, type Question } from './tpch/questions.ts'
+import { sparkCosts } from './tpch/spark-sql.ts'
+
+/** Shoal gets as many peers of one worker, DuckDB and Spark as many threads. */
+const CORES = 2
+const PEER_MEMORY_MIB = 4096
+/** The questions that scan and add up. */
+const SCANS = [1, 6, 14]
+
+export interface TablesOptions {
+  scales: number[]
+  /** Their numbers. @default all */
+  questions?: number[]
+  /** How often each question is timed, after a run that checks its answer. */
+  rounds: number
+  /** A folder that keeps the tables for the next time. */
+  tpch?: string
+}
+
+interface Cost {
+  cpuMs: number
+  tookMs: number
+}
+
+interface Measured extends Question {
+  ours: Cost
+  theirs: Cost
+}
+
+interface Contest {
+  bench: BenchMesh
+  judge: Judge
+  folder: string
+  asked: Question[]
+  /** Has the mesh answer, without anything that an earlier query has left. */
+  ask: (sql: string) => Promise<Answer>
+}
+
+/** TPC-H beside one DuckDB and Spark SQL, a small query, and the memory of peers. */
+export async function tables(figures: Figures, options: TablesOptions): Promise<void> {
+  for (const scale of options.scales) {
+    await using stack = new AsyncDisposableStack()
+    const contest = await prepare(stack, CORES, scale, options)
+    const { bench, judge, folder, asked, ask } = contest
+    const name = `TPC-H ${scale}`
+    const all: Measured[] = []
+    const rowCounts: number[] = []
+    for (const question of asked) {
+      const wanted = await judge.answer(question.sql)
+      assert.equal(difference(await ask(question.sql), wanted), undefined)
+      rowCounts.push(wanted.rows.length)
+      all.push(await measure(contest, question, options.rounds))
+      compare(figures, `${name}, question ${question.number}`, 'DuckDB', all.slice(-1))
+    }
+    compare(
+      figures,
+      `${name}, scans with sums`,
+      'DuckDB',
+      all.filter(({ number }) => SCANS.includes(number)),
+      1.15,
+    )
+    compare(figures, `${name}, ${all.length} questions`, 'DuckDB', all, scale >= 10 ? 1.3 : undefined)
+
+    const small = 'select n_regionkey, count(*) from nation group by 1 order by 1'
+    const { smallMs } = await interleaved(21, { smallMs: () => timeMs(() => ask(small)) })
+    figures.add({
+      name: `${name}, a small query`,
+      value: ms(smallMs),
+      score: smallMs,
+      target: { atMost: 150 },
+    })
+    const peakBytes = Math.max(...bench.peers.map(({ pid }) => withWorkers(pid, peakResidentBytes)))
+    figures.add({
+      name: `${name}, peaks of a peer and its workers`,
+      value: humanBytes(peakBytes),
+      against: `--memory ${PEER_MEMORY_MIB}mb`,
+      score: peakBytes / 2 ** 20 / PEER_MEMORY_MIB,
+      target: { atMost: 1 },
+    })
+
+    const spark = await sparkCosts({
+      folder,
+      queries: asked.map(({ sql }) => sql),
+      cores: CORES,
+      memoryMiB: CORES * PEER_MEMORY_MIB,
+    })
+    if (spark === undefined) continue
+    assert.deepEqual(
+      spark.map(({ rows }) => rows),
+      rowCounts,
+    )
+    compare(
+      figures,
+      `${name}, ${all.length} questions`,
+      'Spark SQL',
+      all.map((each, at) => ({ ...each, theirs: spark[at]! })),
+    )
+  }
+}
+
+/** Asks each question once for each of its steps, and kills one of three peers in the middle of that step. */
+export async function tablesSurvival(figures: Figures, options: TablesOptions): Promise<void> {
+  for (const scale of options.scales) {
+    await using stack = new AsyncDisposableStack()
+    const { bench, judge, asked, ask } = await prepare(stack, 3, scale, options)
+    let deaths = 0
+    for (const { number, sql } of asked) {
+      const wanted = await judge.answer(sql)
+      const check = async (): Promise<void> => assert.equal(difference(await ask(sql), wanted), undefined)
+      const calmMs = await timeMs(check)
+      const harmed: number[] = []
+      for (const [step, stepMs] of (await stepTimesMs(bench.mesh, check)).entries()) {
+        const { pid } = (await bench.localPeers())[deaths++ % 3]!
+        const kill = (): void => void process.kill(pid, 'SIGKILL')
+        harmed.push(await killInStep(bench.mesh, { step, afterMs: stepMs / 2, kill }, () => timeMs(check)))
+        while ((await bench.localPeers()).some(peer => peer.pid === pid)) await sleep(20)
+        await bench.revive()
+      }
+      figures.add({
+        name: `TPC-H ${scale}, question ${number}, a death in each step`,
+        value: harmed.map(ms).join(', '),
+        against: `${ms(calmMs)} without`,
+        score: median(harmed) / calmMs,
+      })
+    }
+  }
+}
+
+async function prepare(
+  stack: AsyncDisposableStack,
+  peers: number,
+  scale: number,
+  options: TablesOptions,
+): Promise<Contest> {
+  const bench = stack.use(await BenchMesh.start({ peers, workers: 1, memory: `${PEER_MEMORY_MIB}mb` }))
+  const folder = await tpchFolder(options.tpch ?? bench.directory, scale)
+  const judge = stack.use(await Judge.open(CORES))
+  for (const name of TABLES) {
+    await judge.view(folder, name)
+    await bench.mesh.fs.upload(join(folder, `${name}.parquet`), `/${name}.parquet`)
+    bench.mesh.registerTable(name, `/${name}.parquet`)
+  }
+  return {
+    bench,
+    judge,
+    folder,
+    asked: questions(scale).filter(({ number }) => options.questions?.includes(number) ?? true),
+    ask: sql => answerOf(bench.mesh.sql(sql, { asText: true, tuning: { reuse: false } })),
+  }
+}
+
+async function measure(
+  { bench, judge, ask }: Contest,
+  question: Question,
+  rounds: number,
+): Promise<Measured> {
+  const ours: Cost[] = []
+  const theirs: Cost[] = []
+  for (let round = 0; round < rounds; round++) {
+    ours.push(await costOf(bench.peers, () => ask(question.sql)))
+    theirs.push(await costOf([], () => judge.rows(question.sql)))
+  }
+  return { ...question, ours: folded(ours, median), theirs: folded(theirs, median) }
+}
+
+/** What some work costs this process, these peers and their workers. */
+async function costOf(peers: readonly { pid: number }[], work: () => Promise<unknown>): Promise<Cost> {
+  const peersMs = (): number =>
+    1000 * sum(peers.map(({ pid }) => withWorkers(pid, each => cpuSeconds(each, { withChildren: true }))))
+  const beforeMs = peersMs()
+  const before = process.cpuUsage()
+  const tookMs = await timeMs(work)
+  const { user, system } = process.cpuUsage(before)
+  return { tookMs, cpuMs: (user + system) / 1000 + peersMs() - beforeMs }
+}
+
+function compare(
+  figures: Figures,
+  name: string,
+  engine: string,
+  measured: Measured[],
+  atMost?: number,
+): void {
+  if (measured.length === 0) return
+  const ours = folded(
+    measured.map(each => each.ours),
+    sum,
+  )
+  const theirs = folded(
+    measured.map(each => each.theirs),
+    sum,
+  )
+  const text = ({ cpuMs, tookMs }: Cost): string => `${ms(cpuMs)} of processor in ${ms(tookMs)}`
+  figures.add({
+    name,
+    value: text(ours),
+    against: `${engine} ${text(theirs)}`,
+    score: ours.cpuMs / theirs.cpuMs,
+    ...(atMost === undefined ? {} : { target: { atMost } }),
+  })
+}
+
+function folded(costs: Cost[], fold: (values: number[]) => number): Cost {
+  return { cpuMs: fold(costs.map(({ cpuMs }) => cpuMs)), tookMs: fold(costs.map(({ tookMs }) => tookMs)) }
+}
+
+function sum(values: number[]): number {
+  return values.reduce((total, value) => total + value, 0)
+}

@@ -1,0 +1,28 @@
+import { execFile, spawnSync } from 'node:child_process'
+import { tmpdir } from 'node:os'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
+import { z } from 'zod'
+import { TABLES } from './generate.ts'
+
+const SCRIPT = fileURLToPath(new URL('spark-sql.py', import.meta.url))
+const costs = z.array(z.object({ cpuMs: z.number(), tookMs: z.number(), rows: z.number() }))
+
+/** What each query costs Spark SQL in one JVM, when it runs for the second time; undefined where `python3` has no PySpark. */
+export async function sparkCosts(order: {
+  folder: string
+  queries: string[]
+  cores: number
+  memoryMiB: number
+}): Promise<z.infer<typeof costs> | undefined> {
+  if (spawnSync('python3', ['-c', 'import pyspark'], { stdio: 'ignore' }).status !== 0) {
+    console.log('  python3 has no pyspark: not compared')
+    return undefined
+  }
+  const { stdout } = await promisify(execFile)(
+    'python3',
+    [SCRIPT, JSON.stringify({ ...order, tables: TABLES })],
+    { cwd: tmpdir(), maxBuffer: 2 ** 26 },
+  )
+  return costs.parse(JSON.parse(stdout.trim().split('\n').at(-1)!))
+}
