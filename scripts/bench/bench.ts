@@ -6,7 +6,7 @@
  * `engine.ts` and `closure.ts` beside this file measure parts of a worker in one process.
  */
 import { Argument, Command, Option } from 'commander'
-import { byteCount } from '../../src/cli/settings.ts'
+import { byteCount, numberFrom, wholeNumber } from '../../src/cli/settings.ts'
 import { stopAll } from './bench-mesh.ts'
 import { numericChain, wordCount } from './compute.ts'
 import { cost } from './cost.ts'
@@ -25,10 +25,11 @@ import { restore } from './restore.ts'
 import { groupBy, join } from './sets.ts'
 import { sorting } from './sorting.ts'
 import { survival } from './survival.ts'
+import { tables, tablesSurvival, type TablesOptions } from './tables.ts'
 import { workers } from './workers.ts'
 
 /** Sizes of data, in bytes. */
-interface BenchOptions extends MemoryOptions {
+interface BenchOptions extends MemoryOptions, TablesOptions {
   text: number
   records: number
 }
@@ -52,12 +53,18 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   placement,
   restore,
   survival,
+  tables,
+  'tables-survival': tablesSurvival,
   workers,
 }
 
 function size(name: string, text: string, what: string): Option {
   const parse = byteCount(name, 2 ** 20)
   return new Option(`${name} <size>`, what).argParser(parse).default(parse(text), text)
+}
+
+function listOf(parse: (text: string) => number): (text: string) => number[] {
+  return text => text.split(',').map(parse)
 }
 
 const program = new Command('npm run bench --')
@@ -67,6 +74,10 @@ const program = new Command('npm run bench --')
   .addOption(size('--records', '1gb', 'records of sort'))
   .addOption(size('--size', '4gb', 'data of memory'))
   .addOption(size('--memory', '512mb', 'of each peer of memory'))
+  .option('--scales <list>', 'of TPC-H in tables', listOf(numberFrom('--scales', 0.01, 1000)), [1, 10])
+  .option('--questions <list>', 'of TPC-H (default: all)', listOf(wholeNumber('--questions', 1, 22)))
+  .option('--rounds <count>', 'timed runs of each question', wholeNumber('--rounds', 1, 100), 3)
+  .option('--tpch <folder>', 'keeps the tables of TPC-H for the next time')
 try {
   program.parse()
 } catch (error) {

@@ -20,6 +20,7 @@ import { recoverCommand } from './commands/recover.ts'
 import { reportCommand } from './commands/report.ts'
 import { replCommand } from './commands/repl.ts'
 import { runCommand } from './commands/run.ts'
+import { sqlCommand } from './commands/sql.ts'
 import { statusCommand } from './commands/status.ts'
 import { upCommand } from './commands/up.ts'
 import { EXIT_FAILED, EXIT_USAGE, reportError } from './error-report.ts'
@@ -90,6 +91,7 @@ export function program(): Command {
     logsCommand(),
     fsCommand(),
     runCommand(),
+    sqlCommand(),
     replCommand(),
     notebookCommand(),
     jupyterCommand(version),
