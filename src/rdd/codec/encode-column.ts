@@ -14,8 +14,10 @@ import {
 } from './batch-format.ts'
 import { ByteWriter } from './byte-writer.ts'
 import { writeTagged } from './encode-tagged.ts'
+import { asArray, type ColumnValues } from './open-column.ts'
 import { isRecord } from './record-value.ts'
 import { refusedRow } from './refused-row.ts'
+import { writeTexts } from './text-pairs.ts'
 
 /**
  * Writes batches. One pass decides the kind of a column from its first value; the first value that does not fit sends
@@ -24,6 +26,7 @@ import { refusedRow } from './refused-row.ts'
 
 /** The thread uses one writer for every batch, because encoding is synchronous. */
 const writer = new ByteWriter(1 << 20)
+let scratch = new Float64Array(0)
 
 /** Encodes one batch of at most 8192 rows. @throws VALUE_REFUSED naming the value that cannot travel */
 export function encodeBatch(rows: readonly unknown[], count: number): Uint8Array {
@@ -36,19 +39,23 @@ export function encodeBatch(rows: readonly unknown[], count: number): Uint8Array
 }
 
 /** Encodes one batch of [key, value] rows whose halves are already apart. */
-export function encodePairBatch(
-  keys: readonly unknown[],
-  values: readonly unknown[],
-  count: number,
-): Uint8Array {
+export function encodePairBatch(keys: ColumnValues, values: ColumnValues, count: number): Uint8Array {
   begin(count)
   writer.byte(COLUMN.tuple)
   writer.byte(2)
-  if (writeColumn(keys, count, 1) && writeColumn(values, count, 1)) return end()
+  if (writeHalf(keys, count) && writeHalf(values, count)) return end()
   begin(count)
-  const rows = Array.from({ length: count }, (_, i) => [keys[i], values[i]])
+  const [lefts, rights] = [asArray(keys, count), asArray(values, count)]
+  const rows = Array.from({ length: count }, (_, i) => [lefts[i], rights[i]])
   writeAny(rows, count)
   return end()
+}
+
+function writeHalf(column: ColumnValues, count: number): boolean {
+  if (column instanceof Float64Array) writeFloats(column)
+  else if ('ends' in column) writeTexts(writer, column, count)
+  else return writeColumn(column, count, 1)
+  return true
 }
 
 function begin(count: number): void {
@@ -99,32 +106,41 @@ function allPresent(values: readonly unknown[], count: number): boolean {
 }
 
 function writeNumbers(values: readonly unknown[], count: number): boolean {
-  const start = writer.length
-  writer.byte(COLUMN.int32)
-  const ints = writer.int32Array(count)
-  let i = 0
-  for (; i < count; i++) {
+  const floats = floatsFor(count)
+  for (let i = 0; i < count; i++) {
     const value = values[i]
-    if (typeof value !== 'number') break
-    const whole = value | 0
-    if (whole !== value || (whole === 0 && Object.is(value, -0))) break
-    ints[i] = whole
+    if (typeof value !== 'number') return false
+    floats[i] = value
   }
-  if (i === count) return true
-  writer.rewind(start)
-  if (typeof values[i] !== 'number') return false
-  writer.byte(COLUMN.float64)
-  const floats = writer.float64Array(count)
-  for (let j = 0; j < count; j++) {
-    const value = values[j]
-    if (typeof value !== 'number') {
-      writer.rewind(start)
-      return false
-    }
-    // There are many NaN, and which one an operation gives depends on who compiled it.
-    floats[j] = Number.isNaN(value) ? Number.NaN : value
-  }
+  writeFloats(floats)
   return true
+}
+
+/** Gives room for numbers that are about to be written. */
+function floatsFor(count: number): Float64Array {
+  if (count > scratch.length) scratch = new Float64Array(2 * count)
+  return scratch.subarray(0, count)
+}
+
+/** Writes numbers, with 32 bits each where that loses nothing. */
+function writeFloats(floats: Float64Array): void {
+  const count = floats.length
+  let wholes = 0
+  while (wholes < count && isInt32(floats[wholes]!)) wholes++
+  if (wholes === count) {
+    writer.byte(COLUMN.int32)
+    const ints = writer.int32Array(count)
+    for (let i = 0; i < count; i++) ints[i] = floats[i]!
+    return
+  }
+  writer.byte(COLUMN.float64)
+  const column = writer.float64Array(count)
+  // There are many NaN, and which one an operation gives depends on who compiled it.
+  for (let i = 0; i < count; i++) column[i] = Number.isNaN(floats[i]) ? Number.NaN : floats[i]!
+}
+
+function isInt32(value: number): boolean {
+  return (value | 0) === value && !Object.is(value, -0)
 }
 
 function writeBooleans(values: readonly unknown[], count: number): boolean {
@@ -196,6 +212,7 @@ function writeTuples(
 ): boolean {
   writer.byte(COLUMN.tuple)
   writer.byte(arity)
+  if (writeVectors(rows, count, arity)) return true
   for (let j = 0; j < arity; j++) {
     const column = new Array<unknown>(count)
     for (let i = 0; i < count; i++) {
@@ -206,6 +223,24 @@ function writeTuples(
     }
     if (!writeColumn(column, count, depth + 1)) return false
   }
+  return true
+}
+
+/**
+ * Writes the columns of tuples that have only numbers. It reads with `at()`: after arrays of other kinds, `[]` would box
+ * every number of every row.
+ */
+function writeVectors(rows: readonly (readonly unknown[])[], count: number, arity: number): boolean {
+  const floats = floatsFor(count * arity)
+  for (let i = 0; i < count; i++) {
+    const row = rows[i]!
+    for (let j = 0; j < arity; j++) {
+      const value = row.at(j)
+      if (typeof value !== 'number') return false
+      floats[j * count + i] = value
+    }
+  }
+  for (let j = 0; j < arity; j++) writeFloats(floats.subarray(j * count, (j + 1) * count))
   return true
 }
 

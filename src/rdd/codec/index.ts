@@ -8,6 +8,6 @@ export {
   wholeBatchBytes,
 } from './row-decoder.ts'
 export { encodeRows, joined, PairEncoder, RowEncoder } from './row-encoder.ts'
-export type { TextColumn } from './text-column.ts'
+export { textsOf } from './text-column.ts'
 export { encodeTextPairs, textPairBatches, type TextPairs } from './text-pairs.ts'
 export { TextSlices } from './text-slices.ts'

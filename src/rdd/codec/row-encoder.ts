@@ -1,6 +1,7 @@
 import { BATCH_ROWS_MAX, BATCH_TARGET_BYTES } from './batch-format.ts'
 import { encodeBatch, encodePairBatch } from './encode-column.ts'
 import { estimateBytes } from './estimate-bytes.ts'
+import { OpenColumn } from './open-column.ts'
 import { encodeTextPairs } from './text-pairs.ts'
 import { TextSlices } from './text-slices.ts'
 
@@ -99,8 +100,8 @@ function batchEnd(rows: readonly unknown[], start: number): number {
 
 /** Does the same as RowEncoder for [key, value] rows that never existed as arrays. */
 export class PairEncoder {
-  readonly #keys: unknown[] = []
-  readonly #values: unknown[] = []
+  readonly #keys = new OpenColumn()
+  readonly #values = new OpenColumn()
   #count = 0
   #estimate = 0
   #chunks: Uint8Array[] = []
@@ -149,8 +150,8 @@ export class PairEncoder {
       this.#texts = undefined
     }
     const count = this.#count++
-    this.#keys[count] = key
-    this.#values[count] = value
+    this.#keys.set(count, key)
+    this.#values.set(count, value)
     if (count % SAMPLE_EVERY === 0)
       this.#estimate += SAMPLE_EVERY * (estimateBytes(key) + estimateBytes(value))
     if (count + 1 === BATCH_ROWS_MAX || this.#estimate >= BATCH_TARGET_BYTES) this.flush()
@@ -163,9 +164,13 @@ export class PairEncoder {
       texts.clear()
     }
     if (this.#count === 0) return
-    const batch = encodePairBatch(this.#keys, this.#values, this.#count)
-    this.#keys.fill(undefined, 0, this.#count)
-    this.#values.fill(undefined, 0, this.#count)
+    const batch = encodePairBatch(
+      this.#keys.values(this.#count),
+      this.#values.values(this.#count),
+      this.#count,
+    )
+    this.#keys.clear(this.#count)
+    this.#values.clear(this.#count)
     this.#add(batch, this.#count)
     this.#count = 0
     this.#estimate = 0

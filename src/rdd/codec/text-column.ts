@@ -6,8 +6,8 @@ export interface TextColumn {
   ends: Uint32Array
 }
 
-const BYTES_MIN = 1 << 10
-const ROWS_MIN = 64
+const BYTES_MIN = 64
+const ROWS_MIN = 16
 
 /**
  * A column that grows row by row. It is used again and again: its parts are valid until the next row after `clear`.
@@ -73,3 +73,16 @@ export class TextColumnBuilder implements TextColumn {
 }
 
 const NEWLINE = 0x0a
+
+/** Makes strings of the first texts of a column. */
+export function textsOf({ bytes, ends }: TextColumn, count: number): string[] {
+  const size = count === 0 ? 0 : ends[count - 1]!
+  const text = Buffer.from(bytes.buffer, bytes.byteOffset, size).toString('latin1')
+  const all: string[] = []
+  for (let i = 0, start = 0; i < count; i++) {
+    const end = ends[i]!
+    all.push(text.slice(start, end))
+    start = end
+  }
+  return all
+}

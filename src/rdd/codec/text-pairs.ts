@@ -60,8 +60,8 @@ export function encodeTextPairs({ count, keys, values }: TextPairs): Uint8Array 
   writer.uint32(0)
   writer.byte(COLUMN.tuple)
   writer.byte(2)
-  writeTexts(keys, count)
-  writeTexts(values, count)
+  writeTexts(writer, keys, count)
+  writeTexts(writer, values, count)
   writer.pad(8)
   writer.uint32At(SIZE_AT, writer.length)
   return writer.copy()
@@ -70,7 +70,7 @@ export function encodeTextPairs({ count, keys, values }: TextPairs): Uint8Array 
 /** Where the size of a batch stands in its head. */
 const SIZE_AT = 4
 
-function writeTexts({ bytes, ends }: TextColumn, count: number): void {
+export function writeTexts(writer: ByteWriter, { bytes, ends }: TextColumn, count: number): void {
   let longest = 0
   for (let i = 0, start = 0; i < count; i++) {
     const end = ends[i]!

@@ -1,0 +1,65 @@
+import { TextColumnBuilder, textsOf, type TextColumn } from './text-column.ts'
+
+const ROWS_MIN = 16
+/** The engine copies longer texts faster than a loop does. */
+const SHORT_TEXT_UNITS = 24
+const NO_NUMBERS = new Float64Array(0)
+
+/** The values of a column, in the form that they were gathered in. */
+export type ColumnValues = readonly unknown[] | Float64Array | TextColumn
+
+/**
+ * A column of a batch that is being filled. Numbers and short ASCII texts go into typed arrays at once, so that the
+ * garbage collector never sees them. The first value of another kind turns the column into a plain array for good.
+ */
+export class OpenColumn {
+  #kind: 'none' | 'numbers' | 'texts' | 'any' = 'none'
+  #numbers = NO_NUMBERS
+  #texts: TextColumnBuilder | undefined
+  #values: unknown[] = []
+
+  /** @param row Follows the row before, or is 0 after `clear`. */
+  set(row: number, value: unknown): void {
+    if (typeof value === 'number' && row < this.#numbers.length) this.#numbers[row] = value
+    else if (this.#kind === 'any') this.#values[row] = value
+    else if (typeof value !== 'string' || !this.#takesText(row, value)) this.#adapt(row, value)
+  }
+
+  /** Shows the first rows, until `clear`. */
+  values(count: number): ColumnValues {
+    return this.#kind === 'numbers' ? this.#numbers.subarray(0, count) : (this.#texts ?? this.#values)
+  }
+
+  /** Lets go of the values, and keeps the room. */
+  clear(count: number): void {
+    this.#texts?.clear()
+    this.#values.fill(undefined, 0, count)
+  }
+
+  #takesText(row: number, text: string): boolean {
+    return this.#texts !== undefined && text.length <= SHORT_TEXT_UNITS && this.#texts.addText(row, text)
+  }
+
+  #adapt(row: number, value: unknown): void {
+    if (typeof value === 'number' && this.#kind !== 'texts') {
+      const numbers = new Float64Array(Math.max(ROWS_MIN, 2 * row))
+      numbers.set(this.#numbers)
+      this.#numbers = numbers
+      this.#kind = 'numbers'
+    } else if (typeof value === 'string' && this.#kind === 'none') {
+      this.#texts = new TextColumnBuilder()
+      this.#kind = 'texts'
+    } else {
+      this.#values = [...asArray(this.values(row), row)]
+      this.#numbers = NO_NUMBERS
+      this.#texts = undefined
+      this.#kind = 'any'
+    }
+    this.set(row, value)
+  }
+}
+
+export function asArray(column: ColumnValues, count: number): readonly unknown[] {
+  if (column instanceof Float64Array) return Array.from(column)
+  return 'ends' in column ? textsOf(column, count) : column
+}
