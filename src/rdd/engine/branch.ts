@@ -1,6 +1,6 @@
 import { ShoalError } from '../../base/errors.ts'
 import { narrowInputs } from '../plan/plan-graph.ts'
-import type { NodeId, Plan, PlanNode, Step } from '../plan/plan.ts'
+import type { FunctionRef, NodeId, Plan, PlanNode, Step } from '../plan/plan.ts'
 
 /** A step of a branch, with the operator that it belongs to, for errors. */
 export interface BranchStep {
@@ -59,6 +59,18 @@ export function branchOf(plan: Plan, root: NodeId, partition: number, ignoreCach
     }
     path += `>${id}`
   }
+}
+
+/** Whether a branch over a cogroup makes nothing of keys that the first parent lacks, as inner and left joins do. */
+export function needsLeftKeys({ steps }: Branch): boolean {
+  const step = steps[0]?.step
+  if (step === undefined || step.op === 'sort' || step.fn.kind !== 'builtin') return false
+  const { name, args: [, keepsRight] = [] } = step.fn
+  return name === 'joinGrouped' ? keepsRight === false : name === 'leftOfGrouped' || name === 'inAllGroups'
+}
+
+export function isBuiltin(ref: FunctionRef, name: string): boolean {
+  return ref.kind === 'builtin' && ref.name === name
 }
 
 export function nodeOf(plan: Plan, id: NodeId): PlanNode {

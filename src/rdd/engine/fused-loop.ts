@@ -1,8 +1,10 @@
+import type { Tokeniser } from '../closure/index.ts'
 import type { Compile } from '../codec/compile.ts'
 import { generateFunction } from '../codec/generated-function.ts'
 import type { Block, SourceShape } from './block.ts'
 import { chunked } from './chunked-iterable.ts'
 import { ENGINE } from './config.ts'
+import { WordScanner } from './tables/word-scanner.ts'
 import { isPromise, notAwaited } from '../values/awaited.ts'
 
 /**
@@ -21,6 +23,8 @@ export interface FusedStep {
   fn: UserFunction
   /** The operator that the step belongs to, for errors. */
   operator: string
+  /** What `fn` does, when it is known to cut a text into words. */
+  tokeniser?: Tokeniser | undefined
 }
 
 /**
@@ -30,6 +34,8 @@ export interface FusedStep {
 export interface SinkCode {
   /** Statements before the loop: locals from `state`. */
   open: string
+  /** More of them, where pairs go straight into the sink. The keys of the slice are [p, e) of `a`. */
+  openPairs?: string
   /** Takes the element in variable `x`; `stop` are statements that end the whole loop. */
   body(x: string, stop: string): string
   /**
@@ -37,6 +43,11 @@ export interface SinkCode {
    * the block has bytes.
    */
   lineBody?(x: string): string
+  /**
+   * Stands in place of `body` behind a tokeniser, for sinks that have a `table`. The element was made of the variable
+   * `word`, which is the table's key at `place` unless that is negative.
+   */
+  wordBody?(x: string, word: string): string
   /** Statements after the loop: locals back to `state`. */
   close: string
   /** The values that the text refers to, by name. */
@@ -65,30 +76,42 @@ export function compileLoop<State>(spec: LoopSpec, compile: Compile): Loop<State
     parts[`f${i}`] = fn
     if (op === 'filter') parts[`w${i}`] = refusingPromises(operator)
   }
+  const tokeniser = spec.steps[scannedStep(spec)]?.tokeniser
+  if (tokeniser !== undefined) parts['scanner'] = new WordScanner(tokeniser)
   const text = loopText(spec, Object.keys(parts))
   const parameters = Object.keys(parts).map(part => `$${part}`)
   const make = compile(text, name => generateFunction(parameters, text, name))
   return (make as (...values: unknown[]) => Loop<State>)(...Object.values(parts))
 }
 
-function loopText({ source, steps, sink }: LoopSpec, parts: readonly string[]): string {
+/** Finds the step whose work a scanner does; -1 when there is none. */
+function scannedStep({ steps, sink }: LoopSpec): number {
+  return sink.wordBody === undefined ? -1 : steps.findLastIndex(({ tokeniser }) => tokeniser !== undefined)
+}
+
+function loopText(spec: LoopSpec, parts: readonly string[]): string {
+  const { source, steps, sink } = spec
+  const scanned = scannedStep(spec)
   const shape = SHAPES[source.kind]
   const element = source.kind === 'range' ? rangeElement(source) : shape.element
   const failed = source.kind === 'lines' ? '' : `{const a=block.a,b=block.b;${element}block.failedOn=x0}`
   const chain = (body: (x: string, stop: string) => string): string =>
-    `{${element}${nest(steps, 0, [], (x, closers) => body(x, `${closers}${shape.close}${sink.close}return -1;`))}${shape.next}}`
+    `{${element}${nest(spec, 0, [], (x, closers) => body(x, `${closers}${shape.close}${sink.close}return -1;`))}${shape.next}}`
   const first = sink.first
   const loops =
     (first === undefined ? '' : shape.loop(` && ${first.while}`) + chain(x => first.body(x))) +
     shape.loop('') +
-    chain((x, stop) =>
-      source.kind === 'lines' && sink.lineBody !== undefined ? sink.lineBody(x) : sink.body(x, stop),
-    )
-  const constants = parts.map(part => `${part}=$${part}`).join(',')
+    chain((x, stop) => {
+      if (scanned >= 0) return sink.wordBody!(x, `x${scanned + 1}`)
+      return source.kind === 'lines' && sink.lineBody !== undefined ? sink.lineBody(x) : sink.body(x, stop)
+    })
+  const open = sink.open + (source.kind === 'pairs' && steps.length === 0 ? (sink.openPairs ?? '') : '')
+  const constants = parts.map(part => `${part}=$${part}`)
+  if (scanned >= 0) constants.push(`textOf=${steps[scanned]!.tokeniser!.textSource}`)
   return (
-    `'use strict';const ${constants};` +
+    `'use strict';const ${constants.join(',')};` +
     // Whoever is told of an error wants to know which element it was.
-    `return function(block,p,state){let i=p;try{${shape.open}${sink.open}${loops}${shape.close}${sink.close}return i}` +
+    `return function(block,p,state){let i=p;try{${shape.open}${open}${loops}${shape.close}${sink.close}return i}` +
     `catch(error){block.failedAt=i;${failed}throw error}}`
   )
 }
@@ -141,15 +164,15 @@ function number(value: number): string {
 }
 
 function nest(
-  steps: readonly FusedStep[],
+  spec: LoopSpec,
   at: number,
   closers: readonly string[],
   innermost: (x: string, closers: string) => string,
 ): string {
-  const step = steps[at]
+  const step = spec.steps[at]
   const x = `x${at}`
   const y = `x${at + 1}`
-  const inside = (more: readonly string[]): string => nest(steps, at + 1, more, innermost)
+  const inside = (more: readonly string[]): string => nest(spec, at + 1, more, innermost)
   if (step === undefined) return innermost(x, closers.join(''))
   if (step.op === 'map') return `const ${y}=f${at}(${x});${inside(closers)}`
   if (step.op === 'filter') {
@@ -157,6 +180,14 @@ function nest(
     return `const ${is}=f${at}(${x});if(${is}){if(typeof ${is}==='object')w${at}(${is});const ${y}=${x};${inside(closers)}}`
   }
   const [list, more, j] = [`l${at}`, `m${at}`, `j${at}`]
+  if (at === scannedStep(spec)) {
+    // An element without a text goes to the function, whose error names the user's own line.
+    return (
+      `let cut;try{cut=textOf(${x})}catch{}let words=scanner.scan(cut,table);if(words<0)words=scanner.take(f${at}(${x}));` +
+      `const places=scanner.places,keys=table.keys;for(let ${j}=0;${j}<words;${j}++){` +
+      `const place=places[${j}],${y}=place>=0?keys[place]:scanner.word(${j});${inside(closers)}}`
+    )
+  }
   return (
     `let ${list}=f${at}(${x}),${more}=null;` +
     `if(!Array.isArray(${list})){${more}=chunked(${list});${list}=${more}.next();}` +

@@ -71,14 +71,19 @@ export interface FoldState {
 
 /** @param action For errors. */
 export function foldSink(fn: UserFunction, action: string): SinkCode {
+  const next = (x: string): string =>
+    `if(isNumber){const r=fold(number,${x});if(typeof r==='number')number=r;else{value=r;isNumber=false;}}` +
+    `else value=fold(value,${x});`
   return {
-    open: 'let value=state.value,started=state.started;',
-    body: x => `value=fold(value,${x});`,
-    close: 'if(value instanceof Promise)waits();state.value=value;state.started=started;',
+    // A variable that only ever has numbers stays in a register. `value` would get a new box for each element.
+    open: `let value=state.value,started=state.started,isNumber=typeof value==='number',number=isNumber?+value:0;`,
+    body: next,
+    close:
+      'if(isNumber)value=number;if(value instanceof Promise)waits();state.value=value;state.started=started;',
     parts: { fold: fn, waits: waits(action) },
     first: {
       while: '!started',
-      body: x => `if(started)value=fold(value,${x});else{value=${x};started=true;}`,
+      body: x => `if(started){${next(x)}}else{value=${x};started=true;}`,
     },
   }
 }
@@ -171,15 +176,31 @@ export interface TableState {
  */
 export function combineSink(create: UserFunction | null, merge: UserFunction, operator: string): SinkCode {
   const made = (value: string): string => (create === null ? `retained(${value})` : `create(${value})`)
+  const body = (x: string, find: string): string =>
+    `{${checkPair(x)}const k=${x}[0],v=${x}[1],q=${find};` +
+    `if(q>=0){const m=merge(values[q],v);if(typeof m==='object'&&m instanceof Promise)waits();values[q]=m;}` +
+    `else if(table.insert(k)===${MISSED})state.spilling.defer(k,v,0);else values.push(${made('v')});}`
   return {
     open: 'const table=state.table,values=table.values;',
-    body: x =>
-      `{${checkPair(x)}const k=${x}[0],v=${x}[1];${LOCATE}` +
-      `if(q>=0){const m=merge(values[q],v);if(m instanceof Promise)waits();values[q]=m;}` +
-      `else if(q===${MISSED})state.spilling.defer(k,v,0);else values.push(${made('v')});}`,
+    openPairs: EXPECT,
+    body: x => body(x, FIND),
+    wordBody: (x, word) => body(x, findWord(word)),
     close: '',
     parts: { create, merge, retained, notPair: notPair(operator), waits: waits(operator) },
   }
+}
+
+/** Counts how often each element occurs, in a table that takes all. */
+export const occurrenceSink: SinkCode = {
+  open: 'const table=state.table,values=table.values;',
+  body: x => occurs(x, FIND),
+  wordBody: (x, word) => occurs(x, findWord(word)),
+  close: '',
+  parts: {},
+}
+
+function occurs(x: string, find: string): string {
+  return `{const k=${x},q=${find};if(q>=0)values[q]++;else{table.insert(k);values.push(1);}}`
 }
 
 /** Gathers the values of each key in one array, or in the `side`-th of several arrays (cogroup). */
@@ -188,6 +209,11 @@ export interface GroupState extends TableState {
   valueBytes: number
   /** Values so far. The estimate measures one in 16. */
   seen: number
+  /**
+   * Whether pairs are dropped whose key the table does not have yet. That ends when the table freezes: keys that it had
+   * may wait on disk then.
+   */
+  isClosed?: boolean
 }
 
 export function groupSink(operator: string): SinkCode {
@@ -201,17 +227,28 @@ export function cogroupSink(side: number, sides: number, operator: string): Sink
 
 function collectingSink(operator: string, side: number, known: string, made: string): SinkCode {
   return {
-    open: 'const table=state.table,values=table.values;let seen=state.seen,bytes=0;',
+    open:
+      `const table=state.table,values=table.values,loose=state.spilling.loose?.sides[${side}],isOpen=!state.isClosed||table.isFrozen;` +
+      'let seen=state.seen,bytes=0;',
+    openPairs: EXPECT,
     body: x =>
-      `{${checkPair(x)}const k=${x}[0],w=retained(${x}[1]);${LOCATE}` +
-      `if(q===${MISSED})state.spilling.defer(k,w,${side});` +
-      `else{if(q>=0)${known};else ${made};if((seen++&15)===0)bytes+=16*estimateBytes(w);}}`,
+      `{${checkPair(x)}const k=${x}[0];let q=${FIND};if(q>=0||isOpen){` +
+      `const w=retained(${x}[1]);if(q<0)q=table.insert(k);` +
+      `if(q===${MISSED})state.spilling.defer(k,w,${side});else{` +
+      `if(loose!==undefined){loose.values.push(w);loose.belongsTo(q<0?~q:q);}else if(q>=0)${known};else ${made};` +
+      `if((seen++&15)===0)bytes+=16*estimateBytes(w);}}}`,
     close: 'state.seen=seen;state.valueBytes+=bytes;',
     parts: { retained, estimateBytes, notPair: notPair(operator) },
   }
 }
 
-const LOCATE = `const q=typeof k==='string'?table.locateString(k):table.locate(k);`
+const FIND = `typeof k==='string'?table.findString(k):typeof k==='number'&&(k|0)===k?table.findInteger(k|0):table.find(k)`
+const EXPECT = 'table.expect(a,p,e);'
+
+/** Where the key is the word, V8 sees that, and never reads the string. */
+function findWord(word: string): string {
+  return `place>=0&&Object.is(k,${word})?place:${FIND}`
+}
 
 /** What loops call when a function that combines gave a promise. */
 function waits(operator: string): () => never {

@@ -13,6 +13,7 @@ import type { KeptCode } from './kept-code.ts'
 import { partitionFunction, type PartitionOf } from './builtins/partition-function.ts'
 import type { PipelineContext } from './pipeline.ts'
 import type { NoticeBook } from '../shared/notices.ts'
+import { recipeName } from './recipe.ts'
 import type { StageCode } from './stage-code.ts'
 import { TaskMemory } from './memory/task-memory.ts'
 import { TaskSpill } from './memory/task-spill.ts'
@@ -129,6 +130,12 @@ export class TaskContext implements PipelineContext {
         this.#compile = outer
       }
     })
+  }
+
+  /** Gives what an earlier stage of the job has made of the same recipe, where stages may share it. */
+  alike<T>(recipe: unknown, make: () => T): T {
+    const name = recipeName(this.plan, recipe)
+    return name === undefined ? make() : this.#environment.code.once(name, make)
   }
 
   /** Gives the code of earlier jobs that read the same cached partitions in the same way. */

@@ -3,7 +3,7 @@ import type { FunctionRef, NodeId } from '../plan/plan.ts'
 import type { SpillFile, TaskOutcome } from '../plan/task.ts'
 import { AggregationTable } from './tables/aggregation-table.ts'
 import { BranchRunner, type Destination } from './branch-runner.ts'
-import { branchOf, invalid, nodeOf, operatorName, type Branch } from './branch.ts'
+import { branchOf, invalid, isBuiltin, nodeOf, operatorName, type Branch } from './branch.ts'
 import { mapSideSink } from './combine-sinks.ts'
 import type { SinkCode } from './fused-loop.ts'
 import { isFull, MapOutput } from './tables/map-output.ts'
@@ -16,6 +16,7 @@ import {
   cutText,
   foldSink,
   forEachSink,
+  occurrenceSink,
   takeSink,
   bytesSink,
   textSink,
@@ -95,6 +96,7 @@ export class TaskRun {
       case 'forEach':
         return this.#forEach(branch, action.fn)
       case 'partition':
+        if (isBuiltin(action.fn, 'countValues')) return encoder.append(await this.#occurrences(branch))
         return this.#runner.encode(branch, name, result, () => this.#wholePartition(action.fn))
       case 'saveText':
         return encoder.append(await this.#save(branch, 'saveText', textSink))
@@ -107,6 +109,15 @@ export class TaskRun {
     const sink = (): SinkCode => foldSink(this.#task.function(folding.fn), this.#task.plan.action.kind)
     await this.#runner.drive(branch, { name: 'fold', sink, state, functions: [folding] })
     return state
+  }
+
+  /** Counts how often each element occurs. A table at the end of the loop does that faster than the builtin. */
+  async #occurrences(branch: Branch): Promise<[element: unknown, count: unknown][]> {
+    const name = 'countByValue'
+    const table = new AggregationTable(this.#task.holding(name), { freezes: false })
+    const state: TableState = { table, spilling: null }
+    await this.#runner.drive(branch, { name, sink: () => occurrenceSink, state })
+    return table.keys.map((key, i) => [key, table.values[i]])
   }
 
   /** Calls a function with each element. Where it waits, the task waits for all calls. */
@@ -176,6 +187,7 @@ export class TaskRun {
     const openKept = (): SpillFile => this.#task.ports.openSpill('kept')
     const output = new MapOutput(partitions, partitionOf, this.#task.holding(operator), openKept)
     const combine = mapSideSink(node.combine, operator, ref => this.#task.function(ref))
+    const recipe = ['shuffle', operator, node.by, node.combine]
     if (combine === null) {
       const sink = (): SinkCode => bucketSink(partitions, partitionOf, operator)
       const block = this.#runner.everyFew(
@@ -184,9 +196,9 @@ export class TaskRun {
         () => output.measure(),
       )
       const state: BucketState = { buckets: output.buckets }
-      await this.#runner.drive(branch, { name, sink, state, hooks: { block } })
+      await this.#runner.drive(branch, { name, sink, recipe, state, hooks: { block } })
     } else {
-      await this.#combined(branch, { name, sink: combine }, output, operator)
+      await this.#combined(branch, { name, sink: combine, recipe }, output, operator)
     }
     const { content, sizeBytes, offsets, checksum } = output.finish()
     const metrics = this.#task.finishedMetrics(sizeBytes, output.rows)
@@ -201,7 +213,7 @@ export class TaskRun {
    */
   async #combined(
     branch: Branch,
-    destination: Pick<Destination<TableState>, 'name' | 'sink'>,
+    destination: Pick<Destination<TableState>, 'name' | 'sink' | 'recipe'>,
     output: MapOutput,
     operator: string,
   ): Promise<void> {

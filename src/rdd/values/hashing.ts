@@ -26,6 +26,14 @@ export function hashString(text: string): number {
   return hash
 }
 
+/** The hash of the empty text, for those who hash a text while they read it. */
+export const EMPTY_HASH = OFFSET
+
+/** Gives the hash of a text that is one unit longer. */
+export function hashUnit(hash: number, unit: number): number {
+  return Math.imul(hash ^ unit, PRIME)
+}
+
 /** By value: whole numbers in the int32 range the fast way, all others by their Float64 bits. */
 export function hashNumber(value: number): number {
   const whole = value | 0

@@ -15,6 +15,8 @@ export interface ValueList {
  * these are for values that had to wait on disk.
  */
 export interface Folding {
+  /** How many lists a combined value has. */
+  sides: number
   /**
    * Makes the combined value of a key from its first value. `side`: the parent of a cogroup that the value is of,
    * else 0.
@@ -44,17 +46,19 @@ export function foldingOf(combine: CombineSpec, resolve: (ref: FunctionRef) => U
 }
 
 const GROUPING: Folding = {
+  sides: 1,
   create: value => [value],
   merge: (list, value) => {
     ;(list as ValueList).push(value)
     return list
   },
   lists: list => [list as ValueList],
-  fromLists: ([list]) => list,
+  fromLists: lists => lists[0],
 }
 
 export function cogrouping(sides: number): Folding {
   return {
+    sides,
     create: (value, side) => Array.from({ length: sides }, (_, i) => (i === side ? [value] : [])),
     merge: (lists, value, side) => {
       ;(lists as ValueList[])[side]!.push(value)
@@ -69,6 +73,7 @@ function combining(create: UserFunction | null, merge: UserFunction): Folding {
   const made = create as ((value: unknown) => unknown) | null
   const merged = merge as (left: unknown, right: unknown) => unknown
   return {
+    sides: 0,
     create: value => (made === null ? retained(value) : made(value)),
     merge: (combined, value) => merged(combined, value),
     lists: null,

@@ -103,10 +103,10 @@ export class MapOutput {
     if (partitionOf === null) {
       const hashes = table.keyHashes()
       for (let i = 0; i < keys.length; i++) {
-        this.buckets[bucketOf(hashes[i]!, this.buckets.length)]!.append(keys[i], values[i])
+        this.buckets[bucketOf(hashes[i]!, this.buckets.length)]!.append(keys[i], values.at(i))
       }
     } else {
-      for (let i = 0; i < keys.length; i++) this.buckets[partitionOf(keys[i])]!.append(keys[i], values[i])
+      for (let i = 0; i < keys.length; i++) this.buckets[partitionOf(keys[i])]!.append(keys[i], values.at(i))
     }
     table.clear()
     this.measure()
@@ -165,6 +165,6 @@ export class MapOutput {
 export function isFull(table: AggregationTable, keys: MemoryHolding): boolean {
   if (keys.bytes >= ENGINE.combineBytes || table.size >= ENGINE.combineKeys) return true
   return (
-    typeof table.values[0] !== 'number' && keys.bytes + combinedBytes(table.values) >= ENGINE.combineBytes
+    typeof table.values.at(0) !== 'number' && keys.bytes + combinedBytes(table.values) >= ENGINE.combineBytes
   )
 }

@@ -5,6 +5,7 @@ import { ENGINE } from '../config.ts'
 import { DiskList } from './disk-list.ts'
 import { moveHeavyList, type Folding } from './folding.ts'
 import { tableMix } from '../../values/hashing.ts'
+import { LooseGroups, type OnGroup } from './loose-groups.ts'
 import { SortedRuns } from './sorted-runs.ts'
 import { SpilledRows } from './spilled-rows.ts'
 import type { MemoryHolding } from '../memory/task-memory.ts'
@@ -43,6 +44,8 @@ type Finished = [order: number, key: unknown, combined: unknown]
  */
 export class SpillingTable {
   readonly table: AggregationTable
+  /** Has the values of groups instead of the table, until they need more memory than there is. */
+  loose: LooseGroups | null
   readonly #folding: Folding
   readonly #keys: MemoryHolding
   readonly #values: MemoryHolding
@@ -63,6 +66,7 @@ export class SpillingTable {
     this.#values = holdings.values
     this.#check = check
     this.table = new AggregationTable(holdings.keys, { freezes: true })
+    this.loose = folding.lists === null ? null : new LooseGroups(this.table, folding)
   }
 
   /** Puts a pair aside whose key the table has just missed. */
@@ -76,11 +80,20 @@ export class SpillingTable {
    * @param listed Estimated bytes and number of the values that lists have got so far.
    */
   measure(listed: Listed): void {
+    const { loose } = this
+    if (loose?.isWorthIt === true && this.#values.tryResize(listBytes(this.table, listed, []) + loose.bytes))
+      return
+    this.#settle()
     if (this.#fits(this.table, listed, this.#onDisk, false)) return
     const orders = this.#orders ?? Array.from(this.table.keys, (_, i) => i)
     this.#orders = evict(this.table, orders, this.#folding, this.#divided(), this.#values)
     // What stays has its values on disk.
     this.#values.tryResize(0)
+  }
+
+  #settle(): void {
+    this.loose?.settle()
+    this.loose = null
   }
 
   /** Gives the files for pairs that have no room. All pairs that the table has came before those. */
@@ -97,6 +110,8 @@ export class SpillingTable {
    * @param onGroup Is told now and then of the key with the most values, where values are listed.
    */
   finish(onGroup: OnGroup): Iterable<Block> {
+    if (this.loose !== null && this.#waiting === undefined) return this.loose.blocks(onGroup)
+    this.#settle()
     const blocks = this.#finished(onGroup)
     return this.#waiting === undefined && this.#orders === undefined
       ? blocks
@@ -328,7 +343,7 @@ export function combinedBytes(values: readonly unknown[]): number {
   let sampled = 0
   for (let i = 0; i < values.length; i += step) {
     sampled++
-    const value = values[i]
+    const value = values.at(i)
     if (typeof value !== 'number') bytes += estimateBytes(value)
   }
   return sampled === 0 ? 0 : Math.ceil((bytes / sampled) * values.length)
@@ -346,8 +361,6 @@ function shownValue(folding: Folding, value: unknown): unknown {
   )
   return folding.fromLists(lists)
 }
-
-type OnGroup = (values: number, key: unknown) => void
 
 function counted(block: Block, { lists }: Folding, onGroup: OnGroup): Block {
   if (lists === null) return block

@@ -1,8 +1,7 @@
-import { textPairBatches, type TextColumn, type TextPairs } from '../../codec/index.ts'
-import type { FunctionRef } from '../../plan/plan.ts'
+import { textPairBatches, textsOf, type TextPairs } from '../../codec/index.ts'
 import { pairDecoder } from '../block-source.ts'
 import { pairsBlock, type Block } from '../block.ts'
-import type { Branch } from '../branch.ts'
+import { isBuiltin, type Branch } from '../branch.ts'
 import type { MemoryHolding } from '../memory/task-memory.ts'
 import { TextSort } from './text-sort.ts'
 
@@ -23,10 +22,6 @@ export function sortsPairs(branch: Branch): boolean {
 export function takesValues(branch: Branch): boolean {
   const [, second, ...others] = branch.steps
   return others.length === 0 && second?.step.op === 'map' && isBuiltin(second.step.fn, 'pairValue')
-}
-
-function isBuiltin(ref: FunctionRef, name: string): boolean {
-  return ref.kind === 'builtin' && ref.name === name
 }
 
 /** Reads all chunks, until one has anything else than pairs of ASCII strings. */
@@ -79,17 +74,5 @@ export function* sortedPairs(sort: TextSort, check: () => void): Generator<Block
 }
 
 function stringPairs({ count, keys, values }: TextPairs): Block {
-  return pairsBlock(strings(keys, count), strings(values, count), count)
-}
-
-function strings({ bytes, ends }: TextColumn, count: number): string[] {
-  const size = count === 0 ? 0 : ends[count - 1]!
-  const text = Buffer.from(bytes.buffer, bytes.byteOffset, size).toString('latin1')
-  const all: string[] = []
-  for (let i = 0, start = 0; i < count; i++) {
-    const end = ends[i]!
-    all.push(text.slice(start, end))
-    start = end
-  }
-  return all
+  return pairsBlock(textsOf(keys, count), textsOf(values, count), count)
 }

@@ -1,0 +1,10 @@
+const EMPTY: readonly unknown[] = []
+
+/**
+ * Makes an empty array that keeps numbers unboxed as long as it gets nothing else. A literal would not: V8 remembers
+ * what earlier arrays of the same literal came to hold. Code that all jobs share reads such an array with `at()`, since
+ * `[]` converts it to the most general kind that this code has met.
+ */
+export function freshArray(): unknown[] {
+  return EMPTY.slice()
+}

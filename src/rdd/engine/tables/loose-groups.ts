@@ -1,0 +1,77 @@
+import { pairsBlock, type Block } from '../block.ts'
+import { ENGINE } from '../config.ts'
+import type { AggregationTable } from './aggregation-table.ts'
+import type { Folding } from './folding.ts'
+import { LooseValues } from './loose-values.ts'
+
+/** Is told of a key with many values. */
+export type OnGroup = (values: number, key: unknown) => void
+
+/** What a loose value takes besides what it will take in its list: itself, its key's place, and its rank. */
+const ROW_BYTES = 16
+/** Keys with so many values on average have few and long lists, which are cheap to keep. */
+const LONG_LIST = 64
+/** V8 ends the process when an array grows to some times this length. */
+const ROWS_MAX = 1 << 25
+
+/** The groups of a table whose values are still loose: groupByKey has one side, a join two. */
+export class LooseGroups {
+  readonly sides: readonly LooseValues[]
+  readonly #table: AggregationTable
+  readonly #folding: Folding
+
+  constructor(table: AggregationTable, folding: Folding) {
+    this.sides = Array.from({ length: folding.sides }, () => new LooseValues())
+    this.#table = table
+    this.#folding = folding
+  }
+
+  get bytes(): number {
+    return ROW_BYTES * this.#rows
+  }
+
+  /** Whether loose values still cost less than lists. */
+  get isWorthIt(): boolean {
+    return this.#rows <= Math.min(LONG_LIST * this.#table.size, ROWS_MAX)
+  }
+
+  get #rows(): number {
+    return this.sides.reduce((rows, { values }) => rows + values.length, 0)
+  }
+
+  /** Gives the keys with their lists, a slice at a time, as parts of one block. */
+  *blocks(onGroup: OnGroup): Generator<Block, void, undefined> {
+    const { keys, size } = this.#table
+    const sides = this.sides.map(side => side.byKey(size))
+    for (let start = 0; start < size; start += ENGINE.sliceElements) {
+      const end = Math.min(start + ENGINE.sliceElements, size)
+      const some = keys.slice(start, end)
+      const lists = sides.map(listsOf => listsOf(start, end))
+      yield { ...pairsBlock(some, this.#combined(some, lists, onGroup), some.length), isPart: true }
+    }
+    yield pairsBlock([], [], 0)
+  }
+
+  /** Puts the lists into the table, where they can grow on, or go to disk. */
+  settle(): void {
+    for (const { b: groups, end } of this.blocks(() => {})) {
+      for (let i = 0; i < end; i++) this.#table.values.push(groups[i])
+    }
+  }
+
+  #combined(keys: readonly unknown[], sides: readonly unknown[][][], onGroup: OnGroup): unknown[] {
+    const { fromLists } = this.#folding
+    const combined = new Array<unknown>(keys.length)
+    let most = 0
+    for (let i = 0; i < keys.length; i++) {
+      const lists = sides.length === 2 ? [sides[0]![i]!, sides[1]![i]!] : listsAt(sides, i)
+      for (const { length } of lists) if (length > most) onGroup((most = length), keys[i])
+      combined[i] = fromLists(lists)
+    }
+    return combined
+  }
+}
+
+function listsAt(sides: readonly unknown[][][], i: number): unknown[][] {
+  return sides.map(lists => lists[i]!)
+}

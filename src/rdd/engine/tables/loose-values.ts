@@ -1,0 +1,67 @@
+import { freshArray } from './fresh-array.ts'
+
+const ROWS_MIN = 256
+
+/** Gives the lists of the keys at the places [start, end). */
+export type Lists = (start: number, end: number) => unknown[][]
+
+/**
+ * The values of one side of a grouping, in the order of their coming, each with the place of its key. Lists are made
+ * when somebody wants them, and mostly die young: a million small lists that live as long as a task cost more in
+ * garbage collection than all else.
+ */
+export class LooseValues {
+  /** The generated loop pushes here itself, so that numbers stay unboxed. */
+  readonly values = freshArray()
+  #places = new Int32Array(ROWS_MIN)
+  #count = 0
+
+  /** Says which key the value belongs to that was just pushed. */
+  belongsTo(place: number): void {
+    if (this.#count === this.#places.length) this.#grow()
+    this.#places[this.#count++] = place
+  }
+
+  /** Sorts the values by key with a counting sort, which keeps their order. @param keys How many keys there are. */
+  byKey(keys: number): Lists {
+    const places = this.#places.subarray(0, this.#count)
+    const bounds = endsOf(places, keys)
+    const order = new Int32Array(places.length)
+    // Each list fills from its end, so its bound becomes its start.
+    for (let row = places.length - 1; row >= 0; row--) order[--bounds[places[row]!]!] = row
+    return (start, end) => {
+      const values = gather(this.values, order.subarray(bounds[start], bounds[end]))
+      return cut(values, bounds.subarray(start, end + 1))
+    }
+  }
+
+  #grow(): void {
+    const places = new Int32Array(2 * this.#count)
+    places.set(this.#places)
+    this.#places = places
+  }
+}
+
+function endsOf(places: Int32Array, keys: number): Int32Array {
+  const ends = new Int32Array(keys + 1)
+  for (let row = 0; row < places.length; row++) ends[places[row]!]!++
+  for (let place = 1; place <= keys; place++) ends[place]! += ends[place - 1]!
+  return ends
+}
+
+function gather(values: readonly unknown[], rows: Int32Array): unknown[] {
+  const gathered: unknown[] = []
+  for (let i = 0; i < rows.length; i++) gathered.push(values.at(rows[i]!))
+  return gathered
+}
+
+function cut(values: readonly unknown[], bounds: Int32Array): unknown[][] {
+  const lists = new Array<unknown[]>(bounds.length - 1)
+  for (let i = 0, start = 0; i < lists.length; i++) {
+    const end = bounds[i + 1]! - bounds[0]!
+    // Most lists of a join are this short, and a literal costs a fraction of a call.
+    lists[i] = end === start ? [] : end === start + 1 ? [values[start]] : values.slice(start, end)
+    start = end
+  }
+  return lists
+}

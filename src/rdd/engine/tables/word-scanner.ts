@@ -1,0 +1,130 @@
+import type { Tokeniser } from '../../closure/index.ts'
+import { EMPTY_HASH, hashUnit } from '../../values/hashing.ts'
+import { chunked } from '../chunked-iterable.ts'
+import { ABSENT, CODED_UNITS_MAX, type KeyIndex } from './key-index.ts'
+
+/** What a UTF-16 unit is to a tokeniser. The scanner asks the pattern when it meets a unit for the first time. */
+const UNKNOWN = 0
+const LETTER = 1
+const GAP = 2
+
+/** Longer texts go to the function itself, which bounds the scanner's memory. */
+const TEXT_UNITS_MAX = 1 << 16
+const WORDS_MIN = 256
+/** A word has four numbers: where it starts, where it ends, and the halves of its code (0 and 0 when it has none). */
+const WORD = 4
+
+/**
+ * Does the work of a function that cuts a text into words, in a loop that ends in a table. It hashes the words while it
+ * looks for their ends, and finds them in the table without making strings: the table's key is the word. Whatever is
+ * unusual about an element, the function itself gets it.
+ */
+export class WordScanner {
+  /** For each word of the last element its place in the table, or ABSENT. */
+  places = new Int32Array(WORDS_MIN)
+  #hashes = new Int32Array(WORDS_MIN)
+  #words = new Int32Array(WORD * WORDS_MIN)
+  #text = ''
+  /** The words of the last element, when the function has made them. */
+  #made: unknown[] | undefined
+  readonly #kinds = new Uint8Array(1 << 16)
+  readonly #tokeniser: Tokeniser
+
+  constructor(tokeniser: Tokeniser) {
+    this.#tokeniser = tokeniser
+  }
+
+  /** Cuts a text and looks its words up. Gives their number, or -1 when the function has to do it. */
+  scan(text: unknown, table: KeyIndex): number {
+    if (typeof text !== 'string' || text.length > TEXT_UNITS_MAX) return -1
+    if (text.length >= this.#hashes.length) this.#grow(2 * text.length)
+    const count = this.#cut(text)
+    const { places } = this
+    const hashes = this.#hashes
+    const words = this.#words
+    table.fetch(hashes, count)
+    for (let i = 0; i < count; i++) {
+      const low = words[WORD * i + 2]!
+      const high = words[WORD * i + 3]!
+      places[i] = (low | high) === 0 ? ABSENT : table.findCoded(hashes[i]!, low, high)
+    }
+    this.#text = text
+    this.#made = undefined
+    return count
+  }
+
+  /** Takes what the function has returned for an element that `scan` left to it. Gives the number of words. */
+  take(returned: unknown): number {
+    const made: unknown[] = Array.isArray(returned) ? returned : allOf(returned)
+    if (made.length > this.places.length) this.places = new Int32Array(made.length)
+    this.places.fill(ABSENT, 0, made.length)
+    this.#made = made
+    return made.length
+  }
+
+  /** Makes a word that was not found in the table. */
+  word(i: number): unknown {
+    if (this.#made !== undefined) return this.#made[i]
+    return this.#text.slice(this.#words[WORD * i], this.#words[WORD * i + 1])
+  }
+
+  #cut(text: string): number {
+    const kinds = this.#kinds
+    const hashes = this.#hashes
+    const words = this.#words
+    const { keepsEmptyEnds, keepsEmptyInside } = this.#tokeniser
+    const { length } = text
+    let count = 0
+    for (let at = 0; at <= length; at++) {
+      const start = at
+      let hash = EMPTY_HASH
+      let low = 1
+      let high = 0
+      let bits = 0
+      for (; at < length; at++) {
+        const unit = text.charCodeAt(at)
+        if (kinds[unit] !== LETTER) {
+          if (kinds[unit] === GAP) break
+          return this.#learn(text) ? this.#cut(text) : -1
+        }
+        hash = hashUnit(hash, unit)
+        high = (high << 7) | (low >>> 25)
+        low = (low << 7) | unit
+        bits |= unit
+      }
+      if (at === start && !(at === 0 || at === length ? keepsEmptyEnds : keepsEmptyInside)) continue
+      const isCoded = bits < 0x80 && at - start <= CODED_UNITS_MAX
+      words[WORD * count] = start
+      words[WORD * count + 1] = at
+      words[WORD * count + 2] = isCoded ? low : 0
+      words[WORD * count + 3] = isCoded ? high : 0
+      hashes[count++] = hash
+    }
+    return count
+  }
+
+  /** Finds out what the units of a text are. False when one of them means nothing by itself. */
+  #learn(text: string): boolean {
+    for (let at = 0; at < text.length; at++) {
+      const unit = text.charCodeAt(at)
+      if (this.#kinds[unit] !== UNKNOWN) continue
+      const isLetter = this.#tokeniser.isLetter(text[at]!)
+      if (isLetter === undefined) return false
+      this.#kinds[unit] = isLetter ? LETTER : GAP
+    }
+    return true
+  }
+
+  #grow(words: number): void {
+    this.places = new Int32Array(words)
+    this.#hashes = new Int32Array(words)
+    this.#words = new Int32Array(WORD * words)
+  }
+}
+
+function allOf(returned: unknown): unknown[] {
+  const all: unknown[] = []
+  const elements = chunked(returned)
+  for (let some = elements.next(); some.length > 0; some = elements.next()) all.push(...some)
+  return all
+}
