@@ -1,5 +1,6 @@
 import { textBytes, type TextReading } from '../../base/text-bytes.ts'
 import { ShoalError } from '../../base/errors.ts'
+import { tokeniserOf } from '../closure/index.ts'
 import type { Compile } from '../codec/compile.ts'
 import { RowEncoder } from '../codec/index.ts'
 import { keptVersion } from '../plan/kept-version.ts'
@@ -19,7 +20,15 @@ import {
   type BlockSource,
 } from './block-source.ts'
 import { rangeBlock, rowsBlock, type Block, type SourceShape } from './block.ts'
-import { branchOf, invalid, nodeOf, operatorName, type Branch, type BranchStep } from './branch.ts'
+import {
+  branchOf,
+  invalid,
+  needsLeftKeys,
+  nodeOf,
+  operatorName,
+  type Branch,
+  type BranchStep,
+} from './branch.ts'
 import { reduceSideSink } from './combine-sinks.ts'
 import { ENGINE } from './config.ts'
 import { fileInput, type FileReader } from './formats/file-input.ts'
@@ -59,6 +68,8 @@ export interface Destination<State> {
   name: string
   /** Makes the code of the sink when the pipeline is compiled. */
   sink: () => SinkCode
+  /** All that the code of the sink depends on, as plain data. Stages with equal steps and recipes share a pipeline. */
+  recipe?: unknown
   state: State
   hooks?: SinkHooks
   /** A step that runs after those of the branch. */
@@ -100,7 +111,7 @@ export class BranchRunner {
   async #driveFrom<State>(
     branch: Branch,
     source: BlockSource,
-    { name, sink, state, hooks, lastStep }: Destination<State>,
+    { name, sink, recipe, state, hooks, lastStep }: Destination<State>,
   ): Promise<void> {
     const way = `${branch.path} ${name}`
     const kept = branch.cached
@@ -111,7 +122,9 @@ export class BranchRunner {
       if (lastStep !== undefined) steps.push(lastStep())
       return new Pipeline<State>(this.#shapeOf(branch), steps, sink(), compile)
     }
-    const pipeline = this.#task.once(way, make, kept)
+    const share = (compile: Compile): Pipeline<State> =>
+      this.#task.alike([this.#shapeOf(branch), branch.steps, recipe], () => make(compile))
+    const pipeline = this.#task.once(way, recipe === undefined ? make : share, kept)
     const { metrics } = this.#task
     const before = metrics.recordsRead
     await pipeline.run(source, state, this.#task, hooks)
@@ -190,6 +203,9 @@ export class BranchRunner {
       return { op: 'sort', by: this.#task.function(step.by), ascending: step.ascending, operator }
     }
     const fn = this.#task.function(step.fn)
+    if (step.op === 'flatMap' && step.fn.kind === 'closure') {
+      return { op: 'flatMap', fn, operator, tokeniser: tokeniserOf(this.#task.plan.closures[step.fn.id]!) }
+    }
     return step.op === 'mapPartitions' || step.op === 'stream'
       ? { op: step.op, fn, operator }
       : { op: step.op, fn, operator }
@@ -236,7 +252,7 @@ export class BranchRunner {
       case 'shuffle':
         return this.#shuffled(leaf, node, partition)
       case 'cogroup':
-        return this.#cogrouped(node, partition)
+        return this.#cogrouped(node, branch)
       case 'coalesce': {
         const parts = narrowInputs(this.#task.plan, leaf, partition).map(input => async () => {
           const blocks = pulledBlocks(await this.#pull(input))
@@ -390,23 +406,33 @@ export class BranchRunner {
       return foldingOf(node.combine, ref => this.#task.function(ref))
     })
     return this.#tabulated(operator, folding, async (state, hooks) => {
-      const pipeline = this.#task.once(
-        `merge ${id}`,
-        compile => new Pipeline<GroupState>({ kind: 'pairs' }, [], combine(), compile),
+      const pipeline = this.#task.once(`merge ${id}`, compile =>
+        this.#task.alike(
+          ['merge', operator, node.combine],
+          () => new Pipeline<GroupState>({ kind: 'pairs' }, [], combine(), compile),
+        ),
       )
       await pipeline.run(source, state, this.#task, hooks)
     })
   }
 
   /** Takes the parents one after the other into one table. Keys stand in the order in which they were first seen. */
-  async #cogrouped(node: Node<'cogroup'>, partition: number): Promise<BlockSource> {
+  async #cogrouped(node: Node<'cogroup'>, branch: Branch): Promise<BlockSource> {
     const operator = operatorName(node)
     const sides = node.parents.length
     return this.#tabulated(operator, cogrouping(sides), async (state, hooks) => {
       for (const [side, parent] of node.parents.entries()) {
         const sink = (): SinkCode => cogroupSink(side, sides, operator)
         const name = `cogroup ${node.fingerprint} ${side}`
-        await this.drive(branchOf(this.#task.plan, parent, partition), { name, sink, state, hooks })
+        const recipe = ['cogroup', operator, side, sides]
+        state.isClosed = side > 0 && needsLeftKeys(branch)
+        await this.drive(branchOf(this.#task.plan, parent, branch.partition), {
+          name,
+          sink,
+          recipe,
+          state,
+          hooks,
+        })
       }
     })
   }
