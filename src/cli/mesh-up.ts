@@ -16,6 +16,7 @@ import {
   type PeerStatus,
   type TaskPlace,
 } from '../node/control.ts'
+import { hostAndPort, parseHttpAddress } from '../web/http-address.ts'
 import { EXIT_FAILED } from './error-report.ts'
 import { interruptible } from './interrupt.ts'
 import { runningPeers, startPeer, stopPeers } from './local-peers.ts'
@@ -47,6 +48,8 @@ const PEERS_DEFAULT = 3
  * another.
  */
 const AGREE_TIMEOUT_MS = 60_000
+/** How long the address of the page is waited for; then it is left out. */
+const PAGE_WAIT_MS = 1_000
 const POLL_MS = 50
 /** Pause between two looks at whether all peers still run. */
 const WATCH_MS = 300
@@ -104,7 +107,18 @@ export async function up(options: UpOptions, settings: Settings): Promise<void> 
       const status = settings.wait ? await agreement(directory, well, line, signal) : undefined
       line[Symbol.dispose]()
       const tookMs = performance.now() - startedMs
-      report({ directory, names: well, missing: missing.filter(isWell), sick, status, tookMs, settings })
+      const isPageDue = settings.wait && !settings.json && missing.length > 0 && options.http !== false
+      const page = await pageOf(directory, isPageDue ? PAGE_WAIT_MS : 0, signal)
+      report({
+        directory,
+        page,
+        names: well,
+        missing: missing.filter(isWell),
+        sick,
+        status,
+        tookMs,
+        settings,
+      })
       if (options.peers !== undefined && options.peers < names.length)
         note(
           `this mesh has ${names.length} peers, not ${options.peers}, and all of them run: \`shoal drain NAME\` takes one out`,
@@ -164,7 +178,7 @@ interface StartParts {
  * @returns those that could not be started. @throws the first one's error when no peer serves
  */
 async function start(directory: MeshDirectory, parts: StartParts): Promise<Sick[]> {
-  const { names, missing, isMember, workersOf, line, signal, ...how } = parts
+  const { names, missing, isMember, workersOf, http, line, signal, ...how } = parts
   let serving = names.length - missing.length
   const show = (): void => line.show(`starting peers: ${serving} of ${names.length} …`)
   show()
@@ -172,7 +186,8 @@ async function start(directory: MeshDirectory, parts: StartParts): Promise<Sick[
   const one = async (name: string): Promise<void> => {
     const join = (await directory.peers()).flatMap(({ addresses }) => addresses)
     try {
-      await startPeer(directory, { name, workers: workersOf(name), ...how, join, signal })
+      const door = http === undefined ? {} : { http: httpOf(http, names.indexOf(name)) }
+      await startPeer(directory, { name, workers: workersOf(name), ...how, ...door, join, signal })
       serving++
       show()
     } catch (error) {
@@ -191,6 +206,25 @@ async function start(directory: MeshDirectory, parts: StartParts): Promise<Sick[
   const started = await Promise.allSettled([...others].map(one))
   for (const result of started) if (result.status === 'rejected') throw result.reason
   return sick
+}
+
+/** Peers of one machine cannot share a port, so each takes the one after that of the peer before. */
+function httpOf(http: string | false, index: number): string | false {
+  if (http === false) return false
+  const { host, port = 0 } = parseHttpAddress(http)
+  return port === 0 ? http : hostAndPort(host, port + index)
+}
+
+/** The address of a page, if any peer serves one by now. A door opens a moment after its peer serves. */
+async function pageOf(
+  directory: MeshDirectory,
+  waitMs: number,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  for (const untilMs = performance.now() + waitMs; ; await sleep(POLL_MS, { signal })) {
+    const page = (await directory.peers()).find(peer => peer.http !== undefined)?.http
+    if (page !== undefined || performance.now() >= untilMs) return page
+  }
 }
 
 /** Waits until there is a leader, all peers are up, and the mesh has the voters that its size asks for. */
@@ -265,10 +299,11 @@ interface Report {
   sick: readonly Sick[]
   status: PeerStatus | undefined
   tookMs: number
+  page: string | undefined
   settings: Settings
 }
 
-function report({ directory, names, missing, sick, status, tookMs, settings }: Report): void {
+function report({ directory, page, names, missing, sick, status, tookMs, settings }: Report): void {
   for (const { name, error } of sick) {
     process.exitCode = EXIT_FAILED
     note(`error ${error.code}: ${error.message}`)
@@ -299,10 +334,12 @@ function report({ directory, names, missing, sick, status, tookMs, settings }: R
   print(`${agreeing} (${done}); ${leader} leads, term ${status.term}.\n`)
   print(memberTable(status))
   const { cyan } = colors
+  const browse =
+    page === undefined ? '' : `\n${cyan('shoal open')}                    see it in the browser, at ${page}`
   print(`
 ${cyan('shoal fs put FILE /file.txt')}   keep a file, in ${counted(Math.min(3, names.length), 'copy').replace('copys', 'copies')}
 ${cyan('shoal repl')}                    compute on it
-${cyan('shoal status')}                  see the mesh
+${cyan('shoal status')}                  see the mesh${browse}
 ${cyan('shoal down')}                    stop it; the data stays in ${directory.path}`)
 }
 

@@ -42,7 +42,7 @@ export interface Route {
   /** What it throws becomes an answer with a fitting status and the error as `--json` prints it. */
   answer(visit: Visit): Answer | Promise<Answer>
   /** Answers what was thrown, where a protocol has its own form for that. */
-  failure?: (error: unknown) => Answer
+  failure?: (error: unknown, request: IncomingMessage) => Answer
   /** Answers a visitor who is not let in, likewise. @default a line of text */
   refusal?: (message: string, status: number) => Answer
 }

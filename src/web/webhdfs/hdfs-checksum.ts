@@ -35,7 +35,8 @@ export async function hdfsChecksum(
   const [spanBytes, kind] = digests.length === 0 ? [0, 'CRC32'] : [CRC_SPAN_BYTES, 'CRC32C']
   const crcsPerBlock = digests.length > 1 ? Math.ceil(blockBytes / CRC_SPAN_BYTES) : 0
   // HDFS digests the whole of a buffer that grows by doubling, with the zeros at its end.
-  const padded = Buffer.concat(digests, 16 * 2 ** Math.ceil(Math.log2(Math.max(digests.length, 2))))
+  const padded = Buffer.alloc(16 * 2 ** Math.ceil(Math.log2(Math.max(digests.length, 2))))
+  padded.set(Buffer.concat(digests))
   const bytes = hex(spanBytes, 8) + hex(crcsPerBlock, 16) + hash('md5', padded)
   return { algorithm: `MD5-of-${crcsPerBlock}MD5-of-${spanBytes}${kind}`, bytes, length: bytes.length / 2 }
 }

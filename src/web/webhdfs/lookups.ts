@@ -63,7 +63,8 @@ async function summaryOf({
   // What lies in a snapshot has no quota.
   const quota = type === 'directory' ? await unless(['NOT_FOUND'], fs.quota(path, { signal })) : undefined
   return {
-    directoryCount: usage.directories,
+    // HDFS counts the directory itself.
+    directoryCount: usage.directories + (type === 'directory' ? 1 : 0),
     fileCount: usage.files,
     length: usage.sizeBytes,
     quota: quota?.names.limit ?? NO_QUOTA,

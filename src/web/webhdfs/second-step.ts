@@ -1,4 +1,3 @@
-import { TLSSocket } from 'node:tls'
 import { json, type Answer } from '../route.ts'
 import { PREFIX, type Call } from './call.ts'
 
@@ -35,5 +34,5 @@ function hostOf({ visit }: Call): string {
 }
 
 function isSecure({ visit: { request } }: Call): boolean {
-  return request.socket instanceof TLSSocket || request.headers['x-forwarded-proto'] === 'https'
+  return 'encrypted' in request.socket || request.headers['x-forwarded-proto'] === 'https'
 }

@@ -1,3 +1,4 @@
+import type { IncomingMessage } from 'node:http'
 import type { Answer, Route, RouteParts } from '../route.ts'
 import { PREFIX } from './call.ts'
 import type { Operations } from './operations.ts'
@@ -12,15 +13,29 @@ export function webHdfsRoutes({ mesh }: RouteParts): Route[] {
     path,
     answer: async visit => {
       loading ??= import('./operations.ts').then(loaded => new loaded.Operations(mesh))
-      return await (await loading).answer(method, visit)
+      const operations = await loading
+      return forClient(visit.request, await operations.answer(method, visit))
     },
-    failure: error => exceptionOf(error, method),
+    failure: (error, request) => forClient(request, exceptionOf(error, method)),
     refusal,
   })
   return (['GET', 'PUT', 'POST', 'DELETE'] as const).flatMap(method => [
     route(method, PREFIX),
     route(method, `${PREFIX}/*`),
   ])
+}
+
+/**
+ * The Hadoop 3.5.0 in PySpark lacks the class with which it checks the type of an answer, and fails on every one that has a type.
+ * Hadoop's clients read an answer without one as JSON. Java programs that need the type ask for it.
+ */
+function forClient(
+  { headers: { accept = '', 'user-agent': agent = '' } }: IncomingMessage,
+  answer: Answer,
+): Answer {
+  const { 'content-type': type, ...headers } = answer.headers ?? {}
+  const isHadoop = agent.startsWith('Java/') && !accept.includes('json')
+  return isHadoop && String(type).includes('json') ? { ...answer, headers } : answer
 }
 
 function refusal(message: string, status: number): Answer {

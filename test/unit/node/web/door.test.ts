@@ -6,6 +6,7 @@ import { DOOR } from '../../../../src/web/config.ts'
 import { doorTicket, doorToken } from '../../../../src/web/door-token.ts'
 import { openDoor, type Door, type DoorOptions } from '../../../../src/web/door.ts'
 import { InProcessMesh } from '../../../support/in-process-mesh.ts'
+import { lower } from '../../../support/use-door.ts'
 import { waitFor } from '../../../support/wait-for.ts'
 
 const KEY = Buffer.alloc(32, 7)
@@ -52,7 +53,7 @@ async function ask(
   port = door.port,
 ): Promise<Said> {
   const { promise, resolve, reject } = Promise.withResolvers<Said>()
-  request({ host: '127.0.0.1', port, path, method, headers }, response => {
+  request({ host: '127.0.0.1', port, path, method, headers, agent: false }, response => {
     const chunks: Buffer[] = []
     response.on('data', (chunk: Buffer) => chunks.push(chunk))
     response.on('end', () =>
@@ -143,9 +144,29 @@ test('too large a header, what is no HTTP, and no path are refused at once', asy
   )
 })
 
-async function raw(text: string): Promise<string> {
-  const socket = connect(door.port, '127.0.0.1')
-  socket.end(text)
+test('a path that is not encoded, a read with a body, and too many requests in a row get their status', async () => {
+  expect(await ask('/100%', BEARER)).toMatchObject({ status: 400 })
+  expect(await ask('/healthz', { 'content-length': '1000000000' })).toMatchObject({ status: 413 })
+  const answers = await raw('GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n'.repeat(DOOR.requestsMax + 5))
+  expect(answers.match(/(?<=HTTP\/1.1 )\d+/g)!.join(' ')).toBe(`${'200 '.repeat(DOOR.requestsMax)}429`)
+})
+
+test('a header that does not come in time gets 408', async () => {
+  lower(DOOR, { headerMs: 100 })
+  await using hasty = await openAnother()
+  expect(await raw('GET /healthz HTTP/1.1\r\n', hasty.port)).toMatch(/^HTTP\/1.1 408 /)
+})
+
+test('when all places are taken, guests get 503 and health is still told', async () => {
+  lower(DOOR, { guestsMax: 0 })
+  await using full = await openAnother()
+  expect((await ask('/nowhere', BEARER, 'GET', full.port)).status).toBe(503)
+  expect((await ask('/healthz', {}, 'GET', full.port)).status).toBe(200)
+})
+
+async function raw(text: string, port = door.port): Promise<string> {
+  const socket = connect(port, '127.0.0.1')
+  socket.write(text)
   const chunks: Buffer[] = []
   for await (const chunk of socket) chunks.push(chunk as Buffer)
   return Buffer.concat(chunks).toString()

@@ -1,0 +1,15 @@
+import org.apache.hadoop.conf.Configuration;
+import org.apache.hadoop.fs.FsShell;
+import org.apache.hadoop.util.ToolRunner;
+
+/** Runs commands of `hadoop fs` in one JVM. Each argument is one, with tabs between its words. */
+public class Shell {
+  public static void main(String[] commands) throws Exception {
+    System.setErr(System.out);
+    Configuration configuration = new Configuration();
+    for (String command : commands) {
+      int code = ToolRunner.run(configuration, new FsShell(), command.split("\t"));
+      System.out.println("[exit " + code + "]");
+    }
+  }
+}

@@ -1,0 +1,39 @@
+import { afterAll, beforeAll, onTestFinished } from 'vitest'
+import { silentLogger } from '../../src/base/index.ts'
+import type { Mesh } from '../../src/node/index.ts'
+import { doorToken } from '../../src/web/door-token.ts'
+import { openDoor } from '../../src/web/door.ts'
+import { InProcessMesh } from './in-process-mesh.ts'
+import { WebHdfsClient } from './webhdfs-client.ts'
+
+/** One peer with its door in this process, for all tests of a file. */
+export function useDoor(onOpen: (mesh: Mesh, client: WebHdfsClient) => void): void {
+  const stack = new AsyncDisposableStack()
+  beforeAll(async () => {
+    const peer = stack.use(await InProcessMesh.start(1)).peers[0]!
+    const { mesh, meshId } = peer
+    const { signal } = new AbortController()
+    const door = stack.use(
+      await openDoor({
+        mesh,
+        meshId,
+        meshKey: () => peer.meshKey(),
+        at: { port: 0 },
+        log: silentLogger,
+        signal,
+      }),
+    )
+    onOpen(mesh, new WebHdfsClient(door.url, doorToken(peer.meshKey())))
+  })
+  afterAll(() => stack.disposeAsync())
+}
+
+/** Changes limits until the test ends, so that it need not wait a minute or open a thousand connections. */
+export function lower<Limits extends object>(
+  limits: Limits,
+  values: Partial<Record<keyof Limits, number>>,
+): void {
+  const before = { ...limits }
+  Object.assign(limits, values)
+  onTestFinished(() => void Object.assign(limits, before))
+}

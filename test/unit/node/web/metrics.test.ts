@@ -1,0 +1,112 @@
+import { spawnSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { text } from 'node:stream/consumers'
+import { expect, test } from 'vitest'
+import type { Mesh } from '../../../../src/node/index.ts'
+import { ownPath } from '../../../support/own-path.ts'
+import { useDoor } from '../../../support/use-door.ts'
+
+const ROOT = new URL('../../../../', import.meta.url)
+let mesh: Mesh
+let door: { url: string; token: string }
+
+useDoor((opened, client) => {
+  mesh = opened
+  door = client
+})
+
+async function scrape() {
+  return await (
+    await fetch(`${door.url}metrics`, { headers: { authorization: `Bearer ${door.token}` } })
+  ).text()
+}
+
+/** The value of each series, or what it has grown by. */
+async function values(before: Record<string, number> = {}) {
+  const samples = (await scrape()).matchAll(/^shoal_(\S+) (\S+)$/gm)
+  return Object.fromEntries(samples.map(([, name, value]) => [name!, Number(value) - (before[name!] ?? 0)]))
+}
+
+function namesIn(path: string) {
+  return readFileSync(new URL(path, ROOT), 'utf8')
+    .match(/\bshoal_[a-z_]+/g)!
+    .map(name => name.replace(/_bucket$/, ''))
+}
+
+function promtool(args: string[], input = '') {
+  const { status, stderr } = spawnSync('promtool', args, { input, cwd: ROOT, encoding: 'utf8' })
+  return { status, stderr }
+}
+
+test('metrics need the token, and tell the state of the mesh', async () => {
+  expect((await fetch(`${door.url}metrics`)).status).toBe(401)
+  expect(await values()).toMatchObject({ has_leader: 1, is_leader: 1, 'members{state="up"}': 1, workers: 1 })
+})
+
+test('operations on files are counted, with their bytes', async () => {
+  const before = await values()
+  const path = ownPath('counted')
+  await mesh.fs.put(path, '0123456789')
+  await text(mesh.fs.get(path, { start: 6 }))
+  await expect(text(mesh.fs.get(`${path}-not`))).rejects.toMatchObject({ code: 'NOT_FOUND' })
+  expect(await values(before)).toMatchObject({
+    'file_operations_total{operation="put",outcome="ok"}': 1,
+    'file_operations_total{operation="get",outcome="ok"}': 1,
+    'file_operations_total{operation="get",outcome="NOT_FOUND"}': 1,
+    'file_operation_duration_seconds_count{operation="get"}': 2,
+    'served_bytes_total{kind="file",direction="in"}': 10,
+    'served_bytes_total{kind="file",direction="out"}': 4,
+    'disk_used_bytes{use="blocks"}': 10,
+    files: 1,
+    partitions_last_copy: 1,
+  })
+})
+
+test('jobs, tasks and workers are counted by how they end', async () => {
+  const before = await values()
+  await mesh
+    .parallelize([1, 2, 3, 4], 2)
+    .map(n => [n % 2, n] as const)
+    .reduceByKey((a, b) => a + b, 3)
+    .collect()
+  await expect
+    .poll(() => values(before), { timeout: 30_000 })
+    .toMatchObject({ 'jobs_total{outcome="done"}': 1, 'tasks_total{outcome="done"}': 5 })
+  await expect(
+    mesh
+      .parallelize([1], 1)
+      .map(() => {
+        for (;;);
+      })
+      .count({ taskTimeoutMs: 10 }),
+  ).rejects.toThrow(/partition/)
+  const grown = await values(before)
+  for (const name of [
+    'jobs_total{outcome="failed"}',
+    'tasks_total{outcome="failed"}',
+    'worker_restarts_total',
+    'shuffle_written_bytes_total',
+    'task_rows_total{direction="in"}',
+    'task_seconds_total',
+  ])
+    expect(grown[name], name).toBeGreaterThan(0)
+})
+
+test('the docs name every series and no other; alerts and dashboard use only those', async () => {
+  const served = new Set((await scrape()).match(/(?<=^# HELP )\w+/gm))
+  expect(new Set(namesIn('docs/metrics.md'))).toEqual(served)
+  const used = ['alerts.yml', 'dashboard.json'].flatMap(name => namesIn(`examples/monitoring/${name}`))
+  expect(used.filter(name => !served.has(name))).toEqual([])
+})
+
+test.runIf(promtool(['--version']).status === 0)(
+  'promtool has nothing to say of metrics and examples',
+  async () => {
+    const content = { status: 0, stderr: '' }
+    expect(promtool(['check', 'metrics'], await scrape())).toEqual(content)
+    expect(promtool(['check', 'config', '--syntax-only', 'examples/monitoring/prometheus.yml'])).toEqual(
+      content,
+    )
+    expect(promtool(['check', 'rules', 'examples/monitoring/alerts.yml'])).toEqual(content)
+  },
+)

@@ -1,0 +1,306 @@
+import { once } from 'node:events'
+import { request } from 'node:http'
+import { connect } from 'node:net'
+import { buffer, text } from 'node:stream/consumers'
+import { beforeEach, expect, test, vi } from 'vitest'
+import { ShoalError } from '../../../../src/base/index.ts'
+import type { Mesh } from '../../../../src/node/index.ts'
+import { DOOR, WEBHDFS } from '../../../../src/web/config.ts'
+import { hadoopTokenFile } from '../../../../src/web/hadoop-token.ts'
+import { ownPath } from '../../../support/own-path.ts'
+import { lower, useDoor } from '../../../support/use-door.ts'
+import { waitFor } from '../../../support/wait-for.ts'
+import { WebHdfsClient } from '../../../support/webhdfs-client.ts'
+
+const MIB = 2 ** 20
+const LARGE = Buffer.alloc(2.5 * MIB, 'a line of a file\n')
+const [YES, NO] = [{ boolean: true }, { boolean: false }]
+let fs: Mesh['fs']
+let hdfs: WebHdfsClient
+/** Each test has a directory with a file `f` of ten digits. */
+let dir: string
+let file: string
+
+useDoor((mesh, client) => {
+  fs = mesh.fs
+  hdfs = client
+})
+
+beforeEach(async () => {
+  dir = ownPath('web')
+  file = `${dir}/f`
+  await fs.put(file, '0123456789', { parents: true })
+})
+
+async function names(path = dir) {
+  return (await fs.ls(path)).map(({ name }) => name)
+}
+
+async function read(query: string, headers: Record<string, string> = {}) {
+  const answer = await hdfs.ask('GET', file, query, { headers })
+  return `${answer.status} ${await answer.text()}`
+}
+
+function dial() {
+  return connect(Number(new URL(hdfs.url).port), '127.0.0.1')
+}
+
+/** Sends a request as it is written, and reads until the door closes the connection. */
+async function raw(method: string, path: string, query: string, rest = '\r\n') {
+  const socket = dial()
+  socket.write(`${method} /webhdfs/v1${path}?op=${query} HTTP/1.1\r\nHost: localhost:81\r\n${rest}`)
+  return await text(socket)
+}
+
+test('a file is made in two steps, with the attributes that were asked for', async () => {
+  const path = `${dir}/new/large`
+  const first = await hdfs.ask(
+    'PUT',
+    path,
+    `create&permission=600&replication=2&blockSize=${MIB}&user.name=ann&unknown=1`,
+    { redirect: 'manual' },
+  )
+  expect([first.status, await first.text(), await names()]).toEqual([307, '', ['f']])
+  const second = await fetch(first.headers.get('location')!, { method: 'PUT', body: LARGE })
+  expect([second.status, second.headers.get('location')]).toEqual([
+    201,
+    `webhdfs://${new URL(hdfs.url).host}${path}`,
+  ])
+  expect((await buffer(fs.get(path))).equals(LARGE)).toBe(true)
+  expect(await hdfs.json('GET', `${path}/`, 'GETFILESTATUS')).toMatchObject({
+    FileStatus: {
+      type: 'FILE',
+      length: LARGE.length,
+      owner: 'ann',
+      permission: '600',
+      replication: 2,
+      blockSize: MIB,
+      pathSuffix: '',
+    },
+  })
+  const offset = Math.ceil(MIB / 17) * 17
+  expect(await hdfs.json('GET', path, `GETFILEBLOCKLOCATIONS&offset=${offset}&length=1`)).toMatchObject({
+    BlockLocations: { BlockLocation: [{ offset, length: offset, hosts: ['p1'] }] },
+  })
+  expect(await hdfs.json('GET', path, 'GET_BLOCK_LOCATIONS&length=1')).toMatchObject({
+    LocatedBlocks: {
+      fileLength: LARGE.length,
+      locatedBlocks: [{ startOffset: 0, locations: [{ hostName: 'p1' }] }],
+    },
+  })
+})
+
+test('a client that asks first is sent on before its body, to the address that it used', async () => {
+  const headers = { expect: '100-continue', host: 'localhost:81', 'x-forwarded-proto': 'https' }
+  const onContinue = vi.fn<() => void>()
+  const first = request(hdfs.address(`${dir}/g`, 'CREATE'), { method: 'PUT', headers }).on(
+    'continue',
+    onContinue,
+  )
+  expect(await once(first, 'response')).toMatchObject([
+    {
+      statusCode: 307,
+      headers: {
+        location: `https://localhost:81/webhdfs/v1${dir}/g?op=CREATE&data=true&delegation=${hdfs.token}`,
+      },
+    },
+  ])
+  expect(onContinue).not.toHaveBeenCalled()
+  first.destroy()
+})
+
+test('the address of CREATE becomes one for many appends, as fsspec makes it', async () => {
+  const path = `${dir}/CREATE`
+  const { Location } = (await hdfs.json('PUT', path, 'CREATE&noredirect=true')) as { Location: string }
+  await fetch(Location, { method: 'PUT' })
+  for (const body of ['one', '', 'two'])
+    expect((await fetch(Location.replaceAll('CREATE', 'APPEND'), { method: 'POST', body })).status).toBe(200)
+  expect(await text(fs.get(path))).toBe('onetwo')
+})
+
+test('parts of a file are read by parameters and by ranges', async () => {
+  expect(await read('OPEN&offset=2&length=3')).toBe('200 234')
+  expect(await read('OPEN&offset=8&length=9223372036854775807')).toBe('200 89')
+  expect(await read('OPEN&offset=10')).toBe('200 ')
+  expect(await read('OPEN&offset=2', { range: 'bytes=1-2' })).toBe('206 34')
+  expect(await read('OPEN', { range: 'bytes=-3' })).toBe('206 789')
+  expect(await read('OPEN', { range: 'bytes=10-' })).toBe('416 ')
+  const rest = { range: 'bytes=8-', 'if-range': (await hdfs.ask('HEAD', file, 'OPEN')).headers.get('etag')! }
+  expect(await read('OPEN', rest)).toBe('206 89')
+  await hdfs.ask('PUT', file, 'CREATE&overwrite=TRUE', { body: 'abcdefghij' })
+  expect(await read('OPEN', rest)).toBe('200 abcdefghij')
+})
+
+test('a read goes on when the mesh has given up on a reader that paused', async () => {
+  using _ = vi.spyOn(fs, 'get').mockImplementationOnce(async function* () {
+    yield Buffer.from('012')
+    throw new ShoalError('TIMEOUT', { what: 'a body', timeoutMs: 60_000 })
+  })
+  expect(await read('OPEN')).toBe('200 0123456789')
+})
+
+test.each(['a b+c', '100%25', 'ü€😀', 'k=v;w?x#y', 'a\\b', '"\r\nx: y', '*'])(
+  'the name %j stays as it is',
+  async name => {
+    await hdfs.ask('PUT', `${dir}/in/${name}`, 'CREATE', { body: name })
+    expect(await names(`${dir}/in`)).toEqual([name])
+    expect(await (await hdfs.ask('GET', `${dir}/in/${name}`, 'OPEN')).text()).toBe(name)
+  },
+)
+
+test('Hadoop’s client comes in with its form of the token, and with letters that it does not encode', async () => {
+  const delegation = (token: string) => {
+    const bytes = hadoopTokenFile(token, [{ name: 'h:1', isSecure: false }])
+    return `delegation=${bytes.subarray(bytes.indexOf('h:1') + 3, -1).toString('base64url')}`
+  }
+  const rest = 'User-Agent: Java/17\r\nContent-Length: 0\r\n\r\n'
+  expect(await raw('PUT', `${dir}/ä`, `MKDIRS&${delegation('0'.repeat(32))}`, rest)).toMatch(/^HTTP\/1.1 401/)
+  const answer = await raw('PUT', `${dir}/ü€`, `MKDIRS&${delegation(hdfs.token)}`, rest)
+  expect(answer).toMatch(/^HTTP\/1.1 200/)
+  expect(answer).not.toContain('content-type:')
+  expect(
+    await raw('PUT', `${dir}/ö`, `CREATE&data=true&token=${hdfs.token}`, 'Content-Length: 5\r\n\r\n'),
+  ).toMatch(/^HTTP\/1.1 400/)
+  expect(await names()).toEqual(['f', 'ü€'])
+})
+
+test('a directory is listed whole or in batches, and a file as itself', async () => {
+  lower(WEBHDFS, { listedMax: 50 })
+  const made = Array.from({ length: 99 }, (_, at) => `d${100 + at}`)
+  for (const answer of await Promise.all(made.map(name => hdfs.json('PUT', `${dir}/${name}`, 'MKDIRS'))))
+    expect(answer).toEqual(YES)
+  const listing = (all: string[]) => ({
+    FileStatuses: { FileStatus: all.map(pathSuffix => ({ pathSuffix })) },
+  })
+  expect(await hdfs.json('GET', dir, 'LISTSTATUS')).toMatchObject(listing([...made, 'f']))
+  expect(await hdfs.json('GET', file, 'LISTSTATUS')).toMatchObject(listing(['']))
+  expect(await hdfs.json('GET', dir, 'LISTSTATUS_BATCH')).toMatchObject({
+    DirectoryListing: { partialListing: listing(made.slice(0, 50)), remainingEntries: 1 },
+  })
+  expect(await hdfs.json('GET', dir, 'LISTSTATUS_BATCH&startAfter=d149')).toMatchObject({
+    DirectoryListing: { partialListing: listing([...made.slice(50), 'f']), remainingEntries: 0 },
+  })
+  for (const root of ['', '/'])
+    expect(await hdfs.json('GET', root, 'GETFILESTATUS')).toMatchObject({
+      FileStatus: { type: 'DIRECTORY', length: 0 },
+    })
+})
+
+test('renames and removals answer true and false as HDFS does', async () => {
+  await fs.put(`${dir}/d/g`, 'g', { parents: true })
+  const rename = (from: string, to: string) =>
+    hdfs.json('PUT', `${dir}/${from}`, `RENAME&destination=${dir}/${to}`)
+  for (const [from, to] of [
+    ['none', 'x'],
+    ['f', 'd/g'],
+    ['f', 'none/x'],
+    ['d', 'd/x'],
+  ] as const)
+    expect(await rename(from, to)).toEqual(NO)
+  expect(await rename('f', 'd')).toEqual(YES)
+  expect(await names(`${dir}/d`)).toEqual(['f', 'g'])
+  const exactly = `RENAME&destination=${dir}/d/g&renameoptions=`
+  expect(await hdfs.failure('PUT', `${dir}/d/f`, `${exactly}NONE`)).toMatch(/^403 FileAlreadyExists/)
+  await hdfs.ask('PUT', `${dir}/d/f`, `${exactly}OVERWRITE`)
+  expect(await hdfs.json('DELETE', dir, 'DELETE&recursive=true')).toEqual(YES)
+  for (const path of [dir, '/']) expect(await hdfs.json('DELETE', path, 'DELETE&recursive=true')).toEqual(NO)
+  await fs.undelete(dir)
+  expect(await text(fs.get(`${dir}/d/g`))).toBe('0123456789')
+})
+
+test('attributes, quotas and snapshots are those of the mesh', async () => {
+  for (const query of [
+    'SETPERMISSION&permission=1750',
+    'SETOWNER&group=staff',
+    'SETTIMES&modificationtime=1000',
+    'SETTIMES&modificationtime=-1&accesstime=5',
+  ]) {
+    const answer = await hdfs.ask('PUT', file, query)
+    expect([answer.status, answer.headers.get('content-length')]).toEqual([200, '0'])
+  }
+  expect(await hdfs.json('PUT', file, 'SETREPLICATION&replication=2')).toEqual(YES)
+  expect(await hdfs.json('PUT', dir, 'SETREPLICATION&replication=2')).toEqual(NO)
+  expect(await fs.stat(file)).toMatchObject({
+    mode: 0o1750,
+    group: 'staff',
+    modifiedMs: 1000,
+    replication: 2,
+  })
+  await hdfs.ask('PUT', dir, 'SETQUOTA&namespacequota=2&storagespacequota=9223372036854775807')
+  expect(await hdfs.json('GET', dir, 'GETQUOTAUSAGE')).toMatchObject({
+    QuotaUsage: { fileAndDirectoryCount: 2, quota: 2, spaceQuota: -1, spaceConsumed: 20 },
+  })
+  expect(await hdfs.failure('PUT', `${dir}/g`, 'CREATE&data=true', { body: LARGE })).toMatch(/^403 NSQuota/)
+  expect(await hdfs.json('PUT', dir, 'CREATESNAPSHOT&snapshotname=a')).toEqual({ Path: `${dir}/.snapshot/a` })
+  await hdfs.ask('PUT', dir, 'RENAMESNAPSHOT&oldsnapshotname=a&snapshotname=b')
+  expect(await hdfs.json('GET', `${dir}/.snapshot/b`, 'GETCONTENTSUMMARY')).toMatchObject({
+    ContentSummary: { directoryCount: 1, fileCount: 1, length: 10 },
+  })
+  await hdfs.ask('DELETE', dir, 'DELETESNAPSHOT&snapshotname=b')
+  expect(await fs.snapshots(dir)).toEqual([])
+  expect(await hdfs.json('GET', dir, 'GETTRASHROOT&user.name=ann')).toEqual({ Path: '/user/ann/.Trash' })
+  expect(await read('CHECKACCESS&fsaction=rwx')).toBe('200 ')
+})
+
+test.each([
+  ['GET', '/none', 'OPEN', /^404 FileNotFound.* does not exist/],
+  ['GET', '/f/below', 'GETFILESTATUS', /^404 FileNotFound.* does not exist/],
+  ['POST', '/none', 'APPEND', /^404 FileNotFound/],
+  ['GET', '', 'OPEN', /^404 .* not a file/],
+  ['GET', '/f', 'OPEN&offset=11', /^403 EOF/],
+  ['GET', '/f', 'OPEN&offset=1e3', /^400 IllegalArgument.*"offset"/],
+  ['PUT', '/f', 'CREATE', /^403 FileAlreadyExists/],
+  ['PUT', '/f', 'CREATE&overwrite=yes', /^400 IllegalArgument.*"overwrite"/],
+  ['PUT', '/g', 'CREATE&data=true&permission=999', /^400 IllegalArgument.*"permission"/],
+  ['PUT', '/f/below', 'MKDIRS', /^403 ParentNotDirectory/],
+  ['PUT', '/f', 'RENAME&destination=g', /^400 IllegalArgument.*absolute/],
+  ['DELETE', '', 'DELETE', /^403 PathIsNotEmptyDirectory/],
+  ['GET', '/f', 'DELETE', /^400 .*needs the method DELETE/],
+  ['POST', '/f', 'TRUNCATE&newlength=1', /^400 UnsupportedOperation/],
+  ['GET', '/f', 'constructor', /^400 .*no operation/],
+  ['GET', '/f', '', /^400 .*"op": it is missing/],
+])('%s %s %s is refused', async (method, path, query, expected) => {
+  expect(await hdfs.failure(method, dir + path, query)).toMatch(expected)
+  expect(await names()).toEqual(['f'])
+})
+
+test('a wrong token is refused in the form of WebHDFS', async () => {
+  expect(await new WebHdfsClient(hdfs.url, 'wrong').failure('GET', file, 'OPEN')).toMatch(
+    /^401 SecurityException.*shoal token/,
+  )
+})
+
+test('an upload that breaks off, is malformed or stands still leaves the old file', async () => {
+  const { body } = hdfs.upload(file, '&overwrite=true')
+  body.write(LARGE)
+  await waitFor('the write to begin', async () => (await fs.openWrites(dir)).length === 1)
+  body.destroy()
+  const query = `CREATE&data=true&overwrite=true&token=${hdfs.token}`
+  expect(await raw('PUT', file, query, 'Transfer-Encoding: chunked\r\n\r\n1\r\na\r\nnonsense\r\n')).toMatch(
+    /^HTTP\/1.1 400/,
+  )
+  lower(DOOR, { bodyIdleMs: 50 })
+  expect(await raw('PUT', file, query, 'Content-Length: 5\r\n\r\nab')).toMatch(/^HTTP\/1.1 408/)
+  await waitFor('the writes to be called off', async () => (await fs.openWrites(dir)).length === 0)
+  expect(await text(fs.get(file))).toBe('0123456789')
+})
+
+test('a client that sends all before it reads hears why its upload was refused', async () => {
+  const socket = dial().pause()
+  socket.write(
+    `PUT /webhdfs/v1${file}?op=CREATE&data=true&token=${hdfs.token} HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${32 * MIB}\r\n\r\n`,
+  )
+  await once(socket.end(Buffer.alloc(32 * MIB)), 'finish')
+  expect(await text(socket)).toContain('FileAlreadyExistsException')
+})
+
+test('transfers beyond the limit are told to come again', async () => {
+  lower(WEBHDFS, { transfersMax: 1 })
+  const { body, status } = hdfs.upload(`${dir}/g`)
+  body.write('g')
+  await waitFor('the write to begin', async () => (await fs.openWrites(dir)).length === 1)
+  expect(await hdfs.failure('GET', file, 'OPEN')).toMatch(/^403 Retriable/)
+  body.end()
+  expect(await status).toBe(201)
+  expect(await read('OPEN')).toBe('200 0123456789')
+})
