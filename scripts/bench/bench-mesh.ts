@@ -48,6 +48,7 @@ export class BenchMesh implements AsyncDisposable {
     workers: number
     memory?: string
     tasks?: TaskPlace
+    http?: boolean
   }): Promise<BenchMesh> {
     const directory = mkdtempSync(join(tmpdir(), 'shoal-bench-'))
     running.add(directory)
@@ -56,6 +57,7 @@ export class BenchMesh implements AsyncDisposable {
       const up = ['up', '--peers', String(count), '--workers', String(workers), '--dir', directory, '--json']
       if (tasks !== undefined) up.push('--tasks', tasks)
       if (memory !== undefined) up.push('--memory', memory)
+      if (options.http === false) up.push('--no-http')
       const formedMs = await timeMs(() => shoal(up))
       const local = new MeshDirectory(join(directory, MESH_DIRECTORY))
       const peers = await local.peers()

@@ -10,6 +10,7 @@ import { byteCount, numberFrom, wholeNumber } from '../../src/cli/settings.ts'
 import { stopAll } from './bench-mesh.ts'
 import { numericChain, wordCount } from './compute.ts'
 import { cost } from './cost.ts'
+import { door, webHdfs } from './doors.ts'
 import { failover } from './failover.ts'
 import { Figures } from './figures.ts'
 import { files } from './files.ts'
@@ -46,6 +47,8 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   iterations,
   'page-rank': pageRank,
   files,
+  door,
+  webhdfs: webHdfs,
   failover,
   membership,
   memory,
