@@ -16,6 +16,7 @@ export * from './plan/plan.ts'
 export { RDD } from './dataset/rdd.ts'
 export { Table } from './dataset/table.ts'
 export type { SqlOptions } from './dataset/table-registry.ts'
+export { duckdbVersion } from './duckdb/library.ts'
 export type { Column } from './plan/fragment.ts'
 export type { Accumulator, AccumulatorParam } from './shared/accumulator.ts'
 export {

@@ -10,19 +10,22 @@ import type { Column, QuerySettings } from '../plan/fragment.ts'
 import type { Library } from './library.ts'
 import { boundValue } from './parameters.ts'
 import { DuckError } from './sql-errors.ts'
-import { identifier, literal } from './sql-text.ts'
+import { identifier, literal, literalList } from './sql-text.ts'
 
 /** Opening an instance costs more than a small query, so some wait for the next one. */
 const IDLE_MAX = 2
 /** An interrupt is lost when it comes before the statement has begun, so it is repeated. */
 const INTERRUPT_EVERY_MS = 20
 /** What Shoal sets for each use. All other settings are locked. */
-const OPEN_SETTINGS = `['threads', 'memory_limit', 'max_temp_directory_size', 'TimeZone', 'disabled_optimizers']`
+const OPEN_SETTINGS = ['threads', 'memory_limit', 'max_temp_directory_size', 'TimeZone'] as const
+/** The folder in its directory for what it has no memory for. */
+const SPILL = 'spill'
 
 interface Instance {
   duckdb: DuckDBInstance
   /** The only one that it may read and write. It exists while the instance is in use. */
   directory: string
+  settings: Map<string, string>
 }
 
 /** By the prefix of their directories. */
@@ -69,9 +72,18 @@ export class Database implements AsyncDisposable {
     return new Database(library, instance, await instance.duckdb.connect(), prefix, signal)
   }
 
+  /** Most uses of an instance want what the one before had, and each statement costs a millisecond. */
+  async set(name: (typeof OPEN_SETTINGS)[number], value: string): Promise<void> {
+    const { settings } = this.#instance
+    if (settings.get(name) === value) return
+    settings.delete(name)
+    await this.run(`SET GLOBAL ${name} = ${literal(value)}`)
+    settings.set(name, value)
+  }
+
   /** Sets the time zone, and binds the values of the parameters. */
   async adopt({ timeZone, values }: QuerySettings): Promise<void> {
-    await this.run(`SET TimeZone = ${literal(timeZone)}`)
+    await this.set('TimeZone', timeZone)
     for (const [name, given] of decodeRows<[string, unknown]>(values)) {
       const { value, type } = boundValue(this.library, name, given)
       await this.#inTurn(() => this.#connection.run(`SET VARIABLE ${identifier(name)} = $1`, [value], [type]))
@@ -172,8 +184,6 @@ export class Database implements AsyncDisposable {
   }
 }
 
-const SPILL = 'spill'
-
 async function lockedInstance({ DuckDBInstance }: Library, directory: string): Promise<Instance> {
   const duckdb = await DuckDBInstance.create(':memory:', {
     threads: '1',
@@ -185,8 +195,8 @@ async function lockedInstance({ DuckDBInstance }: Library, directory: string): P
   await connection.run(
     `SET enable_external_file_cache = false; SET allowed_directories = [${literal(directory)}]; ` +
       `SET GLOBAL partitioned_write_max_open_files = 512; SET GLOBAL Calendar = 'gregorian'; ` +
-      `SET enable_external_access = false; SET allowed_configs = ${OPEN_SETTINGS}; SET lock_configuration = true`,
+      `SET enable_external_access = false; SET allowed_configs = ${literalList(OPEN_SETTINGS)}; SET lock_configuration = true`,
   )
   connection.closeSync()
-  return { duckdb, directory }
+  return { duckdb, directory, settings: new Map() }
 }

@@ -25,16 +25,17 @@ export class InputViews {
     this.#signal = signal
   }
 
-  async create(): Promise<void> {
-    const statements: string[] = []
+  /** The query with its inputs before it. Views of the catalog would be bound twice. */
+  async around(query: string): Promise<string> {
+    const views: string[] = []
     for (const { name, columns, source, where } of this.#inputs) {
       const selects =
         source.kind === 'files' ? await this.#stored(source, columns) : await this.#exchanged(source, columns)
       const rows = selects.join(' UNION ALL ') || noRows(columns)
       const sql = where === undefined ? rows : `FROM (${rows}) WHERE ${ofPart(where, this.#host.partition)}`
-      statements.push(`CREATE TEMP VIEW ${identifier(name)} AS ${sql}`)
+      views.push(`${identifier(name)} AS NOT MATERIALIZED (${sql})`)
     }
-    if (statements.length > 0) await this.#database.run(statements.join(';'))
+    return views.length === 0 ? query : `WITH ${views.join(', ')} FROM (${query})`
   }
 
   async #exchanged({ parent, buckets }: Source<'exchange'>, columns: readonly Column[]): Promise<string[]> {

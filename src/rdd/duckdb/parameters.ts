@@ -8,7 +8,10 @@ import { sqlInvalid } from './sql-errors.ts'
 export type SqlValue = null | boolean | number | bigint | string | Date | Uint8Array | readonly SqlValue[]
 
 /** A value is bound to a variable of the connection once, so any piece of the query can name it. */
-export function parameterText(name: string): string {
+export function parameterText(name: string, value: unknown): string {
+  // These two take their type from where they stand, which a variable cannot.
+  if (value === null) return 'NULL'
+  if (Array.isArray(value) && value.length === 0) return 'list_value()'
   return `getvariable(${literal(name)})`
 }
 

@@ -33,10 +33,10 @@ export async function* runFragment(
   try {
     const spareBytes = freeBytesOf(statfsSync(database.directory())) - host.native.diskReserveBytes
     checkRoom(fragment, host, spareBytes)
-    await database.run(`SET max_temp_directory_size = '${Math.max(0, spareBytes)}B'`)
+    // Rounded, it seldom changes from task to task.
+    await database.set('max_temp_directory_size', `${Number(Math.max(0, spareBytes).toPrecision(2))}B`)
     await database.adopt(settings)
-    await views.create()
-    yield* withinMemory(database, fragment, host)
+    yield* withinMemory(database, { ...fragment, sql: await views.around(fragment.sql) }, host)
   } catch (error) {
     if (
       error instanceof Error &&
@@ -77,7 +77,8 @@ async function* withinMemory(
   let threads = mayShare ? Math.max(1, Math.min(workers, Math.floor(bytes / THREAD_BYTES))) : 1
   for (let hasGiven = false; ;) {
     try {
-      await database.run(`SET threads = ${threads}; SET memory_limit = '${bytes}B'`)
+      await database.set('threads', String(threads))
+      await database.set('memory_limit', `${bytes}B`)
       for await (const elements of outputOf(database, fragment, host)) {
         hasGiven = true
         yield elements

@@ -25,8 +25,7 @@ import { unlessUnproven } from './syntax/unproven.ts'
 /** A query as it was given, and the context that can run it. */
 export interface QuerySpec {
   text: string
-  /** Names of the parameters that have values. */
-  parameters: readonly string[]
+  parameters: ReadonlyMap<string, unknown>
   settings: QuerySettings
   tuning: SqlTuning
   tables: NamedTables

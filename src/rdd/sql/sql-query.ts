@@ -56,7 +56,7 @@ export class SqlQuery implements TableSource {
     this.#spec = {
       ...context,
       text,
-      parameters: entries.map(([name]) => name),
+      parameters: new Map(entries),
       settings,
       tuning,
       tables: new NamedTables(names),

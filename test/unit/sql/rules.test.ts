@@ -98,7 +98,7 @@ test.each([
   [
     'ON does',
     `select count(town) from sales s left join shops o on s.shop = o.shop and town > 'town 0'`,
-    /of shops, filtered/,
+    /of o, filtered/,
   ],
   [
     'a small side sifts a large one',

@@ -59,7 +59,7 @@ export async function sniffDialect(
 ): Promise<Dialect> {
   const { passed } = options
   const given = passedOn(options, ['auto_detect'])
-  const sniffing = `sniff_csv(${[literal(sample), 'sample_size = -1', ...given].join(', ')})`
+  const sniffing = `sniff_csv(${[literal(sample), 'sample_size = -1', 'force_match = false', ...given].join(', ')})`
   const sql = `SELECT Delimiter, Quote, "Escape", "Comment", SkipRows, HasHeader, "Columns", DateFormat, TimestampFormat FROM ${sniffing}`
   const lines = head.split('\n')
   const usual = /[,;\t|]/.exec(lines[0]!.replaceAll(/"[^"]*"/g, ''))?.[0]

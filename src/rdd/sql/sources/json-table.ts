@@ -18,10 +18,6 @@ export async function jsonTable(look: FileLook): Promise<Findings> {
   const forms = await ofEachFile(look, async file => formOf(await headOf(file, 'json', options.encoding)))
   const filled = [...files.keys()].filter(index => forms[index] !== 'empty')
   if (filled.length === 0) throw badContent(files[0]!.path, 'it is empty, so it has no columns')
-  // DuckDB does not tell which other forms of dates it has guessed, so tasks could not read them.
-  const isoDates = ['dateformat', 'timestampformat']
-    .filter(name => !options.passed.has(name))
-    .map(name => `${name} = 'iso'`)
   const isNamed = options.passed.has('columns')
   const sampled = isNamed
     ? filled.slice(0, 1)
@@ -34,23 +30,11 @@ export async function jsonTable(look: FileLook): Promise<Findings> {
     samples.push(await sampleOf([files[index]!], look, { format: 'json', headBytes: 0, rows }))
   }
   const paths = samples.map(({ path }) => path)
-  const detecting = [
-    ...passedOn(options),
-    ...(isNamed ? [] : [...isoDates, 'sample_size = -1', 'maximum_sample_files = -1']),
-  ]
-  const describe = (some: string[]): Promise<Column[]> =>
-    database.describe(`FROM ${reader('json', some, detecting)}`)
-  const columns = await describe(paths).catch(async (error: unknown) => {
+  const { columns, common } = await detect(paths, look).catch(async (error: unknown) => {
     for (const [at, path] of paths.entries())
-      await ofSample(files[sampled[at]!]!.path, path, describe([path]))
+      await ofSample(files[sampled[at]!]!.path, path, detect([path], look))
     throw error
   })
-  // DuckDB calls the one column so where values are no objects, or have too many different keys.
-  const hasRecords = columns.length > 1 || columns[0]!.name !== 'json'
-  const common = [
-    ...passedOn(options, ['columns', 'auto_detect', 'records']),
-    `records = ${options.passed.get('records') ?? literal(String(hasRecords))}`,
-  ]
   const isSure =
     isNamed || (sampled.length === filled.length && samples.every(({ isComplete }) => isComplete))
   const guessedWhole = isSure
@@ -80,6 +64,41 @@ export async function jsonTable(look: FileLook): Promise<Findings> {
           !isWideEncoding(options.encoding),
       )
     }),
+  }
+}
+
+/**
+ * The columns of the samples, and the options that read them. DuckDB does not tell in which form it has found dates, so tasks
+ * can read only those of ISO 8601. Where that gives other values, they stay text.
+ */
+async function detect(
+  paths: string[],
+  { database, options }: FileLook,
+): Promise<{ columns: Column[]; common: string[] }> {
+  const { passed } = options
+  const detecting = [
+    ...passedOn(options),
+    ...(passed.has('columns') ? [] : ['sample_size = -1', 'maximum_sample_files = -1']),
+  ]
+  const guessed = ['dateformat', 'timestampformat'].filter(
+    name => !passed.has(name) && !passed.has('columns'),
+  )
+  const digest = (given: string[]): string =>
+    `(SELECT sum(hash(__row)) FROM ${reader('json', paths, given)} AS __row)`
+  for (;;) {
+    const columns = await database.describe(`FROM ${reader('json', paths, detecting)}`)
+    // DuckDB calls the one column so where values are no objects, or have too many different keys.
+    const hasRecords = columns.length > 1 || columns[0]!.name !== 'json'
+    const common = [
+      ...passedOn(options, ['columns', 'auto_detect', 'records']),
+      `records = ${passed.get('records') ?? literal(String(hasRecords))}`,
+    ]
+    const next = guessed.shift()
+    if (next === undefined || !columns.some(({ type }) => /DATE|TIMESTAMP/.test(type)))
+      return { columns, common }
+    const same = `SELECT 1 WHERE ${digest(detecting)} = ${digest([...common, columnsOption(columns, [])])}`
+    if ((await database.rows(same).catch(() => [])).length > 0) return { columns, common }
+    detecting.push(`${next} = 'iso'`)
   }
 }
 

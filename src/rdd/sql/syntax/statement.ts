@@ -48,10 +48,10 @@ const INSTEAD = new Map([
   ['load', 'extensions are never loaded'],
 ])
 
-/** @param values Names of the parameters that have a value. @throws SQL_INVALID, SQL_REFUSED */
+/** @param values Of the parameters, by name. @throws SQL_INVALID, SQL_REFUSED */
 export async function readStatement(
   text: string,
-  values: readonly string[],
+  values: ReadonlyMap<string, unknown>,
   binder: Binder,
 ): Promise<Statement> {
   if (text.length > QUERY_CHARS_MAX)
@@ -80,17 +80,17 @@ export async function readStatement(
   return { sql, tree, readers }
 }
 
-function withVariables(text: string, tokens: readonly Token[], values: readonly string[]): string {
-  const unused = new Set(values)
+function withVariables(text: string, tokens: readonly Token[], values: ReadonlyMap<string, unknown>): string {
+  const unused = new Set(values.keys())
   let sql = ''
   let at = 0
   let counted = 0
   for (const { value, start, end } of tokens.filter(({ kind }) => kind === 'parameter')) {
     const name = folded(value.slice(1)) || String(counted + 1)
     counted = Math.max(counted, Number(name) || 0)
-    if (!values.includes(name)) throw sqlInvalid(`the parameter $${name} has no value: pass it in { values }`)
+    if (!values.has(name)) throw sqlInvalid(`the parameter $${name} has no value: pass it in { values }`)
     unused.delete(name)
-    sql += `${text.slice(at, start)} ${parameterText(name)}`
+    sql += `${text.slice(at, start)} ${parameterText(name, values.get(name))}`
     at = end
   }
   const [left] = unused
