@@ -18,7 +18,11 @@ export function peerWorries({ status, peers }: MeshReport): Worry[] {
     else if (status.members.some(member => member.peerId === peerId && member.liveness === 'alive'))
       found.push(warn(`${name} did not say how it is`))
   }
-  return [...found, ...mixedVersions(peers)]
+  return [
+    ...found,
+    ...mixedVersions(peers, 'version', 'an upgrade is not finished'),
+    ...mixedVersions(peers, 'duckdb', 'SQL runs only on the peers that have the DuckDB of its program'),
+  ]
 }
 
 /** Copies that their holders found damaged, or did not find. */
@@ -34,13 +38,15 @@ export function copyWorries(peers: MeshReport['peers']): Worry[] {
 }
 
 /** Peers are upgraded one by one, and somebody may have forgotten some. */
-function mixedVersions(peers: MeshReport['peers']): Worry[] {
+function mixedVersions(peers: MeshReport['peers'], key: 'version' | 'duckdb', meaning: string): Worry[] {
   const names = new Map<string, string[]>()
-  for (const { name, vitals } of peers)
-    if (vitals !== undefined) names.set(vitals.version, [...(names.get(vitals.version) ?? []), name])
+  for (const { name, vitals } of peers) {
+    const version = vitals?.[key] ?? 'none'
+    if (vitals !== undefined) names.set(version, [...(names.get(version) ?? []), name])
+  }
   if (names.size < 2) return []
   const each = [...names].map(([version, of]) => `${of.toSorted(byName).join(', ')} with ${version}`)
-  return [warn(`an upgrade is not finished: ${each.join('; ')}`)]
+  return [warn(`${meaning}: ${each.join('; ')}`)]
 }
 
 function ofPeer(name: string, { space, forgot, damagedLog, damagedLogs, store }: PeerVitals): Worry[] {

@@ -11,6 +11,8 @@ const peerVitals = z.object({
   version: z.string(),
   /** The newest version of messages and log entries that it knows. Peers of 0.1.0 do not say so: they know 1. */
   meshVersion: z.int().positive().optional(),
+  /** The version of its DuckDB; absent where none is installed. */
+  duckdb: z.string().max(64).optional(),
   pid: count,
   upMs: z.number(),
   /** Worker threads, and the tasks that were taken on for them. */

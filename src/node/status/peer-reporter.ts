@@ -1,4 +1,5 @@
 import { asPeerId } from '../../base/index.ts'
+import { duckdbVersion } from '../../rdd/client.ts'
 import { REPORT } from '../config.ts'
 import { MESH_VERSION } from '../log/mesh-version.machine.ts'
 import { CpuMeter, processorMs } from './cpu-meter.ts'
@@ -97,9 +98,11 @@ export class PeerReporter implements Disposable {
     const { damaged, damagedCount, scrub, ...store } = await this.#parts.blocks()
     // Only the first bad blocks are named. When there are many, their number says more.
     const corrupt = damaged.filter(({ state }) => state === 'corrupt').length
+    const duckdb = duckdbVersion()
     return {
       version,
       meshVersion: MESH_VERSION,
+      ...(duckdb !== undefined && { duckdb }),
       pid: process.pid,
       upMs: clock.nowMs() - startedMs,
       workers,
