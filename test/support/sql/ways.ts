@@ -1,6 +1,5 @@
 /** Thresholds that make the planner treat small tables as it treats large ones. */
 export const WAYS = {
-  whole: { wholeBytes: Infinity },
   'in place': { wholeBytes: 0, broadcastBytes: Infinity, parts: 3, ranges: false },
   'by key': { wholeBytes: 0, broadcastBytes: 0, mergeRows: 0, parts: 3, ranges: false },
   'by range': { wholeBytes: 0, broadcastBytes: 0, parts: 3, ranges: true },

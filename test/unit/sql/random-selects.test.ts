@@ -1,0 +1,70 @@
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { answerOf, difference, Judge, type Answer } from '../../../scripts/bench/tpch/judge.ts'
+import { createLocal, type LocalDatasets } from '../../../src/rdd/index.ts'
+import { nastyTables } from '../../support/sql/nasty-tables.ts'
+import { randomSelect } from '../../support/sql/random-select.ts'
+import { WAYS } from '../../support/sql/ways.ts'
+import { isFull, runs } from '../../support/thorough.ts'
+
+/** `SHOAL_SQL_SEEDS=100-999` plays other seeds, `SHOAL_SQL_SEEDS=7` one. Each is a query, and ten share their tables. */
+const [FIRST = 0, LAST = FIRST] = (process.env['SHOAL_SQL_SEEDS'] ?? `10-${runs(19, 59)}`)
+  .split('-')
+  .map(Number)
+const SEEDS = Array.from({ length: LAST - FIRST + 1 }, (_, at) => FIRST + at)
+const tables = { t: '/t', u: '/u', v: '/v' }
+
+describe.for([...Map.groupBy(SEEDS, seed => Math.floor(seed / 10))])(
+  'nasty tables %i',
+  ([tablesSeed, seeds]) => {
+    let judge: Judge
+    let local: LocalDatasets
+    beforeAll(async () => {
+      judge = await Judge.open()
+      local = createLocal({ files: await nastyTables(judge, tablesSeed) })
+    })
+    afterAll(() => judge[Symbol.dispose]())
+
+    test.for(seeds)(
+      'random SELECT %i has the answer of one DuckDB, however it is cut',
+      async (seed, { skip }) => {
+        const query = randomSelect(seed)
+        const wanted = (await agreedAnswer(judge, query)) ?? skip('DuckDB has no answer')
+        for (const way of ['in place', 'by key', ...(isFull ? (['by range'] as const) : [])] as const) {
+          const table = local.sql(query.sql, { tables, tuning: WAYS[way], asText: true })
+          const fault = await answerOf(table).then(given => difference(given, wanted, query), String)
+          expect(fault, `${way}: ${query.sql}`).toBeUndefined()
+        }
+      },
+    )
+  },
+)
+
+/** Undefined when DuckDB refuses the query, or answers otherwise without its optimizer. */
+async function agreedAnswer(
+  judge: Judge,
+  query: ReturnType<typeof randomSelect>,
+): Promise<Answer | undefined> {
+  try {
+    await judge.run('pragma disable_optimizer')
+    const plain = await judge.answer(query.sql)
+    await judge.run('pragma enable_optimizer')
+    const optimized = await judge.answer(query.sql)
+    return difference(plain, optimized, query) === undefined ? optimized : undefined
+  } catch {
+    return undefined
+  }
+}
+
+test.for([
+  ['BIGINT', ['9007199254740992'], ['9007199254740993']],
+  ['DOUBLE', ['0.0'], [null]],
+  ['DOUBLE', ['nan'], ['inf']],
+  ['DOUBLE', ['1.0'], ['1.000000001']],
+  ['VARCHAR', ['a', 'a', 'b'], ['a', 'b', 'b']],
+] as const)('the judge tells %s %j from %j', ([type, given, wanted]) => {
+  const answer = (cells: readonly (string | null)[]) => ({
+    columns: [{ name: 'c', type }],
+    rows: cells.map(cell => [cell]),
+  })
+  expect(difference(answer(given), answer(wanted), { isOrdered: false })).toContain('instead of')
+})

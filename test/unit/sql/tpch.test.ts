@@ -1,0 +1,34 @@
+import { readFileSync } from 'node:fs'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { answerOf, difference, type Judge } from '../../../scripts/bench/tpch/judge.ts'
+import { createLocal, type LocalDatasets } from '../../../src/rdd/index.ts'
+import { QUESTIONS, smallTpch, tables } from '../../support/sql/small-tpch.ts'
+import { WAYS } from '../../support/sql/ways.ts'
+import { isFull } from '../../support/thorough.ts'
+
+const stack = new AsyncDisposableStack()
+let judge: Judge
+let local: LocalDatasets
+
+beforeAll(async () => {
+  const tpch = await smallTpch(stack)
+  judge = tpch.judge
+  local = createLocal({
+    files: Object.fromEntries(Object.values(tables).map(path => [path, readFileSync(tpch.folder + path)])),
+  })
+})
+afterAll(() => stack.disposeAsync())
+
+describe.for(QUESTIONS)('TPC-H $number, $about', ({ number, sql }) => {
+  // The short run asks each question in one of the three ways.
+  const ways = Object.entries(WAYS).filter((_, at) => isFull || at === number % 3)
+
+  test.for(ways)('has the answer of one DuckDB: %s', async ([, tuning]) => {
+    const wanted = await judge.answer(sql)
+    expect(wanted.rows[0]?.[0]).toBeTypeOf('string')
+    const table = local.sql(sql, { tables, tuning, asText: true })
+    expect(difference(await answerOf(table), wanted)).toBeUndefined()
+
+    expect(Math.max(...(await table.steps()).map(({ parts }) => parts))).toBeGreaterThan(1)
+  })
+})
