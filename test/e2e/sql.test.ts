@@ -16,7 +16,7 @@ describe.runIf(isFull)('SQL on a mesh', () => {
   const tuning = { wholeBytes: 0, mergeRows: 0, parts: 4, reuse: false }
   const stored = { partitionBytes: 256 * 1024, replication: 2 }
   const groups = from => `select id % 7 as k, sum(id) as s, count(distinct note) as n from ${from} group by k`
-  const sorted = rows => rows.toSorted((a, b) => Number(a.k - b.k))
+  const sorted = rows => rows.toSorted((a, b) => Number(a.k) - Number(b.k))
   let duck, mesh, expected
 
   beforeAll(async () => {
@@ -130,12 +130,11 @@ describe.runIf(isFull)('SQL on a mesh', () => {
     await waitFor('status to name it', async () =>
       peerWorries(await mesh.report()).some(({ text }) => text.includes(`${victim.name} with 9.9.9`)),
     )
-    let isRefused = false
-    using _events = mesh.onJobEvent(
-      event => (isRefused ||= JSON.stringify(event).includes('PACKAGE_MISSING')),
-    )
-    for (let round = 0; round < 20 && !isRefused; round++)
+    const events = []
+    const isRefused = () => JSON.stringify(events).includes('PACKAGE_MISSING')
+    using _events = mesh.onJobEvent(event => events.push(event))
+    for (let round = 0; round < 20 && !isRefused(); round++)
       expect(sorted(await mesh.sql(groups(`'/t.parquet'`), { tuning }).collect())).toEqual(expected)
-    expect(isRefused).toBe(true)
+    expect(isRefused()).toBe(true)
   })
 })

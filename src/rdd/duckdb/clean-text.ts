@@ -49,6 +49,26 @@ function unquotedReturns(chunk: Buffer, quotes: CsvQuotes): number[] {
   return found
 }
 
+/** Blank lines are looked for in so much of a text's end. */
+const END_BYTES = 1_024
+
+/** How many bytes at the end are lines of nothing but spaces. */
+export function blankEndBytes(text: Uint8Array): number {
+  return /(?<=\n) [ \n]*$/.exec(Buffer.from(text.subarray(-END_BYTES)).toString('latin1'))?.[0].length ?? 0
+}
+
+/** Leaves out the lines of spaces that editors leave at the end: DuckDB would take them for short records. */
+export async function* withoutBlankEnd(text: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+  let held: Uint8Array = new Uint8Array()
+  for await (const chunk of text) {
+    const bytes = chunk.length < END_BYTES ? Buffer.concat([held, chunk]) : chunk
+    if (bytes === chunk) yield held
+    yield bytes.subarray(0, -END_BYTES)
+    held = bytes.subarray(-END_BYTES)
+  }
+  yield held.subarray(0, held.length - blankEndBytes(held))
+}
+
 export function countLines(bytes: Uint8Array): number {
   let lines = 0
   for (let at = bytes.indexOf(NEWLINE); at >= 0; at = bytes.indexOf(NEWLINE, at + 1)) lines++

@@ -20,7 +20,7 @@ const ADVICE: readonly [RegExp, string][] = [
   [/unterminated quote/, `if its values have line ends in them, store it with --format csv`],
   [
     /Number of Columns|sniffing/,
-    `name its form with read_csv(path, delim = ',', skip = 0); null_padding = true fills short records, and ignore_errors = true leaves bad ones out`,
+    `name its form with read_csv(path, delim = ',', skip = 0, comment = '#'); null_padding = true fills short records, and ignore_errors = true leaves bad ones out`,
   ],
 ]
 
@@ -40,8 +40,10 @@ export function unreadable(path: string, copy: string, reason: string): ShoalErr
     .trim()
     .replaceAll(/\.?\s*\n\s*/g, '; ')
     .replace(/\.$/, '')
+  // DuckDB shows another line than the one with the wrong bytes.
+  const told = /Invalid unicode/.test(text) ? 'it is not all in UTF-8' : text
   const advice = ADVICE.find(([sign]) => sign.test(said))?.[1]
-  return badContent(path, advice === undefined ? text : `${text}; ${advice}`)
+  return badContent(path, advice === undefined ? told : `${told}; ${advice}`)
 }
 
 /** Undefined when the error names none of the files. */

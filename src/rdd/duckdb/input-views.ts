@@ -1,4 +1,5 @@
 import { appendFileSync } from 'node:fs'
+import { badContent } from '../../base/bad-content.ts'
 import { ofPart, type Column, type FragmentInput, type InputSource, type Scan } from '../plan/fragment.ts'
 import { unpacked } from './carried-types.ts'
 import type { Database } from './database.ts'
@@ -60,7 +61,7 @@ export class InputViews {
     const runs: { way: string; options: string[]; files: Staging[] }[] = []
     for (const { file: index, ...range } of ofPart(ranges, this.#host.partition)) {
       const file = scan.files[index]!
-      const { names, options: always, headOptions, quoting } = scan.readings[file.reading]!
+      const { names, options: always, headOptions, quoting, sampledKeys } = scan.readings[file.reading]!
       const key = JSON.stringify([
         file.path,
         file.fileId,
@@ -81,6 +82,8 @@ export class InputViews {
             new Set(names.flatMap((name, at) => (wanted.has(folded(name)) ? [at] : []))),
           )
       }
+      if (sampledKeys !== undefined && names.every(name => wanted.has(folded(name))))
+        await this.#checkKeys(staging, sampledKeys)
       const options = range.start === 0 ? [...always, ...headOptions] : always
       // A column of that name hides the number by which one reader tells its files apart.
       const isAlone = scan.constants.length > 0 && names.some(name => folded(name) === 'file_index')
@@ -100,6 +103,18 @@ export class InputViews {
     })
   }
 
+  /** A query that wants all columns must not miss one. DuckDB checks that only where it has found the columns itself. */
+  async #checkKeys({ path, file }: Staging, names: readonly string[]): Promise<void> {
+    const [found] = await this.#database.rows<[string]>(
+      `FROM (${keysQuery([path])}) WHERE name NOT IN ${literalList(names)} LIMIT 1`,
+    )
+    if (found === undefined) return
+    throw badContent(
+      file.path,
+      `it has a key "${found[0]}" that the first records have not; read_json(path, sample_size = -1) finds all keys, and columns = {…} names those to read`,
+    )
+  }
+
   /** Names of the columns that any input has of these files. */
   #wantedOf({ files }: Scan): Set<string> {
     const same = this.#inputs.filter(
@@ -112,6 +127,11 @@ export class InputViews {
 /** A call of DuckDB's reader over files of this machine. */
 export function reader(format: Scan['format'], paths: readonly string[], options: readonly string[]): string {
   return `read_${format}(${[literalList(paths), 'hive_partitioning = false', ...options].join(', ')})`
+}
+
+/** The keys of all records in JSON files, as a column `name`. */
+export function keysQuery(paths: readonly string[]): string {
+  return `SELECT unnest(json_keys(json)) AS name FROM read_json_objects(${literalList(paths)}, format = 'auto', hive_partitioning = false)`
 }
 
 /** The expression that gives a column of the table from these files. */

@@ -2,7 +2,7 @@ import { closeSync, linkSync, openSync, rmSync, statSync, writeSync } from 'node
 import { isReadWhole, textBytes, utf8MarkBytes } from '../../base/text-bytes.ts'
 import type { Scan, ScannedFile } from '../plan/fragment.ts'
 import type { StoredBlock } from '../plan/stored-file.ts'
-import { withPlainLineEnds } from './clean-text.ts'
+import { blankEndBytes, withoutBlankEnd, withPlainLineEnds } from './clean-text.ts'
 import type { FragmentHost } from './fragment-host.ts'
 import { PARQUET_MAGIC, ParquetFooter, type ByteSource, type Extent } from './parquet-footer.ts'
 import { Recent } from './recent.ts'
@@ -71,6 +71,7 @@ export async function stageText(staging: Staging, { format, encoding, readings }
   const { host, file, range, signal } = staging
   const isPlain = (chunk: Uint8Array, isFirst: boolean): boolean =>
     !(isFirst && (isReadWhole(chunk) || utf8MarkBytes(chunk) > 0)) &&
+    blankEndBytes(chunk) === 0 &&
     !Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length).includes(RETURN)
   if (encoding === 'utf-8' && (await linked(staging, blockAt(file, range), isPlain))) {
     host.countRead(range.end - range.start)
@@ -78,9 +79,10 @@ export async function stageText(staging: Staging, { format, encoding, readings }
   }
   const text = textBytes(file.path, host.open(file).bytes(range.start, range.end), { encoding, strict: true })
   using copy = new CopiedFile(staging.path)
-  for await (const chunk of format === 'csv'
-    ? withPlainLineEnds(text, readings[file.reading]?.quoting)
-    : text) {
+  const { quoting, names } = readings[file.reading]!
+  const lines = format === 'csv' ? withPlainLineEnds(text, quoting) : text
+  const maySpacesCount = names.length === 1 || quoting?.delimiter === ' '
+  for await (const chunk of maySpacesCount ? lines : withoutBlankEnd(lines)) {
     signal.throwIfAborted()
     copy.write(chunk)
   }

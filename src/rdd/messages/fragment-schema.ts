@@ -21,6 +21,7 @@ const scan: z.ZodType<Scan> = z.object({
       names: texts,
       options: texts,
       headOptions: texts,
+      sampledKeys: texts.exactOptional(),
       quoting: z.object({ delimiter: text, quote: text, escape: text }).exactOptional(),
     }),
   ),

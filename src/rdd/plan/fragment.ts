@@ -29,6 +29,8 @@ export interface Reading {
   options: string[]
   /** More of them, only for the range that a file begins with. */
   headOptions: string[]
+  /** Of JSON: its keys, where only a sample has shown them. */
+  sampledKeys?: string[]
   /** Of CSV. An empty text stands for none. */
   quoting?: { delimiter: string; quote: string; escape: string }
 }

@@ -191,7 +191,9 @@ class QueryRun {
 /** The user's text begins in the second line of what DuckDB was given. */
 function atUsersLine(error: unknown): never {
   if (!(error instanceof DuckError)) throw error
-  const reason = error.reason.replace(/\n+Please try installing[^]*/, ' Shoal loads no extensions.')
+  const reason = error.reason
+    .replace(/\n+Please try installing[^]*/, ' Shoal loads no extensions.')
+    .replace(/column "filename" not found.*/, '$& The option filename = true of a reader adds it.')
   const [, line, rest] = /\nLINE (\d+)(: .*\n *\^)/.exec(error.message) ?? []
   const place = line === undefined ? '' : `\nline ${String(Number(line) - 1).padStart(line.length)}${rest}`
   throw new ShoalError('SQL_INVALID', { reason }, reason + place)

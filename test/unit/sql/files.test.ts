@@ -35,6 +35,9 @@ test.each([
   ],
   ['mixed line ends and empty lines', ['town,n\r\nKöln,1\n\nOslo,2\r\r\n']],
   ['gzip, joined', [Buffer.concat([gzipSync(CSV.slice(0, 9)), gzipSync(CSV.slice(9))])]],
+  ['spaces at the end', [`${CSV}  \n `]],
+  ['the first line of Excel', [`sep=;\n${CSV.replaceAll(',', ';')}`]],
+  ['comments above', [`# towns, all, of them\n# 2024\n${CSV}`]],
   ['a title', [`Towns of 2024\n${CSV}`]],
   [
     'files of two dialects, a header alone and nothing',
@@ -49,7 +52,7 @@ test.each([
   ['JSON lines in zstd, with a mark', [zstdCompressSync(`\ufeff${JSONL.replaceAll('\n', '\r\n\r\n')}`)]],
   ['a JSON array', [JSON.stringify(ROWS, null, 2)]],
   ['a JSON object in each file', ROWS.map(row => JSON.stringify(row, null, 2))],
-])('%s gives the rows of a clean file', async (_form, contents, sql = undefined) => {
+])('%s gives the rows of a clean file', async (_form, contents, sql) => {
   expect(await read(contents, sql)).toEqual(ROWS)
 })
 
@@ -65,9 +68,17 @@ test.each([
   ['a text behind the sample', [LONG, `${LONG}Rome,many\n`], /^\/t\/1: .*Line: 6002.*"many"/, SAMPLED],
   ['a fraction behind the sample', [`${LONG}Rome,1.5\n`], /^\/t\/0: column "n" has 1.5/, SAMPLED],
   ['a line that is no JSON', [`${JSONL}{"town":\n`], /^\/t\/0: .*JSON/],
+  ['a record that may be a comment', ['tag,n\na,1\n#b,2\n# c\nd,4\n'], /comment = '#'/],
+  [
+    'a key behind the sample',
+    [`${JSONL.repeat(2_000)}{"late":1}`],
+    /key "late"/,
+    `from read_json('/t', sample_size = 9)`,
+  ],
+  ['a key in two cases', ['{"id":1,"ID":2}\n'], /key "ID"/],
   ['half a Parquet file', ['PAR1 and no more'], /cut short/],
   ['nothing', [''], /empty/],
-])('%s is refused with its cause', async (_form, contents, message, sql = undefined) => {
+])('%s is refused with its cause', async (_form, contents, message, sql) => {
   await expect(read(contents, sql)).rejects.toMatchObject({
     code: 'BAD_CONTENT',
     message: expect.stringMatching(message),
@@ -125,6 +136,17 @@ test('tasks share the row groups of one Parquet file', async () => {
   ).toEqual([{ n: 10_000 }])
 })
 
+test('row groups in no order are not cut by range', async () => {
+  const file = await parquetOf(
+    'select range % 2048 + range // 2048 as k from range(30000)',
+    '(row_group_size 2048)',
+  )
+  const table = createLocal({ files: { '/t': file } }).sql(`select k from '/t' group by k`, {
+    tuning: { ...tuning, parts: 2 },
+  })
+  expect(await table.explain()).toMatch(/^1. in place/)
+})
+
 test('files with other types and columns lose no value', async () => {
   const files = [await parquetOf('select 1 as n'), await parquetOf(`select 'x' as more, 1.5::double as N`)]
   expect(await read(files)).toEqual([{ n: 1 }, { n: 1.5 }])
@@ -152,7 +174,7 @@ test('folders name columns, and conditions on them leave files out', async () =>
 test.each([true, false])(
   'each share of a table has a peer that holds all of it (in order: %s)',
   keepsOrder => {
-    const peers = [...'abcdef']
+    const peers = 'abcdef'.split('')
     const pieces = Array.from({ length: 60 }, (_, at) => ({
       file: 0,
       start: at,

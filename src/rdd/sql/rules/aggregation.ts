@@ -1,4 +1,5 @@
 import type { Column } from '../../plan/fragment.ts'
+import { checkCarried } from '../steps/step-runner.ts'
 import { allOf, bucketOf, type Step } from '../steps/step.ts'
 import { windowsOf } from '../syntax/functions.ts'
 import { table } from '../syntax/nodes.ts'
@@ -46,6 +47,7 @@ async function proven(
   if (inputsOf(phases.second, placement).some(isCut))
     throw new Unproven('a subquery beside its aggregates needs a table that is cut')
   const passed = await binder.describe(phases.first)
+  checkCarried(passed)
   const view = { name: await catalog.declare(passed), columns: passed }
   phases.second.from_table = table(view.name)
   if (!haveSameTypes(await binder.describe(phases.second), columns))

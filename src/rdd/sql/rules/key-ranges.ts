@@ -21,13 +21,19 @@ export function bordersOf(key: Origin, parts: number): bigint[] | undefined {
   const [, ...borders] = new Set(evenPieces(bounded, parts).map(([first]) => first!.min))
   if (key.column.type === 'DATE' && borders.some(days => days > DAYS_MAX || days < -DAYS_MAX))
     return undefined
-  return borders.length + 1 > parts / 2 && borders.length > 0 && rangesOf(key, borders) !== undefined
+  if (borders.length === 0 || borders.length + 1 <= parts / 2) return undefined
+  // Row groups in no order all begin near the least key, and the last task would get them all.
+  const shares = rangesOf(key, borders)?.pieces.map(pieces => bytesOfPieces(pieces) / bytesOfPieces(bounded))
+  return shares?.every(share => share <= OVERLAP_MAX / shares.length + 2 / bounded.length) === true
     ? borders
     : undefined
 }
 
 /** Each task's range of a table. Undefined where the tasks would read too much of it twice. */
-export function rangesOf(key: Origin, borders: readonly bigint[]): Input | undefined {
+export function rangesOf(
+  key: Origin,
+  borders: readonly bigint[],
+): Extract<Input, { pieces: unknown }> | undefined {
   const { name, columns, relation } = key.occurrence
   const bounded = boundedPieces(key)
   if (bounded === undefined || relation.kind !== 'stored') return undefined

@@ -6,7 +6,7 @@ import { ofSample, type FileLook } from './file-look.ts'
 import { passedOn } from './reader-options.ts'
 
 /** How a CSV file is written, said so that each of its blocks is read alike. */
-export interface Dialect extends Required<Omit<Reading, 'names'>> {
+export interface Dialect extends Required<Pick<Reading, 'options' | 'headOptions' | 'quoting'>> {
   columns: Column[]
   /** Lines before the first record. */
   headLines: number
@@ -55,17 +55,40 @@ export async function sniffDialect(
   path: string,
   head: string,
   sample: string,
-  { database, options }: FileLook,
+  look: FileLook,
 ): Promise<Dialect> {
+  const { database, options } = look
   const { passed } = options
+  const sniffWith = (defaults: Record<string, string>): Promise<Dialect> =>
+    sniffDialect(path, head, sample, {
+      ...look,
+      options: { ...options, passed: new Map([...Object.entries(defaults), ...passed]) },
+    })
+  // Excel names the delimiter in a line of its own.
+  const named = /^sep=(.)\n/.exec(head)?.[1]
+  if (named !== undefined && ![...DELIMITER_OPTIONS, 'skip'].some(name => passed.has(name)))
+    return await sniffWith({ delim: literal(named), skip: '1' })
   const given = passedOn(options, ['auto_detect'])
   const sniffing = `sniff_csv(${[literal(sample), 'sample_size = -1', 'force_match = false', ...given].join(', ')})`
   const sql = `SELECT Delimiter, Quote, "Escape", "Comment", SkipRows, HasHeader, "Columns", DateFormat, TimestampFormat FROM ${sniffing}`
   const lines = head.split('\n')
-  const usual = /[,;\t|]/.exec(lines[0]!.replaceAll(/"[^"]*"/g, ''))?.[0]
+  const skipped = Number(passed.get('skip')) || 0
+  const firstLine = (lines[skipped] ?? '').replaceAll(/"[^"]*"/g, '')
+  const usual = /[,;\t|]/.exec(firstLine)?.[0]
   const [sniffed] = await ofSample(path, sample, database.rows<Sniffed>(sql))
   const [delimiter, seenQuote, seenEscape, seenComment, skip, hasHeader, columns, date, timestamp] = sniffed!
   const comment = seenComment.replace('(empty)', '')
+  // A record may begin with # as well, so only the lines above the header are taken for comments.
+  if (comment !== '' && !passed.has('comment'))
+    return await sniffWith({
+      comment: `''`,
+      skip: String(
+        Math.max(
+          0,
+          lines.findIndex(line => !line.startsWith(comment)),
+        ),
+      ),
+    })
   const isRecord = (line: string): boolean => line.includes(delimiter) && !line.startsWith('#')
   const skipsRecords = !passed.has('skip') && lines.slice(0, skip).some(isRecord)
   const isUncut =
@@ -75,11 +98,13 @@ export async function sniffDialect(
   if (skipsRecords || isUncut) {
     // Read by its first line, the file fails where it is ragged.
     const plain = usual ?? delimiter
-    const fields = lines[0]!
-      .replaceAll(/"[^"]*"/g, '')
-      .split(plain)
-      .map((_, index) => `c${index}: 'VARCHAR'`)
-    const strictly = ['auto_detect = false', `delim = ${literal(plain)}`, `columns = {${fields.join(', ')}}`]
+    const fields = firstLine.split(plain).map((_, index) => `c${index}: 'VARCHAR'`)
+    const strictly = [
+      'auto_detect = false',
+      `skip = ${skipped}`,
+      `delim = ${literal(plain)}`,
+      `columns = {${fields.join(', ')}}`,
+    ]
     await ofSample(
       path,
       sample,

@@ -1,7 +1,7 @@
 import { badContent } from '../../../base/bad-content.ts'
 import { isWideEncoding } from '../../../base/text-bytes.ts'
-import { reader } from '../../duckdb/input-views.ts'
-import { literal } from '../../duckdb/sql-text.ts'
+import { keysQuery, reader } from '../../duckdb/input-views.ts'
+import { folded, literal } from '../../duckdb/sql-text.ts'
 import type { Column } from '../../plan/fragment.ts'
 import { blockPieces, ofEachFile, ofSample, type FileLook, type Findings } from './file-look.ts'
 import { passedOn } from './reader-options.ts'
@@ -35,6 +35,7 @@ export async function jsonTable(look: FileLook): Promise<Findings> {
       await ofSample(files[sampled[at]!]!.path, path, detect([path], look))
     throw error
   })
+  if (!isNamed) await checkNames(columns, paths, look)
   const isSure =
     isNamed || (sampled.length === filled.length && samples.every(({ isComplete }) => isComplete))
   const guessedWhole = isSure
@@ -51,6 +52,9 @@ export async function jsonTable(look: FileLook): Promise<Findings> {
         ...(options.passed.has('format') ? [] : [`format = '${format}'`]),
       ],
       headOptions: [],
+      ...(!isSure &&
+        haveKeys(columns) &&
+        !options.passed.has('ignore_errors') && { sampledKeys: columns.map(({ name }) => name) }),
     })),
     readingOf: forms.map(form => (form === 'lines' ? 0 : 1)),
     pieces: filled.flatMap(index => {
@@ -87,11 +91,9 @@ async function detect(
     `(SELECT sum(hash(__row)) FROM ${reader('json', paths, given)} AS __row)`
   for (;;) {
     const columns = await database.describe(`FROM ${reader('json', paths, detecting)}`)
-    // DuckDB calls the one column so where values are no objects, or have too many different keys.
-    const hasRecords = columns.length > 1 || columns[0]!.name !== 'json'
     const common = [
       ...passedOn(options, ['columns', 'auto_detect', 'records']),
-      `records = ${passed.get('records') ?? literal(String(hasRecords))}`,
+      `records = ${passed.get('records') ?? literal(String(haveKeys(columns)))}`,
     ]
     const next = guessed.shift()
     if (next === undefined || !columns.some(({ type }) => /DATE|TIMESTAMP/.test(type)))
@@ -100,6 +102,32 @@ async function detect(
     if ((await database.rows(same).catch(() => [])).length > 0) return { columns, common }
     detecting.push(`${next} = 'iso'`)
   }
+}
+
+/** DuckDB renames an empty key, and one that differs from another only in case. Tasks would find NULL by the new name. */
+async function checkNames(columns: Column[], paths: string[], { database, files }: FileLook): Promise<void> {
+  const names = new Set(columns.map(({ name }) => folded(name)))
+  const keyOf = (name: string): string => name.replace(/^C\d+$|_\d+$/, '')
+  if (
+    !columns.some(
+      ({ name }) => keyOf(name) !== name && (keyOf(name) === '' || names.has(folded(keyOf(name)))),
+    )
+  )
+    return
+  const keys = new Set(
+    (await database.rows<[string]>(`SELECT DISTINCT name FROM (${keysQuery(paths)})`)).flat(),
+  )
+  const renamed = columns.find(({ name }) => !keys.has(name))
+  if (renamed === undefined) return
+  throw badContent(
+    files[0]!.path,
+    `its key "${keyOf(renamed.name)}" is empty or differs from another only in case; read_json(path, columns = {…}) names the keys to read`,
+  )
+}
+
+/** DuckDB makes one column `json` where values are no objects, or have too many different keys. */
+function haveKeys(columns: readonly Column[]): boolean {
+  return columns.length > 1 || columns[0]!.name !== 'json'
 }
 
 function formOf(head: string): Form {

@@ -1,7 +1,7 @@
 import { appendFile } from 'node:fs/promises'
 import { CsvQuotes } from '../../../base/csv-quotes.ts'
 import { textBytes } from '../../../base/text-bytes.ts'
-import { countLines, withPlainLineEnds } from '../../duckdb/clean-text.ts'
+import { countLines, withoutBlankEnd, withPlainLineEnds } from '../../duckdb/clean-text.ts'
 import type { Database } from '../../duckdb/database.ts'
 import type { ByteSource } from '../../duckdb/parquet-footer.ts'
 import { DuckError, sqlRefused } from '../../duckdb/sql-errors.ts'
@@ -42,7 +42,7 @@ function textOf(file: ByteSource, format: 'csv' | 'json', encoding: string): Asy
       yield* file.bytes(at, at + bytes)
   }
   const text = textBytes(file.path, stored(), { encoding, strict: true })
-  return format === 'csv' ? withPlainLineEnds(text) : text
+  return format === 'csv' ? withoutBlankEnd(withPlainLineEnds(text)) : text
 }
 
 /** The first line of a file and some kilobytes at least, a character for each byte of its UTF-8. */

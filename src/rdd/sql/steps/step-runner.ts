@@ -35,8 +35,7 @@ export class StepRunner {
   /** @throws Unproven for columns that no exchange carries */
   async exchange(step: Step, cut: Cut): Promise<Exchange> {
     const { how, what, parts, columns } = step
-    const odd = columns.find(({ type }) => !canCarry(type))
-    if (odd !== undefined) throw new Unproven(`values of the type ${odd.type} cannot travel between peers`)
+    checkCarried(columns)
     const sizesBucket = cut.by === 'hash' ? cut.buckets + 1 : cut.by === 'part' ? parts : 1
     const pairs = fragmentOf(step, { kind: 'exchange', cut, sizesBucket }, this.#settings)
     const by = { kind: 'custom', partitions: sizesBucket + 1, fn: builtin('identity') } as const
@@ -88,4 +87,10 @@ export class StepRunner {
       found = rows
     return found as Row[]
   }
+}
+
+/** @throws Unproven for columns that no exchange carries */
+export function checkCarried(columns: readonly Column[]): void {
+  const odd = columns.find(({ type }) => !canCarry(type))
+  if (odd !== undefined) throw new Unproven(`values of the type ${odd.type} cannot travel between peers`)
 }

@@ -56,7 +56,11 @@ export class Binder {
 
   async #parse(sql: string): Promise<Query | undefined> {
     const json = await this.#text(`json_serialize_sql(${literal(sql)})`)
-    const answer = JSON.parse(json.replaceAll(/,"query_location":\d+/g, ''), keepingDigits) as Parsed
+    // Places would tell equal trees apart, and JSON has no word for 1e400.
+    const plain = json
+      .replaceAll(/,"query_location":\d+/g, '')
+      .replaceAll(/(?<=,"value":-?)Infinity/g, '1e999')
+    const answer = JSON.parse(plain, keepingDigits) as Parsed
     if (!answer.error)
       return answer.statements.length === 1 ? printable(answer.statements[0]!.node) : undefined
     if (answer.error_message.startsWith('Only SELECT')) return undefined
@@ -168,9 +172,12 @@ function syntaxError(sql: string, reason: string, place: string | undefined): Sh
   const lines = sql.slice(0, position).split('\n')
   const before = `line ${lines.length}: ${lines.at(-1)!.slice(-SHOWN_CHARS).replaceAll('\t', ' ')}`
   const [behind] = sql.slice(position, position + SHOWN_CHARS).split(/\r?\n/)
+  const advice = /\b(?:from|join)\s+[/‘“]/i.test(sql)
+    ? `; a path stands in straight quotes, as in FROM '/a.csv'`
+    : ''
   return new ShoalError(
     'SQL_INVALID',
     { reason, position },
-    `${reason}\n${before}${behind}\n${' '.repeat(before.length)}^`,
+    `${reason}${advice}\n${before}${behind}\n${' '.repeat(before.length)}^`,
   )
 }

@@ -88,7 +88,8 @@ function withVariables(text: string, tokens: readonly Token[], values: ReadonlyM
   for (const { value, start, end } of tokens.filter(({ kind }) => kind === 'parameter')) {
     const name = folded(value.slice(1)) || String(counted + 1)
     counted = Math.max(counted, Number(name) || 0)
-    if (!values.has(name)) throw sqlInvalid(`the parameter $${name} has no value: pass it in { values }`)
+    if (!values.has(name))
+      throw sqlInvalid(`the parameter $${name} has no value: pass it in { values }, or with --value`)
     unused.delete(name)
     sql += `${text.slice(at, start)} ${parameterText(name, values.get(name))}`
     at = end
@@ -118,7 +119,7 @@ function withNamedReaders(text: string): Pick<Statement, 'sql' | 'readers'> {
     if (items.flat().some(token => token.kind === 'word' && ['select', 'from'].includes(token.value)))
       throw sqlInvalid(`the arguments of ${name}() are constants or parameters, not queries`)
     const options = new Map(named.map(item => [folded(item[0]!.value), textOf(item.slice(2))]))
-    const key = `${name} ${readers.size + 1}`
+    const key = `${name}(…)${readers.size === 0 ? '' : readers.size + 1}`
     readers.set(key, { name, format, paths: textOf(paths), options })
     sql += text.slice(at, start) + identifier(key)
     at = tokens[close]!.end
