@@ -1,0 +1,109 @@
+import { plainText, type Notebook } from './notebook-file.ts'
+
+/** The whole text that a cell shows, a pattern in it, or a test of it, which may look at other cells. */
+type Claim = string | RegExp | ((shown: string, shownBy: (id: string) => string) => boolean)
+
+const SQUARES = '[ 1, 9, 25, 49, 81 ]'
+
+/** What the text of the lecture says of its cells, by notebook and by the id of the cell. */
+export const CLAIMS: Readonly<Record<string, Readonly<Record<string, Claim>>>> = {
+  '1-lists': {
+    loop: SQUARES,
+    'filter-map': SQUARES,
+    sum: '165',
+    largest: '81',
+    plan: /^Nothing has run/,
+    collect: SQUARES,
+    'mesh-sum': '165',
+  },
+  '2-too-large': {
+    memory: '2',
+    copies: shown => hasThreeCopies(shown) && shown.includes('p5'),
+    roles: shown => shown.match(/leader/g)?.length === 1 && shown.match(/^p\d/gm)?.length === 5,
+    kill: /p5 was killed/,
+    fewer: shown => column(shown, 'copies').includes(2) && !shown.includes('p5'),
+    read: 'true',
+    healed: shown => hasThreeCopies(shown) && !shown.includes('p5'),
+    back: /p5 serves/,
+  },
+  '3-map-and-reduce': {
+    mean: /^4999999\.5$/m,
+    parts: '[ [ 1, 1 ], [ 1, 1, 100 ] ]',
+    wrong: '17.5',
+    right: '20.8',
+    words: /'call',\s+'me',\s+'ishmael'/,
+    counts: /times\nthe +14150\nof /,
+    chart: 'a chart of 10 values',
+    plan: shown => stages(shown) === 2,
+  },
+  '4-why-it-is-fast': {
+    plan: shown => stages(shown) === 1 && shown.includes('×60'),
+    sixty: /result: 1000059,/,
+    ten: (shown, shownBy) =>
+      shown.includes('result: 1000009,') && field(shown, 'seconds') > field(shownBy('sixty'), 'seconds'),
+    files: countsAllWhales,
+    memory: (shown, shownBy) =>
+      countsAllWhales(shown) &&
+      Math.min(...column(shown, 'seconds')) < Math.min(...column(shownBy('files'), 'seconds')),
+    chart: 'a chart of 12 values',
+    unchanged: '[ 10, 20, 30 ] [ 1, 2, 3 ]',
+  },
+  '5-things-break': {
+    expected: '2870',
+    survived: /is dead$.*^2870$/ms,
+    story: /is gone, with [1-9]/,
+    checkpoint: /checkpoint.*×20/s,
+    tomorrow: '2870',
+  },
+  '6-more-data': {
+    letters: '1148858',
+    one: shown => field(shown, 'training') < 10 && field(shown, 'test') > 70,
+    all: /^24$/m,
+    curve: shown =>
+      /^ +300 +4\.7 +76\.9 .*^1000000 +56\.8 +58\.5 /ms.test(shown) &&
+      column(shown, 'gap').every((gap, i, gaps) => gap < (gaps[i - 1] ?? Infinity)),
+    chart: 'a chart of 16 values',
+  },
+}
+
+/** One text for each cell that has failed, or shows something else than the lecture says. */
+export function brokenClaims(name: string, { cells }: Notebook): string[] {
+  const shownBy = (id: string): string => plainText(cells.find(cell => cell.id === id)?.outputs ?? [])
+  const holds = (claim: Claim, shown: string): boolean =>
+    typeof claim === 'string'
+      ? claim === shown
+      : claim instanceof RegExp
+        ? claim.test(shown)
+        : claim(shown, shownBy)
+  const failed = cells
+    .filter(({ outputs = [] }) => outputs.some(each => each.output_type === 'error'))
+    .map(({ id }) => id)
+  const untrue = Object.entries(CLAIMS[name] ?? {}).flatMap(([id, claim]) =>
+    holds(claim, shownBy(id)) ? [] : [id],
+  )
+  return [...new Set([...failed, ...untrue])].map(id => `${name}, cell ${id} shows:\n${shownBy(id)}`)
+}
+
+function hasThreeCopies(shown: string): boolean {
+  return column(shown, 'copies').filter(copies => copies === 3).length === 10
+}
+
+function countsAllWhales(shown: string): boolean {
+  return column(shown, 'result').filter(whales => whales === 10 * 1150).length === 6
+}
+
+function stages(plan: string): number {
+  return plan.match(/^stage \d/gim)?.length ?? 0
+}
+
+function field(shown: string, name: string): number {
+  return Number(new RegExp(`${name}: ([\\d.]+)`).exec(shown)?.[1])
+}
+
+function column(shown: string, name: string): number[] {
+  const [head = [], ...rows] = shown
+    .split('\n')
+    .map(line => line.trim().split(/ {2,}/))
+    .filter(cells => cells.length > 1)
+  return rows.map(row => Number(row[head.indexOf(name)]))
+}
