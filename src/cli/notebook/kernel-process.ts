@@ -1,3 +1,4 @@
+import { flushCompileCache } from 'node:module'
 import { openChannels } from './channels.ts'
 import { readConnection } from './protocol/connection-file.ts'
 
@@ -7,6 +8,8 @@ export async function runKernel(connectionFile: string, version: string): Promis
   const parentPid = process.ppid
   const connection = await readConnection(connectionFile)
   const { Kernel } = await import('./kernel.ts')
+  // Node holds the cached code of all modules in memory until it has been written.
+  flushCompileCache()
   const kernel = new Kernel(version)
   await openChannels({ connection, parentPid }, kernel)
   kernel.start()

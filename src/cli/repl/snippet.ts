@@ -8,7 +8,7 @@ export interface Snippet {
   /** True when the code awaits at its top level. Then its value is a promise. */
   isAsync: boolean
   /** False when it ends with a declaration or a loop, whose value is that of some statement before or inside. */
-  endsInExpression: boolean
+  hasValue: boolean
   /** The global variables that it sets by declarations and imports. */
   names: string[]
 }
@@ -25,6 +25,8 @@ export class IncompleteSnippet extends Error {
 }
 
 type Statement = Program['body'][number]
+
+const WITHOUT_VALUE = /Declaration|For|While/
 
 /**
  * Turns TypeScript into a script. Declarations at the top level become global variables, so that they can be declared
@@ -50,7 +52,7 @@ function scriptOf(source: string, file: string): Snippet {
   const isAsync = waits.length > 0 || program.body.some(({ type }) => type === 'ImportDeclaration')
   const last = program.body.at(-1)
   const names = program.body.flatMap(declaredBy)
-  const facts = { isAsync, endsInExpression: last?.type === 'ExpressionStatement', names }
+  const facts = { isAsync, hasValue: !WITHOUT_VALUE.test(last?.type ?? ''), names }
   const edits = new Edits(text)
   if (!isAsync) {
     for (const statement of program.body) redeclare(statement, edits)

@@ -83,7 +83,7 @@ async function evaluate(cell: Cell, evaluator: Evaluator, prepared: Prepared): P
     cell.signal.removeEventListener('abort', giveUp)
   })
   const value = await outcome.promise
-  if (value !== INTERRUPTED) return prepared.endsInExpression ? value : undefined
+  if (value !== INTERRUPTED) return prepared.hasValue ? value : undefined
   cell.interrupt()
   throw cell.signal.reason
 }

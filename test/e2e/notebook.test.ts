@@ -1,0 +1,257 @@
+import { randomUUID } from 'node:crypto'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { inspect } from 'node:util'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { brokenClaims } from '../../scripts/lecture/claims.ts'
+import { KernelClient } from '../../scripts/lecture/kernel-client.ts'
+import { linkModules, localEnvironment, runInKernel } from '../../scripts/lecture/run-notebook.ts'
+import { KERNEL_SPEC } from '../../src/cli/notebook/kernel-spec.ts'
+import { begin, heldJob, textOf } from '../support/cells.ts'
+import { CliMesh, isShoal } from '../support/cli-mesh.ts'
+import { SNIPPET_CASES } from '../support/snippet-cases.ts'
+import { isFull } from '../support/thorough.ts'
+import { waitFor } from '../support/wait-for.ts'
+
+const place = new CliMesh('notebook')
+const start = options => KernelClient.start({ cwd: place.cwd, env: localEnvironment(), ...options })
+let kernel
+let withoutMesh
+
+const shows = async (code, client = kernel) => textOf(await client.run(code))
+const ask = async (...request) => (await kernel.ended(kernel.send(...request))).reply
+const order = ({ messages }) => messages.map(({ type, content }) => content.execution_state ?? type)
+const typing = code => ({ code, cursor_pos: Array.from(code).length })
+const newFile = () => join(place.cwd, randomUUID())
+
+beforeAll(async () => {
+  writeFileSync(join(place.cwd, 'package.json'), '{ "name": "shoal" }')
+  await linkModules(place.cwd)
+  kernel = await start()
+  withoutMesh = [await shows('"mesh".length'), await shows('mesh.range(3)')]
+  expect(await shows('!shoal up --peers 1 --workers 1 --no-http --dir .')).toContain('1 peer is ready')
+})
+
+afterAll(async () => {
+  await kernel?.[Symbol.asyncDispose]()
+  await place[Symbol.asyncDispose]()
+})
+
+describe('cells', () => {
+  test('run without a mesh, and find it when it is there', async () => {
+    expect(withoutMesh).toEqual(['4', expect.stringMatching(/^NOT_A_MESH: .*shoal up/)])
+    expect(await shows('await mesh.range(5).sum()')).toBe('10')
+  })
+
+  test('show everything in order, between busy and idle', async () => {
+    const cell = await kernel.run(
+      'console.log(1); display(2); console.error(3); clear(); display(Promise.resolve(4)); 5',
+    )
+    expect(order(cell).join(' ')).toBe(
+      'busy execute_input stream display_data stream clear_output display_data execute_result idle',
+    )
+    expect(textOf(cell)).toBe('1\n2\n3\n4\n5')
+    expect((await kernel.run('')).reply.execution_count).toBe(cell.reply.execution_count + 1)
+  })
+
+  test('show nothing when they are silent, or end with a loop', async () => {
+    const silent = kernel.send('execute_request', { code: 'console.log(1); 2', silent: true })
+    expect(order(await kernel.ended(silent))).toEqual(['busy', 'idle'])
+    expect(await shows('for (const x of [1]) [].push(x)')).toBe('')
+  })
+
+  test('have the language of the REPL', async () => {
+    await kernel.run('const later = async value => value')
+    for (const [claim, lines, value] of SNIPPET_CASES) {
+      for (const line of lines.slice(0, -1)) await kernel.run(line)
+      expect(await shows(lines.at(-1)), claim).toBe(inspect(value))
+    }
+    expect(await shows('import { RDD } from "shoal"\nmesh.range(1) instanceof RDD')).toBe('true')
+  })
+
+  test('wait for each other while questions are answered, and a failure aborts those behind it', async () => {
+    const gate = newFile()
+    const first = await begin(kernel, `${heldJob(gate)}\nthrow null`)
+    const second = kernel.send('execute_request', { code: '2' })
+    expect(await ask('kernel_info_request')).toMatchObject({ language_info: { name: 'typescript' } })
+    writeFileSync(gate, '')
+    expect((await kernel.ended(first)).reply).toMatchObject({ status: 'error', evalue: 'null' })
+    expect((await kernel.ended(second)).reply.status).toBe('aborted')
+    expect(order(second)).toEqual(['busy', 'idle'])
+  })
+
+  test('keep what they print or throw after their end', async () => {
+    const first = await kernel.run(
+      'const go = Promise.withResolvers(); void go.promise.then(() => { console.log("late"); throw new Error("stray") })',
+    )
+    expect(await shows('go.resolve()')).toBe('')
+    await kernel.until('the error', () => textOf(first).includes('stray'))
+    expect(textOf(first)).toMatch(/^late\nError: stray/)
+  })
+
+  test('name their own line for what fails on a peer', async () => {
+    const { reply } = await kernel.run('function deep(x: any) {\n  return x.no.way\n}')
+    const text = await shows('const one = mesh.range(0, 1, 1, 1).map(deep)\nawait one.collect()')
+    expect(text).toMatch(/^TASK_FAILED: .*on peer p1, stage 0, partition 0/s)
+    expect(text).toContain(`In[${reply.execution_count}], line 2:  return x.no.way`)
+    expect(text).toContain(`In[${reply.execution_count + 1}], line 2:  await one.collect()`)
+  })
+
+  test('show what tasks print as it comes, and a bar that goes away', async () => {
+    const gate = newFile()
+    const cell = await begin(kernel, heldJob(gate))
+    const bars = () =>
+      cell.messages
+        .filter(({ content }) => content.transient?.display_id !== undefined)
+        .map(({ content }) => content)
+    expect(textOf(cell)).toMatch(/partition \d+ · p1\] begun/)
+    await kernel.until('the bar to move', () =>
+      bars()
+        .slice(1)
+        .some(({ data }) => /<progress.* of 12 tasks/.test(data['text/html'])),
+    )
+    writeFileSync(gate, '')
+    expect(textOf(await kernel.ended(cell))).toMatch(/^66$/m)
+    expect(bars().at(-1)).toMatchObject({ data: { 'text/html': '' }, transient: bars()[0].transient })
+  })
+
+  test.each([
+    ['.status', /p1.*leader/],
+    ['mesh', /p1.*leader/],
+    ['.help', /\.fsck.*plot/s],
+    ['.map(x => x)', /no command \.map/],
+    ['console.table([{ a: 1, b: 2 }], ["b"])', /^b\n2$/],
+    ['!echo é\n!exit 3\n!echo no', /^é\nCOMMAND_FAILED: `exit 3` ended with exit code 3$/],
+    ['import "not-installed"', /!npm install not-installed/],
+  ])('%j shows %s', async (code, pattern) => {
+    expect(await shows(code)).toMatch(pattern)
+  })
+
+  test('a request of the wrong shape is answered with an error', async () => {
+    for (const type of ['execute_request', 'complete_request'])
+      expect(await ask(type, { code: 5 })).toMatchObject({ status: 'error' })
+  })
+})
+
+describe('an interrupt', () => {
+  const BEGUN = 'console.log("begun");'
+  const RARE = [
+    ['a loop in a timer', `await new Promise(() => setTimeout(() => { ${BEGUN} for (;;); }))`],
+    ['a loop of awaits', `${BEGUN} for (;;) await 1`],
+    ['a loop behind a job', `await mesh.range(1).count(); ${BEGUN} for (;;);`],
+    ['a regular expression', `${BEGUN} /(a+)+b/.test("a".repeat(99))`],
+    ['a value that is never shown', `({ [Symbol.for("Jupyter.display")]() { ${BEGUN} for (;;); } })`],
+    ['a command that ignores it', '!trap "" INT; echo begun; sleep 1000'],
+  ]
+
+  test.each([
+    ['a job', heldJob(newFile())],
+    ['a promise that never settles', `${BEGUN} await new Promise(() => {})`],
+    ['a loop', `${BEGUN} for (;;);`],
+    ['a loop behind an await', `await new Promise(resolve => setTimeout(resolve)); ${BEGUN} for (;;);`],
+    ['a command', '!echo begun; sleep 1000'],
+    ...(isFull ? RARE : []),
+  ])('ends %s, and variables stay', async (what, code) => {
+    await kernel.run(`const kept = '${what}'`)
+    const cell = await begin(kernel, code)
+    expect(await kernel.heartbeat(what)).toBe(what)
+    expect(await ask('interrupt_request', {}, 'control')).toEqual({ status: 'ok' })
+    expect((await kernel.ended(cell)).reply.ename).toMatch(/CANCELLED$/)
+    // The only worker is free again.
+    expect(await shows('await mesh.range(1).map(() => kept).first()')).toBe(`'${what}'`)
+  })
+
+  test('by a signal works too, and the cell does not go on behind its await', async () => {
+    const cell = await begin(
+      kernel,
+      `let steps = 0; const door = Promise.withResolvers(); ${BEGUN} await door.promise; steps++`,
+    )
+    kernel.process.kill('SIGINT')
+    await kernel.ended(cell)
+    await kernel.run('door.resolve()')
+    expect(await shows('steps')).toBe('0')
+  })
+})
+
+describe('completion', () => {
+  test('knows paths of the mesh, and counts characters', async () => {
+    await kernel.run('await mesh.fs.put("/🐟.txt", "a", { overwrite: true })')
+    const reply = await waitFor('paths', async () => {
+      const found = await ask('complete_request', typing('"🐳"; f("/🐟'))
+      return found.matches.length > 0 && found
+    })
+    expect(reply).toMatchObject({ matches: ['/🐟.txt'], cursor_start: 8, cursor_end: 10 })
+  })
+
+  test('goes by types, and by names where types know nothing', async () => {
+    await kernel.run('const totals = 1; Object.assign(globalThis, { untyped: { secret: 1 } })')
+    await kernel.run('const totals = mesh.range(3).map(x => [x, { total: x }] as const)')
+    const offers = (code, names) =>
+      expect
+        .poll(async () => (await ask('complete_request', typing(code))).matches, { timeout: 90_000 })
+        .toEqual(names)
+    await offers('totals\n  .reduceByKey((a, b) => a.', ['total'])
+    await offers('plot([], { ti', ['title'])
+    await offers('untyped.se', ['secret'])
+    await offers('.sta', ['.status'])
+    await expect
+      .poll(async () => (await ask('inspect_request', typing('totals'))).data['text/plain'], {
+        timeout: 90_000,
+      })
+      .toContain('const totals: RDD<')
+  })
+})
+
+test.each(['1-lists', '3-map-and-reduce'])('the lecture is right in %s', async name => {
+  expect(brokenClaims(name, await runInKernel(name, kernel))).toEqual([])
+})
+
+test('a kernel ends when its parent is killed, also in a loop', async () => {
+  await using orphan = await start({ argv: ['sh', '-c', '"$@"; true', 'sh', ...KERNEL_SPEC.argv] })
+  const pid = Number(await shows('process.pid', orphan))
+  await begin(orphan, 'console.log("begun"); for (;;);')
+  expect(isShoal(pid)).toBe(true)
+  orphan.process.kill('SIGKILL')
+  await waitFor('the end of the kernel', () => !isShoal(pid))
+})
+
+test.runIf(isFull)('a restart ends the kernel in a loop, and frees the workers of its job', async () => {
+  await using other = await start()
+  await begin(other, heldJob(newFile()).replace('await mesh', 'void mesh'))
+  await begin(other, 'await 1; console.log("begun"); for (;;);')
+  const shutdown = other.send('shutdown_request', { restart: true }, 'control')
+  await other.exited
+  expect(await waitFor('the reply', () => shutdown.reply)).toEqual({ status: 'ok', restart: true })
+  expect(other.process.exitCode).toBe(0)
+  expect(await shows('await mesh.range(5).sum()')).toBe('10')
+})
+
+test.runIf(isFull)('a kernel finds its mesh again after down and up', async () => {
+  await kernel.run('mesh')
+  await kernel.run('!shoal down')
+  expect(await shows('await mesh.range(5).sum()')).toMatch(/^UNREACHABLE/)
+  await kernel.run('!shoal up --workers 1 --no-http')
+  expect(await shows('await mesh.range(5).sum()')).toMatch(/^10$/m)
+})
+
+test.runIf(isFull)('a cell survives the death of its peer, of the leader, and of both', async () => {
+  await using five = new CliMesh('notebook-deaths')
+  for (const dying of [['attached'], ['leader'], ['attached', 'leader']]) {
+    await five.up('--peers', '5', '--workers', '1', '--no-http')
+    const { members } = await five.json('status')
+    const names = {
+      leader: members.find(({ role }) => role === 'leader').name,
+      attached: members.find(({ role }) => role !== 'leader').name,
+    }
+    await using client = await start({
+      cwd: five.cwd,
+      env: { ...localEnvironment(), SHOAL_PEER: names.attached },
+    })
+    const gate = newFile()
+    const cell = await begin(client, heldJob(gate))
+    for (const who of dying) five.kill(names[who])
+    writeFileSync(gate, '')
+    expect(textOf(await client.ended(cell)), dying.join()).toMatch(/^66$/m)
+    expect(await shows('await mesh.range(5).sum()', client)).toMatch(/^10$/m)
+  }
+})
