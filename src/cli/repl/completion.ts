@@ -7,8 +7,6 @@ export type Completions = [matches: string[], part: string]
 const PATHS_TIMEOUT_MS = 500
 /** A path in quotes that is not closed yet. */
 const OPEN_PATH = /["'`](\/[^"'`]*)$/
-/** `mesh.ra`, `words.filter(isLong).ma`, `con`; what calls hold in their parentheses may be anything. */
-const MEMBER = /((?:[\w$]+(?:\(.*\))?\??\.)*)([\w$]*)$/
 /** Operators whose result is another RDD, and what makes one. */
 const LAZY = new Set(
   (
@@ -29,9 +27,23 @@ const NOT_FOR_USERS: Readonly<Record<string, readonly string[]>> = {
 export async function complete(line: string, mesh: Mesh | undefined): Promise<Completions> {
   const path = OPEN_PATH.exec(line)?.[1]
   if (path !== undefined) return mesh === undefined ? [[], path] : await completePath(path, mesh)
-  const [, chain = '', part = ''] = MEMBER.exec(line) ?? []
+  const part = /[\w$]*$/.exec(line)?.[0] ?? ''
+  const chain = chainAtEnd(line.slice(0, line.length - part.length))
   const names = chain === '' ? globalNames() : membersOf(valueOf(chain.replace(/\??\.$/, '')))
   return [names.filter(name => name.startsWith(part)).sort(), part]
+}
+
+/** `mesh.` or `words.filter(isLong).`; what calls hold in their parentheses may be anything. Empty without a last dot. */
+function chainAtEnd(text: string): string {
+  if (!text.endsWith('.')) return ''
+  let start = text.length
+  for (let depth = 0; start > 0; start--) {
+    const char = text.charAt(start - 1)
+    if (char === ')') depth++
+    else if (char === '(' && depth > 0) depth--
+    else if (depth === 0 && !/[\w$.]/.test(char) && !text.startsWith('?.', start - 1)) break
+  }
+  return text.slice(start).replace(/^\.{3}/, '')
 }
 
 async function completePath(path: string, mesh: Mesh): Promise<Completions> {
