@@ -3,12 +3,13 @@ import { setTimeout as wait } from 'node:timers/promises'
 import { parentPort, workerData } from 'node:worker_threads'
 import { NOTEBOOK } from './config.ts'
 import type { Connection } from './protocol/connection-file.ts'
-import { Wire } from './protocol/wire.ts'
+import { Wire, type Message } from './protocol/wire.ts'
 import type { Frames } from './protocol/zmtp-frames.ts'
 import { ZmtpSocket } from './protocol/zmtp-socket.ts'
 
 /**
- * The thread that stays awake while a cell keeps the main thread busy. It answers heartbeats and passes the control channel on.
+ * The thread that stays awake while a cell keeps the main thread busy. It has all sockets, so output and heartbeats go on, and
+ * a cell that is ended in the middle of printing leaves no half-written message.
  * When the main thread does not react to an interrupt, this one ends what runs there.
  */
 
@@ -17,11 +18,21 @@ export interface GuardData {
   parentPid: number
 }
 
+interface Sender {
+  channel: 'shell' | 'control'
+  identity: string
+}
+
 export type FromGuard =
   | { type: 'listening' | 'orphaned' | 'probe' }
-  | { type: 'request'; frames: Frames; from: string }
-export type ToGuard = { type: 'awake' } | { type: 'reply'; frames: Frames; to: string }
+  | { type: 'request'; message: Message; from: Sender }
 
+export type ToGuard =
+  | { type: 'awake' }
+  | { type: 'reply'; frames: Frames; to: Sender }
+  | { type: 'publish'; frames: Frames }
+
+const SUBSCRIBE = 1
 const PARENT_EVERY_MS = 1_000
 const POLL_MS = 50
 /** A main thread that uses no processor time is blocked, or the machine is starved. It gets this long. */
@@ -33,20 +44,26 @@ const wire = new Wire(connection.signing)
 let waking: AbortController | undefined
 
 const heartbeat: ZmtpSocket = new ZmtpSocket('REP', (frames, from) => heartbeat.send(frames, from))
-const control = new ZmtpSocket('ROUTER', (frames, from) => {
-  const type = wire.decode(frames)?.type
-  if (type === undefined) return
-  // Frontends ask other things here, too. A cell that delays those answers must be left alone.
-  if (type === 'interrupt_request' || type === 'shutdown_request') void wake()
-  tell({ type: 'request', frames, from })
-})
+const iopub = new ZmtpSocket('PUB', welcome)
+const routers = {
+  shell: new ZmtpSocket('ROUTER', (frames, identity) => receive(frames, { channel: 'shell', identity })),
+  control: new ZmtpSocket('ROUTER', (frames, identity) => receive(frames, { channel: 'control', identity })),
+}
 
 parentPort?.on('message', (message: ToGuard) => {
-  if (message.type === 'reply') control.send(message.frames, message.to)
+  if (message.type === 'reply') routers[message.to.channel].send(message.frames, message.to.identity)
+  else if (message.type === 'publish') iopub.send(message.frames)
   else waking?.abort()
 })
 
-await Promise.all([heartbeat.bind(connection.heartbeat), control.bind(connection.control)])
+await Promise.all([
+  heartbeat.bind(connection.heartbeat),
+  iopub.bind(connection.iopub),
+  new ZmtpSocket('ROUTER').bind(connection.stdin),
+  routers.control.bind(connection.control),
+])
+// Cells come last, when the main thread is about to hear that all is ready.
+await routers.shell.bind(connection.shell)
 tell({ type: 'listening' })
 
 // A Jupyter that is killed cannot tell its kernels to end.
@@ -55,6 +72,21 @@ void wake()
 tell({ type: 'orphaned' })
 await wait(BLOCKED_MS)
 process.kill(process.pid, 'SIGKILL')
+
+function receive(frames: Frames, from: Sender): void {
+  const message = wire.decode(frames)
+  if (message === undefined) return
+  // A cell that delays other answers must be left alone.
+  if (message.type === 'interrupt_request' || message.type === 'shutdown_request') void wake()
+  tell({ type: 'request', message, from })
+}
+
+/** Greets only the new subscriber: jupyter_client fails when two of its sockets get the same greeting. */
+function welcome([frame]: Frames, subscriber: string): void {
+  if (frame?.[0] !== SUBSCRIBE) return
+  const topic = Buffer.from(frame.subarray(1))
+  iopub.send([topic, ...wire.encode('iopub_welcome', { subscription: topic.toString() })], subscriber)
+}
 
 /** Takes ever harder ways until the main thread reads its messages. */
 async function wake(): Promise<void> {
