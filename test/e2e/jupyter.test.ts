@@ -31,6 +31,7 @@ test('the kernel is installed and removed without Python', async () => {
 
 test.each([
   [['notebook', '--lecture'], 1, 'python3 -m pip install jupyterlab'],
+  [['notebook', '--lecture', 'my.ipynb'], 2, 'takes no file'],
   [['jupyter', 'install', '--sys-prefix', 'nowhere'], 2, 'there is no folder nowhere'],
   [['jupyter', 'kernel', 'my.ipynb'], 1, 'is not a connection file'],
 ])('%j says what is missing, and leaves nothing', async (words, code, message) => {

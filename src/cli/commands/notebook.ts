@@ -7,7 +7,7 @@ export function notebookCommand(): Command {
   const command = new Command('notebook')
     .description('Open JupyterLab, with cells of TypeScript on the mesh. Starts a mesh when none runs here.')
     .argument('[file]', 'notebook to open, or to make')
-    .option('--lecture', 'copy the six notebooks of the lecture to ./lecture, and start their five peers')
+    .option('--lecture', 'copy the six notebooks of the lecture to ./lecture, and start five peers there')
     .option('--no-browser', 'only print the address')
     .option(
       '--port <n>',
@@ -16,8 +16,11 @@ export function notebookCommand(): Command {
     )
   return shared(command, 'shoal notebook', 'shoal notebook flights.ipynb', 'shoal notebook --lecture').action(
     async (file: string | undefined, options: NotebookOptions, self: Command) => {
+      const settings = settingsOf(self)
+      if (options.lecture === true && (file ?? settings.peer) !== undefined)
+        self.error('error: --lecture has notebooks and a mesh of its own, so it takes no file and no --peer')
       const { openNotebook } = await import('../notebook/open-notebook.ts')
-      await openNotebook(file, options, settingsOf(self))
+      await openNotebook(file, options, settings)
     },
   )
 }

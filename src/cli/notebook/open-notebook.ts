@@ -2,7 +2,7 @@ import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { cp, readFile, writeFile } from 'node:fs/promises'
-import { dirname, join, relative, resolve } from 'node:path'
+import { basename, dirname, join, relative, resolve } from 'node:path'
 import { isDeepStrictEqual, promisify } from 'node:util'
 import { z } from 'zod'
 import { ShoalError } from '../../base/errors.ts'
@@ -29,7 +29,8 @@ const JUPYTER_LABS: readonly CommandLine[] = [
 ]
 const PROBE_MS = 60_000
 const LECTURE = new URL('../../../examples/lecture', import.meta.url)
-const LECTURE_MESH = { peers: 5, workers: 1 }
+/** The lecture kills peers, so it has a mesh of its own, in its folder. */
+const LECTURE_MESH = { dir: 'lecture', peers: 5, workers: 1 }
 
 const installedSpec = z.object({
   argv: z.array(z.string()),
@@ -43,17 +44,31 @@ export async function openNotebook(
   settings: Settings,
 ): Promise<void> {
   const lab = await findJupyterLab()
-  const isLecture = options.lecture === true
-  // What a reader has changed in an earlier copy stays.
-  if (isLecture) await cp(LECTURE, 'lecture', { recursive: true, force: false })
-  const path = file ?? (isLecture ? join('lecture', '1-lists.ipynb') : undefined)
+  const path = options.lecture === true ? await copyLecture() : file
   if (path !== undefined) await prepareFile(path)
   await renewKernel()
+  const words: CommandLine = [...lab, ...labArguments(path, options)]
   const env = { ...process.env, ...meshEnvironment(settings) }
-  const isLocal = env['SHOAL_PEER'] === undefined
-  if (isLocal && (isLecture || !(await meshRuns()))) await up(isLecture ? LECTURE_MESH : {}, settings)
-  process.exitCode = await runLab([...lab, ...labArguments(path, options)], env)
-  if (isLocal && (await meshRuns())) note('The mesh still runs: `shoal down` stops it.')
+  if (options.lecture === true) {
+    await up(LECTURE_MESH, settings)
+    await runLab(words, { ...env, SHOAL_PEER: undefined, SHOAL_KEY: undefined })
+    note(`\`shoal down --dir ${LECTURE_MESH.dir}\` stops the peers of the lecture.`)
+  } else if (env['SHOAL_PEER'] === undefined) {
+    if (!(await meshRuns())) await up({}, settings)
+    await runLab(words, env)
+    if (await meshRuns()) note('The mesh still runs: `shoal down` stops it.')
+  } else await runLab(words, env)
+}
+
+/** Keeps what a reader has changed in an earlier copy. @returns the first notebook */
+async function copyLecture(): Promise<string> {
+  // In a checkout, somebody may have run a mesh beside the originals.
+  await cp(LECTURE, LECTURE_MESH.dir, {
+    recursive: true,
+    force: false,
+    filter: path => !basename(path).startsWith('.'),
+  })
+  return join(LECTURE_MESH.dir, '1-lists.ipynb')
 }
 
 async function findJupyterLab(): Promise<CommandLine> {
@@ -134,12 +149,12 @@ function labArguments(path: string | undefined, { browser, port }: NotebookOptio
   ]
 }
 
-/** @returns its exit code */
-async function runLab([program, ...words]: CommandLine, env: NodeJS.ProcessEnv): Promise<number> {
+/** Its exit code becomes ours. */
+async function runLab([program, ...words]: CommandLine, env: NodeJS.ProcessEnv): Promise<void> {
   const lab = spawn(program, words, { env, stdio: 'inherit' })
   // A terminal sends Ctrl-C to Jupyter, too, which asks whether to end.
   process.on('SIGINT', () => process.stdin.isTTY || lab.kill('SIGTERM'))
   process.on('SIGTERM', () => lab.kill('SIGTERM'))
   await once(lab, 'exit')
-  return lab.exitCode ?? 1
+  process.exitCode = lab.exitCode ?? 1
 }
