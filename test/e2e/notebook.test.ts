@@ -127,6 +127,21 @@ describe('cells', () => {
     expect(await shows(code)).toMatch(pattern)
   })
 
+  test('show queries as tables', async () => {
+    await kernel.run('mesh.registerTable("numbers", mesh.range(0, 60, 1, 1).map(n => ({ n })))')
+    const cell = await kernel.run('mesh.sql("from numbers order by n")')
+    expect(textOf(cell)).toMatch(/^ n\n 0\n.*\n49\nmore rows/s)
+    expect(cell.messages.find(({ type }) => type === 'execute_result').content.data['text/html']).toContain(
+      '<table>',
+    )
+    expect(await shows('.sql\nselect count(*) as many, 1.50 as "2026"\nfrom numbers;')).toBe(
+      'many  2026\n  60  1.50',
+    )
+    expect(await shows('.sql from numbers where n < 0')).toBe('n\nno rows')
+    expect(await shows('.tables')).toMatch(/^name +source +columns\nnumbers /)
+    expect(await shows('.sql selec 1')).toMatch(/^SQL_INVALID/)
+  })
+
   test('a request of the wrong shape is answered with an error', async () => {
     for (const type of ['execute_request', 'complete_request'])
       expect(await ask(type, { code: 5 })).toMatchObject({ status: 'error' })
@@ -137,6 +152,7 @@ describe('an interrupt', () => {
   const BEGUN = 'console.log("begun");'
   const RARE = [
     ['a loop in a timer', `await new Promise(() => setTimeout(() => { ${BEGUN} for (;;); }))`],
+    ['a loop that prints', `${BEGUN} for (let i = 0; ; i++) console.log(i)`],
     ['a loop of awaits', `${BEGUN} for (;;) await 1`],
     ['a loop behind a job', `await mesh.range(1).count(); ${BEGUN} for (;;);`],
     ['a regular expression', `${BEGUN} /(a+)+b/.test("a".repeat(99))`],
@@ -166,6 +182,7 @@ describe('an interrupt', () => {
       kernel,
       `let steps = 0; const door = Promise.withResolvers(); ${BEGUN} await door.promise; steps++`,
     )
+    await ask('kernel_info_request')
     kernel.process.kill('SIGINT')
     await kernel.ended(cell)
     await kernel.run('door.resolve()')
@@ -193,6 +210,7 @@ describe('completion', () => {
     await offers('totals\n  .reduceByKey((a, b) => a.', ['total'])
     await offers('plot([], { ti', ['title'])
     await offers('untyped.se', ['secret'])
+    await offers(`totals${'.map(f)'.repeat(60)} + untyped.se`, ['secret'])
     await offers('.sta', ['.status'])
     await expect
       .poll(async () => (await ask('inspect_request', typing('totals'))).data['text/plain'], {

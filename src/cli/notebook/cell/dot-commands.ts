@@ -2,6 +2,7 @@ import { stripVTControlCharacters } from 'node:util'
 import { ShoalError } from '../../../base/errors.ts'
 import type { Mesh } from '../../../node/index.ts'
 import { OPERATOR_COMMANDS } from '../../repl/operator-commands.ts'
+import { listTables } from '../../sql/list-tables.ts'
 import { preformatted } from '../display/markup.ts'
 
 interface DotCommand {
@@ -9,6 +10,8 @@ interface DotCommand {
   /** Gives the value that the cell shows. */
   run: (mesh: () => Promise<Mesh>, argument: string, signal: AbortSignal) => Promise<unknown>
 }
+
+const NO_TABLES = "no table has a name yet: mesh.registerTable('sales', '/sales') gives one"
 
 const ALSO_THERE = [
   ['!command', 'A line of the shell: !shoal fs ls /'],
@@ -28,6 +31,23 @@ const DOT_COMMANDS: ReadonlyMap<string, DotCommand> = new Map([
         preformatted(stripVTControlCharacters(await run(await mesh(), argument, signal))),
     },
   ]),
+  [
+    'sql',
+    {
+      help: "A query, which may have many lines: .sql select * from '/sales.csv'",
+      run: async (mesh, query) => (await mesh()).sql(query, { asText: true }),
+    },
+  ],
+  [
+    'tables',
+    {
+      help: 'The tables that mesh.registerTable() has named, with their columns',
+      run: async (mesh, _argument, signal) => {
+        const tables = await listTables(await mesh(), signal)
+        return tables.length > 0 ? tables : preformatted(NO_TABLES)
+      },
+    },
+  ],
   ['help', { help: 'This list', run: async () => preformatted(helpText()) }],
 ])
 

@@ -1,7 +1,7 @@
 import { inspect, stripVTControlCharacters } from 'node:util'
 import { ShoalError } from '../../../base/errors.ts'
 import { Mesh } from '../../../node/index.ts'
-import { RDD } from '../../../rdd/client.ts'
+import { RDD, Table } from '../../../rdd/client.ts'
 import { describeReport } from '../../mesh-status.ts'
 import { humanBytes } from '../../units.ts'
 import { NOTEBOOK } from '../config.ts'
@@ -11,6 +11,8 @@ import { isShowable, shortened, SHOW, type Bundle } from './showable.ts'
 
 const ONLY_A_PLAN =
   'Nothing has run: this is a plan. Call an action, such as .take(5), .count() or .collect()'
+
+const NUMBER_TYPE = /^(?:\w*INT|U?INTEGER|FLOAT|DOUBLE|DECIMAL\(.*\))$/
 
 /** The first bytes of each kind of picture. */
 const PICTURES = {
@@ -25,6 +27,7 @@ export function bundleOf(value: unknown, signal: AbortSignal): Bundle | Promise<
     const bundle = value[SHOW]()
     return bundle instanceof Promise ? bundle.then(checked) : checked(bundle)
   }
+  if (value instanceof Table) return firstRows(value, signal)
   if (value instanceof RDD) return value.explain().then(plan => preformatted(plan, ONLY_A_PLAN)[SHOW]())
   if (value instanceof Mesh)
     return value
@@ -32,6 +35,16 @@ export function bundleOf(value: unknown, signal: AbortSignal): Bundle | Promise<
       .then(report => preformatted(stripVTControlCharacters(describeReport(report)))[SHOW]())
   if (isRows(value)) return rowsBundle(value)
   return pictureOf(value) ?? { 'text/plain': shortened(inspect(value, { depth: 4 }), NOTEBOOK.textBytesMax) }
+}
+
+/** Whoever writes a query wants to see its answer, so a table runs where another dataset shows its plan. */
+async function firstRows(table: Table, signal: AbortSignal): Promise<Bundle> {
+  const columns = await table.columns({ signal })
+  return rowsBundle(await table.take(NOTEBOOK.tableRowsMax + 1, { signal }), {
+    columns: columns.map(({ name }) => name),
+    numeric: columns.filter(({ type }) => NUMBER_TYPE.test(type)).map(({ name }) => name),
+    moreRows: 'more rows: await mesh.sql(…).collect() gives all',
+  })
 }
 
 function pictureOf(value: unknown): Bundle | undefined {

@@ -9,6 +9,8 @@ type Row = Record<string, unknown>
 interface TableOptions {
   /** @default the keys of the rows that are shown */
   columns?: readonly string[] | undefined
+  /** Columns of numbers that come as texts, to keep all their digits. */
+  numeric?: readonly string[]
   /** What to say when rows are left out. @default how many they are */
   moreRows?: string
 }
@@ -30,7 +32,7 @@ export function isRows(value: unknown): value is Row[] {
 export function rowsBundle(all: readonly Row[], options: TableOptions = {}): Bundle {
   const rows = all.slice(0, NOTEBOOK.tableRowsMax)
   const names = options.columns ?? [...new Set(rows.flatMap(row => Object.keys(row)))]
-  const columns = names.slice(0, NOTEBOOK.tableColumnsMax).map(name => columnOf(name, rows))
+  const columns = names.slice(0, NOTEBOOK.tableColumnsMax).map(name => columnOf(name, rows, options))
   const notes = [
     ...(rows.length === 0 ? ['no rows'] : []),
     ...(all.length > rows.length ? [options.moreRows ?? counted(all.length - rows.length, 'more row')] : []),
@@ -67,11 +69,12 @@ export function rowsBundle(all: readonly Row[], options: TableOptions = {}): Bun
 function columnOf(
   name: string,
   rows: readonly Row[],
+  { numeric = [] }: TableOptions,
 ): { texts: string[]; side: 'left' | 'right'; width: number } {
   const values = rows.map(row => (Object.hasOwn(row, name) ? row[name] : undefined))
-  const isNumeric = values.every(
-    value => value == null || typeof value === 'number' || typeof value === 'bigint',
-  )
+  const isNumeric =
+    numeric.includes(name) ||
+    values.every(value => value == null || typeof value === 'number' || typeof value === 'bigint')
   const texts = [name, ...values].map(value =>
     shortened(textOf(value), NOTEBOOK.tableCharsMax).replaceAll(/\r?\n/g, '↵'),
   )
