@@ -26,7 +26,7 @@ export function readColumn(reader: BatchReader, count: number, depth: number, of
   const kind = reader.byte()
   switch (kind) {
     case COLUMN.null:
-      return { values: Array.from({ length: count }, () => null), kind: 'a' }
+      return { values: new Array<null>(count).fill(null), kind: 'a' }
     case COLUMN.undefined:
       return { values: Array.from({ length: count }, () => undefined), kind: 'a' }
     case COLUMN.int32:
@@ -100,17 +100,32 @@ function readLists(reader: BatchReader, count: number, depth: number): unknown[]
   if (total > LIST_VALUES_MAX) throw malformed(`a list of ${total} values`)
   const lengths = reader.lengths(width, count)
   const { values } = readColumn(reader, total, depth + 1, true)
+  const all = plainArray(values)
   const rows: unknown[][] = []
   let next = 0
   for (let i = 0; i < count; i++) {
     const end = next + lengths[i]!
     if (end > total) throw malformed('lists are longer than their values')
-    const row: unknown[] = []
-    for (; next < end; next++) row.push(values[next])
-    rows.push(row)
+    rows.push(all.slice(next, end))
+    next = end
   }
   if (next !== total) throw malformed('lists are shorter than their values')
   return rows
+}
+
+/** Each kind has its own literal and loop, so that numbers stay unboxed, in slices of the array too. */
+function plainArray(values: ArrayLike<unknown>): unknown[] {
+  if (values instanceof Int32Array) {
+    const integers: number[] = []
+    for (let i = 0; i < values.length; i++) integers[i] = values[i]!
+    return integers
+  }
+  if (values instanceof Float64Array) {
+    const floats: number[] = []
+    for (let i = 0; i < values.length; i++) floats[i] = values[i]!
+    return floats
+  }
+  return Array.from(values)
 }
 
 function readStrings(reader: BatchReader, count: number): string[] {

@@ -179,7 +179,7 @@ export function combineSink(create: UserFunction | null, merge: UserFunction, op
   const body = (x: string, find: string): string =>
     `{${checkPair(x)}const k=${x}[0],v=${x}[1],q=${find};` +
     `if(q>=0){const m=merge(values[q],v);if(typeof m==='object'&&m instanceof Promise)waits();values[q]=m;}` +
-    `else if(table.insert(k)===${MISSED})state.spilling.defer(k,v,0);else values.push(${made('v')});}`
+    `else if(table.insert(k)===${MISSED})state.spilling.defer(k,v,0);else values[values.length]=${made('v')};}`
   return {
     open: 'const table=state.table,values=table.values;',
     openPairs: EXPECT,
@@ -235,7 +235,7 @@ function collectingSink(operator: string, side: number, known: string, made: str
       `{${checkPair(x)}const k=${x}[0];let q=${FIND};if(q>=0||isOpen){` +
       `const w=retained(${x}[1]);if(q<0)q=table.insert(k);` +
       `if(q===${MISSED})state.spilling.defer(k,w,${side});else{` +
-      `if(loose!==undefined){loose.values.push(w);loose.belongsTo(q<0?~q:q);}else if(q>=0)${known};else ${made};` +
+      `if(loose!==undefined){loose.values[loose.values.length]=w;loose.belongsTo(q<0?~q:q);}else if(q>=0)${known};else ${made};` +
       `if((seen++&15)===0)bytes+=16*estimateBytes(w);}}}`,
     close: 'state.seen=seen;state.valueBytes+=bytes;',
     parts: { retained, estimateBytes, notPair: notPair(operator) },

@@ -3,7 +3,6 @@ import { keyEquals } from '../../values/key-equality.ts'
 import { retained } from '../../values/retained-string.ts'
 import { asNumber } from '../../values/value-kind.ts'
 import { ENGINE } from '../config.ts'
-import { freshArray } from './fresh-array.ts'
 
 /** A slot has four numbers: the place of its key plus 1 (0 when it is free), the raw hash, and the code's two halves. */
 const SLOT = 4
@@ -12,8 +11,9 @@ const SLOTS_MIN = 1 << 8
 const LOAD_MAX = 0.7
 /** So many slots stay in the processor's cache by themselves. */
 const CACHED_SLOTS = 1 << 14
-/** The list of ids has at most so many numbers for each key. */
+/** The list of ids has at most so many numbers for each key, beyond a first megabyte. */
 const IDS_PER_KEY_MAX = 16
+const IDS_FREE = 1 << 18
 
 /** The code of an ASCII text of up to so many units is a 1 followed by seven bits for each: 64 bits at most. */
 export const CODED_UNITS_MAX = 9
@@ -34,7 +34,7 @@ const hashesAhead = new Int32Array(ENGINE.sliceElements)
  * - Ids, that is integers from 0 on with few gaps, need no slot: they are positions in a list.
  */
 export class KeyIndex {
-  keys = freshArray()
+  keys: unknown[] = []
   /** The raw hash of the last key that was not found. */
   missedHash = 0
   /** What `fetch` has read. The compiler would leave out reads whose values go nowhere. */
@@ -132,7 +132,7 @@ export class KeyIndex {
 
   /** Forgets all keys. Whoever holds their array keeps it. */
   clear(): void {
-    this.keys = freshArray()
+    this.keys = []
     this.#ids = new Int32Array(0)
     this.#largestId = -1
     this.#hasBigints = false
@@ -143,8 +143,10 @@ export class KeyIndex {
   protected add(key: unknown): number {
     const value = byValue(key)
     const id = isInteger(value) ? value | 0 : -1
-    // -0 becomes 0.
-    const entry = this.keys.push(key === 0 ? 0 : retained(key))
+    const entry = this.keys.length + 1
+    // -0 becomes 0, and an integer that came in an array with fractions loses its box.
+    if (isInteger(key)) this.keys[entry - 1] = key | 0
+    else this.keys[entry - 1] = retained(key)
     if (typeof key === 'bigint') this.#hasBigints = true
     if (id > this.#largestId) this.#largestId = id
     if (id >= 0 && id < this.#ids.length) this.#ids[id] = entry
@@ -203,7 +205,8 @@ export class KeyIndex {
   #grow(): void {
     const old = this.#slots
     const wantedIds = 2 * (this.#largestId + 1)
-    const takesIds = this.#largestId >= this.#ids.length && wantedIds <= IDS_PER_KEY_MAX * this.size
+    const takesIds =
+      this.#largestId >= this.#ids.length && wantedIds <= IDS_FREE + IDS_PER_KEY_MAX * this.size
     if (takesIds) {
       const ids = new Int32Array(wantedIds)
       ids.set(this.#ids)

@@ -50,8 +50,8 @@ function endsOf(places: Int32Array, keys: number): Int32Array {
 }
 
 function gather(values: readonly unknown[], rows: Int32Array): unknown[] {
-  const gathered: unknown[] = []
-  for (let i = 0; i < rows.length; i++) gathered.push(values.at(rows[i]!))
+  const gathered = new Array<unknown>(rows.length)
+  for (let i = 0; i < rows.length; i++) gathered[i] = values.at(rows[i]!)
   return gathered
 }
 

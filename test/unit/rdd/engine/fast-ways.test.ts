@@ -1,0 +1,269 @@
+import fc from 'fast-check'
+import { describe, expect, test } from 'vitest'
+import { capture, encodeClosure, tokeniserOf } from '../../../../src/rdd/closure/index.ts'
+import { encodePairBatch } from '../../../../src/rdd/codec/encode-column.ts'
+import { decodeRows, encodeRows, PairEncoder } from '../../../../src/rdd/codec/index.ts'
+import { TaskMemory } from '../../../../src/rdd/engine/memory/task-memory.ts'
+import { AggregationTable } from '../../../../src/rdd/engine/tables/aggregation-table.ts'
+import { createLocal } from '../../../../src/rdd/local/local-runner.ts'
+import { hashKey } from '../../../../src/rdd/values/hashing.ts'
+import { KeyedMap } from '../../../../src/rdd/values/keyed-map.ts'
+import { runs } from '../../../support/thorough.ts'
+
+/** Each fast way of the engine against a plain one, order included. */
+
+const seeded = (few: number) => ({ seed: 18, numRuns: runs(few, 8 * few) })
+const many = <T>(item: fc.Arbitrary<T>, maxLength: number) => fc.array(item, { maxLength, size: 'max' })
+const textOf = (units: string[], maxLength: number) =>
+  many(fc.constantFrom(...units), maxLength).map(some => some.join(''))
+
+const anyKey = fc.oneof(
+  fc.integer({ min: -20, max: 900 }),
+  fc.bigInt({ min: -20n, max: 900n }),
+  textOf(['a', '\0', '\x01', '\x7f'], 11),
+  textOf(['a', 'á', 'š'], 3),
+  fc.constantFrom(
+    Number.NaN,
+    0.5,
+    2 ** 31,
+    2n ** 31n,
+    2n ** 70n,
+    -(2 ** 31),
+    null,
+    undefined,
+    true,
+    [1],
+    [1n],
+  ),
+)
+
+describe('the index of keys', () => {
+  test('gives the places, keys and hashes of a plain map while integers move from slots to ids', () => {
+    const rising = fc.constantFrom(1, 7, 1_000).map(step => Array.from({ length: 3_000 }, (_, i) => i * step))
+    const property = fc.property(many(anyKey, 1_500), rising, (some, ids) => {
+      const table = new AggregationTable(new TaskMemory(1 << 30).holding('test'), { freezes: false })
+      const model = new KeyedMap<unknown, number>()
+      const keys = [...some, ...ids, ...some, ...ids]
+      const expected = keys.map(key => {
+        const [known, next] = [model.get(key), model.entries().length]
+        if (known === undefined) model.set(key, next)
+        return known ?? ~next
+      })
+      expect(keys.map(key => table.locate(key)).join()).toBe(expected.join())
+      expect(table.keys).toEqual(model.entries().map(([key]) => key))
+      expect(table.keyHashes().join()).toBe(table.keys.map(hashKey).join())
+    })
+    fc.assert(property, seeded(10))
+  })
+
+  test('keeps texts apart whose hashes are equal', async () => {
+    const words = [
+      'costarring',
+      'liquid',
+      'altarage',
+      'zinke',
+      'altarages',
+      'zinkes',
+      'declinate',
+      'macallums',
+    ]
+    expect(new Set(words.map(hashKey)).size).toBe(4)
+    const lines = createLocal().parallelize([...words, ...words], 1)
+    expect([...(await lines.flatMap(line => line.split(' ')).countByValue())]).toEqual(
+      words.map(word => [word, 2]),
+    )
+  })
+})
+
+describe('typed columns', () => {
+  const kinds: fc.Arbitrary<unknown>[] = [
+    fc.integer(),
+    fc.double(),
+    textOf(['a', 'b'], 26),
+    anyKey,
+    fc.constant(-0),
+  ]
+  const column = many(fc.oneof(...kinds.map(kind => many(kind, 40))), 3).map(parts => parts.flat())
+
+  test('give the bytes of plain arrays, wherever the kind of values changes', () => {
+    const property = fc.property(column, column, fc.integer({ min: 1, max: 60 }), (keys, values, rows) => {
+      const encoder = new PairEncoder()
+      for (let start = 0; start < keys.length; start += rows) {
+        const lefts = keys.slice(start, start + rows)
+        const rights = lefts.map((_, i) => values[start + i])
+        for (const [i, key] of lefts.entries()) encoder.append(key, rights[i])
+        const bytes = encoder.finish()[0]!
+        expect(bytes.join()).toBe(encodePairBatch(lefts, rights, lefts.length).join())
+        expect(decodeRows(bytes)).toEqual(lefts.map((key, i) => [key, rights[i]]))
+      }
+    })
+    fc.assert(property, seeded(100))
+  })
+
+  test('bring vectors and lists back as they were', () => {
+    const arrays = kinds.flatMap(kind => [many(kind, 5), fc.tuple(fc.double(), kind)])
+    const property = fc.property(fc.oneof(...arrays.map(row => many<unknown>(row, 20))), rows => {
+      expect(decodeRows(encodeRows(rows))).toEqual(rows)
+    })
+    fc.assert(property, seeded(100))
+  })
+})
+
+describe('joins', () => {
+  const side = many(fc.oneof(fc.nat(3_000), fc.nat(50).map(String)), 2_500)
+
+  test.each([1 << 28, 200_000, 30_000])(
+    'give the rows of nested loops with %i bytes',
+    async memoryLimitBytes => {
+      const property = fc.asyncProperty(side, side, async (leftKeys, rightKeys) => {
+        const mesh = createLocal({ memoryLimitBytes })
+        const lefts = leftKeys.map((key, i) => [key, i / 2] as const).slice(0, 1_500)
+        const rights = rightKeys.map((key, i) => [key, `${i}`.padEnd(100)] as const)
+        const [ofLeft, ofRight] = [Map.groupBy(lefts, ([key]) => key), Map.groupBy(rights, ([key]) => key)]
+        const none = [[null, null]]
+        const full = [...new Set([...ofLeft.keys(), ...ofRight.keys()])].flatMap(key =>
+          (ofLeft.get(key) ?? none).flatMap(([, a]) =>
+            (ofRight.get(key) ?? none).map(([, b]) => [key, [a, b]] as const),
+          ),
+        )
+        const [left, right] = [mesh.parallelize(lefts, 3), mesh.parallelize(rights, 9)]
+        const same = async (rdd: { collect(): Promise<unknown> }, rows: unknown) =>
+          expect(JSON.stringify(await rdd.collect())).toBe(JSON.stringify(rows))
+        await same(left.fullOuterJoin(right, 1), full)
+        await same(
+          left.leftOuterJoin(right, 1),
+          full.filter(([, [a]]) => a !== null),
+        )
+        await same(
+          left.rightOuterJoin(right, 1),
+          full.filter(([, [, b]]) => b !== null),
+        )
+        await same(
+          left.join(right, 1),
+          full.filter(([, both]) => !both.includes(null)),
+        )
+        await same(
+          left.subtractByKey(right, 1),
+          [...ofLeft.values()].flat().filter(([key]) => !ofRight.has(key)),
+        )
+      })
+      await fc.assert(property, { ...seeded(2), unbiased: true, endOnFailure: true })
+    },
+  )
+
+  test('lose no partner when the left side fits, and the right one then sends the table to disk', async () => {
+    const mesh = createLocal({ memoryLimitBytes: 200_000 })
+    const left = mesh.range(300).map(key => [key, key] as const)
+    const right = mesh.range(12_000).map(i => [i % 600, 'x'.repeat(100)] as const)
+    expect(await left.join(right, 1).count()).toBe(6_000)
+  })
+})
+
+describe('tokenisers', () => {
+  type Cut = (line: string) => string[]
+  const recognised: Cut[] = [
+    line => line.split(' '),
+    line => line.trim().split(/\s+/),
+    line => line.split(/[ ,]/),
+    line => line.split(/\W+/).filter(Boolean),
+    line =>
+      line
+        .toUpperCase()
+        .split(',')
+        .filter(word => word.length > 0),
+    line => line.split(/[^\p{L}]+/u),
+    line => line.toLowerCase().match(/[a-z']+/g) ?? [],
+    line => line.match(/\S+/g) || [],
+    line => line.match(/[a-z]+/giu) ?? [],
+    function (line) {
+      return line.toLowerCase().match(/\p{L}+/gu) ?? []
+    },
+  ]
+  const others: Cut[] = [
+    line => line.split(''),
+    line => line.split(', '),
+    line => line.split(' ', 2),
+    line => line.split(/(\s+)/),
+    line => line.split(/\s*/),
+    line => line.split(' ').filter(word => word.length > 1),
+    line => line.match(/\w+/) ?? [],
+    line => line.match(/\w/g) ?? [],
+    line => line.match(/\w+?/g) ?? [],
+    line => line.match(/\w+/gy) ?? [],
+    line => line.match(/[a][b]+/g) ?? [],
+    line => line.match(/\w+/g) ?? ['none'],
+  ]
+  const isRecognised = (cut: (element: never) => unknown) =>
+    tokeniserOf(encodeClosure(capture(cut))) !== undefined
+  const line = fc.oneof(
+    textOf(['a', 'B', ' ', ',', 'aaaa'], 12),
+    textOf(['a', ' ', "'", '\t', '\0', 'é', 'Σ', 'İ', 'ß', '\u212a', '\u00a0', '𝒜', '😀', '\ud835'], 8),
+  )
+
+  test('are recognised in their common forms only', () => {
+    expect([...others, ...recognised].filter(isRecognised)).toEqual(recognised)
+    expect(isRecognised(({ text }: { text: string }) => text.split(' '))).toBe(true)
+    expect(isRecognised((lines: string[]) => lines.pop()!.split(' '))).toBe(false)
+  })
+
+  test.each(recognised.map(cut => [String(cut), cut] as const))('%s gives its own words', async (_, cut) => {
+    const property = fc.asyncProperty(many(line, 300), async some => {
+      const lines = ['', 'a '.repeat(400), ...some, `a ${'b'.repeat(70_000)}`, ...some]
+      const counts = (words: string[]) =>
+        [...Map.groupBy(words, word => word)].map(([word, all]) => [word, all.length])
+      const words = createLocal().parallelize(lines, 1).flatMap(cut)
+      expect([...(await words.countByValue())]).toEqual(counts(lines.flatMap(cut)))
+      // The key is the word at times, and at times another word of the table.
+      const stem = (word: string) => word.replace(/a$/, '')
+      const stems = words.map((word): [string, number] => [stem(word), 1]).reduceByKey((a, b) => a + b)
+      expect(await stems.collect()).toEqual(counts(lines.flatMap(cut).map(stem)))
+    })
+    await fc.assert(property, { ...seeded(2), unbiased: true, endOnFailure: true })
+  })
+
+  test('fail with the error of the function, and its line of the file', async () => {
+    const words = createLocal({ files: { '/a': '{"text":"a b"}\n{}\n' } })
+      .textFile('/a', 1)
+      .map((json): { text: string } => JSON.parse(json))
+      .flatMap(row => row.text.split(' '))
+    const plain = await words.count().catch(String)
+    expect(plain).toMatch(/reading 'split'.*line 2/)
+    expect(await words.countByValue().catch(String)).toBe(plain)
+  })
+})
+
+test('a fold gives what a plain one does when its value is a number only at times', async () => {
+  const step = (value: unknown, x: number) => (x % 7 === 0 ? String(value) : Number(value) / -2 + x)
+  const property = fc.asyncProperty(many(fc.integer(), 2_500), async numbers => {
+    const folded = await createLocal()
+      .parallelize(numbers, 1)
+      .aggregate<unknown>(-0, step, (_, last) => last)
+    expect(folded).toBe(numbers.reduce<unknown>(step, -0))
+  })
+  await fc.assert(property, seeded(10))
+})
+
+describe('the stages of a loop', () => {
+  test('share code only where they have captured equal constants', async () => {
+    const property = fc.asyncProperty(many(fc.integer({ min: 1, max: 3 }), 6), async factors => {
+      let pairs = createLocal().parallelize<readonly [number, number]>([[0, 1]], 2)
+      for (const factor of factors) {
+        pairs = pairs
+          .flatMap(([key, value]) => [[key + 1, value] as const, [key + 1, 1] as const])
+          .reduceByKey((a, b) => a * factor + b, factor)
+      }
+      expect(await pairs.collect()).toEqual([
+        [factors.length, factors.reduce((a, factor) => a * factor + 1, 1)],
+      ])
+    })
+    await fc.assert(property, seeded(10))
+  })
+
+  test('have their own copies of captured data', async () => {
+    const seen: number[] = []
+    let pairs = createLocal().parallelize<readonly [number, number]>([[0, 0]], 1)
+    for (let i = 0; i < 4; i++)
+      pairs = pairs.map(([key]) => [key, seen.push(key)] as const).reduceByKey(a => a)
+    expect(await pairs.collect()).toEqual([[0, 1]])
+  })
+})
