@@ -32,15 +32,18 @@ export class ByteWriter {
   }
 
   byte(value: number): void {
-    this.#buffer[this.#take(1, 1)] = value
+    const at = this.#take(1, 1)
+    this.#buffer[at] = value
   }
 
   uint16(value: number): void {
-    this.#buffer.writeUInt16LE(value, this.#take(2, 2))
+    const at = this.#take(2, 2)
+    this.#buffer.writeUInt16LE(value, at)
   }
 
   uint32(value: number): void {
-    this.#buffer.writeUInt32LE(value, this.#take(4, 4))
+    const at = this.#take(4, 4)
+    this.#buffer.writeUInt32LE(value, at)
   }
 
   uint32At(position: number, value: number): void {
@@ -49,23 +52,28 @@ export class ByteWriter {
 
   /** Reserves bytes. The view is valid until the next call that grows the buffer. */
   uint8Array(count: number): Uint8Array {
-    return new Uint8Array(this.#buffer.buffer, this.#take(count, 1), count)
+    const at = this.#take(count, 1)
+    return new Uint8Array(this.#buffer.buffer, at, count)
   }
 
   uint16Array(count: number): Uint16Array {
-    return new Uint16Array(this.#buffer.buffer, this.#take(count * 2, 2), count)
+    const at = this.#take(count * 2, 2)
+    return new Uint16Array(this.#buffer.buffer, at, count)
   }
 
   uint32Array(count: number): Uint32Array {
-    return new Uint32Array(this.#buffer.buffer, this.#take(count * 4, 4), count)
+    const at = this.#take(count * 4, 4)
+    return new Uint32Array(this.#buffer.buffer, at, count)
   }
 
   int32Array(count: number): Int32Array {
-    return new Int32Array(this.#buffer.buffer, this.#take(count * 4, 4), count)
+    const at = this.#take(count * 4, 4)
+    return new Int32Array(this.#buffer.buffer, at, count)
   }
 
   float64Array(count: number): Float64Array {
-    return new Float64Array(this.#buffer.buffer, this.#take(count * 8, 8), count)
+    const at = this.#take(count * 8, 8)
+    return new Float64Array(this.#buffer.buffer, at, count)
   }
 
   /** Goes back to an earlier length, so that something else can be written there. */
@@ -84,7 +92,8 @@ export class ByteWriter {
   }
 
   float64(value: number): void {
-    this.#buffer.writeDoubleLE(value, this.#take(8, 1))
+    const at = this.#take(8, 1)
+    this.#buffer.writeDoubleLE(value, at)
   }
 
   /** Writes a text with its length before it. The same text always gives the same bytes (tagged-format.ts). */
@@ -137,6 +146,7 @@ export class ByteWriter {
     return new Uint8Array(this.#buffer.buffer.slice(0, this.#length))
   }
 
+  /** Reserves bytes, perhaps in a new buffer: callers read `#buffer` only afterwards. */
   #take(sizeBytes: number, width: number): number {
     const start = align(this.#length, width)
     const end = start + sizeBytes
