@@ -235,7 +235,7 @@ function writeVectors(rows: readonly (readonly unknown[])[], count: number, arit
   for (let i = 0; i < count; i++) {
     const row = rows[i]!
     for (let j = 0; j < arity; j++) {
-      const value = row.at(j)
+      const value: unknown = Array.prototype.at.call(row, j)
       if (typeof value !== 'number') return false
       floats[j * count + i] = value
     }

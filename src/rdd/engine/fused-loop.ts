@@ -4,7 +4,6 @@ import { generateFunction } from '../codec/generated-function.ts'
 import type { Block, SourceShape } from './block.ts'
 import { chunked } from './chunked-iterable.ts'
 import { ENGINE } from './config.ts'
-import { WordScanner } from './tables/word-scanner.ts'
 import { isPromise, notAwaited } from '../values/awaited.ts'
 
 /**
@@ -43,11 +42,12 @@ export interface SinkCode {
    * the block has bytes.
    */
   lineBody?(x: string): string
-  /**
-   * Stands in place of `body` behind a tokeniser, for sinks that have a `table`. The element was made of the variable
-   * `word`, which is the table's key at `place` unless that is negative.
-   */
-  wordBody?(x: string, word: string): string
+  /** For sinks that have a `table`, in which a scanner can look up the words of a tokeniser. */
+  words?: {
+    scanner(tokeniser: Tokeniser): unknown
+    /** Stands in place of `body`. The variable `word` is the table's key at `place`, unless that is negative. */
+    body(x: string, word: string): string
+  }
   /** Statements after the loop: locals back to `state`. */
   close: string
   /** The values that the text refers to, by name. */
@@ -77,7 +77,7 @@ export function compileLoop<State>(spec: LoopSpec, compile: Compile): Loop<State
     if (op === 'filter') parts[`w${i}`] = refusingPromises(operator)
   }
   const tokeniser = spec.steps[scannedStep(spec)]?.tokeniser
-  if (tokeniser !== undefined) parts['scanner'] = new WordScanner(tokeniser)
+  if (tokeniser !== undefined) parts['scanner'] = spec.sink.words!.scanner(tokeniser)
   const text = loopText(spec, Object.keys(parts))
   const parameters = Object.keys(parts).map(part => `$${part}`)
   const make = compile(text, name => generateFunction(parameters, text, name))
@@ -86,7 +86,7 @@ export function compileLoop<State>(spec: LoopSpec, compile: Compile): Loop<State
 
 /** Finds the step whose work a scanner does; -1 when there is none. */
 function scannedStep({ steps, sink }: LoopSpec): number {
-  return sink.wordBody === undefined ? -1 : steps.findLastIndex(({ tokeniser }) => tokeniser !== undefined)
+  return sink.words === undefined ? -1 : steps.findLastIndex(({ tokeniser }) => tokeniser !== undefined)
 }
 
 function loopText(spec: LoopSpec, parts: readonly string[]): string {
@@ -102,7 +102,7 @@ function loopText(spec: LoopSpec, parts: readonly string[]): string {
     (first === undefined ? '' : shape.loop(` && ${first.while}`) + chain(x => first.body(x))) +
     shape.loop('') +
     chain((x, stop) => {
-      if (scanned >= 0) return sink.wordBody!(x, `x${scanned + 1}`)
+      if (scanned >= 0) return sink.words!.body(x, `x${scanned + 1}`)
       return source.kind === 'lines' && sink.lineBody !== undefined ? sink.lineBody(x) : sink.body(x, stop)
     })
   const open = sink.open + (source.kind === 'pairs' && steps.length === 0 ? (sink.openPairs ?? '') : '')

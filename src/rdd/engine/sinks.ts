@@ -11,6 +11,7 @@ import { isPromise, notAwaited } from '../values/awaited.ts'
 import { retained } from '../values/retained-string.ts'
 import type { WaitingCalls } from './waiting-calls.ts'
 import type { SpillingTable } from './tables/spilling-table.ts'
+import { WordScanner } from './tables/word-scanner.ts'
 
 /**
  * The sinks: text that is inlined at the end of a loop, and the state that it works on. A new sink is one function
@@ -184,7 +185,7 @@ export function combineSink(create: UserFunction | null, merge: UserFunction, op
     open: 'const table=state.table,values=table.values;',
     openPairs: EXPECT,
     body: x => body(x, FIND),
-    wordBody: (x, word) => body(x, findWord(word)),
+    words: scanning(body),
     close: '',
     parts: { create, merge, retained, notPair: notPair(operator), waits: waits(operator) },
   }
@@ -194,7 +195,7 @@ export function combineSink(create: UserFunction | null, merge: UserFunction, op
 export const occurrenceSink: SinkCode = {
   open: 'const table=state.table,values=table.values;',
   body: x => occurs(x, FIND),
-  wordBody: (x, word) => occurs(x, findWord(word)),
+  words: scanning(occurs),
   close: '',
   parts: {},
 }
@@ -245,9 +246,13 @@ function collectingSink(operator: string, side: number, known: string, made: str
 const FIND = `typeof k==='string'?table.findString(k):typeof k==='number'&&(k|0)===k?table.findInteger(k|0):table.find(k)`
 const EXPECT = 'table.expect(a,p,e);'
 
-/** Where the key is the word, V8 sees that, and never reads the string. */
-function findWord(word: string): string {
-  return `place>=0&&Object.is(k,${word})?place:${FIND}`
+/** @param body Takes the element in `x`, with the expression that finds its key `k` in the table. */
+function scanning(body: (x: string, find: string) => string): NonNullable<SinkCode['words']> {
+  return {
+    scanner: tokeniser => new WordScanner(tokeniser),
+    // Where the key is the word, V8 sees that, and never reads the string.
+    body: (x, word) => body(x, `place>=0&&Object.is(k,${word})?place:${FIND}`),
+  }
 }
 
 /** What loops call when a function that combines gave a promise. */

@@ -13,6 +13,10 @@ const BATCH_BITS = 13
 const BATCH_MASK = (1 << BATCH_BITS) - 1
 /** So many runs are merged at once. */
 const FAN_IN = 64
+/** So many rows are brought into the processor's cache before they are copied. */
+const FETCH_ROWS = 128
+const CACHE_LINE = 64
+const fetched = new Int32Array(FETCH_ROWS)
 
 /**
  * Sorts pairs of ASCII strings by key without making strings. Batches stay the bytes that they came as, a number
@@ -113,16 +117,27 @@ export class TextSort {
 
   #take(order: Uint32Array, from: number, to: number, take: Take): void {
     const batches = this.#batches
-    const names = this.#names
     for (let i = from; i < to; i++) {
-      const name = names[order[i]!]!
-      take(batches[name >>> BATCH_BITS]!, name & BATCH_MASK)
+      if ((i - from) % FETCH_ROWS === 0) this.#fetch(order.subarray(i, Math.min(i + FETCH_ROWS, to)))
+      take(batches[order[i]! >>> BATCH_BITS]!, order[i]! & BATCH_MASK)
     }
   }
 
-  /** For each row the number of its batch and its place there. */
-  #names = new Uint32Array()
+  /** Brings the values of rows into the cache. In a loop this short the processor waits for many of them at once. */
+  #fetch(names: Uint32Array): void {
+    const batches = this.#batches
+    for (let i = 0; i < names.length; i++) {
+      fetched[i] = batches[names[i]! >>> BATCH_BITS]!.values.ends[names[i]! & BATCH_MASK]!
+    }
+    for (let i = 0; i < names.length; i++) {
+      const { bytes } = batches[names[i]! >>> BATCH_BITS]!.values
+      const last = fetched[i]! - 1
+      if (last >= 2 * CACHE_LINE)
+        fetched[i] = bytes[last]! | bytes[last - CACHE_LINE]! | bytes[last - 2 * CACHE_LINE]!
+    }
+  }
 
+  /** Gives the rows in order, each as the number of its batch and its place there. */
   #order(): Uint32Array {
     const count = this.#rows
     const names = new Uint32Array(count)
@@ -146,7 +161,6 @@ export class TextSort {
         start = end
       }
     }
-    this.#names = names
     const order = new Uint32Array(count)
     for (let i = 0; i < count; i++) order[i] = i
     const sorted = count === 0 ? order : radixSort(words, order)
@@ -168,6 +182,7 @@ export class TextSort {
       if (i - start > 1) sorted.subarray(start, i).sort(compare)
       start = i
     }
+    for (let i = 0; i < count; i++) sorted[i] = names[sorted[i]!]!
     return sorted
   }
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { capture, encodeClosure, tokeniserOf } from '../../../../src/rdd/closure/index.ts'
 import { encodePairBatch } from '../../../../src/rdd/codec/encode-column.ts'
