@@ -69,8 +69,8 @@ export async function wordCount(figures: Figures, options: { text: number }): Pr
 export async function topWords(mesh: Mesh, round: number): Promise<(readonly [string, number])[]> {
   return await mesh
     .textFile('/text.txt')
-    .flatMap(line => (round < 0 ? [] : (line.toLowerCase().match(/[a-z']+/g) ?? [])))
-    .map((word): [string, number] => [word, 1])
+    .flatMap(line => line.toLowerCase().match(/[a-z']+/g) ?? [])
+    .map((word): [string, number] => [word, round < 0 ? 0 : 1])
     .reduceByKey((a, b) => a + b)
     .takeOrdered(10, ([, count]) => -count)
 }

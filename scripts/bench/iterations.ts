@@ -4,6 +4,7 @@ import type { RDD } from '../../src/index.ts'
 import { BenchMesh } from './bench-mesh.ts'
 import { BenchRows } from './bench-rows.ts'
 import { median, ms, timeMs, type Figures } from './figures.ts'
+import { DIMENSIONS, ITERATIONS, point, RATE } from './peers/workloads.ts'
 import { plainScript } from './plain-script.ts'
 
 const PEERS = 2
@@ -11,9 +12,6 @@ const ROUNDS = 3
 const POINTS = 1_000_000
 /** The file has three blocks, of which one of the two workers would get two. */
 const PARTITIONS = 8
-const DIMENSIONS = 10
-const ITERATIONS = 10
-const RATE = 0.1
 const CLUSTERS = 8
 /** Sums in another order differ in their last digits, and iterations add that up. */
 const TOLERANCE = 1e-6
@@ -31,7 +29,7 @@ interface Iterated {
 
 /** Logistic regression and k-means over a cached set: what an iteration costs once the set is in memory. */
 export async function iterations(figures: Figures): Promise<void> {
-  using rows = await BenchRows.write(POINTS, pointLine)
+  using rows = await BenchRows.write(POINTS, point)
   await using bench = await BenchMesh.start({ peers: PEERS, workers: 1 })
   const { mesh } = bench
   await mesh.fs.put('/points.csv', createReadStream(rows.path))
@@ -145,13 +143,6 @@ async function kMeans(points: RDD<Point>): Promise<Iterated> {
     )
   }
   return { answer: centers.flat(), iterationsMs }
-}
-
-/** Two clouds, one of each label, so that there is something to find. */
-function pointLine(_i: number, random: () => number): string {
-  const label = random() < 0.5 ? -1 : 1
-  const x = Array.from({ length: DIMENSIONS }, () => (random() * 2 - 1 + label * 0.3).toFixed(4))
-  return `${label},${x.join(',')}`
 }
 
 function assertClose(actual: readonly number[], expected: readonly number[]): void {

@@ -18,7 +18,7 @@ const TOLERANCE = 1e-9
 
 /**
  * Ten iterations of PageRank over 1e5 pages and 1e6 links. Co-partitioned: links stay where they are and only shares of
- * ranks travel. Otherwise each iteration's join shuffles the links again.
+ * ranks travel. Otherwise each iteration's join shuffles the links again. The script uses maps; `peers` compares with typed arrays.
  */
 export async function pageRank(figures: Figures): Promise<void> {
   using rows = await BenchRows.write(
@@ -56,7 +56,6 @@ export async function pageRank(figures: Figures): Promise<void> {
     value: ms(together),
     against: `script ${ms(plain)}`,
     score: together / plain,
-    target: { atMost: 3 },
   })
   figures.add({
     name: 'the same, links shuffled each time',

@@ -1,0 +1,96 @@
+import { BenchRows, sequence } from '../bench-rows.ts'
+
+export const JOB_NAMES = ['words', 'sums', 'join', 'sort', 'squares', 'ranks', 'logistic'] as const
+export type JobName = (typeof JOB_NAMES)[number]
+
+/** What an engine is asked to compute. */
+export interface Order {
+  job: JobName
+  /** Lines of each input, or numbers to go through. */
+  size: number
+  inputs: string[]
+  /** A folder that does not exist yet. The sort writes its files there. */
+  output: string
+  /** Of Shoal's inputs, at least. @default as Shoal chooses */
+  partitions: number | undefined
+}
+
+/** Of PageRank and of the regression. `engines.py` has the same. */
+export const ITERATIONS = 10
+export const DIMENSIONS = 10
+export const RATE = 0.1
+export const KEY_CHARACTERS = 10
+/** With the newline. */
+export const RECORD_BYTES = 100
+
+type Line = (i: number, random: () => number) => string
+
+interface Workload {
+  /** Of its order, at full size. */
+  size: number
+  /** The processor time that Shoal aims at, where plain Node spends 1. */
+  target: number
+  /** Makes the lines of each input. */
+  inputs(size: number): Line[]
+}
+
+export const WORKLOADS: Record<JobName, Workload> = {
+  words: { size: 2.5e6, target: 0.35, inputs: () => [sentences()] },
+  sums: { size: 1e6, target: 0.8, inputs: size => [pairs(size / 10, 2)] },
+  join: { size: 1e6, target: 0.5, inputs: size => [pairs(size, 3), pairs(size, 4)] },
+  sort: { size: 2e6, target: 1.5, inputs: () => [record] },
+  squares: { size: 1e8, target: 1.2, inputs: () => [] },
+  ranks: { size: 1e6, target: 3, inputs: size => [links(size / 10)] },
+  logistic: { size: 1e6, target: 0.9, inputs: () => [point] },
+}
+
+/** Writes the inputs of a job, the same on every run. They last as long as `files`. */
+export async function writeInputs(job: JobName, size: number, files: DisposableStack): Promise<string[]> {
+  const paths: string[] = []
+  for (const line of WORKLOADS[job].inputs(size))
+    paths.push(files.use(await BenchRows.write(size, line)).path)
+  return paths
+}
+
+const VOCABULARY = 560_000
+const WORDS_PER_LINE = 12
+
+/** Words are as frequent as Zipf's law says, and the frequent ones are short. */
+function sentences(): Line {
+  const draw = sequence(5)
+  const words = Array.from({ length: VOCABULARY }, (_, rank) =>
+    letters(Math.floor(2 + Math.log10(rank + 1) * (0.6 + 1.6 * draw())), draw),
+  )
+  return (_i, random) => {
+    const chosen: string[] = []
+    while (chosen.length < WORDS_PER_LINE) chosen.push(words[Math.floor(VOCABULARY ** random()) - 1]!)
+    const line = chosen.join(' ')
+    return `${line[0]!.toUpperCase()}${line.slice(1)}.`
+  }
+}
+
+function letters(count: number, random: () => number): string {
+  const units: number[] = []
+  while (units.length < count) units.push(0x61 + Math.floor(random() * 26))
+  return String.fromCharCode(...units)
+}
+
+function pairs(keys: number, seed: number): Line {
+  const random = sequence(seed)
+  return () => `k${Math.floor(random() * keys)},${Math.floor(random() * 1_000)}`
+}
+
+function links(pages: number): Line {
+  return (_i, random) => `${Math.floor(random() * pages)},${Math.floor(random() * pages)}`
+}
+
+function record(_i: number, random: () => number): string {
+  return `${letters(KEY_CHARACTERS, random)} `.padEnd(RECORD_BYTES - 1, 'x')
+}
+
+/** Two clouds, one of each label, so that there is something to find. */
+export function point(_i: number, random: () => number): string {
+  const label = random() < 0.5 ? -1 : 1
+  const x = Array.from({ length: DIMENSIONS }, () => (random() * 2 - 1 + label * 0.3).toFixed(4))
+  return `${label},${x.join(',')}`
+}
