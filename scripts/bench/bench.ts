@@ -22,6 +22,9 @@ import { memory, type MemoryOptions } from './memory.ts'
 import { placement } from './placement.ts'
 import { namespace } from './namespace.ts'
 import { pageRank } from './page-rank.ts'
+import { OTHER_ENGINES } from './peers/other-engine.ts'
+import { cores, growth, peers, type PeersOptions } from './peers/peers.ts'
+import { JOB_NAMES } from './peers/workloads.ts'
 import { restore } from './restore.ts'
 import { groupBy, join } from './sets.ts'
 import { sorting } from './sorting.ts'
@@ -30,7 +33,7 @@ import { tables, tablesSurvival, type TablesOptions } from './tables.ts'
 import { workers } from './workers.ts'
 
 /** Sizes of data, in bytes. */
-interface BenchOptions extends MemoryOptions, TablesOptions {
+interface BenchOptions extends MemoryOptions, PeersOptions, TablesOptions {
   text: number
   records: number
 }
@@ -46,6 +49,9 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   sort: sorting,
   iterations,
   'page-rank': pageRank,
+  peers,
+  growth,
+  cores,
   files,
   door,
   webhdfs: webHdfs,
@@ -79,8 +85,15 @@ const program = new Command('npm run bench --')
   .addOption(size('--memory', '512mb', 'of each peer of memory'))
   .option('--scales <list>', 'of TPC-H in tables', listOf(numberFrom('--scales', 0.01, 1000)), [1, 10])
   .option('--questions <list>', 'of TPC-H (default: all)', listOf(wholeNumber('--questions', 1, 22)))
-  .option('--rounds <count>', 'timed runs of each question', wholeNumber('--rounds', 1, 100), 3)
+  .option('--rounds <count>', 'timed runs of each question or job', wholeNumber('--rounds', 1, 100), 3)
   .option('--tpch <folder>', 'keeps the tables of TPC-H for the next time')
+  .addOption(new Option('--jobs <names...>', 'of peers, growth, cores').choices(JOB_NAMES).default(JOB_NAMES))
+  .option('--part <factor>', 'of the data of these jobs', numberFrom('--part', 0.01, 100), 1)
+  .addOption(
+    new Option('--engines <names...>', 'that peers compares with; node always runs')
+      .choices(['node', ...OTHER_ENGINES])
+      .default(OTHER_ENGINES),
+  )
 try {
   program.parse()
 } catch (error) {
