@@ -94,7 +94,7 @@ describe('a plan', () => {
     const next = (n: number): number => n + 1
     let rdd = mesh.range(3)
     for (let i = 0; i < 2000; i++) rdd = rdd.map(next)
-    expect((await rdd.explain()).split('\n').length).toBe(2003)
+    expect(await rdd.explain()).toMatch(/map ×2,?000/)
     expect((await rdd.toDebugString()).split('\n').length).toBe(2001)
   })
 })
