@@ -37,6 +37,8 @@ export async function notebook(figures: Figures): Promise<void> {
   await weigh('idle kernel, memory')
   await run(kernel, JOB)
   await weigh('idle kernel after a job, memory')
+  await run(kernel, 'const typed: number = 1')
+  await weigh('idle kernel after a cell with types, memory')
   const times: number[] = []
   for (let i = 0; i < CELLS; i++) times.push(await timeMs(() => run(kernel, `${i} + 1`)))
   figures.add({ name: 'a small cell, median', value: ms(median(times)) })

@@ -46,8 +46,9 @@ export function snippetOf(source: string, file: string): Snippet {
 }
 
 function scriptOf(source: string, file: string): Snippet {
-  const text = withoutTypes(source, file)
-  const program = parsed(text, file)
+  const plain = asJavaScript(source, file)
+  const text = plain === undefined ? withoutTypes(source, file) : source
+  const program = plain ?? parsed(text, file)
   const waits = waitsIn(program)
   const isAsync = waits.length > 0 || program.body.some(({ type }) => type === 'ImportDeclaration')
   const last = program.body.at(-1)
@@ -102,6 +103,17 @@ function calledEarly({ body }: Program, text: string): Statement[] {
     else if (reached.has(statement)) early.push(statement)
   }
   return early
+}
+
+/** Parses code that has no types, for the first use of Node's type stripper costs 15 MB and a fifth of a second. */
+function asJavaScript(source: string, file: string): Program | undefined {
+  // JavaScript would read `f<T>(x)` as two comparisons.
+  if (source.includes('<') && /(?<!=)>/.test(source)) return undefined
+  try {
+    return parsed(source, file)
+  } catch {
+    return undefined
+  }
 }
 
 function withoutTypes(source: string, file: string): string {
