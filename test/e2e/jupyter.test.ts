@@ -44,7 +44,7 @@ test.each([
   expect(readdirSync(folder.path)).toEqual([])
 })
 
-test("Jupyter's own test of kernels passes", async ({ skip }) => {
+test.runIf(isFull)("Jupyter's own test of kernels passes", async ({ skip }) => {
   skip(lacks('jupyter_kernel_test'), 'python3 has no jupyter_kernel_test')
   await using mesh = new CliMesh('jupyter')
   await mesh.up('--peers', '1', '--workers', '1', '--no-http')

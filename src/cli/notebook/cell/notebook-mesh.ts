@@ -31,7 +31,9 @@ export class NotebookMesh {
         return this.#link.mesh
       },
       // A cell may declare a mesh of its own.
-      set: (value: unknown) => Object.defineProperty(globalThis, 'mesh', { value, writable: true }),
+      set: (value: unknown) => {
+        Object.defineProperty(globalThis, 'mesh', { value, writable: true })
+      },
     })
     this.attach().catch(() => {})
   }

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { bundleOf } from '../../../../src/cli/notebook/display/bundle.ts'
 import { html } from '../../../../src/cli/notebook/display/markup.ts'

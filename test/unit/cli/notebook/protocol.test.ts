@@ -1,5 +1,5 @@
 import { createHmac } from 'node:crypto'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Wire } from '../../../../src/cli/notebook/protocol/wire.ts'
 import {
@@ -66,7 +66,7 @@ test('only a whole message with the right signature is read', () => {
   const wrong = [
     [],
     signed('other', parts),
-    signed('secret', parts).with(-1, bytes('{"code":"2"}')),
+    signed('secret', parts).with(6, bytes('{"code":"2"}')),
     signed('secret', parts).with(2, bytes('')),
     signed('secret', parts.slice(0, 3)),
     signed('secret', parts.with(0, 'null')),
