@@ -49,6 +49,7 @@ const SELECTS = [
   `select max(id, 3), min(s), arg_max(id, id), sum(ok), product(k) from t`,
   `select avg(to_days(id)), avg(d), max([id, k]), sum(n::float) from u`,
   `select sum(id order by k), list(id order by id), histogram(k) from t`,
+  `select (k, s) as r, count(distinct (id, ok)) from t where x < 1e400 group by 1`,
   // Equal values that are written differently.
   `select count(*) from t group by s collate nocase`,
   `select count(distinct c), lower(max(c)) from (select s collate nocase as c from t)`,
