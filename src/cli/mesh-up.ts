@@ -239,6 +239,8 @@ async function agreement(
     peers,
     meshKey: await directory.meshKey(),
     name: 'shoal up',
+    // A peer that has just begun to serve still loads its door, which takes long on a busy machine.
+    timeoutMs: AGREE_TIMEOUT_MS,
     signal,
   })
   const untilMs = performance.now() + AGREE_TIMEOUT_MS
