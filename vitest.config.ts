@@ -66,7 +66,12 @@ export default defineConfig({
         isolate: false,
       }),
       project({ name: 'node', include: [NODE], testTimeout: UNIT_TEST_MS }),
-      project({ name: 'sim', include: ['test/sim/**/*.test.ts'], testTimeout: SLOW_TEST_MS }),
+      project({
+        name: 'sim',
+        include: ['test/sim/**/*.test.ts'],
+        exclude: isFull ? [] : ['test/sim/mesh/mesh-mutants.test.ts'],
+        testTimeout: SLOW_TEST_MS,
+      }),
       project({
         name: 'e2e',
         include: ['test/e2e/**/*.test.ts'],

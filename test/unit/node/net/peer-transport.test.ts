@@ -22,6 +22,7 @@ import { createHost } from '../../../../src/node/net/libp2p-host.ts'
 import { PeerTransport } from '../../../../src/node/net/peer-transport.ts'
 import type { PeerTransportOptions } from '../../../../src/node/net/peer-transport.ts'
 import { transportContract } from '../../../support/transport-contract.ts'
+import { isFull } from '../../../support/thorough.ts'
 
 const secret = randomBytes(32)
 const meshId = asMeshId('0123456789abcdef0123456789abcdef')
@@ -319,7 +320,7 @@ describe('peer transport', () => {
     expect(await client.dialAddress(`localhost:${port}`)).toBe(a.self)
   })
 
-  test('however many programs are attached, other peers get in', async () => {
+  test.runIf(isFull)('however many programs are attached, other peers get in', async () => {
     const a = await start()
     // libp2p itself takes 300 connections, whosever they are.
     for (let wave = 0; wave < 64; wave++) await Promise.all(Array.from({ length: 5 }, () => attach(a)))
