@@ -58,9 +58,7 @@ export async function openAccess(
 async function firstThatAnswers(transport: ClientTransport, options: ClientOptions): Promise<PeerId> {
   const { peers, timeoutMs = 5_000, signal = new AbortController().signal } = options
   const dial = (address: string, ends: AbortSignal): Promise<PeerId> =>
-    transport.dialAddress(address, {
-      signal: AbortSignal.any([AbortSignal.timeout(timerMs(timeoutMs)), ends]),
-    })
+    transport.dialAddress(address, { signal: ends, timeoutMs: timerMs(timeoutMs) })
   let last: unknown
   try {
     return await dialFirst(peers, dial, { signal, nextAfterMs: NEXT_PEER_MS })

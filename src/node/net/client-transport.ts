@@ -52,11 +52,14 @@ export class ClientTransport implements AsyncDisposable {
   }
 
   /** Connects to the peer at an address. @throws UNREACHABLE, NOT_ADMITTED, MESH_MISMATCH, CONFIG_INVALID */
-  async dialAddress(address: string, options: { signal?: AbortSignal | undefined } = {}): Promise<PeerId> {
+  async dialAddress(
+    address: string,
+    options: { signal?: AbortSignal | undefined; timeoutMs?: number } = {},
+  ): Promise<PeerId> {
     const signals = [this.#closing.signal, ...(options.signal === undefined ? [] : [options.signal])]
     using deadline = withDeadline(
       `dial of ${address}`,
-      TRANSPORT_LIMITS.dialTimeoutMs,
+      options.timeoutMs ?? TRANSPORT_LIMITS.dialTimeoutMs,
       AbortSignal.any(signals),
     )
     try {
