@@ -52,7 +52,10 @@ test('a table has numbers on the right, NULL by name, and no control characters'
 })
 
 test('a pipe gets all rows, and rows that are left out are told', async () => {
-  expect((await sql('from range(250)')).match(/\d+/g)).toHaveLength(250)
+  expect((await sql('from range(2500)')).match(/\w+/g)).toEqual([
+    'range',
+    ...Array.from({ length: 2500 }, (_, at) => String(at)),
+  ])
   const { stdout, stderr } = await mesh.run('sql', 'from range(250)', '--max-rows', '2')
   expect(stdout.match(/\d+/g)).toEqual(['0', '1'])
   expect(stderr).toContain('only the first 2 rows')

@@ -3,13 +3,16 @@ import { table as drawn, type Column } from '../table.ts'
 import { colors, errorColors, note, printBytes } from '../terminal.ts'
 import { counted, humanMs } from '../units.ts'
 
-/** Rows that are aligned with each other, under one line of titles. A terminal gets one such page. */
-const PAGE_ROWS = 100
+const TERMINAL_ROWS = 100
+/** So many rows are held to align them. */
+const PAGE_ROWS = 1_000
+/** One long value must not make all later rows as long. */
+const PADDED_CHARS_MAX = 120
 const NUMBER_TYPE = /^(?:U?(?:TINY|SMALL|BIG|HUGE)INT|U?INTEGER|FLOAT|DOUBLE|DECIMAL\(\d+,\d+\))$/
 const ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' }
 
 interface ShowOptions {
-  /** @default one page on a terminal, else all */
+  /** @default 100 on a terminal, else all */
   maxRows?: number | undefined
   /** Tells how to get the rows that are left out. */
   more: string
@@ -18,7 +21,7 @@ interface ShowOptions {
 
 /** Prints the rows of a table that was made with `asText`, for people. */
 export async function showRows(table: Table<Record<string, unknown>>, options: ShowOptions): Promise<void> {
-  const { maxRows = process.stdout.isTTY ? PAGE_ROWS : Infinity, more, signal } = options
+  const { maxRows = process.stdout.isTTY ? TERMINAL_ROWS : Infinity, more, signal } = options
   const startMs = performance.now()
   const columns = await table.columns({ signal })
   const titles = columns.map(({ name, type }): Column => ({
@@ -27,22 +30,38 @@ export async function showRows(table: Table<Record<string, unknown>>, options: S
   }))
   const rows =
     maxRows <= PAGE_ROWS ? await table.take(maxRows + 1, { signal }) : table.toLocalIterator({ signal })
+  const draw = process.stdout.isTTY ? (some: string[][]) => drawn(titles, some) : plainPages(titles)
   const page: string[][] = []
   let count = 0
   for await (const row of rows) {
     signal.throwIfAborted()
     if (++count > maxRows) break
-    if (page.length === PAGE_ROWS) await printBytes(Buffer.from(`${drawn(titles, page.splice(0))}\n\n`))
+    if (page.length === PAGE_ROWS) await printBytes(Buffer.from(`${draw(page.splice(0))}\n`))
     page.push(columns.map(({ name }) => cellOf(row[name])))
   }
-  await printBytes(Buffer.from(`${drawn(titles, page)}\n`))
+  await printBytes(Buffer.from(`${draw(page)}\n`))
   if (count > maxRows) note(`only the first ${counted(maxRows, 'row')}: ${more}`)
   else if (process.stdout.isTTY)
     note(errorColors.dim(`${counted(count, 'row')}, ${humanMs(performance.now() - startMs)}`))
 }
 
+/** Draws pages for a pipe, with the titles once. The tables of terminals measure each character, which is too slow for many rows. */
+function plainPages(columns: readonly Column[]): (rows: string[][]) => string {
+  let widths: number[] = []
+  const padded = (cell: string, at: number): string =>
+    columns[at]!.align === 'right' ? cell.padStart(widths[at]!) : cell.padEnd(widths[at]!)
+  return rows => {
+    const lines = widths.length === 0 ? [columns.map(({ title }) => title), ...rows] : rows
+    widths = columns.map((_, at) =>
+      Math.min(PADDED_CHARS_MAX, Math.max(widths[at] ?? 0, ...lines.map(line => line[at]!.length))),
+    )
+    return lines.map(line => line.map(padded).join('  ').trimEnd()).join('\n')
+  }
+}
+
 function cellOf(value: unknown): string {
-  return typeof value === 'string' ? printable(value) : colors.dim('NULL')
+  if (typeof value === 'string') return printable(value)
+  return process.stdout.isTTY ? colors.dim('NULL') : 'NULL'
 }
 
 /** Control characters in data must neither break the lines of a table nor steer the terminal. */
