@@ -2,7 +2,17 @@ import { randomUUID } from 'node:crypto'
 import { existsSync, mkdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
-import type { DuckDBConnection, DuckDBDataChunk, DuckDBInstance, JS } from '@duckdb/node-api'
+import { setImmediate, setTimeout } from 'node:timers/promises'
+import { isMainThread } from 'node:worker_threads'
+import type {
+  DuckDBConnection,
+  DuckDBDataChunk,
+  DuckDBInstance,
+  DuckDBPendingResult,
+  DuckDBResult,
+  DuckDBType,
+  JS,
+} from '@duckdb/node-api'
 import type { AbortOptions } from '../../base/deadline.ts'
 import { invariant } from '../../base/errors.ts'
 import { decodeRows } from '../codec/index.ts'
@@ -107,7 +117,10 @@ export class Database implements AsyncDisposable {
 
   /** @returns how many rows the last statement wrote @throws DuckError, or the signal's reason */
   async run(sql: string): Promise<number> {
-    return (await this.#inTurn(() => this.#connection.run(sql))).rowsChanged
+    const connection = this.#connection
+    return (
+      await this.#inTurn(() => (isMainThread ? connection.run(sql) : this.#stepwise(connection.start(sql))))
+    ).rowsChanged
   }
 
   /** All rows of a small result. `Row` says what the caller's own query gives. */
@@ -124,9 +137,17 @@ export class Database implements AsyncDisposable {
     return rows.map(([name, type]) => ({ name, type }))
   }
 
+  /** Of the first column of a query without rows. */
+  async typeOf(sql: string): Promise<DuckDBType> {
+    return (await this.#inTurn(() => this.#connection.run(sql))).columnType(0)
+  }
+
   /** The result as DuckDB computes it, no faster than it is taken. */
   async *chunks(sql: string): AsyncGenerator<DuckDBDataChunk, void> {
-    const result = await this.#inTurn(() => this.#connection.stream(sql))
+    const connection = this.#connection
+    const result = await this.#inTurn(() =>
+      isMainThread ? connection.stream(sql) : this.#stepwise(connection.startStream(sql)),
+    )
     for (;;) {
       const chunk = await this.#inTurn(() => result.fetchChunk())
       if (chunk === null || chunk.rowCount === 0) break
@@ -136,6 +157,15 @@ export class Database implements AsyncDisposable {
     // A stream that fails just ends, and the library does not say why. Computed again in one go, it does.
     await this.run(`SELECT max(hash(COLUMNS(*))) FROM (${sql})`)
     throw new DuckError('the query failed after its first rows, and DuckDB does not tell why')
+  }
+
+  /** A thread cannot be ended while a native call of it is under way, so it computes in short calls. */
+  async #stepwise(started: Promise<DuckDBPendingResult>): Promise<DuckDBResult> {
+    const pending = await started
+    const { RESULT_READY, NO_TASKS_AVAILABLE } = this.library.DuckDBPendingResultState
+    for (let state = pending.runTask(); state !== RESULT_READY; state = pending.runTask())
+      await (state === NO_TASKS_AVAILABLE ? setTimeout(1) : setImmediate())
+    return await pending.getResult()
   }
 
   #inTurn<T>(call: () => Promise<T>): Promise<T> {

@@ -5,6 +5,7 @@ import { unpacked } from './carried-types.ts'
 import type { Database } from './database.ts'
 import { notWholeText } from './file-errors.ts'
 import type { FragmentHost } from './fragment-host.ts'
+import { unknownKey } from './json-keys.ts'
 import { folded, identifier, literal, literalList, noRows } from './sql-text.ts'
 import { stageParquet, stageText, type Staging } from './staged-files.ts'
 
@@ -61,7 +62,7 @@ export class InputViews {
     const runs: { way: string; options: string[]; files: Staging[] }[] = []
     for (const { file: index, ...range } of ofPart(ranges, this.#host.partition)) {
       const file = scan.files[index]!
-      const { names, options: always, headOptions, quoting, sampledKeys } = scan.readings[file.reading]!
+      const { names, options: always, headOptions, quoting, mayHaveMore } = scan.readings[file.reading]!
       const key = JSON.stringify([
         file.path,
         file.fileId,
@@ -82,8 +83,8 @@ export class InputViews {
             new Set(names.flatMap((name, at) => (wanted.has(folded(name)) ? [at] : []))),
           )
       }
-      if (sampledKeys !== undefined && names.every(name => wanted.has(folded(name))))
-        await this.#checkKeys(staging, sampledKeys)
+      if (mayHaveMore === true && names.every(name => columns.some(each => each.name === name)))
+        await this.#checkKeys(staging, columns)
       const options = range.start === 0 ? [...always, ...headOptions] : always
       // A column of that name hides the number by which one reader tells its files apart.
       const isAlone = scan.constants.length > 0 && names.some(name => folded(name) === 'file_index')
@@ -103,15 +104,13 @@ export class InputViews {
     })
   }
 
-  /** A query that wants all columns must not miss one. DuckDB checks that only where it has found the columns itself. */
-  async #checkKeys({ path, file }: Staging, names: readonly string[]): Promise<void> {
-    const [found] = await this.#database.rows<[string]>(
-      `FROM (${keysQuery([path])}) WHERE name NOT IN ${literalList(names)} LIMIT 1`,
-    )
+  /** A query that wants all columns must not miss a key. */
+  async #checkKeys({ path, file }: Staging, columns: readonly Column[]): Promise<void> {
+    const found = await unknownKey(this.#database, [path], columns)
     if (found === undefined) return
     throw badContent(
       file.path,
-      `it has a key "${found[0]}" that the first records have not; read_json(path, sample_size = -1) finds all keys, and columns = {…} names those to read`,
+      `it has a key "${found}" that the first records have not; read_json(path, sample_size = -1) finds all keys, and columns = {…} names those to read`,
     )
   }
 
@@ -127,11 +126,6 @@ export class InputViews {
 /** A call of DuckDB's reader over files of this machine. */
 export function reader(format: Scan['format'], paths: readonly string[], options: readonly string[]): string {
   return `read_${format}(${[literalList(paths), 'hive_partitioning = false', ...options].join(', ')})`
-}
-
-/** The keys of all records in JSON files, as a column `name`. */
-export function keysQuery(paths: readonly string[]): string {
-  return `SELECT unnest(json_keys(json)) AS name FROM read_json_objects(${literalList(paths)}, format = 'auto', hive_partitioning = false)`
 }
 
 /** The expression that gives a column of the table from these files. */

@@ -1,12 +1,12 @@
-import { statfsSync } from 'node:fs'
-import { freeBytesOf } from '../../base/disk-room.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { Fragment } from '../plan/fragment.ts'
 import { Database } from './database.ts'
+import { checkRoom, diskFull, spareBytesIn } from './disk-room.ts'
 import { fileError } from './file-errors.ts'
 import type { FragmentHost } from './fragment-host.ts'
 import { InputViews } from './input-views.ts'
 import { loadLibrary } from './library.ts'
+import { sweepCopies } from './parquet-copy.ts'
 import { rowsOf } from './row-values.ts'
 import { DuckError, sqlFailed } from './sql-errors.ts'
 import { renamed } from './sql-text.ts'
@@ -17,6 +17,8 @@ const MIB = 2 ** 20
 const MEMORY_BYTES_MIN = 96 * MIB
 /** With less for each, more threads only run out of memory sooner. */
 const THREAD_BYTES = 256 * MIB
+/** Copies of Parquet columns wait for the next query in this part of the spare disk, and in no more than so much. */
+const COPIES = { diskShare: 1 / 4, bytesMax: 8_192 * MIB } as const
 
 /** Runs one task of a fragment, and gives the elements that its output asks for. */
 export async function* runFragment(
@@ -31,36 +33,26 @@ export async function* runFragment(
   })
   const views = new InputViews(database, inputs, host, signal)
   try {
-    const spareBytes = freeBytesOf(statfsSync(database.directory())) - host.native.diskReserveBytes
-    checkRoom(fragment, host, spareBytes)
+    const spareBytes = spareBytesIn(database.directory(), host)
+    checkRoom(fragment.fetchedBytes, database.directory(), host)
     // Rounded, it seldom changes from task to task.
-    await database.set('max_temp_directory_size', `${Number(Math.max(0, spareBytes).toPrecision(2))}B`)
+    await database.set('max_temp_directory_size', `${Number(spareBytes.toPrecision(2))}B`)
     await database.adopt(settings)
-    yield* withinMemory(database, { ...fragment, sql: await views.around(fragment.sql) }, host)
+    const sql = await views.around(fragment.sql).finally(() => {
+      const { copiesDirectory } = host.native
+      if (copiesDirectory !== undefined && views.staged.size > 0)
+        sweepCopies(copiesDirectory, Math.min(COPIES.diskShare * spareBytes, COPIES.bytesMax))
+    })
+    yield* withinMemory(database, { ...fragment, sql }, host)
   } catch (error) {
     if (
       error instanceof Error &&
-      /^ENOSPC|^IO Error.*No space left|max_temp_directory_size/s.test(error.message)
+      /^ENOSPC|IO Error.*No space left|max_temp_directory_size/s.test(error.message)
     )
       throw diskFull(host, 0, 'has filled the disk of its peer')
     if (!(error instanceof DuckError)) throw error
     throw (await fileError(error, views.staged.values())) ?? sqlFailed(error.reason)
   }
-}
-
-/** A query that runs whole brings all its inputs to one disk. It is refused before it fetches any that have no room there. */
-function checkRoom({ fetchedBytes }: Fragment, host: FragmentHost, spareBytes: number): void {
-  if (fetchedBytes <= Math.max(spareBytes, MIB)) return
-  const needs = `needs ${Math.ceil(fetchedBytes / MIB)} MiB of disk on one peer, which has ${Math.max(0, Math.floor(spareBytes / MIB))} MiB to spare`
-  throw diskFull(host, spareBytes, needs)
-}
-
-function diskFull({ operator, native }: FragmentHost, freeBytes: number, what: string): ShoalError {
-  return new ShoalError(
-    'DISK_FULL',
-    { peer: native.peer, freeBytes },
-    `${operator} ${what}: ask for fewer rows or columns, or make room`,
-  )
 }
 
 /** Tries with the task's share of the memory, and then with all that the peer has left. */

@@ -1,10 +1,14 @@
-import { closeSync, linkSync, openSync, rmSync, statSync, writeSync } from 'node:fs'
+import { hash } from 'node:crypto'
+import { appendFileSync, linkSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { isReadWhole, textBytes, utf8MarkBytes } from '../../base/text-bytes.ts'
 import type { Scan, ScannedFile } from '../plan/fragment.ts'
 import type { StoredBlock } from '../plan/stored-file.ts'
 import { blankEndBytes, withoutBlankEnd, withPlainLineEnds } from './clean-text.ts'
+import { checkRoom } from './disk-room.ts'
 import type { FragmentHost } from './fragment-host.ts'
-import { PARQUET_MAGIC, ParquetFooter, type ByteSource, type Extent } from './parquet-footer.ts'
+import { ParquetCopy } from './parquet-copy.ts'
+import { ParquetFooter, type ByteSource, type Extent } from './parquet-footer.ts'
 import { Recent } from './recent.ts'
 
 /**
@@ -20,6 +24,8 @@ const verdicts = new Recent<boolean>(10_000)
 const footers = new Recent<ParquetFooter>(100_000)
 /** Extents with less between them are read as one: checksums cover 64 KiB each anyway. */
 const GAP_BYTES = 64 * 1024
+/** Nobody knows how long a packed text is, so the disk is looked at each time that so much is written. */
+const CHECKED_BYTES = 4 * 2 ** 20
 const RETURN = 0x0d
 
 export interface Staging {
@@ -38,24 +44,38 @@ export async function stageParquet(staging: Staging, columns: ReadonlySet<number
   const footer = await footerOf(source, staging)
   const groups = footer.groups.filter(({ start }) => start >= range.start && start < range.end)
   const chunks = groups.flatMap(group => group.chunks.filter(({ column }) => columns.has(column)))
-  const extents = joined([...chunks, ...chunks.flatMap(({ bloomFilter }) => bloomFilter ?? [])])
   const [only, other] = file.blocks
   if (other === undefined && groups.length === footer.groups.length && (await linked(staging, only))) {
-    host.countRead(extents.reduce((sum, { start, end }) => sum + end - start, 0))
+    host.countRead(bytesOf(chunks))
     return
   }
-  using copy = new CopiedFile(staging.path)
-  copy.write(PARQUET_MAGIC)
-  for (const { start, end } of extents) {
-    copy.at = start
+  const name = hash('sha256', JSON.stringify([file.blocks.at(-1), range.start, range.end]))
+  const { copiesDirectory } = host.native
+  using copy = new ParquetCopy(staging.path, copiesDirectory && join(copiesDirectory, name), {
+    sizeBytes: source.sizeBytes,
+    columns: groups.reduce((most, group) => Math.max(most, group.chunks.length), 0),
+    tail: () => footer.tailFor(groups),
+  })
+  const missing = chunks.filter(({ column }) => !copy.has(column))
+  checkRoom(bytesOf(missing), dirname(staging.path), host)
+  host.countRead(bytesOf(chunks) - bytesOf(missing))
+  for (const { start, end } of joined([
+    ...missing,
+    ...missing.flatMap(({ bloomFilter }) => bloomFilter ?? []),
+  ])) {
+    let at = start
     for await (const chunk of source.bytes(start, end)) {
       signal.throwIfAborted()
-      copy.write(chunk)
+      copy.write(chunk, at)
+      at += chunk.length
       host.free(chunk)
     }
   }
-  copy.at = source.sizeBytes
-  copy.write(footer.tailFor(groups))
+  for (const column of new Set(missing.map(chunk => chunk.column))) copy.mark(column)
+}
+
+function bytesOf(extents: readonly Extent[]): number {
+  return extents.reduce((sum, { start, end }) => sum + end - start, 0)
 }
 
 function footerOf(source: ByteSource, { file }: Staging): Promise<ParquetFooter> {
@@ -78,13 +98,19 @@ export async function stageText(staging: Staging, { format, encoding, readings }
     return
   }
   const text = textBytes(file.path, host.open(file).bytes(range.start, range.end), { encoding, strict: true })
-  using copy = new CopiedFile(staging.path)
+  let uncheckedBytes = 0
+  // An old name could be a link to a block.
+  writeFileSync(staging.path, '', { flag: 'wx' })
   const { quoting, names } = readings[file.reading]!
   const lines = format === 'csv' ? withPlainLineEnds(text, quoting) : text
   const maySpacesCount = names.length === 1 || quoting?.delimiter === ' '
   for await (const chunk of maySpacesCount ? lines : withoutBlankEnd(lines)) {
     signal.throwIfAborted()
-    copy.write(chunk)
+    appendFileSync(staging.path, chunk)
+    uncheckedBytes += chunk.length
+    if (uncheckedBytes < CHECKED_BYTES) continue
+    checkRoom(CHECKED_BYTES, dirname(staging.path), host)
+    uncheckedBytes = 0
   }
 }
 
@@ -141,26 +167,4 @@ function joined(extents: readonly Extent[]): Extent[] {
     else all.push({ start, end })
   }
   return all
-}
-
-/** A new file, written without waiting: a worker has nothing else to do meanwhile. */
-class CopiedFile implements Disposable {
-  /** Where the next bytes go. */
-  at = 0
-  readonly #descriptor: number
-
-  constructor(path: string) {
-    // An old name could be a link to a block.
-    this.#descriptor = openSync(path, 'wx')
-  }
-
-  write(bytes: Uint8Array): void {
-    for (let done = 0; done < bytes.length;)
-      done += writeSync(this.#descriptor, bytes, done, bytes.length - done, this.at + done)
-    this.at += bytes.length
-  }
-
-  [Symbol.dispose](): void {
-    closeSync(this.#descriptor)
-  }
 }

@@ -50,7 +50,8 @@ export async function writeExchange(
   let source = from
   if (cut.rowsMin > 0) {
     source = '__counted'
-    const [counted] = await database.rows<[bigint]>(`CREATE OR REPLACE TEMP TABLE ${source} AS FROM ${from}`)
+    await database.run(`CREATE OR REPLACE TEMP TABLE ${source} AS FROM ${from}`)
+    const [counted] = await database.rows<[bigint]>(`SELECT count(*) FROM ${source}`)
     if (counted![0] < cut.rowsMin) return uncut(source, cut.buckets)
   }
   const groupRows = Math.min(HELD_ROWS.max, Math.max(HELD_ROWS.min, Math.floor(HELD_ROWS.all / cut.buckets)))

@@ -21,7 +21,7 @@ const scan: z.ZodType<Scan> = z.object({
       names: texts,
       options: texts,
       headOptions: texts,
-      sampledKeys: texts.exactOptional(),
+      mayHaveMore: z.boolean().exactOptional(),
       quoting: z.object({ delimiter: text, quote: text, escape: text }).exactOptional(),
     }),
   ),

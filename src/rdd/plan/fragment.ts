@@ -29,8 +29,8 @@ export interface Reading {
   options: string[]
   /** More of them, only for the range that a file begins with. */
   headOptions: string[]
-  /** Of JSON: its keys, where only a sample has shown them. */
-  sampledKeys?: string[]
+  /** Of JSON: only a sample has shown which keys there are. */
+  mayHaveMore?: boolean
   /** Of CSV. An empty text stands for none. */
   quoting?: { delimiter: string; quote: string; escape: string }
 }

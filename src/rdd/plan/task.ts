@@ -190,6 +190,8 @@ export interface NativePorts {
   peer: string
   /** Directories whose paths begin with this are the worker's own, and go when it ends. */
   pathPrefix: string
+  /** For files that the workers of the peer share. It is emptied when the peer starts. */
+  copiesDirectory?: string
   /** Free space of that disk that is left to others. */
   diskReserveBytes: number
   /** Of the peer, and what all their tasks may hold together. */

@@ -76,6 +76,12 @@ test.each([
     `from read_json('/t', sample_size = 9)`,
   ],
   ['a key in two cases', ['{"id":1,"ID":2}\n'], /key "ID"/],
+  [
+    'a nested key behind the sample',
+    [`${'{"a":[{"b":1}]}\n'.repeat(4_000)}{"a":[{"c":1}]}`],
+    /key "a.c"/,
+    `from read_json('/t', sample_size = 9)`,
+  ],
   ['half a Parquet file', ['PAR1 and no more'], /cut short/],
   ['nothing', [''], /empty/],
 ])('%s is refused with its cause', async (_form, contents, message, sql) => {

@@ -156,6 +156,7 @@ const ports: TaskPorts = {
   native: {
     peer: settings.self,
     pathPrefix: join(settings.keptDirectory, filePrefix),
+    copiesDirectory: join(settings.keptDirectory, 'copies'),
     diskReserveBytes: settings.diskReserveBytes,
     workers: settings.workers,
     tasksBytes: settings.tasksBytes,

@@ -1,7 +1,8 @@
 import { badContent } from '../../../base/bad-content.ts'
 import { isWideEncoding } from '../../../base/text-bytes.ts'
-import { keysQuery, reader } from '../../duckdb/input-views.ts'
-import { folded, literal } from '../../duckdb/sql-text.ts'
+import { reader } from '../../duckdb/input-views.ts'
+import { unknownKey } from '../../duckdb/json-keys.ts'
+import { literal } from '../../duckdb/sql-text.ts'
 import type { Column } from '../../plan/fragment.ts'
 import { blockPieces, ofEachFile, ofSample, type FileLook, type Findings } from './file-look.ts'
 import { passedOn } from './reader-options.ts'
@@ -35,7 +36,7 @@ export async function jsonTable(look: FileLook): Promise<Findings> {
       await ofSample(files[sampled[at]!]!.path, path, detect([path], look))
     throw error
   })
-  if (!isNamed) await checkNames(columns, paths, look)
+  if (!isNamed && !options.passed.has('ignore_errors')) await checkNames(columns, paths, look)
   const isSure =
     isNamed || (sampled.length === filled.length && samples.every(({ isComplete }) => isComplete))
   const guessedWhole = isSure
@@ -52,9 +53,7 @@ export async function jsonTable(look: FileLook): Promise<Findings> {
         ...(options.passed.has('format') ? [] : [`format = '${format}'`]),
       ],
       headOptions: [],
-      ...(!isSure &&
-        haveKeys(columns) &&
-        !options.passed.has('ignore_errors') && { sampledKeys: columns.map(({ name }) => name) }),
+      mayHaveMore: !isSure && haveKeys(columns) && !options.passed.has('ignore_errors'),
     })),
     readingOf: forms.map(form => (form === 'lines' ? 0 : 1)),
     pieces: filled.flatMap(index => {
@@ -106,22 +105,12 @@ async function detect(
 
 /** DuckDB renames an empty key, and one that differs from another only in case. Tasks would find NULL by the new name. */
 async function checkNames(columns: Column[], paths: string[], { database, files }: FileLook): Promise<void> {
-  const names = new Set(columns.map(({ name }) => folded(name)))
-  const keyOf = (name: string): string => name.replace(/^C\d+$|_\d+$/, '')
-  if (
-    !columns.some(
-      ({ name }) => keyOf(name) !== name && (keyOf(name) === '' || names.has(folded(keyOf(name)))),
-    )
-  )
-    return
-  const keys = new Set(
-    (await database.rows<[string]>(`SELECT DISTINCT name FROM (${keysQuery(paths)})`)).flat(),
-  )
-  const renamed = columns.find(({ name }) => !keys.has(name))
+  if (!columns.some(({ name }) => /^C\d+$|_\d+$/.test(name))) return
+  const renamed = await unknownKey(database, paths, columns)
   if (renamed === undefined) return
   throw badContent(
     files[0]!.path,
-    `its key "${keyOf(renamed.name)}" is empty or differs from another only in case; read_json(path, columns = {…}) names the keys to read`,
+    `its key "${renamed}" is empty or differs from another only in case; read_json(path, columns = {…}) names the keys to read`,
   )
 }
 

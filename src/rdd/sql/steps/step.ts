@@ -77,7 +77,7 @@ export function fragmentOf(step: Step, output: FragmentOutput, settings: QuerySe
         source: {
           kind: 'files',
           scan: input.relation.scan,
-          ranges: input.pieces.map(pieces => rangesOf(pieces, input.relation)),
+          ranges: input.pieces.map(rangesOf),
         },
       }
     fetchedBytes += Math.floor(input.relation.bytes / input.buckets.length)
@@ -105,12 +105,12 @@ function labelOf({ how, what }: SqlStep): string {
   return label.length <= LABEL_CHARS_MAX ? label : `${label.slice(0, LABEL_CHARS_MAX)}…`
 }
 
-/** Neighbouring row groups are one range. Blocks of text stay apart, so that each can be read in place. */
-function rangesOf(pieces: readonly Piece[], { scan }: StoredTable): FileRange[] {
+/** Neighbouring row groups of one block are one range. Most ranges are then the same in all queries, which share their copies. */
+function rangesOf(pieces: readonly Piece[]): FileRange[] {
   const ranges: FileRange[] = []
-  for (const { file, start, end } of pieces) {
+  for (const [index, { file, start, end, blockId }] of pieces.entries()) {
     const last = ranges.at(-1)
-    if (scan.format === 'parquet' && last?.file === file && last.end === start) last.end = end
+    if (last?.file === file && last.end === start && pieces[index - 1]?.blockId === blockId) last.end = end
     else ranges.push({ file, start, end })
   }
   return ranges

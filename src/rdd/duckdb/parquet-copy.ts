@@ -1,0 +1,111 @@
+import {
+  closeSync,
+  linkSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readSync,
+  rmSync,
+  statSync,
+  writeSync,
+} from 'node:fs'
+import { dirname, join } from 'node:path'
+import { PARQUET_MAGIC } from './parquet-footer.ts'
+
+/** A copy has no checksums, so it goes this long after its last column came. */
+const KEPT_MS = 600_000
+const SWEEP_EVERY_MS = 60_000
+/** The unit of `Stats.blocks`. */
+const DISK_BLOCK_BYTES = 512
+
+interface CopyLayout {
+  /** Of the original. */
+  sizeBytes: number
+  columns: number
+  tail: () => Uint8Array
+}
+
+/**
+ * Some row groups of a Parquet file, as a file with holes that gets its columns as queries need them. Behind the length of the
+ * original it has one byte for each column, set when that is there, and then its footer.
+ *
+ * The workers of a peer share it without a lock. Each has a hard link of its own, so the shared name may go at any time, and
+ * two that fill the same column write the same bytes.
+ */
+export class ParquetCopy implements Disposable {
+  readonly #descriptor: number
+  readonly #marksAt: number
+  readonly #marks: Uint8Array
+
+  /** @param shared Its name for all workers, where there are any. */
+  constructor(path: string, shared: string | undefined, { sizeBytes, columns, tail }: CopyLayout) {
+    const isKnown = shared !== undefined && tryLink(shared, path)
+    this.#descriptor = openSync(path, isKnown ? 'r+' : 'wx+')
+    this.#marksAt = sizeBytes
+    this.#marks = new Uint8Array(columns)
+    try {
+      if (isKnown) readSync(this.#descriptor, this.#marks, 0, columns, sizeBytes)
+      else {
+        this.write(PARQUET_MAGIC, 0)
+        this.write(tail(), sizeBytes + columns)
+        if (shared !== undefined) tryLink(path, shared)
+      }
+    } catch (error) {
+      closeSync(this.#descriptor)
+      throw error
+    }
+  }
+
+  has(column: number): boolean {
+    return this.#marks[column] === 1
+  }
+
+  /** All bytes of the column are written. */
+  mark(column: number): void {
+    this.write(Uint8Array.of(1), this.#marksAt + column)
+  }
+
+  write(bytes: Uint8Array, at: number): void {
+    for (let done = 0; done < bytes.length;)
+      done += writeSync(this.#descriptor, bytes, done, bytes.length - done, at + done)
+  }
+
+  [Symbol.dispose](): void {
+    closeSync(this.#descriptor)
+  }
+}
+
+/** False when there is no such file, when the name is taken, or on a disk without hard links. */
+function tryLink(existing: string, path: string): boolean {
+  try {
+    mkdirSync(dirname(path), { recursive: true })
+    linkSync(existing, path)
+    return true
+  } catch {
+    return false
+  }
+}
+
+let nextSweep: NodeJS.Timeout | undefined
+
+/** Removes the shared copies that are too old, and the oldest of those that are too many. It comes back while any are left. */
+export function sweepCopies(directory: string, bytesMax: number): void {
+  clearTimeout(nextSweep)
+  try {
+    const copies = readdirSync(directory).flatMap(name => {
+      const path = join(directory, name)
+      const stats = statSync(path, { throwIfNoEntry: false })
+      return stats === undefined
+        ? []
+        : [{ path, ageMs: Date.now() - stats.mtimeMs, bytes: stats.blocks * DISK_BLOCK_BYTES }]
+    })
+    let totalBytes = 0
+    for (const { path, ageMs, bytes } of copies.sort((a, b) => a.ageMs - b.ageMs)) {
+      totalBytes += bytes
+      if (ageMs > KEPT_MS || totalBytes > bytesMax) rmSync(path, { force: true })
+    }
+    if (copies.length > 0) nextSweep = setTimeout(sweepCopies, SWEEP_EVERY_MS, directory, bytesMax).unref()
+  } catch {
+    // There are none yet, or the peer has emptied its directory.
+  }
+}
