@@ -87,6 +87,7 @@ describe.runIf(isFull)('three peers', () => {
     const settings = [
       'fs.defaultFS=webhdfs://shoal',
       'dfs.nameservices=shoal',
+      'dfs.client.failover.proxy.provider.shoal=org.apache.hadoop.hdfs.server.namenode.ha.ConfiguredFailoverProxyProvider',
       'dfs.ha.namenodes.shoal=n0,n1,n2',
       ...addresses.map((address, at) => `dfs.namenode.http-address.shoal.n${at}=${address}`),
     ]
