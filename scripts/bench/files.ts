@@ -5,39 +5,41 @@ import { BenchMesh, residentBytes } from './bench-mesh.ts'
 import { BenchText } from './bench-text.ts'
 import { encryptedStreamMs } from './encrypted-stream.ts'
 import { interleaved, mbPerSecond, timeMs, type Figures } from './figures.ts'
+import { ProcessorTime } from './processor-time.ts'
 
 const PEERS = 3
 const COPIES = 3
-const ROUNDS = 5
+const ROUNDS = 3
 const CHUNK_BYTES = 1024 * 1024
 
 /** A file goes in and comes out again, against what the disk and the encrypted connections alone can do. */
 export async function files(figures: Figures): Promise<void> {
-  using text = await BenchText.write(200_000_000)
+  using text = await BenchText.write(500_000_000)
   await using bench = await BenchMesh.start({ peers: PEERS, workers: 1 })
   const { fs } = bench.mesh
   const { sizeBytes } = text
-  const times = await interleaved(ROUNDS, {
-    put: round =>
-      timeMs(() => fs.put(`/text-${round}.txt`, createReadStream(text.path, { highWaterMark: CHUNK_BYTES }))),
+  const spent = new ProcessorTime(bench, ['put', 'get'])
+  const contenders = spent.of({
+    put: round => timeMs(() => fs.upload(text.path, `/text-${round}.txt`)),
     get: round =>
       timeMs(async () => {
         let bytes = 0
         for await (const chunk of fs.get(`/text-${round}.txt`)) bytes += chunk.byteLength
         if (bytes !== sizeBytes) throw new Error(`${bytes} bytes came back of ${sizeBytes}`)
-        await fs.rm(`/text-${round}.txt`)
+        await fs.rm(`/text-${round}.txt`, { skipTrash: true })
       }),
     disks: () => timeMs(() => durableWrites(bench.directory, COPIES, sizeBytes)),
     read: () => rawReadMs(text.path),
     stream: () => encryptedStreamMs(sizeBytes),
   })
-  const { put, get, disks, read, stream } = times
+  const { put, get, disks, read, stream } = await interleaved(ROUNDS, contenders)
+  spent.report(figures, 'files', 'put')
   figures.add({ name: `${COPIES} raw durable writes at once, each`, value: mbPerSecond(sizeBytes, disks) })
   figures.add({ name: 'encrypted stream between processes', value: mbPerSecond(sizeBytes, stream) })
   // One of the three owners is the peer that the client is attached to.
   const boundMs = Math.max(disks, stream * (COPIES - 1))
   figures.add({
-    name: 'ingest of 200 MB, RF 3, 3 peers',
+    name: 'ingest of 500 MB, RF 3, 3 peers',
     value: mbPerSecond(sizeBytes, put),
     against: `bound ${mbPerSecond(sizeBytes, boundMs)}`,
     score: boundMs / put,

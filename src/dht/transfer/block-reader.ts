@@ -1,15 +1,15 @@
 import { createHash, type Hash } from 'node:crypto'
 import {
   hasCode,
-  raceAbort,
   ShoalError,
   sleep,
-  withDeadline,
+  timerMs,
+  untilAborted,
   type AbortOptions,
   type PeerId,
 } from '../../base/index.ts'
 import type { FileOptions } from '../config.ts'
-import { forget, type FileServicePorts } from '../file-ports.ts'
+import type { FileServicePorts } from '../file-ports.ts'
 import { HedgePolicy, type ReadCounts } from './hedge-policy.ts'
 import { HedgedStream } from './hedged-stream.ts'
 import { HolderRanking } from './holder-ranking.ts'
@@ -248,30 +248,22 @@ export async function* withIdleLimit(
   idleMs: number,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<Uint8Array, void> {
-  const iterator = source[Symbol.asyncIterator]()
-  let finished = false
-  try {
-    for (;;) {
-      const result = await nextWithin(iterator, what, idleMs, signal)
-      if (result.done === true) {
-        finished = true
-        return
-      }
-      yield result.value
-    }
-  } finally {
-    // Not awaited: a source that hangs in `next` may hang in `return` too.
-    if (!finished) forget(iterator.return?.())
+  // One timer and one signal serve all chunks, of which a block has hundreds.
+  const idle = new AbortController()
+  let isWaiting = true
+  using timer = setTimeout(() => {
+    if (isWaiting)
+      idle.abort(
+        new ShoalError('TIMEOUT', { what, timeoutMs: idleMs }, `${what} did not finish in ${idleMs} ms`),
+      )
+  }, timerMs(idleMs))
+  for await (const chunk of untilAborted(
+    source,
+    signal === undefined ? idle.signal : AbortSignal.any([signal, idle.signal]),
+  )) {
+    isWaiting = false
+    yield chunk
+    isWaiting = true
+    timer.refresh()
   }
-}
-
-async function nextWithin(
-  iterator: AsyncIterator<Uint8Array>,
-  what: string,
-  idleMs: number,
-  signal: AbortSignal | undefined,
-): Promise<IteratorResult<Uint8Array>> {
-  using deadline = withDeadline(what, idleMs, signal)
-  deadline.throwIfAborted()
-  return await raceAbort(iterator.next(), deadline)
 }

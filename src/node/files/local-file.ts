@@ -1,11 +1,15 @@
 import { randomBytes } from 'node:crypto'
+import { once } from 'node:events'
 import type { Stats } from 'node:fs'
 import { open, rename, rm, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
+import { finished } from 'node:stream/promises'
 import { ShoalError } from '../../base/index.ts'
 
 /** Bytes read at once. */
 const CHUNK_BYTES = 256 * 1024
+/** Bytes that may wait for the disk. */
+const QUEUED_BYTES = 2 ** 20
 
 /** Bytes of this machine on their way into the mesh. */
 export interface LocalSource {
@@ -129,16 +133,21 @@ export async function appendLocal(
   flags: 'a' | 'wx' = 'a',
 ): Promise<number> {
   const file = await written(path, open(path, flags))
-  let bytes = 0
+  // The stream writes what has gathered in one call, while the next bytes come.
+  const stream = file.createWriteStream({ highWaterMark: QUEUED_BYTES })
+  const closed = written(path, finished(stream))
+  closed.catch(() => {})
   try {
     for await (const chunk of source) {
-      await written(path, file.writeFile(chunk))
-      bytes += chunk.byteLength
+      if (stream.errored !== null) break
+      if (!stream.write(chunk)) await once(stream, 'drain')
     }
-    return bytes
   } finally {
-    await file.close()
+    // What came before an error of the source is written too: a resumed download goes on behind it.
+    stream.end()
+    await closed
   }
+  return stream.bytesWritten
 }
 
 /** Turns errors of the disk into LOCAL_FILE. Errors of the source stay as they are. */

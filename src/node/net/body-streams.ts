@@ -7,6 +7,7 @@ import type { FrameWriter } from './frame-writer.ts'
 import { InboundBody } from './inbound-body.ts'
 import { OutboundBody } from './outbound-body.ts'
 import { violation } from './refusals.ts'
+import { keepable } from './tls-records.ts'
 import { encodeError } from './wire-error.ts'
 
 export type BodyBudgets = Record<BodyClass, BodyBudget>
@@ -97,7 +98,7 @@ export class BodyStreams {
       push: bytes => {
         if (bytes.byteLength > creditBytes) throw violation('more bytes of a body than it has credit')
         creditBytes -= bytes.byteLength
-        body.push(bytes)
+        body.push(keepable(bytes))
       },
     }
   }

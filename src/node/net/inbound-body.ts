@@ -18,13 +18,14 @@ export interface InboundBodyOptions {
 
 /** Small chunks that wait together are joined up to this size. Larger ones stay as they came. */
 const TAKE_BYTES = 256 * 1024
+const SMALL_BYTES = 64 * 1024
 const DONE: IteratorResult<Uint8Array> = { value: undefined, done: true }
 
 /**
  * The reading end of a streamed body: one reader, in order. It holds at most the credit that the sender was given; it
  * ends only when the sender said so, and a failure drops what is still queued, for half a body is of no use.
  *
- * The wire brings pieces of 16 KiB at most (TLS records), several in one turn of the event loop. What a reader does for
+ * Small pieces may come several in one turn of the event loop. What a reader does for
  * each piece costs more than to copy it, so one that waits is woken when the turn is over, with all of them as one.
  */
 export class InboundBody implements AsyncIterable<Uint8Array>, AsyncIterator<Uint8Array, undefined> {
@@ -122,10 +123,11 @@ export class InboundBody implements AsyncIterable<Uint8Array>, AsyncIterator<Uin
   #take(): Uint8Array {
     const first = this.#taken
     let bytes = this.#chunks[this.#taken++]!.byteLength
-    while (this.#taken < this.#chunks.length) {
-      const together = bytes + this.#chunks[this.#taken]!.byteLength
-      if (together > TAKE_BYTES) break
-      bytes = together
+    const end = bytes < SMALL_BYTES ? this.#chunks.length : this.#taken
+    while (this.#taken < end) {
+      const { byteLength } = this.#chunks[this.#taken]!
+      if (byteLength >= SMALL_BYTES || bytes + byteLength > TAKE_BYTES) break
+      bytes += byteLength
       this.#taken += 1
     }
     const chunks = this.#chunks.slice(first, this.#taken)

@@ -2,6 +2,7 @@ import type { TLSSocket } from 'node:tls'
 import type { AbortOptions, MessageStream } from '@libp2p/interface'
 import { AbstractMessageStream } from '@libp2p/utils'
 import { raceAbort } from '../../base/index.ts'
+import { readRecords, writeTogether } from './tls-records.ts'
 
 /**
  * Makes an encrypted socket a connection of libp2p. When either it or the TCP connection below ends, the other one
@@ -17,7 +18,7 @@ export class SecuredStream extends AbstractMessageStream {
     this.#below = below
     this.#socket = socket
     if (socket.closed) this.#endBelow()
-    socket.on('data', bytes => this.onData(bytes))
+    readRecords(socket, bytes => this.onData(bytes))
     socket.on('drain', () => this.safeDispatchEvent('drain'))
     socket.on('error', error => below.abort(error))
     socket.on('close', () => this.#endBelow())
@@ -39,7 +40,7 @@ export class SecuredStream extends AbstractMessageStream {
     let sentBytes = 0
     for (const bytes of data) {
       sentBytes += bytes.byteLength
-      if (!this.#socket.write(bytes)) return { sentBytes, canSendMore: false }
+      if (!writeTogether(this.#socket, bytes)) return { sentBytes, canSendMore: false }
     }
     return { sentBytes, canSendMore: true }
   }

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net'
 import type { DuplexPort } from './frame-writer.ts'
+import { readRecords, writeTogether } from './tls-records.ts'
 
 /** How long writing the rest may take when a port closes. Then it is cut. */
 const CLOSE_TIMEOUT_MS = 1_000
@@ -11,11 +12,11 @@ export function socketPort(socket: Socket): DuplexPort {
     failure = error
   })
   return {
-    send: bytes => socket.write(bytes),
+    send: bytes => writeTogether(socket, bytes),
     get queuedBytes() {
       return socket.writableLength
     },
-    onBytes: listener => void socket.on('data', listener),
+    onBytes: listener => readRecords(socket, listener),
     onDrain: listener => void socket.on('drain', listener),
     onClose: listener => void socket.once('close', () => listener(failure)),
     close() {

@@ -1,5 +1,6 @@
 import { Command, InvalidArgumentError } from 'commander'
 import type { FileFormat } from '../../../dht/index.ts'
+import { tuneForStreams } from '../../../node/garbage-collection.ts'
 import { wholeNumber } from '../../settings.ts'
 import { needTarget, on, splitTarget } from './action.ts'
 
@@ -7,7 +8,9 @@ const FORMATS: readonly FileFormat[] = ['lines', 'csv', 'binary']
 
 /** put, append, get, getmerge, cp. */
 export function transferCommands(): Command[] {
-  return [put(), append(), get(), getmerge(), cp()]
+  return [put(), append(), get(), getmerge(), cp()].map(command =>
+    command.hook('preAction', () => tuneForStreams()),
+  )
 }
 
 function put(): Command {
