@@ -11,7 +11,7 @@ import { dealtOut, type Planning } from './planning.ts'
 import type { Occurrence, Origin } from './scope.ts'
 
 /** A table sifts another one by its keys when it is at most this part of it. */
-const SIEVE_SHARE = 1 / 4
+const SIEVE_SHARE = 1 / 2
 
 export function sizeOf({ relation, columns }: Occurrence): number {
   return bytesOf(relation, columns)
@@ -99,11 +99,12 @@ export class Extractor {
   }
 
   /**
-   * Conditions stay in the query, because DuckDB orders its joins by them. They leave it only where the columns that nothing
-   * else needs are most of what would travel.
+   * Conditions stay in the query, because DuckDB orders its joins by them. They leave it only where there is one join at
+   * most, and the columns that nothing else needs are most of what would travel.
    */
   #carried(occurrence: Occurrence): Column[] {
     const { table, relation, conditions, columns } = occurrence
+    if (this.#facts.occurrences.length > 2) return columns
     const conjuncts = conditions.map(({ conjunct }) => conjunct)
     const rest = new NeededColumns(this.#facts.query, conjuncts).of(table, relation)
     if (bytesOf(relation, rest) > sizeOf(occurrence) / 2 || !rest.every(each => columns.includes(each)))
