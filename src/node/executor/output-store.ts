@@ -292,6 +292,13 @@ export class OutputStore {
     }
   }
 
+  async dropShuffles(shuffles: readonly string[]): Promise<void> {
+    const keys = [...this.#sealed].filter(
+      ([, { shuffle }]) => shuffle !== undefined && shuffles.includes(shuffle.key),
+    )
+    await Promise.all(keys.map(([key]) => this.#drop(key)))
+  }
+
   async dropSession(session: string): Promise<void> {
     for (const [key, sealed] of this.#sealed) if (sealed.session === session) await this.#drop(key)
   }

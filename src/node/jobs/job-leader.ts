@@ -36,6 +36,7 @@ import { DetachedKeeper, type DetachedPorts } from './detached-keeper.ts'
 import { ExecutorOrders } from './executor-orders.ts'
 import { ExecutorRoll } from './executor-roll.ts'
 import type { HeldAnswers, ReadyResults } from './held-answers.ts'
+import { IdleExchanges } from './idle-exchanges.ts'
 import { JobListing, type JobListingPorts } from './job-listing.ts'
 import { jobSpec } from './job-spec.ts'
 import type { LedJob, Submission } from './led-job.ts'
@@ -80,6 +81,7 @@ export class JobLeader {
   readonly #orders: ExecutorOrders
   readonly #listing: JobListing
   readonly #cachedAt = new CachedAt()
+  readonly #exchanges = new IdleExchanges()
   readonly detached: DetachedKeeper | undefined
   /** Runs until the next batch of log entries and of orders to executors leaves. */
   #gathering: NodeJS.Timeout | undefined
@@ -383,6 +385,7 @@ export class JobLeader {
     })
     const sentTo = new Set<string>()
     const job: LedJob = { name, planBytes, planHash, session, requester, plan, spec, sentTo, news }
+    this.#exchanges.neededBy(job, this.#ports.clock.nowMs())
     return job
   }
 
@@ -394,10 +397,20 @@ export class JobLeader {
     void this.#executors.askNew()
     this.detached?.tick(nowMs - this.#stalledMs)
     this.#step({ type: 'tick' })
+    this.#dropIdleExchanges(nowMs)
     // When a requester died together with an earlier leader, nobody else ends its jobs in the list.
     const isLed = (jobId: string): boolean => this.#scheduler.hasJob(jobId)
     for (const jobId of this.#listing.unclaimed(isLed, nowMs - this.#stalledMs))
       this.#endUntold(jobId, { status: 'cancelled', reason: 'its requester is gone' })
+  }
+
+  #dropIdleExchanges(nowMs: number): void {
+    for (const job of this.#jobs.values()) this.#exchanges.neededBy(job, nowMs)
+    const shuffles = this.#exchanges.take(nowMs)
+    if (shuffles.length === 0) return
+    this.#step({ type: 'shuffles-dropped', shuffles })
+    for (const peer of this.#executors)
+      this.#orders.tell(peer, dropCached, { term: this.term, fingerprints: [], shuffles })
   }
 
   #onExecutorJoined(peer: PeerId, workers: number, has: Inventory): void {

@@ -157,7 +157,12 @@ export const forgetSession = message({
 export const dropCached = message({
   name: 'rdd.cache.drop',
   from: 'peers',
-  request: z.object({ term: count, fingerprints: z.array(z.string()) }),
+  request: z.object({
+    term: count,
+    fingerprints: z.array(z.string()),
+    /** Their map outputs go, too. */
+    shuffles: z.array(z.string()).optional(),
+  }),
   reply: nothing,
 })
 

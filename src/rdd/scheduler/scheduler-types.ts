@@ -77,6 +77,8 @@ export type SchedulerEvent =
   | { type: 'result-accepted'; jobId: string; partitions: number[] }
   /** The requester could not fetch a result that is sealed at the peer. */
   | { type: 'result-lost'; jobId: string; partition: number; peer: string }
+  /** Executors let these map outputs go, which no running job reads. */
+  | { type: 'shuffles-dropped'; shuffles: string[] }
   /** The requester is done with the job. */
   | { type: 'job-closed'; jobId: string }
   | { type: 'job-cancelled'; jobId: string; reason: string }

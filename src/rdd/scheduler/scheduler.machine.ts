@@ -108,6 +108,9 @@ export class Scheduler {
         // The requester could not fetch it where it is sealed: whatever became of it there, it is made again.
         this.#books.jobs.get(event.jobId)?.loseResult(event.partition)
         break
+      case 'shuffles-dropped':
+        for (const shuffle of event.shuffles) this.#books.outputs.dropShuffle(shuffle)
+        break
       case 'job-closed':
         this.#endings.close(event.jobId)
         break

@@ -4,6 +4,8 @@ import { JOB_LEADER } from '../../../src/node/config.ts'
 import { HeldAnswers } from '../../../src/node/jobs/held-answers.ts'
 import { JobLeader } from '../../../src/node/jobs/job-leader.ts'
 import {
+  createLocal,
+  dropCached,
   encodePlan,
   forgetJob,
   inventory,
@@ -184,4 +186,37 @@ test('a job that ended without this leader leaves nothing at the executors', asy
     () => expect(told.forgotten).toEqual(['of-an-earlier-leader/1', 'of-an-earlier-leader/2']),
     PATIENCE,
   )
+})
+
+test('the exchanges of a query go ten minutes after the last job that needed them', async () => {
+  const local = createLocal()
+  const run = vi.spyOn(local.runner, 'run')
+  await local.sql('from t', { tables: { t: local.sql('select 1') } }).collect()
+  const [plan] = run.mock.lastCall!
+  const dropped: string[] = []
+  const transport = network.join('a')
+  const has = { sessions: [], kept: [], running: [], outputs: [] }
+  transport.handle(inventory, async () => ({ head: { workers: 0 }, body: inPieces(pack(has)) }))
+  transport.handle(dropCached, ({ head }) => {
+    dropped.push(...head.shuffles!)
+    return {}
+  })
+  leader = leaderOf(network.join('next'), ['a'])
+  leader.start()
+  await leader.begun
+  const requester = { client: 'client', relay: 'relay', epoch: 0 }
+  void leader.submit(
+    { jobId: 's/1', name: 'job', session: 's', planHash: 'h', requester, accepted: [] },
+    encodePlan(plan),
+  )
+  nowMs += 700_000
+  await pass(JOB_LEADER.tickMs)
+  void leader.close('s/1')
+  nowMs += 500_000
+  await pass(JOB_LEADER.tickMs)
+  expect(dropped).toEqual([])
+  nowMs += 100_000
+  await pass(JOB_LEADER.tickMs)
+  const { fingerprint } = plan.nodes.find(({ op }) => op === 'shuffle')!
+  await vi.waitFor(() => expect(dropped).toEqual([`s/${fingerprint}`]), PATIENCE)
 })
