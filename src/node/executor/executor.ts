@@ -355,9 +355,10 @@ export class Executor {
       this.#pool.forgetBroadcasts([head.id])
       return {}
     })
-    transport.handle(dropCached, ({ head }) => {
+    transport.handle(dropCached, async ({ head }) => {
       this.#fence.pass(head.term)
       for (const fingerprint of head.fingerprints) this.#kept.cache.dropFingerprint(fingerprint)
+      if (head.shuffles !== undefined) await this.#store.dropShuffles(head.shuffles)
       return {}
     })
     transport.handle(checkPackages, ({ head }) => {
