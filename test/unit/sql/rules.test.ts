@@ -141,6 +141,11 @@ test.each([
     to_months((id - 300)::integer) - to_microseconds(id * 9999999999) as c, '12:00:00+02'::timetz as d, item::enum('tea', 'ale', 'Ale') as e, {x: [price]} as f from sales order by e, id`,
     /merge/,
   ],
+  [
+    'a key of a join may lie in two files',
+    `select count(*), sum(b.id) from sales a join sales b using (day)`,
+    /^1. by range/,
+  ],
 ])('in place: %s', async (_claim, sql, steps) => {
   const text = await explained(sql, IN_PLACE)
   expect(text).toMatch(steps)

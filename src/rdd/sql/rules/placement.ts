@@ -4,7 +4,7 @@ import { BUCKETS_MAX } from '../steps/tuning.ts'
 import { Unproven } from '../syntax/unproven.ts'
 import { sizeOf, titleOf, type Extractor } from './extractor.ts'
 import type { Facts } from './facts.ts'
-import { bordersOf, rangesOf } from './key-ranges.ts'
+import { inputsByRange, rangesOf } from './key-ranges.ts'
 import { dealtOut, hashCut, partsFor, type Planning } from './planning.ts'
 import { isSameOrigin, type Occurrence, type Origin } from './scope.ts'
 
@@ -66,23 +66,24 @@ export class Placer {
     families: readonly Origin[][],
     together: readonly Origin[],
     bytesMin: number,
+    ready: readonly Input[] = [],
   ): Promise<Placement | undefined> {
     const choices = families.flatMap(family => {
       const isTogether = this.#isTogether(family, together)
       if (!this.#planning.tuning.ranges || (family.length === 1 && !isTogether)) return []
-      const borders = bordersOf(
+      const ranges = rangesOf(
         largest(family, ({ occurrence }) => sizeOf(occurrence))!,
         this.#partsFor(family),
       )
-      if (borders === undefined || rangesOf(family[0]!, borders) === undefined) return []
-      const inputs = family.flatMap(key => rangesOf(key, borders) ?? [])
+      if (ranges === undefined) return []
+      const inputs = inputsByRange(family, ranges, isTogether)
       const bytes = inputs.reduce((sum, { relation, columns }) => sum + bytesOf(relation, columns), 0)
-      return bytes >= bytesMin && (isTogether || inputs.length > 1)
-        ? [{ key: family[0]!.column.name, inputs, bytes, isTogether, parts: borders.length + 1 }]
+      return bytes >= bytesMin && inputs.length > (isTogether ? 0 : 1)
+        ? [{ key: family[0]!.column.name, inputs, bytes, isTogether, parts: ranges.length }]
         : []
     })
     const best = largest(choices, ({ bytes, isTogether }) => (isTogether ? 2 : 1) * bytes)
-    return best && (await this.#withOthers({ how: 'by range', ...best }))
+    return best && (await this.#withOthers({ how: 'by range', ...best }, ready))
   }
 
   /** Cuts each of these tables by the hash of its expressions. @param key What people are told that they are. */
@@ -145,6 +146,13 @@ export class Placer {
     const ready = shrunk.flatMap((exchange, index) =>
       exchange === undefined ? [] : [viewOf(allOf, large[index]!.occurrence, exchange)],
     )
+    const ranged = await this.byRange(
+      together.filter(each => each.occurrence === driving).map(each => [each]),
+      together,
+      0,
+      ready,
+    )
+    if (ranged !== undefined) return ranged
     const dealt = dealtOut(driving, driving.relation, planning, keepsOrder)
     return await this.#withOthers(
       { how: 'in place', parts: dealt.parts, inputs: [dealt.input], isTogether: dealt.parts === 1 },
