@@ -1,22 +1,29 @@
 import { parseArgs } from 'node:util'
+import { sleep } from '../../src/base/index.ts'
 import { reportError } from '../../src/cli/error-report.ts'
 import { interruptible } from '../../src/cli/interrupt.ts'
 import { memberTable } from '../../src/cli/mesh-status.ts'
+import { browse } from '../../src/cli/open-page.ts'
 import { colors, quietOnBrokenPipe } from '../../src/cli/terminal.ts'
 import { humanMs } from '../../src/cli/units.ts'
+import { readMeshKeyFile } from '../../src/node/index.ts'
 import { DemoMesh } from './demo-mesh.ts'
 import { storeFiles } from './files-scene.ts'
 import { readInputs } from './inputs.ts'
 import { askQuestions, lateness } from './questions.ts'
 import { Screen } from './screen.ts'
 import { surviveKills } from './survival.ts'
+import { watchedJob } from './watched-job.ts'
 
 /**
  * The main job (`npm run demo`): five peers as processes, real files, real questions, two sudden deaths. Every answer is
- * compared with a plain loop's; exits with 1 when one differs. `--keep` leaves the mesh running.
+ * compared with a plain loop's; exits with 1 when one differs. `--keep` leaves the mesh running. `--watch` shows one slow
+ * job with the two deaths in the browser instead.
  */
 
 const PEERS = 5
+/** Time for a browser to start before the job does. */
+const BROWSER_MS = 4_000
 
 async function demo(screen: Screen, local: DemoMesh, keep: boolean, signal: AbortSignal): Promise<void> {
   const startMs = performance.now()
@@ -87,13 +94,30 @@ async function demo(screen: Screen, local: DemoMesh, keep: boolean, signal: Abor
   else screen.title(`${colors.red('✗')} ${differences} of ${checks} checks do not hold ${took}`)
 }
 
+async function watch(screen: Screen, local: DemoMesh, keep: boolean, signal: AbortSignal): Promise<void> {
+  screen.title('Shoal: a mesh of five peers on this machine, to be watched in the browser.')
+  const open = async (url: string): Promise<void> => {
+    await browse(`${url}how`, await readMeshKeyFile(local.keyFile))
+    await sleep(BROWSER_MS, { signal })
+  }
+  await watchedJob(screen, local, open, signal)
+  local.kept = keep
+  screen.say()
+  screen.title(
+    `The page tells it at its own pace. ${keep ? `\`npm run shoal -- down --dir ${local.folder}\`` : 'Ctrl-C'} stops the mesh.`,
+  )
+  if (!keep) await sleep(Infinity, { signal }).catch(() => undefined)
+}
+
 quietOnBrokenPipe()
-const { values } = parseArgs({ options: { keep: { type: 'boolean', default: false } } })
+const { values } = parseArgs({
+  options: { keep: { type: 'boolean', default: false }, watch: { type: 'boolean', default: false } },
+})
 using screen = new Screen()
 try {
   await interruptible(async signal => {
     await using local = await DemoMesh.prepare()
-    await demo(screen, local, values.keep, signal)
+    await (values.watch ? watch : demo)(screen, local, values.keep, signal)
     screen.progress('stopping the peers …')
   })
   if (screen.differences > 0) process.exitCode = 1

@@ -21,11 +21,16 @@ const SECOND_KILL_AT = 0.6
 const POLL_MS = 20
 const TAKE_OVER_TIMEOUT_MS = 20_000
 
+interface KillParts {
+  local: DemoMesh
+  mesh: Mesh
+  /** The peer of `mesh`, which is spared. */
+  attachedTo: string
+  signal: AbortSignal
+}
+
 /** Kills the leader and then another peer in the middle of a job, and compares the answer. */
-export async function surviveKills(
-  screen: Screen,
-  parts: { local: DemoMesh; mesh: Mesh; attachedTo: string; inputs: Inputs; signal: AbortSignal },
-): Promise<void> {
+export async function surviveKills(screen: Screen, parts: KillParts & { inputs: Inputs }): Promise<void> {
   const { mesh, inputs, signal } = parts
   const once = countWords(inputs.book.toString())
   screen.say()
@@ -34,12 +39,9 @@ export async function surviveKills(
     Math.min(COPIES_MAX, Math.max(COPIES_MIN, (WARM_UP_COPIES * TARGET_MS) / Math.max(1, calmMs))),
   )
   screen.say()
-  const job = new WatchedJob(screen, mesh)
-  const counting = countCopies(screen, mesh, copies, once, signal, job)
-  const [counted, killed] = await Promise.allSettled([counting, killTwo(screen, parts, job)])
-  job[Symbol.dispose]()
-  if (killed.status === 'rejected') throw killed.reason
-  if (counted.status === 'rejected') throw counted.reason
+  const job = await despiteKills(screen, parts, watched =>
+    countCopies(screen, mesh, copies, once, signal, watched),
+  )
   const [again, tasks] = [job.startedAgain(), job.tasks].map(count => whole.format(count))
   screen.say(`${again} of ${tasks} tasks had to run again: what the two had finished, begun or waiting.`)
   const { files } = await mesh.status({ signal })
@@ -50,6 +52,19 @@ export async function surviveKills(
         'would make new ones.',
     ),
   )
+}
+
+/** Runs one job, and kills two peers under it. */
+export async function despiteKills(
+  screen: Screen,
+  parts: KillParts,
+  run: (job: WatchedJob) => Promise<unknown>,
+): Promise<WatchedJob> {
+  using job = new WatchedJob(screen, parts.mesh)
+  const [ran, killed] = await Promise.allSettled([run(job), killTwo(screen, parts, job)])
+  if (killed.status === 'rejected') throw killed.reason
+  if (ran.status === 'rejected') throw ran.reason
+  return job
 }
 
 /** @returns how long it took. */
@@ -66,7 +81,6 @@ async function countCopies(
     `The words of ${copies} copies of the book, ${humanBytes(sizeBytes * copies)}, ${job === undefined ? 'undisturbed' : 'while two peers are killed'}:`,
   )
   const startMs = performance.now()
-  job?.begin()
   using _ = job === undefined ? watch(screen, mesh) : undefined
   const counts = await mesh
     .textFile(Array.from({ length: copies }, () => BOOK))
@@ -83,12 +97,7 @@ async function countCopies(
 
 async function killTwo(
   screen: Screen,
-  {
-    local,
-    mesh,
-    attachedTo,
-    signal,
-  }: { local: DemoMesh; mesh: Mesh; attachedTo: string; signal: AbortSignal },
+  { local, mesh, attachedTo, signal }: KillParts,
   job: WatchedJob,
 ): Promise<void> {
   await job.reached(FIRST_KILL_AT)
@@ -138,7 +147,7 @@ type Progress = Extract<JobEvent, { type: 'progress' }>['progress']
 class WatchedJob implements Disposable {
   readonly #screen: Screen
   readonly #subscription: Disposable
-  #startMs = 0
+  readonly #startMs = performance.now()
   #progress: Progress | undefined
   /** Attempts started by leaders of the past. */
   #startedEarlier = 0
@@ -147,10 +156,6 @@ class WatchedJob implements Disposable {
   constructor(screen: Screen, mesh: Mesh) {
     this.#screen = screen
     this.#subscription = mesh.onJobEvent(event => this.#onEvent(event))
-  }
-
-  begin(): void {
-    this.#startMs = performance.now()
   }
 
   get tasks(): number {

@@ -1,0 +1,74 @@
+import { sleep } from '../../src/base/index.ts'
+import type { Mesh } from '../../src/index.ts'
+import type { DemoMesh } from './demo-mesh.ts'
+import { BOOK } from './files-scene.ts'
+import { readInputs } from './inputs.ts'
+import { countWords } from './oracle.ts'
+import { whole, type Screen } from './screen.ts'
+import { despiteKills } from './survival.ts'
+
+/** Two dozen partitions: few enough to tell apart, and enough for several rounds of tasks. */
+const PARTITION_BYTES = 50 * 1024
+/** Each task rests about so long, so that the eye can follow. */
+const TASK_MS = 2_000
+const POLL_MS = 100
+
+/**
+ * One slow job on five peers, of which two are killed and started again afterwards.
+ * @param onDoor gets the address of a peer that stays, before the job begins
+ */
+export async function watchedJob(
+  screen: Screen,
+  local: DemoMesh,
+  onDoor: (url: string) => Promise<void>,
+  signal: AbortSignal,
+): Promise<void> {
+  const { book } = await readInputs()
+  screen.progress('starting five processes …')
+  await local.up(5, signal)
+  const { members } = await (await local.connect(signal)).status({ signal })
+  const attachedTo = members.find(({ role }) => role !== 'leader')!.name
+  const mesh = await local.connect(signal, attachedTo)
+  await mesh.fs.put(BOOK, book, { parents: true, partitionBytes: PARTITION_BYTES, signal })
+  screen.scene('The page', 'Every peer serves it. "How it works" tells the next job step by step.')
+  await onDoor(await doorOf(mesh, attachedTo, signal))
+
+  screen.scene(
+    'Two peers die in the middle of a job',
+    'It counts the words of Moby-Dick. Its tasks are slowed down; all else is as always.',
+  )
+  await despiteKills(screen, { local, mesh, attachedTo, signal }, async () => {
+    const counts = await mesh
+      .textFile(BOOK)
+      .mapPartitions(slowly)
+      .flatMap(line => line.toLowerCase().match(/[a-z']+/g) ?? [])
+      .map(word => [word, 1])
+      .reduceByKey((a, b) => a + b, 6)
+      .mapPartitions(slowly)
+      .collectAsMap({ signal, name: 'words of Moby-Dick' })
+    screen.check(
+      `all ${whole.format(counts.size)} counts are those of a plain loop`,
+      counts,
+      countWords(book.toString()),
+    )
+  })
+  // The first leader has the events of the job's beginning on its disk.
+  screen.progress('starting the two again …')
+  await local.up(5, signal)
+  screen.say('The two peers are back.')
+}
+
+function slowly<T>(rows: Iterable<T>): Iterable<T> {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, TASK_MS * (0.7 + 0.6 * Math.random()))
+  return rows
+}
+
+/** A door opens a moment after its peer serves. */
+async function doorOf(mesh: Mesh, peer: string, outer: AbortSignal): Promise<string> {
+  const signal = AbortSignal.any([outer, AbortSignal.timeout(30_000)])
+  for (;;) {
+    const url = (await mesh.report({ signal })).peers.find(({ name }) => name === peer)?.vitals?.http
+    if (url !== undefined) return url
+    await sleep(POLL_MS, { signal })
+  }
+}

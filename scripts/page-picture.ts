@@ -1,0 +1,36 @@
+import { writeFile } from 'node:fs/promises'
+import { interruptible } from '../src/cli/interrupt.ts'
+import { readMeshKeyFile } from '../src/node/index.ts'
+import { doorToken } from '../src/web/door-token.ts'
+import { launchChromium } from './chromium.ts'
+import { DemoMesh } from './demo/demo-mesh.ts'
+import { Screen } from './demo/screen.ts'
+import { watchedJob } from './demo/watched-job.ts'
+
+/** Makes the README's picture: "How it works" with the job of `npm run demo -- --watch`. The footer with the mesh's id is cut off. */
+
+const PICTURE = new URL('../docs/page.png', import.meta.url)
+const BYTES_MAX = 200_000
+const WIDTH = 1_200
+
+await interruptible(async signal => {
+  using screen = new Screen()
+  await using local = await DemoMesh.prepare()
+  await using browser = await launchChromium()
+  const page = await browser.newPage({
+    viewport: { width: WIDTH, height: 1_100 },
+    deviceScaleFactor: 1.2,
+    reducedMotion: 'reduce',
+  })
+  const open = async (url: string): Promise<void> => {
+    await page.goto(`${url}how?token=${doorToken(await readMeshKeyFile(local.keyFile))}`)
+  }
+  await watchedJob(screen, local, open, signal)
+  await page.getByRole('button', { name: 'asks around' }).first().click()
+  const footer = await page.locator('footer').boundingBox()
+  const picture = await page.screenshot({ clip: { x: 0, y: 0, width: WIDTH, height: footer!.y } })
+  if (picture.length > BYTES_MAX)
+    throw new Error(`the picture has ${picture.length} bytes, more than ${BYTES_MAX}`)
+  await writeFile(PICTURE, picture)
+  screen.say(`docs/page.png has ${picture.length} bytes.`)
+})
