@@ -6,6 +6,8 @@ import { promisify } from 'node:util'
 import { parse } from 'acorn'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { tempFolder } from '../support/temp-folder.ts'
+import { isFull } from '../support/thorough.ts'
+import { hasBrowser, sees, useBrowser } from '../support/use-browser.ts'
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 const MODULES = join(ROOT, 'node_modules')
@@ -17,6 +19,7 @@ const OLD_NODE =
   Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '22.9.0' } })
 `)
 const run = promisify(execFile)
+const open = useBrowser()
 
 const PROGRAM = `
 import { connect, type Pair } from 'shoal'
@@ -82,7 +85,7 @@ describe('an install', () => {
     await inside('tsc', '--noEmit', '--skipLibCheck', ...strict, 'program.ts')
   })
 
-  test('runs a mesh, a program and a job', async () => {
+  test('runs a mesh, a program and a job, and serves the page', async () => {
     await inside('npx', 'shoal', 'up', '--peers', '1')
     try {
       expect(JSON.parse(await inside('node', 'program.ts'))).toEqual([
@@ -90,6 +93,9 @@ describe('an install', () => {
         [1, 75],
       ])
       expect(await inside('npx', 'shoal', 'run', 'job.ts')).toBe('10\n')
+      const { url, token } = JSON.parse(await inside('npx', 'shoal', 'open', '--json'))
+      expect(await (await fetch(`${url}?token=${token}`)).text()).toContain('/page/rdd/story/job-view.js')
+      if (isFull && hasBrowser) await sees(await open(`${url}how?token=${token}`), 'The leader makes a plan')
     } finally {
       await inside('npx', 'shoal', 'down')
     }

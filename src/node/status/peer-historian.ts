@@ -94,6 +94,8 @@ export class PeerHistorian implements Disposable {
 
   #look(): void {
     const { log, state } = this.#parts.meshLog
+    // A peer that is joining would take all members for new ones.
+    if (state.members.member(this.#parts.transport.self) === undefined) return
     const status = log.status()
     const { leader, term, voters } = status
     const { short, ...copies } = copyCounts(this.#parts.files)

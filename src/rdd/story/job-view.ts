@@ -124,6 +124,8 @@ export class JobViewer {
   readonly #times = new Map<number, number[]>()
   readonly #doneTasks = new Set<string>()
   readonly #begunTasks = new Set<string>()
+  /** Stage → when it began under the present leader, while it runs. */
+  readonly #since = new Map<number, number>()
   readonly #onSpan: SpanListener | undefined
   #last: JobEvent | undefined
 
@@ -173,6 +175,7 @@ export class JobViewer {
         const stage = this.#stage(event.stage)
         stage.state = 'running'
         stage.startedMs ??= event.timeMs
+        this.#since.set(event.stage, event.timeMs)
         break
       }
       case 'stage-ended':
@@ -236,6 +239,9 @@ export class JobViewer {
     view.leaders.push({ peer: leader, term, sinceMs: timeMs })
     // Planning is deterministic: the stages are those of the leader before. Its attempts are adopted or begun again.
     for (const planned of event.stages) Object.assign(this.#stage(planned.id), planned)
+    // A leader tells only how long a stage ran under itself.
+    for (const [id, sinceMs] of this.#since) this.#stage(id).durationMs += Math.max(0, timeMs - sinceMs)
+    this.#since.clear()
     this.#onFound(event)
   }
 
@@ -300,6 +306,7 @@ export class JobViewer {
     if (outcome !== 'skipped' || stage.started + stage.done === 0) stage.state = outcome
     else stage.state = 'done'
     stage.durationMs += durationMs
+    this.#since.delete(id)
     if (skew !== undefined) stage.skew = skew
     if (totals === undefined) return
     const { taskMsMedian, taskMsMax, ...sums } = totals

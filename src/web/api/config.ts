@@ -5,6 +5,10 @@ export const PAGE = {
   meshEveryMs: 2_000,
   /** The same for the list of jobs. */
   jobsEveryMs: 500,
+  /** In a mesh of more than so many files… */
+  manyFiles: 2_000,
+  /** …it looks only so often where the first partitions lie: a large folder that changes is sorted for each look. */
+  placementEveryMs: 30_000,
   /** How far back each look goes. Looks overlap, so a page that misses one misses nothing. */
   newsMs: 10_000,
   /** How often a live stream sends what is new… */

@@ -29,8 +29,8 @@ export class MeshWatch {
   readonly #outlines: JobOutlines
   #readers = 0
   #looking: AbortController | undefined
-  /** The log's index when the placement was read. */
-  #placedAt: number | undefined
+  /** The log's index when the placement was read, and how long that one will do. */
+  #placed: { index: number; untilMs: number } | undefined
 
   constructor(mesh: Mesh) {
     this.#mesh = mesh
@@ -60,7 +60,7 @@ export class MeshWatch {
     }
     if (signal.aborted) return
     this.#looking?.abort()
-    this.#looking = this.#placedAt = undefined
+    this.#looking = this.#placed = undefined
     this.latest.clear()
   }
 
@@ -68,9 +68,10 @@ export class MeshWatch {
     const now = await meshNow(this.#mesh, signal)
     this.#tell('mesh', now)
     this.doors = otherDoors(now)
-    if (now.appliedIndex === this.#placedAt) return
+    if (now.appliedIndex === this.#placed?.index || performance.now() < (this.#placed?.untilMs ?? 0)) return
     this.#tell('placement', await this.#mesh.placement(['/'], { signal }))
-    this.#placedAt = now.appliedIndex
+    const untilMs = now.files.files > PAGE.manyFiles ? performance.now() + PAGE.placementEveryMs : 0
+    this.#placed = { index: now.appliedIndex, untilMs }
   }
 
   #tell<Name extends keyof LiveEvents>(name: Name, data: LiveEvents[Name]): void {

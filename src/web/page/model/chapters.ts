@@ -102,7 +102,7 @@ function takeOver({ next, fromMs, toMs, found }: TakeOver): Chapter[] {
       text: sentences(
         `${next} gets the plan again, and asks every peer what it runs and what it has finished.`,
         found !== undefined &&
-          `It finds ${spelled(done, 'task')} done and ${spelled(found.running.length, 'task')} handed out, and goes on from there.`,
+          `It finds the outputs of ${spelled(done, 'task')}, and goes on from there: the job does not start over.`,
       ),
     },
   ]

@@ -29,7 +29,12 @@ function workersWith(attempts: readonly Attempt[], workers: number): Attempt[][]
 /** The leader knows times by way of reports, so neighbours may seem to overlap by what those took. */
 function inOrder(lane: Attempt[]): Attempt[] {
   let endMs = 0
-  for (const attempt of lane.sort((a, b) => a.fromMs - b.fromMs)) {
+  for (const attempt of lane.sort((a, b) => a.toMs - b.toMs)) {
+    // The report of an earlier leader's attempt may have waited for the election. The worker did not wait.
+    const lateMs =
+      attempt.ended?.attemptTerm === undefined ? 0 : attempt.fromMs - Math.max(attempt.givenMs, endMs)
+    attempt.fromMs -= Math.max(0, lateMs)
+    attempt.toMs -= Math.max(0, lateMs)
     attempt.fromMs = Math.max(attempt.fromMs, endMs)
     endMs = attempt.toMs = Math.max(attempt.toMs, attempt.fromMs)
   }

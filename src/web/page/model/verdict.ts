@@ -51,9 +51,7 @@ export function verdictOf({ peers, copies }: Moment, isEmpty: boolean): Verdict 
       `${plural(underReplicated, 'partition lacks', 'partitions lack')} a copy.`,
       away,
       lastCopies > 0 && `${capital(spelled(lastCopies, 'has', 'have'))} one copy left.`,
-      isMoving || away === ''
-        ? 'New copies are being made.'
-        : 'New copies are made unless it is a short absence.',
+      isMoving || away === '' ? 'New copies are being made.' : 'New copies are made after a short wait.',
       margin,
     )
   }

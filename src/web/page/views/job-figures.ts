@@ -1,5 +1,5 @@
 import { outcomeOf } from '../drawings/timeline.ts'
-import type { Attempt, Replay, Stage } from '../model/replay.ts'
+import { doneAt, type Attempt, type Replay, type Stage } from '../model/replay.ts'
 import { spentOf } from '../model/story.ts'
 import { bytes, capital, sentences, spelled, took, whole } from '../model/words.ts'
 import { el, type Child } from '../parts/el.ts'
@@ -37,8 +37,9 @@ export function longestTasks({ attempts }: Replay): Child {
   )
 }
 
-/** The same sums as `shoal job` prints. */
-export function stageTable({ stages }: Replay, nameOf: (id: number) => Child): Child {
+/** The same sums as `shoal job` prints. A task whose output was lost is not done. */
+export function stageTable(replay: Replay, nameOf: (id: number) => Child): Child {
+  const stages = replay.stages.map(stage => ({ ...stage, done: doneAt(replay, stage, replay.durationMs) }))
   const some = (count: number): string => bytes(count === 0 ? undefined : count)
   const columns: Column<Stage>[] = [
     ['Stage', ({ id }) => nameOf(id)],

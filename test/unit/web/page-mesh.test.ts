@@ -1,0 +1,107 @@
+import { expect, test } from 'vitest'
+import { HISTORY } from '../../../src/node/config.ts'
+import type { MeshEvent } from '../../../src/node/index.ts'
+import { MeshDiary } from '../../../src/node/status/mesh-diary.machine.ts'
+import { mergeHistory, momentAt } from '../../../src/web/page/model/moment.ts'
+import { newsOf } from '../../../src/web/page/model/news.ts'
+import { verdictOf } from '../../../src/web/page/model/verdict.ts'
+
+const PEERS = ['p1', 'p2', 'p3', 'p4', 'p5']
+
+function look(timeMs: number, { gone = '', leader = 'p1', term = 1, ...copies } = {}): MeshEvent[] {
+  return [
+    ...PEERS.map((name): MeshEvent => ({
+      timeMs,
+      type: 'peer',
+      peerId: name,
+      name,
+      state: gone.includes(name) ? 'gone' : 'up',
+    })),
+    { timeMs, type: 'voters', voters: PEERS },
+    { timeMs, type: 'leader', leader: leader || undefined, term },
+    {
+      timeMs,
+      type: 'copies',
+      underReplicated: 0,
+      missing: 0,
+      lastCopies: 0,
+      isShort: false,
+      isMoving: false,
+      ...copies,
+    },
+  ]
+}
+
+test.each([
+  [{}, 'All is well.', 'Two peers may die'],
+  [{ gone: 'p5' }, 'Not all peers are here.', 'One more peer may die'],
+  [{ isShort: true }, 'All can be read, but from fewer copies than wanted.', 'more living peers'],
+  [
+    { gone: 'p4 p5', underReplicated: 9, lastCopies: 2 },
+    '9 partitions lack a copy.',
+    'p4 and p5 are gone. Two have one copy left.',
+  ],
+  [{ gone: 'p5', underReplicated: 9, missing: 1 }, '1 partition cannot be read.', 'p5 is gone.'],
+  [{ gone: 'p1', leader: '' }, 'A new leader is being elected.', 'p1 is gone.'],
+  [
+    { gone: 'p1 p2 p3', leader: '', missing: 1 },
+    'Nobody leads.',
+    'until one of p1, p2 and p3 is back. One partition is only',
+  ],
+])('the verdict on %j is "%s"', (state, head, text) => {
+  expect(verdictOf(momentAt(look(0, state), 0), false)).toMatchObject({
+    head,
+    text: expect.stringContaining(text),
+  })
+})
+
+test('the diary keeps what changed, and gives back each moment', () => {
+  const diary = new MeshDiary()
+  const lacking = { gone: 'p1', underReplicated: 4 }
+  const states = [
+    {},
+    {},
+    { ...lacking, leader: '' },
+    { ...lacking, leader: '', term: 2 },
+    { ...lacking, leader: 'p2', term: 3, isMoving: true },
+    { leader: 'p2', term: 3 },
+  ]
+  for (const [timeMs, state] of states.entries()) diary.note(look(timeMs, state))
+  expect(newsOf(diary.since(0)).map(({ atMs, text }) => `${atMs} ${text}`)).toEqual([
+    '2 p1 is gone.',
+    '2 Nobody leads: an election begins.',
+    '2 4 partitions lack a copy.',
+    '4 p2 leads, in term 3.',
+    '4 New copies are being made.',
+    '5 p1 is back.',
+    '5 Every partition has all its copies again.',
+  ])
+  for (const [timeMs, state] of states.entries())
+    expect(momentAt(diary.since(0), timeMs).peers).toEqual(momentAt(look(0, state), 0).peers)
+})
+
+test('a peer that comes and goes for ever does not push out what is known of the others', () => {
+  const diary = new MeshDiary()
+  for (let timeMs = 0; timeMs < HISTORY.eventsMax + 100; timeMs++)
+    diary.note(look(timeMs, { gone: timeMs % 2 === 1 ? 'p2' : '' }))
+  diary.assertInvariants()
+  expect(momentAt(diary.since(0), Infinity).peers.map(({ state }) => state)).toEqual([
+    'up',
+    'gone',
+    'up',
+    'up',
+    'up',
+  ])
+})
+
+test('looks that overlap give each sample and event once, in either order', () => {
+  const history = (...times: number[]) => {
+    const samples = times.map(timeMs => ({ timeMs, cpuCores: 0, runningTasks: 0, rssBytes: 0, usedBytes: 0 }))
+    return { nowMs: times.at(-1)!, events: look(0), peers: [{ peerId: 'p1', name: 'p1', samples }] }
+  }
+  const [early, late] = [history(2_000, 4_000, 6_000), history(4_030, 6_030, 8_030)]
+  for (const { events, peers } of [mergeHistory(early, late), mergeHistory(late, early)]) {
+    expect(events).toEqual(look(0))
+    expect(peers[0]!.samples.map(({ timeMs }) => Math.round(timeMs / 1_000))).toEqual([2, 4, 6, 8])
+  }
+})
