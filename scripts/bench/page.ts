@@ -62,7 +62,8 @@ async function measure(): Promise<void> {
 
   const run = (name: string): Promise<number> => mesh.range(0, TASKS, 1, TASKS).count({ name })
   const aloneMs = await longestStall(() => run('alone'))
-  await page.goto(`${door.url}files?token=${doorToken(key)}`)
+  const firstMs = await longestStall(() => page.goto(`${door.url}files?token=${doorToken(key)}`))
+  figures.add({ name: 'first visit of a checkout: longest stall of the peer', value: ms(firstMs) })
   await page.getByText('Upload').waitFor()
   await view(`a job of ${TASKS} tasks`, `/jobs/${(await mesh.jobs())[0]!.jobId}`, 'Who did what')
 

@@ -231,7 +231,7 @@ describe.runIf(hasBrowser)('the page', () => {
     // It plays by itself.
     await sees(page, 'The leader makes a plan')
     await use('[aria-label="The answer is there"]', 'Enter')
-    await sees(page, 'exactly one result')
+    await sees(page, 'its result counts once')
   })
 
   test.runIf(isFull)('shows a large folder a page at a time', async () => {
@@ -259,6 +259,7 @@ describe.runIf(hasBrowser)('the page', () => {
     const page = await open(address('', large))
     await page.getByRole('rowheader', { name: new RegExp(`worker-${peers - 1}.* gone`) }).waitFor()
     expect(await page.locator('.peers tbody tr').count()).toBe(Math.min(peers, 100))
+    await page.getByRole('rowheader', { name: MARKUP }).waitFor()
     await expectToFitAllWindows(page)
     await page.getByRole('link', { name: 'made up' }).click()
     await sees(page, `10,000 tasks in two stages on ${peers} peers.`)

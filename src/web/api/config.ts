@@ -24,7 +24,7 @@ export const PAGE = {
   /** …if they last so long: the events of short jobs are dear to find… */
   outlineMinMs: 1_000,
   /** …and reads the events of so many at a time. */
-  outlinesAtOnce: 4,
+  outlinesAtOnce: 5,
   /** Entries of a folder in one answer. */
   entriesAtOnce: 200,
   /** Bytes of the beginning of a file that are shown. */

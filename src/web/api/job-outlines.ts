@@ -24,8 +24,9 @@ export class JobOutlines {
       .sort((a, b) => Number(b.status === 'running') - Number(a.status === 'running'))
     for (const { jobId, status } of wanted.slice(0, PAGE.outlinesMax)) {
       const isKnown = this.#read.has(jobId) || this.#reading.has(jobId)
-      if (!isKnown && this.#reading.size < PAGE.outlinesAtOnce)
-        void this.#follow(jobId, status === 'running', signal)
+      // Jobs that run for hours must not take the last place.
+      const places = PAGE.outlinesAtOnce - (status === 'running' ? 1 : 0)
+      if (!isKnown && this.#reading.size < places) void this.#follow(jobId, status === 'running', signal)
     }
     return jobs.map(job => {
       const viewer = this.#reading.get(job.jobId)

@@ -66,6 +66,7 @@ export function JobRing({
     const stage = replay.stages[id]!
     const input = inputOf(stage, partition, placement)
     if (input !== undefined) reading.set(`${input}@${source ?? peer}`, id)
+    if (flows.size >= FLOWS_MAX) continue
     if (source !== undefined) flow(source, peer, stageColor(id))
     for (const parent of stage.parents)
       for (const maker of makers[parent] ?? []) flow(maker, peer, stageColor(id))

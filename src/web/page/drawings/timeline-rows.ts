@@ -39,7 +39,7 @@ export function timelineLayout(
 ): TimelineLayout {
   const byPeer = Map.groupBy(lanes, ({ peer }) => peer)
   const rowsEach = lanes.length <= ROWS_MAX ? ROWS_MAX : Math.max(1, Math.floor(ROWS_MAX / byPeer.size))
-  const rows = peers.flatMap((peer): Lane[] => {
+  const groups = peers.map((peer): Lane[] => {
     const own =
       byPeer.get(peer) ?? (absences.some(absence => absence.peer === peer) ? [{ peer, attempts: [] }] : [])
     return [...Map.groupBy(own, (_, at) => at % rowsEach).values()].map(sharing => ({
@@ -47,8 +47,14 @@ export function timelineLayout(
       attempts: sharing.flatMap(({ attempts }) => attempts).sort((a, b) => a.fromMs - b.fromMs),
     }))
   })
+  const { length } = groups.flat()
   const rowHeight =
-    rows.length <= 10 ? 26 : rows.length <= 24 ? 15 : Math.max(4, Math.ceil((15 * byPeer.size) / rows.length))
+    length <= 10 ? 26 : length <= 24 ? 15 : Math.max(4, Math.ceil((15 * byPeer.size) / length))
+  // A peer with few thin rows gets empty ones, so that its name has room.
+  for (const group of groups)
+    while (group.length > 0 && group.length * rowHeight < 14)
+      group.push({ peer: group[0]!.peer, attempts: [] })
+  const rows = groups.flat()
   const left = 16 + 7 * Math.min(width < 500 ? 5 : 12, Math.max(...peers.map(({ length }) => length)))
   const right = width - 10
   const x = (atMs: number): number =>

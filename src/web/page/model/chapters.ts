@@ -28,9 +28,7 @@ export function chaptersOf(replay: Replay): Chapter[] {
     status
   ]
   const how =
-    status === 'done'
-      ? 'The program took exactly one result for each partition of the last stage.'
-      : replay.view.error?.message
+    status === 'done' ? 'However often a task runs, its result counts once.' : replay.view.error?.message
   return [...chapters, { atMs: durationMs, idea: 'end', title, text: sentences(storyOf(replay), how) }]
 }
 

@@ -1,5 +1,5 @@
 import { h, type FunctionComponent } from 'preact'
-import { useEffect, useMemo, useState } from 'preact/hooks'
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { Replay } from '../model/replay.ts'
 import { sentences } from '../model/words.ts'
 import { el, type Child } from '../parts/el.ts'
@@ -25,8 +25,9 @@ export function WithReplay({
   const [workers] = useState(new Map<string, number>())
   for (const { name, vitals } of mesh.peers) if (vitals !== undefined) workers.set(name, vitals.workers)
   // The events of a job that has ended come in many pieces, and it is drawn once.
-  const isComing =
-    useState(listed?.status !== 'running')[0] && listed?.status !== 'running' && job?.end === undefined
+  const wasRunning = useRef(false)
+  wasRunning.current ||= listed?.status === 'running'
+  const isComing = !wasRunning.current && job?.end === undefined
   const replay = useMemo(
     () =>
       isComing
