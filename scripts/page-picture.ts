@@ -19,7 +19,6 @@ await interruptible(async signal => {
   await using browser = await launchChromium()
   const page = await browser.newPage({
     viewport: { width: WIDTH, height: 1_100 },
-    deviceScaleFactor: 1.2,
     reducedMotion: 'reduce',
   })
   const open = async (url: string): Promise<void> => {

@@ -259,7 +259,7 @@ describe.runIf(hasBrowser)('the page', () => {
     const page = await open(address('', large))
     await page.getByRole('rowheader', { name: new RegExp(`worker-${peers - 1}.* gone`) }).waitFor()
     expect(await page.locator('.peers tbody tr').count()).toBe(Math.min(peers, 100))
-    await page.getByRole('rowheader', { name: MARKUP }).waitFor()
+    await page.locator('.peers').getByTitle(MARKUP).waitFor()
     await expectToFitAllWindows(page)
     await page.getByRole('link', { name: 'made up' }).click()
     await sees(page, `10,000 tasks in two stages on ${peers} peers.`)

@@ -13,7 +13,7 @@ export async function largeMesh(real: Mesh, count: number, workers: number): Pro
   } = await real.report()
   const random = seededRandom(1)
   const names = Array.from({ length: count }, (_, at) => `worker-${at}.rack-${at % 4}.example.org`)
-  names[1] = '<img src=x onerror=alert(1)>'
+  names[0] = '<img src=x onerror=alert(1)>'
   const peers = names.map(name => ({ peerId: name, name }))
   const timeMs = Date.now() - 600_000
   const script = new JobScript([9_500, 500], timeMs).leads(0, names[0]!)
@@ -51,7 +51,8 @@ export async function largeMesh(real: Mesh, count: number, workers: number): Pro
       },
       peers: peers.map(peer => ({ ...peer, vitals: { ...model!.vitals!, workers } })),
     }),
-    history: async ({ lastMs = 600_000 } = {}) => {
+    history: async options => {
+      const lastMs = options?.lastMs ?? 600_000
       const nowMs = Date.now()
       const sample = (_: unknown, at: number) => ({
         timeMs: nowMs - lastMs + 2_000 * at,

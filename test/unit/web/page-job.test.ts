@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { JobEvent } from '../../../src/index.ts'
 import { noSums } from '../../../src/rdd/story/job-view.ts'

@@ -36,7 +36,7 @@ export class Connection {
   #current = new AbortController()
   #aheadMs = 0
   #watchdog: number | undefined
-  #drawing: number | undefined
+  #willDraw = false
 
   constructor(onChange: () => void) {
     this.#onChange = onChange
@@ -150,8 +150,10 @@ export class Connection {
 
   #learn(news: Partial<Known>): void {
     this.known = { ...this.known, ...news }
-    this.#drawing ??= window.setTimeout(() => {
-      this.#drawing = undefined
+    if (this.#willDraw) return
+    this.#willDraw = true
+    setTimeout(() => {
+      this.#willDraw = false
       this.#onChange()
     }, DRAW_MS)
   }

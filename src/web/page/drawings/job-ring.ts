@@ -4,7 +4,7 @@ import { byName } from '../../../base/units.ts'
 import type { Chapter } from '../model/chapters.ts'
 import { inputOf, partitionsOf } from '../model/partitions.ts'
 import { isAway, leaderAt, runningAt, type Attempt, type Replay } from '../model/replay.ts'
-import { plural } from '../model/words.ts'
+import { plural, shortName } from '../model/words.ts'
 import { el, stageColor, type Child } from '../parts/el.ts'
 import { useAnswer } from '../parts/hooks.ts'
 import type { RingPeer } from './ring-peers.ts'
@@ -73,7 +73,7 @@ export function JobRing({
   }
   const note = isOver
     ? [replay.status]
-    : [`${leader ?? 'nobody'} leads`, plural(running.length, 'task runs', 'tasks run')]
+    : [`${shortName(leader ?? 'nobody', 9)} leads`, plural(running.length, 'task runs', 'tasks run')]
   const chosen = idea === 'data' ? partitions[0]?.id : undefined
   return h(Ring, { peers, partitions, note, reading, flows: [...flows.values()], chosen })
 }

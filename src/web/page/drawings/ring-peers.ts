@@ -30,7 +30,7 @@ export function peerCard(
   const top = place.at[1] - height / 2
   const squares = place.copies.map((copy, at) => {
     const [x, y] = squareAt(place, card, at)
-    return el('rect.copy', { x, y, width: square, height: square, rx: 2, ...attributesOf(copy) })
+    return el('rect.copy', { x, y, width: square, height: square, rx: square / 5, ...attributesOf(copy) })
   })
   const letters = Math.max(3, Math.floor((width - (state === 'up' ? 32 : 58)) / 7.5))
   return el(

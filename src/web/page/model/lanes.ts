@@ -22,7 +22,14 @@ function workersWith(attempts: readonly Attempt[], workers: number): Attempt[][]
     .sort(([a], [b]) => a - b)
     .map(([, lane]) => inOrder(lane))
   while (lanes.length < Math.max(1, workers)) lanes.push([])
-  for (const attempt of byWorker.get(-1) ?? []) fitIn(attempt, lanes)
+  let begunMs = 0
+  for (const attempt of attempts) {
+    // Workers start one by one, so a free lane proves little: one that failed had waited for those before it.
+    if (attempt.outcome === 'failed' && begunMs < attempt.toMs)
+      attempt.fromMs = Math.max(attempt.fromMs, begunMs)
+    if (attempt.ended?.figures?.worker === undefined) fitIn(attempt, lanes)
+    else begunMs = attempt.fromMs
+  }
   return lanes.filter(lane => lane.length > 0)
 }
 

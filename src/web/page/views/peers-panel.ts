@@ -2,7 +2,7 @@ import { useMemo, useState } from 'preact/hooks'
 import type { MeshHistory, MeshNow, PeerSample, PeerVitals } from '../../api/api-types.ts'
 import { stripsOf } from '../drawings/strips.ts'
 import type { Moment, PeerThen } from '../model/moment.ts'
-import { bytes, clock, plural, took } from '../model/words.ts'
+import { bytes, clock, plural, shortName, took } from '../model/words.ts'
 import { classes, el, percent, type Child } from '../parts/el.ts'
 import { panel } from '../parts/frames.ts'
 import type { Player } from '../parts/player.ts'
@@ -138,7 +138,7 @@ function nameCell({ name, state, leads, isDraining }: Row): Child {
   return el(
     'div.peer',
     el('i.light', { class: level }),
-    el('b', { title: name }, name),
+    el('b', { title: name }, shortName(name, 13)),
     ' ',
     el('span.role', { class: level }, role),
   )
