@@ -17,6 +17,7 @@ const ADVICE: readonly [RegExp, string][] = [
     /converting column|transform error|whole numbers/,
     `name the type, as in read_csv(path, types = {'name': 'DOUBLE'}), or let all rows decide with sample_size = -1`,
   ],
+  [/Maximum line size/, `allow longer ones with read_csv(path, max_line_size = 16_000_000)`],
   [/unterminated quote/, `if its values have line ends in them, store it with --format csv`],
   [
     /Number of Columns|sniffing/,
@@ -37,6 +38,7 @@ export function unreadable(path: string, copy: string, reason: string): ShoalErr
   )
   const text = said
     .replaceAll(copy, () => path)
+    .replace(/(?<=Original Line: .{100}).+/, '…')
     .trim()
     .replaceAll(/\.?\s*\n\s*/g, '; ')
     .replace(/\.$/, '')

@@ -195,3 +195,11 @@ test.each([true, false])(
     expect(shares).toHaveLength(keepsOrder ? 36 : 12)
   },
 )
+
+test('a record of megabytes is refused in a few words, or read when it is allowed', async () => {
+  const long = [`a,b\n1,${'x'.repeat(2_100_000)}\n`]
+  await expect(read(long)).rejects.toThrow(/^.{100,400}max_line_size = 16_000_000\)$/)
+  expect(await read(long, `select len(b) as n from read_csv('/t', max_line_size = 16_000_000)`)).toEqual([
+    { n: 2_100_000 },
+  ])
+})
