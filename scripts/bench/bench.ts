@@ -21,6 +21,7 @@ import { membership } from './membership.ts'
 import { memory, type MemoryOptions } from './memory.ts'
 import { placement } from './placement.ts'
 import { namespace } from './namespace.ts'
+import { notebook } from './notebook.ts'
 import { pageRank } from './page-rank.ts'
 import { OTHER_ENGINES } from './peers/other-engine.ts'
 import { cores, growth, peers, type PeersOptions } from './peers/peers.ts'
@@ -59,6 +60,7 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   membership,
   memory,
   namespace,
+  notebook,
   placement,
   restore,
   survival,
