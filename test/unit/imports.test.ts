@@ -98,6 +98,7 @@ const FLOORS: Record<string, Record<string, string>[]> = {
     { commands: '*' },
     { notebook: 'kernel-process kernel-spec open-notebook' },
     { repl: 'repl completion evaluator operator-commands snippet' },
+    { sql: 'run-sql show-rows list-tables' },
     { chaos: 'run-chaos check-history names', files: '*', job: '*', log: '*' },
   ],
   'src/cli/notebook': [
