@@ -27,17 +27,17 @@ export class InputViews {
     this.#signal = signal
   }
 
-  /** The query with its inputs before it. Views of the catalog would be bound twice. */
-  async around(query: string): Promise<string> {
+  /** A WITH would be cheaper, but over one DuckDB refuses some joins in correlated subqueries. */
+  async create(): Promise<void> {
     const views: string[] = []
     for (const { name, columns, source, where } of this.#inputs) {
       const selects =
         source.kind === 'files' ? await this.#stored(source, columns) : await this.#exchanged(source, columns)
       const rows = selects.join(' UNION ALL ') || noRows(columns)
       const sql = where === undefined ? rows : `FROM (${rows}) WHERE ${ofPart(where, this.#host.partition)}`
-      views.push(`${identifier(name)} AS NOT MATERIALIZED (${sql})`)
+      views.push(`CREATE TEMP VIEW ${identifier(name)} AS ${sql}`)
     }
-    return views.length === 0 ? query : `WITH ${views.join(', ')} FROM (${query})`
+    if (views.length > 0) await this.#database.run(views.join(';'))
   }
 
   async #exchanged({ parent, buckets }: Source<'exchange'>, columns: readonly Column[]): Promise<string[]> {

@@ -38,12 +38,12 @@ export async function* runFragment(
     // Rounded, it seldom changes from task to task.
     await database.set('max_temp_directory_size', `${Number(spareBytes.toPrecision(2))}B`)
     await database.adopt(settings)
-    const sql = await views.around(fragment.sql).finally(() => {
+    await views.create().finally(() => {
       const { copiesDirectory } = host.native
       if (copiesDirectory !== undefined && views.staged.size > 0)
         sweepCopies(copiesDirectory, Math.min(COPIES.diskShare * spareBytes, COPIES.bytesMax))
     })
-    yield* withinMemory(database, { ...fragment, sql }, host)
+    yield* withinMemory(database, fragment, host)
   } catch (error) {
     if (
       error instanceof Error &&

@@ -146,6 +146,11 @@ test.each([
     `select count(*), sum(b.id) from sales a join sales b using (day)`,
     /^1. by range/,
   ],
+  [
+    'a correlated subquery may have an anti join',
+    `select count(*) from sales s where units > (select max(a.rent) from shops a anti join shops b on a.shop = b.shop + 9 where a.shop = s.shop)`,
+    /partial groups/,
+  ],
 ])('in place: %s', async (_claim, sql, steps) => {
   const text = await explained(sql, IN_PLACE)
   expect(text).toMatch(steps)
