@@ -117,6 +117,7 @@ export async function tablesSurvival(figures: Figures, options: TablesOptions): 
     for (const { number, sql } of asked) {
       const wanted = await judge.answer(sql)
       const check = async (): Promise<void> => assert.equal(difference(await ask(sql), wanted), undefined)
+      await check()
       const calmMs = await timeMs(check)
       const harmed: number[] = []
       for (const [step, stepMs] of (await stepTimesMs(bench.mesh, check)).entries()) {

@@ -71,6 +71,7 @@ const SELECTS = [
   `select id from t join u using (id) where case when t.s = '1' then t.s::int > 0 else true end`,
   `with recursive r(i) as (select min(id) from t union select id from r join t on id = i + 1) from r`,
   `select id, s from t union all by name select s, n from u`,
+  `select id, (select count(*) from v b semi join t on b.id = t.id where a.id = b.id) as n from v a`,
   // Order and limits.
   `select distinct on (k) k, id from t order by k, id desc`,
   `select id from t order by id limit 30%`,
