@@ -89,10 +89,8 @@ async function photograph(address: string): Promise<void> {
   await page.getByRole('menuitem', { name: 'Run', exact: true }).click()
   await page.getByText('Run All Cells', { exact: true }).click()
   await page.locator('.vega-embed canvas').waitFor()
-  await page
-    .locator('.jp-NotebookPanel')
-    .screenshot({
-      path: PICTURE,
-      style: '.Toastify, .jp-cell-toolbar, .jp-Notebook-footer { display: none !important }',
-    })
+  await page.locator('.jp-NotebookPanel').screenshot({
+    path: PICTURE,
+    style: '.Toastify, .jp-cell-toolbar, .jp-Notebook-footer { display: none !important }',
+  })
 }

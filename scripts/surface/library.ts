@@ -114,7 +114,7 @@ class LibraryWalk {
       const kind = this.#kindOf(part)
       // Of an object its fields are listed, and of a list its elements.
       if (element === undefined && kind !== undefined && kind !== OBJECT) this.#lines.add(`${path}: ${kind}`)
-      if (element !== undefined) this.#value(`${path}[]`, element)
+      if (element !== undefined) this.#once(part, () => this.#value(`${path}[]`, element))
       else if (wrapped !== undefined) this.#value(path, wrapped)
       else if (kind === undefined || kind === OBJECT) this.#fields(path, part)
     }
@@ -123,9 +123,13 @@ class LibraryWalk {
   #fields(path: string, type: Type): void {
     const symbol = type.getSymbol()
     const key = symbol === undefined || symbol.name.startsWith('__') ? type : symbol
+    this.#once(key, () => this.#members(path, type))
+  }
+
+  #once(key: Type | TypeSymbol, describe: () => void): void {
     if (this.#within.includes(key)) return
     this.#within.push(key)
-    this.#members(path, type)
+    describe()
     this.#within.pop()
   }
 

@@ -16,7 +16,7 @@ export async function largeMesh(real: Mesh, count: number, workers: number): Pro
   names[0] = '<img src=x onerror=alert(1)>'
   const peers = names.map(name => ({ peerId: name, name }))
   const timeMs = Date.now() - 600_000
-  const script = new JobScript([9_500, 500], timeMs).leads(0, names[0]!)
+  const script = new JobScript([9_500, 500], timeMs).leads(0, names[0])
   let endMs = 0
   for (const [stage, tasks] of [9_500, 500].entries()) {
     const free = new Array<number>(count * workers).fill(endMs)

@@ -15,7 +15,11 @@ const FLOORS: Record<string, Record<string, string>[]> = {
     { cli: 'main' },
     { web: 'door door-token hadoop-token http-address' },
     { chaos: 'index', node: 'index control config garbage-collection disk/recover files/*' },
-    { dht: 'index client worker', gossip: 'index', rdd: 'index client watch worker messages/plan-codec story/job-view' },
+    {
+      dht: 'index client worker',
+      gossip: 'index',
+      rdd: 'index client watch worker messages/plan-codec story/job-view',
+    },
     { base: '*' },
   ],
   'src/dht': [
