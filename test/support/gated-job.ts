@@ -14,8 +14,17 @@ export async function gatedJob(mesh: Mesh, tasks: number) {
   const counts = mesh
     .range(0, tasks, 1, tasks)
     .mapAsync(async task => {
-      const { existsSync } = process.getBuiltinModule('node:fs')
-      while (!existsSync(`${gates}/${task}`)) await new Promise(done => setTimeout(done, 50))
+      const { existsSync, readdirSync, renameSync } = process.getBuiltinModule('node:fs')
+      while (!existsSync(`${gates}/${task}`)) {
+        await new Promise(done => setTimeout(done, 50))
+        // Any task that runs may take a ticket: a certain one might wait for a worker behind the others.
+        const ticket = readdirSync(gates).find(file => file.startsWith('ticket'))
+        try {
+          if (ticket !== undefined) renameSync(`${gates}/${ticket}`, `${gates}/${task}`)
+        } catch {
+          // Another task was first.
+        }
+      }
       return [task % 2, 1] as [number, number]
     })
     .reduceByKey((a, b) => a + b, 2)
@@ -23,13 +32,13 @@ export async function gatedJob(mesh: Mesh, tasks: number) {
     .sum({ name, signal: stop.signal })
   const settled = counts.catch(() => undefined)
   const letThrough = async (count: number): Promise<void> => {
-    for (let task = 0; task < count; task++) await writeFile(join(gates, `${task}`), '')
+    for (let ticket = 0; ticket < count; ticket++) await writeFile(join(gates, `ticket-${ticket}`), '')
   }
   return {
     name,
     letThrough,
     async finish() {
-      await letThrough(tasks)
+      for (let task = 0; task < tasks; task++) await writeFile(join(gates, `${task}`), '')
       expect(await counts).toBe(tasks)
     },
     async [Symbol.asyncDispose]() {

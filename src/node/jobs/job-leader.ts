@@ -31,6 +31,7 @@ import {
 } from '../../rdd/index.ts'
 import { JOB_LEADER } from '../config.ts'
 import type { Deliver } from '../mesh-access.ts'
+import { AwakeClock } from './awake-clock.ts'
 import { CachedAt, type KeptListing } from './cached-at.ts'
 import { DetachedKeeper, type DetachedPorts } from './detached-keeper.ts'
 import { ExecutorOrders } from './executor-orders.ts'
@@ -85,9 +86,7 @@ export class JobLeader {
   readonly detached: DetachedKeeper | undefined
   /** Runs until the next batch of log entries and of orders to executors leaves. */
   #gathering: NodeJS.Timeout | undefined
-  #tickedMs: number
-  /** Time in which this process stood still. Requesters could not renew their leases then, so it counts for none. */
-  #stalledMs = 0
+  readonly #clock: AwakeClock
   #timer: NodeJS.Timeout | undefined
   #waking: { timer: NodeJS.Timeout; dueMs: number } | undefined
   #stopped = false
@@ -97,7 +96,7 @@ export class JobLeader {
     this.term = ports.term
     this.#scheduler = new Scheduler({ term: ports.term, self: ports.transport.self })
     this.#tracer = new JobTracer({ term: ports.term })
-    this.#tickedMs = ports.clock.nowMs()
+    this.#clock = new AwakeClock(ports.clock)
     this.#unled = new Set(ports.listedAsRunning())
     this.#listing = new JobListing(ports)
     this.#orders = new ExecutorOrders(ports)
@@ -159,7 +158,7 @@ export class JobLeader {
     this.#executors.stop()
     clearInterval(this.#timer)
     clearTimeout(this.#waking?.timer)
-    const nowMs = this.#ports.clock.nowMs() - this.#stalledMs
+    const nowMs = this.#clock.nowMs()
     this.#tellOf(this.#tracer.finish({ nowMs, epochMs: Date.now() }))
     this.#ports.events.letGo()
   }
@@ -390,17 +389,13 @@ export class JobLeader {
   }
 
   #tick(): void {
-    const nowMs = this.#ports.clock.nowMs()
-    const lateMs = nowMs - this.#tickedMs - JOB_LEADER.tickMs
-    this.#tickedMs = nowMs
-    if (lateMs > JOB_LEADER.stallMs) this.#stalledMs += lateMs
     void this.#executors.askNew()
-    this.detached?.tick(nowMs - this.#stalledMs)
+    this.detached?.tick(this.#clock.nowMs())
     this.#step({ type: 'tick' })
     this.#dropIdleExchanges(nowMs)
     // When a requester died together with an earlier leader, nobody else ends its jobs in the list.
     const isLed = (jobId: string): boolean => this.#scheduler.hasJob(jobId)
-    for (const jobId of this.#listing.unclaimed(isLed, nowMs - this.#stalledMs))
+    for (const jobId of this.#listing.unclaimed(isLed, this.#clock.nowMs()))
       this.#endUntold(jobId, { status: 'cancelled', reason: 'its requester is gone' })
   }
 
@@ -438,7 +433,7 @@ export class JobLeader {
 
   #stepAll(events: readonly SchedulerEvent[]): void {
     if (this.#stopped) return
-    const nowMs = this.#ports.clock.nowMs() - this.#stalledMs
+    const nowMs = this.#clock.nowMs()
     const effects = this.#scheduler.stepAll(events, nowMs)
     const said = this.#tracer.trace(events, effects, { nowMs, epochMs: Date.now() })
     if (said.length > 0) this.#tellOf(said)

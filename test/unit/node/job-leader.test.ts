@@ -44,6 +44,7 @@ let recorded: JobChange[]
 let running: string[]
 let record: (command: GatheredChanges) => Promise<unknown>
 let leader: JobLeader
+let told: object[]
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
@@ -51,6 +52,7 @@ beforeEach(() => {
   network = new MemoryNetwork()
   recorded = []
   running = []
+  told = []
   record = command => Promise.resolve(recorded.push(...command.changes))
   leader = leaderOf(network.join('leader'), [])
 })
@@ -69,7 +71,7 @@ function leaderOf(transport: MemoryTransport, live: string[]): JobLeader {
     record: command => record(command),
     listedAsRunning: () => running,
     answers: new HeldAnswers(),
-    events: { append: () => {}, letGo: () => {} },
+    events: { append: events => told.push(...events), letGo: () => {} },
     deliver: () => Promise.reject(new ShoalError('UNREACHABLE', { peer: 'client' })),
     clock: { nowMs: () => nowMs },
     log: silentLogger,
@@ -97,6 +99,15 @@ test('a job whose lease is not renewed ends, but not because its leader stood st
   expect(leader.list()).toHaveLength(1)
   await pass(SCHEDULER.leaseMs + JOB_LEADER.tickMs)
   expect(leader.list()).toEqual([])
+})
+
+test('what begins right after the leader stood still takes no negative time, which readers of events would refuse', async () => {
+  leader.start()
+  nowMs += 10 * JOB_LEADER.stallMs
+  submit()
+  await pass(JOB_LEADER.tickMs)
+  await leader.cancel('s/1', 'enough')
+  expect(told.at(-1)).toMatchObject({ type: 'job-ended', durationMs: JOB_LEADER.tickMs })
 })
 
 test('the end of a job never reaches the log before its start, however slow the log is', async () => {
