@@ -17,5 +17,6 @@ export const {
   RDD,
   ShoalError,
   StorageLevel,
+  Table,
   viewJob,
 } = await import(pathToFileURL(moduleFile('index')).href)
