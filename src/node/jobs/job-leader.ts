@@ -392,7 +392,7 @@ export class JobLeader {
     void this.#executors.askNew()
     this.detached?.tick(this.#clock.nowMs())
     this.#step({ type: 'tick' })
-    this.#dropIdleExchanges(nowMs)
+    this.#dropIdleExchanges(this.#ports.clock.nowMs())
     // When a requester died together with an earlier leader, nobody else ends its jobs in the list.
     const isLed = (jobId: string): boolean => this.#scheduler.hasJob(jobId)
     for (const jobId of this.#listing.unclaimed(isLed, this.#clock.nowMs()))
