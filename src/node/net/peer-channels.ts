@@ -344,8 +344,14 @@ export class PeerChannels {
     this.#channels.delete(channel)
     if (hasCode(reason, 'IDENTITY_TAKEN')) {
       // Said by the remote of this peer, or by this peer of the remote.
-      if (reason.details.peer === this.#init.self) this.#init.onTaken(reason)
-      abortConnection(connection, reason)
+      const abort = (): void => abortConnection(connection, reason)
+      if (reason.details.peer === this.#init.self) {
+        this.#init.onTaken(reason)
+        abort()
+      } else {
+        // An abort would discard the refusal before the remote has read it. The remote ends the connection when it has.
+        setTimeout(abort, this.#init.channelLimits.twinTimeoutMs).unref()
+      }
     } else if (hasCode(reason, 'MESH_MISMATCH')) {
       this.#init.logger.warn({ peer, reason: reason.message }, `${shortPeer(peer)} is of another mesh`)
       // The remote belongs to another mesh with the same secret, so gossip already runs between the two. All of its

@@ -2,7 +2,7 @@ import type { TLSSocket } from 'node:tls'
 import type { AbortOptions, MessageStream } from '@libp2p/interface'
 import { AbstractMessageStream } from '@libp2p/utils'
 import { raceAbort } from '../../base/index.ts'
-import { readRecords, writeTogether } from './tls-records.ts'
+import { cutOff, readRecords, writeTogether } from './tls-records.ts'
 
 /**
  * Makes an encrypted socket a connection of libp2p. When either it or the TCP connection below ends, the other one
@@ -46,7 +46,7 @@ export class SecuredStream extends AbstractMessageStream {
   }
 
   sendReset(error: Error): void {
-    this.#socket.destroy()
+    cutOff(this.#socket)
     this.#below.abort(error)
   }
 

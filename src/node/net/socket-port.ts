@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import type { DuplexPort } from './frame-writer.ts'
-import { readRecords, writeTogether } from './tls-records.ts'
+import { cutOff, readRecords, writeTogether } from './tls-records.ts'
 
 /** How long writing the rest may take when a port closes. Then it is cut. */
 const CLOSE_TIMEOUT_MS = 1_000
@@ -24,6 +24,6 @@ export function socketPort(socket: Socket): DuplexPort {
       const cut = setTimeout(() => socket.destroy(), CLOSE_TIMEOUT_MS).unref()
       socket.once('close', () => clearTimeout(cut))
     },
-    abort: error => void socket.destroy(error),
+    abort: error => cutOff(socket, error),
   }
 }

@@ -53,6 +53,12 @@ export function writeTogether(socket: Writable, bytes: Uint8Array): boolean {
   return socket.write(bytes)
 }
 
+/** Destroys a socket, but first sends what `writeTogether` holds back: the last frame may tell the remote why. */
+export function cutOff(socket: Writable, error?: Error): void {
+  socket.uncork()
+  socket.destroy(error)
+}
+
 /** The bytes, or a copy where they are a small part of a large piece, all of which they would keep in memory. */
 export function keepable(bytes: Uint8Array): Uint8Array {
   return bytes.buffer.byteLength > Math.max(RECORD_BYTES, 4 * bytes.byteLength) ? Buffer.from(bytes) : bytes
