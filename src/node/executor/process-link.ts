@@ -13,6 +13,8 @@ const MIB = 2 ** 20
 const LAST_WORDS_CHARS = 4_000
 /** Something that a task started may hold the ends of the pipes open. */
 const LAST_MESSAGES_MS = 1_000
+/** A worker whose watch thread has ended has so long to exit by itself. */
+const EXIT_MS = 1_000
 
 /** A watch thread answers at once, but on a busy machine it may still be starting. One that never does is stopped or stuck. */
 const ANSWER_TIMEOUT_MS = 10_000
@@ -72,8 +74,11 @@ export class ProcessLink implements WorkerLink {
     this.#watch.on('data', (chunk: Uint8Array) => {
       for (const message of reader.push(chunk)) this.#onWatch(message)
     })
-    // Nobody would answer for it any more.
-    this.#watch.once('close', () => void this.kill())
+    // Nobody would answer for it any more. But a process that exits closes this pipe first, and a kill would hide its exit code.
+    this.#watch.once('close', () => {
+      this.#isKilled = true
+      setTimeout(() => void this.kill(), EXIT_MS).unref()
+    })
     for (const stream of [this.#child.stdout!, this.#child.stderr!]) {
       stream.setEncoding('utf8')
       stream.on('data', (text: string) => {
