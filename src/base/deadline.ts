@@ -60,10 +60,16 @@ export async function* untilAborted<T>(
 ): AsyncGenerator<T, undefined> {
   const iterator = source[Symbol.asyncIterator]()
   let done = false
+  // One listener serves all chunks: adding one to a combined signal costs more than passing a chunk on.
+  let step: PromiseWithResolvers<IteratorResult<T>> | undefined
+  const onAbort = (): void => step?.reject(signal.reason)
+  signal.addEventListener('abort', onAbort, { once: true })
   try {
     for (;;) {
       signal.throwIfAborted()
-      const next = await raceAbort(iterator.next(), signal)
+      step = Promise.withResolvers()
+      iterator.next().then(step.resolve, step.reject)
+      const next = await step.promise
       done = next.done === true
       if (next.done === true) return
       yield next.value
@@ -72,6 +78,7 @@ export async function* untilAborted<T>(
     done ||= !signal.aborted
     throw error
   } finally {
+    signal.removeEventListener('abort', onAbort)
     // Not awaited: a generator that hangs in `next` would hang in `return` too.
     if (!done) iterator.return?.().catch(() => undefined)
   }

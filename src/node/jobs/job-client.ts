@@ -58,7 +58,7 @@ interface OpenJob {
   packages: Plan['packages']
   partitions: number
   results: ResultQueue
-  failed: PromiseWithResolvers<never>
+  failed: AbortController
   /** Aborts when the job is over, so that no later message about it reaches the leader or an executor. */
   over: AbortController
   progress: JobProgress | undefined
@@ -124,7 +124,7 @@ export class JobClient implements JobRunner {
       if (job === undefined || head.term < job.term) return {}
       const events = this.#emitAll(head.events)
       for (const event of events) if (event.type === 'progress') job.progress = event.progress
-      if (head.state === 'failed' && head.error !== undefined) job.failed.reject(fromWire(head.error))
+      if (head.state === 'failed' && head.error !== undefined) job.failed.abort(fromWire(head.error))
       return {}
     })
     this.#shared.start()
@@ -158,25 +158,26 @@ export class JobClient implements JobRunner {
       packages: plan.packages,
       partitions: partitions.length,
       results: new ResultQueue(partitions, options.ordered),
-      failed: Promise.withResolvers(),
+      failed: new AbortController(),
       over: new AbortController(),
       progress: undefined,
       isSmall: false,
       term: 0,
     }
-    job.failed.promise.catch(() => {})
     if (partitions.length === 0) return
     this.#jobs.set(job.jobId, job)
     this.#renewWhileOpen()
     this.#emit({ ...stamp(job), type: 'submitted' })
-    const onAbort = (): void => job.failed.reject(abortError(options.signal?.reason, job))
+    const onAbort = (): void => job.failed.abort(abortError(options.signal?.reason, job))
     if (options.signal?.aborted === true) onAbort()
     else options.signal?.addEventListener('abort', onAbort, { once: true })
     let failure: Error | undefined
     let complete = false
     try {
-      await Promise.race([this.#submit(job), job.failed.promise])
-      this.#shared.provide(plan.broadcasts ?? [], job.over.signal).catch(job.failed.reject)
+      await unlessFailed(job, this.#submit(job))
+      this.#shared
+        .provide(plan.broadcasts ?? [], job.over.signal)
+        .catch((error: unknown) => job.failed.abort(error))
       yield* this.#results(job)
       complete = true
     } catch (error) {
@@ -198,7 +199,7 @@ export class JobClient implements JobRunner {
 
   async *#results(job: OpenJob): AsyncGenerator<PartialResult> {
     for (;;) {
-      const next = await Promise.race([job.results.next(), job.failed.promise])
+      const next = await unlessFailed(job, job.results.next())
       if (next === undefined) return
       if ('bytes' in next) {
         yield next
@@ -236,7 +237,7 @@ export class JobClient implements JobRunner {
           return await fetched(tries + 1)
         }
       }
-      const bytes = await Promise.race([fetched(), job.failed.promise])
+      const bytes = await unlessFailed(job, fetched())
       if (bytes.byteLength !== sealed.sizeBytes || crc32(bytes) !== sealed.checksum) {
         throw new ShoalError('BAD_MESSAGE', {
           type: fetchResult.name,
@@ -312,7 +313,7 @@ export class JobClient implements JobRunner {
       await this.#tellLost(job)
     } catch (error) {
       if (!this.#jobs.has(job.jobId)) return
-      if (hasCode(error, 'NO_QUORUM')) job.failed.reject(error)
+      if (hasCode(error, 'NO_QUORUM')) job.failed.abort(error)
       else this.#log.debug({ error: toWire(error) }, 'the new leader could not be told of a job')
     }
   }
@@ -355,7 +356,7 @@ export class JobClient implements JobRunner {
    * them.
    */
   #giveUp(error: unknown): void {
-    for (const job of this.#jobs.values()) job.failed.reject(error)
+    for (const job of this.#jobs.values()) job.failed.abort(error)
   }
 
   forget(fingerprints: readonly string[]): void {
@@ -388,7 +389,7 @@ export class JobClient implements JobRunner {
     clearInterval(this.#timer)
     for (const job of this.#jobs.values()) {
       const details = { job: job.jobId, reason: 'the mesh was closed' }
-      job.failed.reject(new ShoalError('JOB_CANCELLED', details, `job ${job.jobId}: ${CLOSED_TOO_EARLY}`))
+      job.failed.abort(new ShoalError('JOB_CANCELLED', details, `job ${job.jobId}: ${CLOSED_TOO_EARLY}`))
     }
     // Lets the consumers of the results see the rejection first, and release their jobs.
     await new Promise<void>(resolve => {
@@ -433,4 +434,12 @@ function abortError(reason: unknown, job: OpenJob): Error {
     { job: job.jobId, reason: String(reason) },
     `job ${job.name} was cancelled`,
   )
+}
+
+/**
+ * Waits, unless the job fails; what is there already still counts. A race against one promise for the whole job would keep every
+ * result in memory until the job ends.
+ */
+function unlessFailed<T>({ failed }: OpenJob, promise: Promise<T>): Promise<T> {
+  return Promise.race([promise, raceAbort(promise, failed.signal)])
 }

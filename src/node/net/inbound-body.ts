@@ -31,7 +31,6 @@ const DONE: IteratorResult<Uint8Array> = { value: undefined, done: true }
 export class InboundBody implements AsyncIterable<Uint8Array>, AsyncIterator<Uint8Array, undefined> {
   readonly #options: InboundBodyOptions
   #chunks: Uint8Array[] = []
-  #taken = 0
   #queuedBytes = 0
   #delivery: NodeJS.Immediate | undefined
   #state: 'open' | 'ended' | 'failed' | 'cancelled' = 'open'
@@ -63,7 +62,7 @@ export class InboundBody implements AsyncIterable<Uint8Array>, AsyncIterator<Uin
   end(): void {
     if (this.#state !== 'open') return
     this.#state = 'ended'
-    if (this.#taken < this.#chunks.length) return this.#deliver()
+    if (this.#chunks.length > 0) return this.#deliver()
     this.#settle()
     this.#waiting?.resolve(DONE as IteratorResult<Uint8Array, undefined>)
     this.#waiting = undefined
@@ -90,7 +89,7 @@ export class InboundBody implements AsyncIterable<Uint8Array>, AsyncIterator<Uin
   }
 
   next(): Promise<IteratorResult<Uint8Array, undefined>> {
-    if (this.#taken < this.#chunks.length) return Promise.resolve({ value: this.#take(), done: false })
+    if (this.#chunks.length > 0) return Promise.resolve({ value: this.#take(), done: false })
     if (this.#error !== undefined) return Promise.reject(this.#error)
     if (this.#state !== 'open') return Promise.resolve({ value: undefined, done: true })
     if (this.#waiting !== undefined) {
@@ -115,27 +114,21 @@ export class InboundBody implements AsyncIterable<Uint8Array>, AsyncIterator<Uin
     clearImmediate(this.#delivery)
     this.#delivery = undefined
     const waiting = this.#waiting
-    if (waiting === undefined || this.#taken === this.#chunks.length) return
+    if (waiting === undefined || this.#chunks.length === 0) return
     this.#waiting = undefined
     waiting.resolve({ value: this.#take(), done: false })
   }
 
   #take(): Uint8Array {
-    const first = this.#taken
-    let bytes = this.#chunks[this.#taken++]!.byteLength
-    const end = bytes < SMALL_BYTES ? this.#chunks.length : this.#taken
-    while (this.#taken < end) {
-      const { byteLength } = this.#chunks[this.#taken]!
-      if (byteLength >= SMALL_BYTES || bytes + byteLength > TAKE_BYTES) break
+    let count = 1
+    let bytes = this.#chunks[0]!.byteLength
+    for (const end = bytes <= SMALL_BYTES ? this.#chunks.length : 1; count < end; count++) {
+      const { byteLength } = this.#chunks[count]!
+      if (byteLength > SMALL_BYTES || bytes + byteLength > TAKE_BYTES) break
       bytes += byteLength
-      this.#taken += 1
     }
-    const chunks = this.#chunks.slice(first, this.#taken)
-    if (this.#taken === this.#chunks.length) {
-      this.#chunks = []
-      this.#taken = 0
-      if (this.#state === 'ended') this.#settle()
-    }
+    const chunks = this.#chunks.splice(0, count)
+    if (this.#chunks.length === 0 && this.#state === 'ended') this.#settle()
     this.#queuedBytes -= bytes
     if (!this.#settled) this.#idle.refresh()
     this.#options.onTake(bytes)
@@ -160,7 +153,6 @@ export class InboundBody implements AsyncIterable<Uint8Array>, AsyncIterator<Uin
     if (this.#settled) return
     this.#settled = true
     this.#chunks = []
-    this.#taken = 0
     clearTimeout(this.#idle)
     clearImmediate(this.#delivery)
     this.#options.onSettled?.()

@@ -12,6 +12,7 @@ import {
   type Plan,
   type PartialResult,
 } from '../../../src/rdd/index.ts'
+import { stillHeld } from '../../support/garbage.ts'
 
 /** The default second is short on a machine that is busy with other tests. */
 const PATIENCE = { timeout: 10_000 }
@@ -174,4 +175,22 @@ test('a program that ends says what is over before it goes', async () => {
   await runWhole(client)
   await client.close()
   expect(mesh.asked).toEqual([submitJob.name, closeJob.name])
+})
+
+test('results that were handed over do not stay in memory while their job goes on', async () => {
+  const mesh = new FakeMesh()
+  const inline = new Uint8Array([1, 2, 3])
+  const results = Array.from({ length: 20 }, (_, partition) => {
+    const id = { stage: 0, partition, attempt: 0, term: 1 }
+    return { id, checksum: crc32(inline), sizeBytes: 3, rows: 1, inline }
+  })
+  mesh.leader = () => ({ term: 1, unknown: [], ready: { executor: 'leader', results } })
+  const client = new JobClient(mesh.access, silentLogger)
+  client.start()
+  const plan = { ...PLAN, nodes: [{ ...PLAN.nodes[0], partitions: 21 }] }
+  const job = client.run(plan, { ordered: true })[Symbol.asyncIterator]()
+  const taken = []
+  while (taken.length < 20) taken.push(new WeakRef((await job.next()).value))
+  expect(await stillHeld(taken)).toBeLessThan(5)
+  await client.close()
 })

@@ -1,10 +1,9 @@
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { AggregationTable, MISSED } from '../../../../src/rdd/engine/tables/aggregation-table.ts'
 import { hashKey } from '../../../../src/rdd/values/hashing.ts'
 import { TaskMemory } from '../../../../src/rdd/engine/memory/task-memory.ts'
+import { collectGarbage } from '../../../support/garbage.ts'
 
 function table(limitBytes = 1 << 30): AggregationTable {
   return new AggregationTable(new TaskMemory(limitBytes).holding('reduceByKey'), { freezes: true })
@@ -112,21 +111,20 @@ describe('aggregation table', () => {
     expect(memory.usedBytes).toBeGreaterThanOrEqual(64_000)
   })
 
-  it('does not keep the text alive that a key was cut from', () => {
+  it('does not keep the text alive that a key was cut from', async () => {
     const made = table()
-    const before = heapBytes()
+    const before = await heapBytes()
     for (let i = 0; i < 256; i++) {
       // As large as V8 keeps on its own heap.
       const block = Buffer.alloc(1 << 18, `${i} is the number of this block, `).toString('latin1')
       add(made, block.slice(0, 30), 1)
     }
     expect(made.size).toBe(256)
-    expect(heapBytes() - before).toBeLessThan(16 << 20)
+    expect((await heapBytes()) - before).toBeLessThan(16 << 20)
   })
 })
 
-function heapBytes(): number {
-  setFlagsFromString('--expose-gc')
-  runInNewContext('gc')()
+async function heapBytes() {
+  await collectGarbage()
   return process.memoryUsage().heapUsed
 }
