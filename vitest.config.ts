@@ -25,8 +25,6 @@ interface Project {
   include: string[]
   exclude?: string[]
   testTimeout: number
-  /** False: its files share processes, and what they load is loaded once. @default true */
-  isolate?: boolean
   /** @default FILES_AT_ONCE */
   maxWorkers?: number
 }
@@ -38,9 +36,12 @@ function project({ name, testTimeout, maxWorkers = FILES_AT_ONCE, ...options }: 
       testTimeout,
       hookTimeout: testTimeout,
       pool: 'forks' as const,
+      // Files share processes, so what they load is loaded once.
+      isolate: false,
       maxWorkers,
       // Function.prototype.toString must be what Node itself sees: closures are captured from it.
-      experimental: { viteModuleRunner: false },
+      experimental: { viteModuleRunner: false, nodeLoader: false },
+      setupFiles: ['bin/quick-imports.js'],
       ...options,
     },
   }
@@ -63,7 +64,6 @@ export default defineConfig({
         include: [UNIT, 'test/types/**/*.test.ts'],
         exclude: [NODE],
         testTimeout: UNIT_TEST_MS,
-        isolate: false,
       }),
       project({ name: 'node', include: [NODE], testTimeout: UNIT_TEST_MS }),
       project({

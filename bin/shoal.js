@@ -18,6 +18,7 @@ try {
   // Users of containers may have no home directory. Their commands begin a little later.
 }
 
+await import('./quick-imports.js')
 const { pathToFileURL } = await import('node:url')
 const { moduleFile } = await import('./program.cjs')
 const { main } = await import(pathToFileURL(moduleFile('cli/main')).href)

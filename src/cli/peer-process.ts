@@ -3,8 +3,10 @@ import { mkdir } from 'node:fs/promises'
 import { flushCompileCache } from 'node:module'
 import { basename, dirname, join, resolve } from 'node:path'
 import { ShoalError } from '../base/errors.ts'
+import { tuneForStreams } from '../node/garbage-collection.ts'
 import {
   createPeer,
+  loadPeer,
   MESH_DIRECTORY,
   MeshDirectory,
   readMeshKey,
@@ -78,6 +80,8 @@ export async function runPeer(options: PeerProcessOptions, settings: Settings): 
   const { allowChaos, name, listen, announce, host, zone, weight, copyRate } = options
   const { workers, tasks, memory, packages } = options
   const { cacheMemory, cacheDisk } = options
+  await loadPeer()
+  tuneForStreams(memory)
   const peer = await createPeer({
     dataDirectory: home.data,
     join,

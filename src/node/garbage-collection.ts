@@ -1,7 +1,11 @@
+import { flushCompileCache } from 'node:module'
 import { setFlagsFromString } from 'node:v8'
 
+let isTuned = false
+
 /**
- * Tunes the garbage collector of a process that passes bytes on: before it loads what does so, and before it starts a worker.
+ * Tunes the garbage collector of a process that passes bytes on. Call it before a worker starts, but after the program is loaded:
+ * V8 refuses code that was compiled under other flags, so processes would throw each other's code out of the cache.
  *
  * Records, frames and chunks die young, but live outside V8's heap: its young generation fills slowly, so that they wait
  * for collections of the whole heap, which their weight then sets off every few megabytes. Collected while they are
@@ -14,15 +18,18 @@ import { setFlagsFromString } from 'node:v8'
  * @param memoryBytes What the peer may take. @default as much as there is
  */
 export function tuneForStreams(memoryBytes = Infinity): void {
+  if (isTuned) return
+  isTuned = true
+  flushCompileCache()
   setFlagsFromString('--semi-space-growth-factor=1')
   setFlagsFromString(`--min-semi-space-size=${WORKER_SEMI_SPACE_MIB}`)
-  growHeaps(memoryBytes)
+  setFlagsFromString(heapGrowthFlag(memoryBytes))
 }
 
 /** The last of these alone, for a process that runs tasks. @param memoryBytes What its peer may take. */
-export function growHeaps(memoryBytes: number): void {
+export function heapGrowthFlag(memoryBytes: number): string {
   const growingPercent = memoryBytes < SMALL_BYTES ? SMALL_GROWING_PERCENT : GROWING_PERCENT
-  setFlagsFromString(`--heap-growing-percent=${growingPercent}`)
+  return `--heap-growing-percent=${growingPercent}`
 }
 
 /** Of what lives, before all of it is collected: as much as V8 allows the heaps of large programs… */

@@ -3,6 +3,8 @@ import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 
 export const PROGRAM = fileURLToPath(new URL('../../bin/shoal.js', import.meta.url))
+/** Has Node load the program as quickly as the command line does. */
+export const QUICK_IMPORTS = `--import=${new URL('../../bin/quick-imports.js', import.meta.url).href}`
 /** A command that takes longer hangs. */
 const TIMEOUT_MS = 90_000
 
@@ -22,10 +24,10 @@ export interface CommandOptions {
   program?: string
 }
 
-/** Like a user's: without what this test run itself has set. */
+/** Like a user's: without what this test run itself has set, but for the place of compiled code. */
 export function commandEnvironment(env: Record<string, string> = {}): Record<string, string> {
-  const { PATH = '', HOME = '' } = process.env
-  return { PATH, HOME, ...env }
+  const { PATH = '', HOME = '', NODE_COMPILE_CACHE = '' } = process.env
+  return { PATH, HOME, NODE_COMPILE_CACHE, ...env }
 }
 
 /** `shoal …` as a process of its own, to its end. @throws when it does not end. */

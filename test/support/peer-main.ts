@@ -1,3 +1,4 @@
+import { flushCompileCache } from 'node:module'
 import pino from 'pino'
 import { hasCode, toWire } from '../../src/base/index.ts'
 import { createPeer, type Peer } from '../../src/node/index.ts'
@@ -40,6 +41,8 @@ async function serve(): Promise<Peer> {
   })
   void peer.drained.then(() => peer.stop()).then(() => process.exit(0))
   void peer.failed.then(fail)
+  // Most of these peers are killed, and would never write what they have compiled.
+  flushCompileCache()
   report({ type: 'serving', id: peer.id, addresses: peer.addresses() })
   return peer
 }

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { raceAbort, withDeadline } from '../../src/base/index.ts'
 import type { PeerStatus } from '../../src/node/index.ts'
+import { QUICK_IMPORTS } from './cli-process.ts'
 import type { FaultOrder, PeerReport, PeerSettings, StatusQuestion } from './peer-settings.ts'
 
 const MAIN = fileURLToPath(new URL('peer-main.ts', import.meta.url))
@@ -91,7 +92,7 @@ export class PeerProcess {
     const log = openSync(this.logFile, 'a')
     const { within, ...place } = this.#listen()
     const settings = { ...this.#settings, ...place, clockOffsetMs: this.#clockOffsetMs }
-    const node = [process.execPath, '--no-warnings', MAIN, JSON.stringify(settings)]
+    const node = [process.execPath, '--no-warnings', QUICK_IMPORTS, MAIN, JSON.stringify(settings)]
     const [program = '', ...args] = within === undefined ? node : ['ip', 'netns', 'exec', within, ...node]
     const child = spawn(program, args, {
       stdio: ['ignore', log, log, 'ipc'],

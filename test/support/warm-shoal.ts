@@ -1,6 +1,6 @@
 import { fork, type ChildProcess } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
-import { commandEnvironment, type Ran } from './cli-process.ts'
+import { commandEnvironment, QUICK_IMPORTS, type Ran } from './cli-process.ts'
 
 export interface WarmQuestion {
   seq: number
@@ -42,8 +42,7 @@ export class WarmShoal implements Disposable {
   }
 
   #start(): ChildProcess {
-    const { NODE_COMPILE_CACHE = '' } = process.env
-    const child = fork(MAIN, { env: commandEnvironment({ NODE_COMPILE_CACHE }), execArgv: [] })
+    const child = fork(MAIN, { env: commandEnvironment(), execArgv: [QUICK_IMPORTS] })
     child.on('message', ({ seq, code, ...said }: WarmAnswer) => {
       const [stdoutBytes, stderr] = [said.stdout, said.stderr].map(text => Buffer.from(text, 'base64'))
       this.#asked.get(seq)?.resolve({

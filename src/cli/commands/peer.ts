@@ -1,6 +1,5 @@
 import { Command, Option, type Command as CommandType } from 'commander'
 import { PEER } from '../../node/config.ts'
-import { tuneForStreams } from '../../node/garbage-collection.ts'
 import { byteCount, settingsOf, several, shared, wholeNumber, numberFrom } from '../settings.ts'
 import { givenOptions } from '../option-sources.ts'
 import type { PeerProcessOptions } from '../peer-process.ts'
@@ -111,9 +110,7 @@ export function peerCommand(): CommandType {
     'shoal peer --name p2 --join 10.0.0.1:4001 --mesh-key mesh.key --listen 0.0.0.0:4001',
     'shoal peer --config /etc/shoal/peer.conf',
   ).action(async ({ config }: { config?: string }, self: CommandType) => {
-    // First: loading the program would make the young generation grow, and it never shrinks.
     const options: PeerProcessOptions = givenOptions(self, own, config)
-    tuneForStreams(options.memory)
     const { runPeer } = await import('../peer-process.ts')
     await runPeer(options, settingsOf(self))
   })

@@ -8,9 +8,13 @@ const FORMATS: readonly FileFormat[] = ['lines', 'csv', 'binary']
 
 /** put, append, get, getmerge, cp. */
 export function transferCommands(): Command[] {
-  return [put(), append(), get(), getmerge(), cp()].map(command =>
-    command.hook('preAction', () => tuneForStreams()),
-  )
+  return [put(), append(), get(), getmerge(), cp()]
+}
+
+/** The collector is tuned when all that a command needs has been loaded. */
+async function prepareStreams(): Promise<void> {
+  await import('../../../node/control.ts')
+  tuneForStreams()
 }
 
 function put(): Command {
@@ -43,6 +47,7 @@ function put(): Command {
     needTarget(args, '<path>')
     const { sources, target } = splitTarget(args)
     const { putFiles } = await import('../../files/put.ts')
+    await prepareStreams()
     await putFiles(sources, target, options, settings)
   })
 }
@@ -62,6 +67,7 @@ function append(): Command {
       needTarget(args, '<path>')
       const { sources, target } = splitTarget(args)
       const { appendFiles } = await import('../../files/append.ts')
+      await prepareStreams()
       await appendFiles(sources, target, options, settings)
     },
   )
@@ -83,6 +89,7 @@ function get(): Command {
   ]
   return on(command, examples, async (args, options, settings) => {
     const { getFiles } = await import('../../files/get.ts')
+    await prepareStreams()
     // One is a path of the mesh, which comes here; of several the last says where to.
     const { sources, target } = args.length === 1 ? { sources: args, target: undefined } : splitTarget(args)
     await getFiles(sources, target, options, settings)
@@ -101,6 +108,7 @@ function getmerge(): Command {
     needTarget(args, '<local>')
     const { sources, target } = splitTarget(args)
     const { mergeFiles } = await import('../../files/merge.ts')
+    await prepareStreams()
     await mergeFiles(sources, target, options, settings)
   })
 }
@@ -117,6 +125,7 @@ function cp(): Command {
     needTarget(args, '<to>')
     const { sources, target } = splitTarget(args)
     const { copyFiles } = await import('../../files/copy.ts')
+    await prepareStreams()
     await copyFiles(sources, target, options, settings)
   })
 }

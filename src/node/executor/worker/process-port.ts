@@ -3,7 +3,6 @@ import { flushCompileCache } from 'node:module'
 import { Socket } from 'node:net'
 import { Worker } from 'node:worker_threads'
 import { moduleBeside } from '../../../base/index.ts'
-import { growHeaps } from '../../garbage-collection.ts'
 import { MessageLine } from './message-line.ts'
 import { isShortage, waitForAnswer, workerCells, type WorkerCells } from './worker-cells.ts'
 import type { TaskMemory, WorkerPort } from './worker-port.ts'
@@ -51,6 +50,8 @@ export async function processPort(): Promise<WorkerPort> {
   const waiting: ToWorker[] = []
   const line = new MessageLine<FromWorker, FirstMessage | ToWorker>(pipe, {
     onMessage(message) {
+      // Its tasks may have loaded more of the program.
+      if (message.type === 'forget-job') flushCompileCache()
       if (message.type === 'settings') begun.resolve(message.settings)
       else if (onMessage === undefined) waiting.push(message)
       else onMessage(message)
@@ -59,8 +60,7 @@ export async function processPort(): Promise<WorkerPort> {
   })
   // Node writes it when a process exits, which a worker never does. With it the next one starts in a third of the time.
   flushCompileCache()
-  const { totalBytes, shareBytes, copiedBytesMax, ...settings } = await begun.promise
-  growHeaps(totalBytes)
+  const { shareBytes, copiedBytesMax, ...settings } = await begun.promise
   return {
     settings,
     cells,
