@@ -5,7 +5,7 @@ import { loadChecksums, readBlockFiles } from './block-file-reader.ts'
 import { writeBlockFiles } from './block-file-writer.ts'
 import { CHECKSUMS_SUFFIX, corruptReplica, type BlockChecksums } from './block-file.ts'
 import { BLOCK_ID_PATTERN } from '../block-id.ts'
-import { blockDataPath, fanOf, fansOf } from './block-paths.ts'
+import { blockDataPath, fanOf } from './block-paths.ts'
 import type {
   BlockReadOptions,
   BlockStore,
@@ -89,11 +89,7 @@ export class DiskBlockStore implements BlockStore {
     for (const name of await fs.readdir(join(directory, 'bad'))) {
       if (BLOCK_ID_PATTERN.test(name)) this.#bad.add(asBlockId(name))
     }
-    const fans = fansOf(directory)
-    for (const fan of fans) await fs.mkdir(fan, { recursive: true })
-    await this.#disk.syncDirectory(join(directory, 'blocks'))
-    await this.#disk.syncDirectory(directory)
-    const waiting = fans.values()
+    const waiting = (await this.#disk.openFans()).values()
     await Promise.all(
       Array.from({ length: SCAN_PARALLEL }, async () => {
         for (const fan of waiting) await this.#scan(fan)
@@ -164,6 +160,7 @@ export class DiskBlockStore implements BlockStore {
     signal.throwIfAborted()
     await this.#inTurn(blockId, async () => {
       await this.#disk.do('rename', blockId, async () => {
+        await this.#disk.needFan(fanOf(directory, blockId))
         await fs.rename(tmp + CHECKSUMS_SUFFIX, path + CHECKSUMS_SUFFIX)
         await fs.rename(tmp, path)
         await this.#disk.syncDirectory(fanOf(directory, blockId))

@@ -1,5 +1,5 @@
 import * as nodeFs from 'node:fs/promises'
-import { join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { asBlockId, freeBytesOf, ShoalError } from '../../base/index.ts'
 import { diskError } from './block-file.ts'
 import { BLOCK_ID_PATTERN } from '../block-id.ts'
@@ -33,6 +33,7 @@ export class StoreDisk {
   readonly #listeners: ((failure: ShoalError) => void)[] = []
   #failure: ShoalError | undefined
   #probing: Promise<boolean> | undefined
+  readonly #fans = new Set<string>()
   #probes = 0
 
   constructor({ directory, peer, diskReserveBytes, fs = nodeFs }: StoreDiskOptions) {
@@ -96,6 +97,27 @@ export class StoreDisk {
     await directory.sync()
   }
 
+  /** Lists the directories of blocks that exist, and makes sure that they are durable. */
+  async openFans(): Promise<string[]> {
+    const blocks = join(this.directory, 'blocks')
+    await this.fs.mkdir(blocks, { recursive: true })
+    await this.syncDirectory(blocks)
+    await this.syncDirectory(this.directory)
+    const names = new Set(await this.fs.readdir(blocks))
+    for (const fan of fansOf(this.directory)) if (names.has(basename(fan))) this.#fans.add(fan)
+    return [...this.#fans]
+  }
+
+  /** Makes a directory of blocks when its first one comes. It is durable BEFORE this resolves. */
+  async needFan(fan: string): Promise<void> {
+    if (this.#fans.has(fan)) return
+    await this.fs.mkdir(fan, { recursive: false }).catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== 'EEXIST') throw error
+    })
+    await this.syncDirectory(dirname(fan))
+    this.#fans.add(fan)
+  }
+
   async #probe(block: string): Promise<boolean> {
     const name = `${PROBE_PREFIX}${this.#probes++}`
     const draft = join(this.directory, 'tmp', name)
@@ -109,6 +131,7 @@ export class StoreDisk {
         await writeAll(file, [new Uint8Array(PROBE_BYTES).fill(0x5a)])
         await file.datasync()
       }
+      await this.needFan(folder)
       await this.fs.rename(draft, path)
       await this.syncDirectory(folder)
       const read = await this.fs.readFile(path)

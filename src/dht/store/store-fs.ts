@@ -7,7 +7,7 @@ import type { DiskRoom } from '../../base/index.ts'
 export interface StoreFs {
   /** `r`: a file or a directory (only to sync it); `wx`: a new file, EEXIST when it is there. */
   open(path: string, flags: 'r' | 'wx'): Promise<StoreFile>
-  mkdir(path: string, options: { recursive: true }): Promise<unknown>
+  mkdir(path: string, options: { recursive: boolean }): Promise<unknown>
   /** Names, in any order. */
   readdir(path: string): Promise<string[]>
   readFile(path: string): Promise<Uint8Array>

@@ -322,6 +322,7 @@ describe('disk block store', () => {
       await store.write(blockId, chunked(sample(100), 10))
     }
     const left = join(fansOf(directory)[7]!, 'probe.3')
+    await fs.mkdir(fansOf(directory)[7]!, { recursive: true })
     await fs.writeFile(left, 'x')
     await using store = await open()
     expect(store.list()).toEqual([blockId])
