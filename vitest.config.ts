@@ -41,7 +41,7 @@ function project({ name, testTimeout, maxWorkers = FILES_AT_ONCE, ...options }: 
       maxWorkers,
       // Function.prototype.toString must be what Node itself sees: closures are captured from it.
       experimental: { viteModuleRunner: false, nodeLoader: false },
-      setupFiles: ['bin/quick-imports.js'],
+      setupFiles: ['bin/quick-imports.js', 'test/support/setup.ts'],
       ...options,
     },
   }
@@ -51,8 +51,8 @@ const UNIT = 'test/unit/**/*.test.ts'
 /** Of whole processes, with their threads, timers and sockets. */
 const NODE = 'test/unit/node/**/*.test.ts'
 
-/** Each of these starts many peers for a few tests, so only `npm run test:full` runs them. */
-const LONG = ['chaos', 'operator', 'promises', 'public-addresses', 'service', 'upgrade'].map(
+/** Each of these starts many peers, or installs the package, for a few tests, so only `npm run test:full` runs them. */
+const LONG = ['chaos', 'operator', 'package', 'promises', 'public-addresses', 'service', 'upgrade'].map(
   name => `test/e2e/${name}.test.ts`,
 )
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { useCluster } from '../support/use-cluster.ts'
-import { isFull } from '../support/thorough.ts'
+import { isFull, runs } from '../support/thorough.ts'
 
 /** Each ends its worker, or would never end by itself. The peer, other jobs and what is kept go on. */
 
@@ -59,7 +59,7 @@ const LOOPS: [name: string, deed: Deed][] = [
 ]
 
 describe.each(isFull ? [1, 4] : [2])('on peers with %i workers that are processes', workers => {
-  const cluster = useCluster(3, { workers, tasks: 'processes', memoryBytes: 256 * 2 ** 20 })
+  const cluster = useCluster(runs(2, 3), { workers, tasks: 'processes', memoryBytes: 256 * 2 ** 20 })
 
   test('a function that ends its worker fails its own job and nothing else', async () => {
     const [careless, careful] = await cluster().clients(2)

@@ -7,10 +7,10 @@ import { tempFolder } from '../support/temp-folder.ts'
 import { useCluster } from '../support/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { useOwnPaths } from '../support/own-path.ts'
-import { isFull } from '../support/thorough.ts'
+import { isFull, runs } from '../support/thorough.ts'
 
 const own = useOwnPaths()
-const cluster = useCluster(3)
+const cluster = useCluster(runs(2, 3))
 // Whoever an earlier test has killed.
 beforeEach(async () => await cluster().heal())
 

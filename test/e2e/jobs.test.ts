@@ -6,11 +6,12 @@ import { bytesOf, textOf } from '../support/file-bytes.ts'
 import { useCluster } from '../support/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { countWords, sampleText } from '../support/word-oracle.ts'
+import { runs } from '../support/thorough.ts'
 
 const MIB = 2 ** 20
 
 describe.each([4, 1])('on peers with %i workers', workers => {
-  const cluster = useCluster(3, { workers, taskBytes: 8 * MIB, oldSpaceMb: 96 })
+  const cluster = useCluster(workers > 1 ? runs(2, 3) : 3, { workers, taskBytes: 8 * MIB, oldSpaceMb: 96 })
 
   test('a word count over a file of several partitions equals a single-process count', async () => {
     const [mesh] = await cluster().clients(1)
@@ -102,7 +103,7 @@ describe.each([4, 1])('on peers with %i workers', workers => {
         .map(n => n + 1)
         .sum(),
     ).toBe(500_500)
-    expect(cluster().running()).toHaveLength(3)
+    expect(cluster().running()).toEqual(cluster().peers)
   })
 
   // What follows does not depend on how many there are.

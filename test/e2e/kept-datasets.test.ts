@@ -8,7 +8,7 @@ import type { PeerProcess } from '../support/peer-process.ts'
 import { noteAttempt, readAttempts } from '../support/run-record.ts'
 import { useCluster } from '../support/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
-import { isFull } from '../support/thorough.ts'
+import { isFull, runs } from '../support/thorough.ts'
 
 const MIB = 2 ** 20
 const PARTITIONS = 6
@@ -17,7 +17,12 @@ const PARTITION_BYTES = 160_000
 
 /** Memory for some three partitions a peer; a task may hold less than one partition of the large dataset below. */
 describe.each([4, 1])('on peers with %i workers', workers => {
-  const cluster = useCluster(4, { workers, cacheBytes: 512 * 1024, taskBytes: 8 * MIB, oldSpaceMb: 128 })
+  const cluster = useCluster(runs(3, 4), {
+    workers,
+    cacheBytes: 512 * 1024,
+    taskBytes: 8 * MIB,
+    oldSpaceMb: 128,
+  })
 
   afterEach(async () => {
     await cluster().heal()

@@ -6,7 +6,6 @@ import { promisify } from 'node:util'
 import { parse } from 'acorn'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { tempFolder } from '../support/temp-folder.ts'
-import { isFull } from '../support/thorough.ts'
 import { hasBrowser, sees, useBrowser } from '../support/use-browser.ts'
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
@@ -95,7 +94,7 @@ describe('an install', () => {
       expect(await inside('npx', 'shoal', 'run', 'job.ts')).toBe('10\n')
       const { url, token } = JSON.parse(await inside('npx', 'shoal', 'open', '--json'))
       expect(await (await fetch(`${url}?token=${token}`)).text()).toContain('/page/rdd/story/job-view.js')
-      if (isFull && hasBrowser) await sees(await open(`${url}how?token=${token}`), 'The leader makes a plan')
+      if (hasBrowser) await sees(await open(`${url}how?token=${token}`), 'The leader makes a plan')
     } finally {
       await inside('npx', 'shoal', 'down')
     }

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest'
 import { runSeed } from './run-seed.ts'
 import { runs } from '../support/thorough.ts'
 
-const SEEDS = runs(50, 2_000)
-const SEEDS_PER_TEST = 50
+const SEEDS = runs(25, 2_000)
+const SEEDS_PER_TEST = 25
 /** Every so many seeds one runs twice: what makes runs differ is rarely in one seed only. */
 const REPEAT_EVERY = 5
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
-import { isFull } from '../../support/thorough.ts'
+import { isFull, runs } from '../../support/thorough.ts'
 import { JOB_MUTANTS } from './job-mutants.ts'
 import { runJobSeed } from './run-job-seed.ts'
 
-const SEEDS = 500
+const SEEDS = runs(300, 500)
 const SEEDS_PER_TEST = 100
 /** Every so many seeds one runs twice: what makes runs differ is rarely in one seed only. */
 const REPEAT_EVERY = 5

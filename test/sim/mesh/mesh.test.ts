@@ -5,7 +5,7 @@ import { runMeshSeed } from './run-mesh-seed.ts'
 import { meshProfile } from './storage-nemesis.ts'
 import { runs } from '../../support/thorough.ts'
 
-const SEEDS = runs(12, 100)
+const SEEDS = runs(6, 100)
 const SEEDS_PER_TEST = runs(6, 10)
 /** Every so many seeds one runs twice: what makes runs differ is rarely in one seed only. */
 const REPEAT_EVERY = 3

@@ -9,6 +9,7 @@ import {
   type Operation,
 } from '../../../src/chaos/index.ts'
 import type { Model } from '../../../src/chaos/model.ts'
+import { isFull, runs } from '../../support/thorough.ts'
 
 type Shape = Partial<Operation> & Pick<Operation, 'op'>
 
@@ -103,7 +104,7 @@ test('a search that is too long says undecided rather than yes or no', () => {
 test('a long history of many processes is decided by a search that grows no faster than it', () => {
   const { history } = simulated(seededRandom(7), {
     processes: 8,
-    operations: 20_000,
+    operations: runs(4_000, 20_000),
     keys: 1,
     unknown: 0.001,
   })
@@ -372,7 +373,7 @@ test('on small histories of files, with renames and lists, it agrees with trying
   expect(Math.min(outcomes.linearizable, outcomes.violated)).toBeGreaterThan(300)
 })
 
-test('dozens of unknown outcomes on one file do not stop the search', () => {
+test.runIf(isFull)('dozens of unknown outcomes on one file do not stop the search', () => {
   const history: Operation[] = []
   let ns = 0
   for (let i = 0; i < 40; i++) {
