@@ -23,13 +23,13 @@ export function tuneForStreams(memoryBytes = Infinity): void {
   flushCompileCache()
   setFlagsFromString('--semi-space-growth-factor=1')
   setFlagsFromString(`--min-semi-space-size=${WORKER_SEMI_SPACE_MIB}`)
-  setFlagsFromString(heapGrowthFlag(memoryBytes))
+  growHeaps(memoryBytes)
 }
 
 /** The last of these alone, for a process that runs tasks. @param memoryBytes What its peer may take. */
-export function heapGrowthFlag(memoryBytes: number): string {
+export function growHeaps(memoryBytes: number): void {
   const growingPercent = memoryBytes < SMALL_BYTES ? SMALL_GROWING_PERCENT : GROWING_PERCENT
-  return `--heap-growing-percent=${growingPercent}`
+  setFlagsFromString(`--heap-growing-percent=${growingPercent}`)
 }
 
 /** Of what lives, before all of it is collected: as much as V8 allows the heaps of large programs… */

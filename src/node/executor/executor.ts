@@ -1,14 +1,6 @@
 import { join } from 'node:path'
 import type { z } from 'zod'
-import {
-  pack,
-  ShoalError,
-  toWire,
-  type Logger,
-  type PeerId,
-  type Transport,
-  type WireError,
-} from '../../base/index.ts'
+import { pack, ShoalError, toWire, type PeerId, type WireError } from '../../base/index.ts'
 import {
   acceptResult,
   attemptKey,
@@ -35,18 +27,15 @@ import {
 } from '../../rdd/index.ts'
 import { EXECUTOR, PEER } from '../config.ts'
 import { Broadcasts } from '../broadcast/index.ts'
-import type { Deliver } from '../mesh-access.ts'
-import type { TaskPlace } from '../peer-options.ts'
 import { AccumulatorSender } from './accumulator-sender.ts'
 import { inChunks } from './chunks.ts'
 import type { ExecutorJob } from './executor-job.ts'
 import { ExecutorJobs } from './executor-jobs.ts'
+import type { ExecutorOptions, ExecutorPorts } from './executor-options.ts'
 import { KeptPartitions } from './kept-partitions.ts'
 import { OutcomeSettler } from './outcome-settler.ts'
 import { OutputStore } from './output-store.ts'
-import type { PartTarget, StoredPart } from './part-files.ts'
 import { ResultHandOver, type ResultOwner } from './result-hand-over.ts'
-import type { WithAnswer } from './result-offers.ts'
 import { shortened } from './shorten-error.ts'
 import { ShuffleExchange } from './shuffle-exchange.ts'
 import { TakenTasks } from './taken-tasks.ts'
@@ -60,63 +49,6 @@ import { WorkerProcesses } from './worker-processes.ts'
 import { WorkerPool, type PoolOutcome } from './worker-pool.ts'
 import type { WorkerServices } from './worker-services.ts'
 import { WorkerThreads } from './worker-threads.ts'
-
-export interface ExecutorPorts {
-  transport: Transport
-  /** True of peers on other hosts. */
-  isFar(peer: PeerId): boolean
-  /** The leader as this peer knows it; results of tasks are reported to whoever leads when they end. */
-  leader(): PeerId | undefined
-  readBlock(
-    blockId: string,
-    range: { start: number; end: number; onRemote?: (peer: string) => void },
-    holders: string[],
-    signal: AbortSignal,
-  ): AsyncIterable<Uint8Array>
-  /** Stores a part file of a saved dataset, durably but not visible before the whole is committed. */
-  putPart(part: PartTarget, source: AsyncIterable<Uint8Array>): Promise<StoredPart>
-  /** Peers for further copies of a kept partition, best first. */
-  copyTargets(key: string): PeerId[]
-  deliver: Deliver
-  /** While this peer leads: small results go with the answer that their requester waits for. */
-  withAnswer: WithAnswer
-  /** Living peers, this one among them. */
-  peers(): readonly PeerId[]
-  log: Logger
-}
-
-export interface ExecutorOptions {
-  /** The peer's, for errors that people read. */
-  name: string
-  /** Workers. @default cores of the machine */
-  workers: number
-  /** What workers are. */
-  tasks: TaskPlace
-  dataDirectory: string
-  outputDirectory: string
-  /** Bytes of sealed outputs kept in memory. */
-  outputBytes: number
-  /** Bytes of cached partitions in memory… */
-  cacheBytes: number
-  /** …and on disk. */
-  cacheDiskBytes: number
-  /** Bytes of broadcasts in memory; the least recently used go to disk. Each worker keeps as much of them decoded. */
-  broadcastBytes: number
-  /** Bytes that one task may hold in its tables; what is more goes to disk… */
-  taskBytes: number
-  /** …and those of all workers together. */
-  tasksBytes: number
-  /** What the peer may have in all, beyond what it takes when idle. */
-  totalBytes: number
-  /** Free space of the disk that tasks leave. */
-  diskReserveBytes: number
-  /** Where packages that closures name are looked up. @default the working directory */
-  packages?: string
-  /** Heap of a worker thread… */
-  oldSpaceMb: number
-  /** …and of one that runs alone, for a task that needs more. */
-  aloneOldSpaceMb: number
-}
 
 type RunTasks = z.infer<typeof runTasks.request>
 

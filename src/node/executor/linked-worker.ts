@@ -1,4 +1,3 @@
-import type { TransferListItem } from 'node:worker_threads'
 import { ShoalError, toWire, type WireError } from '../../base/index.ts'
 import type { KeptKey, TaskOutcome } from '../../rdd/index.ts'
 import { ServedTask } from './served-task.ts'
@@ -95,16 +94,14 @@ export class LinkedWorker implements TaskHost {
     this.#post({ type: 'uncached', key: { fingerprint, partition } })
   }
 
-  #post(message: ToWorker, transfer?: TransferListItem[]): void {
-    if (!this.#dead) this.#link.post(message, transfer)
+  #post(message: ToWorker): void {
+    if (!this.#dead) this.#link.post(message)
   }
 
   #next(): void {
     const task = this.#hand.current
     this.#current =
-      task === undefined
-        ? undefined
-        : new ServedTask(task, this.#services, (message, transfer) => this.#post(message, transfer))
+      task === undefined ? undefined : new ServedTask(task, this.#services, message => this.#post(message))
     this.#link.watch(task !== undefined)
   }
 

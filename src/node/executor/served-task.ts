@@ -1,4 +1,3 @@
-import type { TransferListItem } from 'node:worker_threads'
 import { ShoalError, toWire } from '../../base/index.ts'
 import type { PrintedLine, TaskOutcome } from '../../rdd/index.ts'
 import type { RunningTask } from './task-host.ts'
@@ -13,7 +12,7 @@ const TASK_ENDED = new ShoalError('CANCELLED', { what: 'streams of an ended task
 export class ServedTask {
   readonly task: RunningTask
   readonly #services: WorkerServices
-  readonly #post: (message: ToWorker, transfer?: TransferListItem[]) => void
+  readonly #post: (message: ToWorker) => void
   readonly #streams: TaskStreams
   /** What the task writes is handed on in order; never rejects. */
   #written: Promise<void> = Promise.resolve()
@@ -23,11 +22,7 @@ export class ServedTask {
   #readFrom: string | undefined
   #isOver = false
 
-  constructor(
-    task: RunningTask,
-    services: WorkerServices,
-    post: (message: ToWorker, transfer?: TransferListItem[]) => void,
-  ) {
+  constructor(task: RunningTask, services: WorkerServices, post: (message: ToWorker) => void) {
     this.task = task
     this.#services = services
     this.#post = post

@@ -1,4 +1,3 @@
-import type { TransferListItem } from 'node:worker_threads'
 import { ShoalError, toWire } from '../../base/index.ts'
 import type { FetchedPiece } from './bucket-stream.ts'
 import { STREAM_CREDIT_BYTES, type ToWorker } from './worker/worker-protocol.ts'
@@ -14,7 +13,7 @@ interface Stream {
 /** `map`: of which map output, when it is a shuffle's. */
 type Piece = Partial<FetchedPiece> & Pick<FetchedPiece, 'bytes'>
 
-type Post = (message: ToWorker, transfer?: TransferListItem[]) => void
+type Post = (message: ToWorker) => void
 
 /** What feeds one running task: each stream passes a source on to the worker as fast as its credit allows. */
 export class TaskStreams {
@@ -46,11 +45,7 @@ export class TaskStreams {
         }
         signal.throwIfAborted()
         stream.credit -= bytes.byteLength
-        // The copy is the worker's own; what came may be a view of a shared buffer.
-        const own = new Uint8Array(bytes)
-        this.#post({ type: 'chunk', stream: id, bytes: own, ...(map === undefined ? {} : { map }) }, [
-          own.buffer,
-        ])
+        this.#post({ type: 'chunk', stream: id, bytes, ...(map === undefined ? {} : { map }) })
       }
       this.#post({ type: 'end', stream: id })
     } catch (error) {

@@ -1,4 +1,4 @@
-import { Worker, type TransferListItem } from 'node:worker_threads'
+import { Worker } from 'node:worker_threads'
 import { moduleBeside } from '../../base/index.ts'
 import type { CachedPartition } from './worker/partition-cache.ts'
 import { takeUntold } from './worker/task-console.ts'
@@ -56,9 +56,12 @@ export class ThreadLink implements WorkerLink {
     this.#worker.on('exit', code => this.#onWorkerExit(code))
   }
 
-  post(message: ToWorker, transfer: TransferListItem[] = []): void {
+  post(message: ToWorker): void {
     if (message.type === 'run') this.#hand = message.hand
-    this.#worker.postMessage(message, transfer)
+    if (message.type !== 'chunk') return this.#worker.postMessage(message)
+    // The copy is the worker's own; what came may be a view of a much larger buffer.
+    const bytes = new Uint8Array(message.bytes)
+    this.#worker.postMessage({ ...message, bytes }, [bytes.buffer])
   }
 
   closeHand(hand: number): void {

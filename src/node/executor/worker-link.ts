@@ -1,4 +1,3 @@
-import type { TransferListItem } from 'node:worker_threads'
 import type { KeptAt, FromWorker, ToWorker } from './worker/worker-protocol.ts'
 import type { CachedPartition } from './worker/partition-cache.ts'
 
@@ -25,7 +24,7 @@ export interface WorkerLinkEvents {
 export interface WorkerLink {
   /** Begins the names of the worker's files. */
   readonly filePrefix: string
-  post(message: ToWorker, transfer?: TransferListItem[]): void
+  post(message: ToWorker): void
   /** No other task of the hand is to begin. */
   closeHand(hand: number): void
   stopTask(hand: number, number: number): void

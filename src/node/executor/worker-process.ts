@@ -3,20 +3,18 @@ import { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { fileURLToPath } from 'node:url'
 import { invariant, moduleBeside } from '../../base/index.ts'
-import { heapGrowthFlag } from '../garbage-collection.ts'
 
 const QUICK_IMPORTS = new URL('../../../bin/quick-imports.js', import.meta.url).href
 
 /**
  * Starts a process that runs tasks, in a group with all that its tasks will start. It loads what they need, and waits for its
  * settings. The peer's process may end while it does nothing: it ends with it.
- * @param totalBytes What peer and workers may have together.
  * @throws where the system starts no process
  */
-export function startWorkerProcess(oldSpaceMb: number, totalBytes: number): ChildProcess {
+export function startWorkerProcess(oldSpaceMb: number): ChildProcess {
   const path = fileURLToPath(moduleBeside(import.meta.url, 'worker/task-worker'))
   // One thread beside the main one collects garbage: others have tasks of their own.
-  const flags = ['--v8-pool-size=1', `--max-old-space-size=${oldSpaceMb}`, heapGrowthFlag(totalBytes)]
+  const flags = ['--v8-pool-size=1', `--max-old-space-size=${oldSpaceMb}`]
   const child = spawn(process.execPath, [...flags, `--import=${QUICK_IMPORTS}`, path], {
     stdio: ['ignore', 'pipe', 'pipe', 'pipe', 'pipe'],
     env: workerEnvironment(),

@@ -96,8 +96,7 @@ export class WorkerProcesses implements TaskHosts {
       start: linkEvents => {
         let child: ChildProcess
         try {
-          child =
-            (isLarge ? undefined : this.#takeSpare()) ?? startWorkerProcess(heapMb, this.#options.totalBytes)
+          child = (isLarge ? undefined : this.#takeSpare()) ?? startWorkerProcess(heapMb)
         } catch (error) {
           this.#failedStarts += 1
           const pauseMs = Math.min(START_PAUSE_MS * 2 ** (this.#failedStarts - 1), START_PAUSE_MAX_MS)
@@ -108,6 +107,7 @@ export class WorkerProcesses implements TaskHosts {
             child,
             settings: {
               ...settings,
+              totalBytes: this.#options.totalBytes,
               shareBytes: this.#grants.shareBytes,
               copiedBytesMax: Math.floor(copiedBytes / workers),
             },
@@ -164,7 +164,7 @@ export class WorkerProcesses implements TaskHosts {
   #startSpare(): void {
     try {
       if (this.#spare !== undefined) return
-      const child = startWorkerProcess(this.#options.oldSpaceMb, this.#options.totalBytes)
+      const child = startWorkerProcess(this.#options.oldSpaceMb)
       this.#spare = { child, sinceMs: performance.now() }
       child.once('exit', () => {
         if (this.#spare?.child === child) this.#spare = undefined

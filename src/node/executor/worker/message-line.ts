@@ -1,3 +1,4 @@
+import { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { pack, ShoalError, unpack } from '../../../base/index.ts'
 import type { FirstMessage, FromWorker, ToWorker } from './worker-protocol.ts'
@@ -61,8 +62,11 @@ export class MessageLine<Sent extends Message, Received extends Message> {
   }
 
   readonly #onData = (chunk: Buffer): void => {
+    const isCopied = this.#pieces !== undefined && this.#have + chunk.length <= this.#needed
     try {
       for (let at = 0; at < chunk.length || this.#needed === 0;) at += this.#take(chunk, at)
+      // What a socket has read is nobody else's. Left to the collector, it would set off collections of the whole heap.
+      if (isCopied && this.#pipe instanceof Socket) freeIfWhole(chunk)
     } catch (error) {
       this.#pipe.off('data', this.#onData)
       this.#onBroken(error instanceof Error ? error : new Error(String(error)))
@@ -114,6 +118,10 @@ export class MessageLine<Sent extends Message, Received extends Message> {
     this.#part = part
     this.#needed = bytes
   }
+}
+
+function freeIfWhole({ buffer, byteLength }: Buffer): void {
+  if (buffer instanceof ArrayBuffer && buffer.byteLength === byteLength) buffer.transfer(0)
 }
 
 function noMessage(reason: string): ShoalError<'BAD_MESSAGE'> {

@@ -3,6 +3,7 @@ import { flushCompileCache } from 'node:module'
 import { Socket } from 'node:net'
 import { Worker } from 'node:worker_threads'
 import { moduleBeside } from '../../../base/index.ts'
+import { growHeaps } from '../../garbage-collection.ts'
 import { MessageLine } from './message-line.ts'
 import { isShortage, waitForAnswer, workerCells, type WorkerCells } from './worker-cells.ts'
 import type { TaskMemory, WorkerPort } from './worker-port.ts'
@@ -60,7 +61,8 @@ export async function processPort(): Promise<WorkerPort> {
   })
   // Node writes it when a process exits, which a worker never does. With it the next one starts in a third of the time.
   flushCompileCache()
-  const { shareBytes, copiedBytesMax, ...settings } = await begun.promise
+  const { totalBytes, shareBytes, copiedBytesMax, ...settings } = await begun.promise
+  growHeaps(totalBytes)
   return {
     settings,
     cells,

@@ -29,7 +29,6 @@ import { StreamInbox } from './stream-inbox.ts'
 import { TaskConsole } from './task-console.ts'
 import { isStopped, mayBegin, outputCounts } from './worker-cells.ts'
 import { threadPort } from './worker-port.ts'
-import { wholeBatches } from './whole-batches.ts'
 import { keptFileOf, OUTPUT_CREDIT_BYTES, type FromWorker, type ToWorker } from './worker-protocol.ts'
 
 /** A task whose functions left an error to nobody has so long to end by itself. */
@@ -184,13 +183,13 @@ async function* fetchKept(key: KeptKey, holders: readonly string[]): AsyncGenera
 }
 
 /** Of a map output of this peer. That its file is gone is as if the peer had lost it. */
-async function* bucketInFile(
+function* bucketInFile(
   shuffle: string,
   map: number,
   file: FilePart,
-): AsyncGenerator<{ map: number; bytes: Uint8Array }> {
+): Generator<{ map: number; bytes: Uint8Array }> {
   try {
-    for await (const bytes of wholeBatches(readFilePart(file))) yield { map, bytes }
+    for (const bytes of readFilePart(file)) yield { map, bytes }
   } catch (cause) {
     const what = `map output ${map} of shuffle ${shuffle} could not be read from its file`
     throw new ShoalError('FETCH_FAILED', { shuffle, map, peer: settings.self }, what, { cause })
@@ -208,7 +207,9 @@ function inFile(outcome: TaskOutcome): TaskOutcome {
   try {
     file = spills.open(keptFileName())
     file.append(bytes)
-    return { ...rest, type: 'map-file', file: file.seal(), sizeBytes: bytes.byteLength }
+    const sealed = { file: file.seal(), sizeBytes: bytes.byteLength }
+    ports.free?.(bytes)
+    return { ...rest, type: 'map-file', ...sealed }
   } catch {
     // The disk is full. The peer has memory for outputs.
     file?.close()

@@ -63,6 +63,8 @@ export interface ThreadSettings extends WorkerSettings {
 
 /** What a worker that is a process of its own is told first. */
 export interface ProcessSettings extends WorkerSettings {
+  /** What peer and workers may have together. */
+  totalBytes: number
   /** What its tasks may hold without asking. */
   shareBytes: number
   /** Encoded bytes of kept partitions that it may have copies of. */
