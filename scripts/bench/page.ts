@@ -83,6 +83,8 @@ async function measure(): Promise<void> {
     name: 'watched while it runs: longest stall of the peer',
     value: ms(watchedMs),
     against: `${ms(aloneMs)} without a page`,
+    score: watchedMs,
+    target: { atMost: STALL_MS_MAX },
   })
 
   await mesh.fs.mkdir('/many')
