@@ -64,6 +64,10 @@ export function freeVariables(root: AnyNode): FreeVariables {
   return walker.result
 }
 
+export function childrenOf(node: AnyNode): AnyNode[] {
+  return Object.values(node).flat().filter(isNode)
+}
+
 class Walker {
   readonly result: FreeVariables = { uses: new Map(), obstacle: undefined, dynamicImports: [] }
 
@@ -178,11 +182,7 @@ class Walker {
   }
 
   #walkChildren(node: AnyNode, context: Context): void {
-    for (const child of Object.values(node)) {
-      if (Array.isArray(child)) {
-        for (const item of child) if (isNode(item)) this.walk(item, context)
-      } else if (isNode(child)) this.walk(child, context)
-    }
+    for (const child of childrenOf(node)) this.walk(child, context)
   }
 
   #walkMember(object: AnyNode, property: AnyNode | undefined, context: Context): void {

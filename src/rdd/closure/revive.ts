@@ -8,6 +8,7 @@ import type { Capture, FunctionNode, Node, ObjectParts, Property, Value } from '
 import { functionSource } from './function-source.ts'
 import { rebuildable } from './native-objects.ts'
 import { packagesHere } from './packages.ts'
+import { withQuickParsing } from './parsing-calls.ts'
 import type { SharedPort } from './shared-handle.ts'
 import { isObject, symbolOf } from './value-shape.ts'
 
@@ -28,13 +29,19 @@ export interface ReviveContext {
   shared?: SharedPort
   /** Compiles the texts of the functions. @default all texts are compiled anew */
   compile?: Compile
+  /** Only the engine gets the function, so its text may be changed for speed. @default false */
+  isStep?: boolean
 }
 
 /** Builds the value that captureValue took anew. @throws BAD_MESSAGE */
 export function reviveValue(bytes: Uint8Array, context: ReviveContext = {}): unknown {
   const { root, nodes } = decodeClosure(bytes)
   try {
-    return new Reviver(nodes, context).revive(root)
+    return new Reviver(
+      nodes,
+      context,
+      context.isStep === true && root.kind === 'node' ? root.id : undefined,
+    ).revive(root)
   } catch (error) {
     if (hasCode(error, 'PACKAGE_MISSING')) throw error
     throw badClosure(error)
@@ -65,7 +72,15 @@ class Reviver {
    */
   readonly #fills: (() => void)[] = []
 
-  constructor(nodes: readonly Node[], { shared, compile = compileAnew('closure') }: ReviveContext) {
+  /** The function whose text may be changed. */
+  readonly #rootId: number | undefined
+
+  constructor(
+    nodes: readonly Node[],
+    { shared, compile = compileAnew('closure') }: ReviveContext,
+    rootId?: number,
+  ) {
+    this.#rootId = rootId
     this.#nodes = nodes
     this.#shared = shared
     this.#compile = compile
@@ -246,7 +261,8 @@ class Reviver {
     this.#inProgress.delete(id)
     // Something among the captures may have forced the function, which then stands already.
     if (this.#built.has(id)) return this.#built.get(id)
-    const { made, assigns } = built(node, id, values, this.#compile)
+    const text = id === this.#rootId ? { ...node, ...withQuickParsing(node, this.#compile) } : node
+    const { made, assigns } = built(text, id, values, this.#compile)
     this.#keep(id, made, () => this.#fillFunction(made, node))
     for (const [capture, assign] of assigns) this.#await(capture, assign)
     for (const assign of this.#waiting.get(id) ?? []) assign(made)
@@ -320,7 +336,7 @@ interface Built {
  * optimiser folds; it becomes a `let` only where the text assigns it, or where its value is not there yet.
  */
 function built(
-  node: FunctionNode,
+  node: FunctionNode & { helpers?: ReadonlyMap<string, unknown> },
   id: number,
   values: ReadonlyMap<Capture, unknown>,
   compile: Compile,
@@ -339,6 +355,10 @@ function built(
       declarations += `let ${capture.name};`
       assigned.push(capture)
     }
+  }
+  for (const [name, helper] of node.helpers ?? []) {
+    declarations += `const ${name}=${given}[${held.length}];`
+    held.push(helper)
   }
   const { source, importer } = withImporter(node)
   if (importer !== undefined) {

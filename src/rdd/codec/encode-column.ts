@@ -227,15 +227,16 @@ function writeTuples(
 }
 
 /**
- * Writes the columns of tuples that have only numbers. It reads with `at()`: after arrays of other kinds, `[]` would box
- * every number of every row.
+ * Writes the columns of tuples that have only numbers. Rows of other kinds must not come to its loop: after those, V8 would box every
+ * number of every row.
  */
 function writeVectors(rows: readonly (readonly unknown[])[], count: number, arity: number): boolean {
+  if (!rows[0]!.every(value => typeof value === 'number')) return false
   const floats = floatsFor(count * arity)
   for (let i = 0; i < count; i++) {
     const row = rows[i]!
     for (let j = 0; j < arity; j++) {
-      const value: unknown = Array.prototype.at.call(row, j)
+      const value = row[j]
       if (typeof value !== 'number') return false
       floats[j * count + i] = value
     }

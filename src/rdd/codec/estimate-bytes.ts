@@ -30,9 +30,16 @@ function estimateObject(value: object, depth: number): number {
 
 function estimateArray(values: readonly unknown[], depth: number): number {
   const seen = Math.min(values.length, SAMPLE_MAX)
+  // The loop below reads arrays of all kinds, so V8 would box the numbers in this one for good.
+  if ((seen < values.length ? values.slice(0, seen) : values).every(isNumber))
+    return 2 * SLOT_BYTES * values.length
   let bytes = 0
   for (let i = 0; i < seen; i++) bytes += SLOT_BYTES + estimateBytes(values[i], depth)
-  return seen === 0 ? 0 : Math.ceil((bytes / seen) * values.length)
+  return Math.ceil((bytes / seen) * values.length)
+}
+
+function isNumber(value: unknown): boolean {
+  return typeof value === 'number'
 }
 
 function estimateSome(values: Iterable<unknown>, total: number, depth: number): number {

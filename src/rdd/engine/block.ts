@@ -7,6 +7,7 @@ import type { TextOrigin } from './text-place.ts'
  * monomorphic. The elements are:
  * - rows: `a[i]` for i in [start, end)
  * - pairs: `[a[i], b[i]]`
+ * - joined: `[a[k], [b[l], rights[r]]]`, with the three `positions` from 3·i on; a negative one stands for null
  * - range: `first + i·step`, both constants of the loop
  * - lines: lines of `text`; positions are UTF-16 units
  */
@@ -15,6 +16,7 @@ export interface Block {
   end: number
   a: ArrayLike<unknown>
   b: ArrayLike<unknown>
+  joined?: { rights: ArrayLike<unknown>; positions: Int32Array }
   text: string
   /** The bytes of `text` when it is ASCII, else none. They are valid only while the loop runs over this block. */
   bytes: DataView
@@ -36,6 +38,7 @@ export interface Block {
 export type SourceShape =
   | { kind: 'rows' }
   | { kind: 'pairs' }
+  | { kind: 'joined' }
   | { kind: 'range'; first: number; step: number }
   | { kind: 'lines' }
 

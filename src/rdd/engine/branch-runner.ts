@@ -1,17 +1,14 @@
-import { textBytes, type TextReading } from '../../base/text-bytes.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { tokeniserOf } from '../closure/index.ts'
 import type { Compile } from '../codec/compile.ts'
 import { RowEncoder } from '../codec/index.ts'
 import { keptVersion } from '../plan/kept-version.ts'
 import { narrowInputs, type PartitionOf } from '../plan/plan-graph.ts'
-import type { LineRange, NodeId, PlanNode, TextSplit } from '../plan/plan.ts'
-import { piecesOf } from '../plan/text-splits.ts'
+import type { NodeId, PlanNode } from '../plan/plan.ts'
 import { MEMORY_LEVEL } from '../plan/storage-level.ts'
 import { keptBlockId } from '../plan/task.ts'
 import {
   keptBlocks,
-  lineDecoder,
   pairDecoder,
   pulledBlocks,
   returnedBlocks,
@@ -36,7 +33,6 @@ import { cogrouping, foldingOf, type Folding } from './tables/folding.ts'
 import { fragmentSource } from './fragment-source.ts'
 import type { SinkCode } from './fused-loop.ts'
 import { PartitionKeeper } from './kept-rows.ts'
-import { lineChunks } from './text/line-chunks.ts'
 import { Pipeline, type ResolvedStep, type SinkHooks } from './pipeline.ts'
 import type { ResultRows } from './result-rows.ts'
 import { RepeatedRows } from './repeated-rows.ts'
@@ -55,11 +51,8 @@ import { streamedBlocks, unlessCancelled, type StreamFunction } from './stream-s
 import type { TaskContext } from './task-context.ts'
 import { isPromise } from '../values/awaited.ts'
 import { sortedPairs, sortsPairs, sortTexts, takesValues } from './text/text-branch.ts'
-import { LineText } from './line-text.ts'
-import type { TextOrigin } from './text-place.ts'
-import { TextLines } from './text-lines.ts'
+import { textSource } from './text-source.ts'
 
-type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>
 type Node<Op extends PlanNode['op']> = Extract<PlanNode, { op: Op }>
 
 /** What takes the elements of a branch: a sink with its state. */
@@ -214,6 +207,7 @@ export class BranchRunner {
   #shapeOf(branch: Branch): SourceShape {
     const node = nodeOf(this.#task.plan, branch.leaf)
     if (branch.cached) return { kind: 'rows' }
+    if (branch.join !== undefined) return { kind: 'joined' }
     if (node.op === 'range') return { kind: 'range', first: node.start, step: node.step }
     if (node.op === 'textFile') return { kind: 'lines' }
     return { kind: node.op === 'shuffle' || node.op === 'cogroup' ? 'pairs' : 'rows' }
@@ -238,7 +232,7 @@ export class BranchRunner {
         return { kind: 'blocks', blocks: [rangeBlock(cut(partition), cut(partition + 1))] }
       }
       case 'textFile':
-        return this.#lines(node, partition)
+        return textSource(this.#task, node, partition)
       case 'files':
         return this.#files(node, partition)
       case 'fragment': {
@@ -282,13 +276,14 @@ export class BranchRunner {
     const { kept } = ports
     const version = keptVersion(plan, { node: id, partition }, input.shuffles)
     const key = { fingerprint: node.fingerprint, partition, version }
+    const blocksOf = (chunks: Iterable<Uint8Array>): BlockSource => ({
+      kind: 'blocks',
+      blocks: leftAlone ? this.#task.decoded.read(key, chunks, ports) : keptBlocks(chunks),
+    })
     const known = await kept.read(key, input.holders[keptBlockId(key)] ?? [])
     if (known !== undefined) {
       this.#task.metrics.cacheHits++
-      if (Symbol.iterator in known) {
-        const { decoded } = this.#task
-        return { kind: 'blocks', blocks: leftAlone ? decoded.read(key, known, ports) : keptBlocks(known) }
-      }
+      if (Symbol.iterator in known) return blocksOf(known)
       const memory = this.#task.holding(operatorName(node))
       return { kind: 'chunks', chunks: known, decoder: rowDecoder, memory }
     }
@@ -296,7 +291,7 @@ export class BranchRunner {
     const keeper = new PartitionKeeper(kept, key, node.level ?? MEMORY_LEVEL, this.#task.spill)
     try {
       const branch = branchOf(this.#task.plan, id, partition, id)
-      return { kind: 'blocks', blocks: keptBlocks(await this.#keep(branch, keeper, operatorName(node))) }
+      return blocksOf(await this.#keep(branch, keeper, operatorName(node)))
     } catch (error) {
       keeper.abandon()
       throw error
@@ -311,7 +306,7 @@ export class BranchRunner {
     const slice = (): Promise<void> | undefined => keeper.take(encoder)
     const hooks = { slice, block: this.everyFew(branch, () => encoder.flush(), measure) }
     const state: EncoderState = { encoder }
-    await this.drive(branch, { name: 'keep', sink: () => encoderSink, state, hooks })
+    await this.drive(branch, { name: 'keep', recipe: 'keep', sink: () => encoderSink, state, hooks })
     const chunks = await keeper.finish(encoder)
     holding.hold(-holding.bytes)
     return chunks
@@ -333,68 +328,6 @@ export class BranchRunner {
     return { kind: 'stream', blocks, memory: this.#task.holding(operator) }
   }
 
-  /** Reads a file that is packed, or in UTF-16. One task reads all of it. */
-  #packedLines(
-    node: Node<'textFile'>,
-    { fileId, path = node.path, packed = [], end }: TextSplit,
-  ): BlockSource {
-    const operator = operatorName(node)
-    const input = fileInput(this.#task, { path, fileId, blocks: packed }, { start: 0, end }, operator)
-    const memory = this.#task.holding(operator)
-    const lines = new TextLines({ start: 0, end: Number.MAX_SAFE_INTEGER }, memory)
-    const { encoding = 'utf-8', strict = false } = node
-    const text = (): AsyncIterable<Uint8Array> => textBytes(path, input.bytes(0, end), { encoding, strict })
-    const originAt = (byte: number): TextOrigin => ({ path, byte, before: text })
-    const decoder = lineDecoder(lines, this.#lineText(path, { strict }), originAt)
-    return { kind: 'chunks', chunks: text(), decoder, memory: this.#task.holding(operator) }
-  }
-
-  #lines(node: Node<'textFile'>, partition: number): BlockSource {
-    const split = node.splits[partition]
-    if (split === undefined) throw invalid(`textFile ${node.path} has no split ${partition}`)
-    if (split.more === undefined) return this.#linesOf(node, split)
-    const parts = [split, ...split.more].map(each => async () => this.#linesOf(node, each))
-    return { kind: 'parts', parts }
-  }
-
-  #linesOf(node: Node<'textFile'>, split: TextSplit): BlockSource {
-    if (split.packed !== undefined) return this.#packedLines(node, split)
-    if (split.places === undefined) return this.#linesIn(node, split, split)
-    const parts = split.places.map(place => async () => this.#linesIn(node, split, place))
-    return { kind: 'parts', parts }
-  }
-
-  #lineText(path: string, reading: TextReading): LineText {
-    return new LineText(path, reading, (file, lines) => this.#task.noticeMalformed(file, lines))
-  }
-
-  #linesIn(
-    node: Node<'textFile'>,
-    { path = node.path, fileId, block, blockId, blockBytes, offset = 0 }: TextSplit,
-    range: LineRange,
-  ): BlockSource {
-    const operator = operatorName(node)
-    const memory = this.#task.holding(operator)
-    const lines = new TextLines(range, memory, block === 0)
-    const holders = this.#task.input.holders[blockId] ?? []
-    const { metrics, ports } = this.#task
-    const read = (start: number, end: number): Chunks =>
-      ports.readBlock(blockId, offset + start, offset + end, holders)
-    const chunks = lineChunks(range, blockBytes, read, bytes => (metrics.bytesRead += bytes))
-    const { encoding = 'utf-8', strict = false } = node
-    const reader = this.#lineText(path, { encoding, strict })
-    const originAt = (pieceAt: number): TextOrigin => {
-      const before = (): Chunks => read(0, pieceAt)
-      return {
-        path,
-        byte: bytesBefore(node, fileId, block) + pieceAt,
-        before: block === 0 ? before : undefined,
-      }
-    }
-    const decoder = lineDecoder(lines, reader, originAt, chunk => memory.free(chunk))
-    return { kind: 'chunks', chunks, decoder, memory: this.#task.holding(operator) }
-  }
-
   async #shuffled(id: NodeId, node: Node<'shuffle'>, partition: number): Promise<BlockSource> {
     const operator = operatorName(node)
     const chunks = this.#buckets(id, partition)
@@ -405,7 +338,7 @@ export class BranchRunner {
     const folding = this.#task.once(`folding ${id}`, () => {
       return foldingOf(node.combine, ref => this.#task.function(ref))
     })
-    return this.#tabulated(operator, folding, async (state, hooks) => {
+    return this.#tabulated({ operator, folding }, async (state, hooks) => {
       const pipeline = this.#task.once(`merge ${id}`, compile =>
         this.#task.alike(
           ['merge', operator, node.combine],
@@ -420,21 +353,24 @@ export class BranchRunner {
   async #cogrouped(node: Node<'cogroup'>, branch: Branch): Promise<BlockSource> {
     const operator = operatorName(node)
     const sides = node.parents.length
-    return this.#tabulated(operator, cogrouping(sides), async (state, hooks) => {
-      for (const [side, parent] of node.parents.entries()) {
-        const sink = (): SinkCode => cogroupSink(side, sides, operator)
-        const name = `cogroup ${node.fingerprint} ${side}`
-        const recipe = ['cogroup', operator, side, sides]
-        state.isClosed = side > 0 && needsLeftKeys(branch)
-        await this.drive(branchOf(this.#task.plan, parent, branch.partition), {
-          name,
-          sink,
-          recipe,
-          state,
-          hooks,
-        })
-      }
-    })
+    return this.#tabulated(
+      { operator, folding: cogrouping(sides), join: branch.join },
+      async (state, hooks) => {
+        for (const [side, parent] of node.parents.entries()) {
+          const sink = (): SinkCode => cogroupSink(side, sides, operator)
+          const name = `cogroup ${node.fingerprint} ${side}`
+          const recipe = ['cogroup', operator, side, sides]
+          state.isClosed = side > 0 && needsLeftKeys(branch)
+          await this.drive(branchOf(this.#task.plan, parent, branch.partition), {
+            name,
+            sink,
+            recipe,
+            state,
+            hooks,
+          })
+        }
+      },
+    )
   }
 
   /** Gives the elements of a partition, computed as they are asked for. */
@@ -472,8 +408,7 @@ export class BranchRunner {
   }
 
   async #tabulated(
-    operator: string,
-    folding: Folding,
+    { operator, folding, join }: { operator: string; folding: Folding; join?: Branch['join'] },
     fill: (state: GroupState, hooks: SinkHooks) => Promise<void>,
   ): Promise<BlockSource> {
     const task = this.#task
@@ -481,7 +416,8 @@ export class BranchRunner {
     const spilling = new SpillingTable(folding, holdings, () => task.checkCancelled())
     const state: GroupState = { table: spilling.table, spilling, valueBytes: 0, seen: 0 }
     await fill(state, { block: () => spilling.measure(state) })
-    const blocks = spilling.finish((values, key) => task.countGroup(values, key))
+    const onGroup = (values: number, key: unknown): void => task.countGroup(values, key)
+    const blocks = join === undefined ? spilling.finish(onGroup) : spilling.join(join, onGroup)
     return { kind: 'blocks', blocks, made: true }
   }
 
@@ -527,11 +463,3 @@ function lost(node: PlanNode, partition: number): ShoalError<'CHECKPOINT_LOST'> 
 }
 
 async function* nothing(): AsyncGenerator<never, void, undefined> {}
-
-/** Bytes of a file in the blocks before one of its blocks. */
-function bytesBefore({ splits }: Node<'textFile'>, fileId: string, block: number): number {
-  const sizes = new Map<number, number>()
-  for (const split of splits.flatMap(piecesOf))
-    if (split.fileId === fileId && split.block < block) sizes.set(split.block, split.blockBytes)
-  return sizes.values().reduce((sum, bytes) => sum + bytes, 0)
-}

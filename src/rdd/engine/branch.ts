@@ -1,6 +1,7 @@
 import { ShoalError } from '../../base/errors.ts'
 import { narrowInputs } from '../plan/plan-graph.ts'
 import type { FunctionRef, NodeId, Plan, PlanNode, Step } from '../plan/plan.ts'
+import type { JoinKind } from './tables/joined-rows.ts'
 
 /** A step of a branch, with the operator that it belongs to, for errors. */
 export interface BranchStep {
@@ -21,6 +22,8 @@ export interface Branch {
   partition: number
   /** The leaf is cached: its partition is read from the cache, or computed and kept there. */
   cached: boolean
+  /** The leaf is a cogroup whose groups are joined before the steps. */
+  join?: JoinKind
   steps: BranchStep[]
   /** Equal for all partitions that take the same way. It names the compiled pipeline. */
   path: string
@@ -55,18 +58,31 @@ export function branchOf(plan: Plan, root: NodeId, partition: number, ignoreCach
       id = below(found.node, id)
       index = found.partition
     } else {
-      return { leaf: id, partition: index, cached: false, steps, path }
+      const branch = { leaf: id, partition: index, cached: false, steps, path }
+      return node.op === 'cogroup' ? withJoin(branch) : branch
     }
     path += `>${id}`
   }
 }
 
+/** A plan has a join as a step over a cogroup. The cogroup's table does that step's work, without making groups. */
+function withJoin(branch: Branch): Branch {
+  const step = branch.steps[0]?.step
+  if (step?.op !== 'flatMap' || step.fn.kind !== 'builtin' || step.fn.name !== 'joinGrouped') return branch
+  const [left, right] = step.fn.args ?? []
+  return {
+    ...branch,
+    join: { keepsLeft: left === true, keepsRight: right === true },
+    steps: branch.steps.slice(1),
+  }
+}
+
 /** Whether a branch over a cogroup makes nothing of keys that the first parent lacks, as inner and left joins do. */
-export function needsLeftKeys({ steps }: Branch): boolean {
+export function needsLeftKeys({ join, steps }: Branch): boolean {
+  if (join !== undefined) return !join.keepsRight
   const step = steps[0]?.step
-  if (step === undefined || step.op === 'sort' || step.fn.kind !== 'builtin') return false
-  const { name, args: [, keepsRight] = [] } = step.fn
-  return name === 'joinGrouped' ? keepsRight === false : name === 'leftOfGrouped' || name === 'inAllGroups'
+  if (step === undefined || step.op === 'sort') return false
+  return isBuiltin(step.fn, 'leftOfGrouped') || isBuiltin(step.fn, 'inAllGroups')
 }
 
 export function isBuiltin(ref: FunctionRef, name: string): boolean {

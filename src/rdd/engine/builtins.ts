@@ -82,22 +82,6 @@ const RECORD_BUILTINS: Record<string, BuiltinMaker> = {
     if (row[1][1]!.length > 0 === isPresent) for (const value of row[1][0]!) out.push([row[0], value])
     return out
   },
-  /** Every left value with every right one; a side that must not miss gives null for the missing other. */
-  joinGrouped: (keepLeft: boolean, keepRight: boolean) => (row: Grouped) => {
-    if (row[1][0]!.length === 1 && row[1][1]!.length === 1) return [[row[0], [row[1][0]![0], row[1][1]![0]]]]
-    const lefts = row[1][0]!.length === 0 && keepRight ? [null] : row[1][0]!
-    const rights = row[1][1]!.length === 0 && keepLeft ? [null] : row[1][1]!
-    // Of a key with very many values on both sides the pairs are made as they are asked for.
-    if (lefts.length * rights.length > 10_000) {
-      return (function* () {
-        for (const left of lefts) for (const right of rights) yield [row[0], [left, right]]
-      })()
-    }
-    const out = new Array<unknown>(lefts.length * rights.length)
-    let next = 0
-    for (const left of lefts) for (const right of rights) out[next++] = [row[0], [left, right]]
-    return out
-  },
 }
 
 const SHARED: Record<string, BuiltinMaker> = {

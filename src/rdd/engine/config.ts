@@ -24,6 +24,8 @@ export const ENGINE = {
   saveChunkChars: 64 * 1024,
   /** Compiled pipelines kept per job; at the bound all of the job are forgotten and compiled again when needed. */
   pipelinesMax: 1024,
+  /** The same for pipelines without state, which stay from job to job. */
+  lastingPipelinesMax: 64,
   /** Ways through cached partitions whose compiled code a thread keeps between jobs, the latest used ones… */
   keptCodesMax: 64,
   /** …each as long as no more texts came together: those of a program that always has others are never used again… */

@@ -94,7 +94,7 @@ function loopText(spec: LoopSpec, parts: readonly string[]): string {
   const scanned = scannedStep(spec)
   const shape = SHAPES[source.kind]
   const element = source.kind === 'range' ? rangeElement(source) : shape.element
-  const failed = source.kind === 'lines' ? '' : `{const a=block.a,b=block.b;${element}block.failedOn=x0}`
+  const failed = source.kind === 'lines' ? '' : `{${shape.open}${element}block.failedOn=x0}`
   const chain = (body: (x: string, stop: string) => string): string =>
     `{${element}${nest(spec, 0, [], (x, closers) => body(x, `${closers}${shape.close}${sink.close}return -1;`))}${shape.next}}`
   const first = sink.first
@@ -141,6 +141,13 @@ const COUNTED = {
 const SHAPES: Record<SourceShape['kind'], ShapeText> = {
   rows: { ...COUNTED, open: `${COUNTED.open}const a=block.a;`, element: 'const x0=a[i];' },
   pairs: { ...COUNTED, open: `${COUNTED.open}const a=block.a,b=block.b;`, element: 'const x0=[a[i],b[i]];' },
+  joined: {
+    ...COUNTED,
+    open: `${COUNTED.open}const a=block.a,b=block.b,{rights,positions}=block.joined;`,
+    element:
+      'const left=positions[3*i+1],right=positions[3*i+2],' +
+      'x0=[a[positions[3*i]],[left<0?null:b[left],right<0?null:rights[right]]];',
+  },
   range: { ...COUNTED, element: '' },
   // A trailing carriage return belongs to the line end. The last line may lack its newline.
   lines: {

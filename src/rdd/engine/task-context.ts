@@ -23,6 +23,8 @@ export interface TaskEnvironment {
   ports: TaskPorts
   /** Keeps what was compiled for the job. */
   code: StageCode
+  /** Keeps pipelines without state from job to job. */
+  lastingCode: StageCode
   /** The names of compiled functions begin with this. It is unique in the thread for this (job, stage). */
   scope: string
   /** Makes the function of a captured closure, anew with each call. */
@@ -132,10 +134,12 @@ export class TaskContext implements PipelineContext {
     })
   }
 
-  /** Gives what an earlier stage of the job has made of the same recipe, where stages may share it. */
+  /** Gives what an earlier stage or job has made of the same recipe, where they may share it. */
   alike<T>(recipe: unknown, make: () => T): T {
-    const name = recipeName(this.plan, recipe)
-    return name === undefined ? make() : this.#environment.code.once(name, make)
+    const named = recipeName(this.plan, recipe)
+    if (named === undefined) return make()
+    const { code, lastingCode } = this.#environment
+    return (named.isLasting ? lastingCode : code).once(named.name, make)
   }
 
   /** Gives the code of earlier jobs that read the same cached partitions in the same way. */

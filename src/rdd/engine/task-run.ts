@@ -107,7 +107,8 @@ export class TaskRun {
 
   async #fold(branch: Branch, folding: SinkFunction, state: FoldState): Promise<FoldState> {
     const sink = (): SinkCode => foldSink(this.#task.function(folding.fn), this.#task.plan.action.kind)
-    await this.#runner.drive(branch, { name: 'fold', sink, state, functions: [folding] })
+    const recipe = [this.#task.plan.action.kind, folding.fn]
+    await this.#runner.drive(branch, { name: 'fold', sink, recipe, state, functions: [folding] })
     return state
   }
 

@@ -29,6 +29,7 @@ export class TaskRunner {
   readonly #revive: (closure: Uint8Array, context: ReviveContext) => Function
   readonly #jobs = new Map<string, { code: StageCode; shared: TaskShared }>()
   readonly #decoded = new DecodedPartitions()
+  readonly #lasting = new StageCode(ENGINE.lastingPipelinesMax)
   readonly #number = runners++
   /** Insertion order is recency of use. */
   readonly #kept = new Map<string, KeptCode>()
@@ -48,11 +49,12 @@ export class TaskRunner {
     }
     const { code, shared } = job
     const revive = (closure: Uint8Array, compile: Compile): Function =>
-      this.#revive(closure, { shared, compile })
+      this.#revive(closure, { shared, compile, isStep: true })
     const keptCode = (name: string): KeptCode => this.#keptCode(name)
     const environment = {
       ports,
       code,
+      lastingCode: this.#lasting,
       scope,
       revive,
       keptCode,
@@ -91,7 +93,7 @@ export class TaskRunner {
   #jobOf(jobKey: string, plan: Plan): { code: StageCode; shared: TaskShared } {
     let job = this.#jobs.get(jobKey)
     if (job === undefined) {
-      job = { code: new StageCode(), shared: new TaskShared(plan) }
+      job = { code: new StageCode(ENGINE.pipelinesMax), shared: new TaskShared(plan) }
       for (const { id, closure } of plan.classes ?? []) {
         if (!isDeclared(id)) declareClass(id, this.#revive(closure, { shared: job.shared }))
       }

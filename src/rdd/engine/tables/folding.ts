@@ -7,6 +7,7 @@ import type { TaskSpill } from '../memory/task-spill.ts'
 /** A list of values, in memory or on disk. */
 export interface ValueList {
   readonly length: number
+  at(index: number): unknown
   push(value: unknown): unknown
 }
 

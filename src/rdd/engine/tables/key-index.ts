@@ -15,8 +15,18 @@ const CACHED_SLOTS = 1 << 14
 const IDS_PER_KEY_MAX = 16
 const IDS_FREE = 1 << 18
 
-/** The code of an ASCII text of up to so many units is a 1 followed by seven bits for each: 64 bits at most. */
-export const CODED_UNITS_MAX = 9
+/**
+ * The code of a short ASCII text is a 1 followed by seven bits for each of its last nine units: 64 bits at most. The hash tells three
+ * more units apart: each step of FNV can be undone, and no two ASCII texts of up to three units have the same hash.
+ */
+export const CODED_UNITS_MAX = 12
+const UNITS_IN_CODE = 9
+
+/** Gives the upper half of a text's code. In a longer text the leading 1 has been shifted out. */
+export function codeHigh(shifted: number, units: number): number {
+  return units > UNITS_IN_CODE ? shifted | (1 << 31) : shifted
+}
+
 /** No text has this code. It marks 32-bit integers, no two of which have the same hash. */
 const INTEGER = 2
 /** Keys without a code are compared. */
@@ -76,7 +86,7 @@ export class KeyIndex {
       low = (low << 7) | unit
       bits |= unit
     }
-    return bits < 0x80 ? this.findCoded(hash, low, high) : this.#findText(hash, key)
+    return bits < 0x80 ? this.findCoded(hash, low, codeHigh(high, key.length)) : this.#findText(hash, key)
   }
 
   /** @param key Has 32 bits. */

@@ -2,7 +2,8 @@ import { pairsBlock, type Block } from '../block.ts'
 import { ENGINE } from '../config.ts'
 import type { AggregationTable } from './aggregation-table.ts'
 import type { Folding } from './folding.ts'
-import { LooseValues } from './loose-values.ts'
+import { joinLoose, type JoinKind } from './joined-rows.ts'
+import { largestGroup, listsOf, LooseValues, type SortedValues } from './loose-values.ts'
 
 /** Is told of a key with many values. */
 export type OnGroup = (values: number, key: unknown) => void
@@ -42,14 +43,27 @@ export class LooseGroups {
   /** Gives the keys with their lists, a slice at a time, as parts of one block. */
   *blocks(onGroup: OnGroup): Generator<Block, void, undefined> {
     const { keys, size } = this.#table
-    const sides = this.sides.map(side => side.byKey(size))
+    const sides = this.#sorted(onGroup)
     for (let start = 0; start < size; start += ENGINE.sliceElements) {
       const end = Math.min(start + ENGINE.sliceElements, size)
       const some = keys.slice(start, end)
-      const lists = sides.map(listsOf => listsOf(start, end))
-      yield { ...pairsBlock(some, this.#combined(some, lists, onGroup), some.length), isPart: true }
+      const lists = sides.map(side => listsOf(side, start, end))
+      yield { ...pairsBlock(some, this.#combined(some, lists), some.length), isPart: true }
     }
     yield pairsBlock([], [], 0)
+  }
+
+  /** Gives the rows of the join of two sides. */
+  joined(kind: JoinKind, onGroup: OnGroup): Iterable<Block> {
+    const [left, right] = this.#sorted(onGroup)
+    return joinLoose(this.#table.keys, left!, right!, kind)
+  }
+
+  #sorted(onGroup: OnGroup): SortedValues[] {
+    const { keys } = this.#table
+    const sides = this.sides.map(side => side.byKey(keys.length))
+    for (const { size, place } of sides.map(largestGroup)) onGroup(size, keys[place])
+    return sides
   }
 
   /** Puts the lists into the table, where they can grow on, or go to disk. */
@@ -59,13 +73,11 @@ export class LooseGroups {
     }
   }
 
-  #combined(keys: readonly unknown[], sides: readonly unknown[][][], onGroup: OnGroup): unknown[] {
+  #combined(keys: readonly unknown[], sides: readonly unknown[][][]): unknown[] {
     const { fromLists } = this.#folding
     const combined = new Array<unknown>(keys.length)
-    let most = 0
     for (let i = 0; i < keys.length; i++) {
       const lists = sides.length === 2 ? [sides[0]![i]!, sides[1]![i]!] : listsAt(sides, i)
-      for (const { length } of lists) if (length > most) onGroup((most = length), keys[i])
       combined[i] = fromLists(lists)
     }
     return combined

@@ -2,8 +2,12 @@ import { freshArray } from './fresh-array.ts'
 
 const ROWS_MIN = 256
 
-/** Gives the lists of the keys at the places [start, end). */
-export type Lists = (start: number, end: number) => unknown[][]
+/** The rows of the key at `place` are those in `order` from `bounds[place]` to before `bounds[place + 1]`. */
+export interface SortedValues {
+  values: readonly unknown[]
+  order: Int32Array
+  bounds: Int32Array
+}
 
 /**
  * The values of one side of a grouping, in the order of their coming, each with the place of its key. Lists are made
@@ -23,16 +27,13 @@ export class LooseValues {
   }
 
   /** Sorts the values by key with a counting sort, which keeps their order. @param keys How many keys there are. */
-  byKey(keys: number): Lists {
+  byKey(keys: number): SortedValues {
     const places = this.#places.subarray(0, this.#count)
     const bounds = endsOf(places, keys)
     const order = new Int32Array(places.length)
     // Each list fills from its end, so its bound becomes its start.
     for (let row = places.length - 1; row >= 0; row--) order[--bounds[places[row]!]!] = row
-    return (start, end) => {
-      const values = gather(this.values, order.subarray(bounds[start], bounds[end]))
-      return cut(values, bounds.subarray(start, end + 1))
-    }
+    return { values: this.values, order, bounds }
   }
 
   #grow(): void {
@@ -47,6 +48,23 @@ function endsOf(places: Int32Array, keys: number): Int32Array {
   for (let row = 0; row < places.length; row++) ends[places[row]!]!++
   for (let place = 1; place <= keys; place++) ends[place]! += ends[place - 1]!
   return ends
+}
+
+/** Makes the lists of the keys at the places [start, end). */
+export function listsOf({ values, order, bounds }: SortedValues, start: number, end: number): unknown[][] {
+  return cut(gather(values, order.subarray(bounds[start], bounds[end])), bounds.subarray(start, end + 1))
+}
+
+/** Finds the first key with the most values. */
+export function largestGroup({ bounds }: SortedValues): { place: number; size: number } {
+  const largest = { place: 0, size: 0 }
+  for (let place = 0; place < bounds.length - 1; place++) {
+    const size = bounds[place + 1]! - bounds[place]!
+    if (size <= largest.size) continue
+    largest.place = place
+    largest.size = size
+  }
+  return largest
 }
 
 function gather(values: readonly unknown[], rows: Int32Array): unknown[] {

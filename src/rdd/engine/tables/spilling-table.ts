@@ -5,6 +5,7 @@ import { ENGINE } from '../config.ts'
 import { DiskList } from './disk-list.ts'
 import { moveHeavyList, type Folding } from './folding.ts'
 import { tableMix } from '../../values/hashing.ts'
+import { joinListed, type JoinKind } from './joined-rows.ts'
 import { LooseGroups, type OnGroup } from './loose-groups.ts'
 import { SortedRuns } from './sorted-runs.ts'
 import { SpilledRows } from './spilled-rows.ts'
@@ -116,6 +117,13 @@ export class SpillingTable {
     return this.#waiting === undefined && this.#orders === undefined
       ? blocks
       : inParts(blocks, ENGINE.sliceElements)
+  }
+
+  /** Does the same for a join: gives its rows. */
+  join(kind: JoinKind, onGroup: OnGroup): Iterable<Block> {
+    if (this.loose !== null && this.#waiting === undefined) return this.loose.joined(kind, onGroup)
+    this.#settle()
+    return joinListed(this.#finished(onGroup), this.#folding.lists!, kind)
   }
 
   *#finished(onGroup: OnGroup): Generator<Block, void, undefined> {

@@ -1,7 +1,7 @@
 import type { Tokeniser } from '../../closure/index.ts'
 import { EMPTY_HASH, hashUnit } from '../../values/hashing.ts'
 import { chunked } from '../chunked-iterable.ts'
-import { ABSENT, CODED_UNITS_MAX, type KeyIndex } from './key-index.ts'
+import { ABSENT, CODED_UNITS_MAX, codeHigh, type KeyIndex } from './key-index.ts'
 
 /** What a UTF-16 unit is to a tokeniser. The scanner asks the pattern when it meets a unit for the first time. */
 const UNKNOWN = 0
@@ -97,7 +97,7 @@ export class WordScanner {
       words[WORD * count] = start
       words[WORD * count + 1] = at
       words[WORD * count + 2] = isCoded ? low : 0
-      words[WORD * count + 3] = isCoded ? high : 0
+      words[WORD * count + 3] = isCoded ? codeHigh(high, at - start) : 0
       hashes[count++] = hash
     }
     return count

@@ -15,6 +15,8 @@ const BATCH_MASK = (1 << BATCH_BITS) - 1
 const FAN_IN = 64
 /** So many rows are brought into the processor's cache before they are copied. */
 const FETCH_ROWS = 128
+/** Each slice of lines is a message to the peer, which passes it on to every holder. */
+const LINES_BYTES = 1 << 20
 const CACHE_LINE = 64
 const fetched = new Int32Array(FETCH_ROWS)
 
@@ -64,7 +66,7 @@ export class TextSort {
   }
 
   /**
-   * Gives all rows in order, in slices of 1024. A slice is valid until the next one is asked for. The sort cannot be
+   * Gives all rows in order, in slices of 1024, or of about 1 MiB of lines. A slice is valid until the next one is asked for. The sort cannot be
    * used afterwards.
    * @param options.newline Each value ends with a newline, and keys are left out.
    * @param check Throws when the attempt should stop.
@@ -76,9 +78,11 @@ export class TextSort {
       const order = this.#order()
       for (let start = 0; start < order.length; start += ENGINE.sliceElements) {
         check()
-        slice.clear()
-        this.#take(order, start, Math.min(start + ENGINE.sliceElements, order.length), append)
+        const end = Math.min(start + ENGINE.sliceElements, order.length)
+        this.#take(order, start, end, append)
+        if (options.newline === true && slice.sizeBytes < LINES_BYTES && end < order.length) continue
         yield slice
+        slice.clear()
       }
     } else {
       if (this.#rows > 0) this.#writeRun()

@@ -6,7 +6,7 @@ import { decodeRows, encodeRows, PairEncoder } from '../../../../src/rdd/codec/i
 import { TaskMemory } from '../../../../src/rdd/engine/memory/task-memory.ts'
 import { AggregationTable } from '../../../../src/rdd/engine/tables/aggregation-table.ts'
 import { createLocal } from '../../../../src/rdd/local/local-runner.ts'
-import { hashKey } from '../../../../src/rdd/values/hashing.ts'
+import { EMPTY_HASH, hashKey, hashUnit } from '../../../../src/rdd/values/hashing.ts'
 import { KeyedMap } from '../../../../src/rdd/values/keyed-map.ts'
 import { runs } from '../../../support/thorough.ts'
 
@@ -20,7 +20,8 @@ const textOf = (units: string[], maxLength: number) =>
 const anyKey = fc.oneof(
   fc.integer({ min: -20, max: 900 }),
   fc.bigInt({ min: -20n, max: 900n }),
-  textOf(['a', '\0', '\x01', '\x7f'], 11),
+  textOf(['a', '\0', '\x01', '\x7f'], 14),
+  textOf(['a', 'b', '\0'], 4).map(start => `${start}123456789`),
   textOf(['a', 'á', 'š'], 3),
   fc.constantFrom(
     Number.NaN,
@@ -54,6 +55,14 @@ describe('the index of keys', () => {
       expect(table.keyHashes().join()).toBe(table.keys.map(hashKey).join())
     })
     fc.assert(property, seeded(10))
+  })
+
+  test('can tell the first three units of a text by its hash', () => {
+    const hashes = [EMPTY_HASH]
+    for (let shorter = 0; shorter < 1 + 128 + 128 ** 2; shorter++)
+      for (let unit = 0; unit < 128; unit++) hashes.push(hashUnit(hashes[shorter], unit))
+    const sorted = Int32Array.from(hashes).sort()
+    expect(sorted.findIndex((hash, i) => hash === sorted[i + 1])).toBe(-1)
   })
 
   test('keeps texts apart whose hashes are equal', async () => {
@@ -150,6 +159,28 @@ describe('joins', () => {
       await fc.assert(property, { ...seeded(2), unbiased: true, endOnFailure: true })
     },
   )
+
+  test.each([1, 32, 50, 200])('pair each with each where a key has %i rows on both sides', async count => {
+    const numbers = Array.from({ length: count }, (_, i) => i)
+    const mesh = createLocal()
+    const heavy = mesh.parallelize(
+      numbers.map(i => ['heavy', i]),
+      1,
+    )
+    const rows = await heavy
+      .union(mesh.parallelize([['alone', 0]]))
+      .join(heavy, 1)
+      .collect()
+    expect(rows.join(';')).toBe(numbers.flatMap(i => numbers.map(j => `heavy,${i},${j}`)).join(';'))
+  })
+
+  test('name the joined row over which a function fails', async () => {
+    const mesh = createLocal()
+    const joined = mesh.parallelize([['a', 1]]).leftOuterJoin(mesh.parallelize([['b', 'x']]))
+    await expect(joined.map(([, [, text]]) => text.length).sum()).rejects.toThrow(
+      "element [ 'a', [ 1, null ] ]",
+    )
+  })
 
   test('lose no partner when the left side fits, and the right one then sends the table to disk', async () => {
     const mesh = createLocal({ memoryLimitBytes: 200_000 })
@@ -265,5 +296,32 @@ describe('the stages of a loop', () => {
     for (let i = 0; i < 4; i++)
       pairs = pairs.map(([key]) => [key, seen.push(key)] as const).reduceByKey(a => a)
     expect(await pairs.collect()).toEqual([[0, 1]])
+  })
+})
+
+describe('a job that is run again', () => {
+  test('runs in the loop that was compiled for the first one, unless it has captured other values', async () => {
+    const mesh = createLocal()
+    const loopOf = (name: string) =>
+      mesh
+        .range(0, 1, 1, 1)
+        .map(() => new Error(name).stack.match(/shoal-generated:.*/)[0])
+        .reduce(first => first)
+    const first = await loopOf('a')
+    expect(await loopOf('a')).toBe(first)
+    expect(await loopOf('b')).not.toBe(first)
+  })
+
+  test('finds nothing that its functions have kept on themselves', async () => {
+    const mesh = createLocal()
+    const holder = () => {}
+    const counters = [
+      () => (holder.calls = (holder.calls ?? 0) + 1),
+      function count() {
+        return (count.calls = (count.calls ?? 0) + 1)
+      },
+    ]
+    for (const counter of [...counters, ...counters])
+      expect(await mesh.range(0, 3, 1, 1).map(counter).sum()).toBe(6)
   })
 })

@@ -1,0 +1,118 @@
+import { pairsBlock, type Block } from '../block.ts'
+import { ENGINE } from '../config.ts'
+import type { ValueList } from './folding.ts'
+import type { SortedValues } from './loose-values.ts'
+
+/**
+ * The rows of a join as positions in three columns: keys, left values, right values. The loop makes `[key, [left, right]]` of them, and V8 leaves
+ * even that out where the next function only takes it apart. Both ways here give the same rows in the same blocks, so a task's
+ * output does not depend on the memory that it had.
+ */
+
+/** Whether the rows of a side stay that have no partner. They get null for it. */
+export interface JoinKind {
+  keepsLeft: boolean
+  keepsRight: boolean
+}
+
+const ROWS = ENGINE.sliceElements
+/** Stands in place of a position where an outer join has no partner. */
+const NO_ROW = -1
+/** The positions for columns that have the rows in order. */
+const IN_ORDER = Int32Array.from({ length: 3 * ROWS }, (_, i) => i / 3)
+
+type Column = readonly unknown[]
+
+/** Joins by row numbers, without making a list for any key. A block is valid until the next one is asked for. */
+export function* joinLoose(
+  keys: readonly unknown[],
+  left: SortedValues,
+  right: SortedValues,
+  kind: JoinKind,
+): Generator<Block, void, undefined> {
+  const matches = new Matches(left, right, kind)
+  for (let count: number = ROWS; count === ROWS;) {
+    count = matches.next()
+    yield joinedBlock([keys, left.values, right.values], matches.positions, count)
+  }
+}
+
+/** Joins the groups of a table. Their lists may be on disk. */
+export function* joinListed(
+  blocks: Iterable<Block>,
+  listsOf: (group: unknown) => readonly ValueList[],
+  { keepsLeft, keepsRight }: JoinKind,
+): Generator<Block, void, undefined> {
+  let columns: [unknown[], unknown[], unknown[]] = [[], [], []]
+  for (const { a: keys, b: groups, start, end } of blocks) {
+    for (let place = start; place < end; place++) {
+      const lists = listsOf(groups[place])
+      const lefts = keepsRight && lists[0]!.length === 0 ? [null] : lists[0]!
+      const rights = keepsLeft && lists[1]!.length === 0 ? [null] : lists[1]!
+      for (let i = 0; rights.length > 0 && i < lefts.length; i++) {
+        const left = lefts.at(i)
+        for (let j = 0; j < rights.length; j++) {
+          columns[0].push(keys[place])
+          columns[1].push(left)
+          if (columns[2].push(rights.at(j)) < ROWS) continue
+          yield joinedBlock(columns, IN_ORDER, ROWS)
+          columns = [[], [], []]
+        }
+      }
+    }
+  }
+  yield joinedBlock(columns, IN_ORDER, columns[0].length)
+}
+
+/** Only the last block is not full. */
+function joinedBlock(
+  [keys, lefts, rights]: [Column, Column, Column],
+  positions: Int32Array,
+  count: number,
+): Block {
+  return { ...pairsBlock(keys, lefts, count), joined: { rights, positions }, isPart: count === ROWS }
+}
+
+/** Finds the rows that belong together: key by key, each left one with each right one. */
+class Matches {
+  readonly positions = new Int32Array(3 * ROWS)
+  readonly #left: SortedValues
+  readonly #right: SortedValues
+  readonly #kind: JoinKind
+  /** Where to go on: a key, and one of its values on each side. */
+  #from = { place: 0, i: 0, j: 0 }
+
+  constructor(left: SortedValues, right: SortedValues, kind: JoinKind) {
+    this.#left = left
+    this.#right = right
+    this.#kind = kind
+  }
+
+  /** Fills `positions` with the next matches, and gives their number. */
+  next(): number {
+    const { positions } = this
+    const { bounds: leftBounds, order: leftOrder } = this.#left
+    const { bounds: rightBounds, order: rightOrder } = this.#right
+    const leftsMin = Number(this.#kind.keepsRight)
+    const rightsMin = Number(this.#kind.keepsLeft)
+    let { place, i, j } = this.#from
+    let count = 0
+    while (count < ROWS && place < leftBounds.length - 1) {
+      const lefts = leftBounds[place + 1]! - leftBounds[place]!
+      const rights = rightBounds[place + 1]! - rightBounds[place]!
+      if (lefts + leftsMin > 0 && rights + rightsMin > 0) {
+        positions[3 * count] = place
+        positions[3 * count + 1] = lefts === 0 ? NO_ROW : leftOrder[leftBounds[place]! + i]!
+        positions[3 * count + 2] = rights === 0 ? NO_ROW : rightOrder[rightBounds[place]! + j]!
+        count++
+        if (++j < rights) continue
+        j = 0
+        if (++i < lefts) continue
+        i = 0
+      }
+      place++
+    }
+    this.#from = { place, i, j }
+    return count
+  }
+}
