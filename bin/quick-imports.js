@@ -1,6 +1,7 @@
 /**
  * Halves the time that the program takes to load. A peer has over 3,000 imports, and Node searches folders and reads manifests
- * for each of them. Here a relative path is taken as it is written, and a package is looked for once by each that uses it.
+ * for each of them. Here a relative path is taken as it is written, without following links, and each package looks for a
+ * dependency only once.
  *
  * This holds for Shoal's modules and for what they import; the modules of users are left to Node. Only Shoal's own processes load
  * this file: a library must not put hooks into somebody else's program.

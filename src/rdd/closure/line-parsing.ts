@@ -6,7 +6,7 @@
 const MINUS = 0x2d
 const POINT = 0x2e
 const ZERO = 0x30
-/** So many digits are an exact integer, and so is each of these powers. Their quotient is rounded once, as `Number` rounds. */
+/** Up to so many digits (a point counts as one) are an exact integer, and so is each of these powers. Their quotient is rounded once, as `Number` rounds. */
 const DIGITS_MAX = 15
 const POWERS = Float64Array.from({ length: DIGITS_MAX + 1 }, (_, exponent) => Number(`1e${exponent}`))
 
@@ -20,7 +20,7 @@ export function sliceNumber(text: string, start: number, end = text.length): num
   return isInside && readPlain(text, start, end) === end ? read[0]! : Number(text.slice(start, end))
 }
 
-/** `text.split(gap).map(Number)` @param gap One unit that no number has. */
+/** `text.split(gap).map(Number)` @param gap One character that is not a digit, `-` or `.`. */
 export function splitNumbers(text: string, gap: string): number[] {
   const unit = gap.charCodeAt(0)
   const numbers: number[] = []

@@ -17,8 +17,9 @@ const HELPERS_MAX = 100
 
 /** A call and what takes its place. */
 interface Replacement {
-  /** Follows the helper's name, and stands in place of so many characters. */
+  /** Follows the helper's name. */
   head: string
+  /** Name and head replace so many characters of the call. */
   length: number
   /** The text of the helper, which knows `quick` as `$`. For what is no string it does what the user wrote. */
   helper: string
@@ -48,7 +49,7 @@ export function withQuickParsing(
     if (found === undefined) return childrenOf(node).forEach(visit)
     const name = `split$${helpers.size}`
     put(node.start, `${name}${found.head}`.padEnd(found.length))
-    // Of two closing brackets one is left.
+    // `Number(line.slice(…))` ends with two brackets, and its replacement with one.
     put(node.end - 2, ' ')
     const make = compile(found.helper, unique => generateFunction(['$'], `return ${found.helper}`, unique))
     helpers.set(name, Reflect.apply(make, undefined, [found.quick]))

@@ -32,8 +32,7 @@ export function onlyCallsFunctions(closure: Uint8Array): boolean {
     const isCalled = (name: string): boolean =>
       source
         .split(name)
-        .slice(1)
-        .every(rest => /^[\w(]/.test(rest))
+        .every((part, i, parts) => i === 0 || (/^[\w(]/.test(part) && !/\bnew\s+$/.test(parts[i - 1]!)))
     return names.every(isCalled) && (own === undefined || isCalled(own)) && !/\bthis\b/.test(source)
   })
 }

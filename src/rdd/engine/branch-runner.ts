@@ -61,7 +61,7 @@ export interface Destination<State> {
   name: string
   /** Makes the code of the sink when the pipeline is compiled. */
   sink: () => SinkCode
-  /** All that the code of the sink depends on, as plain data. Stages with equal steps and recipes share a pipeline. */
+  /** All that the code of the sink depends on, as plain data. Stages and jobs with equal steps and recipes share a pipeline. */
   recipe?: unknown
   state: State
   hooks?: SinkHooks
@@ -84,7 +84,7 @@ export class BranchRunner {
     this.#task = task
   }
 
-  /** Runs a branch into its destination. The pipeline is compiled once per (job, stage, branch). */
+  /** Runs a branch into its destination. The pipeline is compiled at most once per (job, stage, branch). */
   async drive<State>(branch: Branch, destination: Destination<State>): Promise<void> {
     if (sortsPairs(branch) && (await this.#driveSorted(branch, destination))) return
     await this.#driveFrom(

@@ -16,7 +16,8 @@ import { STREAM_BUILTINS } from './builtins/stream-builtins.ts'
  *
  * A maker gets the functions the builtin is built around, then its plain arguments, and returns the function to run.
  * Makers in this file name nothing but their parameters and standard globals: each is rebuilt from its own text for
- * every stage, because a shared function carries the type feedback of all earlier jobs and runs up to three times slower.
+ * each pipeline, because a shared function carries the type feedback of all earlier jobs and runs up to three times slower.
+ * A function may serve later jobs (recipe.ts), so it keeps nothing from one partition to the next.
  */
 
 type Fn = ReturnType<BuiltinMaker>
@@ -82,6 +83,21 @@ const RECORD_BUILTINS: Record<string, BuiltinMaker> = {
     if (row[1][1]!.length > 0 === isPresent) for (const value of row[1][0]!) out.push([row[0], value])
     return out
   },
+  /** Joins the groups of a cached cogroup. All other joins are made by their table (tables/joined-rows.ts). */
+  joinGrouped: (keepLeft: boolean, keepRight: boolean) => (row: Grouped) => {
+    const lefts = row[1][0]!.length === 0 && keepRight ? [null] : row[1][0]!
+    const rights = row[1][1]!.length === 0 && keepLeft ? [null] : row[1][1]!
+    // Of a key with very many values on both sides the pairs are made as they are asked for.
+    if (lefts.length * rights.length > 10_000) {
+      return (function* () {
+        for (const left of lefts) for (const right of rights) yield [row[0], [left, right]]
+      })()
+    }
+    const out = new Array<unknown>(lefts.length * rights.length)
+    let next = 0
+    for (const left of lefts) for (const right of rights) out[next++] = [row[0], [left, right]]
+    return out
+  },
 }
 
 const SHARED: Record<string, BuiltinMaker> = {
@@ -100,7 +116,9 @@ const SHARED: Record<string, BuiltinMaker> = {
  */
 export function resolveFunction(ref: FunctionRef, revive: (closure: number) => Fn, compile: Compile): Fn {
   if (ref.kind === 'closure') return revive(ref.id)
-  const parts = [...(ref.fns ?? []).map(part => resolveFunction(part, revive, compile)), ...(ref.args ?? [])]
+  // A view would keep the whole encoded plan in memory as long as the function lives.
+  const args = (ref.args ?? []).map(arg => (arg instanceof Uint8Array ? new Uint8Array(arg) : arg))
+  const parts = [...(ref.fns ?? []).map(part => resolveFunction(part, revive, compile)), ...args]
   const record = Object.hasOwn(RECORD_BUILTINS, ref.name) ? RECORD_BUILTINS[ref.name] : undefined
   if (record !== undefined) return call(rebuilt(record, compile), parts)
   const shared = Object.hasOwn(SHARED, ref.name) ? SHARED[ref.name] : undefined

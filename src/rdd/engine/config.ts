@@ -24,7 +24,7 @@ export const ENGINE = {
   saveChunkChars: 64 * 1024,
   /** Compiled pipelines kept per job; at the bound all of the job are forgotten and compiled again when needed. */
   pipelinesMax: 1024,
-  /** The same for pipelines without state, which stay from job to job. */
+  /** Pipelines without state that a worker keeps from job to job; at the bound it forgets all. */
   lastingPipelinesMax: 64,
   /** Ways through cached partitions whose compiled code a thread keeps between jobs, the latest used ones… */
   keptCodesMax: 64,

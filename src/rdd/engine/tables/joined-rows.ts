@@ -5,8 +5,8 @@ import type { SortedValues } from './loose-values.ts'
 
 /**
  * The rows of a join as positions in three columns: keys, left values, right values. The loop makes `[key, [left, right]]` of them, and V8 leaves
- * even that out where the next function only takes it apart. Both ways here give the same rows in the same blocks, so a task's
- * output does not depend on the memory that it had.
+ * even that out where the next function only takes it apart. `joinLoose` and `joinListed` give the same rows in the same blocks,
+ * so a task's output does not depend on the memory that it had.
  */
 
 /** Whether the rows of a side stay that have no partner. They get null for it. */

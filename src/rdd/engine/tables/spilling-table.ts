@@ -119,7 +119,7 @@ export class SpillingTable {
       : inParts(blocks, ENGINE.sliceElements)
   }
 
-  /** Does the same for a join: gives its rows. */
+  /** Gives the rows of the join of two sides. The table cannot be used afterwards. */
   join(kind: JoinKind, onGroup: OnGroup): Iterable<Block> {
     if (this.loose !== null && this.#waiting === undefined) return this.loose.joined(kind, onGroup)
     this.#settle()

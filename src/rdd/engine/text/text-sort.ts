@@ -66,8 +66,8 @@ export class TextSort {
   }
 
   /**
-   * Gives all rows in order, in slices of 1024, or of about 1 MiB of lines. A slice is valid until the next one is asked for. The sort cannot be
-   * used afterwards.
+   * Gives all rows in order, in slices of 1024; slices of lines in memory are joined until they have 1 MiB. A slice is valid until
+   * the next one is asked for. The sort cannot be used afterwards.
    * @param options.newline Each value ends with a newline, and keys are left out.
    * @param check Throws when the attempt should stop.
    */

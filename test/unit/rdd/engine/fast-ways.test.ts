@@ -8,6 +8,7 @@ import { AggregationTable } from '../../../../src/rdd/engine/tables/aggregation-
 import { createLocal } from '../../../../src/rdd/local/local-runner.ts'
 import { EMPTY_HASH, hashKey, hashUnit } from '../../../../src/rdd/values/hashing.ts'
 import { KeyedMap } from '../../../../src/rdd/values/keyed-map.ts'
+import { collectGarbage } from '../../../support/garbage.ts'
 import { runs } from '../../../support/thorough.ts'
 
 /** Each fast way of the engine against a plain one, order included. */
@@ -174,6 +175,13 @@ describe('joins', () => {
     expect(rows.join(';')).toBe(numbers.flatMap(i => numbers.map(j => `heavy,${i},${j}`)).join(';'))
   })
 
+  test('use the groups of a cached cogroup of the same datasets', async () => {
+    const mesh = createLocal()
+    const [left, right] = [mesh.parallelize([['a', 1]]), mesh.parallelize([['a', 2]])]
+    const both = left.cogroup(right).cache().union(left.join(right))
+    expect(JSON.stringify(await both.collect())).toBe('[["a",[[1],[2]]],["a",[1,2]]]')
+  })
+
   test('name the joined row over which a function fails', async () => {
     const mesh = createLocal()
     const joined = mesh.parallelize([['a', 1]]).leftOuterJoin(mesh.parallelize([['b', 'x']]))
@@ -312,10 +320,30 @@ describe('a job that is run again', () => {
     expect(await loopOf('b')).not.toBe(first)
   })
 
+  test('leaves none of its data behind', async () => {
+    const mesh = createLocal()
+    const bytes = new Uint8Array(8 << 20)
+    const heldAfter = async (zeros: number[]) => {
+      for (const zero of zeros)
+        await mesh
+          .parallelize([[1, bytes]], 1)
+          .foldByKey(zero, sum => sum)
+          .count()
+      // The second collection waits until the buffers of the first are freed.
+      await collectGarbage()
+      await collectGarbage()
+      return process.memoryUsage().arrayBuffers
+    }
+    const before = await heldAfter([0, 1])
+    expect((await heldAfter([2, 3, 4, 5, 6, 7])) - before).toBeLessThan(4 * bytes.length)
+  })
+
   test('finds nothing that its functions have kept on themselves', async () => {
     const mesh = createLocal()
     const holder = () => {}
+    function Box() {}
     const counters = [
+      () => (new Box().constructor.calls = (new Box().constructor.calls ?? 0) + 1),
       () => (holder.calls = (holder.calls ?? 0) + 1),
       function count() {
         return (count.calls = (count.calls ?? 0) + 1)
