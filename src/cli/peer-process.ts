@@ -3,7 +3,7 @@ import { mkdir } from 'node:fs/promises'
 import { flushCompileCache } from 'node:module'
 import { basename, dirname, join, resolve } from 'node:path'
 import { ShoalError } from '../base/errors.ts'
-import { tuneForStreams } from '../node/garbage-collection.ts'
+import { shrinkYoungHeap, tuneForStreams } from '../node/garbage-collection.ts'
 import {
   createPeer,
   loadPeer,
@@ -82,6 +82,7 @@ export async function runPeer(options: PeerProcessOptions, settings: Settings): 
   const { cacheMemory, cacheDisk } = options
   await loadPeer()
   tuneForStreams(memory)
+  shrinkYoungHeap()
   const peer = await createPeer({
     dataDirectory: home.data,
     join,
