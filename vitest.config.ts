@@ -35,6 +35,7 @@ function project({ name, testTimeout, maxWorkers = FILES_AT_ONCE, ...options }: 
       name,
       testTimeout,
       hookTimeout: testTimeout,
+      expect: { poll: { timeout: UNIT_TEST_MS / 2 } },
       pool: 'forks' as const,
       // Files share processes, so what they load is loaded once.
       isolate: false,

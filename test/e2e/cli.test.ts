@@ -393,7 +393,10 @@ test.runIf(isFull)(
   'what Node compiled of the program is on disk while a peer runs, not only when it ends',
   async () => {
     await using place = await tempFolder('cli-cache')
-    const at = { cwd: place.path, env: { XDG_CACHE_HOME: join(place.path, 'cache') } }
+    const at = {
+      cwd: place.path,
+      env: { XDG_CACHE_HOME: join(place.path, 'cache'), NODE_COMPILE_CACHE: undefined },
+    }
     const compiled = (): number =>
       readdirSync(at.env.XDG_CACHE_HOME, { recursive: true, withFileTypes: true }).filter(entry =>
         entry.isFile(),

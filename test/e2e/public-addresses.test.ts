@@ -56,7 +56,8 @@ test('peers on public addresses tell each other where they are, and go on withou
   await first!.start()
   await Promise.all(others.map(peer => peer.start()))
   expect(first!.addresses).toEqual([`/ip4/5.5.5.1/tcp/4001/p2p/${first!.id}`])
-  await waitFor('three voters', async () => (await first!.status()).voters.length === 3)
+  for (const peer of peers)
+    await waitFor(`${peer.name} to know three voters`, async () => (await peer.status()).voters.length === 3)
   await first!.kill()
   await waitFor('the others to agree on a leader among them', async () => {
     const leaders = await Promise.all(others.map(async peer => (await peer.status()).leader))

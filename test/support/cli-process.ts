@@ -18,7 +18,7 @@ export interface Ran {
 
 export interface CommandOptions {
   cwd: string
-  env?: Record<string, string>
+  env?: Record<string, string | undefined>
   input?: string | Uint8Array
   /** The command of another build. @default that of this checkout */
   program?: string

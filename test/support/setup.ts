@@ -1,4 +1,9 @@
+import * as fc from 'fast-check'
 import { expect } from 'vitest'
+import { isFull } from './thorough.ts'
+
+// A contributor's run plays the same cases each time. The full one looks for new ones, and prints the seed of a failure.
+if (!isFull) fc.configureGlobal({ seed: 1 })
 
 // vitest compares bytes one by one, and lists a key for each. It still does so for those that differ, to show how.
 expect.addEqualityTesters([

@@ -50,14 +50,14 @@ class Model {
   }
 
   /** True when no quota above refuses what would be. */
-  fits(next: Tree): boolean {
+  fits(next: Tree, nextTrash = this.trash): boolean {
     for (const [path, { names, bytes }] of this.quotas) {
       const [now, then] = [this.at(path), this.at(path, next)]
       const trashed = path === '/' ? this.trashNames() : 0
       if (names !== undefined && then.size > now.size && then.size + trashed > names) return false
-      const held = path === '/' ? this.trashBytes() : 0
-      if (bytes !== undefined && this.bytes(then) > this.bytes(now) && this.bytes(then) + held > bytes)
-        return false
+      const bytesNow = this.bytes(now) + (path === '/' ? this.trashBytes() : 0)
+      const bytesThen = this.bytes(then) + (path === '/' ? this.trashBytes(nextTrash) : 0)
+      if (bytes !== undefined && bytesThen > bytesNow && bytesThen > bytes) return false
     }
     return true
   }
@@ -68,8 +68,8 @@ class Model {
     return 1 + this.trash.reduce((sum, { path, tree }) => sum + path.split('/').length - 1 + tree.size, 0)
   }
 
-  trashBytes(): number {
-    return this.trash.reduce((sum, { tree }) => sum + this.bytes(tree), 0)
+  trashBytes(trash = this.trash): number {
+    return trash.reduce((sum, { tree }) => sum + this.bytes(tree), 0)
   }
 
   put(path: string, file: ModelFile, overwrite: boolean): boolean {
@@ -324,7 +324,12 @@ class Run {
         const { path: at, replication } = operation
         const next = copyOf(model.tree)
         for (const [each, node] of next) if (below(each, at) && node !== 'dir') node.replication = replication
-        const may = model.tree.has(at) && model.fits(next)
+        // The trash is a directory below the root.
+        const trash = structuredClone(model.trash)
+        for (const { tree } of at === '/' ? trash : [])
+          for (const node of tree.values()) if (node !== 'dir') node.replication = replication
+        const may = model.tree.has(at) && model.fits(next, trash)
+        if (may) model.trash = trash
         expect(this.apply({ type: 'set-replication', path: at, replication, recursive: true })).toBe(may)
         if (may) model.tree = next
         break

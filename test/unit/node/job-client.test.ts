@@ -129,12 +129,14 @@ test('what a deposed leader says of a job after the next one took it is not beli
 })
 
 test('a job under way keeps the process alive, though its only connection be lost; an ended one does not', async () => {
-  const intervals = vi.spyOn(globalThis, 'setInterval')
+  const intervals = vi.fn(setInterval)
+  // A spy would be restored once more when the file ends, and leave the fake timer to the next file.
+  vi.stubGlobal('setInterval', intervals)
   const mesh = new FakeMesh()
   const { client, first } = started(mesh)
   await submitted(mesh)
   const timer = intervals.mock.results.at(-1)!.value as NodeJS.Timeout
-  intervals.mockRestore()
+  vi.unstubAllGlobals()
   expect(timer.hasRef()).toBe(true)
   await client.close()
   await expect(first).rejects.toMatchObject({ code: 'JOB_CANCELLED' })

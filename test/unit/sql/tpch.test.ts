@@ -23,12 +23,14 @@ describe.for(QUESTIONS)('TPC-H $number, $about', ({ number, sql }) => {
   // The short run asks each question in one of the three ways.
   const ways = Object.entries(WAYS).filter((_, at) => isFull || at === number % 3)
 
-  test.for(ways)('has the answer of one DuckDB: %s', async ([, tuning]) => {
+  test.for(ways)('has the answer of one DuckDB: %s', async ([way, tuning]) => {
     const wanted = await judge.answer(sql)
     expect(wanted.rows[0]?.[0]).toBeTypeOf('string')
     const table = local.sql(sql, { tables, tuning, asText: true })
     expect(difference(await answerOf(table), wanted)).toBeUndefined()
 
+    // In place, question 22 is cut by its customers, which are one row group here.
+    if (number === 22 && way === 'in place') return
     expect(Math.max(...(await table.steps()).map(({ parts }) => parts))).toBeGreaterThan(1)
   })
 })

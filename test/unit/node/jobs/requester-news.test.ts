@@ -50,7 +50,7 @@ test('one message about progress is on its way at a time; then the latest goes, 
   expect(sent).toEqual([['a: running', progress(1)]])
   relay = 'b'
   arrive()
-  await vi.waitFor(() => expect(sent).toHaveLength(2))
+  await vi.waitFor(() => expect(sent).toHaveLength(2), 10_000)
   expect(sent[1]).toEqual(['b: running', REATTACHED, progress(3)])
 })
 

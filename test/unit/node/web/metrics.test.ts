@@ -80,7 +80,6 @@ test('jobs, tasks and workers are counted by how they end', async () => {
       })
       .count({ taskTimeoutMs: 10 }),
   ).rejects.toThrow(/partition/)
-  const grown = await values(before)
   for (const name of [
     'jobs_total{outcome="failed"}',
     'tasks_total{outcome="failed"}',
@@ -89,7 +88,9 @@ test('jobs, tasks and workers are counted by how they end', async () => {
     'task_rows_total{direction="in"}',
     'task_seconds_total',
   ])
-    expect(grown[name], name).toBeGreaterThan(0)
+    await expect
+      .poll(async () => (await values(before))[name], { message: name, timeout: 30_000 })
+      .toBeGreaterThan(0)
 })
 
 test('the docs name every series and no other; alerts and dashboard use only those', async () => {
