@@ -53,9 +53,20 @@ const UNIT = 'test/unit/**/*.test.ts'
 const NODE = 'test/unit/node/**/*.test.ts'
 
 /** Each of these starts many peers, or installs the package, for a few tests, so only `npm run test:full` runs them. */
-const LONG = ['chaos', 'operator', 'package', 'promises', 'public-addresses', 'service', 'upgrade'].map(
-  name => `test/e2e/${name}.test.ts`,
-)
+const LONG = [
+  'chaos',
+  'file-formats',
+  'files',
+  'habits',
+  'key-rotation',
+  'operator',
+  'package',
+  'promises',
+  'public-addresses',
+  'service',
+  'sources',
+  'upgrade',
+].map(name => `test/e2e/${name}.test.ts`)
 
 export default defineConfig({
   test: {

@@ -80,7 +80,7 @@ describe.each(isFull ? [1, 4] : [2])('on peers with %i workers that are processe
       await others
     }
     for (const peer of cluster().running()) await peer.status()
-    expect(cluster().running()).toHaveLength(3)
+    expect(cluster().running()).toEqual(cluster().peers)
   })
 
   test.each(isFull ? LOOPS : LOOPS.slice(0, 1))('an endless loop %s ends with its job', async (_, deed) => {

@@ -8,6 +8,7 @@ import { CliMesh } from '../support/cli-mesh.ts'
 import { startShoal, type Ran } from '../support/cli-process.ts'
 import { ownPath } from '../support/own-path.ts'
 import { waitFor } from '../support/wait-for.ts'
+import { isFull } from '../support/thorough.ts'
 
 /**
  * The file commands on one local mesh of three peers. Those that read, wait for signals or are killed are processes of their
@@ -293,7 +294,7 @@ describe('uploads that are interrupted', () => {
     await ok('rm', '--skip-trash', path)
   })
 
-  test.each(['--resume', '--quiet'])(
+  test.runIf(isFull).each(['--resume', '--quiet'])(
     'by the death of the peer that takes them go on at another one (%s)',
     async flag => {
       await mesh.up('--peers', '3', '--workers', '1')

@@ -149,27 +149,30 @@ test.runIf(isFull)('the leader killed while results are large: every sealed byte
   expect([...lengths.values()].every(length => length === 10_000)).toBe(true)
 })
 
-test('saveAsTextFile while a peer is killed: the directory appears once, whole, each line in it once', async () => {
-  const { mesh, victim } = await attachedAndVictim()
-  const record = recordFile()
-  const path = ownPath('saved-under-fire')
-  const saving = mesh
-    .range(0, PARTITIONS * 10, 1, PARTITIONS)
-    .mapPartitionsWithIndex((partition, numbers) => {
-      noteAttempt(record, 'save', partition)
-      doze(150)
-      return [...numbers].map(number => `n${number}`)
-    })
-    .saveAsTextFile(path)
-  await waitFor('some parts to be written', () => readAttempts(record).length >= 8)
-  await victim.kill()
-  await saving
-  const parts = await mesh.fs.ls(path)
-  expect(parts.filter(entry => entry.name.startsWith('part-'))).toHaveLength(PARTITIONS)
-  expect(await mesh.textFile(path).collect()).toEqual(
-    Array.from({ length: PARTITIONS * 10 }, (_, number) => `n${number}`),
-  )
-})
+test.runIf(isFull)(
+  'saveAsTextFile while a peer is killed: the directory appears once, whole, each line in it once',
+  async () => {
+    const { mesh, victim } = await attachedAndVictim()
+    const record = recordFile()
+    const path = ownPath('saved-under-fire')
+    const saving = mesh
+      .range(0, PARTITIONS * 10, 1, PARTITIONS)
+      .mapPartitionsWithIndex((partition, numbers) => {
+        noteAttempt(record, 'save', partition)
+        doze(150)
+        return [...numbers].map(number => `n${number}`)
+      })
+      .saveAsTextFile(path)
+    await waitFor('some parts to be written', () => readAttempts(record).length >= 8)
+    await victim.kill()
+    await saving
+    const parts = await mesh.fs.ls(path)
+    expect(parts.filter(entry => entry.name.startsWith('part-'))).toHaveLength(PARTITIONS)
+    expect(await mesh.textFile(path).collect()).toEqual(
+      Array.from({ length: PARTITIONS * 10 }, (_, number) => `n${number}`),
+    )
+  },
+)
 
 test.runIf(isFull)('a peer without room on its disk refuses copies and the others take them', async () => {
   const { mesh } = await attachedAndVictim()

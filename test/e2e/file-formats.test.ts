@@ -3,10 +3,9 @@ import { expect, test } from 'vitest'
 import { bytesOf, textOf } from '../support/file-bytes.ts'
 import { useCluster } from '../support/use-cluster.ts'
 import { useOwnPaths } from '../support/own-path.ts'
-import { runs } from '../support/thorough.ts'
 
 const own = useOwnPaths()
-const cluster = useCluster(runs(2, 3))
+const cluster = useCluster(3)
 const KIB = 1024
 
 test('a compressed file of several blocks is one partition beside the splits of plain ones, by pattern', async () => {

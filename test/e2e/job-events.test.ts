@@ -6,8 +6,9 @@ import { shoal } from '../support/cli-process.ts'
 import { useCluster } from '../support/use-cluster.ts'
 import { ownPath } from '../support/own-path.ts'
 import { waitFor } from '../support/wait-for.ts'
+import { isFull } from '../support/thorough.ts'
 
-const cluster = useCluster(4)
+const cluster = useCluster(isFull ? 4 : 3)
 
 async function idOf(mesh: Mesh, name: string): Promise<string> {
   return await waitFor(`the job ${name} to be listed`, async () => {
@@ -125,85 +126,88 @@ test('events say which file a stage reads, where and when a task ran, and at whi
   })
 })
 
-test('an executor and the leader are killed: whoever follows sees all of it, and what the dead leader kept is there again with it', async () => {
-  const leader = await cluster().leader()
-  const { members } = await leader.status()
-  const isVoter = (id: string): boolean =>
-    members.some(({ peerId, role }) => peerId === id && role === 'voter')
-  // Of four peers three vote: the fourth may go besides the leader.
-  const victim = cluster()
-    .running()
-    .find(({ id }) => id !== leader.id && !isVoter(id))!
-  const mesh = await cluster().connect(
-    cluster()
+test.runIf(isFull)(
+  'an executor and the leader are killed: whoever follows sees all of it, and what the dead leader kept is there again with it',
+  async () => {
+    const leader = await cluster().leader()
+    const { members } = await leader.status()
+    const isVoter = (id: string): boolean =>
+      members.some(({ peerId, role }) => peerId === id && role === 'voter')
+    // Of four peers three vote: the fourth may go besides the leader.
+    const victim = cluster()
       .running()
-      .find(({ id }) => isVoter(id)),
-  )
-  const busy = mesh
-    .range(0, 48, 1, 48)
-    .map(n => {
-      const untilMs = Date.now() + 150
-      while (Date.now() < untilMs);
-      return n
+      .find(({ id }) => id !== leader.id && !isVoter(id))!
+    const mesh = await cluster().connect(
+      cluster()
+        .running()
+        .find(({ id }) => isVoter(id)),
+    )
+    const busy = mesh
+      .range(0, 48, 1, 48)
+      .map(n => {
+        const untilMs = Date.now() + 150
+        while (Date.now() < untilMs);
+        return n
+      })
+      .map(n => [n % 4, n] as const)
+      .reduceByKey((a, b) => a + b, 4)
+      .values()
+      .sum({ name: 'hurt' })
+    const jobId = await idOf(mesh, 'hurt')
+    const followed: JobEvent[] = []
+    let done = 0
+    let isVictimKilled = false
+    let isLeaderKilled = false
+    for await (const event of mesh.jobEvents(jobId, { follow: true })) {
+      followed.push(event)
+      if (event.type === 'task-ended' && event.outcome === 'done') done += 1
+      if (done >= 6 && !isVictimKilled) {
+        isVictimKilled = true
+        await victim.kill()
+      }
+      if (done >= 12 && !isLeaderKilled && followed.some(({ type }) => type === 'executor-lost')) {
+        isLeaderKilled = true
+        await leader.kill()
+      }
+    }
+    expect(await busy).toBe((48 * 47) / 2)
+    expect(isLeaderKilled).toBe(true)
+    expect(followed.at(-1)).toMatchObject({ type: 'job-ended', status: 'done' })
+    const terms = [...new Set(followed.map(({ term }) => term))]
+    expect(terms.length).toBeGreaterThanOrEqual(2)
+    expect(terms).toEqual(terms.toSorted((a, b) => a - b))
+    const keys = followed.map(({ term, seq }) => `${term} ${seq}`)
+    expect(new Set(keys).size).toBe(keys.length)
+    const view = viewJob(jobId, followed)
+    expect(view.leaders[0]!.peer).toBe(leader.id)
+    expect(view.stages.map(({ state }) => state)).toEqual(['done', 'done'])
+    expect(view.peers.find(({ peer }) => peer === victim.id)).toMatchObject({ isGone: true })
+    expect(followed.filter(event => event.type === 'job-started').at(-1)).toMatchObject({ resumed: true })
+    expect(followed.find(event => event.former?.isDead && event.former.peer === leader.id)).toBeDefined()
+    expect(view).toMatchObject({
+      running: [],
+      stages: [
+        { done: 48, running: 0 },
+        { done: 4, running: 0 },
+      ],
     })
-    .map(n => [n % 4, n] as const)
-    .reduceByKey((a, b) => a + b, 4)
-    .values()
-    .sum({ name: 'hurt' })
-  const jobId = await idOf(mesh, 'hurt')
-  const followed: JobEvent[] = []
-  let done = 0
-  let isVictimKilled = false
-  let isLeaderKilled = false
-  for await (const event of mesh.jobEvents(jobId, { follow: true })) {
-    followed.push(event)
-    if (event.type === 'task-ended' && event.outcome === 'done') done += 1
-    if (done >= 6 && !isVictimKilled) {
-      isVictimKilled = true
-      await victim.kill()
-    }
-    if (done >= 12 && !isLeaderKilled && followed.some(({ type }) => type === 'executor-lost')) {
-      isLeaderKilled = true
-      await leader.kill()
-    }
-  }
-  expect(await busy).toBe((48 * 47) / 2)
-  expect(isLeaderKilled).toBe(true)
-  expect(followed.at(-1)).toMatchObject({ type: 'job-ended', status: 'done' })
-  const terms = [...new Set(followed.map(({ term }) => term))]
-  expect(terms.length).toBeGreaterThanOrEqual(2)
-  expect(terms).toEqual(terms.toSorted((a, b) => a - b))
-  const keys = followed.map(({ term, seq }) => `${term} ${seq}`)
-  expect(new Set(keys).size).toBe(keys.length)
-  const view = viewJob(jobId, followed)
-  expect(view.leaders[0]!.peer).toBe(leader.id)
-  expect(view.stages.map(({ state }) => state)).toEqual(['done', 'done'])
-  expect(view.peers.find(({ peer }) => peer === victim.id)).toMatchObject({ isGone: true })
-  expect(followed.filter(event => event.type === 'job-started').at(-1)).toMatchObject({ resumed: true })
-  expect(followed.find(event => event.former?.isDead && event.former.peer === leader.id)).toBeDefined()
-  expect(view).toMatchObject({
-    running: [],
-    stages: [
-      { done: 48, running: 0 },
-      { done: 4, running: 0 },
-    ],
-  })
-  const listed = await waitFor('the end to be listed', async () =>
-    (await mesh.jobs()).find(job => job.jobId === jobId && job.status === 'done'),
-  )
-  expect(listed.retried).toBeGreaterThan(0)
+    const listed = await waitFor('the end to be listed', async () =>
+      (await mesh.jobs()).find(job => job.jobId === jobId && job.status === 'done'),
+    )
+    expect(listed.retried).toBeGreaterThan(0)
 
-  const history = await mesh.jobHistory(jobId)
-  expect(history.silent.toSorted()).toEqual([leader.id, victim.id].toSorted())
-  expect(history.events.every(({ term }) => term !== terms[0])).toBe(true)
-  await leader.start()
-  const whole = await waitFor('the old leader to answer', async () => {
-    const now = await mesh.jobHistory(jobId)
-    return now.silent.includes(leader.id) ? undefined : now
-  })
-  // What it had not yet written is lost, and nothing else.
-  expect(whole.events.filter(({ term }) => term === terms[0]).length).toBeGreaterThan(10)
-  expect(viewJob(jobId, whole.events)).toMatchObject({ status: 'done', gaps: [] })
-  expect(readdirSync(join(leader.dataDirectory, 'events'))).toContain(`${jobId.replace('/', '-')}.jsonl`)
-  await victim.start()
-})
+    const history = await mesh.jobHistory(jobId)
+    expect(history.silent.toSorted()).toEqual([leader.id, victim.id].toSorted())
+    expect(history.events.every(({ term }) => term !== terms[0])).toBe(true)
+    await leader.start()
+    const whole = await waitFor('the old leader to answer', async () => {
+      const now = await mesh.jobHistory(jobId)
+      return now.silent.includes(leader.id) ? undefined : now
+    })
+    // What it had not yet written is lost, and nothing else.
+    expect(whole.events.filter(({ term }) => term === terms[0]).length).toBeGreaterThan(10)
+    expect(viewJob(jobId, whole.events)).toMatchObject({ status: 'done', gaps: [] })
+    expect(readdirSync(join(leader.dataDirectory, 'events'))).toContain(`${jobId.replace('/', '-')}.jsonl`)
+    await victim.start()
+  },
+)

@@ -141,19 +141,22 @@ test.runIf(isFull)(
   },
 )
 
-test('when all addresses have changed, --join brings peers with data together, with host and port alone', async () => {
-  const before = await startMesh(['a', 'b', 'c'])
-  await Promise.all(before.map(peer => peer.stop()))
-  // Other loopback addresses stand for those of other machines.
-  const first = await start('a', { listen: ['127.0.3.1:0'] })
-  const join = [first.addresses()[0]!.split('/').slice(2, 5).join('/').replace('/tcp/', ':')]
-  await Promise.all([
-    start('b', { listen: ['127.0.3.2:0'], join }),
-    start('c', { listen: ['127.0.3.3:0'], join }),
-  ])
-  await first.ready({ peers: 3 })
-  await first.mesh.fs.mkdir('/works')
-})
+test.runIf(isFull)(
+  'when all addresses have changed, --join brings peers with data together, with host and port alone',
+  async () => {
+    const before = await startMesh(['a', 'b', 'c'])
+    await Promise.all(before.map(peer => peer.stop()))
+    // Other loopback addresses stand for those of other machines.
+    const first = await start('a', { listen: ['127.0.3.1:0'] })
+    const join = [first.addresses()[0]!.split('/').slice(2, 5).join('/').replace('/tcp/', ':')]
+    await Promise.all([
+      start('b', { listen: ['127.0.3.2:0'], join }),
+      start('c', { listen: ['127.0.3.3:0'], join }),
+    ])
+    await first.ready({ peers: 3 })
+    await first.mesh.fs.mkdir('/works')
+  },
+)
 
 test('of two machines from one image the second is turned away and told why; the mesh goes on without it', async () => {
   const [first, second, third] = await startMesh(['a', 'b', 'c'])

@@ -5,7 +5,7 @@ import { gzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { LocalCluster } from '../support/local-cluster.ts'
 import { PackageFolder } from '../support/package-folder.ts'
-import { isFull, runs } from '../support/thorough.ts'
+import { isFull } from '../support/thorough.ts'
 
 const LIB = `
   export const twice = x => 2 * x
@@ -93,7 +93,7 @@ test('local files and streams are read through the mesh, and go with their sessi
   local.write('people.csv', 'name,age\n"Ann\nLee",3\nBob,4\n')
   local.write('rows.jsonl', '{"a":1}\n{"a":2}\n')
   const url = pathToFileURL(local.directory).href
-  await using cluster = await LocalCluster.start(runs(1, 3))
+  await using cluster = await LocalCluster.start(3)
   const [first] = cluster.peers
   const mesh = await cluster.connect(first)
 

@@ -41,9 +41,9 @@ describe('simulated jobs on 1 to 5 peers', () => {
     expect(new Set(all.map(({ traceHash }) => traceHash)).size).toBe(all.length)
     const sum = (of: (result: (typeof all)[number]) => number): number =>
       all.reduce((total, result) => total + of(result), 0)
-    expect(sum(({ jobs }) => jobs)).toBeGreaterThan(1_500)
+    expect(sum(({ jobs }) => jobs)).toBeGreaterThan(3 * SEEDS)
     expect(sum(({ done }) => done) / sum(({ jobs }) => jobs)).toBeGreaterThan(0.6)
-    expect(sum(({ failed }) => failed)).toBeGreaterThan(100)
+    expect(sum(({ failed }) => failed)).toBeGreaterThan(SEEDS / 5)
     expect(sum(({ speculated }) => speculated)).toBeGreaterThan(100)
   })
 
