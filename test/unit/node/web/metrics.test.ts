@@ -78,7 +78,8 @@ test('jobs, tasks and workers are counted by how they end', async () => {
       .map(() => {
         for (;;);
       })
-      .count({ taskTimeoutMs: 10 }),
+      // A task that is stopped before it has reached the loop ends by itself, and keeps its worker.
+      .count({ taskTimeoutMs: 2_000 }),
   ).rejects.toThrow(/partition/)
   for (const name of [
     'jobs_total{outcome="failed"}',
