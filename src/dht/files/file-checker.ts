@@ -28,6 +28,7 @@ const HEARD_FRESH_MS = 500
 /** What the living peers said of their copies. */
 interface Heard {
   atMs: number
+  tookMs: number
   /** By peer: the state of its damaged copies. */
   damaged: ReadonlyMap<PeerId, ReadonlyMap<BlockId, 'corrupt' | 'missing'>>
   /** Peers that did not answer: busy, or dead for so short a time that gossip has them as living. */
@@ -49,7 +50,8 @@ export class FileChecker {
 
   register(transport: Transport): void {
     handleRead(transport, this.#ports, fileCheck, async (_, { head, signal }) => {
-      const heard = await this.#heardNow(signal)
+      const isFirstPage = head.startAfter === undefined && head.startBlock === undefined
+      const heard = this.#heardLately(isFirstPage) ?? (await this.#hear(signal))
       return { ...this.#page(head, heard), unheard: [...heard.unheard] }
     })
     handleRead(transport, this.#ports, fileVerify, async (namespace, { head, signal }) => {
@@ -148,13 +150,22 @@ export class FileChecker {
     }
   }
 
-  async #heardNow(signal: AbortSignal): Promise<Heard> {
+  /** A new check asks the holders again, unless a silent one has just made the check before it wait. */
+  #heardLately(isFirstPage: boolean): Heard | undefined {
+    const heard = this.#heard
+    if (heard === undefined || this.#ports.clock.nowMs() - heard.atMs >= HEARD_FRESH_MS) return undefined
+    const wasHeldUp = heard.unheard.size > 0 && heard.tookMs >= HEARD_FRESH_MS
+    return isFirstPage && !wasHeldUp ? undefined : heard
+  }
+
+  async #hear(signal: AbortSignal): Promise<Heard> {
     const { clock } = this.#ports
-    if (this.#heard !== undefined && clock.nowMs() - this.#heard.atMs < HEARD_FRESH_MS) return this.#heard
+    const askedMs = clock.nowMs()
     const { peers } = await this.#health.ofMesh(signal)
     this.#heard = {
       // The time of the answer: one that a silent peer has delayed holds for the next pages, too.
       atMs: clock.nowMs(),
+      tookMs: clock.nowMs() - askedMs,
       damaged: new Map(
         peers.map(({ peer, health }) => [
           peer,

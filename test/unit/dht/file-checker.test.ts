@@ -67,7 +67,6 @@ it('puts the copies of a peer in doubt that has just died, and counts them as de
   }
   expect(await look()).toMatchObject({ underReplicated: 0, inDoubt: 0 })
   made.kill('cyd', { noticed: false })
-  made.aheadMs += 1_000
   const soon = await look()
   expect(soon).toMatchObject({ underReplicated: BLOCKS, missing: 0, inDoubt: BLOCKS })
   const cyd = { name: 'cyd', state: 'dead', inDoubt: true }
