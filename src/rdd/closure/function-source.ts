@@ -3,8 +3,9 @@ import {
   tokenizer,
   tokTypes,
   type AnyNode,
+  type ArrowFunctionExpression,
   type Class,
-  type Function as FunctionLike,
+  type FunctionExpression,
   type Options,
 } from 'acorn'
 import { closureLimits } from './config.ts'
@@ -55,7 +56,7 @@ export function functionSource(text: string): FunctionSource {
 }
 
 /** Gives the syntax tree of a function or method; undefined for a class. @throws SyntaxError of acorn */
-export function functionNode(text: string): FunctionLike | undefined {
+export function functionNode(text: string): ArrowFunctionExpression | FunctionExpression | undefined {
   const expression = parseExpression(text)
   if (expression?.type === 'ClassExpression') return undefined
   if (expression?.type === 'FunctionExpression' || expression?.type === 'ArrowFunctionExpression')

@@ -10,28 +10,54 @@ const ZERO = 0x30
 const DIGITS_MAX = 15
 const POWERS = Float64Array.from({ length: DIGITS_MAX + 1 }, (_, exponent) => Number(`1e${exponent}`))
 
-/** Has the number that `readPlain` has read last. */
-const read = new Float64Array(1)
+const LINE_UNITS_MAX = 1 << 16
+/** Has room for any such line in UTF-8. */
+const line = new Uint8Array(3 * LINE_UNITS_MAX)
+const encoder = new TextEncoder()
 
 /** `Number(text.slice(start, end))` */
 export function sliceNumber(text: string, start: number, end = text.length): number {
   const isInside =
-    Number.isInteger(start) && Number.isInteger(end) && start >= 0 && start <= end && end <= text.length
-  return isInside && readPlain(text, start, end) === end ? read[0]! : Number(text.slice(start, end))
+    Number.isInteger(start) && Number.isInteger(end) && start >= 0 && start < end && end <= text.length
+  if (!isInside || end - start > DIGITS_MAX) return Number(text.slice(start, end))
+  let digits = 0
+  let first = start
+  let point = -1
+  for (let at = start; at < end; at++) {
+    const unit = text.charCodeAt(at)
+    if ((unit ^ ZERO) < 10) digits = digits * 10 + (unit ^ ZERO)
+    else if (unit === POINT && point < 0 && at > first) point = at
+    else if (unit === MINUS && at === start && at + 1 < end) first++
+    else return Number(text.slice(start, end))
+  }
+  const size = point < 0 ? digits : digits / POWERS[end - point - 1]!
+  return first === start ? size : -size
 }
 
-/** `text.split(gap).map(Number)` @param gap One character that is not a digit, `-` or `.`. */
+/** `text.split(gap).map(Number)` @param gap One ASCII character that is not a digit, `-` or `.`. */
 export function splitNumbers(text: string, gap: string): number[] {
-  const unit = gap.charCodeAt(0)
+  const { length } = text
+  // One call that copies all bytes costs less than `charCodeAt` for each.
+  if (length > LINE_UNITS_MAX || encoder.encodeInto(text, line).written !== length)
+    return text.split(gap).map(Number)
+  const unit = (line[length] = gap.charCodeAt(0))
   const numbers: number[] = []
-  for (let start = 0, end = 0; end <= text.length; start = ++end) {
-    end = readPlain(text, start, text.length)
-    if (end < 0 || (end < text.length && text.charCodeAt(end) !== unit)) {
-      end = text.indexOf(gap, start)
-      if (end < 0) end = text.length
-      read[0] = Number(text.slice(start, end))
+  for (let at = 0; at <= length; at++) {
+    const start = at
+    // The processor cannot guess signs, so no branch depends on them.
+    const minus = ((line[at]! ^ MINUS) - 1) >>> 31
+    const first = (at += minus)
+    let digits = 0
+    for (let digit; (digit = line[at]! ^ ZERO) < 10; at++) digits = digits * 10 + digit
+    const hasDigits = at > first
+    const fraction = line[at] === POINT ? ++at : at
+    for (let digit; (digit = line[at]! ^ ZERO) < 10; at++) digits = digits * 10 + digit
+    if (hasDigits && line[at] === unit && at - first <= DIGITS_MAX) {
+      numbers[numbers.length] = (digits / POWERS[at - fraction]!) * (1 - 2 * minus)
+    } else {
+      while (line[at] !== unit) at++
+      numbers[numbers.length] = Number(text.slice(start, at))
     }
-    numbers[numbers.length] = read[0]!
   }
   return numbers
 }
@@ -46,21 +72,4 @@ export function splitFields(text: string, gap: string): string[] {
   }
   fields[fields.length] = text.slice(start)
   return fields
-}
-
-/** Reads a short number such as `-12.5`. Gives the place behind what it has read, or -1 when no such number begins there. */
-function readPlain(text: string, start: number, end: number): number {
-  const first = start < end && text.charCodeAt(start) === MINUS ? start + 1 : start
-  let digits = 0
-  let point = -1
-  let at = first
-  for (const last = Math.min(end, first + DIGITS_MAX); at < last; at++) {
-    const unit = text.charCodeAt(at)
-    if (unit >= ZERO && unit <= ZERO + 9) digits = digits * 10 + (unit - ZERO)
-    else if (unit === POINT && point < 0 && at > first) point = at
-    else break
-  }
-  const size = point < 0 ? digits : digits / POWERS[at - point - 1]!
-  read[0] = first === start ? size : -size
-  return at === first ? -1 : at
 }

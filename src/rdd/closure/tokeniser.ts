@@ -1,12 +1,15 @@
-import type { AnyNode, Function as FunctionLike } from 'acorn'
+import type { AnyNode } from 'acorn'
 import type { FunctionNode } from './closure-graph.ts'
 import { functionNode } from './function-source.ts'
+import { callOf, memberName, namesOf, resultOf, simpleArrow } from './simple-syntax.ts'
 import { statelessFunction } from './stateless.ts'
 
 /** What a function does that only cuts a text into words, such as `line => line.toLowerCase().match(/\w+/g) ?? []`. */
 export interface Tokeniser {
   /** The source of a function that gives the text to cut: `(line)=>(line.toLowerCase())`. It may run twice. */
   textSource: string
+  /** What that function does to each unit of an ASCII element. Undefined when it does more than to change their case. */
+  change: ((unit: string) => string) | undefined
   /** Whether a UTF-16 unit belongs to words. Undefined when that depends on its neighbour. */
   isLetter(unit: string): boolean | undefined
   /** Whether there is an empty word before a gap that begins the text, and behind one that ends it. */
@@ -15,12 +18,17 @@ export interface Tokeniser {
   keepsEmptyInside: boolean
 }
 
-type Cutting = Omit<Tokeniser, 'textSource'> & { text: AnyNode }
+type Cutting = Omit<Tokeniser, 'textSource' | 'change'> & { text: AnyNode }
 
 /** A pattern of one character (a class, an escape, or a plain one), perhaps with a `+`. */
 const ONE_CHARACTER = /^(\[(?:[^\\\]]|\\.)*\]|\\[dDsSwWt.|]|\\[pP]\{[\w=]+\}|[ ,;:-])(\+?)$/
 /** The ways to write that a word is not empty. */
 const NOT_EMPTY = /^(Boolean|\(?(\w+)\s*\)?\s*=>\s*\2(\.length(\s*>\s*0)?|\s*!==?\s*(''|""))?)$/
+const CHANGES: ReadonlyMap<string, (unit: string) => string> = new Map([
+  ['', (unit: string) => unit],
+  ['.toLowerCase()', unit => unit.toLowerCase()],
+  ['.toUpperCase()', unit => unit.toUpperCase()],
+])
 const TEXT_METHODS: ReadonlySet<string> = new Set(
   'toLowerCase toUpperCase trim trimStart trimEnd normalize slice substring replace replaceAll split'.split(
     ' ',
@@ -40,17 +48,29 @@ export function tokeniserOf(closure: Uint8Array): Tokeniser | undefined {
   if (cutting === undefined) return undefined
   const { text, ...rules } = cutting
   if (!onlyReads(text, namesOf(parameter) ?? [])) return undefined
-  return { ...rules, textSource: `(${textOf(parameter)})=>(${textOf(text)})` }
+  const change =
+    parameter.type === 'Identifier'
+      ? CHANGES.get(textOf(text).slice(parameter.name.length).trim())
+      : undefined
+  return { ...rules, change, textSource: `(${textOf(parameter)})=>(${textOf(text)})` }
+}
+
+/** Whether a function is `word => [word, 1]`, with any literal. */
+export function onlyKeys(closure: Uint8Array): boolean {
+  const node = statelessFunction(closure)
+  const fn = node?.form === 'expression' ? simpleArrow(functionNode(node.source)) : undefined
+  if (fn?.parameter.type !== 'Identifier' || fn.result.type !== 'ArrayExpression') return false
+  const [key, value, ...more] = fn.result.elements
+  return (
+    key?.type === 'Identifier' &&
+    key.name === fn.parameter.name &&
+    value?.type === 'Literal' &&
+    more.length === 0
+  )
 }
 
 function mayCut({ form, captures, source }: FunctionNode): boolean {
   return form === 'expression' && captures.length === 0 && /\b(split|match)\b/.test(source)
-}
-
-function resultOf({ body }: FunctionLike): AnyNode | undefined {
-  if (body.type !== 'BlockStatement') return body
-  const [only, ...others] = body.body
-  return only?.type === 'ReturnStatement' && others.length === 0 ? (only.argument ?? undefined) : undefined
 }
 
 function cuttingOf(node: AnyNode, textOf: (node: AnyNode) => string): Cutting | undefined {
@@ -108,19 +128,6 @@ function patternOf(node: AnyNode): Pattern | undefined {
   }
 }
 
-/** `object.method(argument)` */
-function callOf(node: AnyNode, method: string): { object: AnyNode; argument: AnyNode } | undefined {
-  if (node.type !== 'CallExpression' || node.callee.type !== 'MemberExpression') return undefined
-  if (memberName(node.callee) !== method || node.arguments.length !== 1) return undefined
-  return { object: node.callee.object, argument: node.arguments[0]! }
-}
-
-function memberName(node: AnyNode): string {
-  return node.type === 'MemberExpression' && !node.computed && node.property.type === 'Identifier'
-    ? node.property.name
-    : ''
-}
-
 /** Whether an expression only takes members of these variables, and calls methods of texts with literals. */
 function onlyReads(node: AnyNode, names: readonly string[]): boolean {
   if (node.type === 'Identifier') return names.includes(node.name)
@@ -129,14 +136,4 @@ function onlyReads(node: AnyNode, names: readonly string[]): boolean {
   }
   if (node.type !== 'CallExpression' || !TEXT_METHODS.has(memberName(node.callee))) return false
   return node.arguments.every(({ type }) => type === 'Literal') && onlyReads(node.callee, names)
-}
-
-/** The variables of `line`, `{ text }` or `[, text]`. Undefined for a parameter that computes anything. */
-function namesOf(node: AnyNode): string[] | undefined {
-  if (node.type === 'Identifier') return [node.name]
-  if (node.type === 'Property') return node.computed ? undefined : namesOf(node.value)
-  if (node.type !== 'ArrayPattern' && node.type !== 'ObjectPattern') return undefined
-  const parts = node.type === 'ArrayPattern' ? node.elements : node.properties
-  const names = parts.map(part => (part === null ? [] : namesOf(part)))
-  return names.every(each => each !== undefined) ? names.flat() : undefined
 }

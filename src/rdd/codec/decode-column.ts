@@ -113,15 +113,23 @@ function readLists(reader: BatchReader, count: number, depth: number): unknown[]
   return rows
 }
 
-/** Each kind has its own literal and loop, so that numbers stay unboxed, in slices of the array too. */
+/** Lists are cut from these while they have no more numbers together. An array that grows anew for each batch is dearer than all else. */
+const SCRATCH_NUMBERS_MAX = 1 << 18
+const scratchIntegers: number[] = []
+const scratchFloats: number[] = []
+
+/**
+ * Gives an array that begins with the values, valid until the next call. Each kind has its own array and loop, so that numbers stay
+ * unboxed, in slices of the array too.
+ */
 function plainArray(values: ArrayLike<unknown>): unknown[] {
   if (values instanceof Int32Array) {
-    const integers: number[] = []
+    const integers = values.length <= SCRATCH_NUMBERS_MAX ? scratchIntegers : []
     for (let i = 0; i < values.length; i++) integers[i] = values[i]!
     return integers
   }
   if (values instanceof Float64Array) {
-    const floats: number[] = []
+    const floats = values.length <= SCRATCH_NUMBERS_MAX ? scratchFloats : []
     for (let i = 0; i < values.length; i++) floats[i] = values[i]!
     return floats
   }

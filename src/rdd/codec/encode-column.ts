@@ -278,8 +278,7 @@ function writeObjects(values: readonly unknown[], count: number, depth: number):
   if (names.length > OBJECT_NAMES_MAX) return false
   for (let i = 0; i < count; i++) {
     const value = values[i]
-    if (typeof value !== 'object' || value === null || !isRecord(value) || !hasNames(value, names))
-      return false
+    if (typeof value !== 'object' || value === null || !isRecordOf(value, names)) return false
   }
   const rows = values as readonly Record<string, unknown>[]
   writer.byte(COLUMN.object)
@@ -298,11 +297,11 @@ function writeObjects(values: readonly unknown[], count: number, depth: number):
 }
 
 /**
- * Whether an object has the same own names in the same order. It walks instead of listing them: the engine caches the
+ * Whether an object is a record with the same own names in the same order. It walks instead of listing them: the engine caches the
  * enumeration for each shape.
  */
-function hasNames(value: object, names: readonly string[]): boolean {
-  if (Object.getPrototypeOf(value) !== Object.prototype) return hasOwnNames(value, names)
+function isRecordOf(value: object, names: readonly string[]): boolean {
+  if (Object.getPrototypeOf(value) !== Object.prototype) return isRecord(value) && hasOwnNames(value, names)
   let next = 0
   for (const name in value) if (name !== names[next++]) return false
   return next === names.length

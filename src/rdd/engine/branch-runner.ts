@@ -1,5 +1,5 @@
 import { ShoalError } from '../../base/errors.ts'
-import { tokeniserOf } from '../closure/index.ts'
+import { onlyKeys, pairListOf, tokeniserOf } from '../closure/index.ts'
 import type { Compile } from '../codec/compile.ts'
 import { RowEncoder } from '../codec/index.ts'
 import { keptVersion } from '../plan/kept-version.ts'
@@ -31,21 +31,15 @@ import { ENGINE } from './config.ts'
 import { fileInput, type FileReader } from './formats/file-input.ts'
 import { cogrouping, foldingOf, type Folding } from './tables/folding.ts'
 import { fragmentSource } from './fragment-source.ts'
-import type { SinkCode } from './fused-loop.ts'
+import type { SinkCode } from './loop-spec.ts'
 import { PartitionKeeper } from './kept-rows.ts'
 import { Pipeline, type ResolvedStep, type SinkHooks } from './pipeline.ts'
 import type { ResultRows } from './result-rows.ts'
 import { RepeatedRows } from './repeated-rows.ts'
 import { RowIterator } from './row-iterator.ts'
 import { areLeftAlone, type SinkFunction } from './shared-rows.ts'
-import {
-  cogroupSink,
-  encoderSink,
-  rowsSink,
-  type EncoderState,
-  type GroupState,
-  type RowsState,
-} from './sinks.ts'
+import { encoderSink, rowsSink, type EncoderState, type RowsState } from './sinks.ts'
+import { cogroupSink, type GroupState } from './table-sinks.ts'
 import { SpillingTable } from './tables/spilling-table.ts'
 import { streamedBlocks, unlessCancelled, type StreamFunction } from './stream-step.ts'
 import type { TaskContext } from './task-context.ts'
@@ -197,7 +191,12 @@ export class BranchRunner {
     }
     const fn = this.#task.function(step.fn)
     if (step.op === 'flatMap' && step.fn.kind === 'closure') {
-      return { op: 'flatMap', fn, operator, tokeniser: tokeniserOf(this.#task.plan.closures[step.fn.id]!) }
+      const closure = this.#task.plan.closures[step.fn.id]!
+      return { op: 'flatMap', fn, operator, tokeniser: tokeniserOf(closure), pairList: pairListOf(closure) }
+    }
+    if (step.op === 'map' && step.fn.kind === 'closure') {
+      const closure = this.#task.plan.closures[step.fn.id]!
+      return { op: 'map', fn, operator, onlyKeys: () => onlyKeys(closure) }
     }
     return step.op === 'mapPartitions' || step.op === 'stream'
       ? { op: step.op, fn, operator }

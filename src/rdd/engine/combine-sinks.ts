@@ -1,6 +1,6 @@
 import type { CombineSpec, FunctionRef } from '../plan/plan.ts'
-import type { SinkCode, UserFunction } from './fused-loop.ts'
-import { combineSink, groupSink } from './sinks.ts'
+import type { SinkCode, UserFunction } from './loop-spec.ts'
+import { combineSink, groupSink } from './table-sinks.ts'
 
 /**
  * The sinks that combine the pairs of a shuffle, on its map side and on its reduce side. Null: pairs pass as they

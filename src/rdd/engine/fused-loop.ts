@@ -1,9 +1,9 @@
-import type { Tokeniser } from '../closure/index.ts'
 import type { Compile } from '../codec/compile.ts'
 import { generateFunction } from '../codec/generated-function.ts'
 import type { Block, SourceShape } from './block.ts'
-import { chunked } from './chunked-iterable.ts'
 import { ENGINE } from './config.ts'
+import { flatMapNeeds, flatMapText, scannedStep, type Needs } from './flat-map-text.ts'
+import type { LoopSpec } from './loop-spec.ts'
 import { isPromise, notAwaited } from '../values/awaited.ts'
 
 /**
@@ -15,81 +15,26 @@ import { isPromise, notAwaited } from '../values/awaited.ts'
  * feedback comes from several jobs runs at a third of the speed.
  */
 
-export type UserFunction = (...values: never[]) => unknown
-
-export interface FusedStep {
-  op: 'map' | 'filter' | 'flatMap'
-  fn: UserFunction
-  /** The operator that the step belongs to, for errors. */
-  operator: string
-  /** What `fn` does, when it is known to cut a text into words. */
-  tokeniser?: Tokeniser | undefined
-}
-
-/**
- * The end of a loop, as text that is inlined into it. `State` lives as long as the task; each call of the loop copies
- * what it needs into locals.
- */
-export interface SinkCode {
-  /** Statements before the loop: locals from `state`. */
-  open: string
-  /** More of them, where pairs go straight into the sink. The keys of the slice are [p, e) of `a`. */
-  openPairs?: string
-  /** Takes the element in variable `x`; `stop` are statements that end the whole loop. */
-  body(x: string, stop: string): string
-  /**
-   * Stands in place of `body` in loops over lines of text. The line is `x0`, and bytes [s, z) of `block.bytes` where
-   * the block has bytes.
-   */
-  lineBody?(x: string): string
-  /** For sinks that have a `table`, in which a scanner can look up the words of a tokeniser. */
-  words?: {
-    scanner(tokeniser: Tokeniser): unknown
-    /** Stands in place of `body`. The variable `word` is the table's key at `place`, unless that is negative. */
-    body(x: string, word: string): string
-  }
-  /** Statements after the loop: locals back to `state`. */
-  close: string
-  /** The values that the text refers to, by name. */
-  parts: Record<string, unknown>
-  /**
-   * Stands in place of `body` as long as `while` holds: a loop before the main one, which then needs no such test.
-   */
-  first?: { while: string; body(x: string): string }
-}
-
 /**
  * A generated loop. It takes up to 1024 elements of the block, from `position` on.
  * @returns The position to go on from, or -1 when the sink wants no more.
  */
 export type Loop<State> = (block: Block, position: number, state: State) => number
 
-export interface LoopSpec {
-  source: SourceShape
-  steps: readonly FusedStep[]
-  sink: SinkCode
-}
-
 export function compileLoop<State>(spec: LoopSpec, compile: Compile): Loop<State> {
-  const parts: Record<string, unknown> = { ...spec.sink.parts, chunked }
+  const needs = flatMapNeeds(spec)
+  const parts = { ...spec.sink.parts, ...needs.parts }
   for (const [i, { op, fn, operator }] of spec.steps.entries()) {
     parts[`f${i}`] = fn
     if (op === 'filter') parts[`w${i}`] = refusingPromises(operator)
   }
-  const tokeniser = spec.steps[scannedStep(spec)]?.tokeniser
-  if (tokeniser !== undefined) parts['scanner'] = spec.sink.words!.scanner(tokeniser)
-  const text = loopText(spec, Object.keys(parts))
+  const text = loopText(spec, Object.keys(parts), needs)
   const parameters = Object.keys(parts).map(part => `$${part}`)
   const make = compile(text, name => generateFunction(parameters, text, name))
   return (make as (...values: unknown[]) => Loop<State>)(...Object.values(parts))
 }
 
-/** Finds the step whose work a scanner does; -1 when there is none. */
-function scannedStep({ steps, sink }: LoopSpec): number {
-  return sink.words === undefined ? -1 : steps.findLastIndex(({ tokeniser }) => tokeniser !== undefined)
-}
-
-function loopText(spec: LoopSpec, parts: readonly string[]): string {
+function loopText(spec: LoopSpec, parts: readonly string[], needs: Needs): string {
   const { source, steps, sink } = spec
   const scanned = scannedStep(spec)
   const shape = SHAPES[source.kind]
@@ -98,21 +43,25 @@ function loopText(spec: LoopSpec, parts: readonly string[]): string {
   const chain = (body: (x: string, stop: string) => string): string =>
     `{${element}${nest(spec, 0, [], (x, closers) => body(x, `${closers}${shape.close}${sink.close}return -1;`))}${shape.next}}`
   const first = sink.first
+  const pairs = source.kind === 'pairs' && steps.length === 0 ? sink.pairs : undefined
   const loops =
     (first === undefined ? '' : shape.loop(` && ${first.while}`) + chain(x => first.body(x))) +
     shape.loop('') +
-    chain((x, stop) => {
-      if (scanned >= 0) return sink.words!.body(x, `x${scanned + 1}`)
-      return source.kind === 'lines' && sink.lineBody !== undefined ? sink.lineBody(x) : sink.body(x, stop)
-    })
-  const open = sink.open + (source.kind === 'pairs' && steps.length === 0 ? (sink.openPairs ?? '') : '')
+    (pairs !== undefined
+      ? `{const k=a[i],v=b[i];${pairs.body}}`
+      : chain((x, stop) => {
+          if (scanned >= 0) return sink.wordBody!(x, `x${scanned + 1}`)
+          return source.kind === 'lines' && sink.lineBody !== undefined
+            ? sink.lineBody(x)
+            : sink.body(x, stop)
+        }))
+  const open = sink.open + (pairs?.open ?? '') + needs.open
   const constants = parts.map(part => `${part}=$${part}`)
-  if (scanned >= 0) constants.push(`textOf=${steps[scanned]!.tokeniser!.textSource}`)
   return (
-    `'use strict';const ${constants.join(',')};` +
+    `'use strict';const ${constants.join(',')};${needs.define}${sink.define ?? ''}` +
     // Whoever is told of an error wants to know which element it was.
     `return function(block,p,state){let i=p;try{${shape.open}${open}${loops}${shape.close}${sink.close}return i}` +
-    `catch(error){block.failedAt=i;${failed}throw error}}`
+    `catch(error){i=block.failedAt??=i;${failed}throw error}}`
   )
 }
 
@@ -186,20 +135,5 @@ function nest(
     const is = `q${at}`
     return `const ${is}=f${at}(${x});if(${is}){if(typeof ${is}==='object')w${at}(${is});const ${y}=${x};${inside(closers)}}`
   }
-  const [list, more, j] = [`l${at}`, `m${at}`, `j${at}`]
-  if (at === scannedStep(spec)) {
-    // An element without a text goes to the function, whose error names the user's own line.
-    return (
-      `let cut;try{cut=textOf(${x})}catch{}let words=scanner.scan(cut,table);if(words<0)words=scanner.take(f${at}(${x}));` +
-      `const places=scanner.places,keys=table.keys;for(let ${j}=0;${j}<words;${j}++){` +
-      `const place=places[${j}],${y}=place>=0?keys[place]:scanner.word(${j});${inside(closers)}}`
-    )
-  }
-  return (
-    `let ${list}=f${at}(${x}),${more}=null;` +
-    `if(!Array.isArray(${list})){${more}=chunked(${list});${list}=${more}.next();}` +
-    `do{for(let ${j}=0;${j}<${list}.length;${j}++){const ${y}=${list}[${j}];` +
-    inside([...closers, `if(${more}!==null)${more}.close();`]) +
-    `}}while(${more}!==null&&(${list}=${more}.next()).length>0);`
-  )
+  return flatMapText(spec, at, closer => inside([...closers, closer]))
 }

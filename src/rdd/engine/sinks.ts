@@ -1,17 +1,12 @@
-import { estimateBytes } from '../codec/index.ts'
 import type { PairEncoder, RowEncoder } from '../codec/index.ts'
-import { MISSED, type AggregationTable } from './tables/aggregation-table.ts'
 import { NO_BYTES } from './block.ts'
 import { ENGINE } from './config.ts'
-import type { SinkCode, UserFunction } from './fused-loop.ts'
+import type { SinkCode, UserFunction } from './loop-spec.ts'
 import { bucketOf, hashKey, hashString } from '../values/hashing.ts'
 import type { PartitionOf } from './builtins/partition-function.ts'
 import { lineText } from './formats/plain-text.ts'
 import { isPromise, notAwaited } from '../values/awaited.ts'
-import { retained } from '../values/retained-string.ts'
 import type { WaitingCalls } from './waiting-calls.ts'
-import type { SpillingTable } from './tables/spilling-table.ts'
-import { WordScanner } from './tables/word-scanner.ts'
 
 /**
  * The sinks: text that is inlined at the end of a loop, and the state that it works on. A new sink is one function
@@ -165,108 +160,18 @@ export function bucketSink(partitions: number, partitionOf: PartitionOf | null, 
   }
 }
 
-export interface TableState {
-  table: AggregationTable
-  /** Takes the pairs that the table has no room for. Null when the table takes all. */
-  spilling: SpillingTable | null
-}
-
-/**
- * Combines the values of each key in a table.
- * @param create Makes the first combined value of a key. Null: the first value is the combined one.
- */
-export function combineSink(create: UserFunction | null, merge: UserFunction, operator: string): SinkCode {
-  const made = (value: string): string => (create === null ? `retained(${value})` : `create(${value})`)
-  const body = (x: string, find: string): string =>
-    `{${checkPair(x)}const k=${x}[0],v=${x}[1],q=${find};` +
-    `if(q>=0){const m=merge(values[q],v);if(typeof m==='object'&&m instanceof Promise)waits();values[q]=m;}` +
-    `else if(table.insert(k)===${MISSED})state.spilling.defer(k,v,0);else values[values.length]=${made('v')};}`
-  return {
-    open: 'const table=state.table,values=table.values;',
-    openPairs: EXPECT,
-    body: x => body(x, FIND),
-    words: scanning(body),
-    close: '',
-    parts: { create, merge, retained, notPair: notPair(operator), waits: waits(operator) },
-  }
-}
-
-/** Counts how often each element occurs, in a table that takes all. */
-export const occurrenceSink: SinkCode = {
-  open: 'const table=state.table,values=table.values;',
-  body: x => occurs(x, FIND),
-  words: scanning(occurs),
-  close: '',
-  parts: {},
-}
-
-function occurs(x: string, find: string): string {
-  return `{const k=${x},q=${find};if(q>=0)values[q]++;else{table.insert(k);values.push(1);}}`
-}
-
-/** Gathers the values of each key in one array, or in the `side`-th of several arrays (cogroup). */
-export interface GroupState extends TableState {
-  /** Bytes that the values take, by estimate. */
-  valueBytes: number
-  /** Values so far. The estimate measures one in 16. */
-  seen: number
-  /**
-   * Whether pairs are dropped whose key the table does not have yet. That ends when the table freezes: keys that it had
-   * may wait on disk then.
-   */
-  isClosed?: boolean
-}
-
-export function groupSink(operator: string): SinkCode {
-  return collectingSink(operator, 0, 'values[q].push(w)', 'values.push([w])')
-}
-
-export function cogroupSink(side: number, sides: number, operator: string): SinkCode {
-  const made = Array.from({ length: sides }, (_, i) => (i === side ? '[w]' : '[]')).join(',')
-  return collectingSink(operator, side, `values[q][${side}].push(w)`, `values.push([${made}])`)
-}
-
-function collectingSink(operator: string, side: number, known: string, made: string): SinkCode {
-  return {
-    open:
-      `const table=state.table,values=table.values,loose=state.spilling.loose?.sides[${side}],isOpen=!state.isClosed||table.isFrozen;` +
-      'let seen=state.seen,bytes=0;',
-    openPairs: EXPECT,
-    body: x =>
-      `{${checkPair(x)}const k=${x}[0];let q=${FIND};if(q>=0||isOpen){` +
-      `const w=retained(${x}[1]);if(q<0)q=table.insert(k);` +
-      `if(q===${MISSED})state.spilling.defer(k,w,${side});else{` +
-      `if(loose!==undefined){loose.values[loose.values.length]=w;loose.belongsTo(q<0?~q:q);}else if(q>=0)${known};else ${made};` +
-      `if((seen++&15)===0)bytes+=16*estimateBytes(w);}}}`,
-    close: 'state.seen=seen;state.valueBytes+=bytes;',
-    parts: { retained, estimateBytes, notPair: notPair(operator) },
-  }
-}
-
-const FIND = `typeof k==='string'?table.findString(k):typeof k==='number'&&(k|0)===k?table.findInteger(k|0):table.find(k)`
-const EXPECT = 'table.expect(a,p,e);'
-
-/** @param body Takes the element in `x`, with the expression that finds its key `k` in the table. */
-function scanning(body: (x: string, find: string) => string): NonNullable<SinkCode['words']> {
-  return {
-    scanner: tokeniser => new WordScanner(tokeniser),
-    // Where the key is the word, V8 sees that, and never reads the string.
-    body: (x, word) => body(x, `place>=0&&Object.is(k,${word})?place:${FIND}`),
-  }
-}
-
 /** What loops call when a function that combines gave a promise. */
-function waits(operator: string): () => never {
+export function waits(operator: string): () => never {
   return () => {
     throw notAwaited(operator)
   }
 }
 
-function checkPair(x: string): string {
+export function checkPair(x: string): string {
   return `if(!Array.isArray(${x}))notPair(${x});`
 }
 
-function notPair(operator: string): (value: unknown) => never {
+export function notPair(operator: string): (value: unknown) => never {
   return value => {
     const what =
       typeof value === 'object' && value !== null ? 'an object that is no array' : JSON.stringify(value)

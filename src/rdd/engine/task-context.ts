@@ -8,7 +8,7 @@ import { noMetrics, type TaskInput, type TaskMetrics, type TaskPorts } from '../
 import { invalid } from './branch.ts'
 import { resolveFunction } from './builtins.ts'
 import type { DecodedPartitions } from './decoded-partitions.ts'
-import type { UserFunction } from './fused-loop.ts'
+import type { UserFunction } from './loop-spec.ts'
 import type { KeptCode } from './kept-code.ts'
 import { partitionFunction, type PartitionOf } from './builtins/partition-function.ts'
 import type { PipelineContext } from './pipeline.ts'

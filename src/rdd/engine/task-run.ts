@@ -5,7 +5,7 @@ import { AggregationTable } from './tables/aggregation-table.ts'
 import { BranchRunner, type Destination } from './branch-runner.ts'
 import { branchOf, invalid, isBuiltin, nodeOf, operatorName, type Branch } from './branch.ts'
 import { mapSideSink } from './combine-sinks.ts'
-import type { SinkCode } from './fused-loop.ts'
+import type { SinkCode } from './loop-spec.ts'
 import { isFull, MapOutput } from './tables/map-output.ts'
 import type { ResolvedStep } from './pipeline.ts'
 import { ResultRows } from './result-rows.ts'
@@ -16,7 +16,6 @@ import {
   cutText,
   foldSink,
   forEachSink,
-  occurrenceSink,
   takeSink,
   bytesSink,
   textSink,
@@ -24,10 +23,10 @@ import {
   type CountState,
   type FoldState,
   type ForEachState,
-  type TableState,
   type TakeState,
   type TextState,
 } from './sinks.ts'
+import { occurrenceSink, type TableState } from './table-sinks.ts'
 import { unlessCancelled } from './stream-step.ts'
 import { isPromise } from '../values/awaited.ts'
 import type { TaskContext } from './task-context.ts'

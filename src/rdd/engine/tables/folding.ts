@@ -1,6 +1,6 @@
 import type { CombineSpec, FunctionRef } from '../../plan/plan.ts'
 import { DiskList } from './disk-list.ts'
-import type { UserFunction } from '../fused-loop.ts'
+import type { UserFunction } from '../loop-spec.ts'
 import { retained } from '../../values/retained-string.ts'
 import type { TaskSpill } from '../memory/task-spill.ts'
 

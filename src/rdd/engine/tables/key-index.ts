@@ -1,56 +1,44 @@
-import { EMPTY_HASH, hashKey, hashNumber, hashString, hashUnit, tableMix } from '../../values/hashing.ts'
+import { hashNumber } from '../../values/hashing.ts'
 import { keyEquals } from '../../values/key-equality.ts'
 import { retained } from '../../values/retained-string.ts'
-import { asNumber } from '../../values/value-kind.ts'
 import { ENGINE } from '../config.ts'
+import * as keyCodes from './key-codes.ts'
 
-/** A slot has four numbers: the place of its key plus 1 (0 when it is free), the raw hash, and the code's two halves. */
-const SLOT = 4
+// V8 builds the constants of a module into its code, but reads an import at each use.
+const { CODE, HASHED, INTEGER, codeKey, codeText, hashOfCode, isInteger } = keyCodes
+
+/** A slot has the place of its key plus 1 (0 when it is free), and the key's code. */
+const SLOT = 1 + CODE
 const SLOTS_MIN = 1 << 8
 /** The index grows beyond this share of used slots, so that linear probing stays short. */
 const LOAD_MAX = 0.7
 /** So many slots stay in the processor's cache by themselves. */
-const CACHED_SLOTS = 1 << 14
+const CACHED_SLOTS = 1 << 13
 /** The list of ids has at most so many numbers for each key, beyond a first megabyte. */
 const IDS_PER_KEY_MAX = 16
 const IDS_FREE = 1 << 18
 
-/**
- * The code of a short ASCII text is a 1 followed by seven bits for each of its last nine units: 64 bits at most. The hash tells three
- * more units apart: each step of FNV can be undone, and no two ASCII texts of up to three units have the same hash.
- */
-export const CODED_UNITS_MAX = 12
-const UNITS_IN_CODE = 9
+const ABSENT = -1
 
-/** Gives the upper half of a text's code. In a longer text the leading 1 has been shifted out. */
-export function codeHigh(shifted: number, units: number): number {
-  return units > UNITS_IN_CODE ? shifted | (1 << 31) : shifted
-}
-
-/** No text has this code. It marks 32-bit integers, no two of which have the same hash. */
-const INTEGER = 2
-/** Keys without a code are compared. */
-const UNCODED = 0
-
-export const ABSENT = -1
-
-const hashesAhead = new Int32Array(ENGINE.sliceElements)
+/** All indexes of a thread share these: the codes of the expected keys and of one more, and the first slots of codes. */
+const SINGLE = ENGINE.sliceElements
+const keysAhead = new Int32Array(CODE * (SINGLE + 1))
+const slotsAhead = new Int32Array(SINGLE)
 
 /**
  * Gives each key, compared by content, a place: 0, 1, 2… in the order of their coming. A large index waits for memory
- * most of its time, so a look-up reads as few places as it can:
+ * most of its time, so:
  *
  * - Short texts and integers stand in their slot as a code, and the key itself is never read.
  * - Ids, that is integers from 0 on with few gaps, need no slot: they are positions in a list.
+ * - Many keys are looked up together. The processor then waits for all their slots at once, which takes a tenth of the time.
  */
 export class KeyIndex {
   keys: unknown[] = []
-  /** The raw hash of the last key that was not found. */
-  missedHash = 0
-  /** What `fetch` has read. The compiler would leave out reads whose values go nowhere. */
+  /** What was read only to have it in the cache. The compiler would leave out reads whose values go nowhere. */
   fetched = 0
-  #missedLow = 0
-  #missedHigh = 0
+  /** The row in `keysAhead` of the last key that was not found. */
+  #missed = 0
   #slots = new Int32Array(SLOT * SLOTS_MIN)
   #mask = SLOT * (SLOTS_MIN - 1)
   #usedSlots = 0
@@ -63,70 +51,87 @@ export class KeyIndex {
     return this.keys.length
   }
 
-  /** Gives the place of a key, or ABSENT. */
+  /** Whether it pays to look keys up together. */
+  get isLarge(): boolean {
+    return this.#usedSlots >= CACHED_SLOTS
+  }
+
+  /** The raw hash of the key that was just not found. */
+  get missedHash(): number {
+    return hashOfCode(keysAhead, CODE * this.#missed)
+  }
+
+  /** Gives the place of a key, or a negative number. */
   find(key: unknown): number {
-    if (typeof key === 'string') return this.findString(key)
-    if (isInteger(key)) return this.findInteger(key | 0)
-    const value = byValue(key)
-    const place = isInteger(value) ? this.#placeOfInteger(value) : this.#findUncoded(hashKey(key), key)
+    codeKey(key, keysAhead, CODE * SINGLE)
+    if (keysAhead[CODE * SINGLE + 2] === INTEGER)
+      return this.#findInteger(keysAhead[CODE * SINGLE]!, typeof key === 'number')
+    const place = this.findExpected(SINGLE, key)
     if (this.#hasBigints && place >= 0 && typeof key === 'number') this.keys[place] = key
     return place
   }
 
   findString(key: string): number {
-    if (key.length > CODED_UNITS_MAX) return this.#findText(hashString(key), key)
-    let hash = EMPTY_HASH
-    let low = 1
-    let high = 0
-    let bits = 0
-    for (let i = 0; i < key.length; i++) {
-      const unit = key.charCodeAt(i)
-      hash = hashUnit(hash, unit)
-      high = (high << 7) | (low >>> 25)
-      low = (low << 7) | unit
-      bits |= unit
-    }
-    return bits < 0x80 ? this.findCoded(hash, low, codeHigh(high, key.length)) : this.#findText(hash, key)
+    codeText(key, keysAhead, CODE * SINGLE)
+    return this.findExpected(SINGLE, key)
   }
 
   /** @param key Has 32 bits. */
   findInteger(key: number): number {
-    const place = this.#placeOfInteger(key)
-    // A key that came as a bigint and as a number is a number.
-    if (this.#hasBigints && place >= 0) this.keys[place] = key
-    return place
+    // This part is short enough for V8 to inline it into any loop.
+    const ids = this.#ids
+    const entry = key >= 0 && key < ids.length ? ids[key]! : 0
+    return entry > 0 && !this.#hasBigints ? entry - 1 : this.#findInteger(key, true)
   }
 
-  findCoded(hash: number, low: number, high: number): number {
-    const slots = this.#slots
-    const mask = this.#mask
-    for (let at = (tableMix(hash) << 2) & mask; slots[at] !== 0; at = (at + SLOT) & mask) {
-      if (slots[at + 1] === hash && slots[at + 2] === low && slots[at + 3] === high) return slots[at]! - 1
-    }
-    return this.#missed(hash, low, high)
-  }
-
-  /** Brings the slots of these hashes into the cache. The processor waits for all of them at once. */
-  fetch(hashes: Int32Array, count: number): void {
-    const slots = this.#slots
-    const mask = this.#mask
-    let fetched = 0
-    for (let i = 0; i < count; i++) fetched |= slots[(tableMix(hashes[i]!) << 2) & mask]!
-    this.fetched = fetched
-  }
-
-  /** Does the same for a slice of keys that are about to be looked up. */
+  /** Prepares for a slice of keys. Until any index expects others, `findExpected` finds the strings among them. */
   expect(keys: ArrayLike<unknown>, start: number, end: number): void {
-    if (this.#usedSlots < CACHED_SLOTS) return
-    let count = 0
+    const { isLarge } = this
+    if (!isLarge && ArrayBuffer.isView(keys)) return
     for (let i = start; i < end; i++) {
       const key = keys[i]
-      if (typeof key === 'number') hashesAhead[count++] = hashNumber(key)
-      // Hashing a long text twice costs more than waiting.
-      else if (typeof key === 'string' && key.length <= 2 * CODED_UNITS_MAX)
-        hashesAhead[count++] = hashString(key)
+      if (typeof key === 'string') codeText(key, keysAhead, CODE * (i - start))
+      else if (isLarge && typeof key === 'number') codeKey(key, keysAhead, CODE * (i - start))
     }
-    this.fetch(hashesAhead, count)
+    if (isLarge) this.#fetch(keysAhead, 0, end - start)
+  }
+
+  /** @param row Of the key in its slice. */
+  findExpected(row: number, key: unknown): number {
+    const slots = this.#slots
+    const mask = this.#mask
+    const first = keysAhead[CODE * row]!
+    const second = keysAhead[CODE * row + 1]!
+    const third = keysAhead[CODE * row + 2]!
+    for (let at = mix(first, second, third) & mask; slots[at] !== 0; at = (at + SLOT) & mask) {
+      if (((slots[at + 1]! ^ first) | (slots[at + 2]! ^ second) | (slots[at + 3]! ^ third)) !== 0) continue
+      const place = slots[at]! - 1
+      if (third !== HASHED || this.#isAt(place, key)) return place
+    }
+    this.#missed = row
+    return ABSENT
+  }
+
+  /** Finds the places of texts by their codes alone. A negative place says that the text itself has to be looked up. */
+  findCodes(codes: Int32Array, count: number, places: Int32Array): void {
+    const slots = this.#slots
+    const mask = this.#mask
+    for (let start = 0; start < count; start += SINGLE) {
+      const end = Math.min(start + SINGLE, count)
+      this.#fetch(codes, start, end)
+      for (let row = start; row < end; row++) {
+        const first = codes[CODE * row]!
+        const second = codes[CODE * row + 1]!
+        const third = codes[CODE * row + 2]!
+        let at = slotsAhead[row - start]!
+        while (
+          ((slots[at + 1]! ^ first) | (slots[at + 2]! ^ second) | (slots[at + 3]! ^ third)) !== 0 &&
+          slots[at] !== 0
+        )
+          at = (at + SLOT) & mask
+        places[row] = third === HASHED ? ABSENT : slots[at]! - 1
+      }
+    }
   }
 
   /** Gives the raw hash of each key, in the order of the keys. */
@@ -135,7 +140,7 @@ export class KeyIndex {
     const slots = this.#slots
     const ids = this.#ids
     for (let at = 0; at < slots.length; at += SLOT)
-      if (slots[at] !== 0) hashes[slots[at]! - 1] = slots[at + 1]!
+      if (slots[at] !== 0) hashes[slots[at]! - 1] = hashOfCode(slots, at + 1)
     for (let id = 0; id < ids.length; id++) if (ids[id] !== 0) hashes[ids[id]! - 1] = hashNumber(id)
     return hashes
   }
@@ -151,8 +156,8 @@ export class KeyIndex {
 
   /** Adds the key that was just not found, and gives its place. */
   protected add(key: unknown): number {
-    const value = byValue(key)
-    const id = isInteger(value) ? value | 0 : -1
+    const at = CODE * this.#missed
+    const id = keysAhead[at + 2] === INTEGER ? keysAhead[at]! : -1
     const entry = this.keys.length + 1
     // -0 becomes 0, and an integer that came in an array with fractions loses its box.
     if (isInteger(key)) this.keys[entry - 1] = key | 0
@@ -161,53 +166,47 @@ export class KeyIndex {
     if (id > this.#largestId) this.#largestId = id
     if (id >= 0 && id < this.#ids.length) this.#ids[id] = entry
     else {
-      this.#occupy(entry, this.missedHash, this.#missedLow, this.#missedHigh)
+      this.#occupy(entry, keysAhead[at]!, keysAhead[at + 1]!, keysAhead[at + 2]!)
       if (SLOT * this.#usedSlots > this.#slots.length * LOAD_MAX) this.#grow()
     }
     return entry - 1
   }
 
-  #placeOfInteger(key: number): number {
-    const ids = this.#ids
-    if (key < 0 || key >= ids.length) return this.findCoded(hashNumber(key), INTEGER, 0)
-    const entry = ids[key]!
-    return entry === 0 ? this.#missed(hashNumber(key), INTEGER, 0) : entry - 1
+  #findInteger(key: number, isNumber: boolean): number {
+    keysAhead[CODE * SINGLE] = key
+    keysAhead[CODE * SINGLE + 1] = 0
+    keysAhead[CODE * SINGLE + 2] = INTEGER
+    this.#missed = SINGLE
+    const place = key >= 0 && key < this.#ids.length ? this.#ids[key]! - 1 : this.findExpected(SINGLE, key)
+    // A key that came as a bigint and as a number is a number.
+    if (this.#hasBigints && place >= 0 && isNumber) this.keys[place] = key
+    return place
   }
 
-  #findText(hash: number, key: string): number {
+  #isAt(place: number, key: unknown): boolean {
+    return typeof key === 'string' ? this.keys[place] === key : keyEquals(this.keys[place], key)
+  }
+
+  /** Brings the slots of codes into the cache. The shorter the second loop is, the more reads are under way at once. */
+  #fetch(codes: Int32Array, start: number, end: number): void {
     const slots = this.#slots
     const mask = this.#mask
-    for (let at = (tableMix(hash) << 2) & mask; slots[at] !== 0; at = (at + SLOT) & mask) {
-      if (slots[at + 1] === hash && this.keys[slots[at]! - 1] === key) return slots[at]! - 1
-    }
-    return this.#missed(hash, UNCODED, 0)
+    for (let row = start; row < end; row++)
+      slotsAhead[row - start] = mix(codes[CODE * row]!, codes[CODE * row + 1]!, codes[CODE * row + 2]!) & mask
+    let fetched = 0
+    for (let i = 0, count = end - start; i < count; i++) fetched |= slots[slotsAhead[i]!]!
+    this.fetched = fetched
   }
 
-  #findUncoded(hash: number, key: unknown): number {
+  #occupy(entry: number, first: number, second: number, third: number): void {
     const slots = this.#slots
     const mask = this.#mask
-    for (let at = (tableMix(hash) << 2) & mask; slots[at] !== 0; at = (at + SLOT) & mask) {
-      if (slots[at + 1] === hash && keyEquals(this.keys[slots[at]! - 1], key)) return slots[at]! - 1
-    }
-    return this.#missed(hash, UNCODED, 0)
-  }
-
-  #missed(hash: number, low: number, high: number): number {
-    this.missedHash = hash
-    this.#missedLow = low
-    this.#missedHigh = high
-    return ABSENT
-  }
-
-  #occupy(entry: number, hash: number, low: number, high: number): void {
-    const slots = this.#slots
-    const mask = this.#mask
-    let at = (tableMix(hash) << 2) & mask
+    let at = mix(first, second, third) & mask
     while (slots[at] !== 0) at = (at + SLOT) & mask
     slots[at] = entry
-    slots[at + 1] = hash
-    slots[at + 2] = low
-    slots[at + 3] = high
+    slots[at + 1] = first
+    slots[at + 2] = second
+    slots[at + 3] = third
     this.#usedSlots++
   }
 
@@ -226,7 +225,7 @@ export class KeyIndex {
     for (let at = 0; at < old.length; at += SLOT) {
       const entry = old[at]!
       if (entry === 0) continue
-      const id = takesIds && old[at + 2] === INTEGER && old[at + 3] === 0 ? Number(this.keys[entry - 1]) : -1
+      const id = takesIds && old[at + 3] === INTEGER ? old[at + 1]! : -1
       if (id >= 0) this.#ids[id] = entry
       else this.#occupy(entry, old[at + 1]!, old[at + 2]!, old[at + 3]!)
     }
@@ -239,10 +238,11 @@ export class KeyIndex {
   }
 }
 
-function isInteger(key: unknown): key is number {
-  return typeof key === 'number' && (key | 0) === key
-}
-
-function byValue(key: unknown): unknown {
-  return typeof key === 'bigint' ? asNumber(key) : key
+/** Spreads codes over the slots. Each shift brings high bits down, which a product alone never does. */
+function mix(first: number, second: number, third: number): number {
+  let mixed = Math.imul(third, 0x27d4eb2f)
+  mixed = Math.imul(mixed ^ (mixed >>> 15) ^ second, 0x7feb352d)
+  mixed = Math.imul(mixed ^ (mixed >>> 15) ^ first, 0x2c1b3c6d)
+  mixed = Math.imul(mixed ^ (mixed >>> 15), 0x297a2d39)
+  return mixed ^ (mixed >>> 15)
 }

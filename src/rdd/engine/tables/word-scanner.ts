@@ -1,7 +1,9 @@
 import type { Tokeniser } from '../../closure/index.ts'
-import { EMPTY_HASH, hashUnit } from '../../values/hashing.ts'
 import { chunked } from '../chunked-iterable.ts'
-import { ABSENT, CODED_UNITS_MAX, codeHigh, type KeyIndex } from './key-index.ts'
+import * as keyCodes from './key-codes.ts'
+import type { KeyIndex } from './key-index.ts'
+
+const { CODE, CODED_UNITS_MAX, HASHED, codeBytes } = keyCodes
 
 /** What a UTF-16 unit is to a tokeniser. The scanner asks the pattern when it meets a unit for the first time. */
 const UNKNOWN = 0
@@ -11,18 +13,22 @@ const GAP = 2
 /** Longer texts go to the function itself, which bounds the scanner's memory. */
 const TEXT_UNITS_MAX = 1 << 16
 const WORDS_MIN = 256
-/** A word has four numbers: where it starts, where it ends, and the halves of its code (0 and 0 when it has none). */
-const WORD = 4
+/** A word has two numbers: where it starts, and where it ends. */
+const WORD = 2
+
+/** The low byte of each unit of the text that is being cut. */
+const letters = new Uint8Array(TEXT_UNITS_MAX + CODED_UNITS_MAX)
+const letterView = new DataView(letters.buffer)
 
 /**
- * Does the work of a function that cuts a text into words, in a loop that ends in a table. It hashes the words while it
- * looks for their ends, and finds them in the table without making strings: the table's key is the word. Whatever is
+ * Does the work of a function that cuts a text into words, in a loop that ends in a table. It finds the words in the
+ * table without making strings: the table's key is the word. Whatever is
  * unusual about an element, the function itself gets it.
  */
 export class WordScanner {
-  /** For each word of the last element its place in the table, or ABSENT. */
+  /** For each word of the last element its place in the table, or a negative number. */
   places = new Int32Array(WORDS_MIN)
-  #hashes = new Int32Array(WORDS_MIN)
+  #codes = new Int32Array(CODE * WORDS_MIN)
   #words = new Int32Array(WORD * WORDS_MIN)
   #text = ''
   /** The words of the last element, when the function has made them. */
@@ -37,17 +43,9 @@ export class WordScanner {
   /** Cuts a text and looks its words up. Gives their number, or -1 when the function has to do it. */
   scan(text: unknown, table: KeyIndex): number {
     if (typeof text !== 'string' || text.length > TEXT_UNITS_MAX) return -1
-    if (text.length >= this.#hashes.length) this.#grow(2 * text.length)
+    if (CODE * text.length >= this.#codes.length) this.#grow(2 * text.length)
     const count = this.#cut(text)
-    const { places } = this
-    const hashes = this.#hashes
-    const words = this.#words
-    table.fetch(hashes, count)
-    for (let i = 0; i < count; i++) {
-      const low = words[WORD * i + 2]!
-      const high = words[WORD * i + 3]!
-      places[i] = (low | high) === 0 ? ABSENT : table.findCoded(hashes[i]!, low, high)
-    }
+    table.findCodes(this.#codes, count, this.places)
     this.#text = text
     this.#made = undefined
     return count
@@ -57,7 +55,7 @@ export class WordScanner {
   take(returned: unknown): number {
     const made: unknown[] = Array.isArray(returned) ? returned : allOf(returned)
     if (made.length > this.places.length) this.places = new Int32Array(made.length)
-    this.places.fill(ABSENT, 0, made.length)
+    this.places.fill(-1, 0, made.length)
     this.#made = made
     return made.length
   }
@@ -70,16 +68,13 @@ export class WordScanner {
 
   #cut(text: string): number {
     const kinds = this.#kinds
-    const hashes = this.#hashes
+    const codes = this.#codes
     const words = this.#words
     const { keepsEmptyEnds, keepsEmptyInside } = this.#tokeniser
     const { length } = text
     let count = 0
     for (let at = 0; at <= length; at++) {
       const start = at
-      let hash = EMPTY_HASH
-      let low = 1
-      let high = 0
       let bits = 0
       for (; at < length; at++) {
         const unit = text.charCodeAt(at)
@@ -87,18 +82,19 @@ export class WordScanner {
           if (kinds[unit] === GAP) break
           return this.#learn(text) ? this.#cut(text) : -1
         }
-        hash = hashUnit(hash, unit)
-        high = (high << 7) | (low >>> 25)
-        low = (low << 7) | unit
+        letters[at] = unit
         bits |= unit
       }
       if (at === start && !(at === 0 || at === length ? keepsEmptyEnds : keepsEmptyInside)) continue
-      const isCoded = bits < 0x80 && at - start <= CODED_UNITS_MAX
       words[WORD * count] = start
       words[WORD * count + 1] = at
-      words[WORD * count + 2] = isCoded ? low : 0
-      words[WORD * count + 3] = isCoded ? codeHigh(high, at - start) : 0
-      hashes[count++] = hash
+      codes[CODE * count++ + 2] = bits < 0x80 && at - start <= CODED_UNITS_MAX ? 0 : HASHED
+    }
+    // The processor would have to wait for bytes that it has only just written one by one.
+    for (let i = 0; i < count; i++) {
+      const start = words[WORD * i]!
+      if (codes[CODE * i + 2] !== HASHED)
+        codeBytes(letterView, start, words[WORD * i + 1]! - start, codes, CODE * i)
     }
     return count
   }
@@ -117,7 +113,7 @@ export class WordScanner {
 
   #grow(words: number): void {
     this.places = new Int32Array(words)
-    this.#hashes = new Int32Array(words)
+    this.#codes = new Int32Array(CODE * words)
     this.#words = new Int32Array(WORD * words)
   }
 }

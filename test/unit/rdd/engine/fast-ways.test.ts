@@ -1,12 +1,18 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { capture, encodeClosure, tokeniserOf } from '../../../../src/rdd/closure/index.ts'
+import {
+  capture,
+  encodeClosure,
+  onlyKeys,
+  pairListOf,
+  tokeniserOf,
+} from '../../../../src/rdd/closure/index.ts'
 import { encodePairBatch } from '../../../../src/rdd/codec/encode-column.ts'
 import { decodeRows, encodeRows, PairEncoder } from '../../../../src/rdd/codec/index.ts'
 import { TaskMemory } from '../../../../src/rdd/engine/memory/task-memory.ts'
 import { AggregationTable } from '../../../../src/rdd/engine/tables/aggregation-table.ts'
 import { createLocal } from '../../../../src/rdd/local/local-runner.ts'
-import { EMPTY_HASH, hashKey, hashUnit } from '../../../../src/rdd/values/hashing.ts'
+import { hashKey } from '../../../../src/rdd/values/hashing.ts'
 import { KeyedMap } from '../../../../src/rdd/values/keyed-map.ts'
 import { collectGarbage } from '../../../support/garbage.ts'
 import { runs } from '../../../support/thorough.ts'
@@ -58,14 +64,6 @@ describe('the index of keys', () => {
     fc.assert(property, seeded(10))
   })
 
-  test('can tell the first three units of a text by its hash', () => {
-    const hashes = [EMPTY_HASH]
-    for (let shorter = 0; shorter < 1 + 128 + 128 ** 2; shorter++)
-      for (let unit = 0; unit < 128; unit++) hashes.push(hashUnit(hashes[shorter], unit))
-    const sorted = Int32Array.from(hashes).sort()
-    expect(sorted.findIndex((hash, i) => hash === sorted[i + 1])).toBe(-1)
-  })
-
   test('keeps texts apart whose hashes are equal', async () => {
     const words = [
       'costarring',
@@ -76,12 +74,88 @@ describe('the index of keys', () => {
       'zinkes',
       'declinate',
       'macallums',
-    ]
-    expect(new Set(words.map(hashKey)).size).toBe(4)
+    ].flatMap(word => [word, `${word}-and-much-longer`])
+    expect(new Set(words.map(hashKey)).size).toBe(8)
     const lines = createLocal().parallelize([...words, ...words], 1)
     expect([...(await lines.flatMap(line => line.split(' ')).countByValue())]).toEqual(
       words.map(word => [word, 2]),
     )
+  })
+})
+
+describe('pairs that queue up before a large table', () => {
+  const filling = Array.from({ length: 10_000 }, (_, i) => [`k${i}`, i])
+
+  test('are merged in the order of their coming, among those that do not queue', async () => {
+    const merge = (a, b) => `${a}|${b}`
+    const pair = fc.tuple(anyKey, fc.oneof(fc.integer(), fc.double(), fc.constantFrom('x', null)))
+    const property = fc.asyncProperty(many(pair, 2_000), async some => {
+      const pairs = [...filling, ...some, ...filling.slice(0, 700), ...some]
+      const model = new KeyedMap()
+      for (const [key, value] of pairs)
+        model.set(key, model.get(key) === undefined ? value : merge(model.get(key), value))
+      expect(await createLocal().parallelize(pairs, 1).reduceByKey(merge, 1).collect()).toEqual(
+        model.entries(),
+      )
+    })
+    await fc.assert(property, { ...seeded(3), unbiased: true, endOnFailure: true })
+  })
+
+  test('name their own line or element when merging fails', async () => {
+    const pairs = [...filling, ['k5', -1], ['a', 1], ['b', 1]]
+    const mesh = createLocal({ files: { '/a': pairs.join('\n') } })
+    const merged = rdd => rdd.reduceByKey((a, b) => a.toFixed(b)).count()
+    const parsed = mesh.textFile('/a', 1).map(line => [line.split(',')[0], Number(line.split(',')[1])])
+    await expect(merged(parsed)).rejects.toThrow(/line 10,?001/)
+    await expect(merged(mesh.parallelize(pairs, 1))).rejects.toThrow("[ 'k5', -1 ]")
+  })
+})
+
+describe('functions that make a pair of each item of a list', () => {
+  const recognised = [
+    ([from, [targets, rank]]) => targets.map(to => [to, rank / targets.length - from]),
+    row => row[1][0].map(to => [to ?? 'none', typeof to === 'number' ? -to : row[0]]),
+    ({ length, 1: [targets] }) => targets.map(targets => [targets, length]),
+    ([, [targets]]) => targets.map(([first]) => [first, 1]),
+  ]
+  const outside = 2
+  const others = [
+    list => list.map((item, i) => [item, i]),
+    list => list.map(item => [item, outside]),
+    list => list.map(item => [item, list.pop()]),
+    list => list.map(item => [item, list.length--]),
+    list => list.map(item => [item, delete list[1]]),
+    list => list.map(item => [item, 1, 2]),
+    list => list.map(item => [...item, 1]),
+    list => list.map(async item => [item, 1]),
+    ([list = []]) => list.map(item => [item, 1]),
+    list => list.sort().map(item => [item, 1]),
+  ]
+  const list = fc.oneof(
+    { weight: 6, arbitrary: many(fc.oneof(fc.nat(9), fc.constantFrom('a', 0.5, null, undefined)), 6) },
+    { weight: 6, arbitrary: many(fc.constantFrom([1], [], '😀', new Set([2])), 3) },
+    fc.constantFrom(null, Int32Array.of(1), Object.assign([], { 1: 1 })),
+  )
+
+  test('are recognised only when they compute and nothing else', () => {
+    expect([...others, ...recognised].filter(fn => pairListOf(encodeClosure(capture(fn))))).toEqual(
+      recognised,
+    )
+  })
+
+  test.each(recognised.map(fn => [String(fn), fn]))('%s gives its own pairs and errors', async (_, fn) => {
+    const property = fc.asyncProperty(
+      many(fc.tuple(fc.nat(9), fc.tuple(list, fc.double())), 4),
+      async rows => {
+        const outcomes = pairsOf => {
+          const pairs = createLocal().parallelize(rows, 1).flatMap(pairsOf)
+          const jobs = [pairs.collect(), pairs.take(2), pairs.reduceByKey((a, b) => a - b).collect()]
+          return Promise.all(jobs.map(job => job.catch(String)))
+        }
+        expect(await outcomes(fn)).toEqual(await outcomes(row => fn(row)))
+      },
+    )
+    await fc.assert(property, seeded(15))
   })
 })
 
@@ -258,6 +332,48 @@ describe('tokenisers', () => {
       expect(await stems.collect()).toEqual(counts(lines.flatMap(cut).map(stem)))
     })
     await fc.assert(property, { ...seeded(2), unbiased: true, endOnFailure: true })
+  })
+
+  test.each(recognised.map(cut => [String(cut), cut] as const))(
+    '%s gives its own words of a file',
+    async (_, cut) => {
+      const ascii = textOf(['a', 'B', ' ', ',', 'aaaaa', '\r', '\x7f'], 12)
+      const property = fc.asyncProperty(
+        many(fc.oneof(ascii, ascii, line), 1_500),
+        many(ascii, 300),
+        async (some, clean) => {
+          const plain = clean.map(each => each.replaceAll(/\r(?!$)/g, ''))
+          const long = [4_094, 4_095, 4_096, 70_000].flatMap(units => [
+            ' '.repeat(units),
+            `${'a'.repeat(units)}\r`,
+          ])
+          const text = ['a b', some, plain, plain, plain, long, plain, 'a b'].flat().join('\n').toWellFormed()
+          const expected = [...Map.groupBy(text.split(/\r?\n/).flatMap(cut), word => word)]
+          const words = createLocal({ files: { '/a': text } })
+            .textFile('/a', 1)
+            .flatMap(cut)
+          const sums = async pairs => JSON.stringify(await pairs.reduceByKey((a, b) => a + b, 1).collect())
+          expect(await sums(words.map(word => [word, 1]))).toBe(
+            JSON.stringify(expected.map(([word, all]) => [word, all.length])),
+          )
+          expect(await sums(words.map(word => [word, word.length]))).toBe(
+            JSON.stringify(expected.map(([word, all]) => [word, all.join('').length])),
+          )
+        },
+      )
+      await fc.assert(property, { ...seeded(1), unbiased: true, endOnFailure: true })
+    },
+  )
+
+  test('leave known words out only for a function that never looks at them', () => {
+    const pairings = [
+      word => [word, 1],
+      word => [word, word],
+      word => [1, word],
+      ([word]) => [word, 1],
+      word => [word, 1, word],
+    ]
+    expect(pairings.filter(fn => onlyKeys(encodeClosure(capture(fn))))).toEqual(pairings.slice(0, 1))
   })
 
   test('fail with the error of the function, and its line of the file', async () => {

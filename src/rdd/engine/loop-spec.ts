@@ -1,0 +1,58 @@
+import type { PairList, Tokeniser } from '../closure/index.ts'
+import type { SourceShape } from './block.ts'
+
+export type UserFunction = (...values: never[]) => unknown
+
+export interface FusedStep {
+  op: 'map' | 'filter' | 'flatMap'
+  fn: UserFunction
+  /** The operator that the step belongs to, for errors. */
+  operator: string
+  /** What `fn` does, when it is known to cut a text into words. */
+  tokeniser?: Tokeniser | undefined
+  /** What `fn` does, when it is known to make a pair of each item of a list. */
+  pairList?: PairList | undefined
+  /** Whether `fn` is known to do nothing with an element but to make it the key of a pair. */
+  onlyKeys?: () => boolean
+}
+
+/**
+ * The end of a loop, as text that is inlined into it. `State` lives as long as the task; each call of the loop copies
+ * what it needs into locals.
+ */
+export interface SinkCode {
+  /** Statements before the loop: locals from `state`. */
+  open: string
+  /** Declarations that all calls of the loop share. */
+  define?: string
+  /** Takes a pair as the variables `k` and `v`. V8 would make the array of two numbers even where nobody needs it. */
+  pairBody?: string
+  /** For pairs that go straight into the sink: more to open, and another `pairBody`. The keys of the slice are [p, e) of `a`. */
+  pairs?: { open: string; body: string }
+  /** Takes the element in variable `x`; `stop` are statements that end the whole loop. */
+  body(x: string, stop: string): string
+  /**
+   * Stands in place of `body` in loops over lines of text. The line is `x0`, and bytes [s, z) of `block.bytes` where
+   * the block has bytes.
+   */
+  lineBody?(x: string): string
+  /**
+   * Stands in place of `body` behind a tokeniser, for sinks with a `table` in which its words can be looked up. The variable `word`
+   * is the table's key at `place`, unless that is negative.
+   */
+  wordBody?(x: string, word: string): string
+  /** Statements after the loop: locals back to `state`. */
+  close: string
+  /** The values that the text refers to, by name. */
+  parts: Record<string, unknown>
+  /**
+   * Stands in place of `body` as long as `while` holds: a loop before the main one, which then needs no such test.
+   */
+  first?: { while: string; body(x: string): string }
+}
+
+export interface LoopSpec {
+  source: SourceShape
+  steps: readonly FusedStep[]
+  sink: SinkCode
+}
