@@ -160,7 +160,7 @@ export function lineDecoder(
 ): ChunkDecoder {
   const block = (piece: Buffer): Block => {
     const { pieceAt } = lines
-    return { ...textBlock(piece, reader), origin: () => originAt(pieceAt) }
+    return textBlock(piece, reader, () => originAt(pieceAt))
   }
   return {
     *push(chunk) {

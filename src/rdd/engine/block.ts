@@ -16,14 +16,14 @@ export interface Block {
   end: number
   a: ArrayLike<unknown>
   b: ArrayLike<unknown>
-  joined?: { rights: ArrayLike<unknown>; positions: Int32Array }
+  joined: { rights: ArrayLike<unknown>; positions: Int32Array } | undefined
   text: string
   /** The bytes of `text` when it is ASCII, else none. They are valid only while the loop runs over this block. */
   bytes: DataView
   /** Lines that the loop has read so far. Only loops over text count them here. */
   lines: number
   /** Where a text comes from; absent for all else. */
-  origin?: () => TextOrigin
+  origin: (() => TextOrigin) | undefined
   /** The position at which the loop stood that threw. */
   failedAt?: number
   /** The element of a block without text at which it stood. */
@@ -45,33 +45,45 @@ export type SourceShape =
 const NOTHING: readonly unknown[] = []
 export const NO_BYTES = new DataView(new ArrayBuffer())
 
-export function rowsBlock(rows: ArrayLike<unknown>): Block {
-  return {
-    start: 0,
-    end: rows.length,
-    a: rows,
-    b: NOTHING,
-    text: '',
-    bytes: NO_BYTES,
-    lines: 0,
-    isPart: false,
-  }
+/** Makes every block: a copy by `...` would have a hidden class of its own. */
+function blockOf(fields: Partial<Block>): Block {
+  const {
+    start = 0,
+    end = 0,
+    a = NOTHING,
+    b = NOTHING,
+    text = '',
+    bytes = NO_BYTES,
+    isPart = false,
+    joined,
+    origin,
+  } = fields
+  return { start, end, a, b, joined, text, bytes, lines: 0, origin, isPart }
 }
 
-export function pairsBlock(keys: ArrayLike<unknown>, values: ArrayLike<unknown>, count: number): Block {
-  return { start: 0, end: count, a: keys, b: values, text: '', bytes: NO_BYTES, lines: 0, isPart: false }
+export function rowsBlock(rows: ArrayLike<unknown>, { isPart = false } = {}): Block {
+  return blockOf({ end: rows.length, a: rows, isPart })
+}
+
+export function pairsBlock(
+  keys: ArrayLike<unknown>,
+  values: ArrayLike<unknown>,
+  count: number,
+  { isPart = false, joined }: Partial<Pick<Block, 'isPart' | 'joined'>> = {},
+): Block {
+  return blockOf({ end: count, a: keys, b: values, isPart, joined })
 }
 
 export function rangeBlock(start: number, end: number): Block {
-  return { start, end, a: NOTHING, b: NOTHING, text: '', bytes: NO_BYTES, lines: 0, isPart: false }
+  return blockOf({ start, end })
 }
 
 /** Makes a block of text. @param lines Whole lines. Decoding ASCII as Latin-1 is a copy. */
-export function textBlock(lines: Buffer, reader: LineText): Block {
+export function textBlock(lines: Buffer, reader: LineText, origin: () => TextOrigin): Block {
   const isAllAscii = isAscii(lines)
   const text = isAllAscii ? lines.toString('latin1') : reader.read(lines)
   const bytes = isAllAscii ? new DataView(lines.buffer, lines.byteOffset, lines.byteLength) : NO_BYTES
-  return { start: 0, end: text.length, a: NOTHING, b: NOTHING, text, bytes, lines: 0, isPart: false }
+  return blockOf({ end: text.length, text, bytes, origin })
 }
 
 /**
@@ -81,22 +93,22 @@ export function textBlock(lines: Buffer, reader: LineText): Block {
 export function* inParts(blocks: Iterable<Block>, sliceRows: number): Generator<Block, void, undefined> {
   let keys: unknown[] = []
   let values: unknown[] = []
-  const part = (): Block => ({ ...pairsBlock(keys, values, keys.length), isPart: true })
+  const part = (isPart: boolean): Block => pairsBlock(keys, values, keys.length, { isPart })
   for (const block of blocks) {
     let at = block.start
     if (keys.length === 0) {
       const whole = block.end - (block.end % sliceRows)
-      if (whole > 0) yield { ...block, end: whole, isPart: true }
+      if (whole > 0) yield blockOf({ ...block, end: whole, isPart: true })
       at = whole
     }
     for (; at < block.end; at++) {
       keys.push(block.a[at])
       values.push(block.b[at])
       if (keys.length < sliceRows) continue
-      yield part()
+      yield part(true)
       keys = []
       values = []
     }
   }
-  yield { ...part(), isPart: false }
+  yield part(false)
 }

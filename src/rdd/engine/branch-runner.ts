@@ -413,7 +413,7 @@ export class BranchRunner {
     const task = this.#task
     const holdings = { keys: task.holding(operator), values: task.holding(operator) }
     const spilling = new SpillingTable(folding, holdings, () => task.checkCancelled())
-    const state: GroupState = { table: spilling.table, spilling, valueBytes: 0, seen: 0 }
+    const state: GroupState = { table: spilling.table, spilling, valueBytes: 0, seen: 0, isClosed: false }
     await fill(state, { block: () => spilling.measure(state) })
     const onGroup = (values: number, key: unknown): void => task.countGroup(values, key)
     const blocks = join === undefined ? spilling.finish(onGroup) : spilling.join(join, onGroup)

@@ -50,7 +50,7 @@ export class DecodedPartitions {
     if (entry?.chunks === chunks) {
       this.#entries.delete(id)
       this.#entries.set(id, entry)
-      return entry.batches.values().map(rowsBlock)
+      return entry.batches.values().map(rows => rowsBlock(rows))
     }
     this.#drop(id)
     if (this.#refused.has(chunks)) return keptBlocks(chunks)

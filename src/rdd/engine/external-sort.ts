@@ -65,7 +65,7 @@ export class ExternalSort {
     }
     // In slices of the loops: with what comes last an empty block, which ends them all.
     for (const rows of this.#runs.merged([this.#sortedRows()], check)) {
-      yield { ...rowsBlock(rows), isPart: true }
+      yield rowsBlock(rows, { isPart: true })
     }
     yield rowsBlock([])
   }

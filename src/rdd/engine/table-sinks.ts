@@ -72,7 +72,7 @@ export interface GroupState extends TableState {
    * Whether pairs are dropped whose key the table does not have yet. That ends when the table freezes: keys that it had
    * may wait on disk then.
    */
-  isClosed?: boolean
+  isClosed: boolean
 }
 
 export function groupSink(operator: string): SinkCode {

@@ -7,6 +7,7 @@ import type { TaskInput, TaskOutcome, TaskPorts } from '../plan/task.ts'
 import { DecodedPartitions } from './decoded-partitions.ts'
 import { ENGINE } from './config.ts'
 import { KeptCode } from './kept-code.ts'
+import { specimens } from './specimens.ts'
 import { StageCode } from './stage-code.ts'
 import { failedOutcome } from './task-error.ts'
 import { TaskContext } from './task-context.ts'
@@ -26,6 +27,8 @@ let runners = 0
  * stage until the job ends. The same plan and input give the same bytes on every peer.
  */
 export class TaskRunner {
+  /** Nobody reads these. They only have to stay alive. */
+  static readonly specimens = specimens()
   readonly #revive: (closure: Uint8Array, context: ReviveContext) => Function
   readonly #jobs = new Map<string, { code: StageCode; shared: TaskShared }>()
   readonly #decoded = new DecodedPartitions()

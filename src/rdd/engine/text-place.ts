@@ -6,7 +6,7 @@ const COUNTED_BYTES_MAX = 2 ** 28
 /** A text that a loop went through. */
 interface FailedText {
   text: string
-  origin?: () => TextOrigin
+  origin: (() => TextOrigin) | undefined
   /** The position at which the loop stood that threw. */
   failedAt?: number
 }

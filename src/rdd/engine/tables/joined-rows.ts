@@ -70,7 +70,7 @@ function joinedBlock(
   positions: Int32Array,
   count: number,
 ): Block {
-  return { ...pairsBlock(keys, lefts, count), joined: { rights, positions }, isPart: count === ROWS }
+  return pairsBlock(keys, lefts, count, { joined: { rights, positions }, isPart: count === ROWS })
 }
 
 /** Finds the rows that belong together: key by key, each left one with each right one. */

@@ -48,7 +48,7 @@ export class LooseGroups {
       const end = Math.min(start + ENGINE.sliceElements, size)
       const some = keys.slice(start, end)
       const lists = sides.map(side => listsOf(side, start, end))
-      yield { ...pairsBlock(some, this.#combined(some, lists), some.length), isPart: true }
+      yield pairsBlock(some, this.#combined(some, lists), some.length, { isPart: true })
     }
     yield pairsBlock([], [], 0)
   }
