@@ -92,6 +92,7 @@ function findGaps(start: number, length: number, letterOf: Uint8Array): number {
   for (let i = 0; i < length; i++) {
     const letter = letterOf[units[(start + i) | 0]!]!
     if (letter === UNUSUAL) break
+    if (units[start + i] === RETURN && units[start + i + 1] !== NEWLINE) break
     letters[i] = letter
     gaps[count] = i
     count = (count + ((letter - 1) >>> 31)) | 0
