@@ -11,7 +11,7 @@ const DIGITS_MAX = 15
 const POWERS = Float64Array.from({ length: DIGITS_MAX + 1 }, (_, exponent) => Number(`1e${exponent}`))
 
 const LINE_UNITS_MAX = 1 << 16
-/** Has room for any such line in UTF-8. */
+/** The line that is being parsed, in UTF-8, where a unit takes three bytes at most. */
 const line = new Uint8Array(3 * LINE_UNITS_MAX)
 const encoder = new TextEncoder()
 

@@ -8,11 +8,13 @@ import { statelessFunction } from './stateless.ts'
 export interface PairList {
   /**
    * The source of a function `(firsts, seconds, element)`, which puts the halves of the pairs into two arrays and gives their number.
-   * Where it gives -1 or throws, the function itself has to be called.
+   * For an unusual list it gives `{ made }`, the result of the list's own `map`. It reads members as often as the user's function does.
    */
   source: string
 }
 
+/** The source of a function that takes items from an iterable as a pattern does. */
+const FIRST_ITEMS = '(all,count)=>Iterator.from(all[Symbol.iterator]()).take(count).toArray()'
 const OPERATIONS = /^(Binary|Logical|Conditional)Expression$/
 
 /** Recognises such a function by its text. Undefined for all other functions, and in doubt. */
@@ -28,29 +30,30 @@ export function pairListOf(closure: Uint8Array): PairList | undefined {
   if (!first || !second || more.length > 0 || !onlyComputes(call.object, outer.names)) return undefined
   if (![first, second].every(half => onlyComputes(half, [...outer.names, ...inner.names]))) return undefined
   const text = ({ start, end }: AnyNode): string => source.slice(start, end)
+  // The inner function stands apart, since V8 would keep the variables that it captures on the heap.
+  const variables = ['$list', ...outer.names].join(',')
+  const plain = `return $plain(${variables});`
   return {
     source:
-      `(($Array,$map)=>($firsts,$seconds,$element)=>{${binding(outer.parameter, '$element', text)}` +
-      `const $list=(${text(call.object)});if($list.map!==$map||$list.constructor!==$Array)return -1;` +
-      `const $count=$list.length;for(let $i=0;$i<$count;$i++){const $item=$list[$i];if($item===void 0)return -1;` +
-      `${binding(inner.parameter, '$item', text)}$firsts[$i]=(${text(first)});$seconds[$i]=(${text(second)})}` +
-      `return $count})(Array,Array.prototype.map)`,
+      `(($Array,$map,$items,$plain)=>($firsts,$seconds,$element)=>{${binding(outer.parameter, '$element', text)}` +
+      `const $list=(${text(call.object)});if(!$Array.isArray($list)||$list.map!==$map||$list.constructor!==$Array)${plain}` +
+      `const $count=$list.length;for(let $i=0;$i<$count;$i++)if($list[$i]===void 0)${plain}` +
+      `for(let $i=0;$i<$count;$i++){${binding(inner.parameter, '$list[$i]', text)}` +
+      `$firsts[$i]=(${text(first)});$seconds[$i]=(${text(second)})}return $count})` +
+      `(Array,Array.prototype.map,${FIRST_ITEMS},(${variables})=>({made:$list.map(${text(call.argument)})}))`,
   }
 }
 
-/** Declares the variables of a parameter. It takes only arrays apart: an iterator could not be read a second time. */
+/** Declares the variables of a parameter. It reads arrays by position, which is much less code for V8 than their iterator is. */
 function binding(pattern: AnyNode, value: string, text: (node: AnyNode) => string): string {
+  const whole = `$${pattern.start}`
   if (pattern.type === 'ArrayPattern') {
     const parts = pattern.elements.map((part, i) =>
-      part === null ? '' : binding(part, `${value}[${i}]`, text),
+      part === null ? '' : binding(part, `${whole}[${i}]`, text),
     )
-    return `if(!$Array.isArray(${value}))return -1;${parts.join('')}`
+    return `let ${whole}=${value};if(!$Array.isArray(${whole}))${whole}=$items(${whole},${parts.length});${parts.join('')}`
   }
-  if (pattern.type === 'ObjectPattern')
-    return `if(${value}==null)return -1;${pattern.properties.map(part => binding(part, value, text)).join('')}`
-  if (pattern.type !== 'Property') return `const ${text(pattern)}=${value};`
-  const member = pattern.key.type === 'Identifier' ? `.${text(pattern.key)}` : `[${text(pattern.key)}]`
-  return binding(pattern.value, value + member, text)
+  return `const ${text(pattern)}=${value};`
 }
 
 /** Whether an expression has only these variables, their members, literals and operators. */

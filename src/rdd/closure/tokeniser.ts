@@ -6,9 +6,11 @@ import { statelessFunction } from './stateless.ts'
 
 /** What a function does that only cuts a text into words, such as `line => line.toLowerCase().match(/\w+/g) ?? []`. */
 export interface Tokeniser {
-  /** The source of a function that gives the text to cut: `(line)=>(line.toLowerCase())`. It may run twice. */
+  /** The source of a function that gives the text to cut: `(line)=>(line.toLowerCase())`. */
   textSource: string
-  /** What that function does to each unit of an ASCII element. Undefined when it does more than to change their case. */
+  /** The source of a function that does the rest: `text=>(text.match(/\w+/g) ?? [])`. */
+  wordsSource: string
+  /** What the first function does to each unit of an ASCII element. Undefined when it does more than to change their case. */
   change: ((unit: string) => string) | undefined
   /** Whether a UTF-16 unit belongs to words. Undefined when that depends on its neighbour. */
   isLetter(unit: string): boolean | undefined
@@ -18,7 +20,7 @@ export interface Tokeniser {
   keepsEmptyInside: boolean
 }
 
-type Cutting = Omit<Tokeniser, 'textSource' | 'change'> & { text: AnyNode }
+type Cutting = Omit<Tokeniser, 'textSource' | 'wordsSource' | 'change'> & { text: AnyNode }
 
 /** A pattern of one character (a class, an escape, or a plain one), perhaps with a `+`. */
 const ONE_CHARACTER = /^(\[(?:[^\\\]]|\\.)*\]|\\[dDsSwWt.|]|\\[pP]\{[\w=]+\}|[ ,;:-])(\+?)$/
@@ -45,14 +47,15 @@ export function tokeniserOf(closure: Uint8Array): Tokeniser | undefined {
   const parameter = fn.params[0]!
   const result = resultOf(fn)
   const cutting = result && cuttingOf(result, textOf)
-  if (cutting === undefined) return undefined
+  if (result === undefined || cutting === undefined) return undefined
   const { text, ...rules } = cutting
   if (!onlyReads(text, namesOf(parameter) ?? [])) return undefined
   const change =
     parameter.type === 'Identifier'
       ? CHANGES.get(textOf(text).slice(parameter.name.length).trim())
       : undefined
-  return { ...rules, change, textSource: `(${textOf(parameter)})=>(${textOf(text)})` }
+  const wordsSource = `text=>(${node.source.slice(result.start, text.start)}text${node.source.slice(text.end, result.end)})`
+  return { ...rules, change, wordsSource, textSource: `(${textOf(parameter)})=>(${textOf(text)})` }
 }
 
 /** Whether a function is `word => [word, 1]`, with any literal. */

@@ -113,7 +113,7 @@ function readLists(reader: BatchReader, count: number, depth: number): unknown[]
   return rows
 }
 
-/** Lists are cut from these while they have no more numbers together. An array that grows anew for each batch is dearer than all else. */
+/** Batches of up to so many numbers reuse the arrays below: growing a new one costs more than the rest of decoding. */
 const SCRATCH_NUMBERS_MAX = 1 << 18
 const scratchIntegers: number[] = []
 const scratchFloats: number[] = []

@@ -5,7 +5,7 @@ import { WordScanner } from './tables/word-scanner.ts'
 
 /**
  * The text of `flatMap` in a generated loop. Step n takes its element from the variable `xn`. Tokenisers and lists of pairs have ways
- * that make no array; any element that these cannot take goes to the function, whose errors name the user's own line.
+ * that make no array.
  */
 
 export type Needs = Required<Pick<SinkCode, 'parts' | 'define' | 'open'>>
@@ -20,7 +20,7 @@ export function flatMapNeeds(spec: LoopSpec): Needs {
   const pairList = spec.steps[listedStep(spec)]?.pairList
   if (tokeniser !== undefined) {
     needs.parts['scanner'] = new WordScanner(tokeniser)
-    needs.define += `const textOf=${tokeniser.textSource};`
+    needs.define += `const textOf=${tokeniser.textSource},wordsOf=${tokeniser.wordsSource};`
   }
   if (tokeniser?.change !== undefined && scansLines(spec)) {
     needs.parts['lineWords'] = new LineWords(tokeniser, tokeniser.change)
@@ -55,10 +55,15 @@ function scansLines(spec: LoopSpec): boolean {
   )
 }
 
-function plainText(at: number, inside: Inside): string {
+/** Runs statements that stand for the step's function. If they fail, the function gets the element: its error names the user's own line. */
+function insteadOf(at: number, statements: string): string {
+  return `try{${statements}}catch(error){f${at}(x${at});throw error}`
+}
+
+function plainText(at: number, inside: Inside, made = `f${at}(x${at})`): string {
   const [list, more, j] = [`l${at}`, `m${at}`, `j${at}`]
   return (
-    `let ${list}=f${at}(x${at}),${more}=null;` +
+    `let ${list}=${made},${more}=null;` +
     `if(!Array.isArray(${list})){${more}=chunked(${list});${list}=${more}.next();}` +
     `do{for(let ${j}=0;${j}<${list}.length;${j}++){const x${at + 1}=${list}[${j}];` +
     inside(`if(${more}!==null)${more}.close();`) +
@@ -67,11 +72,15 @@ function plainText(at: number, inside: Inside): string {
 }
 
 function wordsText(spec: LoopSpec, at: number, inside: Inside): string {
-  const scan = `let cut;try{cut=textOf(x${at})}catch{}words=scanner.scan(cut,table);if(words<0)words=scanner.take(f${at}(x${at}));`
+  const scan = insteadOf(
+    at,
+    `const cut=textOf(x${at});words=scanner.scan(cut,table);if(words<0)words=scanner.take(wordsOf(cut));`,
+  )
   const cut = scansLines(spec)
     ? `let words=lineWords.next(s,table),cutter=lineWords,word=lineWords.first;if(words<0){${scan}cutter=scanner;word=0;}`
     : `let words,cutter=scanner,word=0;${scan}`
-  // Reading the table's key is a wait for memory. Where nobody looks at the word, any text can stand for it.
+  // Reading the table's key is a wait for memory. A sink needs only the place of a known word, so the word is
+  // left empty unless a step between them reads it.
   const [next, ...others] = spec.steps.slice(at + 1)
   const known =
     next === undefined || (others.length === 0 && next.onlyKeys?.() === true) ? `''` : 'keys[place]'
@@ -88,7 +97,7 @@ function pairsText(spec: LoopSpec, at: number, inside: Inside): string {
       ? `const x${at + 1}=[firsts[pair],seconds[pair]];${inside('')}`
       : `const k=firsts[pair],v=seconds[pair];${pairBody}`
   return (
-    `let pairs=-1;try{pairs=pairsOf(firsts,seconds,x${at})}catch{}` +
-    `if(pairs<0){${plainText(at, inside)}}else for(let pair=0;pair<pairs;pair++){${each}}`
+    `let pairs;${insteadOf(at, `pairs=pairsOf(firsts,seconds,x${at})`)}` +
+    `if(typeof pairs!=='number'){${plainText(at, inside, 'pairs.made')}}else for(let pair=0;pair<pairs;pair++){${each}}`
   )
 }

@@ -56,11 +56,12 @@ function loopText(spec: LoopSpec, parts: readonly string[], needs: Needs): strin
             : sink.body(x, stop)
         }))
   const open = sink.open + (pairs?.open ?? '') + needs.open
+  const guarded = sink.unwind === undefined ? loops : `try{${loops}}catch(error){${sink.unwind}throw error}`
   const constants = parts.map(part => `${part}=$${part}`)
   return (
     `'use strict';const ${constants.join(',')};${needs.define}${sink.define ?? ''}` +
     // Whoever is told of an error wants to know which element it was.
-    `return function(block,p,state){let i=p;try{${shape.open}${open}${loops}${shape.close}${sink.close}return i}` +
+    `return function(block,p,state){let i=p;try{${shape.open}${open}${guarded}${shape.close}${sink.close}return i}` +
     `catch(error){i=block.failedAt??=i;${failed}throw error}}`
   )
 }

@@ -27,7 +27,10 @@ export interface SinkCode {
   define?: string
   /** Takes a pair as the variables `k` and `v`. V8 would make the array of two numbers even where nobody needs it. */
   pairBody?: string
-  /** For pairs that go straight into the sink: more to open, and another `pairBody`. The keys of the slice are [p, e) of `a`. */
+  /**
+   * Serves a loop without steps over columns of pairs. `open` sees all keys of the slice beforehand, as [p, e) of `a`, and `body` takes
+   * each pair as `k` and `v`.
+   */
   pairs?: { open: string; body: string }
   /** Takes the element in variable `x`; `stop` are statements that end the whole loop. */
   body(x: string, stop: string): string
@@ -37,12 +40,14 @@ export interface SinkCode {
    */
   lineBody?(x: string): string
   /**
-   * Stands in place of `body` behind a tokeniser, for sinks with a `table` in which its words can be looked up. The variable `word`
-   * is the table's key at `place`, unless that is negative.
+   * Stands in place of `body` behind a tokeniser, for sinks with a `table` in which its words can be looked up. The variable `place`
+   * says where the table has the word, or is negative. The variable `word` may be empty for a word that has a place.
    */
   wordBody?(x: string, word: string): string
   /** Statements after the loop: locals back to `state`. */
   close: string
+  /** Statements that run when an element fails. They may throw the error of an earlier element instead. */
+  unwind?: string
   /** The values that the text refers to, by name. */
   parts: Record<string, unknown>
   /**

@@ -45,6 +45,7 @@ export function combineSink(create: UserFunction | null, merge: UserFunction, op
     pairs: expecting(combine),
     wordBody: (x, word) => `{${halves(x)}${combine(findWord(word))}}`,
     close: `if(queued>0){${drain}}`,
+    unwind: `if(queued>0&&block.failedAt===undefined){${drain}}`,
     parts: { create, merge, retained, notPair: notPair(operator), waits: waits(operator) },
   }
 }

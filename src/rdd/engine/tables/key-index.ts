@@ -20,8 +20,9 @@ const IDS_FREE = 1 << 18
 
 const ABSENT = -1
 
-/** All indexes of a thread share these: the codes of the expected keys and of one more, and the first slots of codes. */
+/** The row of `keysAhead` for a key that is looked up by itself. The rows before it are for a slice of expected keys. */
 const SINGLE = ENGINE.sliceElements
+/** All indexes of a thread share these: the codes of keys, and the slots at which their search begins. */
 const keysAhead = new Int32Array(CODE * (SINGLE + 1))
 const slotsAhead = new Int32Array(SINGLE)
 
@@ -56,7 +57,7 @@ export class KeyIndex {
     return this.#usedSlots >= CACHED_SLOTS
   }
 
-  /** The raw hash of the key that was just not found. */
+  /** The raw hash of the key that was just not found, until any index looks another one up. */
   get missedHash(): number {
     return hashOfCode(keysAhead, CODE * this.#missed)
   }
@@ -154,7 +155,7 @@ export class KeyIndex {
     this.#emptySlots(SLOTS_MIN)
   }
 
-  /** Adds the key that was just not found, and gives its place. */
+  /** Adds the key that was just not found, and gives its place. NO index may look anything up in between. */
   protected add(key: unknown): number {
     const at = CODE * this.#missed
     const id = keysAhead[at + 2] === INTEGER ? keysAhead[at]! : -1

@@ -50,9 +50,10 @@ export class LineWords {
     this.#tokeniser = tokeniser
     for (let unit = 1; unit < 0x80; unit++) {
       const changed = change(String.fromCharCode(unit))
-      const isLetter = unit !== NEWLINE && unit !== RETURN && tokeniser.isLetter(changed) === true
+      const isLetter = unit !== NEWLINE && tokeniser.isLetter(changed) === true
       this.#letterOf[unit] = isLetter ? changed.charCodeAt(0) : GAP
     }
+    this.#letterOf[RETURN] = UNUSUAL
   }
 
   /** Begins a call of a loop, which will ask for each line from `start` on. */
@@ -90,9 +91,12 @@ export class LineWords {
 function findGaps(start: number, length: number, letterOf: Uint8Array): number {
   let count = 0
   for (let i = 0; i < length; i++) {
-    const letter = letterOf[units[(start + i) | 0]!]!
-    if (letter === UNUSUAL) break
-    if (units[start + i] === RETURN && units[start + i + 1] !== NEWLINE) break
+    let letter = letterOf[units[(start + i) | 0]!]!
+    if (letter === UNUSUAL) {
+      // A carriage return is part of its line unless a newline follows.
+      if (units[start + i] !== RETURN || i + 1 === length || units[start + i + 1] !== NEWLINE) break
+      letter = GAP
+    }
     letters[i] = letter
     gaps[count] = i
     count = (count + ((letter - 1) >>> 31)) | 0
@@ -115,8 +119,7 @@ function codeWords(offset: number, count: number, { keepsEmptyEnds, keepsEmptyIn
     }
     start = end + 1
     if (!endsLine) continue
-    // A carriage return is part of its line unless a newline follows.
-    if (unit === RETURN && (++gap === count || units[offset + start++] !== NEWLINE)) break
+    if (unit === RETURN) start = gaps[++gap]! + 1
     lineStart = start
     firstWords[++lines] = words
   }

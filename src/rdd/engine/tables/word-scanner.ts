@@ -22,8 +22,7 @@ const letterView = new DataView(letters.buffer)
 
 /**
  * Does the work of a function that cuts a text into words, in a loop that ends in a table. It finds the words in the
- * table without making strings: the table's key is the word. Whatever is
- * unusual about an element, the function itself gets it.
+ * table without making strings: the table's key is the word. An unusual text is cut by the user's own expression.
  */
 export class WordScanner {
   /** For each word of the last element its place in the table, or a negative number. */
@@ -90,7 +89,7 @@ export class WordScanner {
       words[WORD * count + 1] = at
       codes[CODE * count++ + 2] = bits < 0x80 && at - start <= CODED_UNITS_MAX ? 0 : HASHED
     }
-    // The processor would have to wait for bytes that it has only just written one by one.
+    // Codes are made in a second pass: the processor stalls when it reads four bytes that it has only just written one by one.
     for (let i = 0; i < count; i++) {
       const start = words[WORD * i]!
       if (codes[CODE * i + 2] !== HASHED)

@@ -108,6 +108,7 @@ describe('pairs that queue up before a large table', () => {
     const parsed = mesh.textFile('/a', 1).map(line => [line.split(',')[0], Number(line.split(',')[1])])
     await expect(merged(parsed)).rejects.toThrow(/line 10,?001/)
     await expect(merged(mesh.parallelize(pairs, 1))).rejects.toThrow("[ 'k5', -1 ]")
+    await expect(merged(mesh.parallelize([...pairs, 'no pair'], 1))).rejects.toThrow("[ 'k5', -1 ]")
   })
 })
 
@@ -157,6 +158,27 @@ describe('functions that make a pair of each item of a list', () => {
     )
     await fc.assert(property, seeded(15))
   })
+})
+
+test.each([
+  [
+    ({ next: [from, targets] }) => targets.map(to => [to, from]),
+    [
+      [1, [2]],
+      [3, [4]],
+    ],
+  ],
+  [row => row.next.map(to => [to, 1]), [[1, undefined, 2], [3]]],
+  [row => row.next.map(([to]) => [to, 1]), [[[1], new Set([2])], [[3]]]],
+  [row => row.next.match(/\p{L}+/gu) ?? [], ['a 😀', 'b']],
+])('%s runs a getter once', async (fn, values) => {
+  const rowOf = rest => ({
+    get next() {
+      return rest.shift()
+    },
+  })
+  const counts = await createLocal().parallelize([values], 1).map(rowOf).flatMap(fn).countByValue()
+  expect([...counts.keys()]).toEqual(fn(rowOf(values)))
 })
 
 describe('typed columns', () => {
