@@ -1,0 +1,29 @@
+import { execFile } from 'node:child_process'
+import { promisify } from 'node:util'
+import { expect, test } from 'vitest'
+
+const ENGINE = new URL('../../../../src/rdd/engine/', import.meta.url).href
+
+/** Has V8 optimise a look-up, drops its table, and prints whether the code outlives some collections. */
+const PROGRAM = `
+  import '${ENGINE}task-runner.ts'
+  import { TaskMemory } from '${ENGINE}memory/task-memory.ts'
+  import { AggregationTable } from '${ENGINE}tables/aggregation-table.ts'
+  const { findString } = AggregationTable.prototype
+  const job = () => new AggregationTable(new TaskMemory(0).holding(''), { freezes: false }).findString('a');
+  %PrepareFunctionForOptimization(findString);
+  for (let i = 0; i < 100; i++) job();
+  %OptimizeFunctionOnNextCall(findString);
+  job()
+  for (let i = 0; i < 5; i++) await gc({ type: 'major', execution: 'async', flavor: 'last-resort' })
+  process.stdout.write(String(%ActiveTierIsTurbofan(findString)))
+`
+
+test('optimised code of the engine outlives the pause between two jobs', async () => {
+  const flags = ['--allow-natives-syntax', '--expose-gc', '--input-type=module']
+  const { stdout } = await promisify(execFile)(process.execPath, [...flags, '--eval', PROGRAM], {
+    // Code that is compiled under these flags would replace that of the other tests in the cache.
+    env: { ...process.env, NODE_DISABLE_COMPILE_CACHE: '1' },
+  })
+  expect(stdout).toBe('true')
+}, 60_000)
