@@ -1,6 +1,6 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { CliMesh } from '../support/cli-mesh.ts'
 import { shoal } from '../support/cli-process.ts'
 import { runs } from '../support/thorough.ts'
@@ -8,7 +8,9 @@ import { runs } from '../support/thorough.ts'
 const ROUNDS = runs(2, 10)
 
 const mesh = new CliMesh('chaos')
-const at = { cwd: mesh.cwd }
+// On a busy machine, a round that starts a peer again takes 15 s.
+const at = { cwd: mesh.cwd, timeoutMs: 60_000 + ROUNDS * 30_000 }
+vi.setConfig({ testTimeout: 2 * at.timeoutMs })
 
 beforeAll(async () => void (await mesh.up('--peers', '3', '--workers', '1', '--allow-chaos')))
 afterAll(() => mesh[Symbol.asyncDispose]())

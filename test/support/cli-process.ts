@@ -22,6 +22,8 @@ export interface CommandOptions {
   input?: string | Uint8Array
   /** The command of another build. @default that of this checkout */
   program?: string
+  /** For a command that is meant to take long. */
+  timeoutMs?: number
 }
 
 /** Like a user's: without what this test run itself has set, but for the place of compiled code. */
@@ -43,7 +45,7 @@ export interface RunningCommand {
 }
 
 export function startShoal(args: readonly string[], options: CommandOptions): RunningCommand {
-  const { cwd, env, input = '', program = PROGRAM } = options
+  const { cwd, env, input = '', program = PROGRAM, timeoutMs = TIMEOUT_MS } = options
   const child = spawn(process.execPath, [program, ...args], {
     cwd,
     env: commandEnvironment(env),
@@ -61,7 +63,7 @@ export function startShoal(args: readonly string[], options: CommandOptions): Ru
     const timer = setTimeout(() => {
       isLate = true
       child.kill('SIGKILL')
-    }, TIMEOUT_MS)
+    }, timeoutMs)
     const [code] = (await once(child, 'close')) as [number | null]
     clearTimeout(timer)
     const stdoutBytes = Buffer.concat(stdout)
@@ -72,7 +74,7 @@ export function startShoal(args: readonly string[], options: CommandOptions): Ru
       stderr: Buffer.concat(stderr).toString(),
     }
     if (isLate)
-      throw new Error(`shoal ${args.join(' ')} did not end in ${TIMEOUT_MS} ms: ${ran.stdout}${ran.stderr}`)
+      throw new Error(`shoal ${args.join(' ')} did not end in ${timeoutMs} ms: ${ran.stdout}${ran.stderr}`)
     return ran
   }
   return {

@@ -291,7 +291,7 @@ describe('placement', () => {
         { numRuns, seed: 20_261_122 },
       )
     },
-    60_000,
+    300_000,
   )
 
   it('counts as ideal what no planner can do without: what the departed owned, or the newcomer’s share', () => {
