@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process'
 import { mkdir, open, readFile, stat } from 'node:fs/promises'
+import { availableParallelism } from 'node:os'
 import { dirname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { sleep } from '../base/deadline.ts'
@@ -27,6 +28,8 @@ const STOP_TIMEOUT_MS = 12_000
 const LOG_BYTES_MAX = 16 * 1024 * 1024
 /** Last lines of a failed peer's log that the user sees. */
 const LOG_TAIL_LINES = 8
+/** The deadlines are wide enough for so many peers on one core. */
+const PEERS_PER_CORE = 2
 
 export interface RunningPeer extends ProcessRun {
   name: string
@@ -48,8 +51,15 @@ export interface StartOptions {
   http?: string | false
   /** It obeys `shoal chaos`. @default false */
   allowChaos?: boolean
+  /** How many peers will share the machine. @default those that have data here */
+  peers?: number
   join: readonly string[]
   signal: AbortSignal
+}
+
+/** How many times longer peers may take when so many share this machine. */
+export function crowding(peers: number): number {
+  return Math.max(1, Math.ceil(peers / (PEERS_PER_CORE * availableParallelism())))
 }
 
 /**
@@ -60,6 +70,7 @@ export interface StartOptions {
 export async function startPeer(directory: MeshDirectory, options: StartOptions): Promise<LocalPeer> {
   const { name, workers, join, signal } = options
   await keepStart(directory, name, options)
+  const slowdown = crowding(options.peers ?? (await directory.names()).length)
   const logFile = directory.logFile(name)
   await mkdir(dirname(logFile), { recursive: true, mode: 0o700 })
   // Now, as its first lines tell why a peer cannot start.
@@ -101,7 +112,7 @@ export async function startPeer(directory: MeshDirectory, options: StartOptions)
   })
   await log.close()
   try {
-    const serves = untilRegistered(directory, name, child.pid, signal)
+    const serves = untilRegistered(directory, name, child.pid, { slowdown, signal })
     return await Promise.race([serves, failed.promise])
   } catch (error) {
     child.kill('SIGTERM')
@@ -116,20 +127,21 @@ async function untilRegistered(
   directory: MeshDirectory,
   name: string,
   pid: number | undefined,
-  signal: AbortSignal,
+  { slowdown, signal }: { slowdown: number; signal: AbortSignal },
 ): Promise<LocalPeer> {
-  const untilMs = performance.now() + START_TIMEOUT_MS
+  const timeoutMs = slowdown * START_TIMEOUT_MS
+  const untilMs = performance.now() + timeoutMs
   for (;;) {
     const found = (await directory.peers()).find(peer => peer.name === name && peer.pid === pid)
     if (found !== undefined) return found
     if (performance.now() > untilMs) {
       throw new ShoalError(
         'TIMEOUT',
-        { what: `the start of ${name}`, timeoutMs: START_TIMEOUT_MS },
-        `peer ${name} does not serve after ${START_TIMEOUT_MS / 1000} s; see its log, ${directory.logFile(name)}`,
+        { what: `the start of ${name}`, timeoutMs },
+        `peer ${name} does not serve after ${timeoutMs / 1000} s; see its log, ${directory.logFile(name)}`,
       )
     }
-    await sleep(POLL_MS, { signal })
+    await sleep(slowdown * POLL_MS, { signal })
   }
 }
 

@@ -19,7 +19,7 @@ import {
 import { hostAndPort, parseHttpAddress } from '../web/http-address.ts'
 import { EXIT_FAILED } from './error-report.ts'
 import { interruptible } from './interrupt.ts'
-import { runningPeers, startPeer, stopPeers } from './local-peers.ts'
+import { crowding, runningPeers, startPeer, stopPeers } from './local-peers.ts'
 import { memberTable } from './mesh-status.ts'
 import type { Settings } from './settings.ts'
 import { StatusLine } from './status-line.ts'
@@ -187,7 +187,15 @@ async function start(directory: MeshDirectory, parts: StartParts): Promise<Sick[
     const join = (await directory.peers()).flatMap(({ addresses }) => addresses)
     try {
       const door = http === undefined ? {} : { http: httpOf(http, names.indexOf(name)) }
-      await startPeer(directory, { name, workers: workersOf(name), ...how, ...door, join, signal })
+      await startPeer(directory, {
+        name,
+        workers: workersOf(name),
+        ...how,
+        ...door,
+        join,
+        peers: names.length,
+        signal,
+      })
       serving++
       show()
     } catch (error) {
@@ -235,15 +243,17 @@ async function agreement(
   signal: AbortSignal,
 ): Promise<PeerStatus> {
   const peers = (await directory.peers()).flatMap(({ addresses }) => addresses)
+  const slowdown = crowding(names.length)
+  const timeoutMs = slowdown * AGREE_TIMEOUT_MS
   await using mesh = await attachControl({
     peers,
     meshKey: await directory.meshKey(),
     name: 'shoal up',
     // A peer that has just begun to serve still loads its door, which takes long on a busy machine.
-    timeoutMs: AGREE_TIMEOUT_MS,
+    timeoutMs,
     signal,
   })
-  const untilMs = performance.now() + AGREE_TIMEOUT_MS
+  const untilMs = performance.now() + timeoutMs
   for (;;) {
     const status = await mesh.status({ signal })
     const lacking = whatLacks(status, names, await directory.peers())
@@ -252,12 +262,12 @@ async function agreement(
     if (performance.now() > untilMs) {
       throw new ShoalError(
         'TIMEOUT',
-        { what: lacking, timeoutMs: AGREE_TIMEOUT_MS },
-        `the mesh is not ready after ${AGREE_TIMEOUT_MS / 1000} s: still waiting for ${lacking}; see the logs in ${join(directory.path, 'log')}`,
+        { what: lacking, timeoutMs },
+        `the mesh is not ready after ${timeoutMs / 1000} s: still waiting for ${lacking}; see the logs in ${join(directory.path, 'log')}`,
       )
     }
     await ended(directory, names)
-    await sleep(POLL_MS, { signal })
+    await sleep(slowdown * POLL_MS, { signal })
   }
 }
 

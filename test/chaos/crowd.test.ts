@@ -1,5 +1,7 @@
 import { afterAll, expect, test } from 'vitest'
 import { ChaosRounds, ROUNDS } from '../support/chaos-rounds.ts'
+import { CliMesh } from '../support/cli-mesh.ts'
+import { shoal } from '../support/cli-process.ts'
 import { LocalCluster } from '../support/local-cluster.ts'
 import type { PeerProcess } from '../support/peer-process.ts'
 import { waitFor } from '../support/wait-for.ts'
@@ -39,6 +41,15 @@ test(`${PEERS} peers started at the same time become one mesh with one leader an
     async () => {},
   )
   expect(failures).toEqual([])
+})
+
+test(`shoal up starts ${PEERS} peers, however few the cores are`, async () => {
+  await using mesh = new CliMesh('crowd')
+  const ran = await shoal(['up', '--peers', String(PEERS), '--workers', '1'], {
+    cwd: mesh.cwd,
+    timeoutMs: 2 * START_TIMEOUT_MS,
+  })
+  expect(ran.stdout, ran.stderr).toContain(`${PEERS} peers agree`)
 })
 
 async function serves(peer: PeerProcess, cluster: LocalCluster): Promise<void> {
