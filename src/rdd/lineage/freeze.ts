@@ -115,7 +115,7 @@ class Freezer {
   #sealed(root: NodeId, action: Action): Plan {
     const { classes, packages: ofClasses } = this.#environment.classes
     const { closures } = this.#functions
-    const plan = reachable({ version: 1, nodes: this.#nodes.all, closures, action }, root)
+    const plan = reachable({ version: 2, nodes: this.#nodes.all, closures, action }, root)
     this.#functions.need(ofClasses)
     const { packages } = this.#functions
     return {

@@ -157,7 +157,7 @@ export const packageNeeds = z
   .max(JOBS.packagesMax)
 
 const plan: z.ZodType<Plan> = z.object({
-  version: z.literal(1),
+  version: z.literal([1, 2]),
   nodes: z.array(node).min(1),
   closures: z.array(bytes),
   classes: z

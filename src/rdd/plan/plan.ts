@@ -170,7 +170,8 @@ export type Action<Fn = FunctionRef> =
   | { kind: 'saveBytes'; path: string; format: 'lines' | 'csv' | 'binary'; replication?: number }
 
 export interface Plan {
-  version: 1
+  /** 1: of releases up to 0.2.0. 2: needs peers of 0.3.0, which revive its closures together. */
+  version: 1 | 2
   nodes: PlanNode[]
   /** Captured closures (closure/capture.ts, encoded), referenced by index. */
   closures: Uint8Array[]
