@@ -14,7 +14,7 @@ afterAll(() => mesh[Symbol.asyncDispose]())
 /** The next version: it writes quotas in a way that this one has never heard of. */
 const QUOTA = ["'set-quota'", "'set-quota-2'"] as const
 const NEXT = {
-  'package.json': [['"version": "0.1.0"', '"version": "0.9.0"']],
+  'package.json': [['"version": "0.3.0"', '"version": "0.9.0"']],
   'src/node/log/mesh-version.machine.ts': [
     ['MESH_VERSION = 1', 'MESH_VERSION = 2'],
     ['Record<string, number>> = {}', "Record<string, number>> = { 'dht.set-quota-2': 2 }"],
@@ -58,5 +58,5 @@ test('a mesh is upgraded peer by peer: it uses what is new when all know it, and
   await shoal(['up', '--workers', '1', '--no-wait'], { cwd })
   await waitFor('the old p1 to give up', () => !mesh.pids().has('p1'))
   const log = await readFile(join(cwd, '.shoal/log/p1.log'), 'utf8')
-  expect(log).toMatch(/runs shoal 0\.1\.0, which knows version 1 .+ uses version 2, as shoal 0\.9\.0 does/)
+  expect(log).toMatch(/runs shoal 0\.3\.0, which knows version 1 .+ uses version 2, as shoal 0\.9\.0 does/)
 })
