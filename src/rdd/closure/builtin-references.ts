@@ -1,6 +1,8 @@
 import { builtinModules } from 'node:module'
 import vm from 'node:vm'
+import { hasCode } from '../../base/index.ts'
 import type { Value } from './closure-graph.ts'
+import { isReplacement } from './replaced-globals.ts'
 
 /** A value that every peer has under the same name. */
 export type Reference = Extract<Value, { kind: 'global' | 'builtin' }>
@@ -19,18 +21,42 @@ const READ_ACCESSORS = new Set(['process', 'Buffer', 'performance', 'crypto', 'n
 
 type Index = Map<object, Reference>
 
+/** The standard globals of one global object, and the names of all that stands on them. */
+interface GlobalIndex {
+  values: Map<string, object>
+  index: Index
+}
+
 /** The names of values by global object: functions of a `node:vm` context have the intrinsics of their own realm. */
-const globalIndexes = new WeakMap<object, Index>()
+const globalIndexes = new WeakMap<object, GlobalIndex>()
 let moduleIndex: Index | undefined
+/** Node's own values of globals. A task in this process must find them, too, after the program has replaced them. */
+const originals = new Map<string, object>()
 
 /** Gives the name that an object of Node or of the language has on any peer; undefined for every other object. */
 export function builtinReference(value: object, globals: Iterable<object>): Reference | undefined {
   for (const global of [globalThis, ...globals]) {
-    const found = indexOfGlobal(global).get(value)
-    if (found !== undefined) return found
+    const { values, index } = indexOfGlobal(global)
+    const found = index.get(value)
+    if (found === undefined) continue
+    // Only what is found is checked, because the check asks the inspector.
+    const [name = ''] = found.path
+    const root = values.get(name)
+    if (isReplacement(name, root)) continue
+    if (global === globalThis && root !== undefined) originals.set(name, root)
+    return found
   }
   moduleIndex ??= indexModules()
-  return moduleIndex.get(value)
+  return moduleIndex.get(value) ?? displacedGlobal(value)
+}
+
+/** Names a function of Node that the program has replaced, and that the replacement still calls. */
+function displacedGlobal(value: object): Reference | undefined {
+  const name = typeof value === 'function' ? ownValue(value, 'name', false) : undefined
+  if (typeof name !== 'string' || !isStandardGlobal(name) || isReplacement(name, value)) return undefined
+  if (!isReplacement(name, Reflect.get(globalThis, name))) return undefined
+  originals.set(name, value)
+  return { kind: 'global', path: [name] }
 }
 
 /** Finds the value of a name on this peer. @throws when this peer has nothing of that name */
@@ -45,17 +71,47 @@ export function resolveReference(reference: Reference): unknown {
     if (holder === null || holder === undefined || !(name in Object(holder))) {
       throw new Error(`this peer has nothing called ${[...reference.path].join('.')}`)
     }
-    value = holder[name]
+    value = (value === globalThis ? originals.get(name) : undefined) ?? holder[name]
   }
   return value
 }
 
-let standardNames: Set<string> | undefined
+const probing = new Set<string>()
 
 /**
- * Whether every peer has a global of this name, even where its value cannot be recognised (a wrapped fetch, an own
- * console).
+ * Whether a function leaves this global to the executing peer. It does so with standard globals, unless the program has
+ * replaced them by something that can be copied.
+ * @param probe captures a value, or throws CLOSURE_REFUSED
  */
+export function travelsByName(
+  name: string,
+  globals: object,
+  probe: (value: unknown) => unknown,
+  trail: { warn(text: string): void },
+): boolean {
+  if (!isStandardGlobal(name)) return false
+  const value: unknown = Reflect.get(globals, name)
+  if (!isReplacement(name, value)) return true
+  // A replacement may mention its own name.
+  if (probing.has(name)) return false
+  probing.add(name)
+  try {
+    probe(value)
+    return false
+  } catch (error) {
+    if (!hasCode(error, 'CLOSURE_REFUSED')) throw error
+    trail.warn(
+      `the program's replacement of the global ${name} cannot be copied: tasks use the peer's ${name}`,
+    )
+    return true
+  } finally {
+    probing.delete(name)
+  }
+}
+
+let standardNames: Set<string> | undefined
+
+/** Whether every peer has a global of this name. */
 export function isStandardGlobal(name: string): boolean {
   standardNames ??= new Set([
     ...(vm.runInNewContext('Object.getOwnPropertyNames(globalThis)') as string[]),
@@ -72,16 +128,20 @@ const HOST_NAMES =
   'Performance PerformanceObserver performance fetch FormData Headers Request Response WebSocket crypto Crypto ' +
   'CryptoKey SubtleCrypto navigator console'
 
-function indexOfGlobal(global: object): Index {
+function indexOfGlobal(global: object): GlobalIndex {
   const known = globalIndexes.get(global)
   if (known !== undefined) return known
   const index: Index = new Map()
+  const values = new Map<string, object>()
   index.set(global, { kind: 'global', path: [] })
   for (const name of Object.getOwnPropertyNames(global)) {
     // Only what the language or Node defines: a user's own globals are captured by value.
     if (!isStandardGlobal(name)) continue
     const value = ownValue(global, name, global === globalThis && READ_ACCESSORS.has(name))
     if (!isObject(value)) continue
+    // After `globalThis.escape = btoa`, that function must keep its own name.
+    if (typeof value === 'function' && value.name !== name && isReplacement(name, value)) continue
+    values.set(name, value)
     if (name === 'globalThis' || name === 'global') {
       // In a REPL's context this is another object than the context's own global, with the same variables.
       add(index, value, { kind: 'global', path: [] })
@@ -92,8 +152,8 @@ function indexOfGlobal(global: object): Index {
   }
   // As in `process.env.HOME`: the executing peer's environment, never a copy of this one with its secrets.
   if (global === globalThis) add(index, process.env, { kind: 'global', path: ['process', 'env'] })
-  globalIndexes.set(global, index)
-  return index
+  globalIndexes.set(global, { values, index })
+  return { values, index }
 }
 
 function indexModules(): Index {

@@ -1,6 +1,6 @@
 import { dirname, isAbsolute } from 'node:path'
 import { types } from 'node:util'
-import { builtinReference, isStandardGlobal } from './builtin-references.ts'
+import { builtinReference, isStandardGlobal, travelsByName } from './builtin-references.ts'
 import { CaptureOrigins, isUsual } from './capture-origins.ts'
 import { CaptureTrail, type Position } from './capture-trail.ts'
 import type {
@@ -417,7 +417,8 @@ class Capturer {
       }
       for (const globals of [realm, this.#globals, globalThis]) {
         if (globals === undefined || !(name in globals)) continue
-        return isStandardGlobal(name) ? undefined : this.#captured(name, use, Reflect.get(globals, name))
+        if (travelsByName(name, globals, value => captureValue(value, {}), this.#trail)) return undefined
+        return this.#captured(name, use, Reflect.get(globals, name))
       }
       if (use.typeofOnly || isStandardGlobal(name)) return undefined
       return this.#refuse(

@@ -1,0 +1,40 @@
+import { types } from 'node:util'
+import { locateFunction } from './function-inspector.ts'
+import { isNativeText, isObject, ownConstructor, textOf } from './value-shape.ts'
+
+/** Tasks print through the console of their peer. The others cannot be replaced, or are the global object. */
+const NEVER_REPLACED = /^(console|globalThis|global|undefined|NaN|Infinity)$/
+const DATA_CLASSES = /^(Object|Array|Map|Set|Date|RegExp|\w+Array)$/
+
+type Origin = 'node' | 'package' | 'user'
+
+const origins = new WeakMap<Function, Origin>()
+
+/**
+ * Whether the program has put this value in the place of a standard global. The value itself must tell, because the program
+ * may have done so before Shoal was loaded. Polyfills and instrumentation from packages count as the standard global.
+ */
+export function isReplacement(name: string, value: unknown): boolean {
+  if (NEVER_REPLACED.test(name) || value === undefined || types.isProxy(value)) return false
+  if (!isObject(value)) return true
+  if (typeof value === 'function') {
+    const origin = originOf(value)
+    return origin === 'user' || (origin === 'node' && value.name !== name)
+  }
+  // Namespaces such as Math are plain objects with a tag.
+  if (Object.hasOwn(value, Symbol.toStringTag)) return false
+  const prototype: unknown = Object.getPrototypeOf(value)
+  const constructor = isObject(prototype) ? ownConstructor(prototype) : undefined
+  return constructor === undefined || DATA_CLASSES.test(constructor.name) || originOf(constructor) === 'user'
+}
+
+function originOf(fn: Function): Origin {
+  let origin = origins.get(fn)
+  if (origin === undefined) {
+    const url = isNativeText(textOf(fn)) ? undefined : locateFunction(fn)?.url
+    if (url === undefined || /^(node:|internal\/)/.test(url)) origin = 'node'
+    else origin = url.includes('/node_modules/') ? 'package' : 'user'
+    origins.set(fn, origin)
+  }
+  return origin
+}
