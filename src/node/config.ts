@@ -235,6 +235,13 @@ export const VERSION_KEEPER = {
   everyMs: 2_000,
 } as const
 
+export const VERSION_GATE = {
+  /** How long a job waits for peers whose version is unknown to answer or to be marked down. Then it is TOO_OLD. */
+  waitMs: 30_000,
+  /** Pause between two requests for the version meanwhile. */
+  pauseMs: 250,
+} as const
+
 export const PEER = {
   /** Where a peer listens unless told otherwise: on loopback, at any free port. */
   listen: ['/ip4/127.0.0.1/tcp/0'],

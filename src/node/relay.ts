@@ -30,7 +30,7 @@ import { wantBroadcast } from './broadcast/messages.ts'
 import type { LeaderCaller } from './log/leader-caller.ts'
 import type { Deliver } from './mesh-access.ts'
 import { keyRound, keyStep } from './messages/key-messages.ts'
-import { peerStatus } from './messages/log-messages.ts'
+import { meshVersion, peerStatus } from './messages/log-messages.ts'
 import { relayToClient, relayToLeader, relayToPeer } from './messages/relay-messages.ts'
 
 /**
@@ -50,6 +50,7 @@ const TO_LEADER = table(
   dropBroadcast,
   detachJob,
   takeResult,
+  meshVersion,
 )
 const TO_PEER = table(fetchResult, acceptResult, jobEvents, peerStatus, keyRound, keyStep)
 /** The messages that peers may send to a client. */

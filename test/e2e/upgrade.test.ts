@@ -1,6 +1,8 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
+import { MESH_VERSION } from '../../src/node/log/mesh-version.machine.ts'
+import { VERSION } from '../../src/node/version.ts'
 import { CliMesh } from '../support/cli-mesh.ts'
 import { shoal, type Ran } from '../support/cli-process.ts'
 import { otherBuild } from '../support/other-build.ts'
@@ -14,10 +16,10 @@ afterAll(() => mesh[Symbol.asyncDispose]())
 /** The next version: it writes quotas in a way that this one has never heard of. */
 const QUOTA = ["'set-quota'", "'set-quota-2'"] as const
 const NEXT = {
-  'package.json': [['"version": "0.3.0"', '"version": "0.9.0"']],
+  'package.json': [[`"version": "${VERSION}"`, '"version": "99.0.0"']],
   'src/node/log/mesh-version.machine.ts': [
-    ['MESH_VERSION = 1', 'MESH_VERSION = 2'],
-    ['Record<string, number>> = {}', "Record<string, number>> = { 'dht.set-quota-2': 2 }"],
+    [`MESH_VERSION = ${MESH_VERSION}`, `MESH_VERSION = ${MESH_VERSION + 1}`],
+    ['Record<string, number>> = {', `Record<string, number>> = { 'dht.set-quota-2': ${MESH_VERSION + 1},`],
   ],
   'src/dht/repair/repair-driver.ts': [QUOTA],
   'src/dht/files/operator-service.ts': [QUOTA],
@@ -58,5 +60,6 @@ test('a mesh is upgraded peer by peer: it uses what is new when all know it, and
   await shoal(['up', '--workers', '1', '--no-wait'], { cwd })
   await waitFor('the old p1 to give up', () => !mesh.pids().has('p1'))
   const log = await readFile(join(cwd, '.shoal/log/p1.log'), 'utf8')
-  expect(log).toMatch(/runs shoal 0\.3\.0, which knows version 1 .+ uses version 2, as shoal 0\.9\.0 does/)
+  expect(log).toContain(`runs shoal ${VERSION}, which knows version ${MESH_VERSION} `)
+  expect(log).toContain(`uses version ${MESH_VERSION + 1}, as shoal 99.0.0 does`)
 })

@@ -26,6 +26,7 @@ import {
   type TaskInput,
 } from '../../rdd/index.ts'
 import { EXECUTOR, PEER } from '../config.ts'
+import { MESH_VERSION } from '../log/mesh-version.machine.ts'
 import { Broadcasts } from '../broadcast/index.ts'
 import { AccumulatorSender } from './accumulator-sender.ts'
 import { inChunks } from './chunks.ts'
@@ -299,7 +300,8 @@ export class Executor {
     })
     transport.handle(inventory, async ({ head }) => {
       this.#fence.pass(head.term)
-      return { head: { workers: this.#options.workers }, body: inChunks(pack(this.#inventory())) }
+      const { workers } = this.#options
+      return { head: { workers, meshVersion: MESH_VERSION }, body: inChunks(pack(this.#inventory())) }
     })
     transport.handle(fetchBuckets, async ({ head }) => this.#shuffles.serve(head))
     transport.handle(fetchResult, async ({ head }) => await this.#results.serve(head))

@@ -24,20 +24,23 @@ import {
 import { DETACHED_CLIENT } from '../config.ts'
 import type { MeshAccess } from '../mesh-access.ts'
 import { persistently } from '../persistently.ts'
+import { VersionGate } from './version-gate.ts'
 
 type Standing = Awaited<ReturnType<DetachedClient['standing']>>
 
 /**
  * The client's side of detached jobs: hands a job over to the mesh, and asks the mesh for its state and result. It
- * keeps no state of its own.
+ * keeps no state of the jobs.
  */
 export class DetachedClient implements Detacher {
   readonly #access: MeshAccess
   readonly #files: FileClient
+  readonly #gate: VersionGate
 
   constructor(access: MeshAccess, files: FileClient) {
     this.#access = access
     this.#files = files
+    this.#gate = new VersionGate(access)
   }
 
   /**
@@ -50,6 +53,7 @@ export class DetachedClient implements Detacher {
     options: AbortOptions & { name: string },
   ): Promise<DetachedJob<R>> {
     const { signal, name } = options
+    await persistently(() => this.#gate.admit(plan.version, { signal }), { signal, triesMax })
     const jobId = `${randomBytes(SESSION_BYTES).toString('hex')}/1`
     const bytes = encodePlan(plan)
     const planHash = createHash('sha256').update(bytes).digest('hex')

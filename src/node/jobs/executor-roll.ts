@@ -18,6 +18,8 @@ export interface ExecutorRollPorts {
   term: number
   /** Peers that may run tasks, this one among them. */
   livePeers(): PeerId[]
+  /** The version that the mesh uses. */
+  meshVersion(): number
   onJoined(peer: PeerId, workers: number, has: Inventory): void
   onGone(peer: PeerId): void
   log: Logger
@@ -26,7 +28,8 @@ export interface ExecutorRollPorts {
 /** The executors that have sent their inventory in this term, and since they were last away. */
 export class ExecutorRoll {
   readonly #ports: ExecutorRollPorts
-  readonly #executors = new Set<string>()
+  /** Each with the newest version of the mesh that it knows. */
+  readonly #executors = new Map<string, number>()
   readonly #asking = new Set<string>()
   readonly #begun = Promise.withResolvers<void>()
   #hasHeard = false
@@ -78,13 +81,14 @@ export class ExecutorRoll {
   }
 
   [Symbol.iterator](): IterableIterator<string> {
-    return this.#executors.values()
+    return this.#executors.keys()
   }
 
-  /** Drops executors that are gone, and asks living ones that have not sent their inventory. */
+  /** Drops executors that are gone or too old, and asks living ones that have not sent their inventory. */
   async askNew(): Promise<void> {
     const live = new Set<string>(this.#ports.livePeers())
-    for (const peer of this.#executors) if (!live.has(peer)) this.strike(asPeerId(peer))
+    for (const [peer, version] of this.#executors)
+      if (!live.has(peer) || version < this.#ports.meshVersion()) this.strike(asPeerId(peer))
     const unknown = [...live].filter(peer => !this.#executors.has(peer))
     await Promise.all(unknown.map(peer => this.#ask(asPeerId(peer))))
   }
@@ -105,8 +109,10 @@ export class ExecutorRoll {
       const { head, body } = await transport.call(peer, inventory, { term }, { timeoutMs, signal })
       const bytes = await raceAbort(collect(body, JOB_LEADER.inventoryBytesMax), signal)
       const has = inventoryBody.parse(unpack(bytes))
-      if (this.#isStopped) return
-      this.#executors.add(peer)
+      const { meshVersion = 1 } = head
+      // An outdated peer that comes back is a member until the log tells it to end. It could not read the plans.
+      if (this.#isStopped || meshVersion < this.#ports.meshVersion()) return
+      this.#executors.set(peer, meshVersion)
       this.#ports.onJoined(peer, head.workers, has)
     } catch (error) {
       log.debug({ peer, error: toWire(error) }, 'an executor did not say what it has')

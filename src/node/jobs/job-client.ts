@@ -49,12 +49,14 @@ import { OutputClient } from './output-client.ts'
 import { earlierProgress } from './repeated-work.ts'
 import { ResultQueue } from './result-queue.ts'
 import { SharedClient } from './shared-client.ts'
+import { VersionGate } from './version-gate.ts'
 
 interface OpenJob {
   jobId: string
   name: string
   plan: Uint8Array
   planHash: string
+  planVersion: Plan['version']
   packages: Plan['packages']
   partitions: number
   results: ResultQueue
@@ -79,6 +81,7 @@ export class JobClient implements JobRunner {
   /** Unique to this process, so that its job ids never equal those of an earlier process. */
   readonly session = randomBytes(6).toString('hex')
   readonly #access: MeshAccess
+  readonly #gate: VersionGate
   readonly #shared: SharedClient
   readonly #output: OutputClient
   readonly #log: Logger
@@ -98,6 +101,7 @@ export class JobClient implements JobRunner {
     options: { onTaskOutput?: (output: TaskOutput) => void } = {},
   ) {
     this.#access = access
+    this.#gate = new VersionGate(access)
     this.#log = log
     this.#closings = new JobClosings(access, log, events => void this.#emitAll(events))
     this.#shared = new SharedClient(access, this.session, log)
@@ -155,6 +159,7 @@ export class JobClient implements JobRunner {
       name: options.name ?? last.label,
       plan: bytes,
       planHash: createHash('sha256').update(bytes).digest('hex'),
+      planVersion: plan.version,
       packages: plan.packages,
       partitions: partitions.length,
       results: new ResultQueue(partitions, options.ordered),
@@ -272,6 +277,7 @@ export class JobClient implements JobRunner {
   }
 
   async #submit(job: OpenJob): Promise<void> {
+    await this.#gate.admit(job.planVersion, { signal: job.over.signal })
     const over = this.#closings.take()
     const { term, warnings, ready } = await this.#access
       .callLeader(

@@ -53,6 +53,8 @@ export interface JobLeaderPorts extends JobListingPorts {
   holdersOf(blockId: string): string[]
   /** Peers that may run tasks, this one among them. */
   livePeers(): PeerId[]
+  /** The version that the mesh uses. */
+  meshVersion(): number
   /** The leader that this peer followed last, and when it last heard of it, by the wall clock. */
   former?: { peer: PeerId; heardMs: number } | undefined
   deliver: Deliver
@@ -104,6 +106,7 @@ export class JobLeader {
       transport: ports.transport,
       term: ports.term,
       livePeers: () => ports.livePeers(),
+      meshVersion: () => ports.meshVersion(),
       onJoined: (peer, workers, has) => this.#onExecutorJoined(peer, workers, has),
       onGone: peer => this.#onExecutorGone(peer),
       log: ports.log,
@@ -356,6 +359,11 @@ export class JobLeader {
   suspect(peer: PeerId): void {
     if (!this.#executors.has(peer)) return
     this.#executors.strike(peer)
+    void this.#executors.askNew()
+  }
+
+  /** The version of the mesh has risen. An outdated executor that joined just before must get no more tasks. */
+  reviewExecutors(): void {
     void this.#executors.askNew()
   }
 

@@ -11,8 +11,9 @@ import type { MembersView } from '../status/members-view.ts'
 import { REPORT } from '../config.ts'
 import type { MeshLog } from '../log/mesh-log.ts'
 import { MESH_VERSION } from '../log/mesh-version.machine.ts'
+import { meshVersion } from '../messages/log-messages.ts'
 import { vitals } from '../messages/report-messages.ts'
-import { VersionKeeper } from './version-keeper.ts'
+import { VersionKeeper, type KnownVersion } from './version-keeper.ts'
 import type { Deliver } from '../mesh-access.ts'
 
 export interface LeaderRoleParts {
@@ -59,6 +60,11 @@ export class LeaderRole {
       propose: command => meshLog.proposeVersion(command),
       log: parts.log.child({ part: 'version' }),
     })
+    // A peer that has just lost the lead may answer too: the log has the last word on the version.
+    parts.transport.handle(meshVersion, () => this.#versions.raise())
+    meshLog.onApplied(({ part }) => {
+      if (part === 'mesh') parts.jobs.leading?.reviewExecutors()
+    })
   }
 
   lead(term: number): void {
@@ -75,6 +81,7 @@ export class LeaderRole {
         term,
         holdersOf: blockId => this.#holdersOf(blockId),
         livePeers: () => this.#parts.members.executors(),
+        meshVersion: () => meshLog.state.version.number,
         former: this.#former(term),
         record: command => meshLog.proposeJob(command),
         listedAsRunning: () =>
@@ -108,14 +115,20 @@ export class LeaderRole {
     return { peer, heardMs: Math.round(Date.now() - (nowMs - heardLeaderMs)) }
   }
 
-  async #knownVersions(): Promise<(number | undefined)[]> {
+  async #knownVersions(): Promise<KnownVersion[]> {
     const { transport, meshLog } = this.#parts
+    // A peer that has just started may not have applied the entries that name all members.
+    await meshLog.readBarrier()
     const present = meshLog.state.members.members().filter(({ state }) => state === 'up')
     return await Promise.all(
-      present.map(async ({ peerId }) => {
-        if (peerId === transport.self) return MESH_VERSION
-        const { head } = await transport.call(peerId, vitals, {}, { timeoutMs: REPORT.peerTimeoutMs })
-        return head.meshVersion
+      present.map(async ({ peerId, name }) => {
+        if (peerId === transport.self) return { name, version: MESH_VERSION }
+        try {
+          const { head } = await transport.call(peerId, vitals, {}, { timeoutMs: REPORT.peerTimeoutMs })
+          return { name, version: head.meshVersion ?? 1 }
+        } catch {
+          return { name, version: undefined }
+        }
       }),
     )
   }

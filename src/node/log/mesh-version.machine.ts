@@ -3,8 +3,10 @@ import { invariant, ShoalError } from '../../base/index.ts'
 /**
  * What this program knows of messages and log entries. It rises by one in a release that adds something which older peers
  * would not understand. The mesh uses it only when all its peers know it, so that they can be upgraded one by one.
+ *
+ * 1: releases up to 0.2.0. 2: 0.3.0, with plans of version 2.
  */
-export const MESH_VERSION = 1
+export const MESH_VERSION = 2
 
 /** The version that brought a kind of log entry: 'dht.set-quota'. Those that are not listed are as old as version 1. */
 export const ENTRIES_SINCE: Readonly<Record<string, number>> = {}

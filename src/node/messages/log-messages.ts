@@ -106,6 +106,20 @@ export const peerStatus = message({
 })
 export type PeerStatus = z.infer<typeof peerStatus.reply>
 
+/** Asks for the version of the mesh. The leader first raises it, if all peers know a newer one. */
+export const meshVersion = message({
+  name: 'node.version',
+  from: 'everyone',
+  request: z.object({}),
+  reply: z.object({
+    version: z.int().positive(),
+    /** Names of the peers that keep it from rising: those that know no newer one, and those that did not answer. */
+    outdated: z.array(z.string()),
+    silent: z.array(z.string()),
+  }),
+})
+export type VersionStatus = z.infer<typeof meshVersion.reply>
+
 const jobRecord = z.object({
   jobId: z.string(),
   name: z.string(),

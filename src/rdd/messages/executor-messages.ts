@@ -171,7 +171,8 @@ export const inventory = message({
   name: 'rdd.executor.inventory',
   from: 'peers',
   request: z.object({ term: count }),
-  reply: z.object({ workers: count }),
+  /** `meshVersion`: the newest that the executor knows. Peers of 0.2.0 do not say so: they know 1. */
+  reply: z.object({ workers: count, meshVersion: count.exactOptional() }),
 })
 
 export const inventoryBody = z.object({

@@ -39,6 +39,7 @@ const PLAN = encodePlan({
 })
 
 let nowMs: number
+let meshVersion: number
 let network: MemoryNetwork
 let recorded: JobChange[]
 let running: string[]
@@ -49,6 +50,7 @@ let told: object[]
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
   nowMs = 1_000
+  meshVersion = 1
   network = new MemoryNetwork()
   recorded = []
   running = []
@@ -67,6 +69,7 @@ function leaderOf(transport: MemoryTransport, live: string[]): JobLeader {
     transport,
     term: 3,
     holdersOf: () => [],
+    meshVersion: () => meshVersion,
     livePeers: () => live.map(asPeerId),
     record: command => record(command),
     listedAsRunning: () => running,
@@ -148,11 +151,15 @@ test('a job that runs, or whose requester came back in time, is not taken for ab
 })
 
 /** An executor that says what it has and notes what it is told. */
-function executor(name: string, has: Partial<Inventory>): { forgotten: string[]; handed: number[] } {
+function executor(
+  name: string,
+  has: Partial<Inventory>,
+  knows?: number,
+): { forgotten: string[]; handed: number[] } {
   const told = { forgotten: [] as string[], handed: [] as number[] }
   const transport = network.join(name)
   transport.handle(inventory, async () => ({
-    head: { workers: 1 },
+    head: { workers: 1, ...(knows !== undefined && { meshVersion: knows }) },
     body: inPieces(pack({ sessions: [], kept: [], running: [], outputs: [], ...has })),
   }))
   transport.handle(forgetJob, ({ head }) => {
@@ -184,6 +191,22 @@ test('an executor with more outputs than a message head can list is asked for th
   submit()
   await vi.waitFor(() => expect(told.handed).toEqual([0]), PATIENCE)
 })
+
+test.each(['before', 'after'])(
+  'an outdated executor that joins %s the version of the mesh rises gets no task',
+  async when => {
+    const [outdated, upgraded] = [executor('a', {}), executor('b', {}, 2)]
+    if (when === 'after') meshVersion = 2
+    leader = leaderOf(network.join('second'), ['a', 'b'])
+    leader.start()
+    await leader.begun
+    meshVersion = 2
+    if (when === 'before') leader.reviewExecutors()
+    submit()
+    await vi.waitFor(() => expect(upgraded.handed).toEqual([0]), PATIENCE)
+    expect(outdated.handed).toEqual([])
+  },
+)
 
 test('a job that ended without this leader leaves nothing at the executors', async () => {
   const told = executor('b', {})

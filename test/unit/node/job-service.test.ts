@@ -40,6 +40,7 @@ function lead(): JobLeader {
     transport: peer,
     term: 5,
     holdersOf: () => [],
+    meshVersion: () => 1,
     livePeers: () => [],
     record: () => Promise.resolve(),
     listedAsRunning: () => [],

@@ -1,5 +1,6 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { silentLogger } from '../../../src/base/index.ts'
+import { VersionGate } from '../../../src/node/jobs/version-gate.ts'
 import { VersionKeeper } from '../../../src/node/leader/version-keeper.ts'
 import { MESH_VERSION, MeshVersion } from '../../../src/node/log/mesh-version.machine.ts'
 import { ReplicatedState } from '../../../src/node/log/replicated-state.machine.ts'
@@ -9,7 +10,7 @@ const context = { index: 1, term: 1, timeMs: 0 }
 test.each<[claim: string, known: (number | undefined)[], proposed: number[]]>([
   ['all know a newer one', [4, 3, 3], [3]],
   ['one knows only the present one', [3, 2, 3], []],
-  ['one is of a version that does not say so', [3, undefined, 3], []],
+  ['one does not answer', [3, undefined, 3], []],
 ])('the leader raises the version as far as all know it: %s', async (_claim, known, proposed) => {
   const version = new MeshVersion()
   version.apply({ type: 'raise-version', version: 2, program: '0.2.0' })
@@ -17,16 +18,54 @@ test.each<[claim: string, known: (number | undefined)[], proposed: number[]]>([
   const keeper = new VersionKeeper({
     newest: 4,
     current: () => version.number,
-    known: () => Promise.resolve(known),
+    known: () => Promise.resolve(known.map((each, at) => ({ name: `p${at + 1}`, version: each }))),
     propose: async command => {
       heard.push(command.version)
       await Promise.resolve(version.apply(command))
     },
     log: silentLogger,
   })
-  await keeper.look()
-  await keeper.look()
+  await keeper.raise()
+  await keeper.raise()
   expect(heard).toEqual(proposed)
+})
+
+/** A client's gate, and a leader whose peers p1, p2, … know these versions at each request. */
+function gateTo(...rounds: (number | undefined)[][]): { gate: VersionGate; requests: () => number } {
+  const version = new MeshVersion()
+  let requests = 0
+  const keeper = new VersionKeeper({
+    newest: 2,
+    current: () => version.number,
+    known: () =>
+      Promise.resolve(rounds[requests++]!.map((each, at) => ({ name: `p${at + 1}`, version: each }))),
+    propose: command => Promise.resolve(version.apply(command)),
+    log: silentLogger,
+  })
+  const callLeader = vi.fn(() => keeper.raise())
+  return {
+    gate: new VersionGate({ callLeader: async type => type.reply.parse(await callLeader()) }),
+    requests: () => callLeader.mock.calls.length,
+  }
+}
+
+test('a client asks for the version once for all its jobs, and not at all for plans of version 1', async () => {
+  const { gate, requests } = gateTo([2, 2])
+  await gate.admit(1, {})
+  expect(requests()).toBe(0)
+  await Promise.all([gate.admit(2, {}), gate.admit(2, {})])
+  await gate.admit(2, {})
+  expect(requests()).toBe(1)
+})
+
+test('a job is refused at once while a peer is outdated, and waits for a peer whose version is unknown', async () => {
+  const { gate } = gateTo([2, 1, undefined], [2, 2, undefined], [2, 2])
+  await expect(gate.admit(2, {})).rejects.toMatchObject({
+    code: 'TOO_OLD',
+    details: { version: 1, needed: 2 },
+    message: expect.stringContaining('upgrade p2.'),
+  })
+  await gate.admit(2, {})
 })
 
 test('the version only rises, and a peer that does not know it says so, also after a snapshot', () => {

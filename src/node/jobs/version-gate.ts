@@ -1,0 +1,64 @@
+import { hasCode, raceAbort, ShoalError, sleep, type AbortOptions } from '../../base/index.ts'
+import type { Plan } from '../../rdd/client.ts'
+import { VERSION_GATE } from '../config.ts'
+import type { MeshAccess } from '../mesh-access.ts'
+import { meshVersion, type VersionStatus } from '../messages/log-messages.ts'
+
+/** The version of the mesh that each version of a plan needs. */
+const PLANS_SINCE: Record<Plan['version'], number> = { 1: 1, 2: 2 }
+
+/**
+ * Keeps a plan in the client until all peers can read it. The client has to check, because a leader of 0.2.0 does not. The version
+ * of a mesh only rises, so the gate asks no more once it is high enough.
+ */
+export class VersionGate {
+  readonly #access: Pick<MeshAccess, 'callLeader'>
+  #version = 1
+  /** Jobs that start together share one request. */
+  #asking: Promise<VersionStatus> | undefined
+
+  constructor(access: Pick<MeshAccess, 'callLeader'>) {
+    this.#access = access
+  }
+
+  /** @throws TOO_OLD */
+  async admit(planVersion: Plan['version'], { signal }: AbortOptions): Promise<void> {
+    const needed = PLANS_SINCE[planVersion]
+    const untilMs = performance.now() + VERSION_GATE.waitMs
+    while (this.#version < needed) {
+      this.#asking ??= this.#ask().finally(() => (this.#asking = undefined))
+      const status = await (signal === undefined ? this.#asking : raceAbort(this.#asking, signal))
+      this.#version = Math.max(this.#version, status.version)
+      if (this.#version >= needed) return
+      // A silent peer soon answers or is marked down, and either may let the version rise.
+      const isUndecided = status.outdated.length === 0 && status.silent.length > 0
+      if (!isUndecided || performance.now() >= untilMs) throw tooOld(status, needed)
+      await sleep(VERSION_GATE.pauseMs, { signal })
+    }
+  }
+
+  async #ask(): Promise<VersionStatus> {
+    try {
+      return await this.#access.callLeader(meshVersion, {})
+    } catch (error) {
+      // The leader, or the peer that relays, is of 0.2.0 or older.
+      if (hasCode(error, 'UNKNOWN_MESSAGE')) return { version: 1, outdated: [], silent: [] }
+      throw error
+    }
+  }
+}
+
+function tooOld({ version, outdated, silent }: VersionStatus, needed: number): ShoalError {
+  const who =
+    outdated.length > 0
+      ? `upgrade ${outdated.join(', ')}`
+      : silent.length > 0
+        ? `no answer came from ${silent.join(', ')}`
+        : 'upgrade the older ones (`shoal report` shows their versions)'
+  return new ShoalError(
+    'TOO_OLD',
+    { what: 'the mesh', version, needed },
+    `jobs of this Shoal need version ${needed} of the mesh, which uses version ${version} until all its peers are upgraded: ` +
+      `${who}. Until then, run jobs with the Shoal that the oldest peer has`,
+  )
+}
