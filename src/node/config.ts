@@ -306,6 +306,10 @@ export const DETACHED_KEEPER = {
   againMs: 500,
   /** …and the pause for a result whose time is over by the wall clock, but perhaps not in log time. */
   expireAgainMs: 60_000,
+  /** How often in the `ttlMs` of a waiting result the leader logs that the mesh runs. A new leader counts from the last time… */
+  agingsPerTtl: 100,
+  /** …and the shortest interval between two such entries. */
+  ageEveryMinMs: 1_000,
   /** How long a directory may stay that no job in the log claims. Its client may be about to hand the job over. */
   orphanMs: 600_000,
 } as const

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
 import { shoal } from '../support/cli-process.ts'
 import { textOf } from '../support/file-bytes.ts'
+import { LocalCluster } from '../support/local-cluster.ts'
 import { tempFolder } from '../support/temp-folder.ts'
 import { useCluster } from '../support/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
@@ -279,3 +280,23 @@ test.runIf(isFull)(
     })
   },
 )
+
+test.runIf(isFull)('results expire while the mesh runs, and not while it is down', async () => {
+  await using alone = await LocalCluster.start(1)
+  const numbers = (await alone.connect()).range(0, 100)
+  const long = await numbers.detached({ ttlMs: 600_000 }).count()
+  await long.wait()
+  const short = await numbers.detached({ ttlMs: 5_000 }).count()
+  await short.wait()
+  for (const peer of alone.peers) {
+    await peer.kill()
+    peer.setClock(5 * 365 * 86_400_000)
+  }
+  await alone.heal()
+  const mesh = await alone.connect()
+  await waitFor('the short one to expire', async () => {
+    const { keptUntilMs } = await mesh.detachedJob(short.jobId).status()
+    return keptUntilMs === undefined
+  })
+  expect(await mesh.detachedJob(long.jobId).result()).toBe(100)
+})

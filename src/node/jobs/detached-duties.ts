@@ -1,4 +1,5 @@
 import { DETACHED_ROOT, detachedDirectory, type JobChange, type JobRecord } from '../../rdd/index.ts'
+import { DETACHED_KEEPER } from '../config.ts'
 
 type JobEnd = Extract<JobChange, { type: 'job-end' }>
 
@@ -6,6 +7,12 @@ type JobEnd = Extract<JobChange, { type: 'job-end' }>
 export interface DetachedView {
   /** Log time, in milliseconds since 1970, as well as this peer knows it. */
   nowMs: number
+  /** How long this leader has led. */
+  ledMs: number
+  /** How long ago it last logged `age-results`; undefined when it has not. */
+  sinceAgedMs: number | undefined
+  /** False while some peers do not know that command. */
+  mayAge: boolean
   /** The records of all detached jobs in the replicated state. */
   jobs: readonly JobRecord[]
   /** Jobs whose plan the scheduler of this leader has. */
@@ -30,6 +37,8 @@ export type DetachedDuty =
   | { type: 'end'; end: JobEnd }
   /** Have the scheduler forget the job. */
   | { type: 'let-go'; jobId: string }
+  /** Log that the mesh has run until now. */
+  | { type: 'age' }
   /** Drop the result: nobody took it in time. */
   | { type: 'expire'; jobId: string }
   | { type: 'remove'; directory: string }
@@ -55,8 +64,11 @@ export function detachedDuties(view: DetachedView): DetachedDuty[] {
     if (view.taken.has(jobId)) duties.push({ type: 'let-go', jobId })
     if (keptUntilMs === undefined) continue
     claimed.add(directory)
-    if (keptUntilMs <= view.nowMs) duties.push({ type: 'expire', jobId })
+    // Until this leader has aged the results, the deadline may include time in which the mesh was down.
+    const isReliable = view.sinceAgedMs !== undefined || view.ledMs >= ttlOf(job)
+    if (isReliable && keptUntilMs <= view.nowMs) duties.push({ type: 'expire', jobId })
   }
+  if (view.mayAge && view.jobs.some(job => needsAging(job, view))) duties.push({ type: 'age' })
   for (const { name, modifiedMs } of view.directories) {
     const directory = `${DETACHED_ROOT}/${name}`
     if (claimed.has(directory)) continue
@@ -64,6 +76,19 @@ export function detachedDuties(view: DetachedView): DetachedDuty[] {
       duties.push({ type: 'remove', directory })
   }
   return duties
+}
+
+/** 0 for a job without a result. */
+function ttlOf({ detached }: JobRecord): number {
+  return detached?.output.kind === 'result' ? detached.output.ttlMs : 0
+}
+
+/** Once in each term, if possible before the result exists. Then at intervals, because the next term counts only what was logged. */
+function needsAging(job: JobRecord, { sinceAgedMs }: DetachedView): boolean {
+  if (job.keptUntilMs === undefined)
+    return sinceAgedMs === undefined && job.status === 'running' && ttlOf(job) > 0
+  const { agingsPerTtl, ageEveryMinMs } = DETACHED_KEEPER
+  return (sinceAgedMs ?? Infinity) >= Math.max(ageEveryMinMs, ttlOf(job) / agingsPerTtl)
 }
 
 function dutiesOf(job: JobRecord, view: DetachedView): DetachedDuty[] {

@@ -47,6 +47,8 @@ export interface DetachedPorts {
   ): Promise<WireError | undefined>
   /** Deletes a path without the trash. It is no error when nothing is there. */
   remove(path: string, options: AbortOptions): Promise<void>
+  /** False while some peers do not know `age-results`. */
+  mayAge(): boolean
   /** Log time, as well as this peer knows it. */
   epochMs(): number
   log: Logger
@@ -83,6 +85,11 @@ export class DetachedKeeper {
   #landed = new Set<string>()
   #landedBefore = new Set<string>()
   #renewedMs = -Infinity
+  /** The first tick, and the time from it to the last one. */
+  #firstMs: number | undefined
+  #ledMs = 0
+  /** `#ledMs` at the last `age-results`. */
+  #agedMs: number | undefined
   readonly #stopped = new AbortController()
 
   constructor(ports: DetachedPorts, scheduling: DetachedScheduling) {
@@ -164,6 +171,8 @@ export class DetachedKeeper {
    * @param nowMs monotonic, without the time in which the process stood still
    */
   tick(nowMs: number): void {
+    this.#firstMs ??= nowMs
+    this.#ledMs = nowMs - this.#firstMs
     this.countParts(this.#landedBefore)
     this.#landedBefore = this.#landed
     this.#landed = new Set()
@@ -182,6 +191,9 @@ export class DetachedKeeper {
     if (jobs.length === 0 && directories.length === 0) return
     const duties = detachedDuties({
       nowMs: this.#ports.epochMs(),
+      ledMs: this.#ledMs,
+      sinceAgedMs: this.#agedMs === undefined ? undefined : this.#ledMs - this.#agedMs,
+      mayAge: this.#ports.mayAge(),
       jobs,
       taken: this.#taken,
       complete: this.#complete,
@@ -203,8 +215,8 @@ export class DetachedKeeper {
       await this.#perform(duty, signal)
       if (duty.type === 'expire') {
         this.look()
-        // Log time stands still while the whole mesh is down, so the log may find the result too young. Then this is
-        // tried again, at long intervals.
+        // Log time may lag behind the wall clock, so the log may find the result too young. Then this is tried again, at
+        // long intervals.
         await sleep(DETACHED_KEEPER.expireAgainMs, { signal: stopped })
       }
     } catch (error) {
@@ -235,6 +247,10 @@ export class DetachedKeeper {
         this.#complete.delete(duty.jobId)
         this.#verdicts.delete(duty.jobId)
         this.#scheduling.letGo(duty.jobId)
+        break
+      case 'age':
+        await this.#ports.record({ type: 'age-results' }, { signal })
+        this.#agedMs = this.#ledMs
         break
       case 'expire':
         await this.#ports.record(
@@ -315,6 +331,8 @@ function nameOf(duty: DetachedDuty): string {
     case 'let-go':
     case 'expire':
       return `${duty.type} ${duty.jobId}`
+    case 'age':
+      return 'age'
     case 'remove':
       return `remove ${duty.directory}`
   }

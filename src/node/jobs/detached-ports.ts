@@ -32,6 +32,7 @@ export function detachedPorts(parts: {
       const result = await meshLog.proposeDht({ type: 'rm', path, recursive: true }, options)
       if (!result.ok) log.debug({ path, error: toWire(result.error) }, 'a directory of a detached job stays')
     },
+    mayAge: () => state.version.allows('rdd', 'age-results'),
     epochMs: () => Date.now(),
     log,
   }

@@ -9,7 +9,9 @@ import { invariant, ShoalError } from '../../base/index.ts'
 export const MESH_VERSION = 2
 
 /** The version that brought a kind of log entry: 'dht.set-quota'. Those that are not listed are as old as version 1. */
-export const ENTRIES_SINCE: Readonly<Record<string, number>> = {}
+const ENTRIES_SINCE: Readonly<Record<string, number>> = { 'rdd.age-results': 2 }
+
+const versionOf = (part: string, type: string): number => ENTRIES_SINCE[`${part}.${type}`] ?? 1
 
 export interface VersionCommand {
   type: 'raise-version'
@@ -67,11 +69,16 @@ export class MeshVersion {
     )
   }
 
+  /** True when all peers understand this kind of entry. */
+  allows(part: string, type: string): boolean {
+    return versionOf(part, type) <= this.#raised.version
+  }
+
   /** Keeps an entry out of the log that some peers do not understand yet. @throws TOO_OLD */
   requireAllowed(part: string, type: string): void {
-    const needed = ENTRIES_SINCE[`${part}.${type}`] ?? 1
+    if (this.allows(part, type)) return
+    const needed = versionOf(part, type)
     const { version } = this.#raised
-    if (needed <= version) return
     throw new ShoalError(
       'TOO_OLD',
       { what: 'the mesh', version, needed },

@@ -49,4 +49,5 @@ export const jobsCommand: z.ZodType<JobsCommand> = z.discriminatedUnion('type', 
       detached: detachedTerms,
     }),
   }),
+  z.object({ type: z.literal('age-results') }),
 ])

@@ -28,7 +28,7 @@ export interface JobRecord {
   retried?: number
   /** It needs no client. */
   detached?: DetachedTerms
-  /** Of a detached job that is done: until then, in log time, its result waits to be taken. */
+  /** Of a detached job that is done: until then, in log time, its result waits to be taken. `age-results` postpones it. */
   keptUntilMs?: number
 }
 
@@ -67,7 +67,17 @@ export interface DetachJob {
   job: Pick<JobRecord, 'jobId' | 'name' | 'requester' | 'relay' | 'planHash'> & { detached: DetachedTerms }
 }
 
-export type JobsCommand = GatheredChanges | DetachJob
+/**
+ * Notes that the mesh has run until now. Log time jumps over the time in which the mesh was down, which ends a term. So the first
+ * of these in a term postpones the expiry of each waiting result by the time since the last one.
+ */
+export interface AgeResults {
+  type: 'age-results'
+}
+
+export type JobsCommand = GatheredChanges | DetachJob | AgeResults
+
+type Aged = Pick<ApplyContext, 'term' | 'timeMs'>
 
 export type JobsResult = { ok: true } | { ok: false; error: WireError }
 
@@ -80,11 +90,24 @@ const DETACHED_ID = /^[0-9a-z]{1,64}\/1$/
  */
 export class Jobs implements SubMachine<JobsCommand, JobsResult> {
   readonly #jobs = new Map<string, JobRecord>()
+  /** The last `age-results`. */
+  #aged: Aged | undefined
 
   apply(command: JobsCommand, context: ApplyContext): JobsResult {
     if (command.type === 'detach') return this.#detach(command.job, context)
-    for (const change of command.changes) this.#change(change, context)
+    if (command.type === 'age-results') this.#age(context)
+    else for (const change of command.changes) this.#change(change, context)
     return { ok: true }
+  }
+
+  #age({ term, timeMs }: ApplyContext): void {
+    const last = this.#aged
+    this.#aged = { term, timeMs }
+    if (term === last?.term) return
+    for (const job of this.#jobs.values()) {
+      if (job.keptUntilMs !== undefined)
+        job.keptUntilMs += timeMs - Math.max(last?.timeMs ?? 0, job.endedMs ?? 0)
+    }
   }
 
   #detach(job: DetachJob['job'], { timeMs }: ApplyContext): JobsResult {
@@ -144,12 +167,14 @@ export class Jobs implements SubMachine<JobsCommand, JobsResult> {
   }
 
   snapshot(): unknown {
-    return { jobs: this.list() }
+    return { jobs: this.list(), ...(this.#aged !== undefined && { aged: this.#aged }) }
   }
 
   restore(snapshot: unknown): void {
     this.#jobs.clear()
-    for (const job of (snapshot as { jobs: JobRecord[] }).jobs) this.#jobs.set(job.jobId, { ...job })
+    const { jobs, aged } = snapshot as { jobs: JobRecord[]; aged?: Aged }
+    for (const job of jobs) this.#jobs.set(job.jobId, { ...job })
+    this.#aged = aged
   }
 
   assertInvariants(): void {

@@ -9,7 +9,7 @@ import {
   type JobsCommand,
 } from '../../../src/rdd/scheduler/jobs.machine.ts'
 
-const context = (timeMs: number) => ({ index: 1, term: 1, timeMs })
+const context = (timeMs: number, term = 1) => ({ index: 1, term, timeMs })
 
 function start(jobId: string, agoMs = 0): JobChange {
   return { type: 'job-start', jobId, name: 'n', requester: 'c', relay: 'r', planHash: 'h', agoMs }
@@ -84,6 +84,22 @@ describe('detached jobs', () => {
     jobs.apply({ type: 'jobs', changes: [gone('b/1', false)] }, context(110))
     expect(jobs.get('b/1')?.keptUntilMs).toBeUndefined()
     expect(jobs.get('c/1')).toMatchObject({ status: 'failed', code: 'TASK_FAILED' })
+  })
+
+  test('age only within a term, by `age-results` alone, also across a snapshot', () => {
+    const jobs = new Jobs()
+    const age = jobsCommand.parse({ type: 'age-results' })
+    jobs.apply(detach('a/1', result), context(1))
+    jobs.apply({ type: 'jobs', changes: [{ type: 'job-end', jobId: 'a/1', status: 'done' }] }, context(10))
+    // Logs of earlier releases have only such commands, and their effect stays as it was.
+    jobs.apply({ type: 'jobs', changes: [] }, context(1_000, 2))
+    expect(jobs.get('a/1')?.keptUntilMs).toBe(110)
+    for (const timeMs of [1_000, 1_030]) jobs.apply(age, context(timeMs, 2))
+    expect(jobs.get('a/1')?.keptUntilMs).toBe(1_100)
+    const restored = new Jobs()
+    restored.restore(structuredClone(jobs.snapshot()))
+    restored.apply(age, context(5_000, 3))
+    expect(restored.get('a/1')?.keptUntilMs).toBe(5_070)
   })
 
   test('are no more than jobsMax; one more is BUSY until a result is taken', () => {

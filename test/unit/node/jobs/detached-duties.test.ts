@@ -23,6 +23,9 @@ function record(jobId: string, fields: Partial<JobRecord> = {}): JobRecord {
 function view(fields: Partial<DetachedView>): DetachedView {
   return {
     nowMs: 1_000,
+    ledMs: 0,
+    sinceAgedMs: 0,
+    mayAge: true,
     jobs: [],
     taken: new Set(),
     complete: new Map(),

@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { asFileId, ShoalError, silentLogger, toWire, type FileId } from '../../../../src/base/index.ts'
 import { Namespace, type NamespaceCommand, type NamespaceResult } from '../../../../src/dht/index.ts'
@@ -27,6 +28,7 @@ class World {
   readonly renewed: string[][] = []
   readonly letGo: string[] = []
   epochMs = 1_000
+  mayAge = true
   /** Carried out, but nobody hears of it: as when the leader dies at that moment. */
   loses: (what: string) => boolean = () => false
   /** Not carried out: as without a leader. */
@@ -44,7 +46,11 @@ class World {
   }
 
   record(command: JobsCommand): JobsResult {
-    const result = this.jobs.apply(command, { index: ++this.#index, term: 1, timeMs: this.epochMs })
+    const result = this.jobs.apply(command, {
+      index: ++this.#index,
+      term: this.#keepers.length,
+      timeMs: this.epochMs,
+    })
     this.jobs.assertInvariants()
     return result
   }
@@ -107,6 +113,7 @@ class World {
             return result.ok ? undefined : result.error
           }),
         remove: path => ask('remove', () => void this.apply({ type: 'rm', path, recursive: true })),
+        mayAge: () => this.mayAge,
         epochMs: () => this.epochMs,
         log: silentLogger,
       },
@@ -263,6 +270,30 @@ describe('a detached job', () => {
     world.epochMs += 5_000
     keeper.tick(500)
     await vi.waitFor(() => expect(left()).toEqual([]), PATIENCE)
+  })
+
+  test.each([
+    ['counts the time of earlier terms', true, 3_000],
+    ['begins again while some peers are outdated', false, 10_000],
+  ])('keeps its result while the mesh is down, and then %s', async (_claim, mayAge, leftMs) => {
+    world.mayAge = mayAge
+    world.prepare('a/1')
+    world.finishPart('a/1', 0)
+    world.finishPart('a/1', 1)
+    world.detach('a/1', { kind: 'result', fold: 'rows', ttlMs: 10_000 })
+    /** @returns how long a new leader has led when the result is gone; `forMs` at most */
+    const lead = async (forMs: number): Promise<number> => {
+      const keeper = world.keeper()
+      for (let ledMs = 0; ; ledMs += 500, world.epochMs += 500) {
+        keeper.tick(ledMs)
+        await setImmediate()
+        if (ledMs < forMs && world.jobs.get('a/1')?.keptUntilMs !== undefined) continue
+        keeper.stop()
+        world.epochMs += 30 * 86_400_000
+        return ledMs
+      }
+    }
+    expect([await lead(4_000), await lead(3_000), await lead(60_000)]).toEqual([4_000, 3_000, leftMs])
   })
 })
 
