@@ -118,6 +118,8 @@ async function useJobs(): Promise<void> {
   const { jobId } = await run('run --detach', 'surface/job.mjs', '0')
   await run('job result', String(jobId), '--keep')
   await run('job', String(jobId))
+  const { jobId: saving } = await run('run --detach', '--save', '/surface-saved', 'surface/job.mjs', '0')
+  await run('job result', String(saving))
   const { jobId: slow } = await run('run --detach', 'surface/job.mjs', '600000')
   await run('cancel', String(slow))
   await run('job result', String(slow))

@@ -5,137 +5,257 @@ import { createServer, type Server } from 'node:net'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { zstdDecompressSync } from 'node:zlib'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { complaint } from '../../scripts/surface/list.ts'
 import { connect, createPeer, viewJob } from '../../src/index.ts'
-import { commandEnvironment, shoal, type Ran } from '../support/cli-process.ts'
+import { CliMesh } from '../support/cli-mesh.ts'
+import { commandEnvironment, type Ran } from '../support/cli-process.ts'
 import { tempFolder } from '../support/temp-folder.ts'
 import { unpackTar } from '../support/tar.ts'
+import { isFull } from '../support/thorough.ts'
 import { waitFor } from '../support/wait-for.ts'
+import { WebHdfsClient } from '../support/webhdfs-client.ts'
 
-/** docs/compatibility.md: what a mesh of 0.1.0 stored opens, whole. test/fixtures/mesh-0.1/README.md says how it was made. */
+/**
+ * docs/compatibility.md: what a release stored opens, whole, however long ago that was. The README of each fixture says what it
+ * holds.
+ */
 
-const STORED = new URL('../fixtures/mesh-0.1/', import.meta.url)
-/** Soon after it was stored: a day later its trash is emptied and the result of its detached job goes. */
-const NOW_MS = Date.parse('2026-12-18T23:40:00Z')
-/** Where its peers listened, and will look for each other first. */
-const OLD_PORTS = [33_851, 37_155, 45_437]
+const FIXTURES = new URL('../fixtures/', import.meta.url)
 const OUTPUTS = fileURLToPath(new URL('../../scripts/surface/outputs.ts', import.meta.url))
-const DETACHED_JOB = '47473b823c11/1'
-const ROWS = Array.from({ length: 200 }, (_, n) => ({
-  n,
-  square: n * n,
-  text: `row ${n} é 漢 "q"`,
-  odd: n % 2 === 1,
-}))
 
-const folder = await tempFolder('compatibility')
-const cwd = folder.path
-const env = {
-  NODE_OPTIONS: `--import ${new URL('../support/clock-main.ts', import.meta.url).href}`,
-  CLOCK_OFFSET_MS: String(NOW_MS - Date.now()),
+/** The mesh of the fixture whose tests run. */
+let stored: CliMesh
+
+async function unpack(archive: string, folder: string): Promise<void> {
+  await unpackTar(zstdDecompressSync(readFileSync(new URL(archive, FIXTURES))), folder)
 }
-const strangers: Server[] = []
+
+async function open(fixture: string): Promise<void> {
+  stored = new CliMesh('compatibility')
+  await unpack(`${fixture}/mesh.tar.zst`, stored.cwd)
+  await stored.up('--workers', '1', '--http', '127.0.0.1:0')
+}
 
 async function run(...args: string[]): Promise<Ran> {
-  const ran = await shoal(args, { cwd, env })
+  const ran = await stored.run(...args)
   expect(ran, ran.stderr).toMatchObject({ code: 0 })
   return ran
 }
 
-/** Somebody else has the port by now, takes connections and never answers. The test itself: no real stranger is bothered. */
-async function takePort(port: number): Promise<void> {
-  await waitFor(`port ${port} of this machine, which another program has`, async () => {
-    const server = createServer().listen(port, '127.0.0.1')
-    await once(server, 'listening')
-    return strangers.push(server)
-  })
+async function expectChecksums(fixture: string, count: number): Promise<void> {
+  const sums = readFileSync(new URL(`${fixture}/checksums.txt`, FIXTURES), 'utf8')
+  const paths = sums.split('\n').flatMap(line => line.split('  ')[1] ?? [])
+  expect(paths).toHaveLength(count)
+  expect((await run('fs', 'checksum', ...paths)).stdout).toBe(sums)
 }
 
-beforeAll(async () => {
-  await unpackTar(zstdDecompressSync(readFileSync(new URL('mesh.tar.zst', STORED))), cwd)
-  await Promise.all(OLD_PORTS.map(takePort))
-  await run('up', '--workers', '1')
+describe('a mesh of 0.2.0', () => {
+  const TOKENS = { present: 'ee6f1980076a60141fb17c49c41d43a6', former: '08d26494d5776f5afc6aa05a763fd9eb' }
+  const TOWNS = ['Faro', 'Brno', 'Ys, Bay']
+  const SUMS = TOWNS.toSorted().map(town => ({ town, litres: 4_950 }))
+
+  beforeAll(() => open('mesh-0.2'))
+  afterAll(() => stored[Symbol.asyncDispose]())
+
+  test('files, those of a snapshot too, have the content that they had', async () => {
+    await expectChecksums('mesh-0.2', 6)
+  })
+
+  test('what WebHDFS set is kept, and what it removed comes back from the trash', async () => {
+    await using mesh = await connect({ from: stored.cwd })
+    const { fs } = mesh
+    expect(await fs.stat('/web/use.csv')).toMatchObject({
+      owner: 'ann',
+      mode: 0o640,
+      modifiedMs: 1.6e12,
+      format: 'csv',
+    })
+    expect(await fs.stat('/web/long é.txt')).toMatchObject({ replication: 2, partitions: 3 })
+    expect(await fs.quota('/web')).toMatchObject({ names: { limit: 50 } })
+    await run('fs', 'undelete', '/web/removed.csv')
+    const { sizeBytes } = await fs.stat('/web/removed.csv')
+    expect((await run('fs', 'cat', '/web/removed.csv')).stdoutBytes).toHaveLength(sizeBytes)
+    // A second try finds it where the first one did.
+    await fs.rm('/web/removed.csv')
+  })
+
+  test('data sets that SQL and jobs saved have the rows that they had', async () => {
+    await using mesh = await connect({ from: stored.cwd })
+    expect(await mesh.sql("from '/sql/parquet' order by id").collect()).toEqual(
+      Array.from({ length: 300 }, (_, n) => ({
+        id: BigInt(n),
+        town: TOWNS[n % 3],
+        price: ((n * 7) % 100) / 4,
+        day: new Date(Date.UTC(2020, 0, 1 + n)),
+        pair: [BigInt(n), null],
+        box: { n: BigInt(n) },
+        rest: n % 5 === 0 ? null : BigInt(n % 5),
+      })),
+    )
+    expect(await mesh.parquet('/sql/parquet').count()).toBe(300)
+    expect(await mesh.sql("from '/sql/csv'", { integers: 'number' }).collect()).toEqual(SUMS)
+    expect(await mesh.jsonLines('/sql/jsonl').collect()).toEqual(SUMS)
+    expect(await mesh.objectFile('/saved/objects').collect()).toEqual(
+      Array.from({ length: 50 }, (_, n) => [
+        n,
+        { big: BigInt(n) ** 15n, when: new Date(n), set: new Set([`s${n}`]) },
+      ]),
+    )
+  })
+
+  test('the results of detached jobs still wait, and their events are known', async () => {
+    await using mesh = await connect({ from: stored.cwd })
+    const sums = mesh.detachedJob<[number, number][]>('b7b87e977e15/1')
+    await waitFor('its expiry to be postponed', async () => {
+      const { keptUntilMs = 0 } = await sums.status()
+      return keptUntilMs > Date.now()
+    })
+    expect((await sums.result({ keep: true })).toSorted(([a], [b]) => a - b)).toEqual([
+      [0, 1_683],
+      [1, 1_617],
+      [2, 1_650],
+    ])
+    expect(await mesh.detachedJob('c75660275a33/1').result({ keep: true })).toEqual(SUMS)
+    const { events } = await mesh.jobHistory(sums.jobId)
+    expect([events.length, events[0]?.type, events.at(-1)?.type]).toEqual([24, 'job-started', 'job-ended'])
+  })
+
+  test('unfinished detached jobs end well', async () => {
+    await using mesh = await connect({ from: stored.cwd })
+    // Three of its four parts were saved already, so keys must go to the partitions that they went to then.
+    await mesh.detachedJob('ef63c8f745af/1').wait()
+    const joined = await mesh.jsonLines<[number, unknown]>('/later/join').collect()
+    expect(joined.toSorted(([a], [b]) => a - b)).toEqual(
+      Array.from({ length: 40 }, (_, n) => [n, [n * n, n * n]]),
+    )
+    await mesh.detachedJob('bf2525be41c1/1').wait()
+    expect(await mesh.jsonLines('/later/query').collect()).toEqual(SUMS)
+  })
+
+  test('only the token of the rotated key opens WebHDFS, and the key can be rotated again', async () => {
+    await using mesh = await connect({ from: stored.cwd })
+    const url = await waitFor('HTTP', async () => (await mesh.report()).peers[0]?.vitals?.http)
+    const statusWith = async (token: string): Promise<number> => {
+      const answer = await new WebHdfsClient(url, token).ask('GET', '/web/use.csv', 'OPEN')
+      await answer.arrayBuffer()
+      return answer.status
+    }
+    expect([await statusWith(TOKENS.present), await statusWith(TOKENS.former)]).toEqual([200, 401])
+    await run('key', 'rotate')
+    const { token } = await stored.json<{ token: string }>('token')
+    expect([await statusWith(token), await statusWith(TOKENS.present)]).toEqual([200, 401])
+  })
+
+  test('commands print the fields, and end with the codes, that scripts of a release know', async () => {
+    const { stdout } = await promisify(execFile)(process.execPath, [OUTPUTS], {
+      cwd: stored.cwd,
+      env: commandEnvironment(),
+    })
+    expect(complaint('outputs', stdout.trim().split('\n'))).toBe('')
+  })
 })
 
-afterAll(async () => {
-  try {
-    await shoal(['down'], { cwd })
-  } finally {
-    for (const server of strangers) server.close()
-    await folder[Symbol.asyncDispose]()
+describe.runIf(isFull)('a mesh of 0.1.0', () => {
+  /** Where its peers listened, and will look for each other first. */
+  const OLD_PORTS = [33_851, 37_155, 45_437]
+  const DETACHED_JOB = '47473b823c11/1'
+  const ROWS = Array.from({ length: 200 }, (_, n) => ({
+    n,
+    square: n * n,
+    text: `row ${n} é 漢 "q"`,
+    odd: n % 2 === 1,
+  }))
+  const strangers: Server[] = []
+
+  /** Somebody else has the port by now, takes connections and never answers. The test itself: no real stranger is bothered. */
+  async function takePort(port: number): Promise<void> {
+    await waitFor(`port ${port} of this machine, which another program has`, async () => {
+      const server = createServer().listen(port, '127.0.0.1')
+      await once(server, 'listening')
+      return strangers.push(server)
+    })
   }
-})
 
-test('files, those of a snapshot too, have the content that they had', async () => {
-  const sums = readFileSync(new URL('checksums.txt', STORED), 'utf8')
-  const paths = sums.split('\n').flatMap(line => line.split('  ')[1] ?? [])
-  expect(paths).toHaveLength(4)
-  expect((await run('fs', 'checksum', ...paths)).stdout).toBe(sums)
-})
+  beforeAll(async () => {
+    await Promise.all(OLD_PORTS.map(takePort))
+    await open('mesh-0.1')
+  })
 
-test('saved data sets of every format have the rows that they had', async () => {
-  await using mesh = await connect({ from: cwd })
-  const objects = await mesh.objectFile<{ n: number }>('/saved/objects').collect()
-  expect(objects.toSorted((a, b) => a.n - b.n)).toEqual(
-    ROWS.map(row => ({
-      ...row,
-      text: `${row.text}, \t`,
-      when: new Date(1.6e12 + row.n * 86_400_000),
-      big: BigInt(row.n) ** 20n,
-      none: row.n % 3 === 0 ? null : row.n / 3,
-    })),
-  )
-  expect(await mesh.objectFile('/saved/odd-objects').collect()).toEqual([
-    new Map([['a', new Set([1, 2])]]),
-    new Float64Array([1.5, -0]),
-    [undefined, Number.NaN, -0],
-    'x'.repeat(3_000),
-  ])
-  const byNumber = mesh.parquet('/saved/parquet').sortBy(row => row['n'])
-  expect(await byNumber.collect()).toEqual(ROWS)
-  expect(await mesh.jsonLines('/saved/jsonl').collect()).toEqual(ROWS)
-  for (const path of ['/saved/text', '/saved/text-gz'])
-    expect(await mesh.textFile(path).collect()).toEqual(Array.from({ length: 1_000 }, (_, n) => `line ${n}`))
-})
+  afterAll(async () => {
+    for (const server of strangers) server.close()
+    await stored[Symbol.asyncDispose]()
+  })
 
-test('the result of a detached job still waits, and its story is known', async () => {
-  const { stdout } = await run('job', 'result', DETACHED_JOB, '--keep', '--json')
-  const result = Array.from({ length: 10 }, (_, n) => ({ n, when: new Date(n * 1_000).toISOString() }))
-  expect(JSON.parse(stdout)).toEqual({ result })
-  await using mesh = await connect({ from: cwd })
-  expect(await mesh.jobs()).toContainEqual(
-    expect.objectContaining({ jobId: DETACHED_JOB, name: 'collect', status: 'done' }),
-  )
-  const { events } = await mesh.jobHistory('a60b6efb20d7/1')
-  expect(viewJob('a60b6efb20d7/1', events)).toMatchObject({
-    name: 'saveAsObjectFile',
-    status: 'done',
-    stages: [{ tasks: 4 }],
+  test('files, those of a snapshot too, have the content that they had', async () => {
+    await expectChecksums('mesh-0.1', 4)
+  })
+
+  test('saved data sets of every format have the rows that they had', async () => {
+    await using mesh = await connect({ from: stored.cwd })
+    const objects = await mesh.objectFile<{ n: number }>('/saved/objects').collect()
+    expect(objects.toSorted((a, b) => a.n - b.n)).toEqual(
+      ROWS.map(row => ({
+        ...row,
+        text: `${row.text}, \t`,
+        when: new Date(1.6e12 + row.n * 86_400_000),
+        big: BigInt(row.n) ** 20n,
+        none: row.n % 3 === 0 ? null : row.n / 3,
+      })),
+    )
+    expect(await mesh.objectFile('/saved/odd-objects').collect()).toEqual([
+      new Map([['a', new Set([1, 2])]]),
+      new Float64Array([1.5, -0]),
+      [undefined, Number.NaN, -0],
+      'x'.repeat(3_000),
+    ])
+    const byNumber = mesh.parquet('/saved/parquet').sortBy(row => row['n'])
+    expect(await byNumber.collect()).toEqual(ROWS)
+    expect(await mesh.jsonLines('/saved/jsonl').collect()).toEqual(ROWS)
+    for (const path of ['/saved/text', '/saved/text-gz'])
+      expect(await mesh.textFile(path).collect()).toEqual(
+        Array.from({ length: 1_000 }, (_, n) => `line ${n}`),
+      )
+  })
+
+  test('the result of a detached job still waits, and its story is known', async () => {
+    const { stdout } = await run('job', 'result', DETACHED_JOB, '--keep', '--json')
+    const result = Array.from({ length: 10 }, (_, n) => ({ n, when: new Date(n * 1_000).toISOString() }))
+    expect(JSON.parse(stdout)).toEqual({ result })
+    await using mesh = await connect({ from: stored.cwd })
+    expect(await mesh.jobs()).toContainEqual(
+      expect.objectContaining({ jobId: DETACHED_JOB, name: 'collect', status: 'done' }),
+    )
+    const { events } = await mesh.jobHistory('a60b6efb20d7/1')
+    expect(viewJob('a60b6efb20d7/1', events)).toMatchObject({
+      name: 'saveAsObjectFile',
+      status: 'done',
+      stages: [{ tasks: 4 }],
+    })
+  })
+
+  test('the trash, a quota, a snapshot and numbers of copies are kept', async () => {
+    await run('fs', 'undelete', '/saved/csv/part-00000.csv')
+    await using mesh = await connect({ from: stored.cwd })
+    const cells = ROWS.map(({ n, square, text, odd }) => [String(n), String(square), text, String(odd)])
+    expect(await mesh.csv('/saved/csv').collect()).toEqual(cells)
+    // A second try finds it where the first one did.
+    await mesh.fs.rm('/saved/csv/part-00000.csv')
+    expect(await mesh.fs.quota('/books')).toMatchObject({
+      names: { limit: 50 },
+      bytes: { limit: 10 * 2 ** 30 },
+    })
+    expect(await mesh.fs.snapshots('/books')).toMatchObject([{ name: 'first' }])
+    expect(await mesh.fs.ls('/books')).toMatchObject([
+      { name: 'n.txt', replication: 3, partitions: 7, mode: 0o640 },
+      { name: 'odd name é.txt', replication: 2, partitions: 1 },
+    ])
   })
 })
 
-test('the trash, a quota, a snapshot and numbers of copies are kept', async () => {
-  await run('fs', 'undelete', '/saved/csv/part-00000.csv')
-  await using mesh = await connect({ from: cwd })
-  const cells = ROWS.map(({ n, square, text, odd }) => [String(n), String(square), text, String(odd)])
-  expect(await mesh.csv('/saved/csv').collect()).toEqual(cells)
-  // A second try finds it where the first one did.
-  await mesh.fs.rm('/saved/csv/part-00000.csv')
-  expect(await mesh.fs.quota('/books')).toMatchObject({
-    names: { limit: 50 },
-    bytes: { limit: 10 * 2 ** 30 },
-  })
-  expect(await mesh.fs.snapshots('/books')).toMatchObject([{ name: 'first' }])
-  expect(await mesh.fs.ls('/books')).toMatchObject([
-    { name: 'n.txt', replication: 3, partitions: 7, mode: 0o640 },
-    { name: 'odd name é.txt', replication: 2, partitions: 1 },
-  ])
-})
-
-test('a killed peer goes on from its snapshot, its log and the plan of a detached job', async () => {
+test('a killed peer of 0.1.0 goes on from its snapshot, its log and the plan of a detached job', async () => {
   await using alone = await tempFolder('compatibility-alone')
-  await unpackTar(zstdDecompressSync(readFileSync(new URL('../peer-0.1/peer.tar.zst', STORED))), alone.path)
+  await unpack('peer-0.1/peer.tar.zst', alone.path)
   // What the last part of the job waits for; worker threads begin with a copy.
   process.env['RELEASED'] = 'yes'
   await using peer = await createPeer({ dataDirectory: alone.path, workers: 1 })
@@ -159,12 +279,4 @@ test('a killed peer goes on from its snapshot, its log and the plan of a detache
   expect((await peer.mesh.textFile('/later/*.txt').collect()).map(Number).toSorted((a, b) => a - b)).toEqual(
     Array.from({ length: 30 }, (_, n) => n),
   )
-})
-
-test('commands print the fields, and end with the codes, that scripts of a release know', async () => {
-  const { stdout } = await promisify(execFile)(process.execPath, [OUTPUTS], {
-    cwd,
-    env: commandEnvironment(env),
-  })
-  expect(complaint('outputs', stdout.trim().split('\n'))).toBe('')
 })
