@@ -63,6 +63,7 @@ const LONG = [
   'package',
   'promises',
   'public-addresses',
+  'rolling-upgrade',
   'service',
   'sources',
   'upgrade',
