@@ -86,6 +86,8 @@ test.each(programs)('the program at line $line of $page gives what it shows', as
 
 test.each(jobs)('the job at line $line of $page prints what it shows', async ({ page, line, code }) => {
   const shown = blocks.find(block => block.page === page && block.line > line && block.language === 'text')
+  // As `npm init -y` writes it.
+  await writeFile(join(folder, 'package.json'), '{ "type": "commonjs" }')
   await writeFile(join(folder, 'job.ts'), code)
   const printed = await runNode([join(ROOT, 'bin/shoal.js'), 'run', 'job.ts', '/books/moby-dick.txt'])
   expect(printed).toBe(shown!.code)

@@ -1,12 +1,12 @@
 import { stat } from 'node:fs/promises'
-import { registerHooks } from 'node:module'
 import { basename, resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { ShoalError } from '../../base/errors.ts'
 import { moduleBeside } from '../../base/module-url.ts'
 import { localFailure } from '../../node/files/local-file.ts'
+import { hookUserModules } from './user-modules.ts'
 
-const LIBRARY = moduleBeside(import.meta.url, 'job-library').href
+const LIBRARY = moduleBeside(import.meta.url, 'job-library')
 
 /**
  * Imports a job's module, wherever it is: `import … from 'shoal'` in it means this very program's library.
@@ -20,10 +20,7 @@ export async function importJob(file: string): Promise<{ default?: unknown }> {
     },
     (error: unknown) => Promise.reject(localFailure(file, 'read', error)),
   )
-  registerHooks({
-    resolve: (specifier, context, next) =>
-      specifier === 'shoal' ? { url: LIBRARY, shortCircuit: true } : next(specifier, context),
-  })
+  hookUserModules(LIBRARY)
   try {
     return (await import(pathToFileURL(path).href)) as { default?: unknown }
   } catch (error) {
@@ -32,7 +29,7 @@ export async function importJob(file: string): Promise<{ default?: unknown }> {
 }
 
 /** Node puts the place before an error's own text: 'file:///home/me/job.ts:3', some lines, a mark below the last. */
-function asSyntaxError(error: unknown): ShoalError | undefined {
+export function asSyntaxError(error: unknown): ShoalError | undefined {
   if (!(error instanceof SyntaxError)) return undefined
   const stack = error.stack ?? ''
   const place = /^(file:\/\/\S+|\/.+|[A-Za-z]:\\.+):(\d+)\n/.exec(stack)
