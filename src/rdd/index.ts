@@ -1,6 +1,13 @@
 export * from './client.ts'
 export * from './worker.ts'
-export { packageMissing, Packages, type PackageNeed } from './closure/index.ts'
+export {
+  childrenOf,
+  freeVariables,
+  packageMissing,
+  Packages,
+  type PackageNeed,
+  type VariableUse,
+} from './closure/index.ts'
 export { JobTracer } from './story/job-tracer.machine.ts'
 export { packLocations, unpackLocations } from './plan/packed-locations.ts'
 export * from './plan/partition-inputs.ts'

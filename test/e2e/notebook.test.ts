@@ -9,6 +9,7 @@ import { linkModules, localEnvironment, runInKernel } from '../../scripts/lectur
 import { KERNEL_SPEC } from '../../src/cli/notebook/kernel-spec.ts'
 import { begin, heldJob, textOf } from '../support/cells.ts'
 import { CliMesh, isShoal } from '../support/cli-mesh.ts'
+import { SESSION_STEPS } from '../support/session-cases.ts'
 import { SNIPPET_CASES } from '../support/snippet-cases.ts'
 import { isFull } from '../support/thorough.ts'
 import { waitFor } from '../support/wait-for.ts'
@@ -67,6 +68,13 @@ describe('cells', () => {
       expect(await shows(lines.at(-1)), claim).toBe(inspect(value))
     }
     expect(await shows('import { RDD } from "shoal"\nmesh.range(1) instanceof RDD')).toBe('true')
+  })
+
+  test("prefer the user's names to Node's, check imports, and reload edited modules", async () => {
+    for (const [line, shown = ''] of SESSION_STEPS)
+      expect(await shows(line), line).toEqual(
+        typeof shown === 'string' ? shown : expect.stringMatching(shown),
+      )
   })
 
   test('wait for each other while questions are answered, and a failure aborts those behind it', async () => {

@@ -1,9 +1,10 @@
-import { readFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { JobListing } from '../../src/node/messages/log-messages.ts'
 import { CliMesh } from '../support/cli-mesh.ts'
 import { shoal } from '../support/cli-process.ts'
+import { SESSION_STEPS } from '../support/session-cases.ts'
 import { KEYS, TerminalSession } from '../support/terminal-session.ts'
 import { waitFor } from '../support/wait-for.ts'
 
@@ -159,4 +160,17 @@ test('input from a pipe runs to its end; an error in it is the exit code', async
   const wrong = await shoal(['repl'], { cwd, input: 'nope\n1 + 1\n' })
   expect(wrong).toMatchObject({ code: 1, stdout: '2\n' })
   expect(wrong.stderr).toMatch(/^error: ReferenceError: nope is not defined/)
+})
+
+test("the user's names win over Node's, imports are checked, and edited modules are reloaded", async () => {
+  await writeFile(join(cwd, 'package.json'), '{ "type": "commonjs" }')
+  const input = SESSION_STEPS.map(([line, shown]) =>
+    shown === undefined ? `${line}; void 0\n` : `${line}\n`,
+  )
+  const { stdout, stderr } = await shoal(['repl'], { cwd, input: input.join('') })
+  const shown = SESSION_STEPS.map(([, each]) => each)
+  expect(stderr.split(/^(?=error|warning)/m)).toEqual(
+    shown.filter(each => each instanceof RegExp).map(each => expect.stringMatching(each)),
+  )
+  expect(stdout.trimEnd().split('\n')).toEqual(shown.filter(each => typeof each === 'string'))
 })

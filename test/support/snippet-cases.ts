@@ -36,4 +36,15 @@ export const SNIPPET_CASES: [claim: string, lines: string[], value: unknown][] =
   ['awaits within awaits and loops', ['let n = 0; for await (const a of [1, 2]) n += await later(await a)', 'n'], 3], // prettier-ignore
   ['imports with attributes', ['import manifest from "./package.json" with { type: "json" }', 'manifest.name'], 'shoal'], // prettier-ignore
   ['generic arrows', ['const id = <T>(x: T): T => x', 'id<string>("x")'], 'x'],
+  ['a recursive function calls what its name is now', ['function down(n) { return n === 0 ? 0 : down(n - 1) }', 'const inner = down; down = n => 1 + inner(n)', 'down(2) + inner.name'], '3down'], // prettier-ignore
+  ['var without a value keeps the old one', ['var v = 1', 'var v', 'v'], 1],
+  ['a function sees what is used beside it', ['using open = { [Symbol.dispose]() {}, n: 2 }\nconst URLPattern = twice()\nfunction twice() { return open.n * 2 }', 'URLPattern'], 4], // prettier-ignore
+  ['exported declarations', ['export const a: number = 1, { b } = { b: 2 }\nexport async function f() { return 3 }\nexport abstract class C { c = 4 }', 'a + b + await f() + new C().c'], 10], // prettier-ignore
+  ['a default export with a name', ['export default function main() { return 1 }', 'export default class D { d = 2 }', 'main() + new D().d'], 3], // prettier-ignore
+  ['a default export without a name is a value', ['export default async function () {}\n[1]', 'export default class {}', 'export default { a: 1 };', 'export default (1, await later(2))'], 2], // prettier-ignore
+  ['lists of exports', ['const a = 5', 'export { a, a as b, a as default }', 'export {}', 'a'], 5],
+  ['re-exports declare nothing', ['const sep = 1', 'export { sep, join as j } from "node:path"; export * from "node:os"; export * as os from "node:os"', 'sep'], 1], // prettier-ignore
+  ['exported types', ['export type T = 1\nexport interface I {}\nexport type { T as U }\nexport type * from "./none.ts"\nexport declare const d: T\nexport default interface J {}\n7'], 7], // prettier-ignore
+  ['imported types', ['import type { A } from "./none.ts"\nimport { type B, Unknown, EOL } from "node:os"\nconst eol: Unknown = EOL', 'eol'], '\n'], // prettier-ignore
+  ['a default beside a namespace', ['import one, * as all from "node:path"', 'all.default === one'], true],
 ]

@@ -101,7 +101,7 @@ const FLOORS: Record<string, Record<string, string>[]> = {
   'src/cli': [
     { commands: '*' },
     { notebook: 'kernel-process kernel-spec open-notebook' },
-    { repl: 'repl completion evaluator operator-commands snippet' },
+    { repl: 'repl completion evaluator operator-commands snippet-parser snippet-runtime' },
     { sql: 'run-sql show-rows list-tables' },
     { chaos: 'run-chaos check-history names', files: '*', job: '*', log: '*' },
   ],

@@ -1,5 +1,6 @@
 import type { Mesh } from '../../node/index.ts'
 import { RDD } from '../../rdd/index.ts'
+import { shadows } from './shadows.ts'
 
 export type Completions = [matches: string[], part: string]
 
@@ -61,7 +62,7 @@ async function completePath(path: string, mesh: Mesh): Promise<Completions> {
 }
 
 function globalNames(): string[] {
-  return [...membersOf(globalThis), ...KEYWORDS]
+  return [...new Set([...membersOf(globalThis), ...membersOf(shadows.variables), ...KEYWORDS])]
 }
 
 const KEYWORDS = [
@@ -82,7 +83,7 @@ const KEYWORDS = [
 export function valueOf(chain: string): unknown {
   const head = /^([\w$]+)(\(.*\))?/.exec(chain)
   if (head === null || head[2] !== undefined) return undefined
-  let value: unknown = Reflect.get(globalThis, head[1]!)
+  let value = shadows.read(head[1]!)
   let rest = chain.slice(head[0].length)
   while (rest !== '') {
     const step = /^\??\.([\w$]+)/.exec(rest)

@@ -1,6 +1,9 @@
 import vm from 'node:vm'
 import { Interrupted } from '../interrupt.ts'
-import { AWAITED, snippetOf, type Snippet } from './snippet.ts'
+import { asSyntaxError } from '../job/job-file.ts'
+import { shadows } from './shadows.ts'
+import { provideRuntime } from './snippet-runtime.ts'
+import { snippetOf, type Snippet } from './snippet.ts'
 
 /** The result of a line that was interrupted. */
 export const INTERRUPTED = Symbol('interrupted')
@@ -8,7 +11,7 @@ export const INTERRUPTED = Symbol('interrupted')
 /** How long jobs may take to end by themselves after Ctrl-C. */
 const GRACE_MS = 1_500
 
-export interface Prepared extends Omit<Snippet, 'code'> {
+export interface Prepared extends Omit<Snippet, 'code' | 'prefixLength'> {
   script: vm.Script
   /** True when the code has a loop, which might never end. */
   hasLoop: boolean
@@ -16,9 +19,10 @@ export interface Prepared extends Omit<Snippet, 'code'> {
 
 /** @throws IncompleteSnippet, SYNTAX_ERROR */
 export function prepare(source: string, file: string): Prepared {
-  const { code, ...facts } = snippetOf(source, file)
+  const { code, prefixLength, ...facts } = snippetOf(source, file, shadows)
   const script = new vm.Script(code, {
     filename: file,
+    columnOffset: -prefixLength,
     // Modules are looked up from the folder that the user is in.
     importModuleDynamically: vm.constants.USE_MAIN_CONTEXT_DEFAULT_LOADER,
   })
@@ -40,11 +44,12 @@ export class Evaluator {
   }
 
   /** @returns the value, promises awaited; INTERRUPTED when nobody waits any longer. @throws what the code throws */
-  async run({ script, isAsync, hasLoop }: Prepared): Promise<unknown> {
+  async run({ script, isAsync, hasLoop, shadowed }: Prepared): Promise<unknown> {
     const interrupted = Promise.withResolvers<symbol>()
     let timer: NodeJS.Timeout | undefined
     let isInterrupted = false
-    Reflect.set(globalThis, Symbol.for(AWAITED), (value: unknown) => {
+    for (const name of shadowed) shadows.declare(name)
+    provideRuntime(value => {
       if (!isInterrupted) return value
       interrupted.resolve(INTERRUPTED)
       throw new Interrupted()
@@ -63,6 +68,9 @@ export class Evaluator {
       if (settled === INTERRUPTED || !isAsync) return settled
       const value = (settled as { value?: unknown } | undefined)?.value
       return await Promise.race([Promise.resolve(value), interrupted.promise])
+    } catch (error) {
+      // A mistake in an imported file is shown with its place.
+      throw asSyntaxError(error) ?? error
     } finally {
       clearTimeout(timer)
       this.#interrupt = undefined

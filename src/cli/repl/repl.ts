@@ -17,7 +17,8 @@ import { counted } from '../units.ts'
 import { complete, type Completions } from './completion.ts'
 import { Evaluator, INTERRUPTED, prepare, type Prepared } from './evaluator.ts'
 import { OPERATOR_COMMANDS } from './operator-commands.ts'
-import { IncompleteSnippet } from './snippet.ts'
+import { IncompleteSnippet } from './snippet-parser.ts'
+import { hookModules } from './snippet-runtime.ts'
 import { isQueryEnded, showQuery, showTables } from './sql-commands.ts'
 
 type Done = (error: Error | null, value?: unknown) => void
@@ -78,6 +79,7 @@ class Session {
 
   async run(): Promise<void> {
     Object.assign(globalThis, { mesh: this.#mesh })
+    hookModules()
     if (this.#isInteractive) await this.#converse()
     else await this.#readScript()
     if (this.#jobs.count > 0) await this.#jobs.cancelAll('the REPL was closed')

@@ -1,20 +1,14 @@
-import vm from 'node:vm'
 import { expect, test } from 'vitest'
-import { IncompleteSnippet, snippetOf } from '../../../src/cli/repl/snippet.ts'
+import { Evaluator, prepare } from '../../../src/cli/repl/evaluator.ts'
+import { shadows } from '../../../src/cli/repl/shadows.ts'
+import { IncompleteSnippet } from '../../../src/cli/repl/snippet-parser.ts'
+import { snippetOf } from '../../../src/cli/repl/snippet.ts'
 import { SNIPPET_CASES } from '../../support/snippet-cases.ts'
 
-/** As the REPL does it, in a global scope of its own that the lines share. */
 async function session(...lines: string[]): Promise<unknown> {
-  const context = vm.createContext({ later: async (value: unknown) => await Promise.resolve(value) })
   let last: unknown
-  for (const [i, line] of lines.entries()) {
-    const { code, isAsync } = snippetOf(`${line}\n`, `REPL${i + 1}`)
-    const script = new vm.Script(code, {
-      importModuleDynamically: vm.constants.USE_MAIN_CONTEXT_DEFAULT_LOADER,
-    })
-    const result: unknown = script.runInContext(context)
-    last = isAsync ? ((await result) as { value?: unknown } | undefined)?.value : result
-  }
+  for (const [i, line] of ['const later = async value => value', ...lines].entries())
+    last = await new Evaluator().run(prepare(`${line}\n`, `REPL${i}`))
   return last
 }
 
@@ -36,7 +30,7 @@ test.each([
   'mesh.',
   'const f = async () => {\n  await g()',
 ])('%j goes on in the next line', source => {
-  expect(() => snippetOf(`${source}\n`, 'REPL1')).toThrow(IncompleteSnippet)
+  expect(() => snippetOf(`${source}\n`, 'REPL1', shadows)).toThrow(IncompleteSnippet)
 })
 
 test.each([
@@ -46,7 +40,7 @@ test.each([
   [')', 1, 'Expression expected\n  )\n  ^'],
   ['enum A { B }', 1, 'TypeScript enum is not supported in strip-only mode\n  enum A { B }\n  ^^^^^^^^^^^^'],
 ])('%j is wrong in line %d', (source, line, message) => {
-  expect(() => snippetOf(`${source}\n`, 'REPL1')).toThrow(
+  expect(() => snippetOf(`${source}\n`, 'REPL1', shadows)).toThrow(
     expect.objectContaining({ code: 'SYNTAX_ERROR', details: expect.objectContaining({ line }), message: `line ${line}: ${message}` }), // prettier-ignore
   )
 })
@@ -55,6 +49,21 @@ test('lines keep their numbers, so that errors point to them', () => {
   const { code } = snippetOf(
     'import {\n sep } from "node:path"\nconst a: number = 1\nconst b = await a\nb.c.d\n',
     'REPL1',
+    shadows,
   )
   expect(code.split('\n')[4]).toContain('b.c.d')
+})
+
+test.each([
+  ['import { readFileSnyc } from "node:fs"', "line 1: 'node:fs' has no export named 'readFileSnyc'"],
+  ['1\nimport { EventEmiter as E } from "events"', "line 2: 'events' has no export named 'EventEmiter'"],
+  ['import acorn from "acorn"', "'acorn' has no export named 'default'"],
+  ['export { sepp } from "node:path"', "'node:path' has no export named 'sepp'"],
+])('%j names the missing export', async (line, message) => {
+  await expect(session(line)).rejects.toThrow(message)
+})
+
+test('loops that use no shadow keep the speed of global variables', () => {
+  const loop = 'const from = performance.now(); for (;;) new Map().set(Math.random(), Number(from))'
+  expect(snippetOf(`const URL = 1; ${loop}`, 'REPL1', shadows).code.match(/with \(/g)).toHaveLength(1)
 })

@@ -1,6 +1,5 @@
-import { registerHooks } from 'node:module'
 import { StringDecoder } from 'node:string_decoder'
-import { moduleBeside } from '../../../base/module-url.ts'
+import { hookModules } from '../../repl/snippet-runtime.ts'
 import { bundleOf } from '../display/bundle.ts'
 import { html } from '../display/markup.ts'
 import { plot } from '../display/plot.ts'
@@ -23,11 +22,10 @@ function clear(): void {
 /** What cells have in scope beside `mesh`. */
 export const CELL_GLOBALS = { plot, display, html, clear }
 
-/** Puts them in scope, and lets `import … from 'shoal'` mean this very library, wherever the notebook lies. */
+/** Puts them in scope, and sets up imports. */
 export function furnishCells(): void {
   Object.assign(globalThis, CELL_GLOBALS)
-  const library = { url: moduleBeside(import.meta.url, '../../../index').href, shortCircuit: true }
-  registerHooks({ resolve: (name, context, next) => (name === 'shoal' ? library : next(name, context)) })
+  hookModules()
 }
 
 /** Leads all that this process prints into the cells. Its real streams are Jupyter's terminal. */

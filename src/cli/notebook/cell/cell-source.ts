@@ -1,6 +1,6 @@
 import { ShoalError } from '../../../base/errors.ts'
 import { prepare, type Prepared } from '../../repl/evaluator.ts'
-import { IncompleteSnippet } from '../../repl/snippet.ts'
+import { IncompleteSnippet } from '../../repl/snippet-parser.ts'
 import type { Content } from '../protocol/wire.ts'
 
 /** A cell is TypeScript, lines for the shell, or one command with a dot. */
@@ -12,17 +12,6 @@ export type CellSource =
 const LEADING_COMMENTS = /^(?:\s*\/\/.*)*\s*/
 const DOT_COMMAND = /^\.([a-z]\w*)(.*)$/is
 const SHELL_LINE = /^!(?![!(])/
-
-/** Declarations of cells become global variables. With one of these replaced, the kernel itself would break. */
-const VITAL_GLOBALS = new Set(
-  (
-    'globalThis process performance console Buffer URL setTimeout clearTimeout setInterval clearInterval setImmediate ' +
-    'Array Date Error JSON Map Math Number Object Promise Reflect Set String Symbol'
-  ).split(' '),
-)
-/** These imports give a global the value that it has. */
-const HARMLESS_IMPORTS =
-  /^import\s+(?:process\s+from\s*['"](?:node:)?process|\{[^}]*\}\s*from\s*['"](?:node:)?(?:buffer|url|perf_hooks))['"]/gm
 
 export function isCode(text: string): boolean {
   const start = text.replace(LEADING_COMMENTS, '')
@@ -60,16 +49,7 @@ function compiled(text: string, file: string): Prepared {
   if (/^\s*%/.test(text))
     throw refusal(file, "IPython's % commands are not here: .help lists what a cell can do")
   try {
-    const prepared = prepare(`${text}\n`, file)
-    const harmless = text.match(HARMLESS_IMPORTS)?.join(' ') ?? ''
-    const vital = prepared.names.find(
-      name => VITAL_GLOBALS.has(name) && !harmless.split(/\W+/).includes(name),
-    )
-    if (vital === undefined) return prepared
-    throw refusal(
-      file,
-      `declaring \`${vital}\` would replace a global that the kernel needs: choose another name`,
-    )
+    return prepare(`${text}\n`, file)
   } catch (error) {
     if (!(error instanceof IncompleteSnippet)) throw error
     throw refusal(file, 'the cell ends in the middle of a statement: is a bracket or a quote still open?')

@@ -52,7 +52,7 @@ test.each([
   ['\n.sql select 1\nfrom t\n', { name: 'sql', argument: 'select 1\nfrom t' }],
   ['.5 + 1', { type: 'code' }],
   ['!(1 > 2)', { type: 'code' }],
-  ['import process from "node:process"', { type: 'code' }],
+  ['function process(row) {}', { type: 'code' }],
 ])('the cell %j is %j', (text, source) => {
   expect(sourceOf(text, 'In[1]')).toMatchObject(source)
 })
@@ -61,8 +61,6 @@ test.each([
   ['!ls\nconst a = 1', 'move `const a = 1` to another cell'],
   ['%time 1', '.help'],
   ['f(1,', 'still open'],
-  ['function process(row) {}', 'declaring `process`'],
-  ['import { setTimeout } from "node:timers/promises"', 'declaring `setTimeout`'],
 ])('the cell %j is refused', (text, message) => {
   expect(() => sourceOf(text, 'In[1]')).toThrow(message)
 })

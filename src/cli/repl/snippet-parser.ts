@@ -1,0 +1,116 @@
+import { stripTypeScriptTypes } from 'node:module'
+import { Parser, type Program } from 'acorn'
+import { ShoalError } from '../../base/errors.ts'
+import { Edits } from './edits.ts'
+
+/** Thrown when the code is not complete: an open bracket, a template, a class without its end. */
+export class IncompleteSnippet extends Error {
+  override readonly name = 'IncompleteSnippet'
+}
+
+/** Accepts `export { a }` where an earlier snippet has declared `a`. */
+class SnippetParser extends Parser {
+  checkLocalExport(): void {}
+}
+
+/**
+ * Parses TypeScript, and gives it without types and without `export`. Only re-exports stay. All else keeps its line.
+ * @throws IncompleteSnippet, or SYNTAX_ERROR with the line
+ */
+export function parseSnippet(source: string, file: string): { text: string; program: Program } {
+  const plain = asJavaScript(source, file)
+  const stripped = plain === undefined ? withoutTypes(source, file) : source
+  const program = plain ?? parsed(stripped, file)
+  const text = withoutExports(stripped, program)
+  return { text, program: text === stripped ? program : parsed(text, file) }
+}
+
+/** Exported declarations become plain ones, and a default without a name becomes an expression. */
+function withoutExports(text: string, { body }: Program): string {
+  const edits = new Edits(text)
+  const blank = (start: number, end: number, by = ';'): void =>
+    edits.replace(start, end, by + text.slice(start + by.length, end).replaceAll(/[^\r\n]/g, ' '))
+  for (const statement of body) {
+    const { start, end } = statement
+    if (statement.type === 'ExportNamedDeclaration' && statement.source == null) {
+      blank(start, statement.declaration?.start ?? end)
+    } else if (statement.type === 'ExportDefaultDeclaration') {
+      const { declaration } = statement
+      const isDeclaration =
+        declaration.type === 'FunctionDeclaration' || declaration.type === 'ClassDeclaration'
+      if (isDeclaration && declaration.id !== null) blank(start, declaration.start)
+      else {
+        blank(start, text.indexOf('default', start) + 'default'.length, ';(')
+        edits.replace(text.endsWith(';', end) ? end - 1 : end, end, ');')
+      }
+    }
+  }
+  return edits.apply()
+}
+
+/** Parses code that has no types, for the first use of Node's type stripper costs 15 MB and a fifth of a second. */
+function asJavaScript(source: string, file: string): Program | undefined {
+  // JavaScript would read `f<T>(x)` as two comparisons.
+  if (source.includes('<') && /(?<!=)>/.test(source)) return undefined
+  try {
+    return parsed(source, file)
+  } catch {
+    return undefined
+  }
+}
+
+function withoutTypes(source: string, file: string): string {
+  try {
+    return stripTypeScriptTypes(source)
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error
+    // ':3', some lines, a mark below the last: none when the culprit is the end.
+    const stack = error.stack ?? ''
+    const [, text = '', mark = ''] = /\n(.*)\n( *\^+)/.exec(stack) ?? []
+    const isAtEnd = /<?eof>?|Unterminated (?:template|block comment)/i.test(error.message) || mark === ''
+    if (isAtEnd && !error.message.endsWith('or <eof>') && !error.message.includes('not supported')) {
+      throw new IncompleteSnippet(error.message)
+    }
+    throw syntaxError(file, Number(/^:(\d+)\n/.exec(stack)?.[1] ?? 1), error.message, text, mark)
+  }
+}
+
+function parsed(text: string, file: string): Program {
+  try {
+    return SnippetParser.parse(text, {
+      ecmaVersion: 'latest',
+      sourceType: 'module',
+      allowAwaitOutsideFunction: true,
+    })
+  } catch (error) {
+    const {
+      message,
+      pos = 0,
+      raisedAt = 0,
+      loc,
+    } = error as SyntaxError & {
+      pos?: number
+      raisedAt?: number
+      loc?: { line: number; column: number }
+    }
+    const isOpen = /^Unterminated (?:template|comment)/.test(message)
+    if (isOpen || pos >= text.trimEnd().length || raisedAt > text.length) throw new IncompleteSnippet(message)
+    const line = loc?.line ?? 1
+    const mark = `${' '.repeat(loc?.column ?? 0)}^`
+    throw syntaxError(
+      file,
+      line,
+      message.replace(/ \(\d+:\d+\)$/, ''),
+      text.split('\n')[line - 1] ?? '',
+      mark,
+    )
+  }
+}
+
+function syntaxError(file: string, line: number, reason: string, text: string, mark: string): ShoalError {
+  return new ShoalError(
+    'SYNTAX_ERROR',
+    { file, line, reason },
+    `line ${line}: ${reason}\n  ${text}\n  ${mark}`,
+  )
+}
