@@ -70,12 +70,15 @@ describe('cells', () => {
     expect(await shows('import { RDD } from "shoal"\nmesh.range(1) instanceof RDD')).toBe('true')
   })
 
-  test("prefer the user's names to Node's, check imports, and reload edited modules", async () => {
-    for (const [line, shown = ''] of SESSION_STEPS)
-      expect(await shows(line), line).toEqual(
-        typeof shown === 'string' ? shown : expect.stringMatching(shown),
-      )
-  })
+  test.runIf(isFull)(
+    "prefer the user's names to Node's, check imports, and reload edited modules",
+    async () => {
+      for (const [line, shown = ''] of SESSION_STEPS)
+        expect(await shows(line), line).toEqual(
+          typeof shown === 'string' ? shown : expect.stringMatching(shown),
+        )
+    },
+  )
 
   test('wait for each other while questions are answered, and a failure aborts those behind it', async () => {
     const gate = newFile()
