@@ -52,12 +52,15 @@ const UNIT = 'test/unit/**/*.test.ts'
 /** Of whole processes, with their threads, timers and sockets. */
 const NODE = 'test/unit/node/**/*.test.ts'
 
-/** Each of these starts many peers, or installs the package, for a few tests, so only `npm run test:full` runs them. */
+/** Too long for the ten minutes of `npm test`, so only `npm run test:full` and `.ci/run` run them. */
 const LONG = [
+  'careless-functions',
   'chaos',
+  'cli-files',
   'file-formats',
   'files',
   'habits',
+  'job-events',
   'key-rotation',
   'operator',
   'package',
