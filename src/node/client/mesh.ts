@@ -15,6 +15,8 @@ import { patient } from './patient-access.ts'
 export interface MeshOptions extends ControlOptions {
   /** Partitions of parallelize and range where the call names none. @default 8 */
   defaultPartitions?: number
+  /** The default of the actions' option `speculation`: false turns second attempts at slow tasks off. @default true */
+  speculation?: boolean
   /** Called as a local file (`file:` path) goes into the mesh, with how much of it is there. */
   onLocalFile?: (progress: LocalProgress) => void
   /** Global object of a REPL, to look up names that closures use. */
@@ -47,7 +49,7 @@ export class Mesh extends DatasetContext implements MeshOperations, AsyncDisposa
     const { onStale } = options
     const control = new MeshControl(access, onStale === undefined ? {} : { onStale })
     const { fs } = control
-    const { onLocalFile, defaultPartitions, globals, onClose } = options
+    const { onLocalFile, defaultPartitions, speculation, globals, onClose } = options
     const sessionFiles = new SessionFiles(fs, {
       session: client.session,
       onStored: () => client.holdSession(),
@@ -60,6 +62,7 @@ export class Mesh extends DatasetContext implements MeshOperations, AsyncDisposa
       detacher: detached,
       workers: meshWorkers(control),
       ...(defaultPartitions === undefined ? {} : { defaultPartitions }),
+      ...(speculation === undefined ? {} : { speculation }),
       ...(globals === undefined ? {} : { globals }),
     })
     this.fs = fs

@@ -1,4 +1,4 @@
-import { partitionInputs, planStages, type JobSpec, type Plan } from '../../rdd/index.ts'
+import { partitionInputs, planStages, runOnceStages, type JobSpec, type Plan } from '../../rdd/index.ts'
 import type { CachedAt } from './cached-at.ts'
 import type { Submission } from './led-job.ts'
 
@@ -38,8 +38,7 @@ export function jobSpec(submission: Submission, plan: Plan, places: InputPlaces)
     }
   }
   const fillsCache = plan.nodes.some(({ cached }) => cached)
-  const { action } = plan
-  const runsOnce = action.kind === 'forEach' || (action.kind === 'partition' && action.fn.kind === 'closure')
+  const runsOnce = runOnceStages(plan, stages)
   const where = { preferred, keptAt, holders }
   return { jobId, name, session, requester, stages, shuffles, ...where, fillsCache, runsOnce, accepted }
 }

@@ -38,6 +38,8 @@ export interface DatasetOptions {
   workers?: WorkersOf
   /** Partitions of parallelize and range where the call names none: a constant, never who happens to be alive. @default 8 */
   defaultPartitions?: number
+  /** The default of the actions' option `speculation`. @default true */
+  speculation?: boolean
   /** Bytes of one captured closure before it is refused. @default 1 MiB */
   maxClosureBytes?: number
   /** Global object to look up free names of functions in: a REPL's context. */
@@ -61,6 +63,7 @@ export class DatasetContext {
       files,
       detacher,
       defaultPartitions = 8,
+      speculation = true,
       maxClosureBytes,
       globals,
       onWarning = warn,
@@ -74,7 +77,7 @@ export class DatasetContext {
     const classes = new ClassRegistry()
     this.#environment = {
       context: this,
-      runner: new JobGroups(runner, this.#variables),
+      runner: new JobGroups(runner, this.#variables, speculation),
       files,
       detacher,
       persisted: new Map(),

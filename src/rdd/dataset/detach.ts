@@ -8,6 +8,7 @@ import { mergedToOne } from '../lineage/trees.ts'
 import type { DetachedJob, DetachedOutput, DetachOptions } from '../plan/detached-job.ts'
 import type { Plan, PlanNode } from '../plan/plan.ts'
 import { derived, type Dataset } from './dataset.ts'
+import { withSpeculation } from './job-groups.ts'
 import { partialsOf, type DetachableAction } from './result-actions.ts'
 import { sketch } from './run.ts'
 import { withColumns } from './saved-columns.ts'
@@ -45,7 +46,10 @@ export async function detachSaving(
   checkSavePath(sink.name, path)
   if (!overwrite) await dataset.environment.files.checkOutput(path, { signal: options.signal })
   const output = { kind: 'files', path, overwrite } as const
-  const complete = await withColumns(dataset, sink, { signal: options.signal })
+  const complete = await withColumns(dataset, sink, {
+    signal: options.signal,
+    labels: dataset.environment.runner.labels(options),
+  })
   return handOver<void>(dataset, options, path, complete, output, replication)
 }
 
@@ -66,23 +70,25 @@ async function mergedOnPeers<R, Part>(
 
 async function handOver<R>(
   dataset: Dataset,
-  { signal, name, taskTimeoutMs }: Detaching,
+  options: Detaching,
   path: string,
   sink: Sink,
   output: DetachedOutput,
   replication?: number,
 ): Promise<DetachedJob<R>> {
   const { environment } = dataset
-  const { detacher } = environment
+  const { detacher, runner } = environment
+  const { signal, name, taskTimeoutMs } = options
   if (detacher === undefined) {
     const what = 'a detached job outside a mesh'
     throw new ShoalError('PLAN_INVALID', { reason: what }, `${what}: there is nobody who would go on with it`)
   }
   const { lineage, action } = savedLineage(dataset.lineage, path, sink, replication)
-  const plan = await freeze(lineage, action, environment, { signal, taskTimeoutMs, withValues: true })
+  const labels = runner.labels(options)
+  const plan = await freeze(lineage, action, environment, { signal, labels, taskTimeoutMs, withValues: true })
   needNoClient(plan)
   const terms = { partitions: plan.nodes.at(-1)!.partitions, suffix: sink.suffix, output }
-  return detacher.detach<R>(plan, terms, { signal, name: name ?? sink.name })
+  return detacher.detach<R>(withSpeculation(plan, labels), terms, { signal, name: name ?? sink.name })
 }
 
 /** What belongs to the session of a client goes with it. */

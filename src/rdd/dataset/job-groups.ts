@@ -8,6 +8,10 @@ import type { SharedVariables } from '../shared/shared-variables.ts'
 /** A plan and the labels of its job. The labels stay here: nobody else needs them. */
 export type LabelledPlan = Plan & { labels: JobLabels }
 
+export function withSpeculation(plan: Plan, { speculation }: JobLabels): Plan {
+  return speculation ? plan : { ...plan, speculation: false }
+}
+
 /**
  * Groups and tags of the jobs of one context, as PySpark's SparkContext has them per thread: what is set holds for the
  * actions called afterwards. Runs jobs as the runner it stands before, and knows those under way.
@@ -17,9 +21,12 @@ export class JobGroups implements JobRunner {
   readonly #variables: SharedVariables
   readonly #running = new Map<AbortController, JobLabels>()
   readonly #tags = new Set<string>()
+  readonly #speculation: boolean
   #group: { id: string; description?: string } | undefined
 
-  constructor(runner: JobRunner, variables: SharedVariables) {
+  /** @param speculation For actions that do not have the option. */
+  constructor(runner: JobRunner, variables: SharedVariables, speculation: boolean) {
+    this.#speculation = speculation
     this.#runner = runner
     this.#variables = variables
   }
@@ -33,11 +40,12 @@ export class JobGroups implements JobRunner {
     return this.#tags
   }
 
-  /** @param tags Those of one action, beside what is set. */
-  labels(tags: readonly string[] = []): JobLabels {
+  /** Combines the options of one action with what is set. */
+  labels({ tags = [], speculation = this.#speculation }: Partial<JobLabels> = {}): JobLabels {
     const { id, description } = this.#group ?? {}
     return {
       tags: [...this.#tags, ...tags],
+      speculation,
       ...(id !== undefined && { group: id }),
       ...(description !== undefined && { description }),
     }
@@ -53,7 +61,7 @@ export class JobGroups implements JobRunner {
     this.#running.set(stop, labels)
     const updates = this.#variables.resultUpdates(resultPartitions(plan))
     try {
-      for await (const partial of this.#runner.run(plan, {
+      for await (const partial of this.#runner.run(withSpeculation(plan, labels), {
         ...rest,
         signal,
         ...(name !== undefined && { name }),

@@ -14,6 +14,11 @@ export interface ActionOptions extends AbortOptions {
   name?: string
   /** A task that runs longer is ended; one that does so on a second peer too ends the job with TASK_TIMEOUT. @default no limit */
   taskTimeoutMs?: number
+  /**
+   * False: a slow task gets no second attempt beside the first. Stages with `forEach*`, `mapAsync`, `flatMapAsync` or `pipe`
+   * never get one. @default that of `connect()`, true
+   */
+  speculation?: boolean
   /** To cancel it by, with `cancelJobsWithTag`, beside those set for all. */
   tags?: readonly string[]
 }
@@ -52,8 +57,8 @@ export async function run<R, Part>(
 export async function frozen(
   { lineage, environment }: Dataset,
   action: LineageAction,
-  { tags, ...options }: ActionOptions,
-  labels = environment.runner.labels(tags),
+  options: ActionOptions,
+  labels = environment.runner.labels(options),
 ): Promise<LabelledPlan> {
   return { ...(await freeze(lineage, action, environment, { ...options, labels })), labels }
 }

@@ -40,7 +40,7 @@ export async function save(
   const { overwrite = false, replication, signal } = options
   const { files, runner } = dataset.environment
   checkSavePath(wanted.name, path)
-  const labels = runner.labels(options.tags)
+  const labels = runner.labels(options)
   if (!overwrite) await files.checkOutput(path, { signal })
   const sink = await withColumns(dataset, wanted, { signal, labels })
   const parts: OutputPart[] = []

@@ -168,6 +168,7 @@ const plan: z.ZodType<Plan> = z.object({
   action,
   only: z.array(count).exactOptional(),
   taskTimeoutMs: z.number().int().min(1).max(JOBS.taskTimeoutMaxMs).exactOptional(),
+  speculation: z.boolean().exactOptional(),
   broadcasts: z.array(broadcastRef).exactOptional(),
   values: z.array(z.object({ id: text, bytes })).exactOptional(),
   accumulators: z.array(text).exactOptional(),

@@ -96,6 +96,8 @@ export interface DetachOptions extends AbortOptions {
   name?: string
   /** As for every action: a task that runs longer is ended. @default no limit */
   taskTimeoutMs?: number
+  /** As for every action: false turns speculative attempts off. @default that of `connect()`, true */
+  speculation?: boolean
   /** How long a result waits to be taken. @default DETACHED.ttlMs, a day */
   ttlMs?: number
 }

@@ -5,12 +5,14 @@ import type { Plan, StoredFile, TextSplit } from './plan.ts'
 
 /** What datasets need of the mesh around them, as ports: `src/node` plugs in the mesh, tests and createLocal memory. */
 
-/** What the jobs of an action can be called off by; settled when the action is called. */
+/** What all jobs of an action share, helper jobs included. It is fixed when the action is called. */
 export interface JobLabels {
   group?: string
   /** Of the group: names of its jobs begin with it. */
   description?: string
   tags: readonly string[]
+  /** False: no task gets a speculative attempt. */
+  speculation: boolean
 }
 
 export interface RunOptions extends AbortOptions {

@@ -184,6 +184,8 @@ export interface Plan {
   only?: number[]
   /** A task may run so long; then it is ended. Absent: as long as it likes. */
   taskTimeoutMs?: number
+  /** False: no task gets a speculative attempt. */
+  speculation?: boolean
   /** Broadcasts that the closures refer to; they belong to the requester's session. */
   broadcasts?: BroadcastRef[]
   /** Broadcasts that go with the plan instead, encoded: there for each job that outlives its requester, though there may be none. */

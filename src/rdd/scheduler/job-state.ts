@@ -273,7 +273,7 @@ export class JobState {
   /** Tasks that are far slower than others. Nothing of a stage whose tasks must not run twice at once. */
   *stragglers(outputs: OutputRegistry, nowMs: number): Generator<Waiting> {
     for (const tasks of this.#due(outputs)) {
-      if (this.spec.runsOnce && tasks.makesResults) continue
+      if (this.spec.runsOnce.includes(tasks.stage.id)) continue
       for (const task of tasks.stragglers(outputs, nowMs)) yield { stage: tasks.stage, task }
     }
   }

@@ -28,8 +28,8 @@ export interface JobSpec {
   holders: Record<number, Record<number, Record<string, string[]>>>
   /** Tasks keep partitions that later jobs read: they are spread from the first, however short they are. */
   fillsCache: boolean
-  /** The tasks of the result stage act on the world outside (`forEach`): no second attempt beside one that runs. */
-  runsOnce: boolean
+  /** Ids of the stages whose tasks get no speculative attempts. */
+  runsOnce: number[]
   /** Result partitions that the requester has already. */
   accepted: number[]
 }

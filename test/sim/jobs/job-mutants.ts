@@ -105,7 +105,7 @@ export const JOB_MUTANTS: Record<string, { mutant: () => JobMutant; harm: RegExp
   'begins what acts on the world outside a second time, beside an attempt that runs': {
     mutant: () => ({
       told: event =>
-        event.type === 'job-submitted' ? [{ ...event, job: { ...event.job, runsOnce: false } }] : [event],
+        event.type === 'job-submitted' ? [{ ...event, job: { ...event.job, runsOnce: [] } }] : [event],
     }),
     harm: /acts twice/,
   },

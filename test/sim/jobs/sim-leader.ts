@@ -3,6 +3,7 @@ import { SCHEDULER } from '../../../src/rdd/config.ts'
 import { partitionInputs } from '../../../src/rdd/plan/partition-inputs.ts'
 import type { Plan } from '../../../src/rdd/plan/plan.ts'
 import { planStages } from '../../../src/rdd/plan/planner.ts'
+import { runOnceStages } from '../../../src/rdd/plan/run-once.ts'
 import { Scheduler } from '../../../src/rdd/scheduler/scheduler.machine.ts'
 import type { JobSpec, SchedulerEffect, SchedulerEvent } from '../../../src/rdd/scheduler/scheduler-types.ts'
 import { attemptKey, type KeptKey, type TaskId } from '../../../src/rdd/plan/task.ts'
@@ -91,7 +92,7 @@ export class SimLeader {
         if (peers.length > 0) here[partition] = peers
       }
     }
-    const runsOnce = plan.action.kind === 'forEach'
+    const runsOnce = runOnceStages(plan, stages)
     const fillsCache = plan.nodes.some(({ cached }) => cached)
     const fixed = { jobId, name: jobId, session, requester, stages, shuffles, accepted, fillsCache, runsOnce }
     this.step({ type: 'job-submitted', job: { ...fixed, preferred: keptAt, keptAt, holders: {} } })

@@ -42,7 +42,7 @@ describe('a worker is idle for no longer than a moment while tasks wait elsewher
           for (const [index, job] of all.entries()) {
             const { session, durationsMs: each } = job
             // A second attempt at a slow task is another matter.
-            const shape = { stages: [each.length], runsOnce: true }
+            const shape = { stages: [each.length], runsOnce: [0] }
             const spec = jobOf({ jobId: `${session}/${index + 1}`, session, ...shape })
             mesh.time.after(job.atMs, () => mesh.submit(spec, each))
           }
@@ -61,7 +61,7 @@ describe('a worker is idle for no longer than a moment while tasks wait elsewher
     const keptAt = {
       0: Object.fromEntries(Array.from({ length: 12 }, (_, partition) => [partition, ['p1']])),
     }
-    mesh.submit(jobOf({ stages: [12], keptAt, runsOnce: true }), new Array<number>(12).fill(7_000))
+    mesh.submit(jobOf({ stages: [12], keptAt, runsOnce: [0] }), new Array<number>(12).fill(7_000))
     mesh.run(ENDS_MS)
     expect(mesh.done.size).toBe(12)
     expect(mesh.idleMaxMs).toBeLessThanOrEqual(2 * SCHEDULER.localityWaitMs + MOMENT_MS)

@@ -17,7 +17,7 @@ import {
 import type { Start } from './scheduler-support.ts'
 
 /** Four tasks on four peers, all but that of `d` done after 100 ms. */
-function nearlyDone(scene: Scene, shape: { runsOnce?: boolean } = {}): { slow: Start; others: Start[] } {
+function nearlyDone(scene: Scene, shape: { runsOnce?: number[] } = {}): { slow: Start; others: Start[] } {
   const all = starts(scene.submit(jobOf({ stages: [4], ...shape })))
   const slow = all.find(({ peer }) => peer === 'd')!
   const others = all.filter(start => start !== slow)
@@ -72,8 +72,20 @@ describe('a slow task', () => {
     for (const { peer, id } of all.slice(0, 2)) half.ended(peer, id, resultOf())
     expect(begun(half.tickAt(14_000))).toEqual([])
     const once = new Scene(1, FOUR)
-    nearlyDone(once, { runsOnce: true })
+    nearlyDone(once, { runsOnce: [0] })
     expect(begun(once.tickAt(14_000))).toEqual([])
+  })
+
+  test.each([
+    { runsOnce: [0], attempts: 0 },
+    { runsOnce: [1], attempts: 1 },
+  ])('before a shuffle gets $attempts more where stages $runsOnce run once', ({ runsOnce, attempts }) => {
+    const scene = new Scene(1, FOUR)
+    const job = jobOf({ stages: [4, 1], runsOnce })
+    const quick = starts(scene.submit(job)).filter(({ peer }) => peer !== 'd')
+    scene.nowMs = 100
+    for (const { peer, id } of quick) scene.ended(peer, id, mapOutputOf(job, id))
+    expect(starts(scene.tickAt(14_000))).toHaveLength(attempts)
   })
 
   test('waits for a worker that has nothing else to do', () => {

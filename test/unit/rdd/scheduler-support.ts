@@ -147,14 +147,14 @@ interface JobShape {
   preferred?: JobSpec['preferred']
   keptAt?: JobSpec['keptAt']
   fillsCache?: boolean
-  runsOnce?: boolean
+  runsOnce?: number[]
   accepted?: number[]
 }
 
 /** A chain of stages. Shuffle node of stage s is s · 2 + 1; its key is the same for every job of the session. */
 export function jobOf(shape: JobShape): JobSpec {
   const { jobId = 's/1', session = 's', preferred = {}, keptAt = {}, accepted = [] } = shape
-  const { fillsCache = false, runsOnce = false } = shape
+  const { fillsCache = false, runsOnce = [] } = shape
   const last = shape.stages.length - 1
   const shuffles: JobSpec['shuffles'] = {}
   const stages = shape.stages.map((count, id): Stage => {

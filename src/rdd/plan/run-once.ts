@@ -1,0 +1,35 @@
+import { parentIds } from './plan-graph.ts'
+import type { FunctionRef, Plan, PlanNode } from './plan.ts'
+import type { Stage } from './task.ts'
+
+/** The builtins of operators and actions that exist for their side effects, such as calls to a service. */
+const SIDE_EFFECTS: ReadonlySet<string> = new Set([
+  'mapAsync',
+  'flatMapAsync',
+  'forEachAsync',
+  'pipe',
+  'forPartition',
+  'doForEach',
+  'doForPartition',
+])
+
+/** The ids of the stages that must get no speculative attempts: all if the plan says so, else those with side effects. */
+export function runOnceStages(plan: Plan, stages: readonly Stage[]): number[] {
+  const { nodes, action, speculation = true } = plan
+  // By node: whether a task that computes it has side effects. Parents come first, and a shuffle starts a new stage.
+  const acts: boolean[] = []
+  for (const node of nodes)
+    acts.push(node.op !== 'shuffle' && (hasSideEffects(node) || parentIds(node).some(id => acts[id])))
+  const resultActs = action.kind === 'forEach' || (action.kind === 'partition' && isSideEffect(action.fn))
+  return stages
+    .filter(({ root, sink }) => !speculation || acts[root] === true || (sink.kind === 'result' && resultActs))
+    .map(({ id }) => id)
+}
+
+function hasSideEffects(node: PlanNode): boolean {
+  return node.op === 'steps' && node.steps.some(step => step.op !== 'sort' && isSideEffect(step.fn))
+}
+
+function isSideEffect(fn: FunctionRef): boolean {
+  return fn.kind === 'builtin' && SIDE_EFFECTS.has(fn.name)
+}
