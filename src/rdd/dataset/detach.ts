@@ -3,16 +3,17 @@ import { encodeRows } from '../codec/index.ts'
 import { origin } from '../lineage/builders.ts'
 import { freeze } from '../lineage/freeze.ts'
 import { actionFn } from '../lineage/operand.ts'
-import { objectSink, savedLineage, type Sink } from '../lineage/saved-lineage.ts'
+import { objectSink, savedLineage, withSummary, type Sink } from '../lineage/saved-lineage.ts'
 import { mergedToOne } from '../lineage/trees.ts'
+import { runsUserCode } from '../lineage/user-code.ts'
 import type { DetachedJob, DetachedOutput, DetachOptions } from '../plan/detached-job.ts'
 import type { Plan, PlanNode } from '../plan/plan.ts'
 import { derived, type Dataset } from './dataset.ts'
 import { withSpeculation } from './job-groups.ts'
 import { partialsOf, type DetachableAction } from './result-actions.ts'
 import { sketch } from './run.ts'
-import { withColumns } from './saved-columns.ts'
-import { checkSavePath, type OutputOptions } from './saving.ts'
+import { sampleColumns } from './saved-columns.ts'
+import { checkOutput, type OutputOptions } from './saving.ts'
 
 /** What `run` and `save` do for a client that waits, the mesh does here on its own: it goes on whether or not the client lives. */
 
@@ -43,14 +44,19 @@ export async function detachSaving(
   sink: Sink,
   { overwrite = false, replication }: OutputOptions = {},
 ): Promise<DetachedJob<void>> {
-  checkSavePath(sink.name, path)
-  if (!overwrite) await dataset.environment.files.checkOutput(path, { signal: options.signal })
+  const { signal } = options
+  const { name, inferred } = sink
+  await checkOutput(dataset, path, name, { overwrite, signal })
   const output = { kind: 'files', path, overwrite } as const
-  const complete = await withColumns(dataset, sink, {
-    signal: options.signal,
-    labels: dataset.environment.runner.labels(options),
-  })
-  return handOver<void>(dataset, options, path, complete, output, replication)
+  if (inferred === undefined) return handOver<void>(dataset, options, path, sink, output, replication)
+  if (runsUserCode(dataset.lineage)) {
+    // A cache would belong to this client, and make it wait for all rows.
+    const rows = derived(dataset, withSummary(dataset.lineage, name, inferred.format))
+    return handOver<void>(rows, options, path, inferred.packedSink, output, replication)
+  }
+  const labels = dataset.environment.runner.labels(options)
+  const seen = await sampleColumns(dataset, name, inferred.format, { signal, labels })
+  return handOver<void>(dataset, options, path, inferred.sinkOf(seen), output, replication)
 }
 
 /** One row, or none where there is nothing to start from. */

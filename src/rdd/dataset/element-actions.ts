@@ -16,6 +16,7 @@ import { derived, type Dataset, type Pair } from './dataset.ts'
 import type { LabelledPlan } from './job-groups.ts'
 import { partialsOf, type DetachableAction } from './result-actions.ts'
 import { empty, frozen, partialRows, run, sketch, type ActionOptions, type ResultAction } from './run.ts'
+import { cacheForUserCode } from './temporary-cache.ts'
 
 /** Actions on elements of any kind. Those that can be detached, too, are in result-actions.ts. */
 
@@ -128,7 +129,7 @@ export async function all<T>(dataset: Dataset, fn: Key<T>, options: ActionOption
 
 /** A job counts, a second one reads the partitions that have some of the elements drawn. */
 export async function takeSample<T>(
-  dataset: Dataset,
+  given: Dataset,
   withReplacement: boolean,
   num: number,
   seed: number | undefined,
@@ -146,7 +147,10 @@ export async function takeSample<T>(
       return counts
     },
   }
+  using cache = cacheForUserCode(given, name)
+  const dataset = cache?.dataset ?? given
   const counts = await run(dataset, counting, options)
+  await cache?.registered(options)
   const total = counts.reduce((sum, count) => sum + count, 0)
   const drawn = [...drawPositions(random, num, total, withReplacement)].sort(([a], [b]) => a - b)
   if (drawn.length === 0) return []

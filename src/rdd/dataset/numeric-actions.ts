@@ -8,6 +8,7 @@ import { compareValues } from '../values/ordering.ts'
 import { StatCounter, type Stats, type StatSummary } from '../values/stat-counter.ts'
 import type { Dataset } from './dataset.ts'
 import { empty, run, type ActionOptions, type ResultAction } from './run.ts'
+import { cacheForUserCode } from './temporary-cache.ts'
 
 /** Actions on numbers. */
 
@@ -36,11 +37,14 @@ export async function stats(dataset: Dataset, name: string, options: ActionOptio
 }
 
 export async function histogram<B extends Bound>(
-  dataset: Dataset,
+  given: Dataset,
   buckets: number | readonly B[],
   options: ActionOptions = {},
 ): Promise<[bounds: B[], counts: number[]]> {
+  using cache = typeof buckets === 'number' ? cacheForUserCode(given, 'histogram') : undefined
+  const dataset = cache?.dataset ?? given
   const bounds = typeof buckets === 'number' ? await evenBounds(dataset, buckets, options) : [...buckets]
+  await cache?.registered(options)
   if (bounds.length < 2 || bounds.some((bound, i) => i > 0 && !(compareValues(bound, bounds[i - 1]) > 0))) {
     // Of one value over and over, one bucket without width is all there is.
     if (!(typeof buckets === 'number' && bounds.length === 2)) {

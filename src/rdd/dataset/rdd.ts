@@ -31,6 +31,7 @@ import * as numbers from './numeric-actions.ts'
 import * as pairs from './pair-actions.ts'
 import * as results from './result-actions.ts'
 import { run, type ActionOptions } from './run.ts'
+import { saveWithColumns } from './saved-columns.ts'
 import { save, type PackedSaveOptions, type SaveOptions } from './saving.ts'
 
 type PartitionFunc<K> = (key: K) => number
@@ -889,12 +890,12 @@ export class RDD<T> implements AsyncIterable<T> {
 
   /** Rows that are arrays or objects (their values by column), as RFC 4180 has it. */
   async saveAsCsv(path: string, options?: PackedSaveOptions & CsvSaveOptions): Promise<void> {
-    return save(this.#dataset, path, csvSink(options), options)
+    return saveWithColumns(this.#dataset, path, csvSink(options), options)
   }
 
   /** Rows that are objects, by column; columns may be empty (null) in each row. */
   async saveAsParquet(path: string, options?: SaveOptions & ParquetSaveOptions): Promise<void> {
-    return save(this.#dataset, path, parquetSink(options), options)
+    return saveWithColumns(this.#dataset, path, parquetSink(options), options)
   }
 
   /**

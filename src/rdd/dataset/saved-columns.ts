@@ -1,61 +1,107 @@
-import type { AbortOptions } from '../../base/deadline.ts'
 import { RowsLook, type RowsSeen } from '../engine/formats/rows-seen.ts'
+import type { RowFormat } from '../engine/formats/packed-rows.ts'
 import { steps } from '../lineage/builders.ts'
 import { freeze } from '../lineage/freeze.ts'
-import { builtin } from '../lineage/lineage.ts'
-import { partials } from '../lineage/requester.ts'
-import type { Sink } from '../lineage/saved-lineage.ts'
-import type { JobLabels } from '../plan/job-runner.ts'
-import type { Dataset } from './dataset.ts'
+import { builtin, type LineageStep, type Probe } from '../lineage/lineage.ts'
+import { foldInOrder, partials, resultPartitions } from '../lineage/requester.ts'
+import { packed, type Sink } from '../lineage/saved-lineage.ts'
+import { runsUserCode } from '../lineage/user-code.ts'
+import { derived, type Dataset } from './dataset.ts'
+import { checkOutput, save, writeParts, type SaveOptions } from './saving.ts'
+import { TemporaryCache } from './temporary-cache.ts'
 
 /** Rows of each partition that tell the columns of a save: PySpark looks at a hundred in all. */
 const ROWS_LOOKED_AT = 1_000
 
-interface LookOptions extends AbortOptions {
-  /** Of the action that saves. */
-  labels?: JobLabels
+/** Of the action that needs the columns. */
+type JobOptions = Probe['options']
+
+/** Rows whose columns are known. */
+export interface InferredRows extends Disposable {
+  seen: RowsSeen
+  /** The rows to write. */
+  dataset: Dataset
+  /** All rows are computed and cached until this is disposed, and accumulators have counted them. */
+  isCached: boolean
+}
+
+/** Saves in a format whose part files all have the same columns, and infers these unless they were named. */
+export async function saveWithColumns(
+  dataset: Dataset,
+  path: string,
+  sink: Sink,
+  options: SaveOptions = {},
+): Promise<void> {
+  const { name, inferred } = sink
+  if (inferred === undefined) return save(dataset, path, sink, options)
+  const { signal, taskTimeoutMs } = options
+  const labels = dataset.environment.runner.labels(options)
+  await checkOutput(dataset, path, name, options)
+  using rows = await inferColumns(dataset, name, inferred.format, { signal, labels, taskTimeoutMs })
+  await writeParts(rows.dataset, path, inferred.sinkOf(rows.seen), options, labels, rows.isCached)
+}
+
+/** Runs the user's functions once and caches the rows. A dataset without any is cheaper to sample and read again. */
+export async function inferColumns(
+  dataset: Dataset,
+  name: string,
+  format: RowFormat,
+  options: JobOptions,
+): Promise<InferredRows> {
+  if (!runsUserCode(dataset.lineage)) {
+    const seen = await sampleColumns(dataset, name, format, options)
+    return { seen, dataset, isCached: false, [Symbol.dispose]() {} }
+  }
+  using stack = new DisposableStack()
+  const cache = stack.use(new TemporaryCache(derived(dataset, packed(dataset.lineage, name, format)), name))
+  const look = new RowsLook()
+  await gather(cache.dataset, name, { op: 'flatMap', fn: builtin('packedSummary') }, look, options, false)
+  await cache.registered(options)
+  const rows = steps(cache.dataset.lineage, name, [{ op: 'flatMap', fn: builtin('unpackRows') }])
+  const held = stack.move()
+  return {
+    seen: look.seen(),
+    dataset: derived(dataset, rows),
+    isCached: true,
+    [Symbol.dispose]: () => held.dispose(),
+  }
 }
 
 /**
- * Gives all part files the same columns. A small job looks at the first rows of each partition; where all of them leave a column
- * of Parquet empty, a second one looks for its first value.
+ * A small job looks at the first rows of each partition. Where all of them leave a column of Parquet empty, a second one
+ * looks for its first value.
  */
-export async function withColumns(dataset: Dataset, sink: Sink, options: LookOptions): Promise<Sink> {
-  const { look: needed } = sink
-  if (needed === undefined) return sink
-  return needed.complete(await rowsSeen(dataset, sink.name, needed.isTyped, options))
-}
-
-/** @param isTyped Each column needs a value from which its type is told. */
-export async function rowsSeen(
+export async function sampleColumns(
   dataset: Dataset,
   name: string,
-  isTyped: boolean,
-  options: LookOptions,
+  format: RowFormat,
+  options: JobOptions,
 ): Promise<RowsSeen> {
   const look = new RowsLook()
-  await lookAtRows(dataset, name, [], look, options)
-  const open = isTyped ? withoutValue(look.seen()) : []
-  if (open.length > 0) await lookAtRows(dataset, name, open, look, options)
+  const sample = (open: readonly string[]): Promise<void> => {
+    const fn = builtin('lookAtRows', [], [ROWS_LOOKED_AT, open])
+    return gather(dataset, name, { op: 'stream', fn }, look, options, true)
+  }
+  await sample([])
+  const open = look.seen().columns.flatMap(([column, kind]) => (kind === null ? [column] : []))
+  if (format === 'parquet' && open.length > 0) await sample(open)
   return look.seen()
 }
 
-async function lookAtRows(
+/** Runs a job whose last step makes a `RowsSeen` of each partition. */
+async function gather(
   { lineage, environment }: Dataset,
   name: string,
-  open: readonly string[],
+  step: LineageStep,
   look: RowsLook,
-  { signal, labels }: LookOptions,
+  { signal, labels, taskTimeoutMs }: JobOptions,
+  isHelper: boolean,
 ): Promise<void> {
-  const fn = builtin('lookAtRows', [], [ROWS_LOOKED_AT, open])
-  const looking = steps(lineage, name, [{ op: 'stream', fn }])
-  const labelled = labels === undefined ? {} : { labels }
-  const plan = await freeze(looking, { kind: 'collect' }, environment, { signal, ...labelled })
-  const options = { name: `${name}: columns`, isHelper: true, ordered: true, signal, ...labelled }
-  for await (const { rows } of partials(environment.runner, plan, options))
+  const shared = { signal, ...(labels && { labels }) }
+  const looking = steps(lineage, name, [step])
+  const plan = await freeze(looking, { kind: 'collect' }, environment, { ...shared, taskTimeoutMs })
+  const run = { ...shared, name: `${name}: columns`, isHelper, ordered: false }
+  await foldInOrder(partials(environment.runner, plan, run), resultPartitions(plan), rows => {
     for (const row of rows) look.merge(row as RowsSeen)
-}
-
-function withoutValue({ columns }: RowsSeen): string[] {
-  return columns.flatMap(([name, kind]) => (kind === null ? [name] : []))
+  })
 }

@@ -1,10 +1,10 @@
 import { invalid } from '../lineage/arguments.ts'
-import { foldInOrder, resultPartitions } from '../lineage/requester.ts'
+import { freeze } from '../lineage/freeze.ts'
+import { foldInOrder, partials, resultPartitions } from '../lineage/requester.ts'
 import { savedLineage, type PackedOptions, type Sink } from '../lineage/saved-lineage.ts'
-import type { OutputPart } from '../plan/job-runner.ts'
-import { derived, type Dataset } from './dataset.ts'
-import { withColumns } from './saved-columns.ts'
-import { frozen, partialRows, type ActionOptions } from './run.ts'
+import type { JobLabels, OutputPart } from '../plan/job-runner.ts'
+import type { Dataset } from './dataset.ts'
+import type { ActionOptions } from './run.ts'
 
 /** How a directory is written, whether or not somebody waits for it. */
 export interface OutputOptions {
@@ -18,13 +18,23 @@ export interface SaveOptions extends ActionOptions, OutputOptions {}
 
 export interface PackedSaveOptions extends SaveOptions, PackedOptions {}
 
-/** @throws PLAN_INVALID for a path of this machine: parts are written by peers, wherever these are. */
-export function checkSavePath(operator: string, path: string): void {
-  if (!/^file:/i.test(path)) return
-  throw invalid(
-    `${operator}(): a dataset is saved in the mesh, not to ${path}: save it to a path such as /out, and copy that to this machine ` +
-      `with mesh.fs.downloadTree('/out', 'out') or \`shoal fs get /out out/\``,
-  )
+/**
+ * Fails a save before anything runs.
+ * @throws ALREADY_EXISTS; PLAN_INVALID for a path of this machine: parts are written by peers, wherever these are.
+ */
+export async function checkOutput(
+  { environment }: Dataset,
+  path: string,
+  operator: string,
+  { overwrite = false, signal }: SaveOptions,
+): Promise<void> {
+  if (/^file:/i.test(path)) {
+    throw invalid(
+      `${operator}(): a dataset is saved in the mesh, not to ${path}: save it to a path such as /out, and copy that to this machine ` +
+        `with mesh.fs.downloadTree('/out', 'out') or \`shoal fs get /out out/\``,
+    )
+  }
+  if (!overwrite) await environment.files.checkOutput(path, { signal })
 }
 
 /**
@@ -34,20 +44,31 @@ export function checkSavePath(operator: string, path: string): void {
 export async function save(
   dataset: Dataset,
   path: string,
-  wanted: Sink,
+  sink: Sink,
   options: SaveOptions = {},
 ): Promise<void> {
-  const { overwrite = false, replication, signal } = options
+  const labels = dataset.environment.runner.labels(options)
+  await checkOutput(dataset, path, sink.name, options)
+  await writeParts(dataset, path, sink, options, labels)
+}
+
+/** @param isCounted An earlier job has added these rows to accumulators, so a partition that is recomputed adds nothing. */
+export async function writeParts(
+  dataset: Dataset,
+  path: string,
+  sink: Sink,
+  options: SaveOptions,
+  labels: JobLabels,
+  isCounted = false,
+): Promise<void> {
+  const { overwrite = false, replication, signal, name = sink.name } = options
   const { files, runner } = dataset.environment
-  checkSavePath(wanted.name, path)
-  const labels = runner.labels(options)
-  if (!overwrite) await files.checkOutput(path, { signal })
-  const sink = await withColumns(dataset, wanted, { signal, labels })
   const parts: OutputPart[] = []
   using _held = files.holdOutput?.(() => parts)
   const { lineage, action } = savedLineage(dataset.lineage, path, sink, replication)
-  const plan = await frozen(derived(dataset, lineage), action, options, labels)
-  await foldInOrder(partialRows(dataset, plan, sink.name, options), resultPartitions(plan), rows => {
+  const plan = await freeze(lineage, action, dataset.environment, { ...options, labels })
+  const results = partials(runner, plan, { name, signal, labels, ordered: false, isHelper: isCounted })
+  await foldInOrder(results, resultPartitions(plan), rows => {
     for (const row of rows) parts.push(row as OutputPart)
   })
   await files.commitOutput(path, parts, { signal, suffix: sink.suffix, overwrite })

@@ -1,4 +1,4 @@
-import type { AbortOptions } from '../../base/deadline.ts'
+import { raceAbort, type AbortOptions } from '../../base/deadline.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import { parquetColumns, type ParquetType } from '../engine/formats/parquet-bytes.ts'
@@ -6,9 +6,10 @@ import { steps } from '../lineage/builders.ts'
 import { freeze } from '../lineage/freeze.ts'
 import { builtin } from '../lineage/lineage.ts'
 import type { DeclaredColumns, Occasion, QueryOptions, SqlQuery, TableSource, Workers } from '../sql/index.ts'
+import type { Dataset } from './dataset.ts'
 import type { DatasetEnvironment } from './environment.ts'
 import { insideOf, RDD } from './rdd.ts'
-import { rowsSeen } from './saved-columns.ts'
+import { inferColumns } from './saved-columns.ts'
 import { queryOf, Table } from './table.ts'
 
 /** A dataset of objects with the types of its columns, named as for `saveAsParquet`. */
@@ -58,8 +59,13 @@ export class TableRegistry {
   /** Names and values mean what they mean now, whenever the query runs. */
   query<Row extends object>(text: string, { tables = {}, ...given }: SqlOptions<Row>): Table<Row> {
     const names = new Map([...this.#registered].map(([key, { source }]) => [key, source]))
-    for (const [name, content] of Object.entries(tables))
-      names.set(folded(name), this.#sourceOf(name, content))
+    // A dataset with two names is computed once.
+    const sources = new Map<TableContent, string | TableSource>()
+    for (const [name, content] of Object.entries(tables)) {
+      const source = sources.get(content) ?? this.#sourceOf(name, content)
+      sources.set(content, source)
+      names.set(folded(name), source)
+    }
     const options = copyOf(given)
     const context = {
       environment: this.#environment,
@@ -84,9 +90,15 @@ export class TableRegistry {
       )
     if (insideOf(typed.rows).environment !== this.#environment)
       throw sqlInvalid(`table ${name} belongs to another connection`)
-    let source: TableSource | undefined
-    const found = async (occasion: Occasion): Promise<TableSource> =>
-      (source ??= await (content instanceof Table ? queryOf(content) : ofDataset(name, typed, occasion)))
+    let source: Promise<TableSource> | undefined
+    // Queries that start together share one pass over the rows. When it fails, the next of them tries with its own options.
+    const found = (occasion: Occasion): Promise<TableSource> => {
+      const { signal } = occasion.options
+      const make = async (): Promise<TableSource> =>
+        await (content instanceof Table ? queryOf(content) : ofDataset(name, typed, occasion))
+      source = source?.catch(make) ?? make()
+      return signal === undefined ? source : raceAbort(source, signal)
+    }
     return {
       columns: async occasion => (await found(occasion)).columns(occasion),
       relation: async occasion => (await found(occasion)).relation(occasion),
@@ -102,15 +114,27 @@ function copyOf<Options>(options: Options): Options {
   }
 }
 
-/** Its rows become Parquet where they are computed. Unless their types are named, a small job looks at the first ones. */
+/** Its rows become Parquet where they are computed, and wait in an exchange for all steps and queries that read them. */
 async function ofDataset(
   name: string,
   { rows, columns }: TypedRows,
-  { options: { signal, labels } }: Occasion,
+  { options }: Occasion,
 ): Promise<TableSource> {
-  const dataset = insideOf(rows)
+  if (columns !== undefined) return await typedSource(name, insideOf(rows), columns, options)
+  using inferred = await inferColumns(insideOf(rows), 'sql', 'parquet', options)
+  const source = await typedSource(name, inferred.dataset, parquetColumns(inferred.seen), options)
+  // The exchange takes over from the cache, whether or not a query goes on to run.
+  if (inferred.isCached) await source.relation({ runsJobs: true, options })
+  return source
+}
+
+async function typedSource(
+  name: string,
+  dataset: Dataset,
+  types: Readonly<Record<string, ParquetType>>,
+  { signal, labels }: Occasion['options'],
+): Promise<TableSource> {
   const options = { signal, ...(labels && { labels }) }
-  const types = columns ?? parquetColumns(await rowsSeen(dataset, 'sql', true, options))
   const names = Object.keys(types)
   if (names.length === 0)
     throw sqlInvalid(

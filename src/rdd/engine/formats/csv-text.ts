@@ -5,8 +5,8 @@ export interface CsvSaveOptions {
   /** Each part file begins with the names of the columns; those of rows that are arrays are `column_1`, `column_2`, …. @default false */
   header?: boolean
   /**
-   * Names and order of the columns; of rows that are objects only these values are written. @default all that the first rows of
-   * the parts have
+   * Names and order of the columns; of rows that are objects only these values are written. @default inferred from
+   * the rows
    */
   columns?: readonly string[]
   /** @default ',' */
@@ -76,6 +76,12 @@ export function csvText(given: CsvLayout): (rows: readonly unknown[]) => string 
 function anyOf(characters: readonly string[]): RegExp {
   const escaped = characters.map(character => character.replaceAll(/[\\\]^-]/g, String.raw`\$&`))
   return new RegExp(`^\ufeff|[${escaped.join('')}\\r\\n]`)
+}
+
+/** A primitive that is written as the value would be. */
+export function csvValue(value: unknown, column: string | number): unknown {
+  if (typeof value === 'function' || typeof value === 'symbol') return null
+  return typeof value === 'object' && value !== null ? textOf(value, column) : value
 }
 
 function textOf(value: unknown, column: string | number): string {

@@ -1,11 +1,12 @@
 import { constants, createGzip, createZstdCompress } from 'node:zlib'
 import { Readable } from 'node:stream'
 import { encodeRows } from '../../codec/index.ts'
-import { csvText, type CsvLayout } from './csv-text.ts'
+import { csvLayout, csvText, type CsvLayout } from './csv-text.ts'
 import { ENGINE } from '../config.ts'
 import { jsonText } from './json-text.ts'
 import { lookAtRows } from './rows-seen.ts'
-import { parquetBytes, type ParquetSaveOptions } from './parquet-bytes.ts'
+import { packedSummary, packRows, routePacked, shareSummary, unpackRows, writePacked } from './packed-rows.ts'
+import { parquetBytes, parquetColumns, type ParquetSaveOptions } from './parquet-bytes.ts'
 import { lineText } from './plain-text.ts'
 import type { BuiltinMaker } from '../builtins/shared-builtins.ts'
 import type { StreamFunction } from '../stream-step.ts'
@@ -18,13 +19,29 @@ export type Bytes = AsyncIterable<Uint8Array>
 export const FILE_WRITERS: Record<string, BuiltinMaker> = {
   textBytes: (codec: SaveCodec): StreamFunction => saved(chunks => inText(chunks, lines), codec),
   jsonBytes: (codec: SaveCodec | null): StreamFunction => saved(chunks => inText(chunks, jsonLines), codec),
-  csvBytes: (options: CsvLayout, codec: SaveCodec | null): StreamFunction =>
-    saved(chunks => inText(chunks, csvText(options)), codec),
+  csvBytes: csvWriter,
   objectBytes: (codec: SaveCodec | null): StreamFunction => saved(objectBytes, codec),
-  parquetBytes: (options: ParquetSaveOptions): StreamFunction =>
-    saved(chunks => parquetBytes(chunks, options), null),
-  /** What the columns of a save are taken from, before it begins. */
+  parquetBytes: parquetWriter,
+
+  // These infer the columns of a save.
   lookAtRows,
+  packRows,
+  unpackRows: () => unpackRows,
+  packedSummary: () => packedSummary,
+  routePacked,
+  shareSummary,
+  packedCsvBytes: (options: CsvLayout, codec: SaveCodec | null): StreamFunction =>
+    writePacked(seen => csvWriter(csvLayout(options, seen), codec)),
+  packedParquetBytes: (options: ParquetSaveOptions): StreamFunction =>
+    writePacked(seen => parquetWriter({ ...options, columns: parquetColumns(seen) })),
+}
+
+function csvWriter(layout: CsvLayout, codec: SaveCodec | null): StreamFunction {
+  return saved(chunks => inText(chunks, csvText(layout)), codec)
+}
+
+function parquetWriter(options: ParquetSaveOptions): StreamFunction {
+  return saved(chunks => parquetBytes(chunks, options), null)
 }
 
 function saved(bytesOf: (chunks: Chunks) => Bytes, codec: SaveCodec | null): StreamFunction {

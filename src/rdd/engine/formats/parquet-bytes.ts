@@ -6,7 +6,7 @@ import { isRecord, lookAt, type ColumnKind, type RowsSeen } from './rows-seen.ts
 
 export interface ParquetSaveOptions {
   /**
-   * Names, order and types of the columns. @default those of the first rows of all parts, where numbers are DOUBLE, bigints INT64,
+   * Names, order and types of the columns. @default inferred from the rows, where numbers are DOUBLE, bigints INT64,
    * dates TIMESTAMP, bytes BYTE_ARRAY, and objects and arrays JSON
    */
   columns?: Readonly<Record<string, ParquetType>>
@@ -119,9 +119,22 @@ function columnsOf(
   return columns
 }
 
+/** The only key of an object that stands for a value whose JSON is already written. */
+const JSON_TEXT = '\0json'
+
+/** A value that survives the row codec, and is stored as the given one would be. */
+export function parquetValue(value: unknown, column: string): unknown {
+  if (value === null || value instanceof Date || value instanceof Uint8Array) return value
+  const isNested = typeof value === 'object' || typeof value === 'function' || typeof value === 'symbol'
+  return isNested ? { [JSON_TEXT]: jsonText(value, OPERATOR, [column]) } : value
+}
+
 function stored(name: string, type: ParquetType, value: unknown): unknown {
   if (value === null || value === undefined) return null
-  if (type === 'JSON') return Buffer.from(jsonText(value, OPERATOR, [name]))
+  if (type === 'JSON') {
+    const written = typeof value === 'object' && JSON_TEXT in value ? value[JSON_TEXT] : undefined
+    return Buffer.from(typeof written === 'string' ? written : jsonText(value, OPERATOR, [name]))
+  }
   const fitting = FITTING[type](value)
   if (fitting !== undefined) return fitting
   throw new TypeError(

@@ -18,7 +18,7 @@ export class RowsLook {
 
   add(row: unknown): void {
     if (isRecord(row)) {
-      for (const [name, value] of Object.entries(row)) this.#addKind(name, kindOfValue(value))
+      for (const name of Object.keys(row)) this.#addKind(name, kindOfValue(row[name]))
     } else if (row !== null && row !== undefined) {
       this.#longest = Math.max(this.#longest, Array.isArray(row) ? row.length : 1)
     }

@@ -1,0 +1,48 @@
+import { randomUUID } from 'node:crypto'
+import { sleep, type AbortOptions } from '../../base/deadline.ts'
+import { steps } from '../lineage/builders.ts'
+import { builtin } from '../lineage/lineage.ts'
+import { runsUserCode } from '../lineage/user-code.ts'
+import { derived, type Dataset } from './dataset.ts'
+import { sketch } from './run.ts'
+import { persist, unpersist } from './keeping.ts'
+
+/** Pauses between questions to the leader. A partition that it does not know of by then was lost, or found no room. */
+const PAUSES_MS = [5, 20, 75, 200, 700]
+
+/** A cache for an action that reads a dataset twice; none where no function of the user would run twice without it. */
+export function cacheForUserCode(dataset: Dataset, label: string): TemporaryCache | undefined {
+  return runsUserCode(dataset.lineage) ? new TemporaryCache(dataset, label) : undefined
+}
+
+/**
+ * Caches a dataset between the jobs of one action, so that its functions run once. The user's own storage level is not
+ * touched, and the partitions go to disk, where they evict nothing that the user has cached in memory.
+ */
+export class TemporaryCache implements Disposable {
+  readonly dataset: Dataset
+
+  constructor(parent: Dataset, label: string) {
+    // The random argument gives it a fingerprint of its own: no other action reads or releases this cache.
+    const own = { op: 'map', fn: builtin('identity', [], [randomUUID()]) } as const
+    this.dataset = derived(parent, steps(parent.lineage, label, [own]))
+    persist(this.dataset, 'DISK_ONLY')
+  }
+
+  /**
+   * Call it after the job that fills the cache. Results can reach the requester before the leader learns where their
+   * partitions are, and a task that it then placed elsewhere would compute its partition again.
+   */
+  async registered({ signal }: AbortOptions): Promise<void> {
+    const { fingerprint, partitions } = (await sketch(this.dataset, { signal })).nodes.at(-1)!
+    for (const pauseMs of PAUSES_MS) {
+      const [report] = await this.dataset.environment.runner.kept([fingerprint], { signal })
+      if ((report?.partitions ?? 0) >= partitions) return
+      await sleep(pauseMs, { signal })
+    }
+  }
+
+  [Symbol.dispose](): void {
+    unpersist(this.dataset)
+  }
+}

@@ -1,0 +1,95 @@
+import { decodeRows, encodeRows } from '../../codec/index.ts'
+import type { StreamFunction } from '../stream-step.ts'
+import { csvValue } from './csv-text.ts'
+import { parquetValue } from './parquet-bytes.ts'
+import { isRecord, RowsLook, type RowsSeen } from './rows-seen.ts'
+
+/**
+ * Rows that wait until the columns of all partitions are known. A packed partition is batches of encoded rows, followed by one
+ * `RowsSeen` that describes them all, so finding the columns decodes no row.
+ */
+export type Packed = Uint8Array | RowsSeen
+
+export type RowFormat = 'csv' | 'parquet'
+
+/**
+ * Packs a partition. The row codec would drop `toJSON` methods and refuse functions, so nested values are converted here to
+ * what the file will have.
+ */
+export function packRows(format: RowFormat): StreamFunction {
+  const plain = format === 'csv' ? csvRow : parquetRow
+  return async function* (chunks) {
+    const look = new RowsLook()
+    for await (const rows of chunks) {
+      for (const row of rows) look.add(row)
+      yield [encodeRows(rows.map(plain))]
+    }
+    yield [look.seen()]
+  }
+}
+
+export function unpackRows(packed: Packed): unknown[] {
+  return packed instanceof Uint8Array ? decodeRows(packed) : []
+}
+
+export function packedSummary(packed: Packed): RowsSeen[] {
+  return packed instanceof Uint8Array ? [] : [packed]
+}
+
+/** Keys a packed partition for a shuffle: its batches keep their partition, and all summaries meet in one more. */
+export function routePacked(partitions: number): StreamFunction {
+  return async function* (chunks, partition) {
+    for await (const chunk of chunks)
+      yield chunk.map(packed => [packed instanceof Uint8Array ? partition : partitions, packed])
+  }
+}
+
+/** Merges summaries, and keys a copy of the result for each partition. */
+export function shareSummary(partitions: number): (summaries: Iterable<RowsSeen>) => unknown[] {
+  return summaries => {
+    const look = new RowsLook()
+    for (const seen of summaries) look.merge(seen)
+    const merged = look.seen()
+    return Array.from({ length: partitions }, (_, partition) => [partition, merged])
+  }
+}
+
+/** Writes packed batches that follow the summary of all partitions. */
+export function writePacked(writerOf: (seen: RowsSeen) => StreamFunction): StreamFunction {
+  return async function* (chunks, partition, signal) {
+    const elements = flattened(chunks as AsyncIterable<readonly Packed[]>)
+    const { value: seen } = await elements.next()
+    if (seen === undefined || seen instanceof Uint8Array)
+      throw new TypeError('packed rows lack their summary')
+    async function* rows(): AsyncGenerator<unknown[]> {
+      for await (const packed of elements) yield unpackRows(packed)
+    }
+    yield* writerOf(seen)(rows(), partition, signal)
+  }
+}
+
+async function* flattened<T>(chunks: AsyncIterable<readonly T[]>): AsyncGenerator<T, undefined> {
+  for await (const chunk of chunks) yield* chunk
+}
+
+function csvRow(row: unknown): unknown {
+  if (isRecord(row)) return withValues(row, csvValue)
+  return Array.isArray(row) ? Array.from(row, csvValue) : csvValue(row, 0)
+}
+
+/** The writer refuses a row that is no record, whatever it was. */
+function parquetRow(row: unknown): unknown {
+  return isRecord(row) ? withValues(row, parquetValue) : null
+}
+
+function withValues(
+  row: Record<string, unknown>,
+  convert: (value: unknown, column: string) => unknown,
+): Record<string, unknown> {
+  const copy = { ...row }
+  for (const name in copy) {
+    const value = copy[name]
+    if (typeof value !== 'string' && typeof value !== 'number') copy[name] = convert(value, name)
+  }
+  return copy
+}
