@@ -1,3 +1,4 @@
+export { diskSpaceDefaults, membershipDefaults, raftDefaults, votersDefaults } from './config.ts'
 export type { DiskSpaceOptions, MembershipOptions, RaftOptions, VotersOptions } from './config.ts'
 export { DiskLogStore } from './disk/disk-log-store.ts'
 export { setAside } from './disk/log-damage.ts'

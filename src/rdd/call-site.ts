@@ -13,9 +13,25 @@ const PACKAGES = `${sep}node_modules${sep}`
 export function callSite(): string | undefined {
   for (const frame of frames(new Error('call site'))) {
     const place = usersPlace(frame)
-    if (place !== undefined) return `${basename(place.file.replaceAll('/', sep))}:${place.line}`
+    if (place !== undefined) return shortly(place)
   }
   return undefined
+}
+
+/** Where a function that is running was called, "job.ts:12", or '' where no frame tells. Undefined when Shoal called it. */
+export function directCaller(called: Function): string | undefined {
+  const trace = {}
+  Error.captureStackTrace(trace, called)
+  // Frames of built-in functions, such as Array.map, have no place.
+  const place = frames(trace)
+    .map(placeOf)
+    .find(each => each !== undefined)
+  if (place === undefined || place.file.startsWith('node:')) return ''
+  return place.file.startsWith(OWN_SOURCES) ? undefined : shortly(place)
+}
+
+function shortly({ file, line }: Place): string {
+  return `${basename(file.replaceAll('/', sep))}:${line}`
 }
 
 /**
@@ -92,11 +108,22 @@ function frames({ stack = '' }: { stack?: string }): string[] {
   return stack.split('\n').filter(line => /^\s+at /.test(line))
 }
 
+interface Place {
+  file: string
+  line: string
+}
+
 /** Where a frame is, unless that is in Shoal or Node. */
-function usersPlace(frame: string): { file: string; line: string } | undefined {
+function usersPlace(frame: string): Place | undefined {
+  const place = placeOf(frame)
+  return place === undefined || place.file.startsWith(OWN_SOURCES) || place.file.startsWith('node:')
+    ? undefined
+    : place
+}
+
+function placeOf(frame: string): Place | undefined {
   const match = /(?:\(|at (?:async )?)([^()]+?):(\d+):\d+\)?$/.exec(frame)
   if (match === null) return undefined
   const [, place = '', line = ''] = match
-  const file = place.startsWith('file:') ? fileURLToPath(place) : place
-  return file.startsWith(OWN_SOURCES) || file.startsWith('node:') ? undefined : { file, line }
+  return { file: place.startsWith('file:') ? fileURLToPath(place) : place, line }
 }

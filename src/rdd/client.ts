@@ -2,6 +2,15 @@
 export { decodeRows, encodeRows } from './codec/index.ts'
 export * from './config.ts'
 export * from './dataset/context.ts'
+export { DETACHED_JOB_OPTIONS } from './dataset/option-names.ts'
+export { directCaller } from './call-site.ts'
+export {
+  checkArguments,
+  checkOptions,
+  checkOptionsOf,
+  emitWarning,
+  type OptionNames,
+} from './known-options.ts'
 export * from './plan/detached-job.ts'
 export { sizeOf, type FoundFile } from './plan/file-layout.ts'
 export * from './plan/job-runner.ts'

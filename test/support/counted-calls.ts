@@ -25,14 +25,18 @@ const SEVERAL_STEPS = `select count(*) from t a join t b using (id) where a.id >
 export const TWO_PASSES: [name: string, action: (rows: RDD<Answer>, path: string) => Promise<unknown>][] = [
   ['saveAsCsv', (rows, path) => rows.saveAsCsv(path, { header: true })],
   ['saveAsParquet', (rows, path) => rows.saveAsParquet(path)],
-  ['a save with empty first partitions', (rows, path) => rows.filter(row => row.id > 300).saveAsParquet(path)],
+  [
+    'a save with empty first partitions',
+    (rows, path) => rows.filter(row => row.id > 300).saveAsParquet(path),
+  ],
   ['a save of one partition', (rows, path) => rows.coalesce(1).saveAsParquet(path)],
   ['a save behind a shuffle', (rows, path) => rows.repartition(3).saveAsCsv(path)],
   ['histogram', rows => rows.map(row => row.id).histogram(4)],
   ['takeSample', rows => rows.takeSample(false, 20)],
   [
     'a query of several steps',
-    rows => rows.context.sql(SEVERAL_STEPS, { tables: { t: rows }, tuning: { wholeBytes: 0, parts: 2 } }).collect(),
+    rows =>
+      rows.context.sql(SEVERAL_STEPS, { tables: { t: rows }, tuning: { wholeBytes: 0, parts: 2 } }).collect(),
   ],
   [
     'a query with two names for them',

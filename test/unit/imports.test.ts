@@ -43,7 +43,7 @@ const FLOORS: Record<string, Record<string, string>[]> = {
   ],
   'src/rdd': [
     { local: 'local-runner' },
-    { dataset: 'context dataset rdd run table table-registry' },
+    { dataset: 'context dataset option-names rdd run table table-registry' },
     { sql: 'index' },
     { lineage: '*', messages: '*', story: 'job-event job-tracer.machine job-view stage-label task-outcome' },
     {

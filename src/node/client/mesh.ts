@@ -1,5 +1,13 @@
 import { toWire, withDeadline, type Logger } from '../../base/index.ts'
-import { DatasetContext, type DetachedJob, type JobEvent, type TaskOutput } from '../../rdd/client.ts'
+import {
+  checkOptionsOf,
+  DatasetContext,
+  DETACHED_JOB_OPTIONS,
+  emitWarning,
+  type DetachedJob,
+  type JobEvent,
+  type TaskOutput,
+} from '../../rdd/client.ts'
 import { JOB_CLIENT } from '../config.ts'
 import type { FileSystem } from '../files/file-system.ts'
 import { SessionFiles, type LocalProgress } from '../files/session-files.ts'
@@ -10,6 +18,7 @@ import { ClosableAccess } from '../closable-access.ts'
 import { MeshControl, type ControlOptions, type MeshOperations } from './mesh-control.ts'
 import { MeshFiles } from './mesh-files.ts'
 import { meshWorkers } from './mesh-workers.ts'
+import { checkFileOptions, CONTROL_OPTIONS } from './option-names.ts'
 import { patient } from './patient-access.ts'
 
 export interface MeshOptions extends ControlOptions {
@@ -19,6 +28,8 @@ export interface MeshOptions extends ControlOptions {
   speculation?: boolean
   /** Called as a local file (`file:` path) goes into the mesh, with how much of it is there. */
   onLocalFile?: (progress: LocalProgress) => void
+  /** Called with warnings about captured functions, unknown options and undecodable text. @default process.emitWarning */
+  onWarning?: (text: string) => void
   /** Global object of a REPL, to look up names that closures use. */
   globals?: object
   /**
@@ -39,6 +50,7 @@ export class Mesh extends DatasetContext implements MeshOperations, AsyncDisposa
   readonly #sessionFiles: SessionFiles
   readonly #log: Logger
   readonly #detached: DetachedClient
+  readonly #onWarning: (text: string) => void
   readonly #onClose: () => Promise<void>
 
   constructor(given: MeshAccess, log: Logger, options: MeshOptions & { onClose?: () => Promise<void> } = {}) {
@@ -49,7 +61,7 @@ export class Mesh extends DatasetContext implements MeshOperations, AsyncDisposa
     const { onStale } = options
     const control = new MeshControl(access, onStale === undefined ? {} : { onStale })
     const { fs } = control
-    const { onLocalFile, defaultPartitions, speculation, globals, onClose } = options
+    const { onLocalFile, defaultPartitions, speculation, globals, onClose, onWarning = emitWarning } = options
     const sessionFiles = new SessionFiles(fs, {
       session: client.session,
       onStored: () => client.holdSession(),
@@ -61,11 +73,15 @@ export class Mesh extends DatasetContext implements MeshOperations, AsyncDisposa
       files: new MeshFiles(fs, access, client.session, sessionFiles),
       detacher: detached,
       workers: meshWorkers(control),
+      onWarning,
       ...(defaultPartitions === undefined ? {} : { defaultPartitions }),
       ...(speculation === undefined ? {} : { speculation }),
       ...(globals === undefined ? {} : { globals }),
     })
+    checkOptionsOf<MeshOperations>(this, CONTROL_OPTIONS, () => onWarning)
+    checkFileOptions(fs, onWarning)
     this.fs = fs
+    this.#onWarning = onWarning
     this.#control = control
     this.#client = client
     this.#sessionFiles = sessionFiles
@@ -104,7 +120,7 @@ export class Mesh extends DatasetContext implements MeshOperations, AsyncDisposa
 
   /** The handle of a detached job, whoever started it. `R` is the type of its action's result. */
   detachedJob<R = unknown>(jobId: string): DetachedJob<R> {
-    return this.#detached.job<R>(jobId)
+    return checkOptionsOf(this.#detached.job<R>(jobId), DETACHED_JOB_OPTIONS, () => this.#onWarning)
   }
 
   /**

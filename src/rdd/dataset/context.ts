@@ -1,6 +1,8 @@
 import type { AbortOptions } from '../../base/deadline.ts'
+import { callSite } from '../call-site.ts'
 import type { CsvOptions } from '../engine/formats/csv-options.ts'
 import type { ParquetOptions } from '../engine/formats/parquet-reader.ts'
+import { checkOptions, checkOptionsOf, emitWarning } from '../known-options.ts'
 import { partitionCount } from '../lineage/arguments.ts'
 import type { Lineage } from '../lineage/lineage.ts'
 import * as sources from '../lineage/sources.ts'
@@ -16,6 +18,7 @@ import { runJob } from './element-actions.ts'
 import type { ActionOptions } from './run.ts'
 import type { DatasetEnvironment } from './environment.ts'
 import { JobGroups } from './job-groups.ts'
+import { ACCUMULATOR_PARAM, CONTEXT_OPTIONS } from './option-names.ts'
 import { insideOf, RDD } from './rdd.ts'
 import { TableRegistry, type SqlOptions, type TableContent, type WorkersOf } from './table-registry.ts'
 import type { Table } from './table.ts'
@@ -44,7 +47,7 @@ export interface DatasetOptions {
   maxClosureBytes?: number
   /** Global object to look up free names of functions in: a REPL's context. */
   globals?: object
-  /** Told of warnings about captured functions. @default process.emitWarning */
+  /** Told of warnings about captured functions, unknown options and undecodable text. @default process.emitWarning */
   onWarning?: (text: string) => void
 }
 
@@ -57,6 +60,10 @@ export class DatasetContext {
   readonly #variables: SharedVariables
   readonly #tables: TableRegistry
 
+  static {
+    checkOptionsOf(DatasetContext.prototype, CONTEXT_OPTIONS, context => context.#environment.onWarning)
+  }
+
   constructor(options: DatasetOptions) {
     const {
       runner,
@@ -66,7 +73,7 @@ export class DatasetContext {
       speculation = true,
       maxClosureBytes,
       globals,
-      onWarning = warn,
+      onWarning = emitWarning,
     } = options
     this.#variables = new SharedVariables({
       onNotice: onWarning,
@@ -237,8 +244,9 @@ export class DatasetContext {
   accumulator(given: unknown): unknown {
     if (typeof given === 'number' || typeof given === 'bigint') return this.#variables.makeSum(given)
     if (Array.isArray(given)) return this.#variables.makeList(given)
-    if (isParam(given)) return this.#variables.makeCustom(given)
-    throw noAccumulator(given)
+    if (!isParam(given)) throw noAccumulator(given)
+    checkOptions('accumulator', callSite(), given, ACCUMULATOR_PARAM, this.#environment.onWarning)
+    return this.#variables.makeCustom(given)
   }
 
   union<T>(datasets: readonly RDD<T>[]): RDD<T> {
@@ -328,8 +336,4 @@ export class DatasetContext {
 
 function textOptions(options: number | TextFileOptions = {}): TextFileOptions {
   return typeof options === 'number' ? { minPartitions: options } : options
-}
-
-function warn(text: string): void {
-  process.emitWarning(text, 'ShoalWarning')
 }

@@ -1,5 +1,6 @@
 import { ShoalError } from '../../base/errors.ts'
 import { encodeRows } from '../codec/index.ts'
+import { checkOptionsOf } from '../known-options.ts'
 import { origin } from '../lineage/builders.ts'
 import { freeze } from '../lineage/freeze.ts'
 import { actionFn } from '../lineage/operand.ts'
@@ -10,6 +11,7 @@ import type { DetachedJob, DetachedOutput, DetachOptions } from '../plan/detache
 import type { Plan, PlanNode } from '../plan/plan.ts'
 import { derived, type Dataset } from './dataset.ts'
 import { withSpeculation } from './job-groups.ts'
+import { DETACHED_JOB_OPTIONS } from './option-names.ts'
 import { partialsOf, type DetachableAction } from './result-actions.ts'
 import { sketch } from './run.ts'
 import { sampleColumns } from './saved-columns.ts'
@@ -94,7 +96,11 @@ async function handOver<R>(
   const plan = await freeze(lineage, action, environment, { signal, labels, taskTimeoutMs, withValues: true })
   needNoClient(plan)
   const terms = { partitions: plan.nodes.at(-1)!.partitions, suffix: sink.suffix, output }
-  return detacher.detach<R>(withSpeculation(plan, labels), terms, { signal, name: name ?? sink.name })
+  const job = await detacher.detach<R>(withSpeculation(plan, labels), terms, {
+    signal,
+    name: name ?? sink.name,
+  })
+  return checkOptionsOf(job, DETACHED_JOB_OPTIONS, () => environment.onWarning)
 }
 
 /** What belongs to the session of a client goes with it. */

@@ -1,6 +1,7 @@
 import { DETACHED } from '../config.ts'
 import type { CsvSaveOptions } from '../engine/formats/csv-text.ts'
 import type { ParquetSaveOptions } from '../engine/formats/parquet-bytes.ts'
+import { checkOptionsOf } from '../known-options.ts'
 import { invalid } from '../lineage/arguments.ts'
 import {
   csvSink,
@@ -13,6 +14,7 @@ import {
 import type { DetachedJob, DetachOptions } from '../plan/detached-job.ts'
 import type { Dataset, Elements } from './dataset.ts'
 import { detach, detachSaving, type Detaching } from './detach.ts'
+import { DETACHED_OPTIONS } from './option-names.ts'
 import * as results from './result-actions.ts'
 import type { OutputOptions } from './saving.ts'
 
@@ -24,6 +26,14 @@ import type { OutputOptions } from './saving.ts'
 export class DetachedActions<T> {
   readonly #dataset: Dataset
   readonly #options: Detaching
+
+  static {
+    checkOptionsOf(
+      DetachedActions.prototype,
+      DETACHED_OPTIONS,
+      actions => actions.#dataset.environment.onWarning,
+    )
+  }
 
   constructor(dataset: Dataset, options: DetachOptions) {
     const { ttlMs = DETACHED.ttlMs } = options

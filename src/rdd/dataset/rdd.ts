@@ -3,6 +3,7 @@ import type { AbortOptions } from '../../base/deadline.ts'
 import type { CsvSaveOptions } from '../engine/formats/csv-text.ts'
 import type { ParquetSaveOptions } from '../engine/formats/parquet-bytes.ts'
 import { tellAtCaller } from '../call-site.ts'
+import { checkOptionsOf } from '../known-options.ts'
 import { invalid } from '../lineage/arguments.ts'
 import * as byKey from '../lineage/by-key.ts'
 import * as elements from '../lineage/elements.ts'
@@ -28,6 +29,7 @@ import { future, type FutureAction } from './future-action.ts'
 import * as inspection from './inspection.ts'
 import * as keeping from './keeping.ts'
 import * as numbers from './numeric-actions.ts'
+import { RDD_OPTIONS } from './option-names.ts'
 import * as pairs from './pair-actions.ts'
 import * as results from './result-actions.ts'
 import { run, type ActionOptions } from './run.ts'
@@ -1037,3 +1039,4 @@ export class RDD<T> implements AsyncIterable<T> {
 }
 
 tellAtCaller(RDD.prototype)
+checkOptionsOf(RDD.prototype, RDD_OPTIONS, rdd => insideOf(rdd).environment.onWarning)

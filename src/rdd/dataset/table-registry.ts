@@ -1,7 +1,9 @@
 import { raceAbort, type AbortOptions } from '../../base/deadline.ts'
+import { callSite } from '../call-site.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import { parquetColumns, type ParquetType } from '../engine/formats/parquet-bytes.ts'
+import { checkOptions, type OptionNames } from '../known-options.ts'
 import { steps } from '../lineage/builders.ts'
 import { freeze } from '../lineage/freeze.ts'
 import { builtin } from '../lineage/lineage.ts'
@@ -17,6 +19,8 @@ interface TypedRows {
   rows: RDD<object>
   columns?: Readonly<Record<string, ParquetType>>
 }
+
+const TYPED_ROWS = { rows: true, columns: true } satisfies OptionNames<TypedRows>
 
 /** What a name in a query may stand for: a path of the mesh, the result of another query, or a dataset of objects. */
 export type TableContent = string | RDD<object> | TypedRows
@@ -43,7 +47,7 @@ export class TableRegistry {
   }
 
   register(name: string, content: TableContent): void {
-    const source = this.#sourceOf(name, content)
+    const source = this.#sourceOf('registerTable', name, content)
     const shown = typeof content === 'string' ? content : content instanceof Table ? 'a query' : 'a dataset'
     this.#registered.set(folded(name), { name, shown, source })
   }
@@ -62,7 +66,7 @@ export class TableRegistry {
     // A dataset with two names is computed once.
     const sources = new Map<TableContent, string | TableSource>()
     for (const [name, content] of Object.entries(tables)) {
-      const source = sources.get(content) ?? this.#sourceOf(name, content)
+      const source = sources.get(content) ?? this.#sourceOf('sql', name, content)
       sources.set(content, source)
       names.set(folded(name), source)
     }
@@ -79,7 +83,7 @@ export class TableRegistry {
     )
   }
 
-  #sourceOf(name: string, content: TableContent): string | TableSource {
+  #sourceOf(method: string, name: string, content: TableContent): string | TableSource {
     if (typeof name !== 'string' || name === '')
       throw sqlInvalid('the name of a table is a text that is not empty')
     if (typeof content === 'string') return content
@@ -88,6 +92,7 @@ export class TableRegistry {
       throw sqlInvalid(
         `table ${name} must be a path, a query or an RDD of objects; parallelize() makes one of an array`,
       )
+    checkOptions(method, callSite(), typed, TYPED_ROWS, this.#environment.onWarning)
     if (insideOf(typed.rows).environment !== this.#environment)
       throw sqlInvalid(`table ${name} belongs to another connection`)
     let source: Promise<TableSource> | undefined

@@ -2,6 +2,7 @@ import type { AbortOptions } from '../../base/deadline.ts'
 import { tellAtCaller } from '../call-site.ts'
 import type { CsvSaveOptions } from '../engine/formats/csv-text.ts'
 import type { ParquetSaveOptions } from '../engine/formats/parquet-bytes.ts'
+import { checkOptionsOf } from '../known-options.ts'
 import { invalid } from '../lineage/arguments.ts'
 import { deferred } from '../lineage/builders.ts'
 import { builtin, type Lineage } from '../lineage/lineage.ts'
@@ -9,6 +10,7 @@ import { csvSink, jsonLinesSink, parquetSink, type Sink } from '../lineage/saved
 import type { Column } from '../plan/fragment.ts'
 import type { Occasion, SavedFormat, SqlQuery, SqlStep } from '../sql/index.ts'
 import type { DatasetEnvironment } from './environment.ts'
+import { TABLE_OPTIONS } from './option-names.ts'
 import { insideOf, RDD } from './rdd.ts'
 import { empty, type ActionOptions } from './run.ts'
 import { save, type PackedSaveOptions, type SaveOptions } from './saving.ts'
@@ -141,6 +143,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
 }
 
 tellAtCaller(Table.prototype)
+checkOptionsOf<Table<object>>(Table.prototype, TABLE_OPTIONS, table => insideOf(table).environment.onWarning)
 
 function describeStep({ how, what, parts, rows, bytes = 0 }: SqlStep): string {
   const counted = (count: number, thing: string): string =>

@@ -1,9 +1,11 @@
 import { crc32 } from 'node:zlib'
 import { fromWire, ShoalError, type WireError } from '../../base/errors.ts'
 import { destroyed } from '../shared/broadcast.ts'
+import { directCaller } from '../call-site.ts'
 import { decodeRows } from '../codec/index.ts'
 import { DatasetContext, type DatasetOptions } from '../dataset/context.ts'
 import { TaskRunner } from '../engine/task-runner.ts'
+import { checkOptions, type OptionNames } from '../known-options.ts'
 import type { JobRunner, KeptReport, OutputPart, PartialResult, RunOptions } from '../plan/job-runner.ts'
 import { LocalFiles } from './local-files.ts'
 import { MemoryKept } from './memory-kept.ts'
@@ -208,7 +210,21 @@ export interface LocalOptions
   files?: Readonly<Record<string, string | Uint8Array>>
 }
 
+const LOCAL_OPTIONS = {
+  files: true,
+  defaultPartitions: true,
+  memoryLimitBytes: true,
+  maxClosureBytes: true,
+  speculation: true,
+  globals: true,
+  onWarning: true,
+  detacher: true,
+  workers: true,
+} satisfies OptionNames<LocalOptions>
+
 /** Datasets without a mesh: `const mesh = createLocal({ files: { '/a.txt': 'one\ntwo' } })`. */
 export function createLocal(options: LocalOptions = {}): LocalDatasets {
-  return new LocalDatasets(options)
+  const given = { ...options }
+  checkOptions('createLocal', directCaller(createLocal), options, LOCAL_OPTIONS, given.onWarning)
+  return new LocalDatasets(given)
 }

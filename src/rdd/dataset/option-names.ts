@@ -1,0 +1,187 @@
+import type { AbortOptions } from '../../base/deadline.ts'
+import type { TextReading } from '../../base/text-bytes.ts'
+import type { CsvOptions } from '../engine/formats/csv-options.ts'
+import type { CsvSaveOptions } from '../engine/formats/csv-text.ts'
+import type { ParquetSaveOptions } from '../engine/formats/parquet-bytes.ts'
+import type { ParquetOptions } from '../engine/formats/parquet-reader.ts'
+import { OR_A_NUMBER, type OptionNames } from '../known-options.ts'
+import type { AsyncOptions } from '../lineage/external.ts'
+import type { PackedOptions } from '../lineage/saved-lineage.ts'
+import type { TextFileOptions } from '../lineage/sources.ts'
+import type { DetachOptions, ResultOptions } from '../plan/detached-job.ts'
+import type { AccumulatorParam } from '../shared/accumulator.ts'
+import type { QueryOptions } from '../sql/index.ts'
+import type { ActionOptions } from './run.ts'
+import type { OutputOptions } from './saving.ts'
+
+/** The options of the methods of datasets, for `checkOptionsOf`, which has the compiler compare them with the methods. */
+
+const ABORT = { signal: true } satisfies OptionNames<AbortOptions>
+const JOB = { ...ABORT, name: true, taskTimeoutMs: true, speculation: true } as const
+const ACTION = { ...JOB, tags: true } satisfies OptionNames<ActionOptions>
+const ASYNC = { concurrency: true } satisfies OptionNames<AsyncOptions>
+const OUTPUT = { overwrite: true, replication: true } satisfies OptionNames<OutputOptions>
+const PACKED = { ...OUTPUT, codec: true } satisfies OptionNames<OutputOptions & PackedOptions>
+const CSV_SAVE = {
+  ...PACKED,
+  header: true,
+  columns: true,
+  delimiter: true,
+  quote: true,
+} satisfies OptionNames<CsvSaveOptions>
+const PARQUET_SAVE = {
+  ...OUTPUT,
+  columns: true,
+  codec: true,
+  rowGroupRows: true,
+} satisfies OptionNames<ParquetSaveOptions>
+const READING = { encoding: true, strict: true } satisfies OptionNames<TextReading>
+const TEXT_FILE = { ...READING, minPartitions: true } satisfies OptionNames<TextFileOptions>
+const TEXT_SOURCE = { ...TEXT_FILE, [OR_A_NUMBER]: true } as const
+const CSV = {
+  ...READING,
+  header: true,
+  columns: true,
+  delimiter: true,
+  quote: true,
+  escape: true,
+  multiLine: true,
+  folderColumns: true,
+  types: true,
+} satisfies OptionNames<CsvOptions>
+const PARQUET = {
+  columns: true,
+  folderColumns: true,
+  integers: true,
+  decimals: true,
+  binary: true,
+} satisfies OptionNames<ParquetOptions>
+const TUNING = {
+  wholeBytes: true,
+  broadcastBytes: true,
+  mergeRows: true,
+  parts: true,
+  ranges: true,
+  reuse: true,
+} satisfies OptionNames<NonNullable<QueryOptions['tuning']>>
+const QUERY = {
+  values: true,
+  columns: true,
+  timeZone: true,
+  tuning: TUNING,
+  integers: true,
+  decimals: true,
+  dates: true,
+  asText: true,
+} satisfies OptionNames<QueryOptions>
+
+export const ACCUMULATOR_PARAM = { zero: true, add: true, merge: true } satisfies OptionNames<
+  AccumulatorParam<unknown>
+>
+
+export const CONTEXT_OPTIONS = {
+  fromAsync: [2, ABORT],
+  textFile: [1, TEXT_SOURCE],
+  jsonLines: [1, TEXT_SOURCE],
+  csv: [1, CSV],
+  parquet: [1, PARQUET],
+  sql: [1, { ...QUERY, tables: true }],
+  runJob: [3, ACTION],
+  broadcast: [1, {}],
+  accumulator: [1, {}],
+  registerTable: [2, {}],
+} as const
+
+export const RDD_OPTIONS = {
+  mapAsync: [1, ASYNC],
+  flatMapAsync: [1, ASYNC],
+  collect: [0, ACTION],
+  toLocalIterator: [0, ACTION],
+  count: [0, ACTION],
+  take: [1, ACTION],
+  first: [0, ACTION],
+  isEmpty: [0, ACTION],
+  reduce: [1, ACTION, 'fold'],
+  fold: [2, ACTION],
+  aggregate: [3, ACTION],
+  treeAggregate: [4, ACTION],
+  treeReduce: [2, ACTION, 'fold'],
+  any: [1, ACTION],
+  all: [1, ACTION],
+  takeSample: [3, ACTION],
+  min: [1, ACTION],
+  max: [1, ACTION],
+  takeOrdered: [2, ACTION],
+  top: [2, ACTION],
+  countByValue: [0, ACTION],
+  forEach: [1, ACTION],
+  forEachPartition: [1, ACTION],
+  foreach: [1, ACTION],
+  foreachPartition: [1, ACTION],
+  collectAsMap: [0, ACTION],
+  countByKey: [0, ACTION],
+  lookup: [1, ACTION],
+  reduceByKeyLocally: [1, ACTION, 'foldByKey'],
+  sum: [0, ACTION],
+  stats: [0, ACTION],
+  mean: [0, ACTION],
+  variance: [0, ACTION],
+  stdev: [0, ACTION],
+  sampleVariance: [0, ACTION],
+  sampleStdev: [0, ACTION],
+  histogram: [1, ACTION],
+  countApprox: [2, ACTION],
+  sumApprox: [2, ACTION],
+  meanApprox: [2, ACTION],
+  countByValueApprox: [2, ACTION],
+  countByKeyApprox: [2, ACTION],
+  countApproxDistinct: [1, ACTION],
+  collectAsync: [0, ACTION],
+  countAsync: [0, ACTION],
+  takeAsync: [1, ACTION],
+  forEachAsync: [1, { ...ACTION, ...ASYNC }],
+  forEachPartitionAsync: [1, ACTION],
+  saveAsTextFile: [1, { ...ACTION, ...PACKED }],
+  saveAsObjectFile: [1, { ...ACTION, ...PACKED }],
+  saveAsJsonLines: [1, { ...ACTION, ...PACKED }],
+  saveAsCsv: [1, { ...ACTION, ...CSV_SAVE }],
+  saveAsParquet: [1, { ...ACTION, ...PARQUET_SAVE }],
+  detached: [0, { ...JOB, ttlMs: true } satisfies OptionNames<DetachOptions>],
+  checkpoint: [1, ACTION],
+  localCheckpoint: [0, ACTION],
+  getNumPartitions: [0, ABORT],
+  partitioner: [0, ABORT],
+  explain: [0, ABORT],
+  toDebugString: [0, ABORT],
+} as const
+
+export const TABLE_OPTIONS = {
+  ...RDD_OPTIONS,
+  columns: [0, ABORT],
+  steps: [0, { ...ABORT, analyze: true }],
+  explain: [0, { ...ABORT, analyze: true }],
+  bytes: [1, ACTION],
+} as const
+
+/** Those without names have their options in `detached()`. */
+export const DETACHED_OPTIONS = {
+  saveAsTextFile: [1, PACKED],
+  saveAsObjectFile: [1, PACKED],
+  saveAsJsonLines: [1, PACKED],
+  saveAsCsv: [1, CSV_SAVE],
+  saveAsParquet: [1, PARQUET_SAVE],
+  collect: [0, {}],
+  count: [0, {}],
+  forEach: [1, {}],
+  forEachPartition: [1, {}],
+  reduce: [1, {}, 'fold'],
+  fold: [2, {}],
+  aggregate: [3, {}],
+} as const
+
+export const DETACHED_JOB_OPTIONS = {
+  status: [0, ABORT],
+  wait: [0, ABORT],
+  result: [0, { ...ABORT, keep: true } satisfies OptionNames<ResultOptions>],
+  cancel: [1, ABORT],
+} as const

@@ -1,0 +1,118 @@
+import { beforeEach, describe, expect, test } from 'vitest'
+import { checkOptionsOf } from '../../../src/rdd/known-options.ts'
+import { createLocal, type LocalDatasets } from '../../../src/rdd/local/local-runner.ts'
+
+let warnings: string[]
+let mesh: LocalDatasets
+
+beforeEach(() => {
+  warnings = []
+  mesh = createLocal({ files: { '/a.csv': 'a\n1\n' }, onWarning: text => warnings.push(text) })
+})
+
+/** Calls a method as JavaScript may, whatever its types say. */
+function call(target: object, method: string, ...given: unknown[]): unknown {
+  return Reflect.apply(Reflect.get(target, method), target, given)
+}
+
+const add = (left: number, right: number): number => left + right
+const HERE = String.raw`at known-options\.test\.ts:\d+`
+
+describe('an unknown option', () => {
+  test.each<[string, string, string, () => unknown]>([
+    ['csv', 'headers', 'header', () => call(mesh, 'csv', '/a.csv', { headers: true })],
+    ['textFile', 'partitions', 'minPartitions', () => call(mesh, 'textFile', '/a.csv', { partitions: 2 })],
+    [
+      'mapAsync',
+      'concurency',
+      'concurrency',
+      () => call(mesh.range(3), 'mapAsync', String, { concurency: 1 }),
+    ],
+    ['count', 'timeout', 'taskTimeoutMs', () => call(mesh.range(3), 'count', { timeout: 1 })],
+    [
+      'forEachAsync',
+      'Name',
+      'name',
+      () => call(mesh.range(3), 'forEachAsync', String, { Name: '', concurrency: 1 }),
+    ],
+    [
+      'saveAsCsv',
+      'overwite',
+      'overwrite',
+      () => call(mesh.range(3), 'saveAsCsv', '/out', { overwite: true }),
+    ],
+    ['detached', 'ttl', 'ttlMs', () => call(mesh.range(3), 'detached', { ttl: 1 })],
+    ['sql', 'tuning.part', 'tuning.parts', () => call(mesh, 'sql', 'select 1', { tuning: { part: 1 } })],
+    ['explain', 'analyse', 'analyze', () => call(mesh.sql('select 1'), 'explain', { analyse: true })],
+    ['take', 'tag', 'tags', () => call(mesh.sql('select 1'), 'take', 1, { tag: 'a' })],
+    [
+      'registerTable',
+      'colums',
+      'columns',
+      () => call(mesh, 'registerTable', 't', { rows: mesh.range(1), colums: {} }),
+    ],
+    ['accumulator', 'zeros', 'zero', () => call(mesh, 'accumulator', { zero: 0, add, merge: add, zeros: 0 })],
+    [
+      'createLocal',
+      'file',
+      'files',
+      () =>
+        call({ createLocal }, 'createLocal', { file: {}, onWarning: (text: string) => warnings.push(text) }),
+    ],
+  ])('of %s, %s, gets one warning that names the line and %s', async (method, given, nearest, run) => {
+    await run()
+    expect(warnings).toHaveLength(1)
+    expect(warnings[0]).toMatch(new RegExp(`^${method}\\(\\) ${HERE}: .*"${given}".*"${nearest}"`))
+  })
+
+  test('warns once for each line that has it', async () => {
+    const options = { name: 'count', retries: 3 }
+    for (let round = 0; round < 3; round++) await mesh.range(3).count(options)
+    await mesh.range(3).count(options)
+    expect(new Set(warnings).size).toBe(2)
+    expect(warnings).toHaveLength(2)
+  })
+
+  test('is ignored, even if it could not travel, and the others still apply', async () => {
+    const options = { header: true, onError: () => {} } as const
+    expect(await mesh.csv('/a.csv', options).collect()).toEqual([{ a: '1' }])
+    const query = { values: [7], onError: () => {} }
+    expect(await mesh.sql('select $1::int as n', query).collect()).toEqual([{ n: 7 }])
+  })
+})
+
+test.each([1_000, 0, '', 'text', [], [1], {}, { sum: 0 }, { name: '', sum: 0 }, new Map(), 0n, false, null])(
+  'the start value %o of reduce is ignored, with a warning that names fold',
+  async start => {
+    expect(await call(mesh.range(1, 101), 'reduce', add, start)).toBe(5_050)
+    expect(warnings).toEqual([
+      expect.stringMatching(new RegExp(`^reduce\\(\\) ${HERE}: .*fold\\(zero, fn\\)`)),
+    ])
+  },
+)
+
+test.each([true, 4, 'name', [], null, () => {}])('%o in the place of options gets a warning', async given => {
+  expect(await call(mesh.range(2), 'collect', given)).toEqual([0, 1])
+  expect(warnings).toEqual([expect.stringMatching(/is ignored: options are an object with signal, name/)])
+})
+
+test('valid options get no warning, wherever Shoal passes them on', async () => {
+  await mesh.textFile('/a.csv', 2).forEachAsync(() => {}, { concurrency: 2, name: 'each' })
+  await mesh.range(3).reduce(add, { signal: undefined })
+  await mesh.range(3).reduce(add, new AbortController())
+  await mesh.range(3).count({})
+  await mesh.sql('select 1 as n').saveAsCsv('/out', { header: false, overwrite: true, speculation: false })
+  expect(warnings).toEqual([])
+})
+
+test('the compiler refuses rules that lack a method or a name, or have the wrong position', () => {
+  const target = { read: (_path: string, _options?: { start?: number; end?: number }) => 0 }
+  const warn = () => () => {}
+  // @ts-expect-error A method is missing.
+  checkOptionsOf(target, {}, warn)
+  // @ts-expect-error A name is missing.
+  checkOptionsOf(target, { read: [1, { start: true }] }, warn)
+  // @ts-expect-error The position is wrong.
+  checkOptionsOf(target, { read: [0, { start: true, end: true }] }, warn)
+  expect(checkOptionsOf(target, { read: [1, { start: true, end: true }] }, warn).read('/a')).toBe(0)
+})
