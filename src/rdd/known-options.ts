@@ -117,9 +117,7 @@ function mistakesIn(options: unknown, [, names, withStartValue]: OptionsRule): s
 function unknownIn(options: object, names: object, prefix: string): string[] {
   return Object.entries(options).flatMap(([name, value]: [string, unknown]) => {
     if (!Object.hasOwn(names, name)) {
-      const near = nearest(name, Object.keys(names))
-      const advice =
-        near === undefined ? 'It has no options.' : `The nearest valid name is "${prefix}${near}".`
+      const advice = suggestion(name, Object.keys(names), prefix)
       return [`the unknown option "${prefix}${name}" is ignored. ${advice}`]
     }
     const inner: unknown = Reflect.get(names, name)
@@ -150,8 +148,11 @@ function isMisspelt(options: unknown, valid: readonly string[]): boolean {
   return isOptions(options) && Object.keys(options).some(isClose)
 }
 
-function nearest(name: string, valid: readonly string[]): string | undefined {
-  return valid.toSorted((a, b) => distance(name, a) - distance(name, b))[0]
+function suggestion(name: string, valid: readonly string[], prefix: string): string {
+  const [nearest] = valid.toSorted((a, b) => distance(name, a) - distance(name, b))
+  if (nearest === undefined) return 'It takes no options.'
+  const others = distance(name, nearest) > 1 / 2 ? ` All names: ${valid.join(', ')}.` : ''
+  return `The nearest valid name is "${prefix}${nearest}".${others}`
 }
 
 /** Levenshtein distance from 0 to 1, without regard to case. A name that is part of the other counts as closer. */
