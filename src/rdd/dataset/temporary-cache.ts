@@ -10,6 +10,9 @@ import { persist, unpersist } from './keeping.ts'
 /** Pauses between questions to the leader. A partition that it does not know of by then was lost, or found no room. */
 const PAUSES_MS = [5, 20, 75, 200, 700]
 
+/** Tasks of a job that failed or was cancelled go on caching partitions until their executor hears of its end. */
+const RELEASE_AGAIN_MS = 2_000
+
 /** A cache for an action that reads a dataset twice; none where no function of the user would run twice without it. */
 export function cacheForUserCode(dataset: Dataset, label: string): TemporaryCache | undefined {
   return runsUserCode(dataset.lineage) ? new TemporaryCache(dataset, label) : undefined
@@ -43,6 +46,10 @@ export class TemporaryCache implements Disposable {
   }
 
   [Symbol.dispose](): void {
+    const { lineage, environment } = this.dataset
+    const fingerprints = [...lineage.marks.keptAs]
     unpersist(this.dataset)
+    if (fingerprints.length > 0)
+      setTimeout(() => environment.runner.forget(fingerprints), RELEASE_AGAIN_MS).unref()
   }
 }

@@ -12,6 +12,9 @@ export type Packed = Uint8Array | RowsSeen
 
 export type RowFormat = 'csv' | 'parquet'
 
+/** Few enough that large rows fit in a task's memory. */
+const BATCH_ROWS = 256
+
 /**
  * Packs a partition. The row codec would drop `toJSON` methods and refuse functions, so nested values are converted here to
  * what the file will have.
@@ -20,11 +23,14 @@ export function packRows(format: RowFormat): StreamFunction {
   const plain = format === 'csv' ? csvRow : parquetRow
   return async function* (chunks) {
     const look = new RowsLook()
+    const batch: unknown[] = []
     for await (const rows of chunks) {
-      for (const row of rows) look.add(row)
-      yield [encodeRows(rows.map(plain))]
+      for (const row of rows) {
+        look.add(row)
+        if (batch.push(plain(row)) === BATCH_ROWS) yield [encodeRows(batch.splice(0))]
+      }
     }
-    yield [look.seen()]
+    yield [encodeRows(batch), look.seen()]
   }
 }
 
@@ -40,7 +46,7 @@ export function packedSummary(packed: Packed): RowsSeen[] {
 export function routePacked(partitions: number): StreamFunction {
   return async function* (chunks, partition) {
     for await (const chunk of chunks)
-      yield chunk.map(packed => [packed instanceof Uint8Array ? partition : partitions, packed])
+      yield Array.from(chunk, packed => [packed instanceof Uint8Array ? partition : partitions, packed])
   }
 }
 
@@ -57,7 +63,7 @@ export function shareSummary(partitions: number): (summaries: Iterable<RowsSeen>
 /** Writes packed batches that follow the summary of all partitions. */
 export function writePacked(writerOf: (seen: RowsSeen) => StreamFunction): StreamFunction {
   return async function* (chunks, partition, signal) {
-    const elements = flattened(chunks as AsyncIterable<readonly Packed[]>)
+    const elements = flattened(chunks as AsyncIterable<Iterable<Packed>>)
     const { value: seen } = await elements.next()
     if (seen === undefined || seen instanceof Uint8Array)
       throw new TypeError('packed rows lack their summary')
@@ -68,7 +74,7 @@ export function writePacked(writerOf: (seen: RowsSeen) => StreamFunction): Strea
   }
 }
 
-async function* flattened<T>(chunks: AsyncIterable<readonly T[]>): AsyncGenerator<T, undefined> {
+async function* flattened<T>(chunks: AsyncIterable<Iterable<T>>): AsyncGenerator<T, undefined> {
   for await (const chunk of chunks) yield* chunk
 }
 

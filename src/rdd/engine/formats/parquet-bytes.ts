@@ -124,7 +124,10 @@ const JSON_TEXT = '\0json'
 
 /** A value that survives the row codec, and is stored as the given one would be. */
 export function parquetValue(value: unknown, column: string): unknown {
-  if (value === null || value instanceof Date || value instanceof Uint8Array) return value
+  if (value === null) return value
+  // A generator may reuse these for its next row.
+  if (value instanceof Date) return new Date(value)
+  if (value instanceof Uint8Array) return new Uint8Array(value)
   const isNested = typeof value === 'object' || typeof value === 'function' || typeof value === 'symbol'
   return isNested ? { [JSON_TEXT]: jsonText(value, OPERATOR, [column]) } : value
 }
