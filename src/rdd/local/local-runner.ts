@@ -44,6 +44,8 @@ export class LocalRunner implements JobRunner {
   readonly #kept = new MemoryKept()
   /** Decoded once, as a worker does. */
   readonly #broadcasts = new Map<string, { is: unknown }>()
+  /** Finished shuffles by fingerprint. Later jobs reuse them, as they do on a mesh. */
+  readonly #shuffles = new Map<string, MapOutput[]>()
   #variables: SharedAtRequester | undefined
   #jobs = 0
 
@@ -67,11 +69,16 @@ export class LocalRunner implements JobRunner {
     const outputs = new Map<NodeId, MapOutput[]>()
     try {
       for (const stage of planStages(plan)) {
-        for (const partition of stage.partitions) {
+        const node = stage.sink.kind === 'shuffle' ? stage.sink.node : undefined
+        const finished = node === undefined ? undefined : this.#shuffles.get(plan.nodes[node]!.fingerprint)
+        for (const partition of finished === undefined ? stage.partitions : []) {
           options.signal?.throwIfAborted()
           const outcome = await this.#task(job, plan, stage, partition, outputs, options)
           if (outcome.type === 'result') yield partialOf(partition, outcome)
         }
+        if (node === undefined) continue
+        if (finished === undefined) this.#shuffles.set(plan.nodes[node]!.fingerprint, outputs.get(node) ?? [])
+        else outputs.set(node, finished)
       }
     } finally {
       this.#engine.endJob(job)
