@@ -25,6 +25,12 @@ export class LocalFiles implements FileResolver {
     this.#contents.set(path, typeof content === 'string' ? Buffer.from(content) : content)
   }
 
+  clear(): void {
+    this.#contents.clear()
+    this.#blocks.clear()
+    this.#uncommitted.clear()
+  }
+
   /** @throws NOT_FOUND */
   read(path: string): Uint8Array {
     const content = this.#contents.get(path)

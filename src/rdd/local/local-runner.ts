@@ -90,6 +90,13 @@ export class LocalRunner implements JobRunner {
     for (const fingerprint of fingerprints) this.#engine.forgetKept(fingerprint)
   }
 
+  /** Drops all shuffles, cached partitions and decoded broadcasts. */
+  release(): void {
+    this.forget(this.#kept.fingerprints())
+    this.#shuffles.clear()
+    this.#broadcasts.clear()
+  }
+
   async kept(fingerprints: readonly string[]): Promise<KeptReport[]> {
     return fingerprints.flatMap(fingerprint => this.#kept.report(fingerprint) ?? [])
   }
@@ -197,7 +204,7 @@ function failure(error: WireError, stage: number, partition: number): ShoalError
 }
 
 /** A context whose jobs run in this process. */
-export class LocalDatasets extends DatasetContext {
+export class LocalDatasets extends DatasetContext implements AsyncDisposable {
   readonly files: LocalFiles
   readonly runner: LocalRunner
 
@@ -208,6 +215,19 @@ export class LocalDatasets extends DatasetContext {
     super({ ...rest, runner, files })
     this.files = files
     this.runner = runner
+  }
+
+  /** Cancels running jobs, and releases caches, shuffles, tables and files. */
+  async close(): Promise<void> {
+    this.cancelAllJobs()
+    for (const rdd of this.getPersistentRDDs().values()) rdd.unpersist()
+    for (const { name } of this.tables()) this.unregisterTable(name)
+    this.runner.release()
+    this.files.clear()
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close()
   }
 }
 

@@ -41,6 +41,10 @@ export class MemoryKept implements KeptPorts {
     return framedChunks((start, end) => this.#files.get(file)!.slice(start, end), fileBytes)
   }
 
+  fingerprints(): string[] {
+    return [...new Set(this.#partitions.values().map(content => content.fingerprint))]
+  }
+
   forget(fingerprints: readonly string[]): void {
     for (const [key, content] of this.#partitions) {
       if (!fingerprints.includes(content.fingerprint)) continue
