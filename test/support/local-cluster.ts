@@ -168,7 +168,11 @@ export class LocalCluster implements AsyncDisposable {
 
   /** @param options `waitMs: 0`: a client that passes on what its peer says, instead of asking again quietly. */
   async connectWith(
-    options: { waitMs?: number; onTaskOutput?: (output: TaskOutput) => void },
+    options: {
+      waitMs?: number
+      onTaskOutput?: (output: TaskOutput) => void
+      onWarning?: (text: string) => void
+    },
     ...chosen: readonly (PeerProcess | undefined)[]
   ): Promise<Mesh> {
     const named = chosen.filter(peer => peer !== undefined)
