@@ -94,9 +94,9 @@ describe('elements', () => {
     const expected = Array.from({ length: 60 }, (_, n) => n).filter(n => n % 7 === 3)
     expect(await tasksOf(async () => expect(await pairs.lookup(3)).toEqual(expected))).toBe(3)
     for (const known of [pairs.partitionBy(5), pairs.partitionBy(5, n => n - 9), pairs.sortByKey(false, 5)]) {
-      // Bounds are sampled first, so that only the lookup itself is counted.
+      // Bounds are sampled and the shuffle is written first, so that only the lookup itself is counted.
       await known.count()
-      expect(await tasksOf(async () => expect(await known.lookup(3)).toEqual(expected))).toBe(3 + 1)
+      expect(await tasksOf(async () => expect(await known.lookup(3)).toEqual(expected))).toBe(1)
     }
   })
 })

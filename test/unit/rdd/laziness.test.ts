@@ -212,6 +212,6 @@ describe('sources', () => {
     const first = count()
     await sorted.count()
     expect(first).toBe(4 + 4 + 3)
-    expect(count() - first).toBe(4 + 3)
+    expect(count() - first).toBe(3)
   })
 })
