@@ -44,8 +44,13 @@ export function csvText(given: CsvLayout): (rows: readonly unknown[]) => string 
   const special = anyOf([delimiter, quote])
   const specialInHead = anyOf([delimiter, quote, ...TELLING])
   const quoted = (text: string): string => quote + text.replaceAll(quote, quote + quote) + quote
-  const record = (texts: readonly string[], needsQuotes: RegExp): string => {
-    const text = texts.map(each => (needsQuotes.test(each) ? quoted(each) : each)).join(delimiter)
+  const record = (values: readonly unknown[], needsQuotes: RegExp): string => {
+    let text = ''
+    for (let i = 0; i < values.length; i++) {
+      const each = textOf(values[i], layout.columns?.[i] ?? i)
+      if (i > 0) text += delimiter
+      text += needsQuotes.test(each) ? quoted(each) : each
+    }
     // A line with nothing on it would be no record.
     return (text === '' ? quote + quote : text) + '\n'
   }
@@ -64,10 +69,7 @@ export function csvText(given: CsvLayout): (rows: readonly unknown[]) => string 
       text += record(columns, specialInHead)
       isHeadDue = false
     }
-    for (const row of rows) {
-      const texts = valuesOf(row).map((value, i) => textOf(value, columns?.[i] ?? i))
-      text += record(texts, special)
-    }
+    for (const row of rows) text += record(valuesOf(row), special)
     return text
   }
 }
@@ -113,10 +115,13 @@ function rowReader({ columns, isComplete = false }: CsvLayout): (row: unknown) =
       return columns === undefined ? values : filled(values, columns.length)
     }
     if (columns === undefined) throw mixedRows()
-    if (known !== undefined) {
-      const other = Object.keys(row).find(name => !known.has(name))
-      if (other !== undefined) throw unknownColumn(other)
-    }
+    if (known === undefined) return columns.map(name => row[name])
+    const names = Object.keys(row)
+    // Most rows have exactly the columns, in their order.
+    if (names.length === columns.length && names.every((name, i) => name === columns[i]))
+      return Object.values(row)
+    const other = names.find(name => !known.has(name))
+    if (other !== undefined) throw unknownColumn(other)
     return columns.map(name => row[name])
   }
 }

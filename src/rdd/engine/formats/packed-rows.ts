@@ -12,8 +12,8 @@ export type Packed = Uint8Array | RowsSeen
 
 export type RowFormat = 'csv' | 'parquet'
 
-/** Few enough that large rows fit in a task's memory. */
-const BATCH_ROWS = 256
+/** A batch ends with a chunk of the operator before, within these bounds: those of `mapAsync` are short, as its rows may be large. */
+const BATCH_ROWS = { min: 256, max: 1_024 } as const
 
 /**
  * Packs a partition. The row codec would drop `toJSON` methods and refuse functions, so nested values are converted here to
@@ -27,8 +27,9 @@ export function packRows(format: RowFormat): StreamFunction {
     for await (const rows of chunks) {
       for (const row of rows) {
         look.add(row)
-        if (batch.push(plain(row)) === BATCH_ROWS) yield [encodeRows(batch.splice(0))]
+        if (batch.push(plain(row)) === BATCH_ROWS.max) yield [encodeRows(batch.splice(0))]
       }
+      if (batch.length >= BATCH_ROWS.min) yield [encodeRows(batch.splice(0))]
     }
     yield [encodeRows(batch), look.seen()]
   }

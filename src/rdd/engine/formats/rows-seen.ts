@@ -14,11 +14,22 @@ export interface RowsSeen {
 /** Gathers what rows look like, so that all part files have the same columns. */
 export class RowsLook {
   readonly #columns = new Map<string, ColumnKind | null>()
+  /** By place in a row, what was added last. Most rows repeat it, which spares a lookup. */
+  readonly #last: RowsSeen['columns'] = []
   #longest = -1
 
   add(row: unknown): void {
     if (isRecord(row)) {
-      for (const name of Object.keys(row)) this.#addKind(name, kindOfValue(row[name]))
+      let place = 0
+      for (const name in row) {
+        const kind = kindOfValue(row[name])
+        const last = this.#last[place]
+        if ((last?.[0] !== name || last[1] !== kind) && Object.hasOwn(row, name)) {
+          this.#addKind(name, kind)
+          this.#last[place] = [name, kind]
+        }
+        place++
+      }
     } else if (row !== null && row !== undefined) {
       this.#longest = Math.max(this.#longest, Array.isArray(row) ? row.length : 1)
     }
