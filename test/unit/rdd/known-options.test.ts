@@ -1,6 +1,9 @@
-import { beforeEach, describe, expect, test } from 'vitest'
+import { join } from 'node:path'
+import { beforeEach, describe, expect, test, vi } from 'vitest'
+import { connect, createPeer } from '../../../src/index.ts'
 import { checkOptionsOf } from '../../../src/rdd/known-options.ts'
 import { createLocal, type LocalDatasets } from '../../../src/rdd/local/local-runner.ts'
+import { isFull } from '../../support/thorough.ts'
 
 let warnings: string[]
 let mesh: LocalDatasets
@@ -115,4 +118,21 @@ test('the compiler refuses rules that lack a method or a name, or have the wrong
   // @ts-expect-error The position is wrong.
   checkOptionsOf(target, { read: [0, { start: true, end: true }] }, warn)
   expect(checkOptionsOf(target, { read: [1, { start: true, end: true }] }, warn).read('/a')).toBe(0)
+})
+
+test('connect warns before it looks for a mesh', async () => {
+  const keyFile = join(import.meta.filename, 'no.key')
+  const options = { keyFile, peers: [], onWarning: (text: string) => warnings.push(text) }
+  await expect(connect(options)).rejects.toThrow('no.key')
+  expect(warnings).toEqual([expect.stringMatching(new RegExp(`^connect\\(\\) ${HERE}: .*"peers".*"peer"`))])
+})
+
+test.runIf(isFull)('createPeer warns of its own options, and of those in their groups', async () => {
+  using emitted = vi.spyOn(process, 'emitWarning').mockReturnValue()
+  const options = { dataDirectory: import.meta.filename, worker: 1, raft: { tickMs: 5, heartbeat: 1 } }
+  await expect(createPeer(options)).rejects.toThrow(import.meta.filename)
+  expect(emitted.mock.calls.map(([text]) => text)).toEqual([
+    expect.stringMatching(new RegExp(`^createPeer\\(\\) ${HERE}: .*"worker".*"workers"`)),
+    expect.stringContaining('"raft.heartbeatMs"'),
+  ])
 })
