@@ -1,7 +1,9 @@
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { beforeEach, expect, test } from 'vitest'
 import { shoal } from '../support/cli-process.ts'
+import { callsIn, countedRows } from '../support/counted-calls.ts'
 import { textOf } from '../support/file-bytes.ts'
 import { LocalCluster } from '../support/local-cluster.ts'
 import { tempFolder } from '../support/temp-folder.ts'
@@ -299,4 +301,33 @@ test.runIf(isFull)('results expire while the mesh runs, and not while it is down
     return keptUntilMs === undefined
   })
   expect(await mesh.detachedJob(long.jobId).result()).toBe(100)
+})
+
+test('a detached save infers its columns without its client, and calls each row once', async () => {
+  const mesh = await cluster().connect()
+  const file = join(cluster().directory, own('/calls'))
+  const gate = `${file}.open`
+  const rows = countedRows(mesh, file).mapAsync(async ({ id }) => {
+    while (!existsSync(gate)) await sleep(10)
+    return id < 100 ? [] : [id < 599 ? { id } : { id, late: new URL('https://example.org/') }]
+  })
+  const flat = rows.flatMap(some => some)
+  const csv = await flat.detached().saveAsCsv(own('/csv'), { header: true })
+  const parquet = await flat.detached().saveAsParquet(own('/parquet'))
+  await mesh.close()
+  writeFileSync(gate, '')
+  const other = await cluster().connect()
+  for (const { jobId } of [csv, parquet]) await other.detachedJob(jobId).wait()
+  expect(callsIn(file)).toBe(2 * 600)
+  const expected = (empty: string | null): unknown[] =>
+    Array.from({ length: 500 }, (_, i) => [100 + i, i < 499 ? empty : 'https://example.org/'])
+  const records = other.csv(own('/csv'), { header: true })
+  expect(await records.map(row => [Number(row['id']), row['late']]).collect()).toEqual(expected(''))
+  expect(await other.parquet(own('/parquet')).map(Object.values).collect()).toEqual(expected(null))
+})
+
+test('an attached save calls each row once, too', async () => {
+  const file = join(cluster().directory, own('/calls'))
+  await countedRows(await cluster().connect(), file).saveAsParquet(own('/out'))
+  expect(callsIn(file)).toBe(600)
 })

@@ -1,127 +1,105 @@
-import { appendFileSync, existsSync, writeFileSync } from 'node:fs'
+import { appendFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { beforeEach, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
 import type { Mesh } from '../../src/node/index.ts'
 import { callsIn, countedRows, TWO_PASSES } from '../support/counted-calls.ts'
 import { useOwnPaths } from '../support/own-path.ts'
-import { isFull, runs } from '../support/thorough.ts'
+import { isFull } from '../support/thorough.ts'
 import { useCluster } from '../support/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 
-const own = useOwnPaths()
-const cluster = useCluster(3, { workers: 1 })
-let mesh: Mesh
-let file: string
-let tests = 0
+describe.runIf(isFull)('on three peers', () => {
+  const own = useOwnPaths()
+  const cluster = useCluster(3, { workers: 1 })
+  let mesh: Mesh
+  let file: string
+  let tests = 0
 
-beforeEach(async () => {
-  await cluster().heal()
-  mesh = await cluster().connect()
-  file = join(cluster().directory, `calls-${++tests}`)
-})
-
-async function cachesAreReleased(): Promise<void> {
-  await waitFor('no peer to cache a partition', async () => {
-    const { peers } = await mesh.report()
-    return peers.every(peer => peer.vitals?.kept.partitions === 0)
+  beforeEach(async () => {
+    await cluster().heal()
+    mesh = await cluster().connect()
+    file = join(cluster().directory, `calls-${++tests}`)
   })
-}
 
-test.each(TWO_PASSES.slice(0, runs(2, Infinity)))(
-  '%s calls and counts each row once',
-  async (_name, action) => {
+  async function cachesAreReleased(): Promise<void> {
+    await waitFor('no peer to cache a partition', async () => {
+      const { peers } = await mesh.report()
+      return peers.every(peer => peer.vitals?.kept.partitions === 0)
+    })
+  }
+
+  test.each(TWO_PASSES)('%s calls and counts each row once', async (_name, action) => {
     const counted = mesh.accumulator(0)
     const rows = countedRows(mesh, file).map(row => (counted.add(1), row))
     await action(rows, own('/out'))
     expect([callsIn(file), counted.value]).toEqual([600, 600])
     await cachesAreReleased()
-  },
-)
-
-test('a detached save infers its columns without its client, and calls each row once', async () => {
-  const gate = `${file}.open`
-  const rows = countedRows(mesh, file).mapAsync(async ({ id }) => {
-    while (!existsSync(gate)) await sleep(10)
-    return id < 100 ? [] : [id < 599 ? { id } : { id, late: new URL('https://example.org/') }]
   })
-  const flat = rows.flatMap(some => some)
-  const csv = await flat.detached().saveAsCsv(own('/csv'), { header: true })
-  const parquet = await flat.detached().saveAsParquet(own('/parquet'))
-  await mesh.close()
-  writeFileSync(gate, '')
-  const other = await cluster().connect()
-  for (const { jobId } of [csv, parquet]) await other.detachedJob(jobId).wait()
-  expect(callsIn(file)).toBe(2 * 600)
-  const expected = (empty: string | null): unknown[] =>
-    Array.from({ length: 500 }, (_, i) => [100 + i, i < 499 ? empty : 'https://example.org/'])
-  const records = other.csv(own('/csv'), { header: true })
-  expect(await records.map(row => [Number(row['id']), row['late']]).collect()).toEqual(expected(''))
-  expect(await other.parquet(own('/parquet')).map(Object.values).collect()).toEqual(expected(null))
-})
 
-test('mesh and mesh.fs warn of unknown options, and of no others', async () => {
-  const warnings: string[] = []
-  const warned = await cluster().connectWith({ onWarning: text => warnings.push(text) })
-  const misspelt = { signal: undefined, overwite: true }
-  const attributes = { owner: 'me', recursiv: true }
-  await warned.fs.put(own('/a.txt'), 'a\n', { ...misspelt, parents: true })
-  await warned.fs.cp(own('/a.txt'), own('/b.txt'), { onBytes: () => {} })
-  await warned.fs.setAttributes(own('/b.txt'), attributes)
-  await warned.status(misspelt)
-  expect(warnings).toEqual([
-    expect.stringMatching(/^put\(\) at run-once\.test\.ts:\d+: .*"overwite".*"overwrite"/),
-    expect.stringMatching(/^setAttributes\(\) at run-once\.test\.ts:\d+/),
-    expect.stringMatching(/^status\(\) at run-once\.test\.ts:\d+/),
-  ])
-})
-
-test.runIf(isFull).each(['mapAsync', 'forEachPartition', 'speculation: false'])(
-  'a slow task gets no second attempt: %s',
-  async kind => {
-    const calls = file
-    const call = async (id: number): Promise<void> => {
-      appendFileSync(calls, '.')
-      if (id === 7) await sleep(4_000)
-    }
-    const ids = mesh.range(0, 8, 1, 8)
-    if (kind === 'mapAsync') await ids.mapAsync(call).repartition(2).count()
-    else if (kind === 'forEachPartition') await ids.forEachPartition(([id]) => call(id!))
-    else await ids.mapPartitions(async ([id]) => [await call(id!)]).count({ speculation: false })
-    expect(callsIn(file)).toBe(8)
-  },
-)
-
-test.runIf(isFull)('a save that fails or is cancelled releases its cache', async () => {
-  const failing = countedRows(mesh, file, 6_000, 60).map(row => (row.id === 3_000 ? JSON.parse('{') : row))
-  await expect(failing.saveAsCsv(own('/failed'))).rejects.toMatchObject({ code: 'TASK_FAILED' })
-  await cachesAreReleased()
-  const stop = new AbortController()
-  const calls = `${file}.cancelled`
-  const saving = countedRows(mesh, calls, 600_000, 6_000).saveAsCsv(own('/cancelled'), stop)
-  await waitFor('some partitions', () => callsIn(calls) > 3_000)
-  stop.abort(new Error('enough'))
-  await expect(saving).rejects.toThrow('enough')
-  await cachesAreReleased()
-})
-
-test.runIf(isFull)('a save recomputes what a killed peer had cached, and counts it once', async () => {
-  const [victim] = await cluster().followers()
-  const client = await cluster().connect(await cluster().leader())
-  const counted = client.accumulator(0)
-  const rows = countedRows(client, file, 1_200, 12).map(row => (counted.add(1), row))
-  let killed: Promise<void> | undefined
-  using _listening = client.onJobEvent(({ type, name }) => {
-    if (type === 'settled' && name.endsWith(': columns')) killed = victim!.kill()
+  test('mesh and mesh.fs warn of unknown options, and of no others', async () => {
+    const warnings: string[] = []
+    const warned = await cluster().connectWith({ onWarning: text => warnings.push(text) })
+    const misspelt = { signal: undefined, overwite: true }
+    const attributes = { owner: 'me', recursiv: true }
+    await warned.fs.put(own('/a.txt'), 'a\n', { ...misspelt, parents: true })
+    await warned.fs.cp(own('/a.txt'), own('/b.txt'), { onBytes: () => {} })
+    await warned.fs.setAttributes(own('/b.txt'), attributes)
+    await warned.status(misspelt)
+    expect(warnings).toEqual([
+      expect.stringMatching(/^put\(\) at run-once\.test\.ts:\d+: .*"overwite".*"overwrite"/),
+      expect.stringMatching(/^setAttributes\(\) at run-once\.test\.ts:\d+/),
+      expect.stringMatching(/^status\(\) at run-once\.test\.ts:\d+/),
+    ])
   })
-  await rows.saveAsParquet(own('/out'))
-  await killed
-  const ids = await client
-    .parquet<{ id: number }>(own('/out'))
-    .map(row => row.id)
-    .collect()
-  expect(ids).toEqual(Array.from({ length: 1_200 }, (_, id) => id))
-  expect(counted.value).toBe(1_200)
-  expect(callsIn(file)).toBeGreaterThan(1_200)
-  expect(callsIn(file)).toBeLessThan(2_400)
+
+  test.each(['mapAsync', 'forEachPartition', 'speculation: false'])(
+    'a slow task gets no second attempt: %s',
+    async kind => {
+      const calls = file
+      const call = async (id: number): Promise<void> => {
+        appendFileSync(calls, '.')
+        if (id === 7) await sleep(4_000)
+      }
+      const ids = mesh.range(0, 8, 1, 8)
+      if (kind === 'mapAsync') await ids.mapAsync(call).repartition(2).count()
+      else if (kind === 'forEachPartition') await ids.forEachPartition(([id]) => call(id!))
+      else await ids.mapPartitions(async ([id]) => [await call(id!)]).count({ speculation: false })
+      expect(callsIn(file)).toBe(8)
+    },
+  )
+
+  test('a save that fails or is cancelled releases its cache', async () => {
+    const failing = countedRows(mesh, file, 6_000, 60).map(row => (row.id === 3_000 ? JSON.parse('{') : row))
+    await expect(failing.saveAsCsv(own('/failed'))).rejects.toMatchObject({ code: 'TASK_FAILED' })
+    await cachesAreReleased()
+    const stop = new AbortController()
+    const calls = `${file}.cancelled`
+    const saving = countedRows(mesh, calls, 600_000, 6_000).saveAsCsv(own('/cancelled'), stop)
+    await waitFor('some partitions', () => callsIn(calls) > 3_000)
+    stop.abort(new Error('enough'))
+    await expect(saving).rejects.toThrow('enough')
+    await cachesAreReleased()
+  })
+
+  test('a save recomputes what a killed peer had cached, and counts it once', async () => {
+    const [victim] = await cluster().followers()
+    const client = await cluster().connect(await cluster().leader())
+    const counted = client.accumulator(0)
+    const rows = countedRows(client, file, 1_200, 12).map(row => (counted.add(1), row))
+    let killed: Promise<void> | undefined
+    using _listening = client.onJobEvent(({ type, name }) => {
+      if (type === 'settled' && name.endsWith(': columns')) killed = victim!.kill()
+    })
+    await rows.saveAsParquet(own('/out'))
+    await killed
+    const ids = await client
+      .parquet<{ id: number }>(own('/out'))
+      .map(row => row.id)
+      .collect()
+    expect(ids).toEqual(Array.from({ length: 1_200 }, (_, id) => id))
+    expect(counted.value).toBe(1_200)
+    expect(callsIn(file)).toBeGreaterThan(1_200)
+    expect(callsIn(file)).toBeLessThan(2_400)
+  })
 })
