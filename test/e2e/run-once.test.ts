@@ -11,7 +11,7 @@ import { waitFor } from '../support/wait-for.ts'
 
 describe.runIf(isFull)('on three peers', () => {
   const own = useOwnPaths()
-  const cluster = useCluster(3, { workers: 1 })
+  const cluster = useCluster(3, { workers: 1, tasks: 'processes', memoryBytes: 320 * 2 ** 20 })
   let mesh: Mesh
   let file: string
   let tests = 0
@@ -35,6 +35,13 @@ describe.runIf(isFull)('on three peers', () => {
     await action(rows, own('/out'))
     expect([callsIn(file), counted.value]).toEqual([600, 600])
     await cachesAreReleased()
+  })
+
+  test('a partition that is larger than the memory of a task is saved, attached and detached', async () => {
+    const rows = mesh.range(0, 15_000, 1, 1).map(id => ({ id, text: String(id).padEnd(10_000, 'x') }))
+    await rows.saveAsCsv(own('/attached'), { replication: 1 })
+    await (await rows.detached().saveAsCsv(own('/detached'), { replication: 1 })).wait()
+    expect(await mesh.csv([own('/attached'), own('/detached')]).count()).toBe(30_000)
   })
 
   test('mesh and mesh.fs warn of unknown options, and of no others', async () => {

@@ -1,4 +1,4 @@
-import { decodeRows, encodeRows } from '../../codec/index.ts'
+import { decodeRows, RowEncoder } from '../../codec/index.ts'
 import type { StreamFunction } from '../stream-step.ts'
 import { csvValue } from './csv-text.ts'
 import { parquetValue } from './parquet-bytes.ts'
@@ -12,8 +12,8 @@ export type Packed = Uint8Array | RowsSeen
 
 export type RowFormat = 'csv' | 'parquet'
 
-/** A batch ends with a chunk of the operator before, within these bounds: those of `mapAsync` are short, as its rows may be large. */
-const BATCH_ROWS = { min: 256, max: 1_024 } as const
+/** Caches and shuffles handle dozens of elements at once, so each must be small however large the rows are. */
+const BATCH_BYTES = 128 * 1024
 
 /**
  * Packs a partition. The row codec would drop `toJSON` methods and refuse functions, so nested values are converted here to
@@ -23,15 +23,15 @@ export function packRows(format: RowFormat): StreamFunction {
   const plain = format === 'csv' ? csvRow : parquetRow
   return async function* (chunks) {
     const look = new RowsLook()
-    const batch: unknown[] = []
+    const encoder = new RowEncoder()
     for await (const rows of chunks) {
       for (const row of rows) {
         look.add(row)
-        if (batch.push(plain(row)) === BATCH_ROWS.max) yield [encodeRows(batch.splice(0))]
+        encoder.append(plain(row))
+        if (encoder.heldBytes >= BATCH_BYTES) yield [encoder.finish()]
       }
-      if (batch.length >= BATCH_ROWS.min) yield [encodeRows(batch.splice(0))]
     }
-    yield [encodeRows(batch), look.seen()]
+    yield [encoder.finish(), look.seen()]
   }
 }
 
