@@ -55,7 +55,7 @@ const FLOORS: Record<string, Record<string, string>[]> = {
     { plan: '*' },
     { shared: '*' },
     { closure: 'index' },
-    { codec: 'index compile generated-function batch-format', values: '*' },
+    { codec: 'index generated-function batch-format', values: '*' },
   ],
   'src/rdd/sql': [
     { rules: 'planner planning inner-queries', sources: 'stored-table' },

@@ -72,11 +72,11 @@ class UseFinder {
       if (value.kind !== 'node' || seen.has(value.id)) continue
       seen.add(value.id)
       const node = this.#nodes[value.id]!
-      if (node.kind === 'bytes') continue
+      if (node.kind === 'bytes' || (node.kind === 'view' && node.properties.length === 0)) continue
       if (node.kind !== 'array' && node.kind !== 'object' && node.kind !== 'map' && node.kind !== 'set')
         return false
       if (node.proto !== undefined) return false
-      for (const property of node.properties) pending.push(property.value)
+      for (const { value: held, setter } of node.properties) pending.push(held, setter ?? held)
       if (node.kind === 'map') for (const entry of node.entries) pending.push(...entry)
       else if (node.kind !== 'object') for (const item of node.items) pending.push(item)
     }

@@ -110,6 +110,15 @@ export class CaptureTrail {
     )
   }
 
+  /** For what turns out later to be wrong with the value at this place. */
+  refusalHere(): (reason: string) => never {
+    const position = this.position()
+    return reason => {
+      this.return(position)
+      return this.refuse(reason)
+    }
+  }
+
   refuse(reason: string, cause?: unknown): never {
     const inside = this.place !== undefined && this.place !== this.#site.location
     const seen = inside ? ` (seen from ${this.place?.file}:${this.place?.line})` : ''

@@ -1,5 +1,6 @@
 import { dirname, isAbsolute } from 'node:path'
 import { types } from 'node:util'
+import { isForOlderReaders } from '../codec/index.ts'
 import { builtinReference, isStandardGlobal, travelsByName } from './builtin-references.ts'
 import { CaptureOrigins, isUsual } from './capture-origins.ts'
 import { CaptureTrail, type Position } from './capture-trail.ts'
@@ -16,13 +17,26 @@ import type {
 } from './closure-graph.ts'
 import { closureLimits } from './config.ts'
 import type { VariableUse } from './free-variables.ts'
-import { inspectFunction, type ClosureScope } from './function-inspector.ts'
+import { inspectFunction, type InspectedFunction } from './function-inspector.ts'
 import { locationOf, sourceLocation } from './function-location.ts'
 import type { FunctionSource } from './function-source.ts'
+import { CaptureTrace, linkClosures } from './link-closures.ts'
+import { changesCopy } from './mutations.ts'
 import { rebuildable, unshippable } from './native-objects.ts'
+import {
+  addedKeys,
+  assignsVariables,
+  deletedMember,
+  isLiveAccessor,
+  keysOfNative,
+  keysOfView,
+  namedKeys,
+  ownKeys,
+} from './own-properties.ts'
 import { findPackage, packageName } from './package-files.ts'
 import type { PackageNeed } from './packages.ts'
 import { obstacleReasons } from './refusal.ts'
+import { replacedMembers } from './replaced-globals.ts'
 import { SharedHandle } from './shared-handle.ts'
 import {
   isNamespace,
@@ -52,18 +66,36 @@ export interface CaptureOptions {
 
 /**
  * Takes a function, and all that it refers to, as plain data: its text, the values of its captured variables, and in
- * the same way the functions and classes among those. Values are copied as they are now. Getters of captured objects
- * are read once; no other code of the user's runs.
+ * the same way the functions and classes among those. Values are copied as they are now. Getters that use more than
+ * data are read once; no other code of the user's runs.
  * @throws CLOSURE_REFUSED naming the variable, and the user's file and line
  */
 export function capture(fn: Function, options: CaptureOptions = {}): CapturedClosure {
-  return new Capturer(options).capture(fn)
+  return captureValue(fn, options)
 }
 
 /** Takes any value in the same way: that of a broadcast. */
 export function captureValue(value: unknown, options: CaptureOptions): CapturedClosure {
+  const { trace, ...closure } = captureTraced(value, options)
+  const [links] = linkClosures([trace])
+  return { ...closure, links }
+}
+
+/** Takes one of several values that belong together. `linkClosures` then finds what they share. */
+export function captureTraced(value: unknown, options: CaptureOptions): TracedClosure {
   return new Capturer(options).capture(value)
 }
+
+export interface TracedClosure extends CapturedClosure {
+  trace: CaptureTrace
+}
+
+/** A view of a part of a larger buffer gets a copy of its part: the rest may be huge, or a pool of other bytes. */
+const SHARED_BUFFER_BYTES_MAX = 4096
+
+/** The order in which functions were first captured, which is that of the calls of their operators. */
+const orders = new WeakMap<Function, number>()
+let functionsSeen = 0
 
 /** What a node or value takes besides its content, rounded up. The limit need not be exact. */
 const OVERHEAD_BYTES = 8
@@ -71,6 +103,7 @@ const OVERHEAD_BYTES = 8
 /** A node that has its number, but whose content the capture has still to look at. */
 interface Pending {
   id: number
+  value: object
   make: () => Node
   position: Position
 }
@@ -80,7 +113,10 @@ class Capturer {
   readonly #origins: CaptureOrigins
   readonly #globals: object | undefined
   readonly #classes: ReadonlyMap<Function, string> | undefined
-  readonly #ids = new Map<object, number>()
+  readonly #trace = new CaptureTrace()
+  readonly #ids = this.#trace.ids
+  /** The object whose content is being taken. */
+  #holder: object | undefined
   readonly #nodes: Node[] = []
   readonly #shared = new Set<SharedHandle>()
   /** The version of each package here, by its name. */
@@ -103,11 +139,12 @@ class Capturer {
     if (options.globals !== undefined) this.#origins.addRealm(options.globals)
   }
 
-  capture(value: unknown): CapturedClosure {
-    const root = this.#value(value)
+  capture(value: unknown): TracedClosure {
+    const root = this.#value(value, true)
     for (let next = this.#pending.pop(); next !== undefined; next = this.#pending.pop()) {
       const before = this.#pending.length
       this.#trail.return(next.position)
+      this.#holder = next.value
       this.#nodes[next.id] = next.make()
       // Depth first, and first things first: refusals name the first variable that is at fault.
       this.#pending.push(...this.#pending.splice(before).reverse())
@@ -117,15 +154,26 @@ class Capturer {
     const packages = Array.from(this.#packages, ([name, version]): PackageNeed =>
       version === undefined ? { name } : { name, version },
     )
-    return { root, nodes: this.#nodes, packages, warnings, sizeBytes, shared: [...this.#shared] }
+    return {
+      root,
+      nodes: this.#nodes,
+      packages,
+      warnings,
+      sizeBytes,
+      shared: [...this.#shared],
+      trace: this.#trace,
+    }
   }
 
-  #value(value: unknown): Value {
+  /** @param isOnlyCalled Nobody looks at the value itself, if it is a function. */
+  #value(value: unknown, isOnlyCalled = false): Value {
     if (typeof value === 'symbol') return this.#symbol(value)
     if (!isObject(value)) return this.#primitive(value as Primitive)
     if (!types.isProxy(value) && value instanceof SharedHandle) return this.#handle(value)
     const reference = this.#origins.reference(value)
     if (reference !== undefined) return reference
+    this.#trace.reach(value, this.#holder)
+    if (typeof value !== 'function' || !isOnlyCalled) this.#trace.stateful.add(value)
     const known = this.#ids.get(value)
     if (known !== undefined) return { kind: 'node', id: known }
     if (typeof value === 'function') {
@@ -170,7 +218,7 @@ class Capturer {
     this.#charge(OVERHEAD_BYTES + (!types.isProxy(value) && Array.isArray(value) ? value.length : 0))
     this.#trail.countNode(isRow(value))
     this.#nodes.push({ kind: 'object', properties: [] })
-    this.#pending.push({ id, make, position: this.#trail.position() })
+    this.#pending.push({ id, value, make, position: this.#trail.position() })
     return { kind: 'node', id }
   }
 
@@ -208,9 +256,7 @@ class Capturer {
       if (!rebuild.matches(value)) continue
       const args = rebuild.describe(value)
       for (const arg of args) this.#primitive(arg)
-      const proto = this.#proto(value, name)
-      const node = { kind: 'native', constructor: name, args, properties: [] } as const
-      return proto === undefined ? { ...node, properties: [] } : { ...node, proto, properties: [] }
+      return { kind: 'native', constructor: name, args, ...this.#parts(value, name, keysOfNative(value)) }
     }
     return { kind: 'object', ...this.#parts(value, 'Object') }
   }
@@ -220,7 +266,7 @@ class Capturer {
     for (let i = 0; i < value.length; i++) {
       items.push(i in value ? this.#within(`[${i}]`, () => this.#value(value[i])) : { kind: 'hole' })
     }
-    return { kind: 'array', items, ...this.#parts(value, 'Array') }
+    return { kind: 'array', items, ...this.#parts(value, 'Array', namedKeys(value)) }
   }
 
   #bytes(value: ArrayBufferView | ArrayBufferLike): Node {
@@ -228,20 +274,35 @@ class Capturer {
     if (isView && types.isSharedArrayBuffer(value.buffer)) {
       this.#refuse('it is shared memory; peers share none; copy it into an ordinary array first')
     }
-    this.#charge(value.byteLength)
-    const bytes = isView
-      ? new Uint8Array(value.buffer, value.byteOffset, value.byteLength).slice()
-      : new Uint8Array(value).slice()
     const view = Buffer.isBuffer(value) ? 'Buffer' : isView ? viewName(value) : 'ArrayBuffer'
     const proto = this.#origins.builtinPrototype(Object.getPrototypeOf(value) as object)
     if (proto !== view) this.#refuse(`it is of a subclass of ${view}, of which only the bytes can be copied`)
-    return { kind: 'bytes', view, bytes }
+    if (isView && !isForOlderReaders()) {
+      const { byteOffset, byteLength } = value
+      const properties = this.#properties(value, keysOfView(value))
+      const isWhole = byteLength === value.buffer.byteLength
+      if (isWhole || value.buffer.byteLength <= SHARED_BUFFER_BYTES_MAX)
+        return { kind: 'view', view, buffer: this.#value(value.buffer), byteOffset, byteLength, properties }
+      const part = value.buffer.slice(byteOffset, byteOffset + byteLength)
+      return { kind: 'view', view, buffer: this.#value(part), byteOffset: 0, byteLength, properties }
+    }
+    this.#charge(value.byteLength)
+    const bytes = isView
+      ? new Uint8Array(value.buffer, value.byteOffset, value.byteLength)
+      : new Uint8Array(value)
+    return { kind: 'bytes', view, bytes: bytes.slice() }
   }
 
   #error(value: Error): Node {
-    const parts = this.#parts(value, 'Error')
-    for (const key of ['message', 'stack', 'cause', 'errors'] as const) {
-      if (!Object.hasOwn(value, key) || Object.prototype.propertyIsEnumerable.call(value, key)) continue
+    const standard = ['message', 'stack', 'cause', 'errors'].filter(
+      key => Object.hasOwn(value, key) && !Object.prototype.propertyIsEnumerable.call(value, key),
+    )
+    const parts = this.#parts(
+      value,
+      'Error',
+      ownKeys(value).filter(key => !standard.some(each => each === key)),
+    )
+    for (const key of standard) {
       parts.properties.push({
         key,
         value: this.#within(`.${key}`, () => this.#value(Reflect.get(value, key))),
@@ -250,31 +311,38 @@ class Capturer {
     return { kind: 'error', ...parts }
   }
 
-  /**
-   * Takes the own enumerable properties of a value, and its prototype where that is not the usual one of that kind of
-   * object.
-   */
-  #parts(value: object, usual: string): ObjectParts {
+  /** Takes own properties of a value, and its prototype where that is not the usual one of that kind of object. */
+  #parts(value: object, usual: string, keys = ownKeys(value)): ObjectParts {
     const proto = this.#proto(value, usual)
-    const properties: Property[] = []
-    // Arrays and boxed strings list their indexes first; those are content.
-    const content = Array.isArray(value) || usual === 'Boxed'
-    for (const key of Reflect.ownKeys(value)) {
-      if (content && typeof key === 'string' && /^(0|[1-9]\d*)$/.test(key)) continue
-      const property = this.#property(value, key)
-      if (property !== undefined) properties.push(property)
-    }
+    const properties = this.#properties(value, keys)
     return proto === undefined ? { properties } : { proto, properties }
   }
 
-  #property(holder: object, key: string | symbol): Property | undefined {
-    const descriptor = Object.getOwnPropertyDescriptor(holder, key)
-    if (descriptor?.enumerable !== true) return undefined
-    return this.#within(pathStep(key), () => {
-      const shippedKey = typeof key === 'symbol' ? this.#symbol(key) : key
-      if (typeof key === 'string') this.#charge(key.length)
-      return { key: shippedKey, value: this.#value(this.#read(holder, key)) }
-    })
+  /** @param isPrototype Its getters are for other objects, so they cannot be read here. */
+  #properties(holder: object, keys: readonly (string | symbol)[], isPrototype = false): Property[] {
+    const properties: Property[] = []
+    for (const key of keys) {
+      const { enumerable, get, set } = { ...Object.getOwnPropertyDescriptor(holder, key) }
+      if (!enumerable && isForOlderReaders()) continue
+      this.#within(pathStep(key), () => {
+        if (typeof key === 'string') this.#charge(key.length)
+        const named = {
+          key: typeof key === 'symbol' ? this.#symbol(key) : key,
+          ...(!enumerable && { hidden: true as const }),
+        }
+        const isLive =
+          !isForOlderReaders() && (isPrototype ? (get ?? set) !== undefined : isLiveAccessor(get, set))
+        if (!isLive && (set !== undefined || (get !== undefined && assignsVariables(get))))
+          this.#trail.warn(
+            `the accessor ${String(key)} is read once, and tasks get a plain property; use methods`,
+          )
+        const content = isLive
+          ? { value: this.#value(get), setter: this.#value(set) }
+          : { value: this.#value(this.#read(holder, key)) }
+        properties.push({ ...named, ...content })
+      })
+    }
+    return properties
   }
 
   #read(holder: object, key: string | symbol): unknown {
@@ -312,9 +380,13 @@ class Capturer {
 
   #function(fn: Function): Node {
     const text = textOf(fn)
-    const { scopes, bound, location } = inspectFunction(fn)
+    const inspected = inspectFunction(fn)
+    const { bound, location } = inspected
     if (this.#trail.atStart) this.#trail.begin(locationOf(fn, location))
     if (bound !== undefined) {
+      const [added] = addedKeys(fn, undefined)
+      if (added !== undefined)
+        this.#refuse(`it is a bound function with the property ${String(added)}; use an arrow function`)
       return {
         kind: 'bound',
         target: this.#within('.<bound function>', () => this.#value(bound.target)),
@@ -338,32 +410,72 @@ class Capturer {
     const source = this.#origins.parse(fn, text)
     const place = location === undefined || url === '' ? undefined : sourceLocation(location, source)
     if (!this.#trail.atStart) this.#trail.place = place
-    return { ...this.#functionNode(fn, source, scopes), location: place }
+    return { ...this.#functionNode(fn, source, inspected), location: place }
   }
 
-  #functionNode(fn: Function, source: FunctionSource, scopes: readonly ClosureScope[]): FunctionNode {
+  #functionNode(fn: Function, source: FunctionSource, { scopes, location }: InspectedFunction): FunctionNode {
     const { obstacle, uses } = source.free
     if (obstacle !== undefined) this.#refuse(obstacleReasons[obstacle])
     this.#charge(source.text.length + (this.#trail.place?.file.length ?? 0))
     for (const { specifier } of source.free.dynamicImports) this.#import(specifier)
+    const deleted = deletedMember(fn, source)
+    if (deleted !== undefined)
+      this.#refuse(`its member ${deleted} was deleted, and its text would bring that back`)
     if (source.privateStatics)
       this.#trail.warn(`static #private state of ${fn.name} starts again on the executing peer`)
     const realm = scopes.find(scope => scope.type === 'Global')?.variables
     if (realm !== undefined && realm !== globalThis) this.#origins.addRealm(realm)
+    if (!orders.has(fn)) orders.set(fn, ++functionsSeen)
+    const holder = this.#trace.holders.get(fn)
+    const node = this.#ids.get(fn) ?? 0
+    const user = {
+      fn,
+      node,
+      location,
+      order: orders.get(fn) ?? 0,
+      holder: typeof holder === 'function' ? undefined : holder,
+    }
     const captures: Capture[] = []
     for (const [name, use] of uses) {
-      const captured = this.#variable(name, use, scopes, realm)
-      if (captured !== undefined) captures.push(captured)
+      this.#within(name, () => {
+        const at = scopes.findIndex(({ type, variables }) => type !== 'Global' && name in variables)
+        const variables = scopes[at]?.variables ?? this.#globalsWith(name, use, realm)
+        if (variables === undefined) return
+        const value = this.#readVariable(variables, name)
+        const site = {
+          ...user,
+          capture: captures.length,
+          scopes: at < 0 ? [] : scopes.slice(at),
+          refuse: this.#trail.refusalHere(),
+        }
+        if (isNamespace(name, value)) {
+          for (const member of use.members)
+            this.#trace.variables.push({
+              ...site,
+              name: member,
+              value: this.#read(value, member),
+              assigned: false,
+              isMember: true,
+            })
+        } else if (!use.early)
+          this.#trace.variables.push({ ...site, name, value, assigned: use.assigned, isMember: false })
+        captures.push(this.#captured(name, use, value))
+      })
     }
     this.#superclass(fn, source, captures)
+    const properties = this.#properties(fn, addedKeys(fn, source))
+    const prototype = this.#prototypeOf(fn, source)
+    const hasState =
+      properties.length > 0 || prototype !== undefined || captures.some(({ assigned }) => assigned)
+    if (hasState || source.type === 'class' || source.free.usesItself) this.#trace.stateful.add(fn)
     return {
       kind: 'function',
       source: source.text,
       form: source.form,
       name: source.named || typeof fn.name !== 'string' || fn.name === '' ? undefined : fn.name,
       captures,
-      properties: this.#functionProperties(fn, source),
-      prototype: this.#prototypeOf(fn, source),
+      properties,
+      prototype,
       location: undefined,
     }
   }
@@ -404,29 +516,23 @@ class Capturer {
     }
   }
 
-  #variable(
-    name: string,
-    use: VariableUse,
-    scopes: readonly ClosureScope[],
-    realm: object | undefined,
-  ): Capture | undefined {
-    return this.#within(name, () => {
-      for (const { type, variables } of scopes) {
-        if (type === 'Global' || !(name in variables)) continue
-        return this.#captured(name, use, this.#readVariable(variables, name))
-      }
-      for (const globals of [realm, this.#globals, globalThis]) {
-        if (globals === undefined || !(name in globals)) continue
-        if (travelsByName(name, globals, value => captureValue(value, {}), this.#trail)) return undefined
-        return this.#captured(name, use, Reflect.get(globals, name))
-      }
-      if (use.typeofOnly || isStandardGlobal(name)) return undefined
-      return this.#refuse(
-        use.early
-          ? 'it is used only while the class is defined, so the engine kept no trace of it; use it in a method, too'
-          : 'no variable of that name can be seen from the function; declare or import it',
-      )
-    })
+  /** Finds the global object that has a variable of the user's; undefined when the executing peer has its own. */
+  #globalsWith(name: string, use: VariableUse, realm: object | undefined): object | undefined {
+    for (const globals of [realm, this.#globals, globalThis]) {
+      if (globals === undefined || !(name in globals)) continue
+      if (!travelsByName(name, globals, value => captureValue(value, {}), this.#trail)) return globals
+      for (const member of replacedMembers(globals, name, use.members))
+        this.#trail.warn(
+          `the program has replaced ${name}.${member}, but tasks on peers use the original; capture the replacement`,
+        )
+      return undefined
+    }
+    if (use.typeofOnly || isStandardGlobal(name)) return undefined
+    return this.#refuse(
+      use.early
+        ? 'it is used only while the class is defined, so the engine kept no trace of it; use it in a method, too'
+        : 'no variable of that name can be seen from the function; declare or import it',
+    )
   }
 
   #readVariable(variables: object, name: string): unknown {
@@ -438,12 +544,14 @@ class Capturer {
   }
 
   #captured(name: string, use: VariableUse, value: unknown): Capture {
-    if (use.assigned) {
+    const isCopied = (part: object): boolean =>
+      !types.isProxy(part) && !(part instanceof SharedHandle) && this.#origins.reference(part) === undefined
+    if (use.assigned || use.mutations.some(mutation => changesCopy(value, mutation, isCopied))) {
       this.#trail.warn(
-        `assigning ${name} changes a copy: changes stay on the executing peer; use reduce() or an accumulator`,
+        `${use.assigned ? 'assigning' : 'modifying'} ${name} changes a copy: changes stay on the executing peer; use reduce() or an accumulator`,
       )
     }
-    const shipped = isNamespace(name, value) ? this.#module(value, use) : this.#value(value)
+    const shipped = isNamespace(name, value) ? this.#module(value, use) : this.#value(value, use.onlyCalled)
     return { name, value: shipped, assigned: use.assigned, early: use.early }
   }
 
@@ -464,18 +572,8 @@ class Capturer {
     return reference?.kind === 'builtin' && reference.path.length === 0 ? reference : undefined
   }
 
-  #functionProperties(fn: Function, source: FunctionSource): Property[] {
-    const properties: Property[] = []
-    for (const key of Reflect.ownKeys(fn)) {
-      if (key === 'prototype' || (typeof key === 'string' && source.keptStatics.has(key))) continue
-      const property = this.#property(fn, key)
-      if (property !== undefined) properties.push(property)
-    }
-    return properties
-  }
-
   /**
-   * Takes methods that were put on `F.prototype`, and inheritance that was set up by hand. What a class's own text
+   * Takes methods that were put on `F.prototype` or replaced there, and inheritance that was set up by hand. What a class's own text
    * defines is in the text.
    */
   #prototypeOf(fn: Function, source: FunctionSource): FunctionNode['prototype'] {
@@ -484,14 +582,13 @@ class Capturer {
     if (!isObject(prototype)) return undefined
     return this.#within('.prototype', () => {
       if (ownConstructor(prototype) !== fn) return { kind: 'replaced', value: this.#value(prototype) }
-      const properties: Property[] = []
-      for (const key of Reflect.ownKeys(prototype)) {
-        const property = this.#property(prototype, key)
-        if (property !== undefined) properties.push(property)
-      }
+      const properties = this.#properties(prototype, addedKeys(prototype, source), true)
       const parent = Object.getPrototypeOf(prototype) as object | null
+      const base: unknown = source.superclass === undefined ? undefined : Object.getPrototypeOf(fn).prototype
       const inherits =
-        source.type === 'function' && (parent === null || this.#origins.builtinPrototype(parent) !== 'Object')
+        base === undefined
+          ? parent === null || this.#origins.builtinPrototype(parent) !== 'Object'
+          : parent !== base
       if (!inherits) return properties.length === 0 ? undefined : { kind: 'extended', parts: { properties } }
       return { kind: 'extended', parts: { proto: this.#value(parent), properties } }
     })

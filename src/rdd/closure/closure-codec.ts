@@ -3,6 +3,7 @@ import { ByteReader, ByteWriter } from './byte-stream.ts'
 import type {
   Capture,
   CapturedClosure,
+  ClosureLinks,
   FunctionNode,
   Node,
   ObjectParts,
@@ -18,8 +19,13 @@ import { packageName } from './package-files.ts'
  * The bytes of a captured closure: a version, the root, the nodes; each value a tag and its content. Written by hand
  * because equal captures must give equal bytes (they are named by their hash): v8.serialize writes the same string or
  * number differently depending on how the engine happens to hold it, and msgpack loses -0 and lone surrogates.
+ *
+ * Version 2 adds views, hidden properties and accessors, and ends with links. What needs none of these is written as
+ * version 1, because the ids of declared classes in stored rows are hashes of these bytes.
  */
-const VERSION = 1
+const VERSION = 2
+
+const PROPERTY = { stringKey: 1, hidden: 2, accessor: 4 } as const
 
 const VALUE_TAGS = [
   'undefined',
@@ -49,31 +55,46 @@ const NODE_TAGS = [
   'shared',
   'package',
   'declared',
+  'view',
 ] as const
 
 type ValueTag = (typeof VALUE_TAGS)[number]
 
-export function encodeClosure(closure: Pick<CapturedClosure, 'root' | 'nodes'>): Uint8Array {
+type ClosureGraph = Pick<CapturedClosure, 'root' | 'nodes' | 'links'>
+
+export function encodeClosure(closure: ClosureGraph): Uint8Array {
   const writer = new ByteWriter()
-  writer.byte(VERSION)
+  const variables = closure.links?.variables ?? []
+  const version = variables.length > 0 || closure.nodes.some(needsVersion2) ? VERSION : 1
+  writer.byte(version)
   writer.count(closure.nodes.length)
   writeValue(writer, closure.root)
   for (const node of closure.nodes) writeNode(writer, node)
+  if (version > 1) writer.list(variables, link => link.forEach(count => writer.count(count)))
   return writer.bytes()
 }
 
+function needsVersion2(node: Node): boolean {
+  const added =
+    node.kind === 'function' && node.prototype?.kind === 'extended' ? node.prototype.parts.properties : []
+  const properties = 'properties' in node ? [...node.properties, ...added] : []
+  return node.kind === 'view' || properties.some(({ hidden, setter }) => hidden ?? setter)
+}
+
 /** Decodes what encodeClosure wrote. The warnings do not travel. @throws BAD_MESSAGE for any other bytes */
-export function decodeClosure(bytes: Uint8Array): Pick<CapturedClosure, 'root' | 'nodes'> {
+export function decodeClosure(bytes: Uint8Array): ClosureGraph {
   try {
     const reader = new ByteReader(bytes)
     const version = reader.byte()
-    if (version !== VERSION) throw new RangeError(`version ${version} instead of ${VERSION}`)
+    if (version < 1 || version > VERSION) throw new RangeError(`version ${version} instead of ${VERSION}`)
     const count = reader.count()
     const root = readValue(reader, count)
     const nodes: Node[] = []
     for (let i = 0; i < count; i++) nodes.push(readNode(reader, count))
+    const link = (): ClosureLinks['variables'][number] => [reader.count(), reader.count(), reader.count()]
+    const variables = version > 1 ? reader.list(link) : []
     reader.end()
-    return { root, nodes }
+    return variables.length === 0 ? { root, nodes } : { root, nodes, links: { objects: [], variables } }
   } catch (error) {
     throw badClosure(error)
   }
@@ -183,16 +204,26 @@ function readSymbol(reader: ByteReader): SymbolValue {
   return { kind: 'symbol', key: reader.string(), wellKnown }
 }
 
-function writeProperty(writer: ByteWriter, { key, value }: Property): void {
-  writer.boolean(typeof key === 'string')
+function writeProperty(writer: ByteWriter, { key, value, hidden, setter }: Property): void {
+  writer.byte(
+    (typeof key === 'string' ? PROPERTY.stringKey : 0) |
+      (hidden ? PROPERTY.hidden : 0) |
+      (setter ? PROPERTY.accessor : 0),
+  )
   if (typeof key === 'string') writer.string(key)
   else writeSymbol(writer, key)
   writeValue(writer, value)
+  if (setter !== undefined) writeValue(writer, setter)
 }
 
 function readProperty(reader: ByteReader, nodes: number): Property {
-  const key = reader.boolean() ? reader.string() : readSymbol(reader)
-  return { key, value: readValue(reader, nodes) }
+  const flags = reader.byte()
+  if (flags >= 2 * PROPERTY.accessor) throw new RangeError('a property of unknown kind')
+  const key = flags & PROPERTY.stringKey ? reader.string() : readSymbol(reader)
+  const property: Property = { key, value: readValue(reader, nodes) }
+  if (flags & PROPERTY.hidden) property.hidden = true
+  if (flags & PROPERTY.accessor) property.setter = readValue(reader, nodes)
+  return property
 }
 
 function writeParts(writer: ByteWriter, { proto, properties }: ObjectParts): void {
@@ -243,6 +274,13 @@ function writeNode(writer: ByteWriter, node: Node): void {
     case 'bytes':
       writer.string(node.view)
       writer.blob(node.bytes)
+      return
+    case 'view':
+      writer.string(node.view)
+      value(node.buffer)
+      writer.count(node.byteOffset)
+      writer.count(node.byteLength)
+      writer.list(node.properties, property => writeProperty(writer, property))
       return
     case 'prototype-of':
       value(node.constructor)
@@ -297,6 +335,15 @@ function readNode(reader: ByteReader, nodes: number): Node {
     }
     case 'bytes':
       return { kind, view: reader.string(), bytes: reader.blob() }
+    case 'view':
+      return {
+        kind,
+        view: reader.string(),
+        buffer: value(),
+        byteOffset: reader.count(),
+        byteLength: reader.count(),
+        properties: reader.list(() => readProperty(reader, nodes)),
+      }
     case 'prototype-of':
       return { kind, constructor: value() }
     case 'bound':

@@ -18,7 +18,22 @@ export interface CapturedClosure {
   sizeBytes: number
   /** The broadcasts and accumulators that the closure refers to. */
   shared: readonly SharedHandle[]
+  /** The variables that several of its own functions use. */
+  links?: ClosureLinks | undefined
 }
+
+/**
+ * What closures have in common, by keys that are equal where the program had one object or one variable. Closures that
+ * are revived with the same CapturedState make each of these once.
+ */
+export interface ClosureLinks {
+  objects: [node: number, key: number][]
+  /** Those that several functions use and one assigns. `capture` is an index in the captures of a function's node. */
+  variables: [node: number, capture: number, key: number][]
+}
+
+/** The objects and variables that were revived so far, by their keys. */
+export type CapturedState = Map<number, unknown>
 
 export type Primitive = undefined | null | boolean | number | string | bigint
 
@@ -43,7 +58,12 @@ export interface SymbolValue {
 
 export interface Property {
   key: string | SymbolValue
+  /** Of an accessor, the getter. */
   value: Value
+  /** The property is not enumerable. */
+  hidden?: true
+  /** Present, if only as undefined, when the property is an accessor. */
+  setter?: Value
 }
 
 /** What any object may have besides its content. */
@@ -66,6 +86,15 @@ export type Node =
   | ({ kind: 'native'; constructor: string; args: Primitive[] } & ObjectParts)
   /** The bytes under a typed array, a Buffer, a DataView or an ArrayBuffer. Each gets a copy of its own. */
   | { kind: 'bytes'; view: string; bytes: Uint8Array }
+  /** A typed array or DataView over a buffer that other views may share. */
+  | {
+      kind: 'view'
+      view: string
+      buffer: Value
+      byteOffset: number
+      byteLength: number
+      properties: Property[]
+    }
   | { kind: 'prototype-of'; constructor: Value }
   /** A shared variable by its id. `of` is what its task must know of the variable. */
   | { kind: 'shared'; what: ShippedHandle['what']; id: string; of: Value }
@@ -97,7 +126,7 @@ export interface FunctionNode {
   /** The name to give an anonymous function; undefined when the text names the function. */
   name: string | undefined
   captures: Capture[]
-  /** The function's own enumerable properties, static fields among them. */
+  /** The function's own properties that its text does not define, static fields among them. */
   properties: Property[]
   /** What was added to, or put in the place of, the function's prototype object. */
   prototype: { kind: 'extended'; parts: ObjectParts } | { kind: 'replaced'; value: Value } | undefined

@@ -1,4 +1,6 @@
-import type { AnyNode, Class, Function as FunctionLike, Pattern } from 'acorn'
+import type { AnyNode, Class, Function as FunctionLike, Identifier, Pattern } from 'acorn'
+import { boundNames, childrenOf, declareLexical, declarePattern, declareVars } from './declarations.ts'
+import { mutationsBy, type Mutation } from './mutations.ts'
 
 /** How a function uses a variable that it does not declare. */
 export interface VariableUse {
@@ -11,6 +13,12 @@ export interface VariableUse {
   typeofOnly: boolean
   /** The variable is read while the class is being defined, not only when something is called. */
   early: boolean
+  /** The variable stands only as the function of a call, so any copy of that function does as well. */
+  onlyCalled: boolean
+  /** Where the name ends in the text. A shorthand, as in `{ total }`, is also a key. */
+  mentions: { end: number; isShorthand: boolean }[]
+  /** What the text changes inside the variable's value. */
+  mutations: Mutation[]
 }
 
 export interface FreeVariables {
@@ -19,6 +27,8 @@ export interface FreeVariables {
   /** What the text does that cannot be shipped: `this` of the enclosing function, eval… The first one wins. */
   obstacle: Obstacle | undefined
   dynamicImports: DynamicImport[]
+  /** The function uses its own name other than to call itself. */
+  usesItself: boolean
 }
 
 export interface DynamicImport {
@@ -50,7 +60,7 @@ interface Context {
  * and does not declare.
  */
 export function freeVariables(root: AnyNode): FreeVariables {
-  const walker = new Walker()
+  const walker = new Walker(root)
   const context: Context = {
     scope: undefined,
     ownThis: false,
@@ -64,19 +74,30 @@ export function freeVariables(root: AnyNode): FreeVariables {
   return walker.result
 }
 
-export function childrenOf(node: AnyNode): AnyNode[] {
-  return Object.values(node).flat().filter(isNode)
-}
-
 class Walker {
-  readonly result: FreeVariables = { uses: new Map(), obstacle: undefined, dynamicImports: [] }
+  readonly result: FreeVariables = {
+    uses: new Map(),
+    obstacle: undefined,
+    dynamicImports: [],
+    usesItself: false,
+  }
+  readonly #root: AnyNode
+  /** Has only the name of the root function. */
+  readonly #self = open(undefined)
+  /** The ends of the keys of shorthand properties. */
+  readonly #shorthands = new Set<number>()
+
+  constructor(root: AnyNode) {
+    this.#root = root
+  }
 
   walk(node: AnyNode | null | undefined, context: Context): void {
     if (node === null || node === undefined) return
+    for (const [name, mutation] of mutationsBy(node)) this.#use(name, context)?.mutations.push(mutation)
     // oxlint-disable-next-line typescript/switch-exhaustiveness-check -- all other kinds are walked alike
     switch (node.type) {
       case 'Identifier':
-        this.#use(node.name, context).whole = true
+        this.#mention(node, context, 'value')
         return
       case 'MemberExpression':
         this.#walkMember(node.object, node.computed ? undefined : node.property, context)
@@ -87,7 +108,7 @@ class Walker {
         return
       case 'UnaryExpression':
         if (node.operator === 'typeof' && node.argument.type === 'Identifier') {
-          this.#use(node.argument.name, context, true)
+          this.#mention(node.argument, context, 'typeof')
           return
         }
         break
@@ -111,10 +132,11 @@ class Walker {
         })
         break
       case 'CallExpression':
-        if (node.callee.type === 'Identifier' && node.callee.name === 'eval') {
-          if (lookup('eval', context.scope) === undefined) this.#obstacle('eval')
-        }
-        break
+        if (node.callee.type !== 'Identifier') break
+        if (node.callee.name === 'eval' && lookup('eval', context.scope) === undefined) this.#obstacle('eval')
+        this.#mention(node.callee, context, 'call')
+        for (const argument of node.arguments) this.walk(argument, context)
+        return
       case 'AssignmentExpression':
         this.#assign(node.left, context)
         break
@@ -123,6 +145,7 @@ class Walker {
         break
       case 'Property':
         if (node.computed) this.walk(node.key, context)
+        if (node.shorthand) this.#shorthands.add(node.key.end)
         this.walk(node.value, node.method || node.kind !== 'init' ? { ...context, ownSuper: true } : context)
         return
       case 'VariableDeclarator':
@@ -140,7 +163,7 @@ class Walker {
         return
       case 'BlockStatement': {
         const scope = open(context.scope)
-        declareLexical(node.body, scope)
+        declareLexical(node.body, scope.names)
         for (const statement of node.body) this.walk(statement, { ...context, scope })
         return
       }
@@ -149,7 +172,7 @@ class Walker {
       case 'ForOfStatement': {
         const scope = open(context.scope)
         const head = node.type === 'ForStatement' ? node.init : node.left
-        if (head?.type === 'VariableDeclaration') declareLexical([head], scope)
+        if (head?.type === 'VariableDeclaration') declareLexical([head], scope.names)
         else if (head !== null && head !== undefined && node.type !== 'ForStatement')
           this.#assign(head, context)
         this.#walkChildren(node, { ...context, scope })
@@ -158,13 +181,13 @@ class Walker {
       case 'SwitchStatement': {
         this.walk(node.discriminant, context)
         const scope = open(context.scope)
-        for (const branch of node.cases) declareLexical(branch.consequent, scope)
+        for (const branch of node.cases) declareLexical(branch.consequent, scope.names)
         for (const branch of node.cases) this.walk(branch, { ...context, scope })
         return
       }
       case 'CatchClause': {
         const scope = open(context.scope)
-        if (node.param) declarePattern(node.param, scope)
+        if (node.param) declarePattern(node.param, scope.names)
         this.#walkPattern(node.param, { ...context, scope })
         this.walk(node.body, { ...context, scope })
         return
@@ -187,15 +210,16 @@ class Walker {
 
   #walkMember(object: AnyNode, property: AnyNode | undefined, context: Context): void {
     if (object.type === 'Identifier' && property?.type === 'Identifier') {
-      this.#use(object.name, context).members.add(property.name)
+      this.#mention(object, context, 'member')?.members.add(property.name)
     } else this.walk(object, context)
   }
 
   #walkFunction(node: FunctionLike | AnyNode, context: Context): void {
     if (!('params' in node) || !('body' in node)) return
-    const scope = open(context.scope)
-    if (node.type === 'FunctionExpression' && node.id) scope.names.add(node.id.name)
-    for (const parameter of node.params) declarePattern(parameter, scope)
+    const named = node === this.#root ? this.#self : open(context.scope)
+    if (node.type === 'FunctionExpression' && node.id) named.names.add(node.id.name)
+    const scope = open(named)
+    for (const parameter of node.params) declarePattern(parameter, scope.names)
     const arrow = node.type === 'ArrowFunctionExpression'
     const inner: Context = {
       ...context,
@@ -209,8 +233,8 @@ class Walker {
       this.walk(node.body, inner)
       return
     }
-    declareVars(node.body, scope)
-    declareLexical(node.body.body, scope)
+    declareVars(node.body, scope.names)
+    declareLexical(node.body.body, scope.names)
     for (const statement of node.body.body) this.walk(statement, inner)
   }
 
@@ -228,8 +252,8 @@ class Walker {
       const inner: Context = { ...outer, ownThis: true, ownSuper: true, ownArguments: false }
       if (member.type === 'StaticBlock') {
         const blockScope = open(scope)
-        declareVars(member, blockScope)
-        declareLexical(member.body, blockScope)
+        declareVars(member, blockScope.names)
+        declareLexical(member.body, blockScope.names)
         for (const statement of member.body) this.walk(statement, { ...inner, scope: blockScope })
         continue
       }
@@ -260,31 +284,45 @@ class Walker {
 
   #assign(target: AnyNode, context: Context): void {
     for (const name of boundNames(target)) {
-      if (lookup(name, context.scope) !== undefined) continue
       const use = this.#use(name, context)
-      use.assigned = true
-      use.whole = true
+      if (use !== undefined) use.assigned = true
     }
   }
 
-  #use(name: string, context: Context, underTypeof = false): VariableUse {
-    const none: VariableUse = {
+  #mention(
+    { name, end }: Identifier,
+    context: Context,
+    as: 'value' | 'typeof' | 'call' | 'member',
+  ): VariableUse | undefined {
+    if (as !== 'call' && lookup(name, context.scope) === this.#self) this.result.usesItself = true
+    const use = this.#use(name, context)
+    if (use === undefined) return undefined
+    use.mentions.push({ end, isShorthand: this.#shorthands.has(end) })
+    use.whole ||= as !== 'member'
+    use.typeofOnly &&= as === 'typeof'
+    use.onlyCalled &&= as === 'call'
+    use.early ||= !context.inFunction
+    return use
+  }
+
+  /** Undefined for a variable that the text declares. */
+  #use(name: string, context: Context): VariableUse | undefined {
+    if (lookup(name, context.scope) !== undefined) return undefined
+    if (name === 'arguments') {
+      if (!context.ownArguments) this.#obstacle('arguments')
+      return undefined
+    }
+    const use = this.result.uses.get(name) ?? {
       members: new Set(),
       whole: false,
       assigned: false,
       typeofOnly: true,
       early: false,
+      onlyCalled: true,
+      mentions: [],
+      mutations: [],
     }
-    if (lookup(name, context.scope) !== undefined) return none
-    if (name === 'arguments') {
-      if (!context.ownArguments) this.#obstacle('arguments')
-      return none
-    }
-    const use = this.result.uses.get(name) ?? none
     this.result.uses.set(name, use)
-    if (!underTypeof) use.typeofOnly = false
-    else use.whole = true
-    if (!context.inFunction) use.early = true
     return use
   }
 
@@ -301,45 +339,4 @@ function lookup(name: string, from: Scope | undefined): Scope | undefined {
   let scope = from
   while (scope !== undefined && !scope.names.has(name)) scope = scope.parent
   return scope
-}
-
-function isNode(value: unknown): value is AnyNode {
-  return typeof value === 'object' && value !== null && 'type' in value && typeof value.type === 'string'
-}
-
-/** Gives the names that a pattern binds or assigns. Members (`a.b = 1`) bind none. */
-function boundNames(pattern: AnyNode | null): string[] {
-  if (pattern?.type === 'Identifier') return [pattern.name]
-  if (pattern?.type === 'AssignmentPattern') return boundNames(pattern.left)
-  if (pattern?.type === 'RestElement') return boundNames(pattern.argument)
-  if (pattern?.type === 'ArrayPattern') return pattern.elements.flatMap(boundNames)
-  if (pattern?.type !== 'ObjectPattern') return []
-  return pattern.properties.flatMap(p => boundNames(p.type === 'RestElement' ? p.argument : p.value))
-}
-
-function declarePattern(pattern: Pattern, scope: Scope): void {
-  for (const name of boundNames(pattern)) scope.names.add(name)
-}
-
-/** Declares the let, const, class and (strict mode) function declarations of one block. */
-function declareLexical(statements: readonly AnyNode[], scope: Scope): void {
-  for (const statement of statements) {
-    if (statement.type === 'VariableDeclaration' && statement.kind !== 'var') {
-      for (const declarator of statement.declarations) declarePattern(declarator.id, scope)
-    }
-    const named = statement.type === 'FunctionDeclaration' || statement.type === 'ClassDeclaration'
-    if (named && statement.id) scope.names.add(statement.id.name)
-  }
-}
-
-/** Declares every `var` below a node. Does not look into functions and classes. */
-function declareVars(node: AnyNode, scope: Scope): void {
-  if (node.type === 'VariableDeclaration' && node.kind === 'var') {
-    for (const declarator of node.declarations) declarePattern(declarator.id, scope)
-  }
-  for (const child of Object.values(node)) {
-    for (const item of Array.isArray(child) ? child : [child]) {
-      if (isNode(item) && !/Function|Class/.test(item.type)) declareVars(item, scope)
-    }
-  }
 }

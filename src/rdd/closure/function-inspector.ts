@@ -22,11 +22,20 @@ export interface InspectedFunction {
 }
 
 export interface InspectedLocation {
+  scriptId: string
   /** URL or pseudo name of the script, '' for code of `new Function`. */
   url: string
   /** From 0, as V8 counts; of the place V8 calls the function's location, not of its first character. */
   line: number
   column: number
+}
+
+export interface InspectedScript {
+  url: string
+  source: string
+  /** Where the source begins, as locations count. */
+  startLine: number
+  startColumn: number
 }
 
 const GROUP = 'shoal-capture'
@@ -46,8 +55,8 @@ class FunctionInspector {
   readonly #session = new Session()
   readonly #exchange: Exchange = { given: undefined, taken: undefined }
   readonly #exchangeId: string
-  /** Script id → URL of the scripts alive when last asked. */
-  readonly #scripts = new Map<string, string>()
+  /** The scripts that were alive when last asked, by id. */
+  readonly #scripts = new Map<string, Omit<InspectedScript, 'source'>>()
 
   constructor() {
     this.#session.connect()
@@ -61,7 +70,8 @@ class FunctionInspector {
     this.#session.on(
       'Debugger.scriptParsed',
       ({ params }: InspectorNotification<Debugger.ScriptParsedEventDataType>) => {
-        this.#scripts.set(params.scriptId, params.url)
+        const { scriptId, url, startLine, startColumn } = params
+        this.#scripts.set(scriptId, { url, startLine, startColumn })
       },
     )
   }
@@ -90,8 +100,22 @@ class FunctionInspector {
    * Whether a script of this URL was loaded, as of the last time that a function of an unknown script was looked at.
    */
   isLoaded(url: string): boolean {
-    for (const known of this.#scripts.values()) if (known === url) return true
+    for (const known of this.#scripts.values()) if (known.url === url) return true
     return false
+  }
+
+  script(scriptId: string): InspectedScript | undefined {
+    this.#post('Debugger.enable')
+    try {
+      const known = this.#scripts.get(scriptId)
+      if (known === undefined) return undefined
+      const { scriptSource } = this.#post<Debugger.GetScriptSourceReturnType>('Debugger.getScriptSource', {
+        scriptId,
+      })
+      return { ...known, source: scriptSource }
+    } finally {
+      this.#post('Debugger.disable')
+    }
   }
 
   locate(fn: Function): InspectedLocation | undefined {
@@ -129,7 +153,8 @@ class FunctionInspector {
     if (place === undefined) return undefined
     if (!this.#scripts.has(place.scriptId)) this.#readScripts()
     return {
-      url: this.#scripts.get(place.scriptId) ?? '',
+      scriptId: place.scriptId,
+      url: this.#scripts.get(place.scriptId)?.url ?? '',
       line: place.lineNumber,
       column: place.columnNumber ?? 0,
     }
@@ -187,6 +212,12 @@ export function inspectFunction(fn: Function): InspectedFunction {
 export function locateFunction(fn: Function): InspectedLocation | undefined {
   inspector ??= new FunctionInspector()
   return inspector.locate(fn)
+}
+
+/** Reads a script that a location names. That takes some milliseconds. */
+export function inspectScript(scriptId: string): InspectedScript | undefined {
+  inspector ??= new FunctionInspector()
+  return inspector.script(scriptId)
 }
 
 /**

@@ -32,8 +32,16 @@ export interface FunctionSource {
   privateInstances: boolean
   /** Static private state starts again from its initialisers on the executing peer. */
   privateStatics: boolean
-  /** The static fields whose initialiser stays in the text: functions, which evaluate to themselves. */
-  keptStatics: ReadonlySet<string>
+  /** The methods and accessors of a class, and the static fields that stay in its text because they are functions. */
+  members: readonly ClassMember[]
+}
+
+export interface ClassMember {
+  isStatic: boolean
+  /** Undefined when it is computed. */
+  key: string | undefined
+  /** It ends with what `toString` gives for its function. */
+  text: string
 }
 
 const options: Options = {
@@ -88,7 +96,7 @@ const ordinary = {
   superclass: undefined,
   privateInstances: false,
   privateStatics: false,
-  keptStatics: new Set<string>(),
+  members: [],
 }
 
 /** Parses the text as one whole function or class expression; undefined when it must be a method. */
@@ -152,11 +160,11 @@ function analyseMethod(text: string): FunctionSource {
 function methodVariables(property: AnyNode): FreeVariables {
   const free = freeVariables(property)
   for (const each of free.dynamicImports) each.start -= METHOD_PREFIX.length
+  for (const { mentions } of free.uses.values()) for (const each of mentions) each.end -= METHOD_PREFIX.length
   return free
 }
 
 function analyseClass(text: string, node: Class): FunctionSource {
-  const keptStatics = new Set<string>()
   let shipped = text
   let privateInstances = false
   let privateStatics = false
@@ -173,10 +181,7 @@ function analyseClass(text: string, node: Class): FunctionSource {
         privateStatics = true
         return true
       }
-      if (isFunction(member.value) && !member.computed && member.key.type === 'Identifier') {
-        keptStatics.add(member.key.name)
-        return true
-      }
+      if (isFunction(member.value) && !member.computed && member.key.type === 'Identifier') return true
     }
     // Its effect is shipped as values: running it again on another peer could open, count or register twice.
     shipped =
@@ -205,8 +210,20 @@ function analyseClass(text: string, node: Class): FunctionSource {
     anchor: own?.type === 'MethodDefinition' ? own.value.start : 0,
     privateInstances,
     privateStatics,
-    keptStatics,
+    members: node.body.body.flatMap(member => classMember(text, member)),
   }
+}
+
+function classMember(text: string, member: Class['body']['body'][number]): ClassMember[] {
+  if (member.type === 'StaticBlock' || member.key.type === 'PrivateIdentifier') return []
+  const { static: isStatic, computed, key: named } = member
+  const literal = named.type === 'Literal' ? String(named.value) : undefined
+  const key = !computed && named.type === 'Identifier' ? named.name : literal
+  if (member.type === 'PropertyDefinition')
+    return isStatic && member.value
+      ? [{ isStatic, key, text: text.slice(member.value.start, member.value.end) }]
+      : []
+  return member.kind === 'constructor' ? [] : [{ isStatic, key, text: text.slice(member.start, member.end) }]
 }
 
 /**

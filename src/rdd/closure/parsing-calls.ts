@@ -1,8 +1,7 @@
 import type { AnyNode, CallExpression } from 'acorn'
-import type { Compile } from '../codec/compile.ts'
 import { generateFunction } from '../codec/generated-function.ts'
 import type { FunctionNode } from './closure-graph.ts'
-import { childrenOf } from './free-variables.ts'
+import { childrenOf } from './declarations.ts'
 import { functionNode } from './function-source.ts'
 import { sliceNumber, splitFields, splitNumbers } from './line-parsing.ts'
 
@@ -33,7 +32,7 @@ interface Replacement {
  */
 export function withQuickParsing(
   { source, form, captures }: FunctionNode,
-  compile: Compile,
+  unique: string,
 ): { source: string; helpers: Map<string, unknown> } {
   const helpers = new Map<string, unknown>()
   const mayParse = form === 'expression' && /\.s(plit|lice)\(/.test(source) && !source.includes('split$')
@@ -51,7 +50,7 @@ export function withQuickParsing(
     put(node.start, `${name}${found.head}`.padEnd(found.length))
     // `Number(line.slice(…))` ends with two brackets, and its replacement with one.
     put(node.end - 2, ' ')
-    const make = compile(found.helper, unique => generateFunction(['$'], `return ${found.helper}`, unique))
+    const make = generateFunction(['$'], `return ${found.helper}`, unique)
     helpers.set(name, Reflect.apply(make, undefined, [found.quick]))
   }
   if (body !== undefined) visit(body)

@@ -1,5 +1,12 @@
 import { types } from 'node:util'
-import { isNativeText, isObject, ownConstructor, textOf, viewName } from './value-shape.ts'
+import {
+  isNativeText,
+  isObject,
+  isViewWithProperties,
+  ownConstructor,
+  textOf,
+  viewName,
+} from './value-shape.ts'
 
 /**
  * Whether structured cloning keeps all of a value: primitives, arrays, plain objects, maps, sets, dates, bytes, and
@@ -19,7 +26,9 @@ export function isPlainData(value: unknown): boolean {
     } else if (types.isSet(item)) {
       for (const held of Set.prototype.values.call(item)) pending.push(held)
     } else if (!isLeaf(item)) {
-      for (const key of Object.keys(item)) {
+      const keys = Object.keys(item)
+      if (Object.getOwnPropertyNames(item).length > keys.length + (Array.isArray(item) ? 1 : 0)) return false
+      for (const key of keys) {
         const property = Object.getOwnPropertyDescriptor(item, key)
         if (property?.get !== undefined) return false
         // The most common things first: rows of primitives are not put on the list.
@@ -49,7 +58,7 @@ function hasUsualShape(value: object): boolean {
   if (types.isDate(value)) return name === 'Date' && Object.keys(value).length === 0
   if (types.isRegExp(value)) return name === 'RegExp' && Object.keys(value).length === 0
   if (ArrayBuffer.isView(value)) {
-    if (types.isSharedArrayBuffer(value.buffer)) return false
+    if (types.isSharedArrayBuffer(value.buffer) || isViewWithProperties(value)) return false
     return name === viewName(value) || (Buffer.isBuffer(value) && proto === Buffer.prototype)
   }
   if (types.isArrayBuffer(value)) return name === 'ArrayBuffer'

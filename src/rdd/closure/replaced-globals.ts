@@ -28,6 +28,17 @@ export function isReplacement(name: string, value: unknown): boolean {
   return constructor === undefined || DATA_CLASSES.test(constructor.name) || originOf(constructor) === 'user'
 }
 
+/** The functions of `Math`, `Date` and their like among these that the program has added or replaced. */
+export function replacedMembers(globals: object, name: string, members: ReadonlySet<string>): string[] {
+  const holder: unknown =
+    /^(Math|Date|JSON|Number|Object|Array|String)$/.test(name) && Reflect.get(globals, name)
+  if (!isObject(holder)) return []
+  return [...members].filter(member => {
+    const value: unknown = Object.getOwnPropertyDescriptor(holder, member)?.value
+    return typeof value === 'function' && !isNativeText(textOf(value))
+  })
+}
+
 function originOf(fn: Function): Origin {
   let origin = origins.get(fn)
   if (origin === undefined) {

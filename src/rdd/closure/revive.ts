@@ -1,11 +1,18 @@
-import vm from 'node:vm'
 import { hasCode } from '../../base/index.ts'
-import { compileAnew, type Compile } from '../codec/compile.ts'
 import { declaredPrototype } from '../codec/index.ts'
+import { buildFunction, withCells, type Assign, type Cell } from './build-function.ts'
 import { resolveReference } from './builtin-references.ts'
 import { badClosure, decodeClosure } from './closure-codec.ts'
-import type { Capture, FunctionNode, Node, ObjectParts, Property, Value } from './closure-graph.ts'
-import { functionSource } from './function-source.ts'
+import type {
+  Capture,
+  CapturedState,
+  ClosureLinks,
+  FunctionNode,
+  Node,
+  ObjectParts,
+  Property,
+  Value,
+} from './closure-graph.ts'
 import { rebuildable } from './native-objects.ts'
 import { packagesHere } from './packages.ts'
 import { withQuickParsing } from './parsing-calls.ts'
@@ -27,34 +34,29 @@ export function reviveClosure(bytes: Uint8Array, context: ReviveContext = {}): F
 export interface ReviveContext {
   /** Gives the functions their shared variables. @default there are none */
   shared?: SharedPort
-  /** Compiles the texts of the functions. @default all texts are compiled anew */
-  compile?: Compile
-  /** Only the engine gets the function, so its text may be changed for speed. @default false */
-  isStep?: boolean
+  /** What the closure has in common with others. @default what its own functions have in common */
+  links?: ClosureLinks | undefined
+  /** Has what those others have made, and gets what this one makes. @default nothing is shared */
+  state?: CapturedState
+  /** Set where only the engine gets the function, so that its text may be changed for speed: a name unique in the thread. */
+  step?: string
 }
 
 /** Builds the value that captureValue took anew. @throws BAD_MESSAGE */
 export function reviveValue(bytes: Uint8Array, context: ReviveContext = {}): unknown {
-  const { root, nodes } = decodeClosure(bytes)
+  const { root, nodes, links } = decodeClosure(bytes)
   try {
-    return new Reviver(
-      nodes,
-      context,
-      context.isStep === true && root.kind === 'node' ? root.id : undefined,
-    ).revive(root)
+    return new Reviver(nodes, root, { ...context, links: context.links ?? links }).revive()
   } catch (error) {
     if (hasCode(error, 'PACKAGE_MISSING')) throw error
     throw badClosure(error)
   }
 }
 
-/** Assigns a `let` of a function that was built before the value of that variable. */
-type Assign = (value: unknown) => void
-
 class Reviver {
   readonly #nodes: readonly Node[]
-  readonly #shared: SharedPort | undefined
-  readonly #compile: Compile
+  readonly #root: Value
+  readonly #context: ReviveContext
   /**
    * What stands so far, by node id. An object stands here from its birth, filled or not; a function when it is built.
    */
@@ -72,22 +74,20 @@ class Reviver {
    */
   readonly #fills: (() => void)[] = []
 
-  /** The function whose text may be changed. */
-  readonly #rootId: number | undefined
+  /** The variables that several functions share. */
+  readonly #cells = new Map<Capture, Cell>()
 
-  constructor(
-    nodes: readonly Node[],
-    { shared, compile = compileAnew('closure') }: ReviveContext,
-    rootId?: number,
-  ) {
-    this.#rootId = rootId
+  constructor(nodes: readonly Node[], root: Value, context: ReviveContext) {
     this.#nodes = nodes
-    this.#shared = shared
-    this.#compile = compile
+    this.#root = root
+    this.#context = context
   }
 
-  revive(root: Value): unknown {
-    const value = this.#value(root)
+  revive(): unknown {
+    const { links = NO_LINKS, state = new Map<number, unknown>() } = this.#context
+    for (const [id, key] of links.objects) if (state.has(key)) this.#built.set(id, state.get(key))
+    const made = this.#makeCells(links, state)
+    const value = this.#value(this.#root)
     this.#fill()
     // Whatever is built now may in turn wait: a map shows what is added while it is walked.
     for (const [id, assigns] of this.#waiting) {
@@ -95,7 +95,26 @@ class Reviver {
       for (const assign of assigns) assign(late)
     }
     this.#fill()
+    // Only now, so that no other function gets what is half built.
+    for (const [id, key] of links.objects) if (this.#built.has(id)) made.set(key, this.#built.get(id))
+    for (const [key, each] of made) state.set(key, each)
     return value
+  }
+
+  /** Gives the cells of the closure's shared variables, by key. */
+  #makeCells({ variables }: ClosureLinks, state: CapturedState): CapturedState {
+    const made: CapturedState = new Map()
+    for (const [id, index, key] of variables) {
+      const node = this.#nodes[id]
+      const capture = node?.kind === 'function' ? node.captures[index] : undefined
+      if (capture === undefined) throw new TypeError('a link to no variable')
+      const known = state.get(key) ?? made.get(key) ?? this.#cells.get(capture)
+      const cell = isCell(known) ? known : { $: undefined }
+      if (cell !== known) this.#fills.push(() => (cell.$ = this.#value(capture.value)))
+      this.#cells.set(capture, cell)
+      made.set(key, cell)
+    }
+    return made
   }
 
   #fill(): void {
@@ -133,13 +152,19 @@ class Reviver {
       case 'package':
         return this.#keep(id, packagesHere().named(node))
       case 'bytes':
-        return this.#keep(id, fromBytes(node.view, node.bytes))
+        return this.#keep(id, viewOf(node.view, Uint8Array.from(node.bytes).buffer, 0, node.bytes.length))
+      case 'view': {
+        const buffer = this.#kind(node.buffer) === 'bytes' ? this.#value(node.buffer) : undefined
+        if (!(buffer instanceof ArrayBuffer)) throw new TypeError('a view of no buffer')
+        const view = viewOf(node.view, buffer, node.byteOffset, node.byteLength)
+        return this.#keep(id, view, () => this.#fillParts(view, node))
+      }
       case 'shared': {
-        if (this.#shared === undefined) throw new TypeError('a shared variable outside of a task')
+        if (this.#context.shared === undefined) throw new TypeError('a shared variable outside of a task')
         const of = this.#value(node.of)
         // Its parts must be whole: an accumulator adds with functions of theirs.
         this.#fill()
-        return this.#keep(id, this.#shared.handle(node.what, node.id, of))
+        return this.#keep(id, this.#context.shared.handle(node.what, node.id, of))
       }
       case 'prototype-of': {
         const constructor = this.#callable(node.constructor)
@@ -228,6 +253,10 @@ class Reviver {
     return callable
   }
 
+  #accessor(value: Value): Function | undefined {
+    return value.kind === 'primitive' ? undefined : this.#callable(value)
+  }
+
   #fillParts(object: object, parts: ObjectParts): void {
     if (parts.proto !== undefined) {
       const proto = this.#value(parts.proto)
@@ -238,9 +267,11 @@ class Reviver {
   }
 
   /** Defines a property. An assignment would call setters, and `__proto__` would be one. */
-  #define(object: object, { key, value }: Property): void {
+  #define(object: object, { key, value, hidden, setter }: Property): void {
     const name = typeof key === 'string' ? key : symbolOf(key)
-    const descriptor = { value: this.#value(value), writable: true, enumerable: true, configurable: true }
+    const descriptor: PropertyDescriptor = { enumerable: !hidden, configurable: true }
+    if (setter === undefined) Object.assign(descriptor, { value: this.#value(value), writable: true })
+    else Object.assign(descriptor, { get: this.#accessor(value), set: this.#accessor(setter) })
     if (!Reflect.defineProperty(object, name, descriptor))
       throw new TypeError(`${String(name)} cannot be defined`)
   }
@@ -254,20 +285,29 @@ class Reviver {
     this.#inProgress.add(id)
     const values = new Map<Capture, unknown>()
     for (const capture of node.captures) {
-      if (!this.#canWait(id, capture, forced)) values.set(capture, this.#value(capture.value))
+      const cell = this.#cells.get(capture)
+      if (cell !== undefined) values.set(capture, cell)
+      else if (!this.#canWait(id, capture, forced)) values.set(capture, this.#value(capture.value))
     }
     // A computed key may be a member of a captured object, which must be whole before the class is defined.
     if (node.captures.some(({ early, value }) => early && this.#kind(value) === 'object')) this.#fill()
     this.#inProgress.delete(id)
     // Something among the captures may have forced the function, which then stands already.
     if (this.#built.has(id)) return this.#built.get(id)
-    const text = id === this.#rootId ? { ...node, ...withQuickParsing(node, this.#compile) } : node
-    const { made, assigns } = built(text, id, values, this.#compile)
+    const { made, assigns } = buildFunction(this.#rewritten(id, node), id, values)
     this.#keep(id, made, () => this.#fillFunction(made, node))
     for (const [capture, assign] of assigns) this.#await(capture, assign)
     for (const assign of this.#waiting.get(id) ?? []) assign(made)
     this.#waiting.delete(id)
     return made
+  }
+
+  #rewritten(id: number, node: FunctionNode): Parameters<typeof buildFunction>[0] {
+    const cells = node.captures.filter(capture => this.#cells.has(capture)).map(({ name }) => name)
+    if (cells.length > 0) return { ...node, source: withCells(node.source, cells) }
+    const { step } = this.#context
+    const isStep = step !== undefined && this.#root.kind === 'node' && this.#root.id === id
+    return isStep ? { ...node, ...withQuickParsing(node, step) } : node
   }
 
   /**
@@ -325,134 +365,33 @@ function bind(target: Function, thisArg: unknown, args: readonly unknown[]): unk
   return Function.prototype.bind.call(target, thisArg, ...args)
 }
 
-interface Built {
-  made: Function
-  assigns: Map<Capture, Assign>
+const NO_LINKS: ClosureLinks = { objects: [], variables: [] }
+
+function isCell(value: unknown): value is Cell {
+  return isObject(value) && '$' in value
 }
 
-/**
- * Builds a function. Each has a script of its own, so that no other's type feedback slows it, and stands at the place
- * where its author wrote it, so that stacks show that place. A captured variable becomes a `const`, which the
- * optimiser folds; it becomes a `let` only where the text assigns it, or where its value is not there yet.
- */
-function built(
-  node: FunctionNode & { helpers?: ReadonlyMap<string, unknown> },
-  id: number,
-  values: ReadonlyMap<Capture, unknown>,
-  compile: Compile,
-): Built {
-  const given = freshName('$c', node)
-  const held: unknown[] = []
-  const assigned: Capture[] = []
-  let self = ''
-  let declarations = ''
-  for (const capture of node.captures) {
-    if (values.has(capture)) {
-      declarations += `${capture.assigned ? 'let' : 'const'} ${capture.name}=${given}[${held.length}];`
-      held.push(values.get(capture))
-    } else if (isSelf(capture, id) && !capture.assigned && node.form === 'expression') self = capture.name
-    else {
-      declarations += `let ${capture.name};`
-      assigned.push(capture)
-    }
-  }
-  for (const [name, helper] of node.helpers ?? []) {
-    declarations += `const ${name}=${given}[${held.length}];`
-    held.push(helper)
-  }
-  const { source, importer } = withImporter(node)
-  if (importer !== undefined) {
-    declarations += `const ${importer}=${given}[${held.length}];`
-    held.push((specifier: unknown) => packagesHere().import(String(specifier)))
-  }
-  const prefix = `(${given}=>{"use strict";${declarations}`
-  const setters = assigned.map(({ name }) => `,${given}=>{${name}=${given}}`).join('')
-  const [before, after] = wrapping(node, self)
-  const text = `${prefix}${before}${source}${after}${setters}]})`
-  const place = node.location && {
-    filename: node.location.file,
-    lineOffset: node.location.line - 1,
-    columnOffset: node.location.column - 1 - prefix.length - before.length,
-  }
-  const factory = compile(`${JSON.stringify(place)}${text}`, (): unknown =>
-    new vm.Script(text, place ?? { filename: 'closure' }).runInThisContext(),
-  )
-  if (typeof factory !== 'function') throw new TypeError('text that ends its own wrapping')
-  const [first, ...assigns] = factory(held) as [unknown, ...Assign[]]
-  const made = node.form === 'method' ? methodOf(first) : first
-  if (typeof made !== 'function') throw new TypeError('text that is no function')
-  return { made, assigns: new Map(assigned.map((capture, i) => [capture, assigns[i]!])) }
-}
+const TYPED_ARRAYS = [
+  Int8Array,
+  Uint8Array,
+  Uint8ClampedArray,
+  Int16Array,
+  Uint16Array,
+  Int32Array,
+  Uint32Array,
+  Float16Array,
+  Float32Array,
+  Float64Array,
+  BigInt64Array,
+  BigUint64Array,
+]
 
-/**
- * Replaces `import(…)`, which resolves nothing in a script without a file, by a call of a function that does. The
- * name of that function is as long as the word, which leaves every other place of the text where it was.
- */
-function withImporter({ source, form, captures }: FunctionNode): { source: string; importer?: string } {
-  if (!/\bimport\b/.test(source)) return { source }
-  const { dynamicImports } = functionSource(source).free
-  if (dynamicImports.length === 0) return { source }
-  const isFree = (name: string): boolean =>
-    !source.includes(name) && captures.every(capture => capture.name !== name)
-  const importer = IMPORTERS.find(isFree)
-  if (importer === undefined) throw new TypeError(`a ${form} that uses every name`)
-  let shipped = source
-  for (const { start } of dynamicImports) {
-    shipped = shipped.slice(0, start) + importer + shipped.slice(start + importer.length)
-  }
-  return { source: shipped, importer }
-}
-
-const IMPORTERS = ['$impor', ...Array.from({ length: 100 }, (_, i) => `$imp${String(i).padStart(2, '0')}`)]
-
-/** Gives the text around the source, up to the list that the script returns: `[function, setter, setter…`. */
-function wrapping(node: FunctionNode, self: string): [string, string] {
-  if (self !== '') return [`const ${self}=(`, `);return[${self}`]
-  if (node.form === 'method') return ['return[{', '}']
-  if (node.name === undefined) return ['return[(', ')']
-  // An anonymous function is named by the property it is the value of.
-  const name = JSON.stringify(node.name).replaceAll('\u2028', '\\u2028').replaceAll('\u2029', '\\u2029')
-  return [`return[{[${name}]:(`, `)}[${name}]`]
-}
-
-function isSelf({ value }: Capture, id: number): boolean {
-  return value.kind === 'node' && value.id === id
-}
-
-/** Gives the one method, getter or setter of an object literal. */
-function methodOf(holder: unknown): unknown {
-  const [key] = isObject(holder) ? Reflect.ownKeys(holder) : []
-  if (key === undefined) return undefined
-  const { value, ...accessors } = { ...Object.getOwnPropertyDescriptor(holder, key) }
-  return value ?? accessors.get ?? accessors.set
-}
-
-/** Finds a name that stands nowhere in the text, so that neither hides the other. */
-function freshName(wanted: string, node: FunctionNode): string {
-  let name = wanted
-  while (node.source.includes(name) || node.captures.some(capture => capture.name === name)) name += '$'
-  return name
-}
-
-const VIEWS: Record<string, (buffer: ArrayBuffer) => object> = {
-  ArrayBuffer: buffer => buffer,
-  Buffer: buffer => Buffer.from(buffer),
-  DataView: buffer => new DataView(buffer),
-  Int8Array: buffer => new Int8Array(buffer),
-  Uint8Array: buffer => new Uint8Array(buffer),
-  Uint8ClampedArray: buffer => new Uint8ClampedArray(buffer),
-  Int16Array: buffer => new Int16Array(buffer),
-  Uint16Array: buffer => new Uint16Array(buffer),
-  Int32Array: buffer => new Int32Array(buffer),
-  Uint32Array: buffer => new Uint32Array(buffer),
-  Float32Array: buffer => new Float32Array(buffer),
-  Float64Array: buffer => new Float64Array(buffer),
-  BigInt64Array: buffer => new BigInt64Array(buffer),
-  BigUint64Array: buffer => new BigUint64Array(buffer),
-}
-
-function fromBytes(view: string, bytes: Uint8Array): object {
-  const make = Object.hasOwn(VIEWS, view) ? VIEWS[view] : undefined
-  if (make === undefined) throw new TypeError(`bytes of an unknown kind ${view}`)
-  return make(Uint8Array.from(bytes).buffer)
+function viewOf(view: string, buffer: ArrayBuffer, byteOffset: number, byteLength: number): object {
+  if (view === 'ArrayBuffer') return buffer
+  if (view === 'Buffer') return Buffer.from(buffer, byteOffset, byteLength)
+  if (view === 'DataView') return new DataView(buffer, byteOffset, byteLength)
+  const type = TYPED_ARRAYS.find(({ name }) => name === view)
+  if (type === undefined || byteLength % type.BYTES_PER_ELEMENT !== 0)
+    throw new TypeError(`${byteLength} bytes of the kind ${view}`)
+  return new type(buffer, byteOffset, byteLength / type.BYTES_PER_ELEMENT)
 }

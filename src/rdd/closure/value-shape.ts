@@ -1,5 +1,5 @@
 import type { SymbolValue } from './closure-graph.ts'
-import { types } from 'node:util'
+import { isDeepStrictEqual, types } from 'node:util'
 
 /** Questions about values that run none of the user's code: descriptors and brands, no property reads. */
 
@@ -53,6 +53,11 @@ export function isNamespace(variable: string, value: unknown): value is object {
 /** Gives the engine's name of a view, whatever the user's prototypes say: "Float64Array", "DataView"… */
 export function viewName(view: ArrayBufferView): string {
   return types.isDataView(view) ? 'DataView' : String(Reflect.get(typedArray, Symbol.toStringTag, view))
+}
+
+/** Answers without listing the indexes, which takes long. */
+export function isViewWithProperties(view: ArrayBufferView): boolean {
+  return types.isTypedArray(view) ? !isDeepStrictEqual(view, view.subarray()) : Object.keys(view).length > 0
 }
 
 const typedArray = Object.getPrototypeOf(Uint8Array.prototype) as object

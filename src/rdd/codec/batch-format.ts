@@ -16,13 +16,15 @@ import { ShoalError } from '../../base/errors.ts'
  *
  * What survives: everything structured clone keeps (Date, Map, Set, BigInt, typed arrays, RegExp, Error, undefined, null,
  * -0, NaN, holes, cycles, lone surrogates, names like `__proto__`). Instances of classes arrive as plain objects. Two
- * references to one object arrive as two objects, unless they lie on one cycle. Named extra properties of arrays and the
- * stacks of errors do not arrive.
+ * references to one object arrive as two objects, unless they lie on one cycle. Extra properties arrive (extra-properties.ts);
+ * those under symbols and the stacks of errors do not.
  *
  * Equal rows are equal bytes, however each of them came to be: outputs of two attempts at one task are compared so.
  */
 export const MAGIC = 0x5253
 export const VERSION = 2
+/** Of a batch that has extra properties; all others stay readable for 0.2.0. */
+export const EXTENDED_VERSION = 3
 export const HEADER_BYTES = 16
 
 export const COLUMN = {

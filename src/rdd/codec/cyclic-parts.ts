@@ -1,5 +1,6 @@
 import { types } from 'node:util'
 import { classOf } from './declared-classes.ts'
+import { extraNames } from './extra-properties.ts'
 import { isRecord } from './record-value.ts'
 
 /**
@@ -20,7 +21,7 @@ export function cyclicParts(row: object): Map<object, number> {
     isOpen.add(value)
     let low = index
     let isCycle = false
-    for (const next of partsOf(value)) {
+    for (const next of [...partsOf(value), ...extrasOf(value)]) {
       if (typeof next !== 'object' || next === null) continue
       if (next === value) isCycle = true
       if (!order.has(next)) low = Math.min(low, visit(next))
@@ -36,6 +37,12 @@ export function cyclicParts(row: object): Map<object, number> {
   }
   visit(row)
   return parts
+}
+
+function extrasOf(value: object): unknown[] {
+  return extraNames(value, isRecord(value) || classOf(value) !== undefined).map(name =>
+    Reflect.get(value, name),
+  )
 }
 
 function partsOf(value: object): Iterable<unknown> {

@@ -97,6 +97,8 @@ class TaggedDecoder {
         return this.#boxed()
       case TAG.bytes:
         return this.#bytes()
+      case TAG.extended:
+        return this.#extended()
       case TAG.again:
         return this.#again()
       default:
@@ -204,6 +206,18 @@ class TaggedDecoder {
     if (flags & ERROR_HAS.cause)
       Object.defineProperty(error, 'cause', { value: this.#value(), ...ORDINARY, enumerable: false })
     return error
+  }
+
+  #extended(): object {
+    const value = this.#value()
+    if (typeof value !== 'object' || value === null) throw malformed('extra properties of no object')
+    for (let left = this.#reader.countOfRest(); left > 0; left--) {
+      const name = this.#reader.countedText()
+      const enumerable = this.#reader.byte() === 1
+      if (!Reflect.defineProperty(value, name, { ...ORDINARY, enumerable, value: this.#value() }))
+        throw malformed(`an extra property called ${name}`)
+    }
+    return value
   }
 
   #boxed(): object {

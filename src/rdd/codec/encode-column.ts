@@ -4,6 +4,7 @@ import {
   BATCH_ROWS_MAX,
   COLUMN,
   COLUMN_DEPTH_MAX,
+  EXTENDED_VERSION,
   HEADER_BYTES,
   LIST_VALUES_MAX,
   MAGIC,
@@ -14,6 +15,7 @@ import {
 } from './batch-format.ts'
 import { ByteWriter } from './byte-writer.ts'
 import { writeTagged } from './encode-tagged.ts'
+import { hasHiddenProperties, hasNamedProperties } from './extra-properties.ts'
 import { asArray, type ColumnValues } from './open-column.ts'
 import { isRecord } from './record-value.ts'
 import { refusedRow } from './refused-row.ts'
@@ -27,6 +29,7 @@ import { writeTexts } from './text-pairs.ts'
 /** The thread uses one writer for every batch, because encoding is synchronous. */
 const writer = new ByteWriter(1 << 20)
 let scratch = new Float64Array(0)
+let isExtended = false
 
 /** Encodes one batch of at most 8192 rows. @throws VALUE_REFUSED naming the value that cannot travel */
 export function encodeBatch(rows: readonly unknown[], count: number): Uint8Array {
@@ -61,6 +64,7 @@ function writeHalf(column: ColumnValues, count: number): boolean {
 function begin(count: number): void {
   if (count > BATCH_ROWS_MAX) throw new RangeError(`${count} rows do not fit one batch`)
   writer.reset()
+  isExtended = false
   writer.uint16(MAGIC)
   writer.byte(VERSION)
   writer.byte(0)
@@ -73,7 +77,9 @@ function begin(count: number): void {
 function end(): Uint8Array {
   writer.pad(8)
   writer.uint32At(4, writer.length)
-  return writer.copy()
+  const batch = writer.copy()
+  if (isExtended) batch[2] = EXTENDED_VERSION
+  return batch
 }
 
 /** Writes a column. False when the values do not fit a column of their own: what was written then is void. */
@@ -195,7 +201,7 @@ function writeArrays(values: readonly unknown[], count: number, depth: number): 
   let same = true
   for (let i = 0; i < count; i++) {
     const value = values[i]
-    if (!Array.isArray(value)) return false
+    if (!Array.isArray(value) || hasNamedProperties(value)) return false
     if (value.length !== arity) same = false
     total += value.length
   }
@@ -279,6 +285,7 @@ function writeObjects(values: readonly unknown[], count: number, depth: number):
   for (let i = 0; i < count; i++) {
     const value = values[i]
     if (typeof value !== 'object' || value === null || !isRecordOf(value, names)) return false
+    if (hasHiddenProperties(value, names.length)) return false
   }
   const rows = values as readonly Record<string, unknown>[]
   writer.byte(COLUMN.object)
@@ -333,7 +340,7 @@ function isClosed(value: unknown): boolean {
 function writeAny(values: readonly unknown[], count: number): void {
   writer.byte(COLUMN.any)
   try {
-    writeTagged(writer, values, count)
+    if (writeTagged(writer, values, count).isExtended) isExtended = true
   } catch (error) {
     if (hasCode(error, 'TOO_LARGE')) throw error
     throw refusedRow(count === values.length ? values : values.slice(0, count), error)

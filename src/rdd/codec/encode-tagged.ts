@@ -2,6 +2,7 @@ import { types } from 'node:util'
 import type { ByteWriter } from './byte-writer.ts'
 import { CycleWriter } from './cycle-writer.ts'
 import { classOf } from './declared-classes.ts'
+import { extraNames, isEnumerable, isForOlderReaders } from './extra-properties.ts'
 import { isRecord } from './record-value.ts'
 import { isSame, ShapeTable } from './shape-table.ts'
 import {
@@ -23,12 +24,19 @@ const CYCLE = new Error('the row holds a cycle')
  * Writes values of mixed types (tagged-format.ts). Throws what structured clone would throw, and RangeError where
  * values are nested too deep.
  */
-export function writeTagged(writer: ByteWriter, values: readonly unknown[], count: number): void {
+export function writeTagged(
+  writer: ByteWriter,
+  values: readonly unknown[],
+  count: number,
+): { isExtended: boolean } {
   const encoder = new TaggedEncoder(writer)
   for (let i = 0; i < count; i++) encoder.row(values, i)
+  return encoder
 }
 
 class TaggedEncoder {
+  /** Some value had extra properties. */
+  isExtended = false
   readonly #writer: ByteWriter
   readonly #shapes = new ShapeTable()
   /** The ids of declared classes, each as a shape of one name. */
@@ -121,26 +129,38 @@ class TaggedEncoder {
   }
 
   #object(value: object): void {
-    if (Array.isArray(value)) {
-      if (!this.#enter(value)) return
-      this.#array(value)
-    } else if (isRecord(value)) {
-      if (!this.#enter(value)) return
-      this.#record(value as Record<string, unknown>)
-    } else if (classOf(value) !== undefined) {
-      if (!this.#enter(value)) return
-      this.#instance(value as Record<string, unknown>, classOf(value)!)
-    } else if (types.isMap(value)) {
-      if (!this.#enter(value)) return
-      this.#map(value)
-    } else if (types.isSet(value)) {
-      if (!this.#enter(value)) return
-      this.#set(value)
-    } else if (types.isNativeError(value)) {
-      if (!this.#enter(value)) return
-      this.#error(value)
-    } else return this.#native(value)
-    this.#leave()
+    const isPlain = !Array.isArray(value) && isRecord(value)
+    const id = isPlain ? undefined : classOf(value)
+    const isContainer =
+      isPlain ||
+      id !== undefined ||
+      Array.isArray(value) ||
+      types.isMap(value) ||
+      types.isSet(value) ||
+      types.isNativeError(value)
+    if (isContainer && !this.#enter(value)) return
+    let extra = extraNames(value, isPlain || id !== undefined)
+    if (!isPlain && hasInheritedName(value)) extra = ['name', ...extra]
+    if (extra.length > 0) this.#writer.byte(TAG.extended)
+    if (Array.isArray(value)) this.#array(value)
+    else if (isPlain) this.#record(value as Record<string, unknown>)
+    else if (id !== undefined) this.#instance(value as Record<string, unknown>, id)
+    else if (types.isMap(value)) this.#map(value)
+    else if (types.isSet(value)) this.#set(value)
+    else if (types.isNativeError(value)) this.#error(value)
+    else this.#native(value)
+    if (extra.length > 0) this.#extras(value, extra)
+    if (isContainer) this.#leave()
+  }
+
+  #extras(value: object, names: readonly string[]): void {
+    this.isExtended = true
+    this.#writer.count(names.length)
+    for (const name of names) {
+      this.#writer.countedText(name)
+      this.#writer.byte(isEnumerable(value, name) ? 1 : 0)
+      this.#value(Reflect.get(value, name))
+    }
   }
 
   /** Begins an object. False when a cyclic row has it already: then only its number was written. */
@@ -182,7 +202,7 @@ class TaggedEncoder {
 
   #sparse(values: readonly unknown[]): void {
     const indices: number[] = []
-    // Indices come first and in order; other names of an array do not travel.
+    // Indices come first and in order.
     for (const name of Object.keys(values)) {
       const index = Number(name)
       if (String(index >>> 0) !== name || index >= values.length) break
@@ -272,6 +292,12 @@ class TaggedEncoder {
       this.#value(value.valueOf())
     } else throw new Untold('no plain data')
   }
+}
+
+/** The class of an error does not travel, so a name that it has from there must. */
+function hasInheritedName(value: object): boolean {
+  if (Array.isArray(value) || !types.isNativeError(value) || isForOlderReaders()) return false
+  return !Object.hasOwn(value, 'name') && !ERROR_NAMES.some(name => name === value.name)
 }
 
 function viewName(value: ArrayBufferView | ArrayBuffer): ViewName {

@@ -1,4 +1,5 @@
 export { classOf, declareClass, declaredPrototype, isDeclared } from './declared-classes.ts'
+export { isForOlderReaders, writeForOlderReaders } from './extra-properties.ts'
 export { estimateBytes } from './estimate-bytes.ts'
 export {
   decodeBatches,

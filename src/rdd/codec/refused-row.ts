@@ -1,11 +1,15 @@
-import { serialize } from 'node:v8'
 import { ShoalError } from '../../base/errors.ts'
+import { ByteWriter } from './byte-writer.ts'
+import { writeTagged } from './encode-tagged.ts'
+import { extraNames } from './extra-properties.ts'
+import { isRecord } from './record-value.ts'
 
 /** The search for the value to blame looks into so many containers in each other. */
 const SEARCH_DEPTH_MAX = 16
+const PROBE_BYTES = 256
 
 /**
- * Makes the error that names the first value among `rows` that structured clone refuses, with its path and what to do
+ * Makes the error that names the first value among `rows` that cannot be encoded, with its path and what to do
  * instead.
  */
 export function refusedRow(rows: readonly unknown[], cause: unknown): ShoalError<'VALUE_REFUSED'> {
@@ -23,7 +27,7 @@ export function refusedRow(rows: readonly unknown[], cause: unknown): ShoalError
 
 function descend(value: unknown, path: string, depth: number): { path: string; value: unknown } {
   if (depth > 0 && typeof value === 'object' && value !== null) {
-    for (const [step, part] of parts(value)) {
+    for (const [step, part] of [...parts(value), ...extras(value)]) {
       if (!travels(part)) return descend(part, path + step, depth - 1)
     }
   }
@@ -42,9 +46,13 @@ function parts(value: object): [string, unknown][] {
   return Object.entries(value).map(([name, part]) => [`.${name}`, part])
 }
 
+function extras(value: object): [string, unknown][] {
+  return extraNames(value, isRecord(value)).map(name => [`.${name}`, Reflect.get(value, name)])
+}
+
 function travels(value: unknown): boolean {
   try {
-    serialize(value)
+    writeTagged(new ByteWriter(PROBE_BYTES), [value], 1)
     return true
   } catch {
     return false

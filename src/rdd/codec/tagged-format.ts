@@ -17,6 +17,7 @@
  *     bytes   = index in VIEW_NAMES u8, count of bytes, bytes; NaN always with the same bits
  *     again   = number of an array, record, map, set or error of this row, counted as they begin: of cyclic rows only
  *     instance = class, then a record; a class that is not known yet follows its number as a text (declared-classes.ts)
+ *     extended = an object, count of its extra properties, then (name, 1 when enumerable u8, value): of batches of version 3
  *     cyclic  = before a row that holds cycles
  */
 export const TAG = {
@@ -42,6 +43,7 @@ export const TAG = {
   again: 19,
   cyclic: 20,
   instance: 21,
+  extended: 22,
 } as const
 
 /** Errors that keep their type, as with structured clone; all others are `Error`. */

@@ -1,8 +1,10 @@
 import { randomUUID } from 'node:crypto'
 import { invalid } from '../lineage/arguments.ts'
 import { origin } from '../lineage/builders.ts'
+import { redirectToCheckpoint } from '../lineage/freeze.ts'
 import { builtin, givenPartitioner, type Lineage } from '../lineage/lineage.ts'
 import { objectSink } from '../lineage/saved-lineage.ts'
+import { releaseSnapshot } from '../lineage/snapshots.ts'
 import {
   keptLevel,
   onDiskToo,
@@ -37,6 +39,7 @@ export function persist({ lineage }: Dataset, level: StorageLevel | StorageLevel
 
 export function unpersist({ lineage: { marks }, environment }: Dataset): void {
   delete marks.level
+  releaseSnapshot(marks)
   if (marks.keptAs.size > 0) environment.runner.forget([...marks.keptAs])
   marks.keptAs.clear()
 }
@@ -58,7 +61,11 @@ export async function checkpoint(
     read: builtin('readObjects'),
     ...(partitioner !== undefined && { partitioner }),
   }
-  dataset.lineage.marks.checkpoint = { path: directory, lineage }
+  const { marks } = dataset.lineage
+  if (marks.snapshot !== undefined)
+    await redirectToCheckpoint(marks.snapshot.node, lineage, dataset.environment)
+  releaseSnapshot(marks)
+  marks.checkpoint = { path: directory, lineage }
 }
 
 export async function localCheckpoint(dataset: Dataset, options: ActionOptions = {}): Promise<void> {
@@ -70,6 +77,8 @@ export async function localCheckpoint(dataset: Dataset, options: ActionOptions =
   const { signal, name = 'localCheckpoint' } = options
   const kept = await keepAll(plan, level, dataset.environment.runner, { name, signal })
   const lineage: Lineage = { op: 'kept', ...origin('localCheckpoint'), ...kept }
+  if (marks.snapshot !== undefined)
+    await redirectToCheckpoint(marks.snapshot.node, lineage, dataset.environment)
   unpersist(dataset)
   marks.keptAs.add(kept.fingerprint)
   marks.level = onDiskToo(wanted)

@@ -1,5 +1,4 @@
 import { reviveClosure } from '../closure/index.ts'
-import { compileAnew } from '../codec/compile.ts'
 import { encodeRows } from '../codec/index.ts'
 import { resolveFunction } from '../engine/builtins.ts'
 import { partitionFunction } from '../engine/builtins/partition-function.ts'
@@ -32,8 +31,8 @@ export async function lookup<V>(dataset: Dataset, key: unknown, options: ActionO
     const resolve = (ref: FunctionRef) =>
       resolveFunction(
         ref,
-        closure => reviveClosure(plan.closures[closure]!) as UserFunction,
-        compileAnew(name),
+        ({ id, links }) => reviveClosure(plan.closures[id]!, { links }) as UserFunction,
+        name,
       )
     plan.only = [partitionFunction(partitioner, resolve)(key)]
   }

@@ -1,8 +1,9 @@
 import { decodeBatches, decodePairBatches, estimateBytes } from '../codec/index.ts'
 import type { SpillFile } from '../plan/task.ts'
-import { pairsBlock, rowsBlock, textBlock, type Block } from './block.ts'
-import { chunked, isIterable } from './chunked-iterable.ts'
+import { pairsBlock, pulledBlock, rowsBlock, textBlock, type Block, type Pulled } from './block.ts'
+import { isIterable } from './iterables.ts'
 import type { MemoryHolding } from './memory/task-memory.ts'
+import type { Slices } from './row-iterator.ts'
 import type { TextLines } from './text-lines.ts'
 import type { LineText } from './line-text.ts'
 import type { TextOrigin } from './text-place.ts'
@@ -138,9 +139,18 @@ export const rowDecoder: ChunkDecoder = {
   end: () => [],
 }
 
-/** Makes a block of each array of rows. */
-export function* pulledBlocks(chunks: Iterable<readonly unknown[]>): Generator<Block, void, undefined> {
-  for (const rows of chunks) yield rowsBlock(rows)
+/** No slice is longer, and positions stay small integers. */
+const SLICE_END = 2 ** 30 - 1
+
+/** Makes a block of the shape `returned` of each slice. */
+export function* slicedBlocks(slices: Slices): Generator<Block, void, undefined> {
+  for (const iterator of slices) {
+    try {
+      yield pulledBlock({ iterator, isDone: false, input: undefined }, SLICE_END)
+    } finally {
+      iterator.return?.()
+    }
+  }
 }
 
 /** Decodes chunks that are whole buckets of pairs in the row codec. */
@@ -173,8 +183,15 @@ export function lineDecoder(
   }
 }
 
-/** Makes blocks of rows of what a function over a partition has returned. */
-export function* returnedBlocks(value: unknown, operator: string): Generator<Block, void, undefined> {
+/** A loop takes at most so many elements from an iterator at once: each may be large, or slow to make. */
+const PULLED_MAX = 64
+
+/** Makes blocks of the shape `returned` of what a function over a partition has returned. */
+export function* returnedBlocks(
+  value: unknown,
+  operator: string,
+  input?: Pulled['input'],
+): Generator<Block, void, undefined> {
   if (Array.isArray(value)) {
     yield rowsBlock(value)
     return
@@ -182,10 +199,12 @@ export function* returnedBlocks(value: unknown, operator: string): Generator<Blo
   if (!isIterable(value)) {
     throw new TypeError(`the function of ${operator} returned ${String(value)}; it must return an iterable`)
   }
-  const elements = chunked(value)
+  const pulled: Pulled = { iterator: value[Symbol.iterator](), isDone: false, input }
   try {
-    for (let rows = elements.next(); rows.length > 0; rows = elements.next()) yield rowsBlock(rows)
+    // Blocks decide where batches end, and attempts on peers of two versions must give the same bytes.
+    for (let count = 1; !pulled.isDone; count = Math.min(2 * count, PULLED_MAX))
+      yield pulledBlock(pulled, count)
   } finally {
-    elements.close()
+    if (!pulled.isDone) pulled.iterator.return?.()
   }
 }

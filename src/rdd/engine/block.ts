@@ -1,5 +1,6 @@
 import { isAscii } from 'node:buffer'
 import type { LineText } from './line-text.ts'
+import type { RowIterator } from './row-iterator.ts'
 import type { TextOrigin } from './text-place.ts'
 
 /**
@@ -8,6 +9,7 @@ import type { TextOrigin } from './text-place.ts'
  * - rows: `a[i]` for i in [start, end)
  * - pairs: `[a[i], b[i]]`
  * - joined: `[a[k], [b[l], rights[r]]]`, with the three `positions` from 3·i on; a negative one stands for null
+ * - returned: as rows, or up to `end` elements that the loop takes from `pulled`
  * - range: `first + i·step`, both constants of the loop
  * - lines: lines of `text`; positions are UTF-16 units
  */
@@ -17,6 +19,7 @@ export interface Block {
   a: ArrayLike<unknown>
   b: ArrayLike<unknown>
   joined: { rights: ArrayLike<unknown>; positions: Int32Array } | undefined
+  pulled: Pulled | undefined
   text: string
   /** The bytes of `text` when it is ASCII, else none. They are valid only while the loop runs over this block. */
   bytes: DataView
@@ -26,8 +29,8 @@ export interface Block {
   origin: (() => TextOrigin) | undefined
   /** The position at which the loop stood that threw. */
   failedAt?: number
-  /** The element of a block without text at which it stood. */
-  failedOn?: unknown
+  /** The element of a block without text at which it stood; none when `pulled` threw. */
+  failedOn?: { element: unknown }
   /**
    * Another part of this block follows. What the engine does after so many blocks must not depend on how many parts a
    * block came in.
@@ -35,8 +38,18 @@ export interface Block {
   isPart: boolean
 }
 
+/** An iterator that a loop reads itself, so that each element passes all steps before the next is made. */
+export interface Pulled {
+  iterator: Iterator<unknown>
+  /** Set by the loop, which also moves the `end` of its block to there. */
+  isDone: boolean
+  /** What the iterator reads. Its errors name the element that it had come to. */
+  input: Pick<RowIterator, 'current'> | undefined
+}
+
 export type SourceShape =
   | { kind: 'rows' }
+  | { kind: 'returned' }
   | { kind: 'pairs' }
   | { kind: 'joined' }
   | { kind: 'range'; first: number; step: number }
@@ -56,13 +69,18 @@ function blockOf(fields: Partial<Block>): Block {
     bytes = NO_BYTES,
     isPart = false,
     joined,
+    pulled,
     origin,
   } = fields
-  return { start, end, a, b, joined, text, bytes, lines: 0, origin, isPart }
+  return { start, end, a, b, joined, pulled, text, bytes, lines: 0, origin, isPart }
 }
 
 export function rowsBlock(rows: ArrayLike<unknown>, { isPart = false } = {}): Block {
   return blockOf({ end: rows.length, a: rows, isPart })
+}
+
+export function pulledBlock(pulled: Pulled, count: number): Block {
+  return blockOf({ end: count, pulled })
 }
 
 export function pairsBlock(

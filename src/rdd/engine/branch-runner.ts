@@ -1,6 +1,5 @@
 import { ShoalError } from '../../base/errors.ts'
-import { onlyKeys, pairListOf, tokeniserOf } from '../closure/index.ts'
-import type { Compile } from '../codec/compile.ts'
+import { onlyKeys, tokeniserOf } from '../closure/index.ts'
 import { RowEncoder } from '../codec/index.ts'
 import { keptVersion } from '../plan/kept-version.ts'
 import { narrowInputs, type PartitionOf } from '../plan/plan-graph.ts'
@@ -10,10 +9,10 @@ import { keptBlockId } from '../plan/task.ts'
 import {
   keptBlocks,
   pairDecoder,
-  pulledBlocks,
   returnedBlocks,
   rowBlocks,
   rowDecoder,
+  slicedBlocks,
   type BlockSource,
 } from './block-source.ts'
 import { rangeBlock, rowsBlock, type Block, type SourceShape } from './block.ts'
@@ -33,12 +32,13 @@ import { cogrouping, foldingOf, type Folding } from './tables/folding.ts'
 import { fragmentSource } from './fragment-source.ts'
 import type { SinkCode } from './loop-spec.ts'
 import { PartitionKeeper } from './kept-rows.ts'
-import { Pipeline, type ResolvedStep, type SinkHooks } from './pipeline.ts'
+import { Pipeline, type PullPipeline, type ResolvedStep, type SinkHooks } from './pipeline.ts'
 import type { ResultRows } from './result-rows.ts'
 import { RepeatedRows } from './repeated-rows.ts'
-import { RowIterator } from './row-iterator.ts'
+import { RowIterator, type Slices } from './row-iterator.ts'
 import { areLeftAlone, type SinkFunction } from './shared-rows.ts'
-import { encoderSink, rowsSink, type EncoderState, type RowsState } from './sinks.ts'
+import { encoderSink, yieldSink, type EncoderState } from './sinks.ts'
+import type { StageFunctions } from './stage-functions.ts'
 import { cogroupSink, type GroupState } from './table-sinks.ts'
 import { SpillingTable } from './tables/spilling-table.ts'
 import { streamedBlocks, unlessCancelled, type StreamFunction } from './stream-step.ts'
@@ -55,7 +55,7 @@ export interface Destination<State> {
   name: string
   /** Makes the code of the sink when the pipeline is compiled. */
   sink: () => SinkCode
-  /** All that the code of the sink depends on, as plain data. Stages and jobs with equal steps and recipes share a pipeline. */
+  /** All that the code of the sink depends on, as plain data. Stages with equal steps and recipes share a pipeline. */
   recipe?: unknown
   state: State
   hooks?: SinkHooks
@@ -73,9 +73,11 @@ export interface Destination<State> {
 /** Opens the leaf of a branch and runs its elements through the steps into a sink. */
 export class BranchRunner {
   readonly #task: TaskContext
+  readonly #functions: StageFunctions
 
-  constructor(task: TaskContext) {
+  constructor(task: TaskContext, functions: StageFunctions) {
     this.#task = task
+    this.#functions = functions
   }
 
   /** Runs a branch into its destination. The pipeline is compiled at most once per (job, stage, branch). */
@@ -90,7 +92,7 @@ export class BranchRunner {
 
   #leavesAlone<State>(branch: Branch, { name, functions }: Destination<State>): boolean {
     if (!branch.cached) return false
-    return this.#task.once(`${branch.path} ${name} reads`, () =>
+    return this.#functions.once(`${branch.path} ${name} reads`, () =>
       areLeftAlone(this.#task.plan, branch, functions),
     )
   }
@@ -100,22 +102,15 @@ export class BranchRunner {
     source: BlockSource,
     { name, sink, recipe, state, hooks, lastStep }: Destination<State>,
   ): Promise<void> {
-    const way = `${branch.path} ${name}`
-    const kept = branch.cached
-      ? this.#task.keptCode(nodeOf(this.#task.plan, branch.leaf).fingerprint, way)
-      : undefined
-    const make = (compile: Compile): Pipeline<State> => {
+    const make = (unique: string): Pipeline<State> => {
       const steps = branch.steps.map(step => this.#resolve(step))
       if (lastStep !== undefined) steps.push(lastStep())
-      return new Pipeline<State>(this.#shapeOf(branch), steps, sink(), compile)
+      return new Pipeline<State>(this.#shapeOf(branch), steps, sink(), unique)
     }
-    const share = (compile: Compile): Pipeline<State> =>
-      this.#task.alike([this.#shapeOf(branch), branch.steps, recipe], () => make(compile))
-    const pipeline = this.#task.once(way, recipe === undefined ? make : share, kept)
-    const { metrics } = this.#task
-    const before = metrics.recordsRead
+    const share = (unique: string): Pipeline<State> =>
+      this.#functions.alike([this.#shapeOf(branch), branch.steps, recipe], () => make(unique))
+    const pipeline = this.#functions.once(`${branch.path} ${name}`, recipe === undefined ? make : share)
     await pipeline.run(source, state, this.#task, hooks)
-    kept?.ran(metrics.recordsRead - before)
   }
 
   /**
@@ -143,10 +138,10 @@ export class BranchRunner {
       }
       return true
     }
-    const pipeline = this.#task.once(`${branch.path} sorted ${name}`, compile => {
+    const pipeline = this.#functions.once(`${branch.path} sorted ${name}`, unique => {
       const steps = rest.map(step => this.#resolve(step))
       if (lastStep !== undefined) steps.push(lastStep())
-      return new Pipeline<State>({ kind: 'pairs' }, steps, sink(), compile)
+      return new Pipeline<State>({ kind: 'pairs' }, steps, sink(), unique)
     })
     const blocks = sortedPairs(sorted.sort, check)
     await pipeline.run({ kind: 'blocks', blocks }, state, this.#task, hooks)
@@ -187,12 +182,12 @@ export class BranchRunner {
 
   #resolve({ step, operator }: BranchStep): ResolvedStep {
     if (step.op === 'sort') {
-      return { op: 'sort', by: this.#task.function(step.by), ascending: step.ascending, operator }
+      return { op: 'sort', by: this.#functions.resolve(step.by), ascending: step.ascending, operator }
     }
-    const fn = this.#task.function(step.fn)
+    const fn = this.#functions.resolve(step.fn)
     if (step.op === 'flatMap' && step.fn.kind === 'closure') {
       const closure = this.#task.plan.closures[step.fn.id]!
-      return { op: 'flatMap', fn, operator, tokeniser: tokeniserOf(closure), pairList: pairListOf(closure) }
+      return { op: 'flatMap', fn, operator, tokeniser: tokeniserOf(closure) }
     }
     if (step.op === 'map' && step.fn.kind === 'closure') {
       const closure = this.#task.plan.closures[step.fn.id]!
@@ -209,6 +204,7 @@ export class BranchRunner {
     if (branch.join !== undefined) return { kind: 'joined' }
     if (node.op === 'range') return { kind: 'range', first: node.start, step: node.step }
     if (node.op === 'textFile') return { kind: 'lines' }
+    if (node.op === 'zip' || node.op === 'coalesce') return { kind: 'returned' }
     return { kind: node.op === 'shuffle' || node.op === 'cogroup' ? 'pairs' : 'rows' }
   }
 
@@ -248,7 +244,7 @@ export class BranchRunner {
         return this.#cogrouped(node, branch)
       case 'coalesce': {
         const parts = narrowInputs(this.#task.plan, leaf, partition).map(input => async () => {
-          const blocks = pulledBlocks(await this.#pull(input))
+          const blocks = slicedBlocks(await this.#pull(input))
           return { kind: 'blocks', blocks } as const
         })
         return { kind: 'parts', parts, made: true }
@@ -290,7 +286,8 @@ export class BranchRunner {
     const keeper = new PartitionKeeper(kept, key, node.level ?? MEMORY_LEVEL, this.#task.spill)
     try {
       const branch = branchOf(this.#task.plan, id, partition, id)
-      return blocksOf(await this.#keep(branch, keeper, operatorName(node)))
+      const runner = new BranchRunner(this.#task, this.#functions.ofCached(id))
+      return blocksOf(await runner.#keep(branch, keeper, operatorName(node)))
     } catch (error) {
       keeper.abandon()
       throw error
@@ -315,7 +312,7 @@ export class BranchRunner {
     const ranges = node.parts[partition]
     if (ranges === undefined) throw invalid(`${node.label} ${node.path} has no partition ${partition}`)
     const operator = operatorName(node)
-    const read = this.#task.function(node.read) as FileReader
+    const read = this.#functions.resolve(node.read) as FileReader
     const task = this.#task
     const open: StreamFunction = async function* (_none, _partition, signal) {
       for (const { file, ...range } of ranges) {
@@ -332,16 +329,16 @@ export class BranchRunner {
     const chunks = this.#buckets(id, partition)
     const memory = this.#task.holding(operator)
     const source: BlockSource = { kind: 'chunks', chunks, decoder: pairDecoder, memory }
-    const combine = reduceSideSink(node.combine, operator, ref => this.#task.function(ref))
+    const combine = reduceSideSink(node.combine, operator, ref => this.#functions.resolve(ref))
     if (combine === null) return source
-    const folding = this.#task.once(`folding ${id}`, () => {
-      return foldingOf(node.combine, ref => this.#task.function(ref))
+    const folding = this.#functions.once(`folding ${id}`, () => {
+      return foldingOf(node.combine, ref => this.#functions.resolve(ref))
     })
     return this.#tabulated({ operator, folding }, async (state, hooks) => {
-      const pipeline = this.#task.once(`merge ${id}`, compile =>
-        this.#task.alike(
+      const pipeline = this.#functions.once(`merge ${id}`, unique =>
+        this.#functions.alike(
           ['merge', operator, node.combine],
-          () => new Pipeline<GroupState>({ kind: 'pairs' }, [], combine(), compile),
+          () => new Pipeline<GroupState>({ kind: 'pairs' }, [], combine(), unique),
         ),
       )
       await pipeline.run(source, state, this.#task, hooks)
@@ -373,11 +370,11 @@ export class BranchRunner {
   }
 
   /** Gives the elements of a partition, computed as they are asked for. */
-  async #pull({ node, partition }: PartitionOf): Promise<Iterable<readonly unknown[]>> {
+  async #pull({ node, partition }: PartitionOf): Promise<Slices> {
     const branch = branchOf(this.#task.plan, node, partition)
-    const pipeline = this.#task.once(`${branch.path} pull`, compile => {
+    const pipeline = this.#functions.once(`${branch.path} pull`, (unique): PullPipeline => {
       const steps = branch.steps.map(step => this.#resolve(step))
-      return new Pipeline<RowsState>(this.#shapeOf(branch), steps, rowsSink, compile)
+      return new Pipeline(this.#shapeOf(branch), steps, yieldSink, unique)
     })
     return await pipeline.pull(await this.#open(branch), this.#task)
   }
@@ -387,7 +384,10 @@ export class BranchRunner {
     for (const input of narrowInputs(this.#task.plan, id, partition)) {
       iterators.push(new RowIterator(await this.#pull(input)))
     }
-    const fn = this.#task.function(node.fn) as (sides: readonly RowIterator[], partition: unknown) => unknown
+    const fn = this.#functions.resolve(node.fn) as (
+      sides: readonly RowIterator[],
+      partition: unknown,
+    ) => unknown
     const returned = fn(iterators, partition)
     const output = isPromise(returned) ? await unlessCancelled(returned, this.#task) : returned
     const blocks = returnedBlocks(output, operatorName(node))
@@ -401,8 +401,8 @@ export class BranchRunner {
   async #crossed(id: NodeId, node: Node<'cartesian'>, partition: number): Promise<BlockSource> {
     const [left, right] = narrowInputs(this.#task.plan, id, partition) as [PartitionOf, PartitionOf]
     const rights = new RepeatedRows(this.#task.holding(operatorName(node)))
-    for (const rows of await this.#pull(right)) rights.append(rows)
-    const lefts = await this.#pull(left)
+    rights.appendAll(new RowIterator(await this.#pull(right)))
+    const lefts = new RowIterator(await this.#pull(left))
     return { kind: 'blocks', blocks: crossed(lefts, rights), made: true }
   }
 
@@ -439,14 +439,9 @@ export class BranchRunner {
 }
 
 /** Pairs left elements, in their order, with the rows of each right batch. */
-function* crossed(
-  lefts: Iterable<readonly unknown[]>,
-  rights: RepeatedRows,
-): Generator<Block, void, undefined> {
-  for (const some of lefts) {
-    for (const left of some) {
-      for (const batch of rights.batches()) yield rowsBlock(Array.from(batch, right => [left, right]))
-    }
+function* crossed(lefts: Iterable<unknown>, rights: RepeatedRows): Generator<Block, void, undefined> {
+  for (const left of lefts) {
+    for (const batch of rights.batches()) yield rowsBlock(Array.from(batch, right => [left, right]))
   }
 }
 

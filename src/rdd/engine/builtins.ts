@@ -1,7 +1,6 @@
 import { ShoalError } from '../../base/errors.ts'
-import type { Compile } from '../codec/compile.ts'
 import { generateFunction } from '../codec/generated-function.ts'
-import type { FunctionRef } from '../plan/plan.ts'
+import type { ClosureRef, FunctionRef } from '../plan/plan.ts'
 import { FILE_READERS } from './formats/file-readers.ts'
 import { FILE_WRITERS } from './formats/file-writers.ts'
 import { SAMPLING_BUILTINS } from './builtins/sampling-builtins.ts'
@@ -17,7 +16,7 @@ import { STREAM_BUILTINS } from './builtins/stream-builtins.ts'
  * A maker gets the functions the builtin is built around, then its plain arguments, and returns the function to run.
  * Makers in this file name nothing but their parameters and standard globals: each is rebuilt from its own text for
  * each pipeline, because a shared function carries the type feedback of all earlier jobs and runs up to three times slower.
- * A function may serve later jobs (recipe.ts), so it keeps nothing from one partition to the next.
+ * A function may serve several stages (recipe.ts), so it keeps nothing from one partition to the next.
  */
 
 type Fn = ReturnType<BuiltinMaker>
@@ -50,8 +49,14 @@ const RECORD_BUILTINS: Record<string, BuiltinMaker> = {
   withNull: () => (value: unknown) => [value, null],
   mapValues: (fn: Unary) => (pair: Pair) => [pair[0], fn(pair[1])],
   flatMapValues: (fn: (value: unknown) => Iterable<unknown>) => (pair: Pair) => {
+    const values = fn(pair[1])
+    if (!Array.isArray(values)) {
+      return (function* () {
+        for (const value of values) yield [pair[0], value]
+      })()
+    }
     const out: unknown[] = []
-    for (const value of fn(pair[1])) out.push([pair[0], value])
+    for (const value of values) out.push([pair[0], value])
     return out
   },
 
@@ -112,24 +117,24 @@ const SHARED: Record<string, BuiltinMaker> = {
 /**
  * The function a plan refers to.
  * @param revive Gives the function of a captured closure; each call may give a fresh one.
- * @param compile Compiles the rebuilt builtins.
+ * @param name Of the rebuilt builtins; unique in the thread.
  */
-export function resolveFunction(ref: FunctionRef, revive: (closure: number) => Fn, compile: Compile): Fn {
-  if (ref.kind === 'closure') return revive(ref.id)
+export function resolveFunction(ref: FunctionRef, revive: (ref: ClosureRef) => Fn, name: string): Fn {
+  if (ref.kind === 'closure') return revive(ref)
   // A view would keep the whole encoded plan in memory as long as the function lives.
   const args = (ref.args ?? []).map(arg => (arg instanceof Uint8Array ? new Uint8Array(arg) : arg))
-  const parts = [...(ref.fns ?? []).map(part => resolveFunction(part, revive, compile)), ...args]
+  const parts = [...(ref.fns ?? []).map(part => resolveFunction(part, revive, name)), ...args]
   const record = Object.hasOwn(RECORD_BUILTINS, ref.name) ? RECORD_BUILTINS[ref.name] : undefined
-  if (record !== undefined) return call(rebuilt(record, compile), parts)
+  if (record !== undefined) return call(rebuilt(record, name), parts)
   const shared = Object.hasOwn(SHARED, ref.name) ? SHARED[ref.name] : undefined
   if (shared !== undefined) return call(shared, parts)
   const reason = `the plan names the builtin function "${ref.name}", which this peer does not have`
   throw new ShoalError('PLAN_INVALID', { reason }, `${reason}: it was made by another version of Shoal`)
 }
 
-function rebuilt(maker: BuiltinMaker, compile: Compile): BuiltinMaker {
+function rebuilt(maker: BuiltinMaker, name: string): BuiltinMaker {
   const text = `'use strict'\nreturn (${String(maker)})`
-  return compile(text, name => (generateFunction([], text, name) as () => BuiltinMaker)())
+  return (generateFunction([], text, name) as () => BuiltinMaker)()
 }
 
 function call(maker: BuiltinMaker, parts: readonly unknown[]): Fn {

@@ -24,13 +24,4 @@ export const ENGINE = {
   saveChunkChars: 64 * 1024,
   /** Compiled pipelines kept per job; at the bound all of the job are forgotten and compiled again when needed. */
   pipelinesMax: 1024,
-  /** Pipelines without state that a worker keeps from job to job; at the bound it forgets all. */
-  lastingPipelinesMax: 64,
-  /** Ways through cached partitions whose compiled code a thread keeps between jobs, the latest used ones… */
-  keptCodesMax: 64,
-  /** …each as long as no more texts came together: those of a program that always has others are never used again… */
-  keptCodeTextsMax: 64,
-  /** …and as long as its jobs have fewer rows in a thread: code for one job alone has the captured values built in, which
-   * can save 5 ns a row, and from here on more than compiling costs. */
-  keptCodeRowsMax: 2_000_000,
 } as const

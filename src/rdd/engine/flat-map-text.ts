@@ -1,23 +1,19 @@
-import { chunked } from './chunked-iterable.ts'
+import { iteratorOf } from './iterables.ts'
 import type { LoopSpec, SinkCode } from './loop-spec.ts'
 import { LineWords } from './tables/line-words.ts'
 import { WordScanner } from './tables/word-scanner.ts'
 
 /**
- * The text of `flatMap` in a generated loop. Step n takes its element from the variable `xn`. Tokenisers and lists of pairs have ways
- * that make no array.
+ * The text of `flatMap` in a generated loop. Step n takes its element from the variable `xn`. Tokenisers have a way that
+ * makes no array.
  */
 
 export type Needs = Required<Pick<SinkCode, 'parts' | 'define' | 'open'>>
 
-/** Gives the text of all that follows a step. @param closer Runs when the sink ends the loop early. */
-type Inside = (closer: string) => string
-
 /** What a loop must have for the texts of its `flatMap` steps. */
 export function flatMapNeeds(spec: LoopSpec): Needs {
-  const needs: Needs = { parts: { chunked }, define: '', open: '' }
+  const needs: Needs = { parts: { iteratorOf }, define: '', open: '' }
   const tokeniser = spec.steps[scannedStep(spec)]?.tokeniser
-  const pairList = spec.steps[listedStep(spec)]?.pairList
   if (tokeniser !== undefined) {
     needs.parts['scanner'] = new WordScanner(tokeniser)
     needs.define += `const textOf=${tokeniser.textSource},wordsOf=${tokeniser.wordsSource};`
@@ -26,26 +22,17 @@ export function flatMapNeeds(spec: LoopSpec): Needs {
     needs.parts['lineWords'] = new LineWords(tokeniser, tokeniser.change)
     needs.open += 'lineWords.begin(t,p);'
   }
-  if (pairList !== undefined) {
-    needs.define += `const pairsOf=${pairList.source};`
-    needs.open += 'const firsts=[],seconds=[];'
-  }
   return needs
 }
 
-export function flatMapText(spec: LoopSpec, at: number, inside: Inside): string {
-  if (at === scannedStep(spec)) return wordsText(spec, at, inside)
-  return at === listedStep(spec) ? pairsText(spec, at, inside) : plainText(at, inside)
+/** @param inside The text of all that follows the step. */
+export function flatMapText(spec: LoopSpec, at: number, inside: string): string {
+  return at === scannedStep(spec) ? wordsText(spec, at, inside) : plainText(at, inside)
 }
 
 /** Finds the step whose work a scanner does; -1 when there is none. */
 export function scannedStep({ steps, sink }: LoopSpec): number {
   return sink.wordBody === undefined ? -1 : steps.findLastIndex(({ tokeniser }) => tokeniser !== undefined)
-}
-
-/** Finds the step whose pairs are never put into a list; -1 when there is none. */
-function listedStep({ steps }: LoopSpec): number {
-  return steps.findLastIndex(({ pairList }) => pairList !== undefined)
 }
 
 /** Whether the scanned step cuts the lines of a file as they are. */
@@ -60,18 +47,18 @@ function insteadOf(at: number, statements: string): string {
   return `try{${statements}}catch(error){f${at}(x${at});throw error}`
 }
 
-function plainText(at: number, inside: Inside, made = `f${at}(x${at})`): string {
-  const [list, more, j] = [`l${at}`, `m${at}`, `j${at}`]
+/** One inner loop serves arrays and iterators: a `for…of` beside it would double the text of all that follows. */
+function plainText(at: number, inside: string): string {
+  const [list, open, j, next, x] = [`l${at}`, `m${at}`, `j${at}`, `r${at}`, `x${at + 1}`]
   return (
-    `let ${list}=${made},${more}=null;` +
-    `if(!Array.isArray(${list})){${more}=chunked(${list});${list}=${more}.next();}` +
-    `do{for(let ${j}=0;${j}<${list}.length;${j}++){const x${at + 1}=${list}[${j}];` +
-    inside(`if(${more}!==null)${more}.close();`) +
-    `}}while(${more}!==null&&(${list}=${more}.next()).length>0);`
+    `const ${list}=f${at}(x${at});let ${open}=Array.isArray(${list})?null:iteratorOf(${list});` +
+    `try{for(let ${j}=0;;${j}++){let ${x};if(${open}===null){if(${j}>=${list}.length)break;${x}=${list}[${j}]}` +
+    `else{const ${next}=${open}.next();if(${next}.done){${open}=null;break}${x}=${next}.value}` +
+    `${inside}}}finally{if(${open}!==null)${open}.return?.()}`
   )
 }
 
-function wordsText(spec: LoopSpec, at: number, inside: Inside): string {
+function wordsText(spec: LoopSpec, at: number, inside: string): string {
   const scan = insteadOf(
     at,
     `const cut=textOf(x${at});words=scanner.scan(cut,table);if(words<0)words=scanner.take(wordsOf(cut));`,
@@ -86,18 +73,6 @@ function wordsText(spec: LoopSpec, at: number, inside: Inside): string {
     next === undefined || (others.length === 0 && next.onlyKeys?.() === true) ? `''` : 'keys[place]'
   return (
     `${cut}const places=cutter.places,keys=table.keys;for(const last=word+words;word<last;word++){` +
-    `const place=places[word],x${at + 1}=place>=0?${known}:cutter.word(word);${inside('')}}`
-  )
-}
-
-function pairsText(spec: LoopSpec, at: number, inside: Inside): string {
-  const pairBody = at === spec.steps.length - 1 ? spec.sink.pairBody : undefined
-  const each =
-    pairBody === undefined || scannedStep(spec) >= 0
-      ? `const x${at + 1}=[firsts[pair],seconds[pair]];${inside('')}`
-      : `const k=firsts[pair],v=seconds[pair];${pairBody}`
-  return (
-    `let pairs;${insteadOf(at, `pairs=pairsOf(firsts,seconds,x${at})`)}` +
-    `if(typeof pairs!=='number'){${plainText(at, inside, 'pairs.made')}}else for(let pair=0;pair<pairs;pair++){${each}}`
+    `const place=places[word],x${at + 1}=place>=0?${known}:cutter.word(word);${inside}}`
   )
 }

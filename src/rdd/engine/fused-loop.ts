@@ -1,4 +1,3 @@
-import type { Compile } from '../codec/compile.ts'
 import { generateFunction } from '../codec/generated-function.ts'
 import type { Block, SourceShape } from './block.ts'
 import { ENGINE } from './config.ts'
@@ -17,11 +16,12 @@ import { isPromise, notAwaited } from '../values/awaited.ts'
 
 /**
  * A generated loop. It takes up to 1024 elements of the block, from `position` on.
- * @returns The position to go on from, or -1 when the sink wants no more.
+ * @returns The position to go on from, or -1 when the sink wants no more; an iterator where the sink yields.
  */
-export type Loop<State> = (block: Block, position: number, state: State) => number
+export type Loop<State, Result = number> = (block: Block, position: number, state: State) => Result
 
-export function compileLoop<State>(spec: LoopSpec, compile: Compile): Loop<State> {
+/** @param name Unique in the thread. */
+export function compileLoop<State, Result = number>(spec: LoopSpec, name: string): Loop<State, Result> {
   const needs = flatMapNeeds(spec)
   const parts = { ...spec.sink.parts, ...needs.parts }
   for (const [i, { op, fn, operator }] of spec.steps.entries()) {
@@ -30,8 +30,8 @@ export function compileLoop<State>(spec: LoopSpec, compile: Compile): Loop<State
   }
   const text = loopText(spec, Object.keys(parts), needs)
   const parameters = Object.keys(parts).map(part => `$${part}`)
-  const make = compile(text, name => generateFunction(parameters, text, name))
-  return (make as (...values: unknown[]) => Loop<State>)(...Object.values(parts))
+  const make = generateFunction(parameters, text, name)
+  return (make as (...values: unknown[]) => Loop<State, Result>)(...Object.values(parts))
 }
 
 function loopText(spec: LoopSpec, parts: readonly string[], needs: Needs): string {
@@ -39,9 +39,9 @@ function loopText(spec: LoopSpec, parts: readonly string[], needs: Needs): strin
   const scanned = scannedStep(spec)
   const shape = SHAPES[source.kind]
   const element = source.kind === 'range' ? rangeElement(source) : shape.element
-  const failed = source.kind === 'lines' ? '' : `{${shape.open}${element}block.failedOn=x0}`
-  const chain = (body: (x: string, stop: string) => string): string =>
-    `{${element}${nest(spec, 0, [], (x, closers) => body(x, `${closers}${shape.close}${sink.close}return -1;`))}${shape.next}}`
+  const failed = shape.failed ?? `{${shape.open}${element}block.failedOn={element:x0}}`
+  const stop = `${shape.close}${sink.close}return -1;`
+  const chain = (body: (x: string) => string): string => `{${element}${nest(spec, 0, body)}}`
   const first = sink.first
   const pairs = source.kind === 'pairs' && steps.length === 0 ? sink.pairs : undefined
   const loops =
@@ -49,7 +49,7 @@ function loopText(spec: LoopSpec, parts: readonly string[], needs: Needs): strin
     shape.loop('') +
     (pairs !== undefined
       ? `{const k=a[i],v=b[i];${pairs.body}}`
-      : chain((x, stop) => {
+      : chain(x => {
           if (scanned >= 0) return sink.wordBody!(x, `x${scanned + 1}`)
           return source.kind === 'lines' && sink.lineBody !== undefined
             ? sink.lineBody(x)
@@ -61,8 +61,8 @@ function loopText(spec: LoopSpec, parts: readonly string[], needs: Needs): strin
   return (
     `'use strict';const ${constants.join(',')};${needs.define}${sink.define ?? ''}` +
     // Whoever is told of an error wants to know which element it was.
-    `return function(block,p,state){let i=p;try{${shape.open}${open}${guarded}${shape.close}${sink.close}return i}` +
-    `catch(error){i=block.failedAt??=i;${failed}throw error}}`
+    `return function${sink.yields ? '*' : ''}(block,p,state){let i=p,taken,isTaken=false;try{${shape.open}${open}${guarded}${shape.close}${sink.close}return i}` +
+    `catch(error){i=block.failedAt??=i;${failed}${sink.yields ? 'state.failed(error);' : ''}throw error}}`
   )
 }
 
@@ -77,19 +77,27 @@ interface ShapeText {
   open: string
   loop(condition: string): string
   element: string
-  next: string
   close: string
+  /** Notes the element at which the loop threw. @default makes the element again */
+  failed?: string
 }
 
 const COUNTED = {
   open: `const e=Math.min(p+${ENGINE.sliceElements},block.end);`,
   loop: (condition: string) => `for(;i<e${condition};i++)`,
-  next: '',
   close: '',
 }
 
 const SHAPES: Record<SourceShape['kind'], ShapeText> = {
   rows: { ...COUNTED, open: `${COUNTED.open}const a=block.a;`, element: 'const x0=a[i];' },
+  returned: {
+    ...COUNTED,
+    open: `let e=Math.min(p+${ENGINE.sliceElements},block.end);const a=block.a,pulled=block.pulled;`,
+    element:
+      'if(pulled===undefined)taken=a[i];else{isTaken=false;const r=pulled.iterator.next();' +
+      'if(r.done){pulled.isDone=true;block.end=e=i;break}taken=r.value}isTaken=true;const x0=taken;',
+    failed: 'if(isTaken)block.failedOn={element:taken};',
+  },
   pairs: { ...COUNTED, open: `${COUNTED.open}const a=block.a,b=block.b;`, element: 'const x0=[a[i],b[i]];' },
   joined: {
     ...COUNTED,
@@ -106,8 +114,8 @@ const SHAPES: Record<SourceShape['kind'], ShapeText> = {
     element:
       `let j=t.indexOf('\\n',i);if(j<0)j=e;k++;` +
       `const s=i,z=j>i&&t.charCodeAt(j-1)===13?j-1:j,x0=t.slice(s,z);i=j+1;`,
-    next: '',
     close: 'block.lines+=k;',
+    failed: '',
   },
 }
 
@@ -120,21 +128,16 @@ function number(value: number): string {
   return Object.is(value, -0) ? '(-0)' : `(${String(value)})`
 }
 
-function nest(
-  spec: LoopSpec,
-  at: number,
-  closers: readonly string[],
-  innermost: (x: string, closers: string) => string,
-): string {
+function nest(spec: LoopSpec, at: number, innermost: (x: string) => string): string {
   const step = spec.steps[at]
   const x = `x${at}`
   const y = `x${at + 1}`
-  const inside = (more: readonly string[]): string => nest(spec, at + 1, more, innermost)
-  if (step === undefined) return innermost(x, closers.join(''))
-  if (step.op === 'map') return `const ${y}=f${at}(${x});${inside(closers)}`
+  if (step === undefined) return innermost(x)
+  const inside = nest(spec, at + 1, innermost)
+  if (step.op === 'map') return `const ${y}=f${at}(${x});${inside}`
   if (step.op === 'filter') {
     const is = `q${at}`
-    return `const ${is}=f${at}(${x});if(${is}){if(typeof ${is}==='object')w${at}(${is});const ${y}=${x};${inside(closers)}}`
+    return `const ${is}=f${at}(${x});if(${is}){if(typeof ${is}==='object')w${at}(${is});const ${y}=${x};${inside}}`
   }
-  return flatMapText(spec, at, closer => inside([...closers, closer]))
+  return flatMapText(spec, at, inside)
 }

@@ -1,4 +1,4 @@
-import type { PairList, Tokeniser } from '../closure/index.ts'
+import type { Tokeniser } from '../closure/index.ts'
 import type { SourceShape } from './block.ts'
 
 export type UserFunction = (...values: never[]) => unknown
@@ -10,8 +10,6 @@ export interface FusedStep {
   operator: string
   /** What `fn` does, when it is known to cut a text into words. */
   tokeniser?: Tokeniser | undefined
-  /** What `fn` does, when it is known to make a pair of each item of a list. */
-  pairList?: PairList | undefined
   /** Whether `fn` is known to do nothing with an element but to make it the key of a pair. */
   onlyKeys?: () => boolean
 }
@@ -25,8 +23,6 @@ export interface SinkCode {
   open: string
   /** Declarations that all calls of the loop share. */
   define?: string
-  /** Takes a pair as the variables `k` and `v`. V8 would make the array of two numbers even where nobody needs it. */
-  pairBody?: string
   /**
    * Serves a loop without steps over columns of pairs. `open` sees all keys of the slice beforehand, as [p, e) of `a`, and `body` takes
    * each pair as `k` and `v`.
@@ -48,6 +44,8 @@ export interface SinkCode {
   close: string
   /** Statements that run when an element fails. They may throw the error of an earlier element instead. */
   unwind?: string
+  /** The loop is a generator, and `body` yields. Its errors go to `state.failed`, because no caller sees them. */
+  yields?: true
   /** The values that the text refers to, by name. */
   parts: Record<string, unknown>
   /**

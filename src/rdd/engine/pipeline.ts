@@ -1,15 +1,14 @@
-import type { Compile } from '../codec/compile.ts'
 import { generateFunction } from '../codec/generated-function.ts'
 import { blocksNow, blocksOf, returnedBlocks, type BlockSource } from './block-source.ts'
 import type { Block, SourceShape } from './block.ts'
 import { ExternalSort } from './external-sort.ts'
 import { compileLoop, type Loop } from './fused-loop.ts'
 import type { FusedStep, SinkCode, UserFunction } from './loop-spec.ts'
-import { RowIterator } from './row-iterator.ts'
+import { RowIterator, type Slices } from './row-iterator.ts'
 import { streamedBlocks, unlessCancelled, type StreamFunction } from './stream-step.ts'
 import { failedWith } from './failed-element.ts'
 import { isPromise } from '../values/awaited.ts'
-import { rowsSink, type RowsState } from './sinks.ts'
+import { rowsSink, yieldSink, type RowsState, type YieldState } from './sinks.ts'
 import type { MemoryHolding } from './memory/task-memory.ts'
 
 /** A step with its functions ready to be called. Steps over a whole partition stand between two fused loops. */
@@ -19,7 +18,12 @@ export type ResolvedStep =
   | { op: 'stream'; fn: UserFunction; operator: string }
   | { op: 'sort'; by: UserFunction; ascending: boolean; operator: string }
 
-type PartitionStep = Exclude<ResolvedStep, FusedStep>
+type YieldLoop = Loop<YieldState, IterableIterator<unknown>>
+
+/** A step over a whole partition, with the fused loop before it. */
+type Head =
+  | (Extract<ResolvedStep, { op: 'sort' }> & { loop: Loop<RowsState>; keysOf: KeysOf })
+  | (Extract<ResolvedStep, { op: 'mapPartitions' | 'stream' }> & { loop: YieldLoop })
 
 /** What a pipeline needs of the task that runs it. */
 export interface PipelineContext {
@@ -45,11 +49,12 @@ export interface SinkHooks {
  * The steps of a branch: each step over a whole partition with the fused loop before it, and the fused loop into the
  * sink.
  */
-export class Pipeline<State> {
-  readonly #heads: { loop: Loop<RowsState>; step: PartitionStep; keysOf: KeysOf | null }[] = []
-  readonly #last: Loop<State>
+export class Pipeline<State, Result = number> {
+  readonly #heads: Head[] = []
+  readonly #last: Loop<State, Result>
 
-  constructor(source: SourceShape, steps: readonly ResolvedStep[], sink: SinkCode, compile: Compile) {
+  /** @param name Unique in the thread. */
+  constructor(source: SourceShape, steps: readonly ResolvedStep[], sink: SinkCode, name: string) {
     let shape = source
     let fused: FusedStep[] = []
     for (const step of steps) {
@@ -57,18 +62,22 @@ export class Pipeline<State> {
         fused.push(step)
         continue
       }
-      const part = `#${this.#heads.length}`
-      const compilePart: Compile = (text, make) => compile(text, name => make(name + part))
-      const loop = compileLoop<RowsState>({ source: shape, steps: fused, sink: rowsSink }, compilePart)
-      this.#heads.push({ loop, step, keysOf: step.op === 'sort' ? compileKeys(step.by, compilePart) : null })
-      shape = { kind: 'rows' }
+      const part = `${name}#${this.#heads.length}`
+      const spec = { source: shape, steps: fused, sink: step.op === 'sort' ? rowsSink : yieldSink }
+      this.#heads.push(
+        step.op === 'sort'
+          ? { ...step, loop: compileLoop<RowsState>(spec, part), keysOf: compileKeys(step.by, part) }
+          : { ...step, loop: compileLoop<YieldState, IterableIterator<unknown>>(spec, part) },
+      )
+      shape = { kind: step.op === 'mapPartitions' ? 'returned' : 'rows' }
       fused = []
     }
-    this.#last = compileLoop<State>({ source: shape, steps: fused, sink }, compile)
+    this.#last = compileLoop({ source: shape, steps: fused, sink }, name)
   }
 
   /** Runs the source's elements through all steps into the sink, until they end or the sink wants no more. */
   async run(
+    this: Pipeline<State>,
     source: BlockSource,
     state: State,
     context: PipelineContext,
@@ -79,40 +88,36 @@ export class Pipeline<State> {
   }
 
   /**
-   * Runs the source's elements through all steps, and gives them as arrays of rows that are made as they are asked
-   * for. Elements that come asynchronously are gathered first.
+   * Runs the source's elements through all steps, each when it is asked for. Elements that come asynchronously are
+   * gathered first.
    */
-  async pull(
-    this: Pipeline<RowsState>,
-    source: BlockSource,
-    context: PipelineContext,
-  ): Promise<Iterable<readonly unknown[]>> {
+  async pull(this: PullPipeline, source: BlockSource, context: PipelineContext): Promise<Slices> {
     const last = await this.#throughHeads(source, context)
-    return rowChunks(this.#last, await blocksNow(last), context, last === source && isInput(source))
+    return slices(this.#last, await blocksNow(last), context, last === source && isInput(source))
   }
 
   async #throughHeads(source: BlockSource, context: PipelineContext): Promise<BlockSource> {
     let current = source
-    for (const { loop, step, keysOf } of this.#heads) {
+    for (const head of this.#heads) {
       const isSource = current === source && isInput(source)
-      if (step.op === 'sort') {
-        const sort = new ExternalSort(context.holding(step.operator), keysOf!, step.ascending)
+      if (head.op === 'sort') {
+        const sort = new ExternalSort(context.holding(head.operator), head.keysOf, head.ascending)
         const slice = (): undefined => sort.measure()
-        await drive(loop, current, sort.state, context, isSource, { slice })
+        await drive(head.loop, current, sort.state, context, isSource, { slice })
         current = { kind: 'blocks', blocks: sort.sorted(() => context.checkCancelled()) }
-      } else if (step.op === 'stream') {
-        const input = streamedRows(loop, current, context, isSource)
-        const blocks = streamedBlocks(step.fn as StreamFunction, input, context)
-        current = { kind: 'stream', blocks, memory: context.holding(step.operator) }
+      } else if (head.op === 'stream') {
+        const input = streamedSlices(head.loop, current, context, isSource)
+        const blocks = streamedBlocks(head.fn as StreamFunction, input, context)
+        current = { kind: 'stream', blocks, memory: context.holding(head.operator) }
       } else {
-        const input = new RowIterator(rowChunks(loop, await blocksNow(current), context, isSource))
+        const input = new RowIterator(slices(head.loop, await blocksNow(current), context, isSource))
         try {
-          const returned = (step.fn as (rows: RowIterator, partition: number) => unknown)(
+          const returned = (head.fn as (rows: RowIterator, partition: number) => unknown)(
             input,
             context.partition,
           )
           const output = isPromise(returned) ? await unlessCancelled(returned, context) : returned
-          current = { kind: 'blocks', blocks: namingElement(returnedBlocks(output, step.operator), input) }
+          current = { kind: 'blocks', blocks: returnedBlocks(output, head.operator, input) }
         } catch (error) {
           if (input.current !== undefined) failedWith(error, input.current.element)
           throw error
@@ -123,15 +128,8 @@ export class Pipeline<State> {
   }
 }
 
-/** What a function over a partition makes as it is asked for: its errors are laid to the element that it had come to. */
-function* namingElement(blocks: Iterable<Block>, input: RowIterator): Generator<Block, void, undefined> {
-  try {
-    yield* blocks
-  } catch (error) {
-    if (input.current !== undefined) failedWith(error, input.current.element)
-    throw error
-  }
-}
+/** A pipeline into `yieldSink`. */
+export type PullPipeline = Pipeline<YieldState, IterableIterator<unknown>>
 
 /** Whether the elements come from outside of the task: then they count as read. */
 function isInput(source: BlockSource): boolean {
@@ -144,9 +142,9 @@ type KeysOf = (rows: readonly unknown[]) => unknown[]
  * Generates a loop around the function that gives a row's sort key. It has a copy of its own for the same reason as
  * all loops.
  */
-function compileKeys(by: UserFunction, compile: Compile): KeysOf {
+function compileKeys(by: UserFunction, name: string): KeysOf {
   const text = `'use strict';const by=$by;return rows=>{const keys=[];for(let i=0;i<rows.length;i++)keys.push(by(rows[i]));return keys}`
-  const make = compile(text, name => generateFunction(['$by'], text, name))
+  const make = generateFunction(['$by'], text, name)
   return (make as (by: UserFunction) => KeysOf)(by)
 }
 
@@ -168,7 +166,8 @@ async function drive<State>(
       if (next < 0) return
       position = next
     }
-    hooks.block?.(block.isPart)
+    // An iterator may end just behind the block before.
+    if (block.pulled === undefined || block.end > 0) hooks.block?.(block.isPart)
   }
 }
 
@@ -182,39 +181,50 @@ function watched<State>(
   try {
     return loop(block, position, state)
   } catch (error) {
-    if (block.origin === undefined) failedWith(error, block.failedOn)
-    else context.failedIn(block)
+    noteFailure(error, block, context)
     throw error
   }
 }
 
-/** Elements through a loop, in arrays of about a slice each, as they are asked for. */
-function* rowChunks(
-  loop: Loop<RowsState>,
+function noteFailure(error: unknown, block: Block, context: PipelineContext): void {
+  const failed = block.failedOn ?? block.pulled?.input?.current
+  if (block.origin !== undefined) context.failedIn(block)
+  else if (failed !== undefined) failedWith(error, failed.element)
+}
+
+/** Elements through a loop, each when it is asked for. */
+function* slices(
+  loop: YieldLoop,
   blocks: Iterable<Block>,
   context: PipelineContext,
   isSource: boolean,
-): Generator<readonly unknown[], void, undefined> {
+): Generator<IterableIterator<unknown>, void, undefined> {
   for (const block of blocks) {
-    for (let position = block.start; position < block.end;) {
+    // A function may catch the error of an earlier operator and read on. The rest of that slice is gone, so it fails again.
+    let failure: { error: unknown } | undefined
+    const failed = (error: unknown): void => {
+      failure = { error }
+      noteFailure(error, block, context)
+    }
+    const state: YieldState = { position: block.start, failed }
+    while (state.position < block.end) {
       context.checkCancelled()
-      const state: RowsState = { rows: [] }
-      const next = watched(loop, block, position, state, context)
-      if (isSource) countRead(block, position, next, context)
-      position = next
-      if (state.rows.length > 0) yield state.rows
+      const from = state.position
+      yield loop(block, from, state)
+      if (failure !== undefined) throw failure.error
+      if (isSource) countRead(block, from, state.position, context)
     }
   }
 }
 
-/** Does the same as `rowChunks` for functions that wait. */
-async function* streamedRows(
-  loop: Loop<RowsState>,
+/** Does the same as `slices` for functions that wait. */
+async function* streamedSlices(
+  loop: YieldLoop,
   source: BlockSource,
   context: PipelineContext,
   isSource: boolean,
-): AsyncGenerator<readonly unknown[], void, undefined> {
-  for await (const block of blocksOf(source)) yield* rowChunks(loop, [block], context, isSource)
+): AsyncGenerator<Iterable<unknown>, void, undefined> {
+  for await (const block of blocksOf(source)) yield* slices(loop, [block], context, isSource)
 }
 
 function countRead(block: Block, from: number, to: number, context: PipelineContext): void {

@@ -1,5 +1,6 @@
 import { decodeBatches, encodeRows } from '../codec/index.ts'
 import type { SpillFile } from '../plan/task.ts'
+import { ENGINE } from './config.ts'
 import type { MemoryHolding } from './memory/task-memory.ts'
 
 /**
@@ -14,6 +15,12 @@ export class RepeatedRows {
 
   constructor(memory: MemoryHolding) {
     this.#memory = memory
+  }
+
+  appendAll(rows: Iterable<unknown>): void {
+    const batch: unknown[] = []
+    for (const row of rows) if (batch.push(row) === ENGINE.sliceElements) this.append(batch.splice(0))
+    if (batch.length > 0) this.append(batch)
   }
 
   append(rows: readonly unknown[]): void {

@@ -1,47 +1,46 @@
+/** Elements as one lazy iterator for each slice of a loop. Each must be read to its end before the next. */
+export type Slices = Iterable<Iterator<unknown>>
+
+const NO_SLICE: Iterator<unknown> = [].values()
+
 /**
- * The iterator over the elements of a partition that functions of mapPartitions get. It reads arrays of elements as
- * the function needs them.
+ * The iterator over the elements of a partition that functions of mapPartitions get. Each element is computed when the
+ * function asks for it, as in a chain of plain iterators.
  */
 export class RowIterator extends Iterator<unknown, undefined, unknown> {
-  readonly #chunks: Iterator<readonly unknown[]>
-  #rows: readonly unknown[] = []
-  #next = 0
-  #isAtEnd = false
-  /** The element at which a function left the loop. */
-  #leftAt: { element: unknown } | undefined
+  readonly #slices: Iterator<Iterator<unknown>>
+  #slice = NO_SLICE
+  #last: IteratorYieldResult<unknown> | undefined
 
-  constructor(chunks: Iterable<readonly unknown[]>) {
+  constructor(slices: Slices) {
     super()
-    this.#chunks = chunks[Symbol.iterator]()
+    this.#slices = slices[Symbol.iterator]()
   }
 
   override next(): IteratorResult<unknown, undefined> {
-    while (this.#next >= this.#rows.length) {
-      const { done, value } = this.#chunks.next()
-      if (done === true) {
-        this.#isAtEnd = true
-        return { done: true, value: undefined }
-      }
-      this.#rows = value
-      this.#next = 0
+    for (;;) {
+      const row = this.#slice.next()
+      if (row.done !== true) return (this.#last = row)
+      const slice = this.#slices.next()
+      if (slice.done === true) break
+      this.#slice = slice.value
     }
-    return { done: false, value: this.#rows[this.#next++] }
+    if (this.#slice !== NO_SLICE) this.#last = undefined
+    return { done: true, value: undefined }
   }
 
   /**
    * The element that the function works on, for errors; none when it has taken all, as it may be about any of them then.
    */
   get current(): { element: unknown } | undefined {
-    if (this.#isAtEnd || this.#leftAt !== undefined) return this.#leftAt
-    return this.#next === 0 ? undefined : { element: this.#rows[this.#next - 1] }
+    return this.#last && { element: this.#last.value }
   }
 
   /** Ends the reading: a loop that ends early calls this. */
   override return(): IteratorResult<unknown, undefined> {
-    this.#leftAt ??= this.current
-    this.#rows = []
-    this.#next = 0
-    this.#chunks.return?.()
+    this.#slice.return?.()
+    this.#slice = NO_SLICE
+    this.#slices.return?.()
     return { done: true, value: undefined }
   }
 }

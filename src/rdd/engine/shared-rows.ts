@@ -55,7 +55,9 @@ function treatmentBy(
   ref: FunctionRef,
   given: readonly boolean[],
 ): Treatment {
-  if (ref.kind === 'closure') return treatmentOf(closures[ref.id]!, given)
+  // Another function may put anything into a variable that they share.
+  if (ref.kind === 'closure')
+    return ref.links?.variables.length ? 'unsafe' : treatmentOf(closures[ref.id]!, given)
   if (!READING.has(ref.name)) return 'unsafe'
   const parts = (ref.fns ?? []).map(fn => treatmentBy(closures, fn, ALL_GIVEN))
   return parts.includes('unsafe') ? 'unsafe' : 'returned'

@@ -5,8 +5,7 @@ import type { SinkCode, UserFunction } from './loop-spec.ts'
 import { bucketOf, hashKey, hashString } from '../values/hashing.ts'
 import type { PartitionOf } from './builtins/partition-function.ts'
 import { lineText } from './formats/plain-text.ts'
-import { isPromise, notAwaited } from '../values/awaited.ts'
-import type { WaitingCalls } from './waiting-calls.ts'
+import { notAwaited } from '../values/awaited.ts'
 
 /**
  * The sinks: text that is inlined at the end of a loop, and the state that it works on. A new sink is one function
@@ -35,7 +34,7 @@ export const encoderSink: SinkCode = {
   parts: {},
 }
 
-/** Gathers elements in an array, for sorts and for the iterators of mapPartitions. */
+/** Gathers elements in an array. */
 export interface RowsState {
   rows: unknown[]
 }
@@ -45,6 +44,21 @@ export const rowsSink: SinkCode = {
   body: x => `rows.push(${x});`,
   close: '',
   parts: {},
+}
+
+/** Hands elements to a function over the partition, each when it asks for it. */
+export interface YieldState {
+  /** Where the next slice begins, once the loop has ended. */
+  position: number
+  failed(error: unknown): void
+}
+
+export const yieldSink: SinkCode = {
+  open: '',
+  body: x => `yield ${x};`,
+  close: 'state.position=i;',
+  parts: {},
+  yields: true,
 }
 
 export interface TakeState {
@@ -81,23 +95,6 @@ export function foldSink(fn: UserFunction, action: string): SinkCode {
       while: '!started',
       body: x => `if(started){${next(x)}}else{value=${x};started=true;}`,
     },
-  }
-}
-
-export interface ForEachState {
-  calls: WaitingCalls
-  /** Set once the function has given a promise: from then on the loop leaves its calls to the task. */
-  waiting: { each: (element: unknown) => unknown; elements: unknown[] } | null
-}
-
-export function forEachSink(fn: UserFunction): SinkCode {
-  return {
-    open: 'let waiting=state.waiting;',
-    body: x =>
-      `if(waiting!==null)waiting.elements.push(${x});else{const r=each(${x});` +
-      `if(typeof r==='object'&&isPromise(r)){state.calls.add(r,${x});state.waiting=waiting={each,elements:[]};}}`,
-    close: '',
-    parts: { each: fn, isPromise },
   }
 }
 

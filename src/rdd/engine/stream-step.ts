@@ -1,8 +1,11 @@
 import { rowsBlock, type Block } from './block.ts'
 
+/** The elements of a partition. Those of a chunk are computed as they are read; read it to its end, once. */
+export type Chunks = AsyncIterable<Iterable<unknown>>
+
 /** A function over a whole partition that may wait. The signal says that the task wants no more of it. */
 export type StreamFunction = (
-  chunks: AsyncIterable<readonly unknown[]>,
+  chunks: Chunks,
   partition: number,
   signal: AbortSignal,
 ) => AsyncIterable<readonly unknown[]>
@@ -43,16 +46,17 @@ export async function unlessCancelled<T>(
  */
 export async function* streamedBlocks(
   fn: StreamFunction,
-  chunks: AsyncIterable<readonly unknown[]>,
+  chunks: Chunks,
   context: StreamContext,
 ): AsyncGenerator<Block, void, undefined> {
   const stop = new AbortController()
   const output = fn(chunks, context.partition, stop.signal)[Symbol.asyncIterator]()
   try {
-    for (;;) {
+    for (let isFirst = true; ; isFirst = false) {
       const { done, value } = await unlessCancelled(output.next(), context)
       if (done === true) return
-      if (value.length > 0) yield rowsBlock(value)
+      // Elements that go on one by one must not end a batch every few rows.
+      if (value.length > 0) yield rowsBlock(value, { isPart: value.length === 1 && !isFirst })
     }
   } finally {
     stop.abort()

@@ -41,7 +41,6 @@ export function combineSink(create: UserFunction | null, merge: UserFunction, op
       'catch(error){block.failedAt=queuedAt[row];throw error}};',
     open: `${OPEN}const isLarge=table.isLarge,queuedKeys=[],queuedValues=[];let queued=0;`,
     body: x => `{${halves(x)}${pairBody}}`,
-    pairBody,
     pairs: expecting(combine),
     wordBody: (x, word) => `{${halves(x)}${combine(findWord(word))}}`,
     close: `if(queued>0){${drain}}`,
@@ -97,7 +96,6 @@ function collectingSink(operator: string, side: number, known: string, made: str
       `const table=state.table,values=table.values,loose=state.spilling.loose?.sides[${side}],isOpen=!state.isClosed||table.isFrozen;` +
       'let seen=state.seen,bytes=0;',
     body: x => `{${halves(x)}${collect(FIND)}}`,
-    pairBody: collect(FIND),
     pairs: expecting(collect),
     close: 'state.seen=seen;state.valueBytes+=bytes;',
     parts: { retained, estimateBytes, notPair: notPair(operator) },

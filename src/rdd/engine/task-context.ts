@@ -1,42 +1,24 @@
 import { inspect } from 'node:util'
 import { ShoalError } from '../../base/errors.ts'
-import { compileAnew, type Compile } from '../codec/compile.ts'
 import type { Block } from './block.ts'
 import { failedLine, type LinePlace } from './text-place.ts'
-import type { FunctionRef, Plan, PlanNode } from '../plan/plan.ts'
+import type { Plan } from '../plan/plan.ts'
 import { noMetrics, type TaskInput, type TaskMetrics, type TaskPorts } from '../plan/task.ts'
-import { invalid } from './branch.ts'
-import { resolveFunction } from './builtins.ts'
 import type { DecodedPartitions } from './decoded-partitions.ts'
-import type { UserFunction } from './loop-spec.ts'
-import type { KeptCode } from './kept-code.ts'
-import { partitionFunction, type PartitionOf } from './builtins/partition-function.ts'
 import type { PipelineContext } from './pipeline.ts'
 import type { NoticeBook } from '../shared/notices.ts'
-import { recipeName } from './recipe.ts'
-import type { StageCode } from './stage-code.ts'
 import { TaskMemory } from './memory/task-memory.ts'
 import { TaskSpill } from './memory/task-spill.ts'
 
 /** What the runner of a worker gives each of its tasks. */
 export interface TaskEnvironment {
   ports: TaskPorts
-  /** Keeps what was compiled for the job. */
-  code: StageCode
-  /** Keeps pipelines without state from job to job. */
-  lastingCode: StageCode
-  /** The names of compiled functions begin with this. It is unique in the thread for this (job, stage). */
-  scope: string
-  /** Makes the function of a captured closure, anew with each call. */
-  revive: (closure: Uint8Array, compile: Compile) => Function
-  /** Gives the thread's code for one way through cached partitions. */
-  keptCode: (name: string) => KeptCode
   /** The thread's decoded rows of cached partitions. */
   decoded: DecodedPartitions
   notices: NoticeBook
 }
 
-/** What one attempt works with: plan, ports, memory, figures, and the functions of its stage. */
+/** What one attempt works with: plan, ports, memory and figures. */
 export class TaskContext implements PipelineContext {
   readonly plan: Plan
   readonly input: TaskInput
@@ -50,14 +32,12 @@ export class TaskContext implements PipelineContext {
   #largestKey: unknown
   /** The text in which a loop threw. */
   #failed: Block | undefined
-  #compile: Compile
 
   constructor(plan: Plan, input: TaskInput, environment: TaskEnvironment) {
     this.plan = plan
     this.input = input
     this.ports = environment.ports
     this.#environment = environment
-    this.#compile = compileAnew(environment.scope)
     const { ports, decoded } = environment
     this.#spill = new TaskSpill(() => ports.openSpill('scratch'))
     this.#memory = new TaskMemory(
@@ -115,52 +95,6 @@ export class TaskContext implements PipelineContext {
   /** The files of the attempt, for what it has no memory for. */
   get spill(): TaskSpill {
     return this.#spill
-  }
-
-  /**
-   * Gives what `make` returned for this key the first time in this (job, stage).
-   * @param kept Code of earlier jobs, in which the texts may be compiled already. @default they are compiled anew
-   */
-  once<T>(key: string, make: (compile: Compile) => T, kept?: KeptCode): T {
-    const name = `${this.#environment.scope}:${key}`
-    return this.#environment.code.once(name, () => {
-      const outer = this.#compile
-      this.#compile = kept?.begin(name) ?? compileAnew(name)
-      try {
-        return make(this.#compile)
-      } finally {
-        this.#compile = outer
-      }
-    })
-  }
-
-  /** Gives what an earlier stage or job has made of the same recipe, where they may share it. */
-  alike<T>(recipe: unknown, make: () => T): T {
-    const named = recipeName(this.plan, recipe)
-    if (named === undefined) return make()
-    const { code, lastingCode } = this.#environment
-    return (named.isLasting ? lastingCode : code).once(named.name, make)
-  }
-
-  /** Gives the code of earlier jobs that read the same cached partitions in the same way. */
-  keptCode(fingerprint: string, way: string): KeptCode {
-    return this.#environment.keptCode(`${fingerprint} ${way}`)
-  }
-
-  /** Makes a fresh copy of a function: each pipeline has its own. */
-  function(ref: FunctionRef): UserFunction {
-    const revive = (id: number): UserFunction => {
-      const closure = this.plan.closures[id]
-      if (closure === undefined) throw invalid(`there is no closure ${id}`)
-      return this.#environment.revive(closure, this.#compile) as UserFunction
-    }
-    return resolveFunction(ref, revive, this.#compile)
-  }
-
-  /** Gives the function that finds the partition of a key. Null for hash partitioning, which loops have inlined. */
-  partitionOf({ by, fingerprint }: Extract<PlanNode, { op: 'shuffle' }>): PartitionOf | null {
-    if (by.kind === 'hash') return null
-    return this.once(`partitioner ${fingerprint}`, () => partitionFunction(by, ref => this.function(ref)))
   }
 
   finishedMetrics(bytesWritten: number, recordsWritten: number): TaskMetrics {

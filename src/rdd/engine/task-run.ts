@@ -15,19 +15,18 @@ import {
   countSink,
   cutText,
   foldSink,
-  forEachSink,
   takeSink,
   bytesSink,
   textSink,
   type BucketState,
   type CountState,
   type FoldState,
-  type ForEachState,
   type TakeState,
   type TextState,
 } from './sinks.ts'
 import { occurrenceSink, type TableState } from './table-sinks.ts'
-import { unlessCancelled } from './stream-step.ts'
+import type { StageFunctions } from './stage-functions.ts'
+import type { StreamFunction } from './stream-step.ts'
 import { isPromise } from '../values/awaited.ts'
 import type { TaskContext } from './task-context.ts'
 import { WaitingCalls } from './waiting-calls.ts'
@@ -38,11 +37,13 @@ import { WaitingCalls } from './waiting-calls.ts'
  */
 export class TaskRun {
   readonly #task: TaskContext
+  readonly #functions: StageFunctions
   readonly #runner: BranchRunner
 
-  constructor(task: TaskContext) {
+  constructor(task: TaskContext, functions: StageFunctions) {
     this.#task = task
-    this.#runner = new BranchRunner(task)
+    this.#functions = functions
+    this.#runner = new BranchRunner(task, functions)
   }
 
   async run(): Promise<TaskOutcome> {
@@ -105,7 +106,7 @@ export class TaskRun {
   }
 
   async #fold(branch: Branch, folding: SinkFunction, state: FoldState): Promise<FoldState> {
-    const sink = (): SinkCode => foldSink(this.#task.function(folding.fn), this.#task.plan.action.kind)
+    const sink = (): SinkCode => foldSink(this.#functions.resolve(folding.fn), this.#task.plan.action.kind)
     const recipe = [this.#task.plan.action.kind, folding.fn]
     await this.#runner.drive(branch, { name: 'fold', sink, recipe, state, functions: [folding] })
     return state
@@ -122,18 +123,19 @@ export class TaskRun {
 
   /** Calls a function with each element. Where it waits, the task waits for all calls. */
   async #forEach(branch: Branch, ref: FunctionRef): Promise<void> {
-    const calls = new WaitingCalls()
-    const state: ForEachState = { calls, waiting: null }
-    const slice = (): Promise<void> | undefined => {
-      if (state.waiting === null) return undefined
-      const { each, elements } = state.waiting
-      state.waiting = { each, elements: [] }
-      return unlessCancelled(calls.each(each, elements), this.#task)
+    const lastStep = (): ResolvedStep => {
+      const each = this.#functions.resolve(ref) as (element: unknown) => unknown
+      const fn: StreamFunction = async function* (chunks, _partition, signal) {
+        const calls = new WaitingCalls()
+        for await (const elements of chunks) await calls.each(each, elements, signal)
+        await calls.end()
+        yield []
+      }
+      return { op: 'stream', fn, operator: 'forEach' }
     }
-    const sink = (): SinkCode => forEachSink(this.#task.function(ref))
+    const state: CountState = { count: 0 }
     const functions = [{ fn: ref }]
-    await this.#runner.drive(branch, { name: 'forEach', sink, state, hooks: { slice }, functions })
-    await unlessCancelled(calls.end(), this.#task)
+    await this.#runner.drive(branch, { name: 'forEach', sink: () => countSink, state, lastStep, functions })
   }
 
   async #take(branch: Branch, count: number, result: ResultRows): Promise<void> {
@@ -145,7 +147,7 @@ export class TaskRun {
 
   /** Makes a step whose one row is what the function returns for the whole partition. */
   #wholePartition(ref: FunctionRef): ResolvedStep {
-    const fn = this.#task.function(ref) as (rows: unknown, partition: unknown) => unknown
+    const fn = this.#functions.resolve(ref) as (rows: unknown, partition: unknown) => unknown
     const asOneRow = (rows: unknown, partition: unknown): unknown => {
       const row = fn(rows, partition)
       return isPromise(row) ? row.then(one => [one]) : [row]
@@ -183,10 +185,10 @@ export class TaskRun {
     const operator = operatorName(node)
     const name = `shuffle ${shuffle}`
     const { partitions } = node.by
-    const partitionOf = this.#task.partitionOf(node)
+    const partitionOf = this.#functions.partitionOf(node)
     const openKept = (): SpillFile => this.#task.ports.openSpill('kept')
     const output = new MapOutput(partitions, partitionOf, this.#task.holding(operator), openKept)
-    const combine = mapSideSink(node.combine, operator, ref => this.#task.function(ref))
+    const combine = mapSideSink(node.combine, operator, ref => this.#functions.resolve(ref))
     const recipe = ['shuffle', operator, node.by, node.combine]
     if (combine === null) {
       const sink = (): SinkCode => bucketSink(partitions, partitionOf, operator)

@@ -1,14 +1,13 @@
 import { crc32 } from 'node:zlib'
 import { reviveClosure, type ReviveContext } from '../closure/index.ts'
-import { declareClass, isDeclared } from '../codec/index.ts'
-import type { Compile } from '../codec/compile.ts'
+import { declareClass, isDeclared, writeForOlderReaders } from '../codec/index.ts'
 import type { Plan } from '../plan/plan.ts'
 import type { TaskInput, TaskOutcome, TaskPorts } from '../plan/task.ts'
 import { DecodedPartitions } from './decoded-partitions.ts'
 import { ENGINE } from './config.ts'
-import { KeptCode } from './kept-code.ts'
 import { specimens } from './specimens.ts'
 import { StageCode } from './stage-code.ts'
+import { StageFunctions, type JobCode } from './stage-functions.ts'
 import { failedOutcome } from './task-error.ts'
 import { TaskContext } from './task-context.ts'
 import { TaskRun } from './task-run.ts'
@@ -18,6 +17,8 @@ export interface TaskRunnerOptions {
   /** Makes the function of a captured closure, anew with each call. @default reviveClosure */
   revive?: (closure: Uint8Array, context: ReviveContext) => Function
 }
+
+type Job = Omit<JobCode, 'plan'> & { shared: TaskShared }
 
 /** Numbers the runners of a thread, so that no two of them give a loop the same text. */
 let runners = 0
@@ -30,12 +31,9 @@ export class TaskRunner {
   /** Nobody reads these. They only have to stay alive. */
   static readonly specimens = specimens()
   readonly #revive: (closure: Uint8Array, context: ReviveContext) => Function
-  readonly #jobs = new Map<string, { code: StageCode; shared: TaskShared }>()
+  readonly #jobs = new Map<string, Job>()
   readonly #decoded = new DecodedPartitions()
-  readonly #lasting = new StageCode(ENGINE.lastingPipelinesMax)
   readonly #number = runners++
-  /** Insertion order is recency of use. */
-  readonly #kept = new Map<string, KeptCode>()
 
   constructor(options: TaskRunnerOptions = {}) {
     this.#revive = options.revive ?? reviveClosure
@@ -43,34 +41,23 @@ export class TaskRunner {
 
   /** Runs one attempt. It never rejects: whatever goes wrong is in the outcome. */
   async runTask(jobKey: string, plan: Plan, input: TaskInput, ports: TaskPorts): Promise<TaskOutcome> {
-    const scope = `${this.#number}:${jobKey}:${input.id.stage}`
-    let job: { code: StageCode; shared: TaskShared }
+    let job: Job
     try {
       job = this.#jobOf(jobKey, plan)
     } catch (error) {
       return failedOutcome(error, input)
     }
-    const { code, shared } = job
-    const revive = (closure: Uint8Array, compile: Compile): Function =>
-      this.#revive(closure, { shared, compile, isStep: true })
-    const keptCode = (name: string): KeptCode => this.#keptCode(name)
-    const environment = {
-      ports,
-      code,
-      lastingCode: this.#lasting,
-      scope,
-      revive,
-      keptCode,
-      decoded: this.#decoded,
-      notices: shared.notices,
-    }
+    const { shared } = job
+    const functions = new StageFunctions({ ...job, plan }, `${this.#number}:${jobKey}:${input.id.stage}`)
     shared.begin(ports)
-    const context = new TaskContext(plan, input, environment)
+    writeForOlderReaders(plan.version === 1)
+    const context = new TaskContext(plan, input, { ports, decoded: this.#decoded, notices: shared.notices })
     try {
-      return withUpdates(await new TaskRun(context).run(), shared.updates())
+      return withUpdates(await new TaskRun(context, functions).run(), shared.updates())
     } catch (error) {
       return failedOutcome(error, input, await context.failedLine())
     } finally {
+      writeForOlderReaders(false)
       context.close()
     }
   }
@@ -85,20 +72,18 @@ export class TaskRunner {
     this.#decoded.forget(fingerprint, partition)
   }
 
-  #keptCode(name: string): KeptCode {
-    const code = this.#kept.get(name) ?? new KeptCode()
-    this.#kept.delete(name)
-    this.#kept.set(name, code)
-    if (this.#kept.size > ENGINE.keptCodesMax) this.#kept.delete(this.#kept.keys().next().value ?? '')
-    return code
-  }
-
-  #jobOf(jobKey: string, plan: Plan): { code: StageCode; shared: TaskShared } {
+  #jobOf(jobKey: string, plan: Plan): Job {
     let job = this.#jobs.get(jobKey)
     if (job === undefined) {
-      job = { code: new StageCode(ENGINE.pipelinesMax), shared: new TaskShared(plan) }
+      const shared = new TaskShared(plan)
+      job = {
+        code: new StageCode(ENGINE.pipelinesMax),
+        states: new Map(),
+        shared,
+        revive: (closure, context) => this.#revive(closure, { ...context, shared }),
+      }
       for (const { id, closure } of plan.classes ?? []) {
-        if (!isDeclared(id)) declareClass(id, this.#revive(closure, { shared: job.shared }))
+        if (!isDeclared(id)) declareClass(id, job.revive(closure, {}))
       }
       this.#jobs.set(jobKey, job)
     }

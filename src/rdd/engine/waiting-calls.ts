@@ -28,11 +28,20 @@ export class WaitingCalls {
   }
 
   /** Calls the function with each element, as soon as there is room. The last calls may be under way still when it is done. */
-  async each(fn: Each, elements: Iterable<unknown>): Promise<void> {
+  async each(fn: Each, elements: Iterable<unknown>, signal?: AbortSignal): Promise<void> {
     for (const element of elements) {
-      if (this.#isHeldUp(ASYNC_CALLS.atOnce)) await this.#fewerThan(ASYNC_CALLS.atOnce)
-      const call = called(fn, element)
-      if (isPromise(call)) this.add(call, element)
+      if (this.#isHeldUp(ASYNC_CALLS.atOnce)) {
+        await this.#fewerThan(ASYNC_CALLS.atOnce)
+        signal?.throwIfAborted()
+      }
+      try {
+        const call = called(fn, element)
+        if (isPromise(call)) this.add(call, element)
+      } catch (error) {
+        // The loop that yields the elements knows the line of a file that this one came from.
+        elements[Symbol.iterator]().throw?.(error)
+        throw error
+      }
     }
   }
 

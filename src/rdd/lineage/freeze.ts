@@ -4,35 +4,36 @@ import type { ClassRegistry } from '../plan/class-registry.ts'
 import { partsOf } from '../plan/file-layout.ts'
 import type { FileResolver, JobLabels, JobRunner } from '../plan/job-runner.ts'
 import { smallTogether } from '../plan/neighbours.ts'
-import { reachable } from '../plan/plan-graph.ts'
 import type {
   Action,
   CombineSpec,
   FunctionRef,
-  NodeId,
   PartitionerSpec,
   Plan,
-  PlanNode,
   Step,
   TextSplit,
 } from '../plan/plan.ts'
-import { keptLevel, strongerLevel } from '../plan/storage-level.ts'
 import { invalid } from './arguments.ts'
+import { assemblePlan } from './assemble-plan.ts'
+import { frozenNode, type Draft, type FrozenNode, type Snapshot } from './frozen-node.ts'
 import {
   ancestry,
   builtin,
+  functionsOf,
+  parentsOf,
   type GivenPartitioner,
   type Lineage,
   type LineageAction,
+  type Marks,
   type Partitioning,
   type Probe,
 } from './lineage.ts'
 import type { CaptureEnvironment } from './operand.ts'
 import { reusablePartitioner, samePartitioner, wantedPartitions } from './partitioner.ts'
 import { PlanFunctions } from './plan-functions.ts'
-import { PlanNodes } from './plan-nodes.ts'
 import { sampleBounds } from './range-bounds.ts'
 import { partials } from './requester.ts'
+import { dropUntried } from './snapshots.ts'
 
 /** What freezing needs of the context that a lineage belongs to. */
 export interface FreezeEnvironment extends Pick<CaptureEnvironment, 'capture'> {
@@ -56,7 +57,7 @@ export interface FreezeOptions extends AbortOptions {
 
 /**
  * Freezes a lineage and an action into a plan: files resolved, sorts sampled, shuffles that an equal partitioner makes
- * needless left out, each function captured once, equal parts merged into one node.
+ * needless left out, each function captured once. Persisted RDDs stay as their first action froze them.
  * @throws what resolving files, capturing closures (CLOSURE_REFUSED) and running sampling jobs throws.
  */
 export async function freeze(
@@ -65,80 +66,102 @@ export async function freeze(
   environment: FreezeEnvironment,
   options: FreezeOptions = {},
 ): Promise<Plan> {
-  const freezer = new Freezer(environment, options)
-  for (const lineage of ancestry(target)) await freezer.add(lineage)
-  const plan = freezer.plan(target, action)
-  const { taskTimeoutMs } = options
-  if (taskTimeoutMs === undefined) return plan
-  const isCount = Number.isSafeInteger(taskTimeoutMs) && taskTimeoutMs >= 1
-  if (!isCount || taskTimeoutMs > JOBS.taskTimeoutMaxMs) {
+  const { taskTimeoutMs = 1 } = options
+  if (!Number.isSafeInteger(taskTimeoutMs) || taskTimeoutMs < 1 || taskTimeoutMs > JOBS.taskTimeoutMaxMs) {
     throw invalid(`taskTimeoutMs is a whole number from 1 to ${JOBS.taskTimeoutMaxMs}, not ${taskTimeoutMs}`)
   }
-  return { ...plan, taskTimeoutMs }
+  const freezer = new Freezer(environment, options)
+  try {
+    const plan = freezer.plan(await freezer.add(target, action), action, target.label)
+    return options.taskTimeoutMs === undefined ? plan : { ...plan, taskTimeoutMs }
+  } catch (error) {
+    dropUntried(freezer.snapshots)
+    throw error
+  }
+}
+
+/** Lets the persisted descendants of a persisted RDD read the checkpoint that it has just got. */
+export async function redirectToCheckpoint(
+  node: FrozenNode,
+  checkpoint: Lineage,
+  environment: FreezeEnvironment,
+): Promise<void> {
+  node.checkpoint = { ...(await new Freezer(environment, {}).add(checkpoint)), serial: node.serial }
 }
 
 /** Makes nodes of lineages, in the order in which they depend on each other. */
 class Freezer {
+  /** Those that it has taken of persisted RDDs. */
+  readonly snapshots = new Map<Snapshot, Marks>()
   readonly #environment: FreezeEnvironment
   readonly #options: FreezeOptions
   readonly #functions: PlanFunctions
-  readonly #nodes: PlanNodes
-  readonly #ids = new Map<Lineage, NodeId>()
+  readonly #nodes = new Map<Lineage, FrozenNode>()
 
   constructor(environment: FreezeEnvironment, options: FreezeOptions) {
     this.#environment = environment
     this.#options = options
     this.#functions = new PlanFunctions(environment.capture)
-    this.#nodes = new PlanNodes(closure => this.#functions.hashOf(closure))
   }
 
-  /** Parents first. */
-  async add(lineage: Lineage): Promise<void> {
-    this.#options.signal?.throwIfAborted()
-    const id = await this.#freeze(lineage)
-    this.#ids.set(lineage, id)
-    const node = this.#nodes.all[id]!
-    if (lineage.marks.name !== undefined) node.name ??= lineage.marks.name
-    const { level } = lineage.marks
-    if (level === undefined) return
-    const wanted = keptLevel(level)
-    node.level = node.level === undefined ? wanted : strongerLevel(node.level, wanted)
-    node.cached = true
-    lineage.marks.keptAs.add(node.fingerprint)
-  }
-
-  plan(target: Lineage, action: LineageAction): Plan {
-    return this.#sealed(this.#ids.get(target)!, this.#functions.ofAction(action, target.label))
-  }
-
-  /** A plan that ends with this node, with all that its functions refer to. */
-  #sealed(root: NodeId, action: Action): Plan {
-    const { classes, packages: ofClasses } = this.#environment.classes
-    const { closures } = this.#functions
-    const plan = reachable({ version: 2, nodes: this.#nodes.all, closures, action }, root)
-    this.#functions.need(ofClasses)
-    const { packages } = this.#functions
-    return {
-      ...plan,
-      ...(classes.length > 0 && { classes: [...classes] }),
-      ...(packages.length > 0 && { packages }),
-      ...this.#functions.sharedBy(plan.closures, this.#options.withValues === true),
+  /** Freezes a lineage with its ancestors. It captures all functions before it waits for anything. */
+  async add(target: Lineage, action?: LineageAction): Promise<FrozenNode> {
+    const all = ancestry(target, lineage => {
+      const { snapshot } = lineage.marks
+      if (snapshot !== undefined) this.#nodes.set(lineage, snapshot.node)
+      return this.#nodes.has(lineage) ? [] : parentsOf(lineage)
+    })
+    const lineages = all.filter(lineage => !this.#nodes.has(lineage))
+    const computed = lineages.filter(({ marks }) => marks.checkpoint === undefined)
+    this.#functions.captureAll([
+      ...computed.flatMap(lineage => functionsOf(lineage).map(fn => [fn, lineage.label] as const)),
+      ...(action !== undefined && 'fn' in action ? [[action.fn, target.label] as const] : []),
+    ])
+    for (const lineage of lineages) {
+      this.#options.signal?.throwIfAborted()
+      if (!this.#nodes.has(lineage)) this.#keep(lineage, await this.#freeze(lineage))
     }
+    return this.#nodeOf(target)
   }
 
-  async #freeze(lineage: Lineage): Promise<NodeId> {
+  #keep(lineage: Lineage, node: FrozenNode): void {
+    const { marks } = lineage
+    node.owners.add(marks)
+    if (marks.level !== undefined && marks.snapshot === undefined && this.#options.sample !== false) {
+      marks.snapshot = { node, state: 'untried' }
+      this.snapshots.set(marks.snapshot, marks)
+    }
+    // Another action may have been quicker.
+    this.#nodes.set(lineage, marks.snapshot?.node ?? node)
+  }
+
+  /** A plan that ends with this node. */
+  plan(root: FrozenNode, action: LineageAction, operator: string): Plan {
+    return this.#assembled(root, this.#functions.ofAction(action, operator))
+  }
+
+  #assembled(root: FrozenNode, action: Action): Plan {
+    return assemblePlan(root, action, this.#environment.classes, this.#options.withValues === true)
+  }
+
+  #nodeOf(lineage: Lineage): FrozenNode {
+    return this.#nodes.get(lineage)!
+  }
+
+  async #freeze(lineage: Lineage): Promise<FrozenNode> {
     const saved = lineage.marks.checkpoint?.lineage
     // Not there when it was made while this very lineage was being frozen: then it is computed once more.
-    if (saved !== undefined && this.#ids.has(saved)) return this.#ids.get(saved)!
+    if (saved !== undefined && this.#nodes.has(saved)) return this.#nodeOf(saved)
     switch (lineage.op) {
       case 'parallelize':
-        return this.#nodes.add(
+        return frozenNode(
           { op: 'parallelize', slices: lineage.slices, partitions: lineage.slices.length },
+          [],
           lineage,
         )
       case 'range': {
         const { start, step, count, partitions } = lineage
-        return this.#nodes.add({ op: 'range', start, step, count, partitions }, lineage)
+        return frozenNode({ op: 'range', start, step, count, partitions }, [], lineage)
       }
       case 'textFile': {
         const { paths, minPartitions, isWhole = false, encoding, strict, marks } = lineage
@@ -151,7 +174,7 @@ class Freezer {
           )
         }
         const splits = marks.splits
-        return this.#nodes.add(
+        return frozenNode(
           {
             op: 'textFile',
             path: paths.join(','),
@@ -160,6 +183,7 @@ class Freezer {
             ...(encoding !== undefined && { encoding }),
             ...(strict !== undefined && { strict }),
           },
+          [],
           lineage,
         )
       }
@@ -176,23 +200,24 @@ class Freezer {
         const read = this.#functions.take(lineage.read, lineage.label)
         const partitioner = this.#given(lineage.partitioner, parts.length, lineage.label)
         const path = paths.join(',')
-        return this.#nodes.add(
+        return frozenNode(
           { op: 'files', path, files, parts, read, partitions: parts.length, ...partitioner },
+          [],
           lineage,
         )
       }
       case 'kept': {
         const { fingerprint, partitions } = lineage
         const partitioner = this.#given(lineage.partitioner, partitions, lineage.label)
-        return this.#nodes.add({ op: 'kept', partitions, ...partitioner }, lineage, fingerprint)
+        return frozenNode({ op: 'kept', partitions, ...partitioner }, [], lineage, fingerprint)
       }
       case 'steps': {
         const steps = lineage.steps.map(step => this.#functions.ofStep(step, lineage.label))
-        return this.#steps(this.#ids.get(lineage.parent)!, steps, lineage.keepsPartitioner, lineage)
+        return this.#steps(this.#nodeOf(lineage.parent), steps, lineage.keepsPartitioner, lineage)
       }
       case 'union': {
-        const parents = lineage.parents.map(parent => this.#ids.get(parent)!)
-        const [common, ...others] = parents.map(parent => this.#nodes.all[parent]!.partitioner)
+        const parents = lineage.parents.map(parent => this.#nodeOf(parent))
+        const [common, ...others] = parents.map(parent => parent.draft.partitioner)
         if (
           common !== undefined &&
           others.length > 0 &&
@@ -200,62 +225,60 @@ class Freezer {
         ) {
           const { partitions } = common
           const fn = this.#functions.take(builtin('oneAfterOther'), lineage.label)
-          return this.#nodes.add({ op: 'zip', parents, fn, partitions, partitioner: common }, lineage)
+          return frozenNode({ op: 'zip', fn, partitions, partitioner: common }, parents, lineage)
         }
-        const partitions = parents.reduce((sum, parent) => sum + this.#nodes.all[parent]!.partitions, 0)
-        return this.#nodes.add({ op: 'union', parents, partitions }, lineage)
+        const partitions = parents.reduce((sum, parent) => sum + parent.draft.partitions, 0)
+        return frozenNode({ op: 'union', partitions }, parents, lineage)
       }
       case 'combine':
         return this.#combine(lineage)
       case 'cogroup': {
-        const parents = lineage.parents.map(parent => this.#ids.get(parent)!)
+        const parents = lineage.parents.map(parent => this.#nodeOf(parent))
         const by = await this.#partitioner(lineage.by, parents, lineage)
         return this.#cogroup(parents, by, lineage)
       }
       case 'coalesce': {
-        const parent = this.#ids.get(lineage.parent)!
-        const partitions = Math.min(lineage.partitions, this.#nodes.all[parent]!.partitions)
-        return this.#nodes.add({ op: 'coalesce', parent, partitions }, lineage)
+        const parent = this.#nodeOf(lineage.parent)
+        const partitions = Math.min(lineage.partitions, parent.draft.partitions)
+        return frozenNode({ op: 'coalesce', partitions }, [parent], lineage)
       }
       case 'zip':
         return this.#zip(lineage)
       case 'cartesian': {
-        const parents = lineage.parents.map(parent => this.#ids.get(parent)!)
-        const partitions = parents.reduce(
-          (product, parent) => product * this.#nodes.all[parent]!.partitions,
-          1,
-        )
-        return this.#nodes.add({ op: 'cartesian', parents, partitions }, lineage)
+        const parents = lineage.parents.map(parent => this.#nodeOf(parent))
+        const partitions = parents.reduce((product, parent) => product * parent.draft.partitions, 1)
+        return frozenNode({ op: 'cartesian', partitions }, parents, lineage)
       }
       case 'fragment': {
         const { fragment, partitions } = lineage
-        const parents = lineage.parents.map(parent => this.#ids.get(parent)!)
-        return this.#nodes.add({ op: 'fragment', parents, fragment, partitions }, lineage)
+        const parents = lineage.parents.map(parent => this.#nodeOf(parent))
+        return frozenNode({ op: 'fragment', fragment, partitions }, parents, lineage)
       }
       case 'prune': {
         const kept = [...lineage.kept]
-        const parent = this.#ids.get(lineage.parent)!
-        return this.#nodes.add({ op: 'prune', parent, kept, partitions: kept.length }, lineage)
+        const parent = this.#nodeOf(lineage.parent)
+        return frozenNode({ op: 'prune', kept, partitions: kept.length }, [parent], lineage)
       }
-      case 'deferred': {
-        const made = await this.#made(lineage)
-        for (const part of ancestry(made)) if (!this.#ids.has(part)) await this.add(part)
-        return this.#ids.get(made)!
-      }
+      case 'deferred':
+        return await this.add(await this.#made(lineage))
     }
   }
 
   /** Of two actions that make it at the same time, both go on with what the first has made. */
   async #made(lineage: Lineage & { op: 'deferred' }): Promise<Lineage> {
     const { marks, make } = lineage
-    if (marks.made !== undefined) return marks.made
+    // What was counted holds only as long as the parents' functions capture the same.
+    const parents = lineage.parents.map(parent => this.#nodeOf(parent).fingerprint).join()
+    const known = (): Lineage | undefined =>
+      marks.made?.parents === parents ? marks.made.lineage : undefined
     const probe = this.#probe(lineage)
-    const made = await make(probe)
-    return probe.runsJobs ? (marks.made ??= made) : made
+    const made = known() ?? (await make(probe))
+    if (probe.runsJobs) marks.made = { lineage: known() ?? made, parents }
+    return known() ?? made
   }
 
   #probe(lineage: Lineage): Probe {
-    const nodeOf = (parent: Lineage): PlanNode => this.#nodes.all[this.#ids.get(parent)!]!
+    const nodeOf = (parent: Lineage): Draft => this.#nodeOf(parent).draft
     const runsJobs = this.#options.sample !== false
     return {
       runsJobs,
@@ -265,7 +288,7 @@ class Freezer {
       run: async (parent, action, what, only) => {
         const rows: unknown[][] = Array.from({ length: nodeOf(parent).partitions }, () => [])
         if (!runsJobs || rows.length === 0 || only?.length === 0) return rows
-        const sealed = this.#sealed(this.#ids.get(parent)!, this.#functions.ofAction(action, lineage.label))
+        const sealed = this.plan(this.#nodeOf(parent), action, lineage.label)
         const plan = only === undefined ? sealed : { ...sealed, only: [...only] }
         const { signal, labels } = this.#options
         const name = `${lineage.label}: ${what}`
@@ -277,9 +300,9 @@ class Freezer {
     }
   }
 
-  #zip(lineage: Lineage & { op: 'zip' }): NodeId {
-    const parents = lineage.parents.map(parent => this.#ids.get(parent)!)
-    const counts = parents.map(parent => this.#nodes.all[parent]!.partitions)
+  #zip(lineage: Lineage & { op: 'zip' }): FrozenNode {
+    const parents = lineage.parents.map(parent => this.#nodeOf(parent))
+    const counts = parents.map(parent => parent.draft.partitions)
     if (new Set(counts).size > 1) {
       throw invalid(
         `${lineage.label}() needs as many partitions of each RDD, not ${counts.join(' and ')}; ` +
@@ -287,51 +310,48 @@ class Freezer {
       )
     }
     const fn = this.#functions.take(lineage.fn, lineage.label)
-    return this.#nodes.add({ op: 'zip', parents, fn, partitions: counts[0]! }, lineage)
+    return frozenNode({ op: 'zip', fn, partitions: counts[0]! }, parents, lineage)
   }
 
-  async #combine(lineage: Lineage & { op: 'combine' }): Promise<NodeId> {
-    const parent = this.#ids.get(lineage.parent)!
+  async #combine(lineage: Lineage & { op: 'combine' }): Promise<FrozenNode> {
+    const parent = this.#nodeOf(lineage.parent)
     const combine = this.#functions.ofCombine(lineage.combine, lineage.label)
     const by = await this.#partitioner(lineage.by, [parent], lineage)
-    if (!samePartitioner(this.#nodes.all[parent]!.partitioner, by))
-      return this.#shuffle(parent, by, combine, lineage)
+    if (!samePartitioner(parent.draft.partitioner, by)) return this.#shuffle(parent, by, combine, lineage)
     if (combine.kind === 'none') return this.#steps(parent, [], true, lineage)
     const grouped = this.#cogroup([parent], by, lineage)
     return this.#steps(grouped, [{ op: 'map', fn: onGroupedValues(combine) }], true, lineage)
   }
 
-  #cogroup(parents: readonly NodeId[], by: PartitionerSpec, lineage: Lineage): NodeId {
+  #cogroup(parents: readonly FrozenNode[], by: PartitionerSpec, lineage: Lineage): FrozenNode {
     const together = parents.map(parent =>
-      samePartitioner(this.#nodes.all[parent]!.partitioner, by)
+      samePartitioner(parent.draft.partitioner, by)
         ? parent
         : this.#shuffle(parent, by, { kind: 'none' }, lineage),
     )
-    return this.#nodes.add(
-      { op: 'cogroup', parents: together, partitions: by.partitions, partitioner: by },
+    return frozenNode({ op: 'cogroup', partitions: by.partitions, partitioner: by }, together, lineage)
+  }
+
+  #shuffle(parent: FrozenNode, by: PartitionerSpec, combine: CombineSpec, lineage: Lineage): FrozenNode {
+    return frozenNode(
+      { op: 'shuffle', by, combine, partitions: by.partitions, partitioner: by },
+      [parent],
       lineage,
     )
   }
 
-  #shuffle(parent: NodeId, by: PartitionerSpec, combine: CombineSpec, lineage: Lineage): NodeId {
-    return this.#nodes.add(
-      { op: 'shuffle', parent, by, combine, partitions: by.partitions, partitioner: by },
-      lineage,
-    )
-  }
-
-  #steps(parent: NodeId, steps: Step[], keepsPartitioner: boolean, lineage: Lineage): NodeId {
-    const { partitions, partitioner } = this.#nodes.all[parent]!
+  #steps(parent: FrozenNode, steps: Step[], keepsPartitioner: boolean, lineage: Lineage): FrozenNode {
+    const { partitions, partitioner } = parent.draft
     const kept = keepsPartitioner && partitioner !== undefined ? { partitioner } : {}
-    return this.#nodes.add({ op: 'steps', parent, steps, partitions, ...kept }, lineage)
+    return frozenNode({ op: 'steps', steps, partitions, ...kept }, [parent], lineage)
   }
 
   async #partitioner(
     wanted: Partitioning,
-    parents: readonly NodeId[],
+    parents: readonly FrozenNode[],
     lineage: Lineage,
   ): Promise<PartitionerSpec> {
-    const nodes = parents.map(parent => this.#nodes.all[parent]!)
+    const nodes = parents.map(parent => parent.draft)
     const partitions = wantedPartitions(wanted, nodes)
     switch (wanted.kind) {
       case 'default': {
@@ -349,12 +369,12 @@ class Freezer {
     }
   }
 
-  async #bounds(parent: NodeId, partitions: number, lineage: Lineage): Promise<Uint8Array> {
+  async #bounds(parent: FrozenNode, partitions: number, lineage: Lineage): Promise<Uint8Array> {
     if (lineage.marks.bounds !== undefined) return lineage.marks.bounds
     if (this.#options.sample === false) return new Uint8Array()
     const bounds = await sampleBounds(
-      action => this.#sealed(parent, action),
-      { partitions, inputs: this.#nodes.all[parent]!.partitions },
+      action => this.#assembled(parent, action),
+      { partitions, inputs: parent.draft.partitions },
       this.#environment.runner,
       {
         name: `${lineage.label}: sampling`,

@@ -1,6 +1,6 @@
 import type { AbortOptions } from '../../base/deadline.ts'
 import type { TextReading } from '../../base/text-bytes.ts'
-import type { CapturedClosure, PackageNeed } from '../closure/index.ts'
+import type { ClosureLinks, PackageNeed, TracedClosure } from '../closure/index.ts'
 import type { FileLayout, FoundFile } from '../plan/file-layout.ts'
 import type { Fragment } from '../plan/fragment.ts'
 import type { JobLabels } from '../plan/job-runner.ts'
@@ -13,7 +13,7 @@ import type {
   Step,
   TextSplit,
 } from '../plan/plan.ts'
-import type { StorageLevel } from '../plan/storage-level.ts'
+import type { RddMarks } from './frozen-node.ts'
 
 /**
  * The lineage: how an RDD is computed from its parents, as a graph of plain objects that operators build and actions
@@ -26,7 +26,7 @@ export interface UserFn {
   kind: 'user'
   fn: UserFunction
   /** What it captures, where that is read already: an action runs at once. */
-  captured?: CapturedClosure
+  captured?: TracedClosure
 }
 
 /** A function of the user, or one of the engine (builtins.ts) around others. */
@@ -34,7 +34,12 @@ export type LineageFn =
   | UserFn
   | { kind: 'builtin'; name: string; fns?: readonly LineageFn[]; args?: readonly unknown[] }
   /** One of an earlier plan. */
-  | { kind: 'captured'; closure: Uint8Array; packages: readonly PackageNeed[] }
+  | {
+      kind: 'captured'
+      closure: Uint8Array
+      links: ClosureLinks | undefined
+      packages: readonly PackageNeed[]
+    }
 
 export type LineageStep = Step<LineageFn>
 export type LineageCombine = CombineSpec<LineageFn>
@@ -65,12 +70,7 @@ interface LineageBase {
 }
 
 /** What may still change on an RDD: how it is kept and called, and what has been found out; never its data. */
-export interface Marks {
-  name?: string
-  /** Where computed partitions are kept; not at all when absent. */
-  level?: StorageLevel
-  /** Fingerprints under which peers may keep it, for unpersist. */
-  keptAs: Set<string>
+export interface Marks extends RddMarks {
   /** Splits of a text file, once resolved: an RDD reads the version of the file that its first action saw. */
   splits?: TextSplit[]
   /** The same of other files. */
@@ -82,8 +82,8 @@ export interface Marks {
    * path) from what executors keep.
    */
   checkpoint?: { path?: string; lineage: Lineage }
-  /** What a deferred operator was found to be. */
-  made?: Lineage
+  /** What a deferred operator was found to be, as long as its parents have these fingerprints. */
+  made?: { lineage: Lineage; parents: string }
 }
 
 /** What a deferred operator may find out about its parents, when an action freezes the lineage. */
@@ -165,7 +165,7 @@ export function parentsOf(lineage: Lineage): readonly Lineage[] {
 }
 
 /** Every lineage that `target` is computed from, each once, parents first, `target` last. Not recursive: loops make chains of thousands. */
-export function ancestry(target: Lineage): Lineage[] {
+export function ancestry(target: Lineage, parentsToVisit = parentsOf): Lineage[] {
   const order: Lineage[] = []
   const seen = new Set<Lineage>()
   const stack: { lineage: Lineage; parentsDone: boolean }[] = [{ lineage: target, parentsDone: false }]
@@ -177,10 +177,24 @@ export function ancestry(target: Lineage): Lineage[] {
     if (seen.has(top.lineage)) continue
     seen.add(top.lineage)
     stack.push({ lineage: top.lineage, parentsDone: true })
-    const parents = parentsOf(top.lineage)
+    const parents = parentsToVisit(top.lineage)
     for (let i = parents.length - 1; i >= 0; i--) stack.push({ lineage: parents[i]!, parentsDone: false })
   }
   return order
+}
+
+/** The functions that one lineage names, without those that builtins are built around. */
+export function functionsOf(lineage: Lineage): LineageFn[] {
+  const by = 'by' in lineage ? lineage.by : 'partitioner' in lineage ? lineage.partitioner : undefined
+  const fns = by?.kind === 'custom' ? [by.fn] : []
+  if (lineage.op === 'steps') return lineage.steps.map(step => (step.op === 'sort' ? step.by : step.fn))
+  if (lineage.op === 'zip') return [lineage.fn]
+  if (lineage.op === 'files') return [lineage.read, ...fns]
+  if (lineage.op !== 'combine') return fns
+  const { combine } = lineage
+  if (combine.kind === 'aggregate')
+    return [combine.create, combine.mergeValue, combine.mergeCombiners, ...fns]
+  return combine.kind === 'reduce' ? [combine.fn, ...fns] : fns
 }
 
 /** The partitioner of a plan's last node. */
@@ -195,7 +209,8 @@ export function givenPartitioner({
   // Its function may read one of them, which ends when its plan's handles do.
   if (broadcasts.length > 0) return undefined
   const given = (ref: FunctionRef): LineageFn => {
-    if (ref.kind === 'closure') return { kind: 'captured', closure: closures[ref.id]!, packages }
+    if (ref.kind === 'closure')
+      return { kind: 'captured', closure: closures[ref.id]!, links: ref.links, packages }
     const { fns, ...rest } = ref
     return { ...rest, ...(fns !== undefined && { fns: fns.map(given) }) }
   }

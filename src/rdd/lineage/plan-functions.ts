@@ -1,40 +1,54 @@
-import { createHash } from 'node:crypto'
-import { capture, encodeClosure, type PackageNeed, type SharedHandle } from '../closure/index.ts'
-import type { Action, CombineSpec, FunctionRef, Plan, Step } from '../plan/plan.ts'
-import { Accumulator } from '../shared/accumulator.ts'
-import { Broadcast } from '../shared/broadcast.ts'
-import type {
-  LineageAction,
-  LineageCombine,
-  LineageFn,
-  LineageStep,
-  UserFn,
-  UserFunction,
-} from './lineage.ts'
+import { captureTraced, encodeClosure, linkClosures, type TracedClosure } from '../closure/index.ts'
+import type { Action, CombineSpec, FunctionRef, Step } from '../plan/plan.ts'
+import { FrozenClosure } from './frozen-node.ts'
+import type { LineageAction, LineageCombine, LineageFn, LineageStep, UserFunction } from './lineage.ts'
 import type { CaptureEnvironment } from './operand.ts'
 
-/** The functions of a plan that is being made: each is captured once, and equal ones are one closure. */
+/** The functions of one action. Each is captured once, and knows what it shares with the others. */
 export class PlanFunctions {
-  readonly closures: Uint8Array[] = []
   readonly #capture: CaptureEnvironment['capture']
-  /** SHA-256 of each closure, by its index. */
-  readonly #hashes: string[] = []
-  readonly #captured = new Map<UserFunction, number>()
-  /** Broadcasts and accumulators that a closure refers to. */
-  readonly #shared = new Map<Uint8Array, readonly SharedHandle[]>()
-  /** Those that functions load, by name. */
-  readonly #packages = new Map<string, PackageNeed>()
+  readonly #group = Symbol('the functions of one action')
+  readonly #captured = new Map<UserFunction, { closure: FrozenClosure; trace: TracedClosure['trace'] }>()
 
   constructor(captureOptions: CaptureEnvironment['capture']) {
     this.#capture = captureOptions
   }
 
-  /** @param operator Named where the function is refused. */
+  /**
+   * Captures functions at one moment, so that they agree about the values of their variables.
+   * @param functions Each with the operator that is named where it is refused.
+   */
+  captureAll(functions: readonly (readonly [fn: LineageFn, operator: string])[]): void {
+    const before = this.#captured.size
+    for (const [fn, operator] of functions) this.#add(fn, operator)
+    if (this.#captured.size === before) return
+    const all = [...this.#captured.values()]
+    const links = linkClosures(all.map(({ trace }) => trace))
+    for (const [i, { closure }] of all.entries()) closure.shares = links[i]
+  }
+
+  #add(fn: LineageFn, operator: string): void {
+    if (fn.kind === 'builtin') for (const part of fn.fns ?? []) this.#add(part, operator)
+    if (fn.kind !== 'user' || this.#captured.has(fn.fn)) return
+    const captured = fn.captured ?? captureTraced(fn.fn, { ...this.#capture, operator })
+    const closure = new FrozenClosure(
+      encodeClosure(captured),
+      this.#group,
+      captured.packages,
+      captured.shared,
+    )
+    this.#captured.set(fn.fn, { closure, trace: captured.trace })
+  }
+
   take(fn: LineageFn, operator: string): FunctionRef {
-    if (fn.kind === 'user') return { kind: 'closure', id: this.#closure(fn, operator) }
+    if (fn.kind === 'user') {
+      this.captureAll([[fn, operator]])
+      return this.#captured.get(fn.fn)!.closure
+    }
     if (fn.kind === 'captured') {
-      this.need(fn.packages)
-      return { kind: 'closure', id: this.#stored(fn.closure) }
+      const closure = new FrozenClosure(fn.closure, Symbol('a function of an earlier plan'), fn.packages)
+      closure.shares = fn.links
+      return closure
     }
     const { kind, name, fns, args } = fn
     return {
@@ -69,55 +83,5 @@ export class PlanFunctions {
 
   ofAction(action: LineageAction, operator: string): Action {
     return 'fn' in action ? { ...action, fn: this.take(action.fn, operator) } : action
-  }
-
-  /** The same for equal functions in every plan, where an index depends on what was captured before. */
-  hashOf(closure: number): string {
-    return this.#hashes[closure]!
-  }
-
-  need(packages: readonly PackageNeed[]): void {
-    for (const need of packages) {
-      if (need.version !== undefined || !this.#packages.has(need.name)) this.#packages.set(need.name, need)
-    }
-  }
-
-  /** By name, so that equal plans are equal bytes. */
-  get packages(): PackageNeed[] {
-    return [...this.#packages.values()].sort((a, b) => (a.name < b.name ? -1 : 1))
-  }
-
-  /** What the closures refer to. @param withValues Values of broadcasts go along, for a plan that outlives its requester. */
-  sharedBy(
-    closures: readonly Uint8Array[],
-    withValues: boolean,
-  ): Pick<Plan, 'broadcasts' | 'values' | 'accumulators'> {
-    const handles = [...new Set(closures.flatMap(closure => this.#shared.get(closure) ?? []))]
-    const broadcasts = handles.filter(handle => handle instanceof Broadcast)
-    const accumulators = handles.filter(handle => handle instanceof Accumulator).map(({ id }) => id)
-    return {
-      ...(withValues && { values: broadcasts.map(each => each.carried()) }),
-      ...(!withValues && broadcasts.length > 0 && { broadcasts: broadcasts.map(({ ref }) => ref) }),
-      ...(accumulators.length > 0 && { accumulators }),
-    }
-  }
-
-  #closure({ fn, captured: given }: UserFn, operator: string): number {
-    const known = this.#captured.get(fn)
-    if (known !== undefined) return known
-    const captured = given ?? capture(fn, { ...this.#capture, operator })
-    this.need(captured.packages)
-    const id = this.#stored(encodeClosure(captured))
-    if (captured.shared.length > 0) this.#shared.set(this.closures[id]!, captured.shared)
-    this.#captured.set(fn, id)
-    return id
-  }
-
-  #stored(closure: Uint8Array): number {
-    const hash = createHash('sha256').update(closure).digest('hex')
-    const known = this.#hashes.indexOf(hash)
-    if (known >= 0) return known
-    this.#hashes.push(hash)
-    return this.closures.push(closure) - 1
   }
 }

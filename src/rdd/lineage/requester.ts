@@ -3,6 +3,7 @@ import { atCaller } from '../call-site.ts'
 import { decodeRows } from '../codec/index.ts'
 import type { JobRunner, RunOptions } from '../plan/job-runner.ts'
 import type { Plan } from '../plan/plan.ts'
+import { settleSnapshots } from './snapshots.ts'
 
 /** The requester's end of a job: partial results come in, in any order, and are folded in partition order. */
 
@@ -29,6 +30,7 @@ export async function* partials(
   const expected = new Set(resultPartitions(plan))
   if (expected.size === 0) return
   let previous = -1
+  let hasFailed = false
   try {
     for await (const { partition, bytes } of runner.run(plan, options)) {
       if (!expected.delete(partition))
@@ -39,7 +41,10 @@ export async function* partials(
       yield { partition, rows: decodeRows(bytes) }
     }
   } catch (error) {
+    hasFailed = true
     throw atCaller(error)
+  } finally {
+    settleSnapshots(plan, hasFailed)
   }
   if (expected.size > 0) throw broken(`the job ended without partition ${[...expected].join(', ')}`)
 }

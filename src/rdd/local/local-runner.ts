@@ -26,6 +26,9 @@ export interface LocalRunnerOptions {
 
 const MEMORY_LIMIT_BYTES = 256 * 1024 * 1024
 
+/** Beyond this the oldest shuffles are dropped, and computed again when they are needed, as after the loss of a peer. */
+const SHUFFLE_BYTES_MAX = 512 * 1024 * 1024
+
 type MapOutput = Extract<TaskOutcome, { type: 'map-output' }>
 type Result = Extract<TaskOutcome, { type: 'result' }>
 
@@ -46,6 +49,7 @@ export class LocalRunner implements JobRunner {
   readonly #broadcasts = new Map<string, { is: unknown }>()
   /** Finished shuffles by fingerprint. Later jobs reuse them, as they do on a mesh. */
   readonly #shuffles = new Map<string, MapOutput[]>()
+  #shuffleBytes = 0
   #variables: SharedAtRequester | undefined
   #jobs = 0
 
@@ -68,21 +72,47 @@ export class LocalRunner implements JobRunner {
     const job = `local/${++this.#jobs}`
     const outputs = new Map<NodeId, MapOutput[]>()
     try {
-      for (const stage of planStages(plan)) {
-        const node = stage.sink.kind === 'shuffle' ? stage.sink.node : undefined
-        const finished = node === undefined ? undefined : this.#shuffles.get(plan.nodes[node]!.fingerprint)
-        for (const partition of finished === undefined ? stage.partitions : []) {
+      for (const stage of this.#missing(plan, outputs)) {
+        for (const partition of stage.partitions) {
           options.signal?.throwIfAborted()
           const outcome = await this.#task(job, plan, stage, partition, outputs, options)
           if (outcome.type === 'result') yield partialOf(partition, outcome)
         }
-        if (node === undefined) continue
-        if (finished === undefined) this.#shuffles.set(plan.nodes[node]!.fingerprint, outputs.get(node) ?? [])
-        else outputs.set(node, finished)
+        const { sink } = stage
+        if (sink.kind === 'shuffle')
+          this.#store(plan.nodes[sink.node]!.fingerprint, outputs.get(sink.node) ?? [])
       }
     } finally {
       this.#engine.endJob(job)
     }
+  }
+
+  /** Gives the stages that must run, and puts the outputs of earlier jobs that they read into `outputs`. */
+  #missing(plan: Plan, outputs: Map<NodeId, MapOutput[]>): Stage[] {
+    const read = new Set<NodeId>()
+    const missing: Stage[] = []
+    for (const stage of planStages(plan).reverse()) {
+      if (stage.sink.kind === 'shuffle') {
+        const { node } = stage.sink
+        const finished = this.#shuffles.get(plan.nodes[node]!.fingerprint)
+        if (finished !== undefined) outputs.set(node, finished)
+        if (finished !== undefined || !read.has(node)) continue
+      }
+      missing.unshift(stage)
+      for (const node of stage.reads) read.add(node)
+    }
+    return missing
+  }
+
+  #store(fingerprint: string, outputs: MapOutput[]): void {
+    if (this.#shuffles.has(fingerprint)) return
+    this.#shuffleBytes += sizeOf(outputs)
+    for (const [oldest, dropped] of this.#shuffles) {
+      if (this.#shuffleBytes <= SHUFFLE_BYTES_MAX) break
+      this.#shuffles.delete(oldest)
+      this.#shuffleBytes -= sizeOf(dropped)
+    }
+    this.#shuffles.set(fingerprint, outputs)
   }
 
   forget(fingerprints: readonly string[]): void {
@@ -94,6 +124,7 @@ export class LocalRunner implements JobRunner {
   release(): void {
     this.forget(this.#kept.fingerprints())
     this.#shuffles.clear()
+    this.#shuffleBytes = 0
     this.#broadcasts.clear()
   }
 
@@ -197,6 +228,10 @@ export class LocalRunner implements JobRunner {
 }
 
 const LOCAL = 'local'
+
+function sizeOf(outputs: readonly MapOutput[]): number {
+  return outputs.reduce((sum, { bytes }) => sum + bytes.length, 0)
+}
 
 /** The executor's part of a failure: where the attempt ran. */
 function failure(error: WireError, stage: number, partition: number): ShoalError {

@@ -16,7 +16,7 @@ import type {
   StoredFile,
   TextSplit,
 } from '../plan/plan.ts'
-import { parentIds } from '../plan/plan-graph.ts'
+import { closureRefs, parentIds } from '../plan/plan-graph.ts'
 
 /** Plans as bytes: how they travel, how they are stored, and what their hash is taken over. */
 
@@ -28,12 +28,17 @@ const text = z.string()
 /** Builtins around functions around …: ours nest two deep. */
 const FUNCTION_DEPTH_MAX = 8
 
+const links = z.object({
+  objects: z.array(z.tuple([count, count])),
+  variables: z.array(z.tuple([count, count, count])),
+})
+
 const functionRef = nestedFunctionRef(FUNCTION_DEPTH_MAX)
 
 function nestedFunctionRef(depth: number): z.ZodType<FunctionRef> {
   const inner = depth === 0 ? z.never() : nestedFunctionRef(depth - 1)
   return z.discriminatedUnion('kind', [
-    z.object({ kind: z.literal('closure'), id: count }),
+    z.object({ kind: z.literal('closure'), id: count, links: links.exactOptional() }),
     z.object({
       kind: z.literal('builtin'),
       name: text,
@@ -228,8 +233,8 @@ function contradictionIn(plan: Plan): string | undefined {
       return `node ${id} keeps a partition that its parent does not have`
     }
   }
-  const missing = closureIds([plan.nodes, plan.action]).find(id => id >= plan.closures.length)
-  if (missing !== undefined) return `closure ${missing} is missing`
+  const missing = closureRefs([plan.nodes, plan.action]).find(({ id }) => id >= plan.closures.length)
+  if (missing !== undefined) return `closure ${missing.id} is missing`
   const partitions = plan.nodes.at(-1)!.partitions
   const isAscending = plan.only?.every((partition, i, only) => i === 0 || partition > only[i - 1]!) ?? true
   if (!isAscending || (plan.only?.at(-1) ?? -1) >= partitions)
@@ -282,14 +287,6 @@ function derivedPartitions(plan: Plan, node: PlanNode): number {
     case 'prune':
       return node.kept.length
   }
-}
-
-/** Ids of all closures referred to anywhere in plain data. */
-function closureIds(value: unknown): number[] {
-  if (Array.isArray(value)) return value.flatMap(closureIds)
-  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return []
-  if ('kind' in value && value.kind === 'closure' && 'id' in value) return [value.id as number]
-  return Object.values(value).flatMap(closureIds)
 }
 
 function refused(reason: string, cause?: unknown): ShoalError<'BAD_MESSAGE'> {

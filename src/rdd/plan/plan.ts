@@ -1,7 +1,7 @@
 import type { TextReading } from '../../base/text-bytes.ts'
 import type { BroadcastRef } from '../shared/broadcast.ts'
 import type { DeclaredClass } from './class-registry.ts'
-import type { PackageNeed } from '../closure/index.ts'
+import type { ClosureLinks, PackageNeed } from '../closure/index.ts'
 import type { Fragment } from './fragment.ts'
 import type { KeptLevel } from './storage-level.ts'
 import type { FileRange, StoredBlock, StoredFile } from './stored-file.ts'
@@ -24,8 +24,16 @@ export type NodeId = number
  * calling its maker with the functions it is built around, then with its plain arguments: `maker(...fns, ...args)`.
  */
 export type FunctionRef =
-  | { kind: 'closure'; id: number }
+  | ClosureRef
   | { kind: 'builtin'; name: string; fns?: readonly FunctionRef[]; args?: readonly unknown[] }
+
+export interface ClosureRef {
+  kind: 'closure'
+  /** Index in `Plan.closures`. */
+  id: number
+  /** What it shares with other functions; keys hold in the whole plan. Absent when it has no state, and in plans of version 1. */
+  links?: ClosureLinks
+}
 
 /**
  * One narrow operator; the engine fuses neighbouring ones into one loop. Like combiners and actions it is generic in
@@ -103,7 +111,7 @@ export interface LineRange {
 interface NodeBase {
   /** How many partitions the node has: fixed in the plan, never from who is alive. */
   partitions: number
-  /** SHA-256 (hex, 32 digits) of the operator, its closures and its parents: the same lineage, the same fingerprint. */
+  /** SHA-256 (hex, 32 digits) of the operator, its closures, its parents and, behind a user's function, the identity of its RDD. */
   fingerprint: string
   /** Known partitioning of the pairs in this node, if any. */
   partitioner?: PartitionerSpec

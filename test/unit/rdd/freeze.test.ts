@@ -81,12 +81,12 @@ describe('a plan', () => {
     expect(shuffles(plan).length).toBe(1)
   })
 
-  test('of two lineages that are the same, though built apart, holds one', async () => {
+  test('holds two lineages of equal text apart, and their common source once', async () => {
     const { mesh, planOf } = recorded()
     const build = (): RDD<number> => mesh.range(0, 8).map(n => n + 1)
     const plan = await planOf(build().union(build()))
-    expect(ops(plan)).toEqual(['range', 'steps map', 'union'])
-    expect(plan.nodes[2]).toMatchObject({ parents: [1, 1] })
+    expect(ops(plan)).toEqual(['range', 'steps map', 'steps map', 'union'])
+    expect(plan.nodes[3]).toMatchObject({ parents: [1, 2] })
   })
 
   test('of a lineage of thousands of operators is made without exhausting the stack', async () => {
@@ -109,14 +109,10 @@ describe('fingerprints', () => {
     n =>
       n * factor
 
-  test('are the same for the same lineage in another context', async () => {
-    const build = (mesh: DatasetContext): RDD<unknown> =>
-      mesh
-        .textFile('/t')
-        .map(line => line.length)
-        .map(scaled(2))
-        .keyBy(n => n)
-        .groupByKey()
+  test('are the same for the same lineage in another context, unless it runs a function', async () => {
+    const build = (mesh: DatasetContext): RDD<unknown> => mesh.textFile('/t').distinct()
+    const mapped = mesh => build(mesh).map(scaled(2))
+    expect(await fingerprint(mapped)).not.toBe(await fingerprint(mapped))
     expect(await fingerprint(build)).toBe(await fingerprint(build))
     expect(await fingerprint(build)).toMatch(/^[0-9a-f]{32}$/)
   })
@@ -158,6 +154,7 @@ describe('a shuffle', () => {
     const { mesh, planOf } = recorded()
     const pairs = mesh.range(0, 9).keyBy(n => n % 3)
     const parted = pairs.partitionBy(4)
+    const sums = pairs.reduceByKey(add)
     const once: RDD<unknown>[] = [
       parted,
       parted.partitionBy(4),
@@ -170,11 +167,10 @@ describe('a shuffle', () => {
         .foldByKey(0, add),
       parted.flatMapValues(n => [n]).combineByKey(n => n, add, add),
       parted.join(parted.mapValues(n => n * 2)),
-      pairs
-        .reduceByKey(add)
+      sums
         .reduceByKey(add)
         .mapValues(n => n)
-        .join(pairs.reduceByKey(add)),
+        .join(sums),
       pairs.sortByKey().reduceByKey(add),
       parted.map(pair => pair, true).groupByKey(),
     ]
@@ -230,7 +226,7 @@ describe('decodePlan', () => {
         const damaged = bytes.slice(0, length === 0 ? bytes.length : length)
         if (at < damaged.length) damaged[at] = value
         try {
-          expect(decodePlan(damaged).version).toBe(1)
+          expect(decodePlan(damaged).version).toBeOneOf([1, 2])
         } catch (error) {
           expect(error).toMatchObject({ code: 'BAD_MESSAGE', details: { type: 'plan' } })
         }
@@ -247,7 +243,7 @@ describe('decodePlan', () => {
       return pack(plan)
     }
     const contradictions: [RegExp, (plan: Plan) => void][] = [
-      [/version/, plan => Object.assign(plan, { version: 2 })],
+      [/version/, plan => Object.assign(plan, { version: 3 })],
       [/before its parent/, plan => Object.assign(plan.nodes[1]!, { parent: 1 })],
       [/cannot have 9 partitions/, plan => Object.assign(plan.nodes[1]!, { partitions: 9 })],
       [/closure 0 is missing/, plan => Object.assign(plan, { closures: [] })],
@@ -274,7 +270,7 @@ test('range bounds are the same for the same data, wherever they are sampled', a
   const boundsOf = async (): Promise<unknown> => {
     const { mesh, planOf } = recorded()
     const plan = await planOf(mesh.parallelize(rows, 5).sortBy(n => n, true, 4))
-    return shuffles(plan)[0]
+    return shuffles(plan)[0].by
   }
   expect(await boundsOf()).toEqual(await boundsOf())
 })

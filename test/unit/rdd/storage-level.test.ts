@@ -67,7 +67,7 @@ describe('storage levels', () => {
   test('the levels of two RDDs with the same data become one that serves both', async () => {
     const local = createLocal()
     const numbers = local.range(0, 10, 1, 2)
-    const twice = (): ReturnType<typeof numbers.map<number>> => numbers.map(n => n * 2)
+    const twice = (): ReturnType<typeof numbers.glom> => numbers.glom()
     const both = twice().persist('MEMORY_ONLY_2').union(twice().persist('DISK_ONLY'))
     expect(await both.toDebugString()).toContain('[Disk Memory Serialized 2x Replicated]')
   })

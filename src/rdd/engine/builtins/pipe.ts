@@ -2,6 +2,7 @@ import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process'
 import { once } from 'node:events'
 import type { Writable } from 'node:stream'
 import { StringDecoder } from 'node:string_decoder'
+import type { Chunks } from '../stream-step.ts'
 
 /** A command that a partition is piped through. */
 export interface PipeOptions {
@@ -25,7 +26,7 @@ const WRITE_CHARS = 64 * 1024
  */
 export async function* pipe(
   { command, args, env, checkCode }: PipeOptions,
-  chunks: AsyncIterable<readonly unknown[]>,
+  chunks: Chunks,
   signal: AbortSignal,
 ): AsyncGenerator<readonly unknown[], void, undefined> {
   const child = spawn(command, args, { env: { ...process.env, ...env }, stdio: 'pipe' })
@@ -66,23 +67,20 @@ export async function* pipe(
  * Writes the elements to the command, and ends its input after the last one. Drops what the command does not read any
  * more.
  */
-async function feed(
-  child: ChildProcessWithoutNullStreams,
-  chunks: AsyncIterable<readonly unknown[]>,
-): Promise<void> {
+async function feed(child: ChildProcessWithoutNullStreams, chunks: Chunks): Promise<void> {
   const { stdin } = child
   // EPIPE of a command that has read enough.
   stdin.on('error', () => {})
   try {
     for await (const elements of chunks) {
       let text = ''
-      for (const [i, element] of elements.entries()) {
+      for (const element of elements) {
         text += `${String(element)}\n`
-        if (text.length < WRITE_CHARS && i < elements.length - 1) continue
-        if (stdin.destroyed) return
-        if (!stdin.write(text)) await drained(stdin)
+        if (text.length < WRITE_CHARS) continue
+        if (!(await wrote(stdin, text))) return
         text = ''
       }
+      if (text !== '' && !(await wrote(stdin, text))) return
     }
     stdin.end()
   } catch (error) {
@@ -90,6 +88,13 @@ async function feed(
     child.kill('SIGKILL')
     throw error
   }
+}
+
+/** False when the command reads no more. */
+async function wrote(stdin: Writable, text: string): Promise<boolean> {
+  if (stdin.destroyed) return false
+  if (!stdin.write(text)) await drained(stdin)
+  return true
 }
 
 /** Waits until the stream takes more, or never will. */

@@ -1,5 +1,5 @@
 import { jsonText, numberText } from './json-text.ts'
-import { isRecord, lookAt, type RowsSeen } from './rows-seen.ts'
+import { isRecord, lookAt, shallowCopy, type RowsSeen } from './rows-seen.ts'
 
 export interface CsvSaveOptions {
   /** Each part file begins with the names of the columns; those of rows that are arrays are `column_1`, `column_2`, …. @default false */
@@ -39,7 +39,7 @@ const TELLING = [',', ';', '\t']
  * Writes rows (arrays, or objects by column) as CSV of RFC 4180, with `\n` behind each record. null and undefined are
  * empty, dates ISO 8601, other objects JSON.
  */
-export function csvText(given: CsvLayout): (rows: readonly unknown[]) => string {
+export function csvText(given: CsvLayout): (rows: Iterable<unknown>) => string {
   const { delimiter = ',', quote = '"', header = false } = given
   const special = anyOf([delimiter, quote])
   const specialInHead = anyOf([delimiter, quote, ...TELLING])
@@ -57,10 +57,13 @@ export function csvText(given: CsvLayout): (rows: readonly unknown[]) => string 
   let layout = given
   let valuesOf = rowReader(layout)
   let isHeadDue = header
-  return rows => {
-    if (layout.columns === undefined && rows.length > 0) {
+  return chunk => {
+    let rows = chunk
+    if (layout.columns === undefined) {
       // Plans of older programs did not look at rows beforehand.
-      layout = csvLayout(given, lookAt(rows))
+      const copies = Array.from(chunk, shallowCopy)
+      rows = copies
+      if (copies.length > 0) layout = csvLayout(given, lookAt(copies))
       valuesOf = rowReader(layout)
     }
     const { columns } = layout

@@ -9,10 +9,9 @@ import { packedSummary, packRows, routePacked, shareSummary, unpackRows, writePa
 import { parquetBytes, parquetColumns, type ParquetSaveOptions } from './parquet-bytes.ts'
 import { lineText } from './plain-text.ts'
 import type { BuiltinMaker } from '../builtins/shared-builtins.ts'
-import type { StreamFunction } from '../stream-step.ts'
+import type { Chunks, StreamFunction } from '../stream-step.ts'
 
 export type SaveCodec = 'gzip' | 'zstd'
-type Chunks = AsyncIterable<readonly unknown[]>
 export type Bytes = AsyncIterable<Uint8Array>
 
 /** Builtins of `stream` steps that make the bytes of a part file, for the action `saveBytes`. */
@@ -51,13 +50,13 @@ function saved(bytesOf: (chunks: Chunks) => Bytes, codec: SaveCodec | null): Str
   }
 }
 
-function lines(rows: readonly unknown[]): string {
+function lines(rows: Iterable<unknown>): string {
   let text = ''
   for (const row of rows) text += lineText(row) + '\n'
   return text
 }
 
-function jsonLines(rows: readonly unknown[]): string {
+function jsonLines(rows: Iterable<unknown>): string {
   let text = ''
   for (const row of rows) text += jsonText(row, 'saveAsJsonLines') + '\n'
   return text
@@ -65,7 +64,7 @@ function jsonLines(rows: readonly unknown[]): string {
 
 async function* inText(
   chunks: Chunks,
-  textOf: (rows: readonly unknown[]) => string,
+  textOf: (rows: Iterable<unknown>) => string,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   let text = ''
   for await (const rows of chunks) {
@@ -80,7 +79,10 @@ async function* inText(
 }
 
 async function* objectBytes(chunks: Chunks): AsyncGenerator<Uint8Array, void, undefined> {
-  for await (const rows of chunks) if (rows.length > 0) yield encodeRows([...rows])
+  for await (const rows of chunks) {
+    const bytes = encodeRows(rows)
+    if (bytes.length > 0) yield bytes
+  }
 }
 
 /** Compresses with level 3 of zstd, or 6 of gzip: their defaults, which text files are usually stored with. */

@@ -2,7 +2,7 @@ import { gzipSync, zstdCompressSync } from 'node:zlib'
 import type { SchemaElement } from 'hyparquet'
 import type { BasicType, ColumnSource } from 'hyparquet-writer'
 import { jsonText } from './json-text.ts'
-import { isRecord, lookAt, type ColumnKind, type RowsSeen } from './rows-seen.ts'
+import { isRecord, lookAt, shallowCopy, type ColumnKind, type RowsSeen } from './rows-seen.ts'
 
 export interface ParquetSaveOptions {
   /**
@@ -41,7 +41,7 @@ const ROW_GROUP_ROWS = 65_536
 
 /** Gives a part file as its bytes, row group by row group. */
 export async function* parquetBytes(
-  chunks: AsyncIterable<readonly unknown[]>,
+  chunks: AsyncIterable<Iterable<unknown>>,
   { columns, codec = 'SNAPPY', rowGroupRows = ROW_GROUP_ROWS }: ParquetSaveOptions,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const { ByteWriter, ParquetWriter, schemaFromColumnData } = await import('hyparquet-writer')
@@ -68,7 +68,7 @@ export async function* parquetBytes(
   let rows: unknown[] = []
   for await (const chunk of chunks) {
     for (const row of chunk) {
-      rows.push(row)
+      rows.push(shallowCopy(row))
       if (rows.length < rowGroupRows) continue
       write(rows)
       yield taken()

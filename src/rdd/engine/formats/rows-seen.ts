@@ -69,8 +69,10 @@ export function lookAtRows(rows: number, open: readonly string[]): StreamFunctio
     const look = new RowsLook()
     let looked = 0
     for await (const chunk of chunks) {
-      for (const row of chunk) look.add(row)
-      looked += chunk.length
+      for (const row of chunk) {
+        look.add(row)
+        looked++
+      }
       if (looked >= rows && open.every(name => look.hasKind(name))) break
     }
     yield [look.seen()]
@@ -82,6 +84,12 @@ export function isRecord(row: unknown): row is Record<string, unknown> {
   if (typeof row !== 'object' || row === null || Array.isArray(row)) return false
   if (Object.getPrototypeOf(row) === Object.prototype) return true
   return Object.prototype.toString.call(row) === '[object Object]'
+}
+
+/** For writers that hold rows back: a generator may yield one object again and again. */
+export function shallowCopy(row: unknown): unknown {
+  if (Array.isArray(row)) return row.slice()
+  return isRecord(row) && Object.getPrototypeOf(row) === Object.prototype ? { ...row } : row
 }
 
 /** Where two do not go together the first one stays: the value that does not fit is refused when it is written. */

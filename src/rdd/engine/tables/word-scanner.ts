@@ -1,5 +1,5 @@
 import type { Tokeniser } from '../../closure/index.ts'
-import { chunked } from '../chunked-iterable.ts'
+import { iteratorOf } from '../iterables.ts'
 import * as keyCodes from './key-codes.ts'
 import type { KeyIndex } from './key-index.ts'
 
@@ -118,8 +118,5 @@ export class WordScanner {
 }
 
 function allOf(returned: unknown): unknown[] {
-  const all: unknown[] = []
-  const elements = chunked(returned)
-  for (let some = elements.next(); some.length > 0; some = elements.next()) all.push(...some)
-  return all
+  return Iterator.from(iteratorOf(returned)).toArray()
 }

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { capture, encodeClosure, reviveClosure } from '../../../../src/rdd/closure/index.ts'
 import { runs } from '../../../support/thorough.ts'
 
-const asStep = fn => reviveClosure(encodeClosure(capture(fn)), { isStep: true })
+const asStep = fn => reviveClosure(encodeClosure(capture(fn)), { step: 'test' })
 
 function outcome(fn, args) {
   try {

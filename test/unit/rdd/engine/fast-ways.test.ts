@@ -1,12 +1,6 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import {
-  capture,
-  encodeClosure,
-  onlyKeys,
-  pairListOf,
-  tokeniserOf,
-} from '../../../../src/rdd/closure/index.ts'
+import { capture, encodeClosure, onlyKeys, tokeniserOf } from '../../../../src/rdd/closure/index.ts'
 import { encodePairBatch } from '../../../../src/rdd/codec/encode-column.ts'
 import { decodeRows, encodeRows, PairEncoder } from '../../../../src/rdd/codec/index.ts'
 import { TaskMemory } from '../../../../src/rdd/engine/memory/task-memory.ts'
@@ -109,54 +103,6 @@ describe('pairs that queue up before a large table', () => {
     await expect(merged(parsed)).rejects.toThrow(/line 10,?001/)
     await expect(merged(mesh.parallelize(pairs, 1))).rejects.toThrow("[ 'k5', -1 ]")
     await expect(merged(mesh.parallelize([...pairs, 'no pair'], 1))).rejects.toThrow("[ 'k5', -1 ]")
-  })
-})
-
-describe('functions that make a pair of each item of a list', () => {
-  const recognised = [
-    ([from, [targets, rank]]) => targets.map(to => [to, rank / targets.length - from]),
-    row => row[1][0].map(to => [to ?? 'none', typeof to === 'number' ? -to : row[0]]),
-    ({ length, 1: [targets] }) => targets.map(targets => [targets, length]),
-    ([, [targets]]) => targets.map(([first]) => [first, 1]),
-  ]
-  const outside = 2
-  const others = [
-    list => list.map((item, i) => [item, i]),
-    list => list.map(item => [item, outside]),
-    list => list.map(item => [item, list.pop()]),
-    list => list.map(item => [item, list.length--]),
-    list => list.map(item => [item, delete list[1]]),
-    list => list.map(item => [item, 1, 2]),
-    list => list.map(item => [...item, 1]),
-    list => list.map(async item => [item, 1]),
-    ([list = []]) => list.map(item => [item, 1]),
-    list => list.sort().map(item => [item, 1]),
-  ]
-  const list = fc.oneof(
-    { weight: 6, arbitrary: many(fc.oneof(fc.nat(9), fc.constantFrom('a', 0.5, null, undefined)), 6) },
-    { weight: 6, arbitrary: many(fc.constantFrom([1], [], '😀', new Set([2])), 3) },
-    fc.constantFrom(null, Int32Array.of(1), Object.assign([], { 1: 1 })),
-  )
-
-  test('are recognised only when they compute and nothing else', () => {
-    expect([...others, ...recognised].filter(fn => pairListOf(encodeClosure(capture(fn))))).toEqual(
-      recognised,
-    )
-  })
-
-  test.each(recognised.map(fn => [String(fn), fn]))('%s gives its own pairs and errors', async (_, fn) => {
-    const property = fc.asyncProperty(
-      many(fc.tuple(fc.nat(9), fc.tuple(list, fc.double())), 4),
-      async rows => {
-        const outcomes = pairsOf => {
-          const pairs = createLocal().parallelize(rows, 1).flatMap(pairsOf)
-          const jobs = [pairs.collect(), pairs.take(2), pairs.reduceByKey((a, b) => a - b).collect()]
-          return Promise.all(jobs.map(job => job.catch(String)))
-        }
-        expect(await outcomes(fn)).toEqual(await outcomes(row => fn(row)))
-      },
-    )
-    await fc.assert(property, seeded(15))
   })
 })
 
@@ -446,18 +392,6 @@ describe('the stages of a loop', () => {
 })
 
 describe('a job that is run again', () => {
-  test('runs in the loop that was compiled for the first one, unless it has captured other values', async () => {
-    const mesh = createLocal()
-    const loopOf = (name: string) =>
-      mesh
-        .range(0, 1, 1, 1)
-        .map(() => new Error(name).stack.match(/shoal-generated:.*/)[0])
-        .reduce(first => first)
-    const first = await loopOf('a')
-    expect(await loopOf('a')).toBe(first)
-    expect(await loopOf('b')).not.toBe(first)
-  })
-
   test('leaves none of its data behind', async () => {
     const mesh = createLocal()
     const bytes = new Uint8Array(8 << 20)

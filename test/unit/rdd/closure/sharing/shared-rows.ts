@@ -104,13 +104,6 @@ export function encodedFunction(source: string): Uint8Array {
   return encodeClosure({ root: fn, nodes })
 }
 
-/** Scripts of the captured functions, compiled once. */
-const compiled = new Map<string, unknown>()
-function compile<T>(text: string, make: (name: string) => T): T {
-  if (!compiled.has(text)) compiled.set(text, make(''))
-  return compiled.get(text) as T
-}
-
 /** What was said of a function, and what it did to rows that others go on using; undefined when it did no harm. */
 export interface Finding {
   treatment: Treatment
@@ -128,7 +121,7 @@ export function tried(source: string, treatmentOf: TreatmentOf, given: readonly 
   // The function, and the captured values beside it: the same ones that it has.
   const all: Node = { kind: 'array', items: [fn, { kind: 'node', id: 0 }], properties: [] }
   const closure = encodeClosure({ root: { kind: 'node', id: nodes.length }, nodes: [...nodes, all] })
-  const [run, values] = reviveValue(closure, { compile }) as [(...args: unknown[]) => unknown, unknown]
+  const [run, values] = reviveValue(closure) as [(...args: unknown[]) => unknown, unknown]
   const rows = [structuredClone(ROW), structuredClone(ROW), structuredClone(ROW)]
   const before = pictureOf(rows)
   const parts = new Set(before.filter(each => typeof each === 'object' && each !== null))

@@ -1,0 +1,57 @@
+import { isDeepStrictEqual, types } from 'node:util'
+
+/** The properties of a value in a row beside its content: the `groups` of a match, the `code` of an error. */
+
+let isOlder = false
+
+/** Tasks of a plan of version 1 write for peers and clients of 0.2.0, which know no extra properties. */
+export function writeForOlderReaders(is: boolean): void {
+  isOlder = is
+}
+
+export function isForOlderReaders(): boolean {
+  return isOlder
+}
+
+const NONE: readonly string[] = []
+/** Between these lengths, comparing an array with a copy is quicker than listing its indexes. A longer one may be sparse. */
+const COMPARED = { min: 32, max: 65_536 } as const
+
+/** Whether an array has enumerable properties beside its elements. */
+export function hasNamedProperties(array: readonly unknown[]): boolean {
+  if (isOlder) return false
+  const isCompared = array.length >= COMPARED.min && array.length <= COMPARED.max
+  if (isCompared && isDeepStrictEqual(array, array.slice())) return false
+  // Indexes come first.
+  const last = Object.keys(array).at(-1)
+  return last !== undefined && !isIndex(last)
+}
+
+/** Whether a record has properties that are not among its so many enumerable ones. */
+export function hasHiddenProperties(record: object, enumerable: number): boolean {
+  return !isOlder && Object.getOwnPropertyNames(record).length !== enumerable
+}
+
+/** @param isRecord Its enumerable properties are its content. */
+export function extraNames(value: object, isRecord: boolean): readonly string[] {
+  if (isOlder) return NONE
+  if (Array.isArray(value))
+    return hasNamedProperties(value) ? Object.keys(value).filter(name => !isIndex(name)) : NONE
+  if (types.isTypedArray(value) && isDeepStrictEqual(value, value.subarray())) return NONE
+  const names = Object.getOwnPropertyNames(value)
+  if (isRecord)
+    return names.length === Object.keys(value).length
+      ? NONE
+      : names.filter(name => !isEnumerable(value, name))
+  if (types.isNativeError(value)) return names.filter(name => !/^(stack|message|cause)$/.test(name))
+  return names.filter(name => isEnumerable(value, name) && !isIndex(name))
+}
+
+export function isEnumerable(value: object, name: string): boolean {
+  return Object.prototype.propertyIsEnumerable.call(value, name)
+}
+
+function isIndex(name: string): boolean {
+  const first = name.charCodeAt(0)
+  return first >= 0x30 && first <= 0x39 && (name.length === 1 || String(Number(name) >>> 0) === name)
+}

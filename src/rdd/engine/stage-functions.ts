@@ -1,0 +1,83 @@
+import type { CapturedState, ReviveContext } from '../closure/index.ts'
+import type { FunctionRef, NodeId, Plan, PlanNode } from '../plan/plan.ts'
+import { invalid } from './branch.ts'
+import { resolveFunction } from './builtins.ts'
+import { partitionFunction, type PartitionOf } from './builtins/partition-function.ts'
+import type { UserFunction } from './loop-spec.ts'
+import { recipeName } from './recipe.ts'
+import type { StageCode } from './stage-code.ts'
+
+/** What a worker has of one job until it ends. */
+export interface JobCode {
+  plan: Plan
+  code: StageCode
+  /** By the name of a StageFunctions. */
+  states: Map<string, CapturedState>
+  /** Makes the function of a captured closure, anew with each call. */
+  revive: (closure: Uint8Array, context: ReviveContext) => Function
+}
+
+/** The functions of one stage in one worker, which share what they captured, and the code that is compiled around them. */
+export class StageFunctions {
+  readonly #job: JobCode
+  readonly #stage: string
+  readonly #name: string
+  readonly #state: CapturedState
+  /** The name of what is being compiled. */
+  #compiling: string
+
+  /** @param stage Unique in the thread. */
+  constructor(job: JobCode, stage: string, cached?: NodeId) {
+    this.#job = job
+    this.#stage = stage
+    this.#name = this.#compiling = cached === undefined ? stage : `${stage}/${cached}`
+    this.#state = job.states.get(this.#name) ?? new Map()
+    job.states.set(this.#name, this.#state)
+  }
+
+  /** The functions that compute a cached node have their own state: its elements must not depend on who reads it first. */
+  ofCached(node: NodeId): StageFunctions {
+    return new StageFunctions(this.#job, this.#stage, node)
+  }
+
+  /** Gives what `make` returned for this key the first time. It gets a name that is unique in the thread. */
+  once<T>(key: string, make: (name: string) => T): T {
+    const name = `${this.#name}:${key}`
+    return this.#job.code.once(name, () => {
+      const outer = this.#compiling
+      this.#compiling = name
+      try {
+        return make(name)
+      } finally {
+        this.#compiling = outer
+      }
+    })
+  }
+
+  /** Gives what an earlier stage of the job has made of the same recipe, where they may share it. */
+  alike<T>(recipe: unknown, make: () => T): T {
+    const name = recipeName(this.#job.plan, recipe)
+    return name === undefined ? make() : this.#job.code.once(name, make)
+  }
+
+  /** Makes a function. One without state is a fresh copy, so that each pipeline has its own type feedback. */
+  resolve(ref: FunctionRef): UserFunction {
+    const { plan, revive } = this.#job
+    const name = this.#compiling
+    return resolveFunction(
+      ref,
+      ({ id, links }) => {
+        const closure = plan.closures[id]
+        if (closure === undefined) throw invalid(`there is no closure ${id}`)
+        return revive(closure, { links, state: this.#state, step: name }) as UserFunction
+      },
+      name,
+    )
+  }
+
+  /** Gives the function that finds the partition of a key. Null for hash partitioning, which loops have inlined. */
+  partitionOf({ by, fingerprint }: Extract<PlanNode, { op: 'shuffle' }>): PartitionOf | null {
+    if (by.kind === 'hash') return null
+    return this.once(`partitioner ${fingerprint}`, () => partitionFunction(by, ref => this.resolve(ref)))
+  }
+}

@@ -1,0 +1,148 @@
+import type { ClosureLinks, PackageNeed } from '../closure/index.ts'
+import type { ClassRegistry } from '../plan/class-registry.ts'
+import { closureRefs } from '../plan/plan-graph.ts'
+import type { Action, ClosureRef, Plan, PlanNode } from '../plan/plan.ts'
+import { keptLevel, strongerLevel } from '../plan/storage-level.ts'
+import { Accumulator } from '../shared/accumulator.ts'
+import { Broadcast } from '../shared/broadcast.ts'
+import { FrozenClosure, withClosures, type FrozenNode, type RddMarks, type Snapshot } from './frozen-node.ts'
+import { dependsOn } from './snapshots.ts'
+
+/**
+ * Numbers a frozen node and all that it is computed from, and gives the plan that ends with it.
+ * @param withValues Values of broadcasts go along, for a plan that outlives its requester.
+ */
+export function assemblePlan(
+  root: FrozenNode,
+  action: Action,
+  { classes, packages }: ClassRegistry,
+  withValues: boolean,
+): Plan {
+  const closures = new PlanClosures()
+  const untried = new Map<Snapshot, RddMarks>()
+  const ids = new Map<string, number>()
+  const nodes: PlanNode[] = []
+  for (const [fingerprint, twins] of Map.groupBy(ancestors(root), node => node.fingerprint)) {
+    const { draft, parents: frozenParents, label, at } = twins[0]!
+    const parents = frozenParents.map(parent => ids.get((parent.checkpoint ?? parent).fingerprint))
+    const node = {
+      ...closures.numbered(
+        draft,
+        twins.map(twin => twin.draft),
+      ),
+      ...(ONE_PARENT.has(draft.op) ? { parent: parents[0] } : SOURCES.has(draft.op) ? {} : { parents }),
+      fingerprint,
+      cached: draft.op === 'kept',
+      label,
+      ...(at !== undefined && { at }),
+    } as PlanNode
+    for (const twin of twins) for (const marks of twin.owners) mark(node, twin, marks, untried)
+    ids.set(fingerprint, nodes.push(node) - 1)
+  }
+  const numbered = closures.numbered(action, [action])
+  const needed = byName([...closures.used].flatMap(closure => closure.packages).concat(packages))
+  const plan: Plan = {
+    version: 2,
+    nodes,
+    closures: closures.bytes,
+    action: numbered,
+    ...(classes.length > 0 && { classes: [...classes] }),
+    ...(needed.length > 0 && { packages: needed }),
+    ...sharedBy(closures.used, withValues),
+  }
+  dependsOn(plan, untried)
+  return plan
+}
+
+const ONE_PARENT: ReadonlySet<PlanNode['op']> = new Set(['steps', 'shuffle', 'coalesce', 'prune'])
+const SOURCES: ReadonlySet<PlanNode['op']> = new Set(['parallelize', 'range', 'textFile', 'files', 'kept'])
+
+/** Parents first, `root` last. */
+function ancestors(root: FrozenNode): FrozenNode[] {
+  const found = new Set([root])
+  for (const { parents } of found) for (const parent of parents) found.add(parent.checkpoint ?? parent)
+  return [...found].sort((a, b) => a.serial - b.serial)
+}
+
+/** Names and caches a node as its RDD wants it now. */
+function mark(node: PlanNode, frozen: FrozenNode, marks: RddMarks, untried: Map<Snapshot, RddMarks>): void {
+  const { name, level, snapshot } = marks
+  if (name !== undefined) node.name ??= name
+  // The RDD may have been persisted anew with other values, since a descendant took this node.
+  if (level === undefined || (snapshot !== undefined && snapshot.node.fingerprint !== frozen.fingerprint))
+    return
+  node.level = node.level === undefined ? keptLevel(level) : strongerLevel(node.level, keptLevel(level))
+  node.cached = true
+  marks.keptAs.add(node.fingerprint)
+  if (snapshot?.state === 'untried') untried.set(snapshot, marks)
+}
+
+/** The closures of a plan: equal bytes travel once, and keys of all groups become numbers of the plan. */
+class PlanClosures {
+  readonly bytes: Uint8Array[] = []
+  readonly used = new Set<FrozenClosure>()
+  readonly #ids = new Map<string, number>()
+  readonly #keys = new Map<symbol, Map<number, number>>()
+  #keyCount = 0
+
+  /**
+   * Copies a part of the plan, with references in the place of its closures.
+   * @param twins The same part as several actions froze it. Its functions share with those of each of these actions.
+   */
+  numbered<Part>(part: Part, twins: readonly Part[]): Part {
+    const refs = twins.map(closureRefs)
+    let next = 0
+    return withClosures(part, closure => {
+      const place = next++
+      return this.#ref(
+        closure,
+        new Set(refs.map(each => each[place]).filter(ref => ref instanceof FrozenClosure)),
+      )
+    }) as Part
+  }
+
+  #ref({ hash, bytes }: FrozenClosure, copies: ReadonlySet<FrozenClosure>): ClosureRef {
+    const id = this.#ids.get(hash) ?? this.bytes.push(bytes) - 1
+    this.#ids.set(hash, id)
+    const links: ClosureLinks = { objects: [], variables: [] }
+    for (const copy of copies) {
+      this.used.add(copy)
+      const { group, shares } = copy
+      for (const [node, key] of shares?.objects ?? []) links.objects.push([node, this.#key(group, key)])
+      for (const [node, capture, key] of shares?.variables ?? [])
+        links.variables.push([node, capture, this.#key(group, key)])
+    }
+    return { kind: 'closure', id, ...(links.objects.length + links.variables.length > 0 && { links }) }
+  }
+
+  #key(group: symbol, key: number): number {
+    const keys = this.#keys.get(group) ?? new Map<number, number>()
+    const number = keys.get(key) ?? this.#keyCount++
+    this.#keys.set(group, keys.set(key, number))
+    return number
+  }
+}
+
+/** One need for each package, sorted so that equal plans are equal bytes. */
+function byName(needs: readonly PackageNeed[]): PackageNeed[] {
+  const packages = new Map<string, PackageNeed>()
+  for (const need of needs)
+    if (need.version !== undefined || !packages.has(need.name)) packages.set(need.name, need)
+  return [...packages.values()].sort((a, b) => (a.name < b.name ? -1 : 1))
+}
+
+function sharedBy(
+  closures: ReadonlySet<FrozenClosure>,
+  withValues: boolean,
+): Pick<Plan, 'broadcasts' | 'values' | 'accumulators'> {
+  const handles = [...new Set([...closures].flatMap(closure => closure.handles))]
+  // A snapshot may be older than the end of a broadcast: this throws then.
+  for (const handle of handles) handle.shipped()
+  const broadcasts = handles.filter(handle => handle instanceof Broadcast)
+  const accumulators = handles.filter(handle => handle instanceof Accumulator).map(({ id }) => id)
+  return {
+    ...(withValues && { values: broadcasts.map(each => each.carried()) }),
+    ...(!withValues && broadcasts.length > 0 && { broadcasts: broadcasts.map(({ ref }) => ref) }),
+    ...(accumulators.length > 0 && { accumulators }),
+  }
+}

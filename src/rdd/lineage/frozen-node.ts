@@ -1,0 +1,126 @@
+import { createHash, randomUUID } from 'node:crypto'
+import { pack } from '../../base/wire.ts'
+import type { ClosureLinks, PackageNeed, SharedHandle } from '../closure/index.ts'
+import { isClosureRef } from '../plan/plan-graph.ts'
+import type { ClosureRef, PlanNode } from '../plan/plan.ts'
+import type { StorageLevel } from '../plan/storage-level.ts'
+
+/**
+ * Nodes between lineage and plan: their functions are captured, but they refer to their parents and closures directly, so
+ * they can be part of any number of plans. A persisted RDD holds on to its own.
+ */
+
+/** What an RDD has beside its lineage, as far as plans depend on it. */
+export interface RddMarks {
+  /** Tells this RDD from all others of the same text. Drawn when it is first needed. */
+  id?: string
+  name?: string
+  /** Where computed partitions are cached; not at all when absent. */
+  level?: StorageLevel
+  /** Fingerprints under which peers may cache it, for unpersist. */
+  keptAs: Set<string>
+  /** Of a persisted RDD: what its first action froze it to. */
+  snapshot?: Snapshot
+}
+
+export interface Snapshot {
+  node: FrozenNode
+  /** Until a job has succeeded with it, a failure drops it: the user may then correct what its functions captured. */
+  state: 'untried' | 'computed' | 'unpersisted'
+}
+
+/** A captured function. It gets its id when a plan is made. */
+export class FrozenClosure implements ClosureRef {
+  readonly kind = 'closure'
+  readonly id = -1
+  readonly bytes: Uint8Array
+  readonly hash: string
+  readonly packages: readonly PackageNeed[]
+  readonly handles: readonly SharedHandle[]
+  /** The keys of `shares` mean the same in all closures of one group. */
+  readonly group: symbol
+  shares: ClosureLinks | undefined
+
+  constructor(
+    bytes: Uint8Array,
+    group: symbol,
+    packages: readonly PackageNeed[],
+    handles: readonly SharedHandle[] = [],
+  ) {
+    this.bytes = bytes
+    this.hash = sha256(bytes)
+    this.group = group
+    this.packages = packages
+    this.handles = handles
+  }
+}
+
+/** What a node computes from its parents. */
+export type Draft = DraftOf<PlanNode>
+type DraftOf<Node> = Node extends PlanNode
+  ? Omit<Node, 'fingerprint' | 'cached' | 'label' | 'parent' | 'parents'>
+  : never
+
+export interface FrozenNode {
+  /** Its references to closures are FrozenClosures. */
+  readonly draft: Draft
+  readonly parents: readonly FrozenNode[]
+  /** Over everything that decides its data. Nodes with one fingerprint become one node of a plan. */
+  readonly fingerprint: string
+  readonly label: string
+  readonly at: string | undefined
+  /** Greater than those of its parents. */
+  readonly serial: number
+  /** It, or something that it is computed from, runs a function or a command of the user. */
+  readonly runsUserCode: boolean
+  /** Of the RDDs whose elements it has. */
+  readonly owners: Set<RddMarks>
+  /** Reads the same elements from a checkpoint that was made later. */
+  checkpoint?: FrozenNode
+}
+
+/** Enough of a SHA-256 that no two lineages collide. */
+const FINGERPRINT_DIGITS = 32
+
+let serials = 0
+
+/** @param fingerprint Of partitions that peers have under this name already. */
+export function frozenNode(
+  draft: Draft,
+  parents: readonly FrozenNode[],
+  { label, at, marks }: { label: string; at?: string; marks: RddMarks },
+  fingerprint?: string,
+): FrozenNode {
+  const runsUserCode = parents.some(parent => parent.runsUserCode) || hasUserCode(draft)
+  // Equal text does not mean equal data: a function may read a clock or a file, or draw random numbers.
+  const identity = runsUserCode ? (marks.id ??= randomUUID()) : null
+  const content = draft.op === 'parallelize' ? { ...draft, slices: draft.slices.map(sha256) } : draft
+  fingerprint ??= sha256(contentBytes([content, parents.map(parent => parent.fingerprint), identity])).slice(
+    0,
+    FINGERPRINT_DIGITS,
+  )
+  return { draft, parents, fingerprint, label, at, serial: ++serials, runsUserCode, owners: new Set() }
+}
+
+/** Equal for equal parts of nodes, whichever copies of their closures they have. */
+export function contentBytes(part: unknown): Uint8Array {
+  return pack(withClosures(part, ({ hash }) => hash))
+}
+
+/** Copies plain data, with something else in the place of each closure. */
+export function withClosures(value: unknown, replace: (closure: FrozenClosure) => unknown): unknown {
+  if (value instanceof FrozenClosure) return replace(value)
+  if (Array.isArray(value)) return value.map(item => withClosures(item, replace))
+  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value
+  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, withClosures(item, replace)]))
+}
+
+function hasUserCode(part: unknown): boolean {
+  if (typeof part !== 'object' || part === null || ArrayBuffer.isView(part)) return false
+  const isPipe = 'kind' in part && part.kind === 'builtin' && 'name' in part && part.name === 'pipe'
+  return isPipe || isClosureRef(part) || Object.values(part).some(hasUserCode)
+}
+
+function sha256(bytes: Uint8Array): string {
+  return createHash('sha256').update(bytes).digest('hex')
+}

@@ -1,0 +1,34 @@
+import type { Plan } from '../plan/plan.ts'
+import type { RddMarks, Snapshot } from './frozen-node.ts'
+
+/** A persisted RDD keeps the values of the first action that computes it, not those of one that fails. */
+
+export type Untried = ReadonlyMap<Snapshot, RddMarks>
+
+/** By the closures of a plan, which the copies that actions make of it have in common. */
+const untriedIn = new WeakMap<Plan['closures'], Untried>()
+
+export function dependsOn(plan: Plan, untried: Untried): void {
+  if (untried.size > 0) untriedIn.set(plan.closures, untried)
+}
+
+export function settleSnapshots(plan: Plan, hasFailed: boolean): void {
+  const untried: Untried = untriedIn.get(plan.closures) ?? new Map()
+  if (hasFailed) return dropUntried(untried)
+  for (const [snapshot, marks] of untried) {
+    if (snapshot.state !== 'untried') continue
+    snapshot.state = 'computed'
+    // A job that ran beside this one may have failed and dropped it.
+    if (marks.level !== undefined) marks.snapshot ??= snapshot
+  }
+}
+
+export function dropUntried(untried: Untried): void {
+  for (const [snapshot, marks] of untried)
+    if (snapshot.state === 'untried' && marks.snapshot === snapshot) delete marks.snapshot
+}
+
+export function releaseSnapshot(marks: RddMarks): void {
+  if (marks.snapshot !== undefined) marks.snapshot.state = 'unpersisted'
+  delete marks.snapshot
+}
