@@ -70,6 +70,7 @@ const LONG = [
   'service',
   'sources',
   'upgrade',
+  'whole-programs',
 ].map(name => `test/e2e/${name}.test.ts`)
 
 export default defineConfig({
