@@ -7,7 +7,7 @@ import { z } from 'zod'
 import { unpackTar } from './tar.ts'
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
-const PATHS = ['src', 'bin', 'tools', '.npmrc', 'package.json', 'package-lock.json']
+const PATHS = ['src', 'bin', 'scripts', 'tools', '.npmrc', 'package.json', 'package-lock.json']
 const ARCHIVE_BYTES_MAX = 64 * 2 ** 20
 const TIMEOUT_MS = 200_000
 
@@ -25,7 +25,7 @@ export async function releasedBuild(folder: string, commit: string): Promise<str
     maxBuffer: ARCHIVE_BYTES_MAX,
     timeout: TIMEOUT_MS,
   }).catch((error: unknown) => {
-    const text = `this test needs git and commit ${commit} of the history; in a shallow clone, run \`git fetch --unshallow\``
+    const text = `a build of the release needs git and commit ${commit} of the history; in a shallow clone, run \`git fetch --unshallow\``
     throw new Error(text, { cause: error })
   })
   await unpackTar(archive, folder)

@@ -18,6 +18,8 @@ export interface Turn extends Cost {
 /** An engine whose processes stay from job to job, so that all are equally warm. */
 export interface Engine extends AsyncDisposable {
   readonly name: string
+  /** It starts anew for each job instead, so a round to warm it up is of no use. */
+  readonly isCold?: boolean
   run(order: Order): Promise<Turn>
 }
 

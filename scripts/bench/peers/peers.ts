@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { median, type Figures } from '../figures.ts'
 import type { Cost, Engine, Turn } from './engine.ts'
 import { startNode, startOther } from './other-engine.ts'
+import { RELEASE, releasedShoal } from './released-engine.ts'
 import { PEERS, startShoal } from './shoal-engine.ts'
 import { WORKLOADS, writeInputs, type JobName, type Order } from './workloads.ts'
 
@@ -21,8 +22,35 @@ const WORKERS = [1, 2, 4]
 /** Two measurements of the same differ by up to this factor. */
 const NOISE = 1.15
 
-/** Runs each job in plain Node, in Shoal, and in the other engines that are installed. */
+/** A first run may cost so many times that of the release. */
+const FIRST_RUN_MAX = 1.2
+
 export async function peers(figures: Figures, options: PeersOptions): Promise<void> {
+  await warmRuns(figures, options)
+  await firstRuns(figures, options)
+}
+
+/** Runs each job as the first of a new mesh, in the last release and in this checkout. */
+async function firstRuns(figures: Figures, options: PeersOptions): Promise<void> {
+  await using release = await releasedShoal()
+  const engines = [release.start, startShoal].map((start, i): Engine => ({
+    name: i === 0 ? RELEASE.version : 'shoal',
+    isCold: true,
+    async run(order) {
+      await using engine = await start(1)
+      return await engine.run(order)
+    },
+    async [Symbol.asyncDispose]() {},
+  }))
+  const columns = engines.map(({ name }) => `${name}, first run`)
+  for (const [job, [before, now]] of await table(options.jobs, columns, each =>
+    contest(engines, each, options),
+  ))
+    compare(figures, `${job}, first run against ${RELEASE.version}`, now!, before!, FIRST_RUN_MAX)
+}
+
+/** Runs each job in plain Node, in Shoal, and in the other engines that are installed. */
+async function warmRuns(figures: Figures, options: PeersOptions): Promise<void> {
   await using running = new AsyncDisposableStack()
   const engines = [running.use(await startNode()), running.use(await startShoal(1))]
   for (const name of options.engines.filter(each => each !== 'node')) {
@@ -95,7 +123,7 @@ async function contest(
   }
   const turns = engines.map((): Turn[] => [])
   let expected: number[] | undefined
-  for (let round = 0; round < rounds + 1; round++) {
+  for (let round = engines.every(({ isCold }) => isCold) ? 1 : 0; round < rounds + 1; round++) {
     for (const [i, engine] of engines.entries()) {
       const turn = await engine.run(order)
       expected ??= turn.answer
