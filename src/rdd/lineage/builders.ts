@@ -18,6 +18,12 @@ export function origin(label: string): Pick<Lineage, 'label' | 'at' | 'marks'> {
   return { label, ...(at !== undefined && { at }), marks: { keptAs: new Set() } }
 }
 
+/** Lets an internal node be one with all that have its content and parents, such as the same step of two queries. */
+export function namedByContent(lineage: Lineage): Lineage {
+  lineage.marks.id = ''
+  return lineage
+}
+
 /** Partitioning by an operator's optional `numPartitions` and `partitionFunc`. */
 export function partitioning(
   operator: string,

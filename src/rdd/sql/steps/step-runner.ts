@@ -1,5 +1,5 @@
 import { canCarry } from '../../duckdb/carried-types.ts'
-import { combined, steps, VALUES } from '../../lineage/builders.ts'
+import { combined, namedByContent, steps, VALUES } from '../../lineage/builders.ts'
 import { freeze, type FreezeEnvironment } from '../../lineage/freeze.ts'
 import { builtin, type Lineage, type Probe } from '../../lineage/lineage.ts'
 import { partials } from '../../lineage/requester.ts'
@@ -39,7 +39,8 @@ export class StepRunner {
     const sizesBucket = cut.by === 'hash' ? cut.buckets + 1 : cut.by === 'part' ? parts : 1
     const pairs = fragmentOf(step, { kind: 'exchange', cut, sizesBucket }, this.#settings)
     const by = { kind: 'custom', partitions: sizesBucket + 1, fn: builtin('identity') } as const
-    const lineage = steps(combined(pairs, 'exchange', by, { kind: 'none' }), 'exchange', [VALUES])
+    const shuffled = namedByContent(combined(namedByContent(pairs), 'exchange', by, { kind: 'none' }))
+    const lineage = namedByContent(steps(shuffled, 'exchange', [VALUES]))
     const told: SqlStep = { how, what, parts }
     this.told.push(told)
     const exchange = { kind: 'exchange', columns, lineage, cut } as const
