@@ -14,6 +14,7 @@ import {
   VIEW_NAMES,
   type ViewName,
 } from './tagged-format.ts'
+import { noteUndeclared } from './undeclared-classes.ts'
 
 /** The error for a value that cannot travel, until somebody knows which row it is in. */
 class Untold extends TypeError {}
@@ -139,6 +140,7 @@ class TaggedEncoder {
       types.isSet(value) ||
       types.isNativeError(value)
     if (isContainer && !this.#enter(value)) return
+    if (isContainer && !isPlain && id === undefined) noteSubclass(value)
     let extra = extraNames(value, isPlain || id !== undefined)
     if (!isPlain && hasInheritedName(value)) extra = ['name', ...extra]
     if (extra.length > 0) this.#writer.byte(TAG.extended)
@@ -292,6 +294,11 @@ class TaggedEncoder {
       this.#value(value.valueOf())
     } else throw new Untold('no plain data')
   }
+}
+
+function noteSubclass(value: object): void {
+  const prototype: object | null = Object.getPrototypeOf(value)
+  if (prototype !== null && prototype !== Array.prototype) noteUndeclared(prototype)
 }
 
 /** The class of an error does not travel, so a name that it has from there must. */

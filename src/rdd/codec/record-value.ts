@@ -1,6 +1,7 @@
 import { types } from 'node:util'
 import { serialize } from 'node:v8'
 import { declaredId } from './declared-classes.ts'
+import { noteUndeclared } from './undeclared-classes.ts'
 
 /** The prototypes of classes whose instances are known to travel as records. */
 const classes = new WeakSet<object>()
@@ -14,9 +15,11 @@ export function isRecord(value: object): boolean {
   if (prototype === Object.prototype) return true
   if (typeof prototype === 'object' && prototype !== null) {
     if (declaredId(prototype) !== undefined) return false
-    if (classes.has(prototype)) return true
-    if (isNative(value) || !travels(value)) return false
-    classes.add(prototype)
+    if (!classes.has(prototype)) {
+      if (isNative(value) || !travels(value)) return false
+      classes.add(prototype)
+    }
+    noteUndeclared(prototype)
     return true
   }
   return !isNative(value)

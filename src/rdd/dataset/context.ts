@@ -1,5 +1,6 @@
 import type { AbortOptions } from '../../base/deadline.ts'
 import { callSite } from '../call-site.ts'
+import { takeUndeclared } from '../codec/index.ts'
 import type { CsvOptions } from '../engine/formats/csv-options.ts'
 import type { ParquetOptions } from '../engine/formats/parquet-reader.ts'
 import { checkOptions, checkOptionsOf, emitWarning } from '../known-options.ts'
@@ -106,7 +107,10 @@ export class DatasetContext {
    * @throws VALUE_REFUSED for what cannot travel, such as functions.
    */
   parallelize<T extends Row>(data: Iterable<T>, numSlices?: number): RDD<T> {
-    return this.#made(sources.parallelize(data, numSlices ?? this.#environment.defaultPartitions))
+    takeUndeclared()
+    const lineage = sources.parallelize(data, numSlices ?? this.#environment.defaultPartitions)
+    this.#variables.warnOfUndeclared(takeUndeclared())
+    return this.#made(lineage)
   }
 
   /**

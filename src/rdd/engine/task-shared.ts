@@ -6,8 +6,9 @@ import {
   type AccumulatorUpdates,
 } from '../shared/accumulator.ts'
 import type { SharedPort, ShippedHandle } from '../closure/index.ts'
+import { takeUndeclared } from '../codec/index.ts'
 import type { Plan } from '../plan/plan.ts'
-import { describeNotices, NoticeBook, NOTICES_ID } from '../shared/notices.ts'
+import { describeNotices, NoticeBook, NOTICES_ID, UNDECLARED_ID } from '../shared/notices.ts'
 import { decodeValue } from '../shared/shared-codec.ts'
 import type { TaskPorts } from '../plan/task.ts'
 
@@ -35,6 +36,7 @@ export class TaskShared implements SharedPort {
     this.#ports = ports
     for (const share of this.#shares.values()) share.take()
     this.notices.take()
+    takeUndeclared()
   }
 
   /** Encodes what the attempt has added; undefined when that is nothing. @throws VALUE_REFUSED when it is too much */
@@ -46,6 +48,8 @@ export class TaskShared implements SharedPort {
       if (this.#hasRequester) updates.push([NOTICES_ID, notices])
       else console.warn(describeNotices(notices))
     }
+    const undeclared = takeUndeclared()
+    if (undeclared.length > 0 && this.#hasRequester) updates.push([UNDECLARED_ID, undeclared])
     return updates.length === 0 ? undefined : encodeUpdates(updates)
   }
 

@@ -9,7 +9,7 @@ interface Shuffle {
   locations: Pick<ShuffleLocations, 'peers' | 'version'> | undefined
 }
 
-/** Which executor holds which map output. A name is `<session>/<fingerprint>`, so equal lineage finds old outputs. */
+/** Which executor holds which map output. A name is `<session>/<fingerprint>`, so a later action on the same RDD finds old outputs. */
 export class OutputRegistry {
   readonly #shuffles = new Map<string, Shuffle>()
   #losses = 0

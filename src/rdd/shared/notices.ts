@@ -1,6 +1,9 @@
 /** The id among a task's updates of accumulators under which it tells what it noticed. */
 export const NOTICES_ID = 'notices'
 
+/** The id under which a task names the classes whose instances it has encoded as plain objects. */
+export const UNDECLARED_ID = 'undeclared'
+
 /** How many lines of each file were not in the encoding that they were read in. */
 export type Notices = Record<string, number>
 
@@ -42,6 +45,13 @@ export function describeNotices(notices: Notices): string {
   return (
     `not all text is UTF-8, and "\ufffd" stands where it is not: ${where}. Name the encoding, such as { encoding: 'windows-1252' }, ` +
     `or have such lines refused with { strict: true }`
+  )
+}
+
+export function describeUndeclared(name: string): string {
+  return (
+    `instances of ${name || 'a class'} lose their class, with its methods and getters, where rows are stored or sent: ` +
+    `declare it with mesh.registerClass(), or map them to plain objects`
   )
 }
 

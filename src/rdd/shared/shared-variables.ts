@@ -9,7 +9,7 @@ import {
 } from './accumulator.ts'
 import { AccumulatorMerge } from './accumulator-merge.ts'
 import { Broadcast, type BroadcastRef, type BroadcastSource } from './broadcast.ts'
-import { describeNotices, NoticeBook, NOTICES_ID } from './notices.ts'
+import { describeNotices, describeUndeclared, NoticeBook, NOTICES_ID, UNDECLARED_ID } from './notices.ts'
 import { decodeValue, encodeValue } from './shared-codec.ts'
 import { ACCUMULATOR, BROADCAST } from './shared-config.ts'
 
@@ -35,6 +35,7 @@ export class SharedVariables implements SharedAtRequester {
   readonly #maps = new Map<string, AccumulatorMerge>()
   /** What the tasks of the jobs that run have noticed. */
   readonly #notices = new NoticeBook()
+  readonly #undeclared = new Set<string>()
   readonly #onNotice: (text: string) => void
   /** What a merge threw while no action was looking. */
   #failure: { error: unknown } | undefined
@@ -133,9 +134,18 @@ export class SharedVariables implements SharedAtRequester {
     if (failure !== undefined) throw failure.error
   }
 
+  /** Warns once of each class whose instances became plain objects. */
+  warnOfUndeclared(names: readonly string[]): void {
+    for (const name of names) {
+      if (!this.#undeclared.has(name)) this.#onNotice(describeUndeclared(name))
+      this.#undeclared.add(name)
+    }
+  }
+
   #merge(updates: Uint8Array): void {
     for (const [id, share] of decodeUpdates(updates)) {
       if (id === NOTICES_ID) this.#notices.merge(share)
+      else if (id === UNDECLARED_ID && Array.isArray(share)) this.warnOfUndeclared(share.map(String))
       else this.#accumulators.get(id)?.merge(share)
     }
   }
