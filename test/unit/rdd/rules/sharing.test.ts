@@ -1,0 +1,183 @@
+import { describe, expect, test } from 'vitest'
+import { createLocal } from '../../../../src/rdd/local/local-runner.ts'
+import * as counter from './counter-module.ts'
+import { count as imported, increment } from './counter-module.ts'
+
+const mesh = createLocal({ onWarning() {} })
+const three = () => mesh.parallelize([1, 2, 3], 1)
+
+function makeCounter() {
+  let n = 0
+  return { next: () => ++n, peek: () => n }
+}
+
+describe('the functions of a stage share', () => {
+  test('classes and objects, with the action and across a union', async () => {
+    class Bad extends Error {}
+    const rules = { skip: {} }
+    const { skip } = rules
+    const marked = three().map(x => [new Bad(), rules.skip, x][x - 1])
+    const kinds = (all, row) => all + (row instanceof Bad ? 'b' : row === skip ? 's' : '-')
+    expect(await marked.union(marked).aggregate('', kinds, (a, b) => a + b)).toBe('bs-bs-')
+  })
+
+  test('them also where a cached sibling has frozen the same parent', async () => {
+    const SKIP = {}
+    const marked = three().map(x => (x === 2 ? SKIP : x))
+    const cached = marked.filter(x => x !== SKIP).cache()
+    mesh.runner.keptMax.memory = 0
+    await cached.count()
+    expect(await cached.union(marked.filter(x => x !== SKIP)).collect()).toEqual([1, 3, 1, 3])
+    mesh.runner.keptMax.memory = Infinity
+  })
+
+  test('a function that is compared, constructed or has properties', async () => {
+    function Point() {}
+    function tally() {
+      return (tally.calls = (tally.calls ?? 0) + 1)
+    }
+    const made = three().map(() => [new Point(), tally()])
+    expect(await made.map(([point]) => point instanceof Point && tally()).collect()).toEqual([2, 4, 6])
+  })
+
+  test('a variable in every form of use', async () => {
+    let state = 0
+    let pick = x => x
+    const written = three().map(x => {
+      ;({ state = -1 } = { state: x === 2 ? undefined : x })
+      for (pick of [y => y * x]) state++
+      return x
+    })
+    const read = written.map(() => [{ state }, typeof state, pick(10), `${state}`])
+    expect(await read.collect()).toEqual([
+      [{ state: 2 }, 'number', 10, '2'],
+      [{ state: 0 }, 'number', 20, '0'],
+      [{ state: 4 }, 'number', 30, '4'],
+    ])
+  })
+
+  test('a variable with methods, classes and accessors', async () => {
+    let total = 0
+    class Till {
+      static add(x) {
+        total += x
+      }
+    }
+    const view = {
+      get total() {
+        return total
+      },
+      half() {
+        return total / 2
+      },
+    }
+    const added = three().map(x => Till.add(x))
+    expect(await added.map(() => view.total + view.half()).collect()).toEqual([1.5, 4.5, 9])
+  })
+
+  test('a variable that a module exports', async () => {
+    const counted = three().map(() => increment())
+    expect(await counted.map(() => imported).collect()).toEqual([1, 2, 3])
+    await expect(counted.map(() => counter.count).collect()).rejects.toThrow(/"counter".*import \{ count \}/)
+  })
+
+  test('the bytes under two views', async () => {
+    const float = new Float32Array(1)
+    const bits = new Uint32Array(float.buffer)
+    const written = three().map(x => (float[0] = x))
+    expect(await written.map(() => bits[0]).first()).toBe(0x3f800000)
+  })
+
+  test('a variable inside a broadcast', async () => {
+    const shared = mesh.broadcast(makeCounter())
+    const peeked = three().map(() => (shared.value.next(), shared.value.peek()))
+    expect(await peeked.collect()).toEqual([1, 2, 3])
+  })
+
+  test('nothing with a cached RDD that they read, or with the next job', async () => {
+    let n = 0
+    const numbered = three()
+      .map(() => ++n)
+      .cache()
+    const both = numbered.map(x => 10 * x + ++n)
+    expect(await both.collect()).toEqual([11, 22, 33])
+    expect(await both.collect()).toEqual([11, 22, 33])
+  })
+})
+
+describe('variables of equal name and value stay apart', () => {
+  test('in two blocks', async () => {
+    let first, second
+    {
+      let n = 0
+      first = () => ++n
+    }
+    {
+      let n = 0
+      second = x => 10 * x + ++n
+    }
+    expect(await three().map(first).map(second).collect()).toEqual([11, 22, 33])
+  })
+
+  test('in two calls of a factory', async () => {
+    const [a, b] = [makeCounter(), makeCounter()]
+    const stepped = three().map(() => a.next() + a.next() + b.next())
+    expect(await stepped.map(() => 10 * a.peek() + b.peek()).collect()).toEqual([21, 42, 63])
+    const [left, right] = [makeCounter().next, makeCounter().next]
+    expect(await three().map(left).map(right).collect()).toEqual([1, 2, 3])
+  })
+
+  test('in two calls of a function that applies operators', async () => {
+    const summed = rdd => {
+      let sum = 0
+      return rdd.filter(x => (sum += x)).map(() => sum)
+    }
+    expect(await summed(summed(three())).collect()).toEqual([1, 4, 10])
+  })
+
+  test('but one variable stays one for the functions of a loop', async () => {
+    let n = 0
+    let rdd = three()
+    for (let i = 0; i < 2; i++) rdd = rdd.map(() => ++n)
+    expect(await rdd.collect()).toEqual([2, 4, 6])
+  })
+
+  test('or are refused by name', () => {
+    const { next, peek } = makeCounter()
+    const { next: next2, peek: peek2 } = makeCounter()
+    expect(() => three().map(() => next() + next2() + peek() + peek2())).toThrow(/"next > n".*not certain/)
+  })
+})
+
+describe('a change of a captured value', () => {
+  const warningsOf = fn => {
+    const warnings = []
+    createLocal({ onWarning: text => warnings.push(text) })
+      .range(1)
+      .map(fn)
+    return warnings.join()
+  }
+  const [seen, totals, groups] = [[], { sum: 0 }, new Map()]
+  const stats = { rows: mesh.accumulator(0), all: [mesh.accumulator(0)], ids: new Set() }
+
+  test.each([
+    ['seen', x => seen.push(x)],
+    ['totals', x => (totals.sum += x)],
+    ['totals', x => delete totals[x]],
+    ['totals', x => Object.assign(totals, x)],
+    ['groups', x => groups.get(x).push(x)],
+    ['stats', x => stats.ids.add(x)],
+  ])('gets a warning: %s, %s', (name, fn) => {
+    expect(warningsOf(fn)).toMatch(new RegExp(`test\\.ts:\\d+: modifying ${name} changes a copy`))
+  })
+
+  test.each([
+    x => stats.rows.add(x),
+    x => stats.all[x].add(x),
+    x => [...seen].push(x),
+    x => seen.includes(x),
+    x => (process.exitCode = x),
+  ])('gets none: %s', fn => {
+    expect(warningsOf(fn)).toBe('')
+  })
+})
