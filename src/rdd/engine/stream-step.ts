@@ -55,8 +55,10 @@ export async function* streamedBlocks(
     for (let isFirst = true; ; isFirst = false) {
       const { done, value } = await unlessCancelled(output.next(), context)
       if (done === true) return
+      // The saves of tables pass their lazy chunks through unread.
+      const rows = Array.isArray(value) ? value : [...value]
       // Elements that go on one by one must not end a batch every few rows.
-      if (value.length > 0) yield rowsBlock(value, { isPart: value.length === 1 && !isFirst })
+      if (rows.length > 0) yield rowsBlock(rows, { isPart: rows.length === 1 && !isFirst })
     }
   } finally {
     stop.abort()
