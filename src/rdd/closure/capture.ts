@@ -89,6 +89,7 @@ class Capturer {
   readonly #ids = this.#trace.ids
   /** The object whose content is being taken. */
   #holder: object | undefined
+  readonly #prototypes = new Set<object>()
   readonly #nodes: Node[] = []
   readonly #shared = new Set<SharedHandle>()
   /**
@@ -292,7 +293,7 @@ class Capturer {
   /** Takes own properties of a value, and its prototype where that is not the usual one of that kind of object. */
   #parts(value: object, usual: string, keys = ownKeys(value)): ObjectParts {
     const proto = this.#proto(value, usual)
-    const properties = this.#properties(value, keys)
+    const properties = this.#properties(value, keys, this.#prototypes.has(value))
     return proto === undefined ? { properties } : { proto, properties }
   }
 
@@ -342,6 +343,7 @@ class Capturer {
       return this.#origins.reference(proto) ?? { kind: 'global', path: [name, 'prototype'] }
     }
     if (!this.#ids.has(proto)) this.#origins.checkClasses(value, proto, usual)
+    this.#prototypes.add(proto)
     return this.#within('.__proto__', () => this.#value(proto))
   }
 

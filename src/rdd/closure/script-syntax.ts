@@ -1,5 +1,5 @@
-import { parse, type AnyNode, type Identifier, type Literal, type Program } from 'acorn'
-import { childrenOf, declareLexical, declarePattern, declareVars } from './declarations.ts'
+import { parse, type AnyNode, type CallExpression, type Identifier, type Literal, type Program } from 'acorn'
+import { boundNames, childrenOf, declareLexical, declarePattern, declareVars } from './declarations.ts'
 import { inspectScript, type InspectedLocation } from './function-inspector.ts'
 
 /** Where a free variable of a function is declared. */
@@ -14,6 +14,8 @@ export interface Declaration {
   isMadeOnce: boolean
   /** The function stands directly among the arguments of a call. */
   isArgument: boolean
+  /** The call whose result the variable is, or is a part of: `const { next } = counter()`. */
+  madeBy: CallExpression | undefined
 }
 
 const REPEATING = /Function|Class|^(For|While|DoWhile)/
@@ -74,6 +76,7 @@ export class ScriptSyntax {
       site,
       isMadeOnce: !around.slice(at + 1).some(({ type }) => REPEATING.test(type)),
       isArgument: parent?.type === 'CallExpression' && parent.callee !== site,
+      madeBy: callBehind(around[at] ?? this.#program, name),
     }
   }
 
@@ -113,13 +116,25 @@ function nameOf(name: Identifier | Literal): string {
   return name.type === 'Identifier' ? name.name : String(name.value)
 }
 
-function declaredBy(node: AnyNode): Set<string> {
-  const names = new Set<string>()
-  const children = node.type === 'SwitchStatement' ? node.cases.flatMap(childrenOf) : childrenOf(node)
-  const unexported = children.map(child =>
+function callBehind(scope: AnyNode, name: string): CallExpression | undefined {
+  const constants = statementsOf(scope).flatMap(each =>
+    each.type === 'VariableDeclaration' && each.kind === 'const' ? each.declarations : [],
+  )
+  let value: AnyNode | null | undefined = constants.find(({ id }) => boundNames(id).includes(name))?.init
+  while (value?.type === 'MemberExpression') value = value.object
+  return value?.type === 'CallExpression' ? value : undefined
+}
+
+function statementsOf(scope: AnyNode): AnyNode[] {
+  const children = scope.type === 'SwitchStatement' ? scope.cases.flatMap(childrenOf) : childrenOf(scope)
+  return children.map(child =>
     child.type === 'ExportNamedDeclaration' ? (child.declaration ?? child) : child,
   )
-  declareLexical(unexported, names)
+}
+
+function declaredBy(node: AnyNode): Set<string> {
+  const names = new Set<string>()
+  declareLexical(statementsOf(node), names)
   if (node.type === 'CatchClause' && node.param) declarePattern(node.param, names)
   if ('params' in node) for (const parameter of node.params) declarePattern(parameter, names)
   if ('params' in node || node.type === 'Program' || node.type === 'StaticBlock') declareVars(node, names)

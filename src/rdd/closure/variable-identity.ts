@@ -50,7 +50,7 @@ export function sharedVariables<Site extends VariableSite>(sites: readonly Site[
       ),
     )
     .filter(uses => uses.some(site => site.assigned))
-    .flatMap(byDeclaration)
+    .flatMap(uses => byDeclaration(uses, sites))
     .toArray()
   const exported = variables.filter(([first]) => first !== undefined && isOfModule(first))
   for (const site of sites)
@@ -79,26 +79,39 @@ function valueIn(variables: object, name: string): unknown {
   return Object.getOwnPropertyDescriptor(variables, name)?.value
 }
 
-function byDeclaration<Site extends VariableSite>(uses: Site[]): Site[][] {
+function byDeclaration<Site extends VariableSite>(uses: Site[], all: readonly VariableSite[]): Site[][] {
   const type = uses[0]?.scopes[0]?.type ?? 'Global'
   if (!hasSeveralFunctions(uses) || TOP_LEVEL.test(type)) return [uses]
   const declared = uses.map(use => {
     const { name, location, fn } = use
     const syntax = location && ScriptSyntax.of(location.scriptId)
     if (location === undefined || syntax === undefined) return use.refuse(UNCERTAIN)
-    return { use, ...syntax.declaration(name, location, textOf(fn).length) }
+    return { use, ...syntax.declaration(name, location, textOf(fn).length), call: factoryCall(use, all) }
   })
   return [...Map.groupBy(declared, ({ scope }) => scope).values()]
     .flatMap(byRun)
     .map(run => run.map(({ use }) => use))
 }
 
-type Declared = Declaration & { use: VariableSite }
+/** The call of the variable's own function that gave the program the function of this use, where a declaration shows it. */
+function factoryCall(use: VariableSite, all: readonly VariableSite[]): object | undefined {
+  const named = all.find(({ value, isMember }) => value === use.fn && !isMember)
+  if (named?.location === undefined) return undefined
+  const { name, location, fn } = named
+  const call = ScriptSyntax.of(location.scriptId)?.declaration(name, location, textOf(fn).length).madeBy
+  return call?.callee.type === 'Identifier' && use.scopes[0]?.type === `Closure (${call.callee.name})`
+    ? call
+    : undefined
+}
+
+type Declared = Declaration & { use: VariableSite; call: object | undefined }
 
 /** Divides the uses of one declaration by the run of its scope, such as the call of a factory, that made them. */
 function byRun<Use extends Declared>(uses: Use[]): Use[][] {
-  if (!uses.some(({ repeats }) => repeats) || !uses.some(({ use }) => use.assigned) || !hasTwins(uses))
-    return [uses]
+  if (!uses.some(({ repeats }) => repeats) || !uses.some(({ use }) => use.assigned)) return [uses]
+  const calls = Map.groupBy(uses, ({ call }) => call)
+  if (!calls.has(undefined) && !calls.values().some(hasTwins)) return [...calls.values()]
+  if (!hasTwins(uses)) return [uses]
   const functions = [...Map.groupBy(uses, ({ use }) => use.fn).values()]
   const sites = new Set(uses.map(({ site }) => site)).size
   if (sites === 1) return functions

@@ -5,7 +5,6 @@ import { pathToFileURL } from 'node:url'
 import { inspect, isDeepStrictEqual } from 'node:util'
 import { tempFolder } from '../temp-folder.ts'
 import type { Program } from './generate-program.ts'
-import { UNCERTAIN } from './idioms.ts'
 import { plainMesh } from './plain-mesh.ts'
 
 export interface Hooks {
@@ -70,8 +69,6 @@ export async function checkProgram(
   } catch (error) {
     const isRandom = text.includes('Math.random')
     if (hooks?.losesPeer && isRandom && String(error).includes('came out different')) return undefined
-    if (text.includes(UNCERTAIN) && /variable "[gs]et[AB]\d+ > n".+not certain/.test(String(error)))
-      return undefined
     return { kind: 'error', report: report(String(error)) }
   }
 }

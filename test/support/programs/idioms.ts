@@ -26,12 +26,6 @@ export const VARIABLES = [
   ['class Settings$ { static k = # }', 'Settings$.k', 'Settings$.k += #'],
 ] as const
 
-/**
- * Marks the one idiom that may be refused by name. Nothing holds the functions of one counter together, and the inspector
- * cannot tell two runs of a scope apart while their values are equal.
- */
-export const UNCERTAIN = '// may be refused'
-
 const COUNTER = `function counter$() {
   let n = 0
   return { set: to => { n = to }, next: () => ++n, get: () => n }
@@ -75,7 +69,7 @@ export const SHARING: readonly Idiom[] = [
     'r => r + a$.get() * 3 + b$.get()',
   ],
   [
-    `${COUNTER}\nconst { set: setA$, get: getA$ } = counter$(), { set: setB$, get: getB$ } = counter$() ${UNCERTAIN}`,
+    `${COUNTER}\nconst { set: setA$, get: getA$ } = counter$(), { set: setB$, get: getB$ } = counter$()`,
     '.map(x => (setA$(x), setB$(#), x))',
     'r => r + getA$() * 3 + getB$()',
   ],

@@ -1,3 +1,4 @@
+// oxlint-disable typescript/no-extraneous-class -- only the identity of these classes matters
 import { describe, expect, test } from 'vitest'
 import { createLocal } from '../../../../src/rdd/local/local-runner.ts'
 import * as counter from './counter-module.ts'
@@ -94,6 +95,21 @@ describe('the functions of a stage share', () => {
     expect(await peeked.collect()).toEqual([1, 2, 3])
   })
 
+  test('a declared class with a broadcast', async () => {
+    class Model {
+      weight = 1
+    }
+    const local = createLocal()
+    local.registerClass(Model)
+    const model = local.broadcast(new Model())
+    expect(
+      await local
+        .range(1)
+        .map(() => model.value instanceof Model)
+        .first(),
+    ).toBe(true)
+  })
+
   test('nothing with a cached RDD that they read, or with the next job', async () => {
     let n = 0
     const numbered = three()
@@ -142,9 +158,20 @@ describe('variables of equal name and value stay apart', () => {
     expect(await rdd.collect()).toEqual([2, 4, 6])
   })
 
-  test('or are refused by name', () => {
+  test('in two calls whose results were taken apart', async () => {
     const { next, peek } = makeCounter()
     const { next: next2, peek: peek2 } = makeCounter()
+    const stepped = three().map(() => next() + next() + next2())
+    expect(await stepped.map(() => 10 * peek() + peek2()).collect()).toEqual([21, 42, 63])
+    expect(
+      await three()
+        .map(() => (next(), peek2()))
+        .collect(),
+    ).toEqual([0, 0, 0])
+  })
+
+  test('or are refused by name', () => {
+    const [{ next, peek }, { next: next2, peek: peek2 }] = [0, 1].map(makeCounter)
     expect(() => three().map(() => next() + next2() + peek() + peek2())).toThrow(/"next > n".*not certain/)
   })
 })
