@@ -23,7 +23,7 @@ import { ShoalError } from '../../base/errors.ts'
  */
 export const MAGIC = 0x5253
 export const VERSION = 2
-/** Of a batch that has extra properties; all others stay readable for 0.2.0. */
+/** Of a batch that has extra properties or objects without a prototype; all others stay readable for 0.2.0. */
 export const EXTENDED_VERSION = 3
 export const HEADER_BYTES = 16
 

@@ -81,6 +81,8 @@ class TaggedDecoder {
         return this.#sparse()
       case TAG.record:
         return this.#record()
+      case TAG.bare:
+        return this.#record(null)
       case TAG.instance:
         return this.#instance()
       case TAG.map:
@@ -154,7 +156,7 @@ class TaggedDecoder {
     return this.#record(declaredPrototype(id))
   }
 
-  #record(prototype?: object): object {
+  #record(prototype?: object | null): object {
     const { names, isOdd } = this.#readShape()
     const record: Record<string, unknown> = prototype === undefined ? {} : Object.create(prototype)
     this.#begin(record)

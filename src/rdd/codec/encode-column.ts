@@ -15,7 +15,7 @@ import {
 } from './batch-format.ts'
 import { ByteWriter } from './byte-writer.ts'
 import { writeTagged } from './encode-tagged.ts'
-import { hasHiddenProperties, hasNamedProperties } from './extra-properties.ts'
+import { hasHiddenProperties, hasNamedProperties, isBare } from './extra-properties.ts'
 import { asArray, type ColumnValues } from './open-column.ts'
 import { isRecord } from './record-value.ts'
 import { refusedRow } from './refused-row.ts'
@@ -308,7 +308,8 @@ function writeObjects(values: readonly unknown[], count: number, depth: number):
  * enumeration for each shape.
  */
 function isRecordOf(value: object, names: readonly string[]): boolean {
-  if (Object.getPrototypeOf(value) !== Object.prototype) return isRecord(value) && hasOwnNames(value, names)
+  if (Object.getPrototypeOf(value) !== Object.prototype)
+    return isRecord(value) && !isBare(value) && hasOwnNames(value, names)
   let next = 0
   for (const name in value) if (name !== names[next++]) return false
   return next === names.length

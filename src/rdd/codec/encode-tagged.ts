@@ -2,7 +2,7 @@ import { types } from 'node:util'
 import type { ByteWriter } from './byte-writer.ts'
 import { CycleWriter } from './cycle-writer.ts'
 import { classOf } from './declared-classes.ts'
-import { extraNames, isEnumerable, isForOlderReaders } from './extra-properties.ts'
+import { extraNames, isBare, isEnumerable, isForOlderReaders } from './extra-properties.ts'
 import { isRecord } from './record-value.ts'
 import { isSame, ShapeTable } from './shape-table.ts'
 import {
@@ -36,7 +36,7 @@ export function writeTagged(
 }
 
 class TaggedEncoder {
-  /** Some value had extra properties. */
+  /** Some value needed a tag of version 3. */
   isExtended = false
   readonly #writer: ByteWriter
   readonly #shapes = new ShapeTable()
@@ -221,7 +221,9 @@ class TaggedEncoder {
 
   #record(value: Record<string, unknown>): void {
     const names = Object.keys(value)
-    this.#writer.byte(TAG.record)
+    const hasNoPrototype = isBare(value)
+    this.isExtended ||= hasNoPrototype
+    this.#writer.byte(hasNoPrototype ? TAG.bare : TAG.record)
     if (this.#shape < 0 || !isSame(names, this.#names)) this.#changeShape(names)
     else this.#writer.count(this.#shape)
     for (let i = 0; i < names.length; i++) this.#value(value[names[i]!])

@@ -32,6 +32,11 @@ export function hasHiddenProperties(record: object, enumerable: number): boolean
   return !isOlder && Object.getOwnPropertyNames(record).length !== enumerable
 }
 
+/** Whether a record must arrive without a prototype, so that a key such as "constructor" finds nothing. */
+export function isBare(record: object): boolean {
+  return !isOlder && Object.getPrototypeOf(record) === null
+}
+
 /** @param isRecord Its enumerable properties are its content. */
 export function extraNames(value: object, isRecord: boolean): readonly string[] {
   if (isOlder) return NONE

@@ -18,6 +18,7 @@
  *     again   = number of an array, record, map, set or error of this row, counted as they begin: of cyclic rows only
  *     instance = class, then a record; a class that is not known yet follows its number as a text (declared-classes.ts)
  *     extended = an object, count of its extra properties, then (name, 1 when enumerable u8, value): of batches of version 3
+ *     bare    = a record without a prototype, such as the result of Object.groupBy: of batches of version 3
  *     cyclic  = before a row that holds cycles
  */
 export const TAG = {
@@ -44,6 +45,7 @@ export const TAG = {
   cyclic: 20,
   instance: 21,
   extended: 22,
+  bare: 23,
 } as const
 
 /** Errors that keep their type, as with structured clone; all others are `Error`. */

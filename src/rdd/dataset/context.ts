@@ -234,7 +234,7 @@ export class DatasetContext {
    * @throws VALUE_REFUSED, CLOSURE_REFUSED for what cannot travel
    */
   broadcast<T>(value: T): Broadcast<T> {
-    return this.#variables.makeBroadcast(value)
+    return this.#variables.makeBroadcast(value, this.#environment.classes.ids)
   }
 
   /**

@@ -16,7 +16,7 @@ import {
 const PLAIN = 0
 const GRAPH = 1
 
-export interface ValueOptions extends Pick<CaptureOptions, 'globals'> {
+export interface ValueOptions extends Pick<CaptureOptions, 'globals' | 'classes'> {
   /** "broadcast()", for refusals. */
   operator: string
   /** Bytes of one value. */
@@ -55,15 +55,10 @@ function plainBytes(value: unknown): Uint8Array | undefined {
   }
 }
 
-function graphBytes(value: unknown, { operator, maxBytes, globals }: ValueOptions): Uint8Array {
-  const captured = captureValue(value, {
-    operator,
-    maxBytes,
-    maxNodes: Infinity,
-    ...(globals !== undefined && { globals }),
-  })
+function graphBytes(value: unknown, options: ValueOptions): Uint8Array {
+  const captured = captureValue(value, { ...options, maxNodes: Infinity })
   if (captured.shared.length > 0) {
-    throw refused({ operator }, 'it refers to another broadcast or accumulator; capture both in the function')
+    throw refused(options, 'it refers to another broadcast or accumulator; capture both in the function')
   }
   return encodeClosure(captured)
 }

@@ -52,11 +52,13 @@ export class SharedVariables implements SharedAtRequester {
     this.#onNotice = options.onNotice ?? (() => {})
   }
 
-  makeBroadcast<T>(value: T): Broadcast<T> {
+  /** @param classes Those that were declared, with their ids. */
+  makeBroadcast<T>(value: T, classes: ReadonlyMap<Function, string> = new Map()): Broadcast<T> {
     const globals = this.#globals
     const bytes = encodeValue(value, {
       operator: 'broadcast()',
       maxBytes: BROADCAST.valueBytesMax,
+      classes,
       ...(globals !== undefined && { globals }),
     })
     const broadcast = new Broadcast({ id: this.#id(), value, bytes, owner: { drop: this.#drop } })

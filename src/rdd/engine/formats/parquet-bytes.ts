@@ -68,7 +68,7 @@ export async function* parquetBytes(
   let rows: unknown[] = []
   for await (const chunk of chunks) {
     for (const row of chunk) {
-      rows.push(shallowCopy(row))
+      rows.push(columns === undefined ? shallowCopy(row) : settled(row))
       if (rows.length < rowGroupRows) continue
       write(rows)
       yield taken()
@@ -124,12 +124,20 @@ const JSON_TEXT = '\0json'
 
 /** A value that survives the row codec, and is stored as the given one would be. */
 export function parquetValue(value: unknown, column: string): unknown {
-  if (value === null) return value
+  if (value === null || (typeof value === 'object' && JSON_TEXT in value)) return value
   // A generator may reuse these for its next row.
   if (value instanceof Date) return new Date(value)
   if (value instanceof Uint8Array) return new Uint8Array(value)
   const isNested = typeof value === 'object' || typeof value === 'function' || typeof value === 'symbol'
   return isNested ? { [JSON_TEXT]: jsonText(value, OPERATOR, [column]) } : value
+}
+
+/** A copy that stays as it is until its row group is written, whatever a generator does to the row. */
+function settled(row: unknown): unknown {
+  const copy = shallowCopy(row)
+  if (copy === row || !isRecord(copy)) return copy
+  for (const name in copy) if (typeof copy[name] === 'object') copy[name] = parquetValue(copy[name], name)
+  return copy
 }
 
 function stored(name: string, type: ParquetType, value: unknown): unknown {

@@ -104,7 +104,8 @@ function relived(value: unknown, random: Random): unknown {
   if (value instanceof Set) return new Set([...value].map(again))
   if (value instanceof Date) return new Date(value.getTime())
   if (ArrayBuffer.isView(value)) return structuredClone(value)
-  const record = (random.next() < 0.5 ? new Instance() : Object.create(null)) as object
+  const record =
+    Object.getPrototypeOf(value) === null ? Object.create(null) : random.next() < 0.5 ? new Instance() : {}
   for (const [name, part] of Object.entries(value)) {
     Reflect.defineProperty(record, `${name} gone`, { value: 0, configurable: true })
     Reflect.defineProperty(record, name, {

@@ -53,6 +53,19 @@ describe('a yielded value passes the next operator before its generator resumes'
     })
   }
 
+  test('a nested value, then saveAsParquet with named columns', async () => {
+    const nested = one()
+      .flatMap(reused)
+      .map(row => ({ row }))
+    await nested.saveAsParquet('/nested', { columns: { row: 'JSON' } })
+    expect(
+      await mesh
+        .parquet('/nested')
+        .map(({ row }) => row.n)
+        .collect(),
+    ).toEqual(NUMBERS)
+  })
+
   test('flatMapAsync', async () => {
     const rows = one().flatMapAsync(async function* () {
       yield* reused()

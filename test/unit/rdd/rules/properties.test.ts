@@ -1,3 +1,4 @@
+// oxlint-disable typescript/no-extraneous-class -- only the identity of these classes matters
 import { describe, expect, test } from 'vitest'
 import { decodeRows, encodeRows, writeForOlderReaders } from '../../../../src/rdd/codec/index.ts'
 import { createLocal } from '../../../../src/rdd/local/local-runner.ts'
@@ -60,6 +61,25 @@ test('rows keep the groups of a match, the name and fields of an error, and cycl
   expect(list.owner.cyclic).toBe(list)
 })
 
+test('an object without a prototype stays so, as a row and as a start value', async () => {
+  const count = (counts, word) => Object.assign(counts, { [word]: (counts[word] ?? 0) + 1 })
+  const counts = await mesh
+    .parallelize(['constructor'], 1)
+    .aggregate(Object.create(null), count, Object.assign)
+  expect([Object.getPrototypeOf(counts), counts.constructor]).toEqual([null, 1])
+})
+
+test('the getter of an object that is a prototype reads the object that inherits it', async () => {
+  const twice = x => 2 * x
+  const priced = {
+    get gross() {
+      return twice(this.net)
+    },
+  }
+  const item = Object.assign(Object.create(priced), { net: 2 })
+  expect(await there(() => item.gross)).toBe(4)
+})
+
 test('a property of a row that cannot travel is refused by name', async () => {
   await expect(there(() => Object.assign([1], { format: String }))).rejects.toThrow(
     /element's format is the function/,
@@ -94,7 +114,7 @@ describe('a class', () => {
 
   test('travels with the members that it has now', async () => {
     const Price = makeClass()
-    const { rate } = Price.prototype
+    const rate = Reflect.get(Price.prototype, 'rate')
     Price.prototype.rate = function () {
       return rate.call(this) + 1
     }
@@ -170,5 +190,6 @@ test('an instance that loses its class gets one warning, unless the class is dec
   await rows.collect()
   await rows.cache().count()
   local.parallelize([new Given()])
-  expect(warnings.sort()).toEqual(['Bad', 'Given', 'Point'])
+  expect(new Set(warnings)).toEqual(new Set(['Bad', 'Given', 'Point']))
+  expect(warnings).toHaveLength(3)
 })
