@@ -17,6 +17,8 @@ export type BlockSource =
   | { kind: 'blocks'; blocks: Iterable<Block>; made?: true }
   /** Several sources. The engine opens each when the one before has ended. */
   | { kind: 'parts'; parts: readonly (() => Promise<BlockSource>)[]; made?: true }
+  /** What a pipeline gives, in blocks of the shape `returned`. */
+  | ({ kind: 'pulled' } & PulledRows)
   /**
    * The blocks are made by functions of the user that wait. `memory` is charged when the engine must gather all
    * blocks first.
@@ -29,6 +31,13 @@ export type BlockSource =
       /** `memory` is charged when the engine must gather all chunks first. */
       memory: MemoryHolding
     }
+
+/** The elements of one partition, for a reader that can wait and for one that cannot. Only one of these is called. */
+export interface PulledRows {
+  later(): AsyncIterable<Iterator<unknown>>
+  /** What comes asynchronously is gathered first. */
+  now(): Promise<Slices>
+}
 
 export interface ChunkDecoder {
   push(chunk: Uint8Array): Iterable<Block>
@@ -43,6 +52,10 @@ export async function* blocksOf(source: BlockSource): AsyncGenerator<Block, void
   }
   if (source.kind === 'parts') {
     for (const open of source.parts) yield* blocksOf(await open())
+    return
+  }
+  if (source.kind === 'pulled') {
+    for await (const slice of source.later()) yield* slicedBlocks([slice])
     return
   }
   if (source.kind === 'stream') {
@@ -63,6 +76,7 @@ export async function* blocksOf(source: BlockSource): AsyncGenerator<Block, void
  */
 export async function blocksNow(source: BlockSource): Promise<Iterable<Block>> {
   if (source.kind === 'blocks') return source.blocks
+  if (source.kind === 'pulled') return slicedBlocks(await source.now())
   if (source.kind === 'parts') {
     const opened: Iterable<Block>[] = []
     for (const open of source.parts) opened.push(await blocksNow(await open()))
@@ -143,7 +157,7 @@ export const rowDecoder: ChunkDecoder = {
 const SLICE_END = 2 ** 30 - 1
 
 /** Makes a block of the shape `returned` of each slice. */
-export function* slicedBlocks(slices: Slices): Generator<Block, void, undefined> {
+function* slicedBlocks(slices: Slices): Generator<Block, void, undefined> {
   for (const iterator of slices) {
     try {
       yield pulledBlock({ iterator, isDone: false, input: undefined }, SLICE_END)

@@ -12,13 +12,14 @@ import {
   returnedBlocks,
   rowBlocks,
   rowDecoder,
-  slicedBlocks,
   type BlockSource,
+  type PulledRows,
 } from './block-source.ts'
 import { rangeBlock, rowsBlock, type Block, type SourceShape } from './block.ts'
 import {
   branchOf,
   invalid,
+  isBuiltin,
   needsLeftKeys,
   nodeOf,
   operatorName,
@@ -35,7 +36,7 @@ import { PartitionKeeper } from './kept-rows.ts'
 import { Pipeline, type PullPipeline, type ResolvedStep, type SinkHooks } from './pipeline.ts'
 import type { ResultRows } from './result-rows.ts'
 import { RepeatedRows } from './repeated-rows.ts'
-import { RowIterator, type Slices } from './row-iterator.ts'
+import { RowIterator } from './row-iterator.ts'
 import { areLeftAlone, type SinkFunction } from './shared-rows.ts'
 import { encoderSink, yieldSink, type EncoderState } from './sinks.ts'
 import type { StageFunctions } from './stage-functions.ts'
@@ -242,15 +243,13 @@ export class BranchRunner {
         return this.#shuffled(leaf, node, partition)
       case 'cogroup':
         return this.#cogrouped(node, branch)
-      case 'coalesce': {
-        const parts = narrowInputs(this.#task.plan, leaf, partition).map(input => async () => {
-          const blocks = slicedBlocks(await this.#pull(input))
-          return { kind: 'blocks', blocks } as const
-        })
-        return { kind: 'parts', parts, made: true }
+      case 'coalesce':
+        return this.#concatenated(leaf, partition)
+      case 'zip': {
+        // Read side by side, all parents would be gathered first. Peers of 0.2.0 do that, and cut their batches by it.
+        const isUnion = isBuiltin(node.fn, 'oneAfterOther') && this.#task.plan.version > 1
+        return isUnion ? this.#concatenated(leaf, partition) : this.#zipped(leaf, node, partition)
       }
-      case 'zip':
-        return this.#zipped(leaf, node, partition)
       case 'cartesian':
         return this.#crossed(leaf, node, partition)
       case 'steps':
@@ -370,7 +369,7 @@ export class BranchRunner {
   }
 
   /** Gives the elements of a partition, computed as they are asked for. */
-  async #pull({ node, partition }: PartitionOf): Promise<Slices> {
+  async #pull({ node, partition }: PartitionOf): Promise<PulledRows> {
     const branch = branchOf(this.#task.plan, node, partition)
     const pipeline = this.#functions.once(`${branch.path} pull`, (unique): PullPipeline => {
       const steps = branch.steps.map(step => this.#resolve(step))
@@ -379,10 +378,21 @@ export class BranchRunner {
     return await pipeline.pull(await this.#open(branch), this.#task)
   }
 
+  async #rows(input: PartitionOf): Promise<RowIterator> {
+    return new RowIterator(await (await this.#pull(input)).now())
+  }
+
+  #concatenated(id: NodeId, partition: number): BlockSource {
+    const parts = narrowInputs(this.#task.plan, id, partition).map(
+      input => async (): Promise<BlockSource> => ({ kind: 'pulled', ...(await this.#pull(input)) }),
+    )
+    return { kind: 'parts', parts, made: true }
+  }
+
   async #zipped(id: NodeId, node: Node<'zip'>, partition: number): Promise<BlockSource> {
     const iterators: RowIterator[] = []
     for (const input of narrowInputs(this.#task.plan, id, partition)) {
-      iterators.push(new RowIterator(await this.#pull(input)))
+      iterators.push(await this.#rows(input))
     }
     const fn = this.#functions.resolve(node.fn) as (
       sides: readonly RowIterator[],
@@ -401,8 +411,8 @@ export class BranchRunner {
   async #crossed(id: NodeId, node: Node<'cartesian'>, partition: number): Promise<BlockSource> {
     const [left, right] = narrowInputs(this.#task.plan, id, partition) as [PartitionOf, PartitionOf]
     const rights = new RepeatedRows(this.#task.holding(operatorName(node)))
-    rights.appendAll(new RowIterator(await this.#pull(right)))
-    const lefts = new RowIterator(await this.#pull(left))
+    rights.appendAll(await this.#rows(right))
+    const lefts = await this.#rows(left)
     return { kind: 'blocks', blocks: crossed(lefts, rights), made: true }
   }
 

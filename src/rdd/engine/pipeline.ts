@@ -1,10 +1,10 @@
 import { generateFunction } from '../codec/generated-function.ts'
-import { blocksNow, blocksOf, returnedBlocks, type BlockSource } from './block-source.ts'
+import { blocksNow, blocksOf, returnedBlocks, type BlockSource, type PulledRows } from './block-source.ts'
 import type { Block, SourceShape } from './block.ts'
 import { ExternalSort } from './external-sort.ts'
 import { compileLoop, type Loop } from './fused-loop.ts'
 import type { FusedStep, SinkCode, UserFunction } from './loop-spec.ts'
-import { RowIterator, type Slices } from './row-iterator.ts'
+import { RowIterator } from './row-iterator.ts'
 import { streamedBlocks, unlessCancelled, type StreamFunction } from './stream-step.ts'
 import { failedWith } from './failed-element.ts'
 import { isPromise } from '../values/awaited.ts'
@@ -87,13 +87,14 @@ export class Pipeline<State, Result = number> {
     await drive(this.#last, last, state, context, last === source && isInput(source), hooks)
   }
 
-  /**
-   * Runs the source's elements through all steps, each when it is asked for. Elements that come asynchronously are
-   * gathered first.
-   */
-  async pull(this: PullPipeline, source: BlockSource, context: PipelineContext): Promise<Slices> {
+  /** Runs the source's elements through all steps, each when it is asked for. */
+  async pull(this: PullPipeline, source: BlockSource, context: PipelineContext): Promise<PulledRows> {
     const last = await this.#throughHeads(source, context)
-    return slices(this.#last, await blocksNow(last), context, last === source && isInput(source))
+    const isSource = last === source && isInput(source)
+    return {
+      later: () => streamedSlices(this.#last, last, context, isSource),
+      now: async () => slices(this.#last, await blocksNow(last), context, isSource),
+    }
   }
 
   async #throughHeads(source: BlockSource, context: PipelineContext): Promise<BlockSource> {
@@ -223,7 +224,7 @@ async function* streamedSlices(
   source: BlockSource,
   context: PipelineContext,
   isSource: boolean,
-): AsyncGenerator<Iterable<unknown>, void, undefined> {
+): AsyncGenerator<IterableIterator<unknown>, void, undefined> {
   for await (const block of blocksOf(source)) yield* slices(loop, [block], context, isSource)
 }
 

@@ -112,3 +112,9 @@ test('an error of an earlier operator fails the job even when a later one catche
     })
   await expect(forgiving.collect()).rejects.toThrow(/SyntaxError.*element '\{'/s)
 })
+
+test('coalesce streams what its parents wait for, so a partition may be larger than memory', async () => {
+  const small = createLocal({ memoryLimitBytes: 1 << 20 })
+  const texts = small.range(0, 4_000, 1, 2).mapAsync(async id => String(id).padEnd(2_000))
+  expect(await texts.coalesce(1).count()).toBe(4_000)
+})
