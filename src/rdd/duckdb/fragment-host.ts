@@ -17,6 +17,8 @@ export interface FragmentHost {
   reserve(totalBytes: number): boolean
   /** Nobody refers to these bytes any more. */
   free(bytes: Uint8Array): void
+  /** Warns the program, once for each topic. */
+  warn(topic: string, text: string): void
   /** So many stored bytes are read in place. */
   countRead(bytes: number): void
 }

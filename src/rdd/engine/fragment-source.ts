@@ -47,6 +47,7 @@ export function fragmentSource(
     },
     reserve: totalBytes => task.decoded.reserve(totalBytes, ports),
     free: bytes => ports.free?.(bytes),
+    warn: (topic, text) => task.warn(topic, text),
     countRead: bytes => void (metrics.bytesRead += bytes),
   }
   return async function* (_none, _partition, signal) {

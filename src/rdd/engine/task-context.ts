@@ -6,7 +6,7 @@ import type { Plan } from '../plan/plan.ts'
 import { noMetrics, type TaskInput, type TaskMetrics, type TaskPorts } from '../plan/task.ts'
 import type { DecodedPartitions } from './decoded-partitions.ts'
 import type { PipelineContext } from './pipeline.ts'
-import type { NoticeBook } from '../shared/notices.ts'
+import type { NoticeBook, TaskWarnings } from '../shared/notices.ts'
 import { TaskMemory } from './memory/task-memory.ts'
 import { TaskSpill } from './memory/task-spill.ts'
 
@@ -16,6 +16,7 @@ export interface TaskEnvironment {
   /** The thread's decoded rows of cached partitions. */
   decoded: DecodedPartitions
   notices: NoticeBook
+  warnings: TaskWarnings
 }
 
 /** What one attempt works with: plan, ports, memory and figures. */
@@ -75,6 +76,11 @@ export class TaskContext implements PipelineContext {
   /** Text that was read was not in the encoding of its file: the job tells its program once. */
   noticeMalformed(path: string, lines: number): void {
     this.#environment.notices.add(path, lines)
+  }
+
+  /** The program gets the text when the job ends, once for each topic. */
+  warn(topic: string, text: string): void {
+    this.#environment.warnings.add(topic, text)
   }
 
   countGroup(values: number, key: unknown): void {

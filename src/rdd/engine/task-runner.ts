@@ -51,7 +51,12 @@ export class TaskRunner {
     const functions = new StageFunctions({ ...job, plan }, `${this.#number}:${jobKey}:${input.id.stage}`)
     shared.begin(ports)
     writeForOlderReaders(plan.version === 1)
-    const context = new TaskContext(plan, input, { ports, decoded: this.#decoded, notices: shared.notices })
+    const context = new TaskContext(plan, input, {
+      ports,
+      decoded: this.#decoded,
+      notices: shared.notices,
+      warnings: shared.warnings,
+    })
     try {
       return withUpdates(await new TaskRun(context, functions).run(), shared.updates())
     } catch (error) {

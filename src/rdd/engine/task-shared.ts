@@ -8,7 +8,14 @@ import {
 import type { SharedPort, ShippedHandle } from '../closure/index.ts'
 import { takeUndeclared } from '../codec/index.ts'
 import type { Plan } from '../plan/plan.ts'
-import { describeNotices, NoticeBook, NOTICES_ID, UNDECLARED_ID } from '../shared/notices.ts'
+import {
+  describeNotices,
+  NoticeBook,
+  NOTICES_ID,
+  TaskWarnings,
+  UNDECLARED_ID,
+  WARNINGS_ID,
+} from '../shared/notices.ts'
 import { decodeValue } from '../shared/shared-codec.ts'
 import type { TaskPorts } from '../plan/task.ts'
 
@@ -24,6 +31,7 @@ export class TaskShared implements SharedPort {
   readonly #hasRequester: boolean
   /** Of the attempt that runs. */
   readonly notices = new NoticeBook()
+  readonly warnings = new TaskWarnings()
   #ports: TaskPorts | undefined
 
   constructor({ values }: Pick<Plan, 'values'>) {
@@ -36,6 +44,7 @@ export class TaskShared implements SharedPort {
     this.#ports = ports
     for (const share of this.#shares.values()) share.take()
     this.notices.take()
+    this.warnings.take()
     takeUndeclared()
   }
 
@@ -48,6 +57,9 @@ export class TaskShared implements SharedPort {
       if (this.#hasRequester) updates.push([NOTICES_ID, notices])
       else console.warn(describeNotices(notices))
     }
+    const warnings = this.warnings.take()
+    if (!this.#hasRequester) for (const [, text] of warnings) console.warn(text)
+    else if (warnings.length > 0) updates.push([WARNINGS_ID, warnings])
     const undeclared = takeUndeclared()
     if (undeclared.length > 0 && this.#hasRequester) updates.push([UNDECLARED_ID, undeclared])
     return updates.length === 0 ? undefined : encodeUpdates(updates)

@@ -4,6 +4,9 @@ export const NOTICES_ID = 'notices'
 /** The id under which a task names the classes whose instances it has encoded as plain objects. */
 export const UNDECLARED_ID = 'undeclared'
 
+/** The id under which a task sends its warnings, as pairs [topic, text]. */
+export const WARNINGS_ID = 'warnings'
+
 /** How many lines of each file were not in the encoding that they were read in. */
 export type Notices = Record<string, number>
 
@@ -33,6 +36,31 @@ export class NoticeBook {
     const notices = Object.fromEntries(this.#lines)
     this.#lines.clear()
     return notices
+  }
+}
+
+/** More warnings of one task or job are dropped. */
+const WARNINGS_MAX = 20
+
+/** Warnings of tasks. Many tasks find the same fault, so only the first text on a topic counts. */
+export class TaskWarnings {
+  readonly #texts = new Map<string, string>()
+
+  add(topic: string, text: string): void {
+    if (!this.#texts.has(topic) && this.#texts.size < WARNINGS_MAX) this.#texts.set(topic, text)
+  }
+
+  /** Adds what a task has sent. */
+  merge(share: unknown): void {
+    for (const pair of Array.isArray(share) ? share : [])
+      if (Array.isArray(pair)) this.add(String(pair[0]), String(pair[1]))
+  }
+
+  /** Returns the pairs [topic, text], and forgets them. */
+  take(): [string, string][] {
+    const pairs = [...this.#texts]
+    this.#texts.clear()
+    return pairs
   }
 }
 

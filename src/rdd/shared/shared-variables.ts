@@ -9,7 +9,15 @@ import {
 } from './accumulator.ts'
 import { AccumulatorMerge } from './accumulator-merge.ts'
 import { Broadcast, type BroadcastRef, type BroadcastSource } from './broadcast.ts'
-import { describeNotices, describeUndeclared, NoticeBook, NOTICES_ID, UNDECLARED_ID } from './notices.ts'
+import {
+  describeNotices,
+  describeUndeclared,
+  NoticeBook,
+  NOTICES_ID,
+  TaskWarnings,
+  UNDECLARED_ID,
+  WARNINGS_ID,
+} from './notices.ts'
 import { decodeValue, encodeValue } from './shared-codec.ts'
 import { ACCUMULATOR, BROADCAST } from './shared-config.ts'
 
@@ -35,6 +43,7 @@ export class SharedVariables implements SharedAtRequester {
   readonly #maps = new Map<string, AccumulatorMerge>()
   /** What the tasks of the jobs that run have noticed. */
   readonly #notices = new NoticeBook()
+  readonly #warnings = new TaskWarnings()
   readonly #undeclared = new Set<string>()
   readonly #onNotice: (text: string) => void
   /** What a merge threw while no action was looking. */
@@ -131,6 +140,7 @@ export class SharedVariables implements SharedAtRequester {
   settle(): void {
     for (const merge of this.#maps.values()) merge.flush()
     if (!this.#notices.isEmpty) this.#onNotice(describeNotices(this.#notices.take()))
+    for (const [, text] of this.#warnings.take()) this.#onNotice(text)
     const failure = this.#failure
     this.#failure = undefined
     if (failure !== undefined) throw failure.error
@@ -147,6 +157,7 @@ export class SharedVariables implements SharedAtRequester {
   #merge(updates: Uint8Array): void {
     for (const [id, share] of decodeUpdates(updates)) {
       if (id === NOTICES_ID) this.#notices.merge(share)
+      else if (id === WARNINGS_ID) this.#warnings.merge(share)
       else if (id === UNDECLARED_ID && Array.isArray(share)) this.warnOfUndeclared(share.map(String))
       else this.#accumulators.get(id)?.merge(share)
     }

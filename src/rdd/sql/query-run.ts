@@ -29,7 +29,7 @@ export interface QuerySpec {
   settings: QuerySettings
   tuning: SqlTuning
   tables: NamedTables
-  environment: FreezeEnvironment
+  environment: FreezeEnvironment & { onWarning: (text: string) => void }
   workers(occasion: Occasion): Promise<Workers>
 }
 
@@ -92,6 +92,7 @@ class QueryRun {
       resolver: environment.files,
       database: this.#binder.database,
       signal: this.#occasion.options.signal,
+      warn: environment.onWarning,
     }
     const sources = new Map(
       await Promise.all(

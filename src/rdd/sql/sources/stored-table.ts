@@ -30,6 +30,8 @@ export interface NamedFiles {
 export interface TableLookup extends AbortOptions {
   resolver: FileResolver
   database: Database
+  /** Warns the program that asks. */
+  warn: (message: string) => void
 }
 
 const TABLES = { parquet: parquetTable, csv: csvTable, json: jsonTable } as const
