@@ -75,6 +75,14 @@ test('other programs read each format', async () => {
   )
 })
 
+test('--escape-formulas keeps formulas text in CSV and TSV, printed or saved', async () => {
+  const query = `select '=1+1' as "@a", -5 as b`
+  expect(await sql(query, '--format', 'csv', '--escape-formulas')).toBe(`'@a,b\n'=1+1,-5\n`)
+  const out = ownPath('escaped')
+  await sql(query, '--format', 'tsv', '--escape-formulas', '--out', out)
+  expect((await mesh.run('fs', 'cat', `${out}/part-00000.csv`)).stdout).toBe(`'@a\tb\n'=1+1\t-5\n`)
+})
+
 test.for(['parquet', 'csv', 'jsonl'])(
   '--out saves %s by its ending, and replaces nothing unasked',
   async ending => {
@@ -129,6 +137,7 @@ test.for([
   [[SUMS, '--file', 'a.sql'], 'not both'],
   [[SUMS, '--out', 'sums.csv'], '> sums.csv'],
   [[SUMS, '--format', 'csv', '--max-rows', '1'], 'LIMIT'],
+  [[SUMS, '--escape-formulas'], '--format csv'],
   [[SUMS, '--value', 'Oslo'], 'a name'],
 ] as const)('wrong use %# says what to do', async ([args, advice]) => {
   expect(await mesh.run('sql', ...args)).toMatchObject({ code: 2, stderr: expect.stringContaining(advice) })

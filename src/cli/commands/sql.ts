@@ -4,7 +4,7 @@ import { settingsOf, shared, wholeNumber } from '../settings.ts'
 import type { SqlCommandOptions } from '../sql/run-sql.ts'
 
 export function sqlCommand(): Command {
-  const formats = ['table', 'csv', 'json', 'jsonl', 'parquet']
+  const formats = ['table', 'csv', 'tsv', 'json', 'jsonl', 'parquet']
   const command = new Command('sql')
     .description("Answer a SELECT over CSV, JSON and Parquet files of the mesh, in DuckDB's dialect.")
     .argument('[query]', 'in quotes (default: read from stdin)')
@@ -14,6 +14,7 @@ export function sqlCommand(): Command {
         formats,
       ),
     )
+    .option('--escape-formulas', "in CSV and TSV, put ' before text that a spreadsheet would evaluate")
     .option('--out <path>', 'save the rows in this directory of the mesh')
     .option('--overwrite', 'replace what is at --out')
     .option(

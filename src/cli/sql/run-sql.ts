@@ -8,11 +8,12 @@ import { jsonArray, strictJsonLines } from './json-rows.ts'
 import { misused, queryText } from './query-text.ts'
 import { showRows } from './show-rows.ts'
 
-type Format = 'table' | 'csv' | 'json' | 'jsonl' | 'parquet'
+type Format = 'table' | 'csv' | 'tsv' | 'json' | 'jsonl' | 'parquet'
 
 export interface SqlCommandOptions {
   file?: string
   format?: Format
+  escapeFormulas?: boolean
   out?: string
   overwrite?: boolean
   maxRows?: number
@@ -46,6 +47,8 @@ export async function runSql(
   const format = formatOf(options, json)
   if (options.maxRows !== undefined && format !== 'table')
     throw misused('--max-rows', 'it shortens tables only; use LIMIT in the query')
+  if (options.escapeFormulas === true && format !== 'csv' && format !== 'tsv')
+    throw misused('--escape-formulas', 'it needs --format csv or --format tsv')
   const text = await queryText(query, options.file)
   await attachedToCompute(settings, async (mesh, signal) => {
     using bar = new JobBar()
@@ -65,7 +68,7 @@ function formatOf({ format, out, overwrite }: SqlCommandOptions, json: boolean):
         '--out',
         `it takes a path of the mesh, such as /report; for a local file, write --format csv > ${out}`,
       )
-    if (format === 'table') throw misused('--format', '--out saves parquet, csv or jsonl')
+    if (format === 'table') throw misused('--format', '--out saves parquet, csv, tsv or jsonl')
     return format ?? ENDINGS[extname(out).toLowerCase()] ?? 'parquet'
   }
   if (overwrite === true) throw misused('--overwrite', 'it needs --out')
@@ -88,7 +91,10 @@ async function answer(mesh: Mesh, request: Request, signal: AbortSignal): Promis
     explain = false,
     analyze = false,
     overwrite = false,
+    escapeFormulas = false,
   } = request
+  const isCsv = format === 'csv' || format === 'tsv'
+  const csv = { delimiter: format === 'tsv' ? '\t' : ',', escapeFormulas }
   const table = mesh.sql(text, {
     tables: request.table ?? {},
     asText: format === 'table',
@@ -100,14 +106,15 @@ async function answer(mesh: Mesh, request: Request, signal: AbortSignal): Promis
     else print(await table.explain({ analyze, signal }))
   } else if (out !== undefined) {
     if (format === 'parquet') await table.saveAsParquet(out, { overwrite, signal })
-    else if (format === 'csv') await table.saveAsCsv(out, { overwrite, signal })
+    else if (isCsv) await table.saveAsCsv(out, { ...csv, overwrite, signal })
     else await table.saveAsJsonLines(out, { overwrite, signal })
     if (json) printJson({ path: out })
     else note(`saved in ${out}`)
   } else if (format === 'table') {
     await showRows(table, { maxRows, signal, more: '--max-rows or --format csv shows more' })
-  } else if (format === 'csv' || format === 'parquet') {
-    for await (const chunk of table.bytes(format, { signal })) await printBytes(chunk)
+  } else if (isCsv || format === 'parquet') {
+    const chunks = isCsv ? table.bytes('csv', { ...csv, signal }) : table.bytes('parquet', { signal })
+    for await (const chunk of chunks) await printBytes(chunk)
   } else {
     const lines = strictJsonLines(table.bytes('json', { signal }))
     for await (const piece of format === 'json' ? jsonArray(lines) : lines)

@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs'
+import { readdir } from 'node:fs/promises'
 import { isAbsolute } from 'node:path'
 import {
   hasCode,
@@ -93,6 +94,17 @@ export class MeshFiles implements FileResolver {
     { cut = 'binary', ...options }: ResolveOptions = {},
   ): Promise<FoundFile[]> {
     return await this.#found(paths, cut, options)
+  }
+
+  async namesIn(directory: string, limit: number, options: AbortOptions = {}): Promise<string[]> {
+    if (isLocalPath(directory)) return (await readdir(new URL(directory)).catch(() => [])).slice(0, limit)
+    try {
+      return (await this.#files.ls(directory, { ...options, limit })).map(({ name }) => name)
+    } catch (error) {
+      if (hasCode(error, 'NOT_FOUND') || hasCode(error, 'NOT_A_DIRECTORY') || hasCode(error, 'INVALID_PATH'))
+        return []
+      throw error
+    }
   }
 
   async *readStored(

@@ -199,7 +199,8 @@ export class DatasetContext {
     path: string | readonly string[],
     options: ParquetOptions = {},
   ): RDD<T> {
-    return this.#made(sources.parquet(path, options))
+    const { files, onWarning } = this.#environment
+    return this.#made(sources.parquet(path, options, files, onWarning))
   }
 
   /**

@@ -22,13 +22,14 @@ const ACTION = { ...JOB, tags: true } satisfies OptionNames<ActionOptions>
 const ASYNC = { concurrency: true } satisfies OptionNames<AsyncOptions>
 const OUTPUT = { overwrite: true, replication: true } satisfies OptionNames<OutputOptions>
 const PACKED = { ...OUTPUT, codec: true } satisfies OptionNames<OutputOptions & PackedOptions>
-const CSV_SAVE = {
-  ...PACKED,
+const CSV_TEXT = {
   header: true,
   columns: true,
   delimiter: true,
   quote: true,
+  escapeFormulas: true,
 } satisfies OptionNames<CsvSaveOptions>
+const CSV_SAVE = { ...PACKED, ...CSV_TEXT } as const
 const PARQUET_SAVE = {
   ...OUTPUT,
   columns: true,
@@ -160,7 +161,7 @@ export const TABLE_OPTIONS = {
   columns: [0, ABORT],
   steps: [0, { ...ABORT, analyze: true }],
   explain: [0, { ...ABORT, analyze: true }],
-  bytes: [1, ACTION],
+  bytes: [1, { ...ACTION, ...CSV_TEXT }],
 } as const
 
 /** Those without names have their options in `detached()`. */

@@ -98,17 +98,16 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
     await this.#save(path, { ...options, format: 'json' }, jsonLinesSink(options), options)
   }
 
-  /** All rows as one file, for a stream of this machine: CSV with a header, JSON lines, or Parquet. */
+  /** All rows as one file, for a stream of this machine: CSV with a header and the options of `saveAsCsv`, JSON lines, or Parquet. */
   async *bytes(
     format: SavedFormat['format'],
-    options?: ActionOptions,
+    options: ActionOptions & CsvSaveOptions = {},
   ): AsyncGenerator<Uint8Array, void, undefined> {
     if (!['csv', 'json', 'parquet'].includes(format))
       throw invalid(`bytes() writes 'csv', 'json' or 'parquet', not ${JSON.stringify(format)}`)
+    const saved = format === 'csv' ? { ...options, format } : { format }
     // Files of JSON lines can simply follow each other.
-    const files = this.#made<Uint8Array>((query, occasion) =>
-      query.files({ format }, format !== 'json', occasion),
-    )
+    const files = this.#made<Uint8Array>((query, occasion) => query.files(saved, format !== 'json', occasion))
     yield* files.toLocalIterator({ name: 'sql', ...options })
   }
 

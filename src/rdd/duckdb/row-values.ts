@@ -32,9 +32,10 @@ export async function* rowsOf(
   columns: readonly Column[],
   options: RowOptions,
 ): AsyncGenerator<object[], void> {
-  const items = columns.map(
-    ({ name, type }) => identifier(name) + (kindOf(type, options) === 'string' ? '::VARCHAR' : ''),
-  )
+  const items = columns.map(({ name, type }) => {
+    const fetched = fetchedType(type, options)
+    return identifier(name) + (fetched === type ? '' : `::${fetched}`)
+  })
   const converters = columns.map(({ name }) => converter(database.library, name, options))
   // Copies of it have all their properties, also one named __proto__.
   const blank: Record<string, unknown> = Object.fromEntries(columns.map(({ name }) => [name, null]))
@@ -47,6 +48,18 @@ export async function* rowsOf(
     }
     yield rows
   }
+}
+
+/** Quoted names are matched too, so that they are skipped. */
+const ZONED_TIME = /"[^"]*"|'[^']*'|(MAP\()?TIMESTAMP WITH TIME ZONE/g
+
+/** DuckDB formats all times that become text, map keys included: only it knows the query's time zone. */
+function fetchedType(type: string, options: RowOptions): string {
+  if (kindOf(type, options) === 'string') return 'VARCHAR'
+  return type.replaceAll(ZONED_TIME, (found, map: string | undefined) => {
+    const isText = !/^['"]/.test(found) && (map !== undefined || options.dates === 'string')
+    return isText ? `${map ?? ''}VARCHAR` : found
+  })
 }
 
 const DAY_MS = 86_400_000
@@ -80,6 +93,9 @@ function converter(duckdb: Library, column: string, options: RowOptions): (value
       return Object.fromEntries(value.entries.map(entry => [String(entry.key), convert(entry.value)]))
     if (value instanceof duckdb.DuckDBUnionValue || value instanceof duckdb.DuckDBVariantValue)
       return convert(value.value)
+    // In a VARIANT, which DuckDB prints in UTC. The library would use the zone of the peer.
+    if (value instanceof duckdb.DuckDBTimestampTZValue && value.isFinite)
+      return `${String(new duckdb.DuckDBTimestampValue(value.micros))}+00`
     return value instanceof duckdb.DuckDBBlobValue ? new Uint8Array(value.bytes) : String(value)
   }
   return convert

@@ -193,11 +193,13 @@ class Freezer {
         if (marks.files === undefined) {
           const cut = layout.by === 'block' ? layout.cuts[0] : undefined
           const found = await this.#environment.files.resolveFiles(paths, { signal, ...(cut && { cut }) })
+          const chosen = await lineage.inspect?.(found, { signal })
+          if (marks.files === undefined) marks.read = chosen
           marks.files ??= found
         }
         const parts = partsOf(marks.files, layout)
         const files = marks.files.map(({ path, fileId, blocks }) => ({ path, fileId, blocks }))
-        const read = this.#functions.take(lineage.read, lineage.label)
+        const read = this.#functions.take(marks.read ?? lineage.read, lineage.label)
         const partitioner = this.#given(lineage.partitioner, parts.length, lineage.label)
         const path = paths.join(',')
         return frozenNode(

@@ -75,6 +75,8 @@ export interface Marks extends RddMarks {
   splits?: TextSplit[]
   /** The same of other files. */
   files?: FoundFile[]
+  /** The reader that the inspection of these files has chosen. */
+  read?: LineageFn | undefined
   /** Bounds of a range partitioning, once sampled (encoded rows). */
   bounds?: Uint8Array
   /**
@@ -117,6 +119,8 @@ export type Lineage = LineageBase &
         paths: readonly string[]
         layout: FileLayout
         read: LineageFn
+        /** Inspects the files once, when they are found. It may return a reader that replaces `read`. */
+        inspect?: (files: readonly FoundFile[], options: AbortOptions) => Promise<LineageFn | undefined>
         /** Of the pairs in the files, when there is one file for each of its partitions. */
         partitioner?: GivenPartitioner
       }

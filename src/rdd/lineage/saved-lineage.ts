@@ -51,12 +51,13 @@ export function jsonLinesSink({ codec }: PackedOptions = {}): Sink {
 }
 
 export function csvSink(options: PackedOptions & CsvSaveOptions = {}): Sink {
-  const { codec, header, columns, delimiter, quote } = options
+  const { codec, header, columns, delimiter, quote, escapeFormulas } = options
   const csv: CsvSaveOptions = {
     ...(header !== undefined && { header }),
     ...(columns !== undefined && { columns: [...columns] }),
     ...(delimiter !== undefined && { delimiter }),
     ...(quote !== undefined && { quote }),
+    ...(escapeFormulas !== undefined && { escapeFormulas }),
   }
   const sink = (layout: CsvLayout, writer = 'csvBytes'): Sink => ({
     name: 'saveAsCsv',

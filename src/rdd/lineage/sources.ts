@@ -5,6 +5,7 @@ import type { CsvOptions } from '../engine/formats/csv-options.ts'
 import type { ParquetOptions } from '../engine/formats/parquet-reader.ts'
 import type { FileLayout } from '../plan/file-layout.ts'
 import type { FileResolver } from '../plan/job-runner.ts'
+import { warnOfTableFormats } from '../plan/table-formats.ts'
 import { invalid, partitionCount } from './arguments.ts'
 import { origin, steps } from './builders.ts'
 import { builtin, type Lineage, type LineageFn } from './lineage.ts'
@@ -127,12 +128,20 @@ function isWide(operator: string, encoding: string): boolean {
   }
 }
 
-export function parquet(path: Paths, options: ParquetOptions): Lineage {
+export function parquet(
+  path: Paths,
+  options: ParquetOptions,
+  resolver: FileResolver,
+  warn: (message: string) => void,
+): Lineage {
   const layout = { by: 'block', cuts: ['binary', 'lines', 'csv'] } as const
-  return files('parquet', path, layout, builtin('readParquet', [], [{ ...options }]))
+  return {
+    ...files('parquet', path, layout, builtin('readParquet', [], [{ ...options }])),
+    inspect: async (found, abort) => void (await warnOfTableFormats(found, resolver, warn, abort)),
+  }
 }
 
-function files(label: string, path: Paths, layout: FileLayout, read: LineageFn): Lineage {
+function files(label: string, path: Paths, layout: FileLayout, read: LineageFn): Lineage & { op: 'files' } {
   return { op: 'files', ...origin(label), paths: pathList(label, path), layout, read }
 }
 

@@ -71,6 +71,11 @@ export class LocalFiles implements FileResolver {
     })
   }
 
+  async namesIn(directory: string, limit: number): Promise<string[]> {
+    const names = this.list(`${directory}/`).map(path => path.slice(directory.length + 1).split('/', 1)[0]!)
+    return [...new Set(names)].slice(0, limit)
+  }
+
   async *readStored({ blocks }: StoredFile, start: number, end: number): AsyncGenerator<Uint8Array, void> {
     for (const { blockId } of blocks) yield new Uint8Array(this.block(blockId).subarray(start, end))
   }

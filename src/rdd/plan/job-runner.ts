@@ -91,6 +91,8 @@ export interface FileResolver {
   ): Promise<TextSplit[]>
   /** The files themselves, in the same order. Throws NOT_FOUND. */
   resolveFiles(paths: readonly string[], options?: ResolveOptions): Promise<FoundFile[]>
+  /** The first names in a directory, hidden ones included; none if there is no such directory. */
+  namesIn?(directory: string, limit: number, options?: AbortOptions): Promise<string[]>
   /** Reads bytes [start, end) of a file that was found, here and now. */
   readStored(file: StoredFile, start: number, end: number, options?: AbortOptions): AsyncIterable<Uint8Array>
   /** Stores bytes for as long as the session lasts. */

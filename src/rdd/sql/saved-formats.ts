@@ -1,6 +1,7 @@
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
-import { identifier, literal, renamed } from '../duckdb/sql-text.ts'
+import { identifier, literal, renamed, withUniqueNames } from '../duckdb/sql-text.ts'
 import type { CsvSaveOptions } from '../engine/formats/csv-text.ts'
+import { escapeFormula, FORMULA_START, NEGATIVE_NUMBER } from '../engine/formats/formulas.ts'
 import type { ParquetSaveOptions, ParquetType } from '../engine/formats/parquet-bytes.ts'
 import type { PackedOptions } from '../lineage/saved-lineage.ts'
 import type { Column } from '../plan/fragment.ts'
@@ -33,9 +34,33 @@ export function savedAs(step: Step, saved: SavedFormat): { step: Step; options: 
       identifier(name) +
       (step.columns.some(each => each.name === name && each.type === type) ? '' : `::${type}`),
   )
+  const chosen = {
+    ...step,
+    columns,
+    sql: `SELECT ${items.join(', ')} FROM ${renamed(step.sql, step.columns)}`,
+  }
+  const isEscaped = saved.format === 'csv' && saved.escapeFormulas === true
+  return { step: isEscaped ? withFormulasEscaped(chosen) : chosen, options: copyOptions(saved) }
+}
+
+const NUMERIC = /^(?:U?(?:TINYINT|SMALLINT|INTEGER|BIGINT|HUGEINT)|BIGNUM|FLOAT|DOUBLE|DECIMAL\([\d, ]+\))$/
+
+/** Applies `escapeFormula` to the names and, in SQL, to all values but numbers. */
+function withFormulasEscaped(step: Step): Step {
+  const items = step.columns.map(({ name, type }) => {
+    if (NUMERIC.test(type)) return identifier(name)
+    const text = `${identifier(name)}::VARCHAR`
+    const matches = ({ source }: RegExp): string => `regexp_matches(${text}, ${literal(source)})`
+    return `CASE WHEN ${matches(FORMULA_START)} AND NOT ${matches(NEGATIVE_NUMBER)} THEN '''' || ${text} ELSE ${text} END`
+  })
+  const columns = step.columns.map(({ name, type }) => ({
+    name: escapeFormula(name),
+    type: NUMERIC.test(type) ? type : 'VARCHAR',
+  }))
   return {
-    step: { ...step, columns, sql: `SELECT ${items.join(', ')} FROM ${renamed(step.sql, step.columns)}` },
-    options: copyOptions(saved),
+    ...step,
+    columns: withUniqueNames(columns),
+    sql: `SELECT ${items.join(', ')} FROM ${renamed(step.sql, step.columns)}`,
   }
 }
 

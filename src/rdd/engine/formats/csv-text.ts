@@ -1,3 +1,4 @@
+import { escapeFormula } from './formulas.ts'
 import { jsonText, numberText } from './json-text.ts'
 import { isRecord, lookAt, shallowCopy, type RowsSeen } from './rows-seen.ts'
 
@@ -13,6 +14,11 @@ export interface CsvSaveOptions {
   delimiter?: string
   /** @default '"' */
   quote?: string
+  /**
+   * Puts an apostrophe before text and column names that begin with `=`, `+`, `-`, `@`, a tab or a carriage return, so that
+   * spreadsheets do not evaluate them. Numbers stay as they are. @default false
+   */
+  escapeFormulas?: boolean
 }
 
 /** The same, when the columns are known. */
@@ -40,14 +46,15 @@ const TELLING = [',', ';', '\t']
  * empty, dates ISO 8601, other objects JSON.
  */
 export function csvText(given: CsvLayout): (rows: Iterable<unknown>) => string {
-  const { delimiter = ',', quote = '"', header = false } = given
+  const { delimiter = ',', quote = '"', header = false, escapeFormulas = false } = given
   const special = anyOf([delimiter, quote])
   const specialInHead = anyOf([delimiter, quote, ...TELLING])
   const quoted = (text: string): string => quote + text.replaceAll(quote, quote + quote) + quote
   const record = (values: readonly unknown[], needsQuotes: RegExp): string => {
     let text = ''
     for (let i = 0; i < values.length; i++) {
-      const each = textOf(values[i], layout.columns?.[i] ?? i)
+      let each = textOf(values[i], layout.columns?.[i] ?? i)
+      if (escapeFormulas && typeof values[i] !== 'number') each = escapeFormula(each)
       if (i > 0) text += delimiter
       text += needsQuotes.test(each) ? quoted(each) : each
     }

@@ -9,6 +9,7 @@ import { folded } from '../../duckdb/sql-text.ts'
 import { sizeOf } from '../../plan/file-layout.ts'
 import type { Scan } from '../../plan/fragment.ts'
 import type { FileResolver } from '../../plan/job-runner.ts'
+import { warnOfTableFormats } from '../../plan/table-formats.ts'
 import type { StoredTable } from '../steps/relation.ts'
 import { csvTable } from './csv-table.ts'
 import { fileConstants } from './file-constants.ts'
@@ -47,7 +48,7 @@ const known = new Recent<StoredTable>(1_000_000)
 /** Looks files up, and finds their columns unless it has seen these very files before. @throws NOT_FOUND, BAD_CONTENT, SQL_REFUSED */
 export async function storedTable(
   { paths, format, options = new Map() }: NamedFiles,
-  { resolver, database, signal }: TableLookup,
+  { resolver, database, signal, warn }: TableLookup,
 ): Promise<StoredTable> {
   for (const path of paths) refuseRemote(path)
   const expected = format ?? formatByName(paths[0] ?? '')
@@ -55,6 +56,7 @@ export async function storedTable(
   const found = await resolver.resolveFiles(paths, { signal, cut })
   if (found.length === 0)
     throw new ShoalError('NOT_FOUND', { path: paths.join(',') }, `there is no file in ${paths.join(', ')}`)
+  if (cut === 'binary') await warnOfTableFormats(found, resolver, warn, { signal })
   const files = found.map(file => {
     const sizeBytes = sizeOf(file.blocks)
     return {

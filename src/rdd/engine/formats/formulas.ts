@@ -1,0 +1,8 @@
+/** What spreadsheets evaluate, and what they do not. The patterns hold in JavaScript and in DuckDB. */
+export const FORMULA_START = /^[=+\-@\t\r]/
+export const NEGATIVE_NUMBER = /^-\d+(?:[.,]\d+)?(?:[eE][+-]?\d+)?$/
+
+/** Puts an apostrophe before text that a spreadsheet would take for a formula. */
+export function escapeFormula(text: string): string {
+  return FORMULA_START.test(text) && !NEGATIVE_NUMBER.test(text) ? `'${text}` : text
+}

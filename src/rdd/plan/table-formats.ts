@@ -1,0 +1,52 @@
+import type { AbortOptions } from '../../base/deadline.ts'
+import type { FileResolver } from './job-runner.ts'
+
+/** Formats that store Parquet files beside metadata which says which of their rows are current. */
+const FORMATS = [
+  { format: 'a Delta Lake', folder: '_delta_log', file: /^/, namesMax: 1 },
+  { format: 'an Apache Hudi', folder: '.hoodie', file: /^/, namesMax: 1 },
+  // Manifests may sort before the first metadata file.
+  { format: 'an Apache Iceberg', folder: 'metadata', file: /\.metadata\.json(?:\.gz)?$/, namesMax: 10_000 },
+] as const
+
+/** Only the shallowest directories are checked, so thousands of folders do not slow a scan. */
+const DIRECTORIES_MAX = 32
+
+/** Warns of each Delta Lake, Hudi or Iceberg table that holds some of these files. */
+export async function warnOfTableFormats(
+  files: readonly { path: string }[],
+  resolver: FileResolver,
+  warn: (message: string) => void,
+  options: AbortOptions,
+): Promise<void> {
+  const checks = possibleRoots(files).flatMap(root =>
+    FORMATS.map(async ({ format, folder, file, namesMax }) => {
+      const metadata = `${root}/${folder}`
+      // Whoever reads only the metadata knows what it is.
+      if (files.every(({ path }) => path.startsWith(`${metadata}/`))) return
+      const names = (await resolver.namesIn?.(metadata, namesMax, options)) ?? []
+      if (!names.some(name => file.test(name))) return
+      warn(
+        `${root || '/'} is ${format} table (it has ${folder}/), but its files are read as plain Parquet: deleted rows and ` +
+          `old versions of updated rows are included. Export the current rows to Parquet with the program that wrote the table`,
+      )
+    }),
+  )
+  await Promise.all(checks)
+}
+
+/** The directories above the files, without partition folders such as `year=2025`. The mesh's root is ''. */
+function possibleRoots(files: readonly { path: string }[]): string[] {
+  const directories = new Set<string>()
+  for (const { path } of files) {
+    const top = path.startsWith('file://') ? 'file://'.length : 0
+    for (let end = path.lastIndexOf('/'); end >= top; end = end === 0 ? -1 : path.lastIndexOf('/', end - 1)) {
+      if (directories.has(path.slice(0, end))) break
+      directories.add(path.slice(0, end))
+    }
+  }
+  return [...directories]
+    .filter(directory => !/=[^/]*$/.test(directory))
+    .sort((a, b) => a.split('/').length - b.split('/').length)
+    .slice(0, DIRECTORIES_MAX)
+}
