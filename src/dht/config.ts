@@ -178,9 +178,9 @@ export interface FileOptions {
   mendsMax: number
   /** Until the log knows that a replica is lost; then it is said again with the next audit. @default 10_000 */
   reportTimeoutMs: number
-  /** A block that no file and no lease needs is deleted after this long. @default 600_000 */
+  /** A surplus replica, or a block that the peer found at its start and that nothing needs, is deleted after this long. @default 600_000 */
   orphanGraceMs: number
-  /** The same where the log did name the block, and its file was removed: only reads that have begun still want it. @default 15_000 */
+  /** The same for a block of a removed file or of an abandoned write: only reads that have begun still want it. @default 15_000 */
   removedGraceMs: number
   /** How often the disk is compared with the namespace. With the value above, removed files free the disk within a minute. @default 15_000 */
   orphanSweepMs: number

@@ -23,8 +23,8 @@ export class OrphanCollector implements AsyncDisposable {
   readonly #isSurplus: (blockId: BlockId) => boolean
   /** When each block was first seen to be unneeded, without a sweep in between that saw it needed, and how long it may stay. */
   #since = new Map<BlockId, { sinceMs: number; graceMs: number }>()
-  /** Blocks on this disk that an earlier sweep saw the log name. */
-  #named = new Set<BlockId>()
+  /** Blocks that were on this disk at the start, and that no sweep has seen the log name: nothing says why they are there. */
+  readonly #unexplained: Set<BlockId>
   #timer: NodeJS.Timeout | undefined
   #running: Promise<SweepResult> | undefined
   readonly #stop = new AbortController()
@@ -33,6 +33,7 @@ export class OrphanCollector implements AsyncDisposable {
     this.#ports = ports
     this.#options = options
     this.#isSurplus = isSurplus
+    this.#unexplained = new Set(ports.store.list())
   }
 
   start(): void {
@@ -72,7 +73,7 @@ export class OrphanCollector implements AsyncDisposable {
     const unneeded: BlockId[] = []
     for (const [index, blockId] of blocks.entries()) {
       if (index % SLICE === SLICE - 1) await nextTurn()
-      if (namespace.blockOf(blockId) !== undefined) this.#named.add(blockId)
+      if (namespace.blockOf(blockId) !== undefined) this.#unexplained.delete(blockId)
       if (this.#isRemoved(blockId) || this.#isSurplus(blockId)) unneeded.push(blockId)
     }
     const before = this.#since
@@ -90,14 +91,14 @@ export class OrphanCollector implements AsyncDisposable {
       if (!this.#isRemoved(blockId) && !this.#isSurplus(blockId)) continue
       if (await this.#ports.store.delete(blockId)) deleted++
       this.#since.delete(blockId)
-      this.#named.delete(blockId)
+      this.#unexplained.delete(blockId)
     }
     if (deleted > 0) this.#ports.log.info({ deleted }, 'deleted blocks that nothing needs any more')
     return { blocks: blocks.length, unneeded: unneeded.length, deleted }
   }
 
-  /** True when the log named the block and does no longer. No name comes twice, so nobody will need it again. */
+  /** True when the log had the block or its lease, and has neither now. No name comes twice, so nobody will need it again. */
   #isRemoved(blockId: BlockId): boolean {
-    return this.#named.has(blockId) && !this.#ports.namespace().isReferenced(blockId)
+    return !this.#unexplained.has(blockId) && !this.#ports.namespace().isReferenced(blockId)
   }
 }

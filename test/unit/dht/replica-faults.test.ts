@@ -12,6 +12,7 @@ import {
   type BlockId,
 } from '../../../src/base/index.ts'
 import { FILE_DEFAULTS } from '../../../src/dht/config.ts'
+import { OrphanCollector } from '../../../src/dht/health/orphan-collector.ts'
 import { blockIdOf, DiskBlockStore, type BlockStatus, type FileOptions } from '../../../src/dht/index.ts'
 import { fileCheck } from '../../../src/dht/messages/file-messages.ts'
 import { Scrubber } from '../../../src/dht/health/scrubber.ts'
@@ -254,6 +255,31 @@ describe('the collector', () => {
     expect(store.has(blockId)).toBe(false)
     // A sweep may have gone by just before the removal.
     expect(orphanSweepMs * 2 + removedGraceMs).toBeLessThan(60_000)
+  })
+
+  it('frees a file as soon that came and went between two sweeps', async () => {
+    const { blockId } = await start()
+    const { service, store } = mesh.peer('bob')
+    await mesh.client('ada').rm('/f', { skipTrash: true })
+    await service.collectOrphans()
+    expect(store.has(blockId)).toBe(true)
+    mesh.aheadMs += FILE_DEFAULTS.removedGraceMs
+    await service.collectOrphans()
+    expect(store.has(blockId)).toBe(false)
+  })
+
+  it('leaves a block of unknown origin, which was there at the start, for the long grace time', async () => {
+    const { blockId } = await start()
+    const { ports, store } = mesh.peer('bob')
+    await mesh.client('ada').rm('/f', { skipTrash: true })
+    await using restarted = new OrphanCollector(ports, FILE_DEFAULTS, () => true)
+    await restarted.sweep()
+    mesh.aheadMs += FILE_DEFAULTS.removedGraceMs
+    await restarted.sweep()
+    expect(store.has(blockId)).toBe(true)
+    mesh.aheadMs += FILE_DEFAULTS.orphanGraceMs
+    await restarted.sweep()
+    expect(store.has(blockId)).toBe(false)
   })
 
   it('spares a copy that this peer has just vouched for, however old its garbage is', async () => {
