@@ -6,7 +6,9 @@ import {
   attemptKey,
   cancelTasks,
   checkPackages,
+  copiesDirectoryIn,
   dropCached,
+  expireCopies,
   fetchBuckets,
   fetchResult,
   forgetBroadcast,
@@ -242,6 +244,7 @@ export class Executor {
   async start(): Promise<void> {
     await this.#store.open()
     await this.#kept.start()
+    expireCopies(copiesDirectoryIn(this.#kept.files.directory), this.#closing.signal)
     setTimeout(() => this.#pool.warmUp(), EXECUTOR.warmUpAfterMs).unref()
     const { transport } = this.#ports
     transport.handle(runTasks, async ({ from, head }) => {

@@ -1,20 +1,11 @@
-import {
-  closeSync,
-  linkSync,
-  mkdirSync,
-  openSync,
-  readdirSync,
-  readSync,
-  rmSync,
-  statSync,
-  writeSync,
-} from 'node:fs'
+import { closeSync, linkSync, mkdirSync, openSync, readSync, writeSync } from 'node:fs'
+import { readdir, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { PARQUET_MAGIC } from './parquet-footer.ts'
 
-/** A copy has no checksums, so it goes this long after its last column came. */
-const KEPT_MS = 600_000
-const SWEEP_EVERY_MS = 60_000
+/** A copy has no checksums, so it is gone this long after its last column came. */
+const LIFETIME_MS = 600_000
+const SWEEP_EVERY_MS = 15_000
 /** The unit of `Stats.blocks`. */
 const DISK_BLOCK_BYTES = 512
 
@@ -86,26 +77,30 @@ function tryLink(existing: string, path: string): boolean {
   }
 }
 
-let nextSweep: NodeJS.Timeout | undefined
+/** Where the workers of a peer share copies, given the directory of its cached partitions. */
+export function copiesDirectoryIn(keptDirectory: string): string {
+  return join(keptDirectory, 'copies')
+}
 
-/** Removes the shared copies that are too old, and the oldest of those that are too many. It comes back while any are left. */
-export function sweepCopies(directory: string, bytesMax: number): void {
-  clearTimeout(nextSweep)
-  try {
-    const copies = readdirSync(directory).flatMap(name => {
-      const path = join(directory, name)
-      const stats = statSync(path, { throwIfNoEntry: false })
-      return stats === undefined
-        ? []
-        : [{ path, ageMs: Date.now() - stats.mtimeMs, bytes: stats.blocks * DISK_BLOCK_BYTES }]
-    })
-    let totalBytes = 0
-    for (const { path, ageMs, bytes } of copies.sort((a, b) => a.ageMs - b.ageMs)) {
-      totalBytes += bytes
-      if (ageMs > KEPT_MS || totalBytes > bytesMax) rmSync(path, { force: true })
-    }
-    if (copies.length > 0) nextSweep = setTimeout(sweepCopies, SWEEP_EVERY_MS, directory, bytesMax).unref()
-  } catch {
-    // There are none yet, or the peer has emptied its directory.
+/** Removes old copies until the signal aborts. This is the peer's job, because idle workers exit. */
+export function expireCopies(directory: string, signal: AbortSignal): void {
+  const timer = setInterval(() => void sweepCopies(directory, Infinity), SWEEP_EVERY_MS).unref()
+  signal.addEventListener('abort', () => clearInterval(timer))
+}
+
+/** Removes the shared copies that would be too old at the next sweep, and the oldest of those beyond `bytesMax`. Never rejects. */
+export async function sweepCopies(directory: string, bytesMax: number): Promise<void> {
+  const copies: { path: string; ageMs: number; bytes: number }[] = []
+  // There may be none yet, and others sweep at the same time.
+  for (const name of await readdir(directory).catch(() => [])) {
+    const path = join(directory, name)
+    const stats = await stat(path).catch(() => undefined)
+    if (stats !== undefined)
+      copies.push({ path, ageMs: Date.now() - stats.mtimeMs, bytes: stats.blocks * DISK_BLOCK_BYTES })
+  }
+  let totalBytes = 0
+  for (const { path, ageMs, bytes } of copies.sort((a, b) => a.ageMs - b.ageMs)) {
+    totalBytes += bytes
+    if (ageMs + SWEEP_EVERY_MS > LIFETIME_MS || totalBytes > bytesMax) await rm(path).catch(() => undefined)
   }
 }

@@ -41,7 +41,7 @@ export async function* runFragment(
     await views.create().finally(() => {
       const { copiesDirectory } = host.native
       if (copiesDirectory !== undefined && views.staged.size > 0)
-        sweepCopies(copiesDirectory, Math.min(COPIES.diskShare * spareBytes, COPIES.bytesMax))
+        void sweepCopies(copiesDirectory, Math.min(COPIES.diskShare * spareBytes, COPIES.bytesMax))
     })
     yield* withinMemory(database, fragment, host)
   } catch (error) {

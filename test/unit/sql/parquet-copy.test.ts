@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { ParquetCopy, sweepCopies } from '../../../src/rdd/duckdb/parquet-copy.ts'
 
-test('workers share the columns that are complete, until the copy is too old or there is no room', () => {
+test('workers share the columns that are complete, until the copy is too old or there is no room', async () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'shoal-copies-'))
   const shared = join(folder.path, 'shared')
   const layout = { sizeBytes: 8, columns: 2, tail: () => Buffer.from('tail') }
@@ -12,16 +12,16 @@ test('workers share the columns that are complete, until the copy is too old or 
   using first = open('first')
   first.write(Buffer.from('aab'), 4)
   first.mark(0)
-  sweepCopies(shared, Infinity)
+  await sweepCopies(shared, Infinity)
   using second = open('second')
   expect([second.has(0), second.has(1)]).toEqual([true, false])
 
   utimesSync(join(shared, 'copy'), 0, 0)
-  sweepCopies(shared, Infinity)
+  await sweepCopies(shared, Infinity)
   using third = open('third')
   expect(third.has(0)).toBe(false)
   expect(readFileSync(join(folder.path, 'second'), 'latin1')).toBe('PAR1aab\0\x01\0tail')
 
-  sweepCopies(shared, -1)
+  await sweepCopies(shared, -1)
   expect(readdirSync(shared)).toEqual([])
 })

@@ -4,6 +4,7 @@ import { isMainThread, type TransferListItem } from 'node:worker_threads'
 import { asBlockId, fromWire, invariant, ShoalError, toWire } from '../../../base/index.ts'
 import { blockDataPath, readBlockFile } from '../../../dht/worker.ts'
 import {
+  copiesDirectoryIn,
   damaged,
   decodeValue,
   destroyed,
@@ -155,7 +156,7 @@ const ports: TaskPorts = {
   native: {
     peer: settings.self,
     pathPrefix: join(settings.keptDirectory, filePrefix),
-    copiesDirectory: join(settings.keptDirectory, 'copies'),
+    copiesDirectory: copiesDirectoryIn(settings.keptDirectory),
     diskReserveBytes: settings.diskReserveBytes,
     workers: settings.workers,
     tasksBytes: settings.tasksBytes,
