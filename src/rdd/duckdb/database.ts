@@ -1,6 +1,5 @@
 import { randomUUID } from 'node:crypto'
 import { existsSync, mkdirSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import { setImmediate, setTimeout } from 'node:timers/promises'
 import { isMainThread } from 'node:worker_threads'
@@ -21,6 +20,7 @@ import type { Library } from './library.ts'
 import { boundValue } from './parameters.ts'
 import { DuckError } from './sql-errors.ts'
 import { identifier, literal, literalList } from './sql-text.ts'
+import { temporaryPrefix } from './temporary-folders.ts'
 
 /** Opening an instance costs more than a small query, so some wait for the next one. */
 const IDLE_MAX = 2
@@ -75,7 +75,7 @@ export class Database implements AsyncDisposable {
 
   static async open(
     library: Library,
-    { prefix = join(tmpdir(), 'shoal-sql-'), signal }: DatabaseOptions,
+    { prefix = temporaryPrefix(), signal }: DatabaseOptions,
   ): Promise<Database> {
     const instance =
       idle.get(prefix)?.pop() ?? (await lockedInstance(library, resolve(prefix + randomUUID())))

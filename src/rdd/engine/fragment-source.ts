@@ -1,6 +1,5 @@
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import type { FragmentHost } from '../duckdb/fragment-host.ts'
+import { temporaryPrefix } from '../duckdb/temporary-folders.ts'
 import type { PlanNode } from '../plan/plan.ts'
 import type { NativePorts } from '../plan/task.ts'
 import { branchOf, invalid, operatorName, type Branch } from './branch.ts'
@@ -59,7 +58,7 @@ export function fragmentSource(
 function withoutPeer(tasksBytes: number): NativePorts {
   return {
     peer: 'local',
-    pathPrefix: join(tmpdir(), 'shoal-task-'),
+    pathPrefix: `${temporaryPrefix()}task-`,
     workers: 1,
     tasksBytes,
     diskReserveBytes: 0,

@@ -1,0 +1,49 @@
+import { hash } from 'node:crypto'
+import { readdirSync, readlinkSync, rmSync } from 'node:fs'
+import { hostname, tmpdir } from 'node:os'
+import { join } from 'node:path'
+
+let shared: string | undefined
+
+/**
+ * How the paths of this process's DuckDB folders in the system's temporary directory begin. A killed process cannot remove its
+ * own, so their names say whose they are, and the first call removes those of dead processes.
+ */
+export function temporaryPrefix(): string {
+  if (shared === undefined) {
+    shared = `shoal-sql-${hash('sha256', hostname() + pidNamespace()).slice(0, 8)}-`
+    removeAbandoned(shared)
+  }
+  return join(tmpdir(), `${shared}${process.pid}-`)
+}
+
+function removeAbandoned(prefix: string): void {
+  const names = attempt(() => readdirSync(tmpdir())) ?? []
+  for (const name of names) {
+    if (name.startsWith(prefix) && isDead(Number.parseInt(name.slice(prefix.length), 10)))
+      attempt(() => rmSync(join(tmpdir(), name), { recursive: true, force: true }))
+  }
+}
+
+/** Containers may share a temporary directory without seeing each other's processes. */
+function pidNamespace(): string {
+  return attempt(() => readlinkSync('/proc/self/ns/pid')) ?? ''
+}
+
+function isDead(pid: number): boolean {
+  try {
+    process.kill(pid, 0)
+    return false
+  } catch (error) {
+    return error instanceof Error && 'code' in error && error.code === 'ESRCH'
+  }
+}
+
+/** Cleaning up must not fail a query, whatever is missing or belongs to another user. */
+function attempt<T>(call: () => T): T | undefined {
+  try {
+    return call()
+  } catch {
+    return undefined
+  }
+}
