@@ -80,7 +80,7 @@ function lineOf({ process, op, key, input, output, call, return: returned }: Ope
  * @throws LOCAL_FILE when it cannot be read, BAD_MESSAGE with the line that is no operation, TOO_LARGE
  */
 export async function readHistory(path: string): Promise<Operation[]> {
-  const file = await open(path).catch((error: unknown) => {
+  await using file = await open(path).catch((error: unknown) => {
     throw localFile(path, error)
   })
   const operations: Operation[] = []

@@ -12,3 +12,13 @@ expect.addEqualityTesters([
     return areBytes && Buffer.compare(left, right) === 0 ? true : undefined
   },
 ])
+
+/** A file handle that only the garbage collector closes is a leak. As an uncaught error it fails the run. */
+function failOnLeakedHandle(warning: Error): void {
+  if (/^Closing (?:file descriptor|directory handle).* on garbage collection/.test(warning.message))
+    throw warning
+}
+
+// Test files share processes, and each runs this file.
+if (!process.listeners('warning').some(({ name }) => name === failOnLeakedHandle.name))
+  process.on('warning', failOnLeakedHandle)

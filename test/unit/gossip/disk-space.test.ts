@@ -83,9 +83,7 @@ describe('room on the disk of the log', () => {
     await rm(directory, { recursive: true })
   })
 
-  async function opened(
-    options: DiskLogStoreOptions = {},
-  ): Promise<{ store: DiskLogStore; states: SpaceState[]; now: () => SpaceState }> {
+  async function opened(options: DiskLogStoreOptions = {}) {
     const store = new DiskLogStore(directory, {
       self: asPeerId('a'),
       space: SPACE,
@@ -93,10 +91,10 @@ describe('room on the disk of the log', () => {
       ...options,
     })
     stores.push(store)
-    await store.load()
+    const { state } = await store.load()
     const states: SpaceState[] = ['ok']
-    store.onSpace(state => states.push(state))
-    return { store, states, now: () => states.at(-1)! }
+    store.onSpace(space => states.push(space))
+    return { store, state, states, now: () => states.at(-1)! }
   }
 
   const reserve = () => stat(path.join(directory, 'reserve')).catch(() => undefined)
@@ -119,7 +117,7 @@ describe('room on the disk of the log', () => {
     // The first try finds 300 bytes of room; what it left behind must not stay in the log.
     await store.write([{ type: 'persist', seq: 1, hardState: { term: 1 }, entries: [entry(1), entry(2)] }])
     expect(states).toContain('reserve')
-    const { state } = await (await opened({ space: { reserveBytes: 0 } })).store.load()
+    const { state } = await opened({ space: { reserveBytes: 0 } })
     expect(state.entries).toEqual([entry(1), entry(2)])
   })
 
@@ -147,7 +145,7 @@ describe('room on the disk of the log', () => {
     store.stopWaiting()
     await store.close()
     stores = []
-    const { state } = await (await opened()).store.load()
+    const { state } = await opened()
     expect(state.entries).toEqual([entry(1), entry(2), entry(3)])
   })
 
@@ -166,7 +164,7 @@ describe('room on the disk of the log', () => {
     store.stopWaiting()
     await store.close()
     stores = []
-    const { state } = await (await opened()).store.load()
+    const { state } = await opened()
     expect(state.entries).toEqual([entry(1), entry(2), entry(3)])
   })
 
