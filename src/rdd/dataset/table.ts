@@ -98,7 +98,10 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
     await this.#save(path, { ...options, format: 'json' }, jsonLinesSink(options), options)
   }
 
-  /** All rows as one file, for a stream of this machine: CSV with a header and the options of `saveAsCsv`, JSON lines, or Parquet. */
+  /** All rows as one file, for a stream of this machine: CSV with a header, JSON lines, or Parquet. */
+  bytes(format: SavedFormat['format'], options?: ActionOptions): AsyncGenerator<Uint8Array, void, undefined>
+  /** With the options of `saveAsCsv`. */
+  bytes(format: 'csv', options?: ActionOptions & CsvSaveOptions): AsyncGenerator<Uint8Array, void, undefined>
   async *bytes(
     format: SavedFormat['format'],
     options: ActionOptions & CsvSaveOptions = {},
