@@ -3,6 +3,7 @@ import { createGunzip, createZstdDecompress } from 'node:zlib'
 import { withHead } from './byte-head.ts'
 import { badContent } from './bad-content.ts'
 import type { ShoalError } from './errors.ts'
+import { OFFICE_HEAD_BYTES, SPREADSHEET_ADVICE, spreadsheetOf } from './office-files.ts'
 import { PACKING_HEAD_BYTES, packingOf, type Packing } from './packings.ts'
 import { ZstdFrames } from './zstd-frames.ts'
 
@@ -11,7 +12,7 @@ const UNPACK_WITH = { lz4: 'lz4 -dc', xz: 'xz -dc', bzip2: 'bzip2 -dc', zip: 'un
 
 /**
  * The bytes of a file without its packing (gzip, zstd), which the first bytes tell, not the name. What is not packed comes as it is.
- * @throws BAD_CONTENT for lz4, xz, bzip2 and zip, and when a file does not go on as it begins
+ * @throws BAD_CONTENT for lz4, xz, bzip2, zip and spreadsheets, and when a file does not go on as it begins
  */
 export async function* unpacked(
   path: string,
@@ -19,6 +20,14 @@ export async function* unpacked(
 ): AsyncGenerator<Uint8Array, void> {
   const { head, whole, close } = await withHead(source, PACKING_HEAD_BYTES)
   const packing = packingOf(head)
+  if (packing === 'zip' || spreadsheetOf(head) !== undefined) {
+    const longer = await withHead(whole, OFFICE_HEAD_BYTES)
+    await longer.close()
+    const spreadsheet = spreadsheetOf(longer.head)
+    throw spreadsheet === undefined
+      ? notUnpacked(path, 'zip')
+      : badContent(path, SPREADSHEET_ADVICE[spreadsheet])
+  }
   if (packing === undefined) {
     yield* whole
     return

@@ -10,6 +10,7 @@ import { ownPath } from '../support/own-path.ts'
 import { KEYS, TerminalSession } from '../support/terminal-session.ts'
 import { isFull } from '../support/thorough.ts'
 import { waitFor } from '../support/wait-for.ts'
+import { workbook } from '../support/workbooks.ts'
 
 /** `shoal sql`, and SQL in the REPL. The mesh has one worker, so a query that outlives its interrupt holds up the next. */
 
@@ -39,6 +40,31 @@ async function sql(...args: string[]): Promise<string> {
 async function isRunning(): Promise<boolean> {
   return (await mesh.json<JobListing[]>('jobs')).some(({ status }) => status === 'running')
 }
+
+test('a stored workbook joins a local one, and a doubt about a value is a warning', async () => {
+  const sheets = [
+    {
+      rows: [
+        ['city', 'code'],
+        ['Oslo', '007'],
+        ['Rome', 7],
+      ],
+    },
+    {
+      name: 'Tax',
+      rows: [
+        ['city', 'rate'],
+        ['Oslo', 0.25],
+      ],
+    },
+  ]
+  writeFileSync(join(cwd, 'book.xlsx'), workbook(sheets))
+  await mesh.json('fs', 'put', 'book.xlsx', '/book.xlsx')
+  const query = `from '/book.xlsx' join read_xlsx('file:book.xlsx', sheet = 'Tax') using (city)`
+  const { stdout, stderr } = await mesh.run('sql', '--format', 'csv', query)
+  expect(stdout).toBe('city,code,rate\nOslo,007,0.25\n')
+  expect(stderr).toContain('/book.xlsx: column "code" has text in B2 and a number in B3')
+})
 
 test('a table has numbers on the right, NULL by name, and no control characters', async () => {
   expect((await sql(SUMS)).split('\n')).toEqual([

@@ -123,6 +123,8 @@ export class MeshFiles implements FileResolver {
     const path = await this.#ofSession.keep(content, options)
     const [found] = await this.#found([path], 'binary', options)
     if (found === undefined) throw new ShoalError('NOT_FOUND', { path }, `${path} is gone`)
+    // The caller may show it under another path.
+    this.#storedAt.set(found.fileId, path)
     return found
   }
 

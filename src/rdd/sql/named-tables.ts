@@ -61,7 +61,7 @@ export class NamedTables {
       if (paths.length > 0 && paths.every(path => typeof path === 'string')) return { ...call, paths }
       throw sqlInvalid(`${call.name}() takes a path or a list of paths, not ${call.paths}`)
     }
-    if (/[/:]|\.(?:parquet|[ct]sv|(?:nd)?jsonl?|gz|zst)$/i.test(name)) return { paths: [name] }
+    if (/[/:]|\.(?:parquet|[ct]sv|(?:nd)?jsonl?|xlsx|gz|zst)$/i.test(name)) return { paths: [name] }
     const known = this.#names.size === 0 ? '' : `; there are ${[...this.#names.keys()].join(', ')}`
     throw sqlInvalid(
       `there is no table ${name}${known}. Write a path in quotes, as in FROM '/sales/*.csv', or give the name with registerTable()`,

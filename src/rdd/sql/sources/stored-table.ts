@@ -11,6 +11,7 @@ import type { Scan } from '../../plan/fragment.ts'
 import type { FileResolver } from '../../plan/job-runner.ts'
 import { warnOfTableFormats } from '../../plan/table-formats.ts'
 import type { StoredTable } from '../steps/relation.ts'
+import { withoutWorkbooks } from '../workbook/workbook-files.ts'
 import { csvTable } from './csv-table.ts'
 import { fileConstants } from './file-constants.ts'
 import type { FileLook } from './file-look.ts'
@@ -23,7 +24,7 @@ import { headOf } from './text-sample.ts'
 export interface NamedFiles {
   paths: readonly string[]
   /** @default by the name of the first file, else by its content */
-  format?: Scan['format']
+  format?: Scan['format'] | 'xlsx'
   /** Of the reader, as SQL. */
   options?: ReadonlyMap<string, string>
 }
@@ -47,15 +48,21 @@ const known = new Recent<StoredTable>(1_000_000)
 
 /** Looks files up, and finds their columns unless it has seen these very files before. @throws NOT_FOUND, BAD_CONTENT, SQL_REFUSED */
 export async function storedTable(
-  { paths, format, options = new Map() }: NamedFiles,
+  { paths, ...named }: NamedFiles,
   { resolver, database, signal, warn }: TableLookup,
 ): Promise<StoredTable> {
   for (const path of paths) refuseRemote(path)
-  const expected = format ?? formatByName(paths[0] ?? '')
+  const expected = named.format ?? formatByName(paths[0] ?? '')
   const cut = expected === 'csv' ? 'csv' : expected === 'json' ? 'lines' : 'binary'
-  const found = await resolver.resolveFiles(paths, { signal, cut })
-  if (found.length === 0)
+  const listed = await resolver.resolveFiles(paths, { signal, cut })
+  if (listed.length === 0)
     throw new ShoalError('NOT_FOUND', { path: paths.join(',') }, `there is no file in ${paths.join(', ')}`)
+  const { found, format, options } = await withoutWorkbooks(listed, named, {
+    resolver,
+    database,
+    signal,
+    warn,
+  })
   if (cut === 'binary') await warnOfTableFormats(found, resolver, warn, { signal })
   const files = found.map(file => {
     const sizeBytes = sizeOf(file.blocks)

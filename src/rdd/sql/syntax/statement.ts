@@ -10,7 +10,7 @@ import { isFrom, nodesIn, type Query } from './tree.ts'
 /** A call such as `read_csv('/a.csv', header = true)`. Its arguments are SQL. */
 export interface ReaderCall {
   name: string
-  format: Scan['format']
+  format: Scan['format'] | 'xlsx'
   paths: string
   options: Map<string, string>
 }
@@ -24,7 +24,7 @@ export interface Statement {
   readers: Map<string, ReaderCall>
 }
 
-const READERS = new Map<string, Scan['format']>([
+const READERS = new Map<string, ReaderCall['format']>([
   ['read_parquet', 'parquet'],
   ['parquet_scan', 'parquet'],
   ['read_csv', 'csv'],
@@ -33,6 +33,7 @@ const READERS = new Map<string, Scan['format']>([
   ['read_json_auto', 'json'],
   ['read_ndjson', 'json'],
   ['read_ndjson_auto', 'json'],
+  ['read_xlsx', 'xlsx'],
 ])
 /** Table functions that read nothing but their arguments. */
 const PURE = new Set(['range', 'generate_series', 'unnest', 'repeat', 'repeat_row', 'json_each', 'json_tree'])
@@ -146,6 +147,6 @@ async function checkCalls(sql: string, tree: Query | undefined, { database }: Bi
   if (refused === undefined) return
   throw sqlRefused(
     `${refused}() is not available: a query reads the mesh, and nothing of the machine that runs it. ` +
-      `The table functions are read_parquet, read_csv, read_json, ${[...PURE].join(', ')}`,
+      `The table functions are read_parquet, read_csv, read_json, read_xlsx, ${[...PURE].join(', ')}`,
   )
 }

@@ -1,0 +1,24 @@
+/** So many of the first bytes tell. */
+export const OFFICE_HEAD_BYTES = 128
+
+/** The container of `.xls` files, and of encrypted `.xlsx` files. */
+const COMPOUND_FILE = '\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1'
+/** Where a ZIP archive has the name of its first entry. */
+const FIRST_NAME_AT = 30
+
+/** The kind of spreadsheet that begins with these bytes. Other Office documents begin as `xlsx` and `xls` do. */
+export function spreadsheetOf(head: Uint8Array): 'xlsx' | 'xls' | 'ods' | undefined {
+  const text = Buffer.from(head.subarray(0, OFFICE_HEAD_BYTES)).toString('latin1')
+  if (text.startsWith(COMPOUND_FILE)) return 'xls'
+  if (!text.startsWith('PK\x03\x04')) return undefined
+  const entry = text.slice(FIRST_NAME_AT)
+  if (/^mimetype.*opendocument\.spreadsheet/s.test(entry)) return 'ods'
+  return /^(?:\[Content_Types\]\.xml|_rels\/|docProps\/|xl\/)/.test(entry) ? 'xlsx' : undefined
+}
+
+/** For a reader that cannot read the spreadsheet. */
+export const SPREADSHEET_ADVICE = {
+  xlsx: `it is an Excel workbook or another Office document: read a workbook with SQL, as in FROM read_xlsx('PATH'), or save the sheet as CSV`,
+  xls: 'it is an .xls workbook or an encrypted Office document, which Shoal does not read: save it as .xlsx without a password, or as CSV',
+  ods: 'it is an OpenDocument spreadsheet, which Shoal does not read: save it as .xlsx or as CSV',
+} as const

@@ -1,0 +1,22 @@
+import type { ShoalError } from '../../../base/errors.ts'
+import { sqlRefused } from '../../duckdb/sql-errors.ts'
+
+/** The planner holds one sheet in memory at a time, at about 100 bytes a cell. */
+export const WORKBOOK_LIMITS = {
+  /** Of all workbooks of a table, as stored. */
+  storedBytes: 256 * 2 ** 20,
+  /** Of the parts of one workbook that are read; also of the text in a sheet, in which cells may share a string. */
+  unpackedBytes: 256 * 2 ** 20,
+  /** Rows times columns of the rectangle around a sheet's values. */
+  cells: 5_000_000,
+  /** DuckDB needs a buffer for each column of a Parquet file. */
+  columns: 2000,
+} as const
+
+export function tooLarge(path: string, reason: string, advice = 'save the sheet as CSV'): ShoalError {
+  return sqlRefused(`${path}: ${reason}; ${advice}`)
+}
+
+export function mebibytes(bytes: number): string {
+  return `${Math.ceil(bytes / 2 ** 20)} MiB`
+}
