@@ -3,7 +3,8 @@ import { mkdir } from 'node:fs/promises'
 import { flushCompileCache } from 'node:module'
 import { basename, dirname, join, resolve } from 'node:path'
 import { ShoalError } from '../base/errors.ts'
-import { shrinkYoungHeap, tuneForStreams } from '../node/garbage-collection.ts'
+import { collectGarbage } from '../base/collect-garbage.ts'
+import { tuneForStreams } from '../node/garbage-collection.ts'
 import {
   createPeer,
   loadPeer,
@@ -82,7 +83,8 @@ export async function runPeer(options: PeerProcessOptions, settings: Settings): 
   const { cacheMemory, cacheDisk } = options
   await loadPeer()
   tuneForStreams(memory)
-  shrinkYoungHeap()
+  // Only a full collection shrinks the young generation, which has grown to 32 MiB while the peer loaded.
+  collectGarbage()
   const peer = await createPeer({
     dataDirectory: home.data,
     join,

@@ -114,12 +114,12 @@ export const JOB_LEADER = {
   runTimeoutMs: 10_000,
 } as const
 
-/** Files of the mesh that last as long as a session: local files that datasets read, and elements of streams. */
+/** Files of the mesh that last as long as a session: local files that datasets read, elements of streams, and stored results. */
 export const SESSION_FILES = {
   /** Each session has a folder below this one. */
   folder: '/.sessions',
   /**
-   * Copies of each file. One peer may die. After that the session's datasets fail, and its process has the originals.
+   * Copies of each local file and stream. One peer may die. After that the session's datasets fail, and its process has the originals.
    */
   replication: 2,
   /** Bytes of local files that one session may store. What is read again and again belongs into the mesh. */

@@ -26,18 +26,6 @@ export function tuneForStreams(memoryBytes = Infinity): void {
   growHeaps(memoryBytes)
 }
 
-/**
- * Soon shrinks the young generation, which has grown to 32 MiB while a peer loaded. Only the kind of collection that the inspector
- * asks for does that. It takes a tenth of a second, which is too long for a command.
- */
-export function shrinkYoungHeap(): void {
-  if (!process.features.inspector) return
-  const session = new (process.getBuiltinModule('node:inspector').Session)()
-  session.connect()
-  // The answer comes while the inspector holds a lock that `disconnect` needs.
-  session.post('HeapProfiler.collectGarbage', () => void setImmediate(() => session.disconnect()))
-}
-
 /** Only lets heaps grow by more, for a process that runs tasks. @param memoryBytes What its peer may take. */
 export function growHeaps(memoryBytes: number): void {
   const growingPercent = memoryBytes < SMALL_BYTES ? SMALL_GROWING_PERCENT : GROWING_PERCENT

@@ -34,12 +34,14 @@ import type { MeshAccess } from '../mesh-access.ts'
 /** Files looked up at the same time: a directory of thousands takes a second, not a minute. */
 const FIND_AT_ONCE = 16
 
+type OfSession = Pick<SessionFiles, 'local' | 'keep' | 'newResultPath' | 'discard'>
+
 /** Looks up files of the mesh for datasets, and keeps parts of unfinished datasets. */
 export class MeshFiles implements FileResolver {
   readonly #files: FileClient
   readonly #access: MeshAccess
   readonly #session: string
-  readonly #ofSession: Pick<SessionFiles, 'local' | 'keep'>
+  readonly #ofSession: OfSession
   readonly #holdEveryMs: number
   /** Where the mesh has local files, which are known by their own names. */
   readonly #storedAt = new Map<string, string>()
@@ -53,7 +55,7 @@ export class MeshFiles implements FileResolver {
     files: FileClient,
     access: MeshAccess,
     session: string,
-    ofSession: Pick<SessionFiles, 'local' | 'keep'>,
+    ofSession: OfSession,
     holdEveryMs: number = PEER.partLeaseMs / 3,
   ) {
     this.#holdEveryMs = holdEveryMs
@@ -126,6 +128,14 @@ export class MeshFiles implements FileResolver {
     // The caller may show it under another path.
     this.#storedAt.set(found.fileId, path)
     return found
+  }
+
+  newResultPath(): string {
+    return this.#ofSession.newResultPath()
+  }
+
+  discard(path: string): void {
+    this.#ofSession.discard(path)
   }
 
   /**

@@ -49,7 +49,7 @@ interface Upload {
 
 /**
  * Files of the mesh that last as long as one session: local files that datasets read, stored once for each version,
- * and elements of streams. They lie in one folder. It is removed at the end of the session, or by the leader when the
+ * elements of streams, and stored results of queries. They lie in one folder. It is removed at the end of the session, or by the leader when the
  * process cannot do it.
  */
 export class SessionFiles {
@@ -59,6 +59,7 @@ export class SessionFiles {
   readonly #uploads = new Map<string, { stored: Promise<StoredAt>; upload: Upload }>()
   #stored = 0
   #storedBytes = 0
+  #isClosed = false
 
   constructor(files: FileSystem, options: SessionFilesOptions) {
     this.#files = files
@@ -91,15 +92,31 @@ export class SessionFiles {
     return await this.#store(sourceOf('a stream', content), 'elements', 'binary', options)
   }
 
+  /** Names a directory that a job of this session is going to write. */
+  newResultPath(): string {
+    if (this.#isClosed) throw new ShoalError('CANCELLED', { what: 'storing a result: the mesh was closed' })
+    this.#options.onStored()
+    return `${this.folder}/result-${this.#stored++}`
+  }
+
+  /** Removes such a directory early. If that fails, it goes with the session. */
+  discard(path: string): void {
+    if (!this.#isClosed) void this.#remove(path)
+  }
+
   /** Removes all files of the session. When there is no leader now, the next one removes them. */
   async close(): Promise<void> {
     for (const { upload } of this.#uploads.values()) {
       upload.abort.abort(new ShoalError('CANCELLED', { what: 'storing a local file: the mesh was closed' }))
     }
     this.#uploads.clear()
-    if (this.#stored === 0) return
+    this.#isClosed = true
+    if (this.#stored > 0) await this.#remove(this.folder)
+  }
+
+  async #remove(path: string): Promise<void> {
     using deadline = withDeadline('removing the files of a session', SESSION_FILES.closeTimeoutMs)
-    const removed = this.#files.rm(this.folder, { recursive: true, skipTrash: true, signal: deadline })
+    const removed = this.#files.rm(path, { recursive: true, skipTrash: true, signal: deadline })
     await removed.catch(() => undefined)
   }
 

@@ -1,6 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { fromWire, hasCode, ShoalError, type AbortOptions } from '../../base/index.ts'
-import type { FileClient } from '../../dht/client.ts'
 import {
   cancelJob,
   decodeRows,
@@ -11,6 +10,7 @@ import {
   JOBS,
   partName,
   partsDirectory,
+  readsStoredResult,
   takeResult,
   tellAtCaller,
   type DetachedFold,
@@ -19,9 +19,11 @@ import {
   type DetachedTerms,
   type Detacher,
   type Plan,
+  type PlanNode,
   type ResultOptions,
 } from '../../rdd/client.ts'
 import { DETACHED_CLIENT } from '../config.ts'
+import type { FileSystem } from '../files/file-system.ts'
 import type { MeshAccess } from '../mesh-access.ts'
 import { persistently } from '../persistently.ts'
 import { VersionGate } from './version-gate.ts'
@@ -34,10 +36,10 @@ type Standing = Awaited<ReturnType<DetachedClient['standing']>>
  */
 export class DetachedClient implements Detacher {
   readonly #access: MeshAccess
-  readonly #files: FileClient
+  readonly #files: FileSystem
   readonly #gate: VersionGate
 
-  constructor(access: MeshAccess, files: FileClient) {
+  constructor(access: MeshAccess, files: FileSystem) {
     this.#access = access
     this.#files = files
     this.#gate = new VersionGate(access)
@@ -55,7 +57,9 @@ export class DetachedClient implements Detacher {
     const { signal, name } = options
     await persistently(() => this.#gate.admit(plan.version, { signal }), { signal, triesMax })
     const jobId = `${randomBytes(SESSION_BYTES).toString('hex')}/1`
-    const bytes = encodePlan(plan)
+    const nodes: PlanNode[] = []
+    for (const node of plan.nodes) nodes.push(await this.#withOwnFiles(node, jobId, nodes.length, options))
+    const bytes = encodePlan({ ...plan, nodes })
     const planHash = createHash('sha256').update(bytes).digest('hex')
     await this.#files.mkdir(partsDirectory(jobId), { parents: true, signal })
     const path = `${detachedDirectory(jobId)}/plan`
@@ -66,6 +70,28 @@ export class DetachedClient implements Detacher {
     const head = { jobId, name, planHash, requester: this.#access.requester(), detached: terms }
     await persistently(() => this.#access.callLeader(detachJob, head, { signal }), { signal, triesMax })
     return this.job<R>(jobId)
+  }
+
+  /** Copies a stored result into the job's directory. Each file there also renews the time that the leader waits for the job. */
+  async #withOwnFiles(
+    node: PlanNode,
+    jobId: string,
+    id: number,
+    { signal }: AbortOptions,
+  ): Promise<PlanNode> {
+    if (node.op !== 'files' || !readsStoredResult(node)) return node
+    const files: typeof node.files = []
+    for (const file of node.files) {
+      const path = `${detachedDirectory(jobId)}/table-${id}-${files.length}`
+      await persistently(() => this.#files.cp(file.path, path, { parents: true, overwrite: true, signal }), {
+        signal,
+        triesMax,
+        orAfter: 'UNKNOWN_OUTCOME',
+      })
+      const { fileId, partitions } = await this.#files.locate(path, { signal })
+      files.push({ path, fileId, blocks: partitions.map(({ blockId, bytes }) => ({ blockId, bytes })) })
+    }
+    return { ...node, files }
   }
 
   job<R>(jobId: string): DetachedJob<R> {

@@ -7,7 +7,12 @@ import { actionFn } from '../lineage/operand.ts'
 import { objectSink, savedLineage, withSummary, type Sink } from '../lineage/saved-lineage.ts'
 import { mergedToOne } from '../lineage/trees.ts'
 import { runsUserCode } from '../lineage/user-code.ts'
-import type { DetachedJob, DetachedOutput, DetachOptions } from '../plan/detached-job.ts'
+import {
+  readsStoredResult,
+  type DetachedJob,
+  type DetachedOutput,
+  type DetachOptions,
+} from '../plan/detached-job.ts'
 import type { Plan, PlanNode } from '../plan/plan.ts'
 import { derived, type Dataset } from './dataset.ts'
 import { withSpeculation } from './job-groups.ts'
@@ -117,6 +122,7 @@ function needNoClient({ nodes, accumulators = [] }: Plan): void {
 
 function readsOfSession(node: PlanNode): boolean {
   if (node.op === 'kept') return true
+  if (node.op === 'files' && readsStoredResult(node)) return false
   if (node.op === 'files')
     return node.files.some(({ path }) => OF_SESSION.test(path)) || OF_SESSION.test(node.path)
   return node.op === 'textFile' && OF_SESSION.test(node.path)

@@ -1,4 +1,4 @@
-import { raceAbort, type AbortOptions } from '../../base/deadline.ts'
+import type { AbortOptions } from '../../base/deadline.ts'
 import { callSite } from '../call-site.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { folded } from '../duckdb/sql-text.ts'
@@ -7,12 +7,16 @@ import { checkOptions, type OptionNames } from '../known-options.ts'
 import { steps } from '../lineage/builders.ts'
 import { freeze } from '../lineage/freeze.ts'
 import { builtin } from '../lineage/lineage.ts'
-import type { DeclaredColumns, Occasion, QueryOptions, SqlQuery, TableSource, Workers } from '../sql/index.ts'
+import { runsUserCode } from '../lineage/user-code.ts'
+import type { ComputedSource, DeclaredColumns, Occasion, QueryOptions, Workers } from '../sql/index.ts'
 import type { Dataset } from './dataset.ts'
 import type { DatasetEnvironment } from './environment.ts'
+import { Lazy } from './lazy.ts'
+import { NamedResult } from './named-result.ts'
 import { insideOf, RDD } from './rdd.ts'
 import { inferColumns } from './saved-columns.ts'
-import { queryOf, Table } from './table.ts'
+import { freeUnreachableResults, storeResult } from './stored-results.ts'
+import { holdQuery, Table } from './table.ts'
 
 /** A dataset of objects with the types of its columns, named as for `saveAsParquet`. */
 interface TypedRows {
@@ -37,22 +41,24 @@ export type WorkersOf = (options: AbortOptions) => Promise<Workers>
 /** The names of tables in one context, and the queries over them. */
 export class TableRegistry {
   readonly #environment: DatasetEnvironment
-  readonly #workers: WorkersOf
+  readonly #workersFor: (occasion: Occasion) => Promise<Workers>
   /** By folded name. */
-  readonly #registered = new Map<string, { name: string; shown: string; source: string | TableSource }>()
+  readonly #registered = new Map<string, { name: string; shown: string; source: string | NamedResult }>()
 
   constructor(environment: DatasetEnvironment, workers: WorkersOf = async () => new Map()) {
     this.#environment = environment
-    this.#workers = workers
+    this.#workersFor = ({ options }) => workers(options)
   }
 
   register(name: string, content: TableContent): void {
     const source = this.#sourceOf('registerTable', name, content)
     const shown = typeof content === 'string' ? content : content instanceof Table ? 'a query' : 'a dataset'
+    this.#release(name)
     this.#registered.set(folded(name), { name, shown, source })
   }
 
   unregister(name: string): boolean {
+    this.#release(name)
     return this.#registered.delete(folded(name))
   }
 
@@ -62,9 +68,12 @@ export class TableRegistry {
 
   /** Names and values mean what they mean now, whenever the query runs. */
   query<Row extends object>(text: string, { tables = {}, ...given }: SqlOptions<Row>): Table<Row> {
-    const names = new Map([...this.#registered].map(([key, { source }]) => [key, source]))
+    // A query holds only the results that it may read. Errors still list the other names.
+    const names = new Map(
+      [...this.#registered].map(([key, { source }]) => [key, mayName(text, key) ? source : '']),
+    )
     // A dataset with two names is computed once.
-    const sources = new Map<TableContent, string | TableSource>()
+    const sources = new Map<TableContent, string | NamedResult>()
     for (const [name, content] of Object.entries(tables)) {
       const source = sources.get(content) ?? this.#sourceOf('sql', name, content)
       sources.set(content, source)
@@ -73,17 +82,21 @@ export class TableRegistry {
     const options = copyOf(given)
     const context = {
       environment: this.#environment,
-      workers: (occasion: Occasion) => this.#workers(occasion.options),
+      workers: this.#workersFor,
+      store: storeResult.bind(undefined, this.#environment),
     }
-    let query: Promise<SqlQuery> | undefined
-    return new Table(
-      this.#environment,
-      () =>
-        (query ??= import('../sql/index.ts').then(sql => new sql.SqlQuery(text, options, names, context))),
-    )
+    return new Table(this.#environment, async () => {
+      const { SqlQuery } = await import('../sql/index.ts')
+      return new SqlQuery(text, options, names, context)
+    })
   }
 
-  #sourceOf(method: string, name: string, content: TableContent): string | TableSource {
+  #release(name: string): void {
+    const { source } = this.#registered.get(folded(name)) ?? {}
+    if (source instanceof NamedResult) source.release()
+  }
+
+  #sourceOf(method: string, name: string, content: TableContent): string | NamedResult {
     if (typeof name !== 'string' || name === '')
       throw sqlInvalid('the name of a table is a text that is not empty')
     if (typeof content === 'string') return content
@@ -95,20 +108,17 @@ export class TableRegistry {
     checkOptions(method, callSite(), typed, TYPED_ROWS, this.#environment.onWarning)
     if (insideOf(typed.rows).environment !== this.#environment)
       throw sqlInvalid(`table ${name} belongs to another connection`)
-    let source: Promise<TableSource> | undefined
-    // Queries that start together share one pass over the rows. When it fails, the next of them tries with its own options.
-    const found = (occasion: Occasion): Promise<TableSource> => {
-      const { signal } = occasion.options
-      const make = async (): Promise<TableSource> =>
-        await (content instanceof Table ? queryOf(content) : ofDataset(name, typed, occasion))
-      source = source?.catch(make) ?? make()
-      return signal === undefined ? source : raceAbort(source, signal)
-    }
-    return {
-      columns: async occasion => (await found(occasion)).columns(occasion),
-      relation: async occasion => (await found(occasion)).relation(occasion),
-    }
+    const isRegistered = method === 'registerTable'
+    if (content instanceof Table) return new NamedResult(holdQuery(content), isRegistered)
+    const source = new Lazy((options: Occasion['options']) => ofDataset(name, typed, options))
+    return new NamedResult({ source, release: freeUnreachableResults }, isRegistered)
   }
+}
+
+/** False only where the text of a query cannot have that name. One with other than plain characters may be written with escapes. */
+function mayName(text: unknown, key: string): boolean {
+  if (typeof text !== 'string' || !/^\w+$/.test(key) || text.includes('\\')) return true
+  return new RegExp(`\\b${key}\\b`, 'i').test(text)
 }
 
 function copyOf<Options>(options: Options): Options {
@@ -119,16 +129,16 @@ function copyOf<Options>(options: Options): Options {
   }
 }
 
-/** Its rows become Parquet where they are computed, and wait in an exchange for all steps and queries that read them. */
+/** Its rows become Parquet where they are computed, and wait for all steps and queries that read them. */
 async function ofDataset(
   name: string,
   { rows, columns }: TypedRows,
-  { options }: Occasion,
-): Promise<TableSource> {
+  options: Occasion['options'],
+): Promise<ComputedSource> {
   if (columns !== undefined) return await typedSource(name, insideOf(rows), columns, options)
   using inferred = await inferColumns(insideOf(rows), 'sql', 'parquet', options)
   const source = await typedSource(name, inferred.dataset, parquetColumns(inferred.seen), options)
-  // The exchange takes over from the cache, whether or not a query goes on to run.
+  // The stored result takes over from the cache, whether or not a query goes on to run.
   if (inferred.isCached) await source.relation({ runsJobs: true, options })
   return source
 }
@@ -138,7 +148,7 @@ async function typedSource(
   dataset: Dataset,
   types: Readonly<Record<string, ParquetType>>,
   { signal, labels }: Occasion['options'],
-): Promise<TableSource> {
+): Promise<ComputedSource> {
   const options = { signal, ...(labels && { labels }) }
   const names = Object.keys(types)
   if (names.length === 0)
@@ -148,12 +158,15 @@ async function typedSource(
   if (new Set(names.map(folded)).size < names.length)
     throw sqlInvalid(`table ${name} has columns whose names differ only in case, which SQL cannot tell apart`)
   const fn = builtin('parquetBytes', [], [{ columns: { ...types }, codec: 'UNCOMPRESSED' }])
-  const { nodes } = await freeze(dataset.lineage, { kind: 'collect' }, dataset.environment, options)
+  const { environment } = dataset
+  const { nodes } = await freeze(dataset.lineage, { kind: 'collect' }, environment, options)
+  // Functions of the user may draw random numbers, and so may a query among the ancestors.
+  const mayChange = runsUserCode(dataset.lineage) || nodes.some(({ op }) => op === 'fragment')
   const { datasetSource } = await import('../sql/index.ts')
   return datasetSource(
     steps(dataset.lineage, 'sql', [{ op: 'stream', fn }]),
     types,
     nodes.at(-1)!.partitions,
-    dataset.environment,
+    { environment, store: storeResult.bind(undefined, environment), mayChange },
   )
 }

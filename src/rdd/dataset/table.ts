@@ -8,48 +8,73 @@ import { deferred } from '../lineage/builders.ts'
 import { builtin, type Lineage } from '../lineage/lineage.ts'
 import { csvSink, jsonLinesSink, parquetSink, type Sink } from '../lineage/saved-lineage.ts'
 import type { Column } from '../plan/fragment.ts'
+import type { StorageLevel, StorageLevelName } from '../plan/storage-level.ts'
 import type { Occasion, SavedFormat, SqlQuery, SqlStep } from '../sql/index.ts'
 import type { DatasetEnvironment } from './environment.ts'
+import { Lazy } from './lazy.ts'
+import type { HeldSource } from './named-result.ts'
 import { TABLE_OPTIONS } from './option-names.ts'
 import { insideOf, RDD } from './rdd.ts'
 import { empty, type ActionOptions } from './run.ts'
 import { save, type PackedSaveOptions, type SaveOptions } from './saving.ts'
+import { freeUnreachableResults } from './stored-results.ts'
 
 export interface ExplainOptions extends AbortOptions {
   /** Runs all steps but the last, to tell what they really pass on. @default false: sizes are guessed, unless an action has run */
   analyze?: boolean
 }
 
-/** The query of a table, for queries that read it. */
-export let queryOf: (table: Table<object>) => Promise<SqlQuery>
+/** The query of a table, for queries that read it. Until it is released, all actions of the table give the same rows. */
+export let holdQuery: (table: Table<object>) => HeldSource
 
 /**
  * The result of a query: an RDD of objects by column, which knows its columns and is saved without rows in JavaScript.
  * Its methods reject with SQL_INVALID, SQL_REFUSED, SQL_FAILED, NOT_FOUND and BAD_CONTENT, beside the errors of any job.
  */
 export class Table<Row extends object = Record<string, unknown>> extends RDD<Row> {
-  readonly #query: () => Promise<SqlQuery>
+  readonly #newQuery: () => Promise<SqlQuery>
+  #query: Lazy<SqlQuery>
+  /** Registered names and options `tables` that stand for it. */
+  #holds = 0
 
-  constructor(environment: DatasetEnvironment, query: () => Promise<SqlQuery>) {
+  constructor(environment: DatasetEnvironment, newQuery: () => Promise<SqlQuery>) {
     super(
       environment,
-      deferred([], 'sql', async probe => (await query()).rows(probe)),
+      deferred([], 'sql', async probe => (await this.#ready(probe)).rows(probe)),
     )
-    this.#query = query
+    this.#newQuery = newQuery
+    this.#query = new Lazy(newQuery)
   }
 
   static {
-    queryOf = table => table.#query()
+    holdQuery = table => {
+      table.#replan()
+      table.#holds++
+      return { source: table.#query, release: Table.#releaser(new WeakRef(table)) }
+    }
+  }
+
+  /** A name must not hold the table, for that holds all tables that its query names. */
+  static #releaser(reference: WeakRef<Table<object>>): () => void {
+    return () => {
+      const table = reference.deref()
+      if (table !== undefined) {
+        table.#holds--
+        table.#letGo()
+      }
+      freeUnreachableResults()
+    }
   }
 
   /** Names and types, in order. The query does not run for it. */
   async columns(options: AbortOptions = {}): Promise<readonly Column[]> {
-    return structuredClone(await (await this.#query()).columns({ runsJobs: false, options }))
+    return structuredClone(await (await this.#query.get(options)).columns({ runsJobs: false, options }))
   }
 
   /** What `explain` tells, as data. */
   async steps({ analyze = false, signal }: ExplainOptions = {}): Promise<SqlStep[]> {
-    return await (await this.#query()).steps({ runsJobs: analyze, options: { signal } })
+    const occasion = { runsJobs: analyze, options: { signal } }
+    return await (await this.#ready(occasion)).steps(occasion)
   }
 
   /** The steps of the query: how each is cut or why it is not, and what it passes on. */
@@ -114,6 +139,60 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
     yield* files.toLocalIterator({ name: 'sql', ...options })
   }
 
+  /** A query that is not deterministic is also stored with replicas, so that the table keeps its rows until `unpersist`. */
+  override persist(level?: StorageLevel | StorageLevelName): this {
+    this.#replan()
+    return super.persist(level)
+  }
+
+  override unpersist(): this {
+    super.unpersist()
+    this.#letGo()
+    freeUnreachableResults()
+    return this
+  }
+
+  /** Queries that read the table, and its saves, no longer need its files either. */
+  override async checkpoint(path?: string, options: ActionOptions = {}): Promise<this> {
+    await this.#pin(options, true)
+    return await super.checkpoint(path, options)
+  }
+
+  override async localCheckpoint(options: ActionOptions = {}): Promise<this> {
+    await this.#pin(options, false)
+    return await super.localCheckpoint(options)
+  }
+
+  async #pin(given: ActionOptions, isAlways: boolean): Promise<void> {
+    const { signal, taskTimeoutMs } = given
+    const options = { signal, taskTimeoutMs, labels: insideOf(this).environment.runner.labels(given) }
+    await (await this.#query.get(options)).pin({ runsJobs: true, options }, isAlways)
+    this.#replan()
+  }
+
+  /** The query, with its result stored where the table has to keep its rows. */
+  async #ready(occasion: Occasion): Promise<SqlQuery> {
+    const query = await this.#query.get(occasion.options)
+    if (this.#isHeld) await query.pin(occasion)
+    return query
+  }
+
+  /** The next action asks the query again where its rows come from. */
+  #replan(): void {
+    delete insideOf(this).lineage.marks.made
+  }
+
+  /** Leaves a stored result to the queries that were made while the table was held. */
+  #letGo(): void {
+    if (this.#isHeld || this.#query.value?.isStored !== true) return
+    this.#query = new Lazy(this.#newQuery)
+    this.#replan()
+  }
+
+  get #isHeld(): boolean {
+    return this.#holds > 0 || this.#isKept
+  }
+
   get #isKept(): boolean {
     const { level, checkpoint } = insideOf(this).lineage.marks
     return level !== undefined || checkpoint !== undefined
@@ -139,7 +218,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
   #made<T>(make: (query: SqlQuery, occasion: Occasion) => Promise<Lineage>): RDD<T> {
     return new RDD(
       insideOf(this).environment,
-      deferred([], 'sql', async probe => make(await this.#query(), probe)),
+      deferred([], 'sql', async probe => make(await this.#ready(probe), probe)),
     )
   }
 }

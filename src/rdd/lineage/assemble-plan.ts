@@ -8,6 +8,9 @@ import { Broadcast } from '../shared/broadcast.ts'
 import { FrozenClosure, withClosures, type FrozenNode, type RddMarks, type Snapshot } from './frozen-node.ts'
 import { dependsOn } from './snapshots.ts'
 
+/** A plan and its copies hold their nodes, or a stored result could be collected as garbage while a job reads it. */
+const roots = new WeakMap<Plan['closures'], FrozenNode>()
+
 /**
  * Numbers a frozen node and all that it is computed from, and gives the plan that ends with it.
  * @param withValues Values of broadcasts go along, for a plan that outlives its requester.
@@ -51,6 +54,7 @@ export function assemblePlan(
     ...sharedBy(closures.used, withValues),
   }
   dependsOn(plan, untried)
+  roots.set(plan.closures, root)
   return plan
 }
 

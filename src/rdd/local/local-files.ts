@@ -55,15 +55,15 @@ export class LocalFiles implements FileResolver {
     return files.flatMap(file => split({ ...file, packed: file.packed || isWhole }, goal))
   }
 
-  /** Each file is one block; its id is that of its content: an RDD goes on reading the version it began with. */
+  /** Each file is one block; its id is that of its path and content: an RDD goes on reading the version it began with. */
   async resolveFiles(paths: readonly string[]): Promise<FoundFile[]> {
     return paths.flatMap(path => {
       const found = this.#visible(path)
       if (found.length === 0 && this.list(unescaped(path)).length === 0) throw notFound(path)
       return found.map((file): FoundFile => {
         const content = this.read(file)
-        const fileId = createHash('sha256').update(content).digest('hex').slice(0, 32)
-        const blockId = `${fileId}-0-local`
+        const fileId = fileIdOf(file, content)
+        const blockId = blockIdOf(fileId)
         this.#blocks.set(blockId, content)
         const blocks = [{ blockId, bytes: content.byteLength }]
         return { path: file, fileId, blocks, cut: 'lines', packed: isReadWhole(content) }
@@ -85,6 +85,18 @@ export class LocalFiles implements FileResolver {
     this.write(path, content)
     const [found] = await this.resolveFiles([path])
     return found!
+  }
+
+  newResultPath(): string {
+    return `/.sessions/local/result-${this.#kept++}`
+  }
+
+  discard(path: string): void {
+    for (const file of this.list(path)) {
+      const content = this.read(file)
+      this.#contents.delete(file)
+      this.#blocks.delete(blockIdOf(fileIdOf(file, content)))
+    }
   }
 
   #visible(path: string): string[] {
@@ -131,6 +143,14 @@ export class LocalFiles implements FileResolver {
     if (content === undefined) throw notFound(blockId)
     return content
   }
+}
+
+function fileIdOf(path: string, content: Uint8Array): string {
+  return createHash('sha256').update(`${path}\0`).update(content).digest('hex').slice(0, 32)
+}
+
+function blockIdOf(fileId: string): string {
+  return `${fileId}-0-local`
 }
 
 function split({ path, fileId, blocks, packed }: FoundFile, goalBytes: number): TextSplit[] {

@@ -1,5 +1,5 @@
 import type { AbortOptions } from '../../base/deadline.ts'
-import type { Plan } from './plan.ts'
+import type { Plan, PlanNode } from './plan.ts'
 
 /** Jobs that need no client: what is agreed about them, and what a program sees of them. */
 
@@ -40,6 +40,11 @@ export function partsDirectory(jobId: string): string {
 }
 
 export const DETACHED_ROOT = '/.jobs'
+
+/** Whether a node reads the stored result of a query. That ends with its session, so a detached job gets a copy. */
+export function readsStoredResult(node: PlanNode & { op: 'files' }): boolean {
+  return /^\/\.sessions\/[^/]+\/result-\d+$/.test(node.path)
+}
 
 export function partName(partition: number, suffix: string): string {
   return `part-${String(partition).padStart(5, '0')}${suffix}`

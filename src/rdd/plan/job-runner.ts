@@ -97,6 +97,10 @@ export interface FileResolver {
   readStored(file: StoredFile, start: number, end: number, options?: AbortOptions): AsyncIterable<Uint8Array>
   /** Stores bytes for as long as the session lasts. */
   keep(content: Uint8Array, options?: AbortOptions): Promise<FoundFile>
+  /** Names a directory for a stored result, which ends with the session at the latest. */
+  newResultPath(): string
+  /** Removes such a directory; best effort, does not wait. */
+  discard(path: string): void
   /** Throws ALREADY_EXISTS, so that a job fails before it runs and not after. */
   checkOutput(path: string, options?: AbortOptions): Promise<void>
   /** Keeps the parts saved so far until they are committed, however long the rest takes. Without it nothing ends them. */

@@ -2,7 +2,7 @@
 export type { TableSource } from './named-tables.ts'
 export type { SavedFormat } from './saved-formats.ts'
 export type { DeclaredColumns, QueryOptions } from './sql-options.ts'
-export { datasetSource, SqlQuery } from './sql-query.ts'
+export { datasetSource, SqlQuery, type ComputedSource } from './sql-query.ts'
 export type { Workers } from './steps/shares.ts'
 export type { Occasion } from './steps/step-runner.ts'
 export type { SqlStep } from './steps/step.ts'

@@ -14,6 +14,7 @@ import { StepRunner, type Occasion } from './steps/step-runner.ts'
 import { allOf, type SqlStep, type Step } from './steps/step.ts'
 import type { SqlTuning } from './steps/tuning.ts'
 import { Binder } from './syntax/binder.ts'
+import { isDeterministic } from './syntax/determinism.ts'
 import { Functions } from './syntax/functions.ts'
 import { limit } from './syntax/nodes.ts'
 import { settleClock, settleNames } from './syntax/settled-values.ts'
@@ -36,6 +37,8 @@ export interface QuerySpec {
 /** A query whose columns are known. */
 export interface BoundQuery {
   columns: Column[]
+  /** Whether it provably gives the same rows each time. */
+  isDeterministic(): Promise<boolean>
   /** Runs all steps but the last. @param rowsMax Only so many of the first rows are wanted. */
   plan(rowsMax?: number): Promise<{ last: Step; before: SqlStep[] }>
 }
@@ -123,7 +126,7 @@ class QueryRun {
     }
     await settleClock(tree, known, binder)
     const columns = withUniqueNames(await binder.describe(tree))
-    return this.#bound(columns, async rowsMax => {
+    return this.#bound(columns, tree, async rowsMax => {
       if (rowsMax !== undefined && !tree.modifiers.some(({ type }) => type.startsWith('LIMIT')))
         tree.modifiers.push(limit(rowsMax))
       for (const [name, source] of declared) catalog.relations.set(name, await this.#relationOf(source))
@@ -157,12 +160,13 @@ class QueryRun {
       this.#statement.tree === undefined
         ? await this.#runner.columnsOf(await step())
         : await this.#binder.describeText(sql).catch(atUsersLine)
-    return this.#bound(withUniqueNames(columns), step)
+    return this.#bound(withUniqueNames(columns), undefined, step)
   }
 
-  #bound(columns: Column[], last: (rowsMax?: number) => Promise<Step>): BoundQuery {
+  #bound(columns: Column[], tree: Query | undefined, last: (rowsMax?: number) => Promise<Step>): BoundQuery {
     return {
       columns,
+      isDeterministic: async () => tree !== undefined && (await isDeterministic(tree, this.#binder)),
       plan: async rowsMax => ({ last: { ...(await last(rowsMax)), columns }, before: this.#runner.told }),
     }
   }

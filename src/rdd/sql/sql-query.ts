@@ -1,9 +1,11 @@
 import { randomUUID } from 'node:crypto'
 import { encodeRows } from '../codec/index.ts'
+import { canCarry } from '../duckdb/carried-types.ts'
 import { duckdbVersion, loadLibrary } from '../duckdb/library.ts'
 import { boundValue } from '../duckdb/parameters.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { folded } from '../duckdb/sql-text.ts'
+import { origin } from '../lineage/builders.ts'
 import type { FreezeEnvironment } from '../lineage/freeze.ts'
 import type { Lineage } from '../lineage/lineage.ts'
 import type { Column, QuerySettings } from '../plan/fragment.ts'
@@ -22,20 +24,37 @@ import type { ParquetType } from '../engine/formats/parquet-bytes.ts'
 type Planned = Awaited<ReturnType<BoundQuery['plan']>>
 type Result = { relation: Exchange; steps: SqlStep[] }
 
-/** One query over its life: it is planned once, by the first action that runs it, and later ones go on from its last step. */
-export class SqlQuery implements TableSource {
-  readonly #spec: QuerySpec
+/** Computes a lineage once, and gives one that reads its partitions from replicated files. */
+type Store = (lineage: Lineage, occasion: Occasion) => Promise<Lineage>
+
+/** A table that is computed: a query or a dataset. */
+export interface ComputedSource extends TableSource {
+  /** Stores its result unless that has been done, so that it needs its files no more. */
+  store(occasion: Occasion): Promise<void>
+}
+
+/**
+ * One query over its life: it is planned once, by the first action that runs it, and later ones go on from its last step.
+ * What is lost is computed again, unless the result has been stored: then all later actions read that.
+ */
+export class SqlQuery implements ComputedSource {
+  #spec: QuerySpec
   readonly #options: QueryOptions
+  readonly #store: Store
   #columns: Column[] | undefined
   #planned: Planned | undefined
   #result: Result | undefined
+  #isDeterministic: boolean | undefined
+  #isStored = false
+  /** Of a result with types that no exchange carries, only the rows in JavaScript can be stored. */
+  #storedRows: Lineage | undefined
 
   /** @throws SQL_INVALID for options that make no sense; PACKAGE_MISSING without DuckDB */
   constructor(
     text: string,
     options: QueryOptions,
     names: TableNames,
-    context: Pick<QuerySpec, 'environment' | 'workers'>,
+    { store, ...context }: Pick<QuerySpec, 'environment' | 'workers'> & { store: Store },
   ) {
     if (typeof text !== 'string')
       throw sqlInvalid(`sql() takes the text of a query, as in sql('select $1', { values: [1] })`)
@@ -62,6 +81,11 @@ export class SqlQuery implements TableSource {
       tables: new NamedTables(names),
     }
     this.#options = options
+    this.#store = store
+  }
+
+  get isStored(): boolean {
+    return this.#isStored || this.#storedRows !== undefined
   }
 
   async columns(occasion: Occasion): Promise<Column[]> {
@@ -75,6 +99,7 @@ export class SqlQuery implements TableSource {
 
   /** Its elements are the rows. @param rowsMax Others than so many of the first may be left out. */
   async rows(occasion: Occasion, rowsMax?: number): Promise<Lineage> {
+    if (this.#storedRows !== undefined) return this.#storedRows
     const { last } =
       rowsMax === undefined
         ? await this.#plan(occasion)
@@ -96,12 +121,60 @@ export class SqlQuery implements TableSource {
   /** The elements of each partition are the bytes of a file. @param isSingle One task writes all rows. */
   async files(saved: SavedFormat, isSingle: boolean, occasion: Occasion): Promise<Lineage> {
     let { last } = await this.#plan(occasion)
-    if (isSingle && last.parts > 1) last = reading((await this.relation(occasion)).relation, 'one file')
+    if (this.#storedRows !== undefined)
+      this.#spec.environment.onWarning(
+        'this table is not deterministic and runs again to be saved, so its rows may differ from the cached ones: ' +
+          'cast its fixed arrays, UNION values and other types that Parquet lacks',
+      )
+    if (isSingle && last.parts > 1) last = reading((await this.#exchanged(occasion)).relation, 'one file')
     const { step, options } = savedAs(last, saved)
     return fragmentOf(step, { kind: 'file', options }, this.#spec.settings)
   }
 
+  /** The first result, for other queries. */
   async relation(occasion: Occasion): Promise<Result> {
+    if (await this.#needsStoring(occasion)) await this.store(occasion)
+    return await this.#exchanged(occasion)
+  }
+
+  /**
+   * Makes all later actions give the same rows.
+   * @param isAlways Stores a deterministic query too, so that it needs its files no more.
+   */
+  async pin(occasion: Occasion, isAlways = false): Promise<void> {
+    if (this.isStored || !(isAlways || (await this.#needsStoring(occasion)))) return
+    const { last } = await this.#plan(occasion)
+    if (last.columns.every(({ type }) => canCarry(type))) return await this.store(occasion)
+    const rows = await this.#store(await this.rows(occasion), occasion)
+    this.#storedRows ??= rows
+  }
+
+  async #needsStoring(occasion: Occasion): Promise<boolean> {
+    if (!occasion.runsJobs) return false
+    this.#isDeterministic ??= await this.#bound(occasion, async query => {
+      const isDeterministic = await query.isDeterministic()
+      // The caller needs the plan next, and binding takes time.
+      const planned = this.#planned ?? (await query.plan())
+      this.#planned ??= planned
+      return isDeterministic
+    })
+    return !this.#isDeterministic
+  }
+
+  /** Of two actions that store at the same time, both go on with what the first has stored. */
+  async store(occasion: Occasion): Promise<void> {
+    if (this.#isStored) return
+    const result = await stored(await this.#exchanged(occasion), this.#store, occasion)
+    if (this.#isStored) return
+    this.#isStored = true
+    this.#isDeterministic = false
+    this.#result = result
+    this.#planned = { before: result.steps, last: bucketByBucket(result.relation, 'the stored result') }
+    // It is never bound again, and must not hold the stored results of the tables that it has read.
+    this.#spec = { ...this.#spec, tables: new NamedTables(new Map()) }
+  }
+
+  async #exchanged(occasion: Occasion): Promise<Result> {
     if (this.#result !== undefined) return this.#result
     const { before, last } = await this.#plan(occasion)
     const { environment, settings, tuning } = this.#spec
@@ -134,13 +207,20 @@ export class SqlQuery implements TableSource {
   }
 }
 
+interface DatasetSpec {
+  environment: FreezeEnvironment
+  store: Store
+  /** It may give other rows when it is computed again. */
+  mayChange: boolean
+}
+
 /** A dataset as a table. @param lineage Each of its partitions is the bytes of a Parquet file with these columns. */
 export function datasetSource(
   lineage: Lineage,
   types: Readonly<Record<string, ParquetType>>,
   partitions: number,
-  environment: FreezeEnvironment,
-): TableSource {
+  context: DatasetSpec,
+): ComputedSource {
   const columns = Object.entries(types).map(([name, type]) => ({ name, type: SQL_TYPES[type] }))
   const filled = Array.from({ length: partitions }, (_, partition) => partition)
   const files: Exchange = {
@@ -152,23 +232,65 @@ export function datasetSource(
     rows: 0,
     bytes: 0,
   }
-  const buckets = partitions === 0 ? [[]] : filled.map(partition => [partition])
-  const step: Step = {
-    ...reading(files, 'the rows of a dataset'),
-    how: 'in place',
-    parts: buckets.length,
-    inputs: [{ name: ROWS, columns, relation: files, buckets }],
+  return new DatasetSource(bucketByBucket(files, 'the rows of a dataset'), context)
+}
+
+class DatasetSource implements ComputedSource {
+  #step: Step
+  readonly #context: DatasetSpec
+  #stored: Result | undefined
+
+  constructor(step: Step, context: DatasetSpec) {
+    this.#step = step
+    this.#context = context
   }
+
+  async columns(): Promise<Column[]> {
+    return this.#step.columns
+  }
+
+  async relation(occasion: Occasion): Promise<Result> {
+    if (this.#context.mayChange && occasion.runsJobs) await this.store(occasion)
+    return this.#stored ?? (await this.#exchanged(occasion))
+  }
+
+  async store(occasion: Occasion): Promise<void> {
+    if (this.#stored !== undefined) return
+    const result = await stored(await this.#exchanged(occasion), this.#context.store, occasion)
+    this.#stored ??= result
+    // The dataset may hold stored results of its own.
+    this.#step = { ...this.#step, inputs: [] }
+  }
+
+  async #exchanged(occasion: Occasion): Promise<Result> {
+    const runner = new StepRunner(this.#context.environment, plainSettings(), occasion)
+    return { relation: await resultOf(this.#step, { runner, tuning: TUNING }), steps: runner.told }
+  }
+}
+
+/** The same buckets as files. The bucket of sizes is left out. */
+async function stored({ relation, steps }: Result, store: Store, occasion: Occasion): Promise<Result> {
+  const { lineage: parent, filled } = relation
+  const lineage = await store({ op: 'prune', ...origin('sql'), parent, kept: filled }, occasion)
   return {
-    columns: async () => columns,
-    async relation(occasion) {
-      const runner = new StepRunner(environment, plainSettings(), occasion)
-      return { relation: await resultOf(step, { runner, tuning: TUNING }), steps: runner.told }
-    },
+    relation: { ...relation, lineage, filled: [...filled.keys()] },
+    steps: steps.map(step => (step === steps.at(-1) ? { ...step, what: `${step.what}; stored` } : step)),
   }
 }
 
 const ROWS = '__rows'
+
+/** One task for each bucket. */
+function bucketByBucket(relation: Exchange, what: string): Step {
+  const { columns, filled } = relation
+  const buckets = filled.length === 0 ? [[]] : filled.map(bucket => [bucket])
+  return {
+    ...reading(relation, what),
+    how: 'in place',
+    parts: buckets.length,
+    inputs: [{ name: ROWS, columns, relation, buckets }],
+  }
+}
 
 function reading(relation: Exchange, what: string): Step {
   const { columns } = relation

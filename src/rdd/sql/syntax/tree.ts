@@ -11,11 +11,15 @@ export interface Expression {
   schema?: string
   catalog?: string
   children?: Expression[]
+  is_operator?: boolean
   distinct?: boolean
   export_state?: boolean
   filter?: Expression | null
   order_bys?: { orders: Order[] }
   partitions?: Expression[]
+  /** The frame of a WINDOW, such as CURRENT_ROW_ROWS. */
+  start?: string
+  end?: string
   /** COMPARISON */
   left?: Expression
   right?: Expression
@@ -111,7 +115,10 @@ export interface SetOperation extends QueryBase {
   right: Query
 }
 
-export type Query = Select | SetOperation | (QueryBase & { type: 'RECURSIVE_CTE_NODE'; cte_name: string })
+export type Query =
+  | Select
+  | SetOperation
+  | (QueryBase & { type: 'RECURSIVE_CTE_NODE'; cte_name: string; key_targets?: Expression[] })
 
 export function isExpression(node: object): node is Expression {
   return 'class' in node

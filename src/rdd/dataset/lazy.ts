@@ -1,0 +1,31 @@
+import { raceAbort, type AbortOptions } from '../../base/deadline.ts'
+
+/**
+ * A value that is made when it is first needed. Callers that come together share one attempt; when it fails, the next of them
+ * tries with its own options. What it was made from is then let go.
+ */
+export class Lazy<T, Options extends AbortOptions = AbortOptions> {
+  #make: ((options: Options) => Promise<T>) | undefined
+  #attempt: Promise<T> | undefined
+  #value: T | undefined
+
+  constructor(make: (options: Options) => Promise<T>) {
+    this.#make = make
+  }
+
+  /** Undefined until it is made. */
+  get value(): T | undefined {
+    return this.#value
+  }
+
+  get(options: Options): Promise<T> {
+    const make = async (): Promise<T> => {
+      this.#value ??= await this.#make!(options)
+      this.#make = undefined
+      return this.#value
+    }
+    if (this.#value !== undefined) return Promise.resolve(this.#value)
+    this.#attempt = this.#attempt?.catch(make) ?? make()
+    return options.signal === undefined ? this.#attempt : raceAbort(this.#attempt, options.signal)
+  }
+}

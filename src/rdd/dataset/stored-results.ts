@@ -1,0 +1,71 @@
+import { collectGarbage } from '../../base/collect-garbage.ts'
+import { origin } from '../lineage/builders.ts'
+import { builtin, type Lineage } from '../lineage/lineage.ts'
+import { objectSink } from '../lineage/saved-lineage.ts'
+import type { FileResolver } from '../plan/job-runner.ts'
+import type { Occasion } from '../sql/index.ts'
+import type { DatasetEnvironment } from './environment.ts'
+import { writeParts } from './saving.ts'
+
+/**
+ * Results that would come out differently if they were computed again, as replicated files of the session. Any lazy query or RDD
+ * that the program still holds may read one, so only the garbage collector knows when its files can go.
+ */
+
+const COLLECT_AFTER_MS = 1_000
+/** Forced collections take at most one part in so many of the program's time. */
+const COLLECT_SHARE = 50
+
+const unreachable = new FinalizationRegistry<{ files: WeakRef<FileResolver>; path: string }>(
+  ({ files, path }) => {
+    storedCount--
+    files.deref()?.discard(path)
+  },
+)
+let storedCount = 0
+let collectDelayMs = COLLECT_AFTER_MS
+let nextCollection: NodeJS.Timeout | undefined
+
+/** Computes a lineage once. @returns one with the same partitions, which reads them from files */
+export async function storeResult(
+  environment: DatasetEnvironment,
+  lineage: Lineage,
+  { options }: Occasion,
+): Promise<Lineage> {
+  const { files, runner } = environment
+  const { signal, taskTimeoutMs, labels = runner.labels() } = options
+  const path = files.newResultPath()
+  const sink = { ...objectSink(), name: 'sql: store the result' }
+  const saving = { signal, ...(taskTimeoutMs !== undefined && { taskTimeoutMs }) }
+  const stored: Lineage = {
+    op: 'files',
+    ...origin('stored result'),
+    paths: [path],
+    layout: { by: 'file' },
+    read: builtin('readObjects'),
+  }
+  try {
+    await writeParts({ lineage, environment }, path, sink, saving, labels)
+    stored.marks.files = await files.resolveFiles([path], { signal })
+  } catch (error) {
+    files.discard(path)
+    throw error
+  }
+  // A loop that makes one result after the other leaves garbage on the peers' disks, but little in this heap.
+  freeUnreachableResults()
+  storedCount++
+  // Lineages, frozen nodes and the plans of running jobs all hold the marks.
+  unreachable.register(stored.marks, { files: new WeakRef(files), path })
+  return stored
+}
+
+/** Soon removes the stored results that nothing can read any more. */
+export function freeUnreachableResults(): void {
+  if (storedCount === 0) return
+  nextCollection ??= setTimeout(() => {
+    nextCollection = undefined
+    const startedMs = performance.now()
+    collectGarbage()
+    collectDelayMs = Math.max(COLLECT_AFTER_MS, COLLECT_SHARE * (performance.now() - startedMs))
+  }, collectDelayMs).unref()
+}
