@@ -6,7 +6,7 @@ import type { SqlCommandOptions } from '../sql/run-sql.ts'
 export function sqlCommand(): Command {
   const formats = ['table', 'csv', 'tsv', 'json', 'jsonl', 'parquet']
   const command = new Command('sql')
-    .description("Answer a SELECT over CSV, JSON and Parquet files of the mesh, in DuckDB's dialect.")
+    .description("Answer a SELECT over CSV, JSON, Parquet and .xlsx files of the mesh, in DuckDB's dialect.")
     .argument('[query]', 'in quotes (default: read from stdin)')
     .option('-f, --file <file>', 'read the query from a local file')
     .addOption(

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { createLocal } from '../../../src/rdd/index.ts'
+import { isFull } from '../../support/thorough.ts'
 import { formatted, raw, workbook, workbookParts, zip, type TestCell } from '../../support/workbooks.ts'
 
 type Files = Buffer | Record<string, Buffer | string>
@@ -144,6 +145,13 @@ describe('values', () => {
       'ignore_errors',
     ],
     ['a negative duration', [formatted(-1.25, '[h]:mm')], ['-30:00:00'], /negative/, 'all_varchar'],
+    [
+      'ids that the writer has rounded',
+      [number('1.234567890123457e+18')],
+      ['1.234567890123457e+18'],
+      /last digits/,
+      'ignore_errors',
+    ],
     ['a date that never was', [formatted(60, 14)], ['60'], /no date/, 'ignore_errors'],
   ])(
     '%s: a warning names the file, the column and the option that ends it',
@@ -245,6 +253,25 @@ describe('the table in a sheet', () => {
       ...CLEAN,
       rows: [...CLEAN.rows, [null, null], total],
     })
+  })
+
+  test('a last row that is a total by its label or its formula gives a warning', async () => {
+    const sum = (range: string) => raw('n', `<f>SUM(${range})</f><v>3</v>`)
+    for (const total of [
+      ['Total', 3],
+      ['Summe', sum('B2:B3')],
+    ]) {
+      expect((await read(sheet(...TOWNS, total))).warnings).toEqual(
+        warning(/row 4 looks like a total.*'A1:B3'/),
+      )
+      expect(await read(sheet(...TOWNS, total), `range = 'A1:B3'`)).toEqual(CLEAN)
+    }
+    expect((await read(sheet(...TOWNS, ['Rome', sum('C4:D4')]))).warnings).toEqual([])
+  })
+
+  test('a cover sheet gives a warning that lists the others', async () => {
+    const file = workbook([{ rows: [['Exported today']] }, { rows: TOWNS }])
+    expect((await read(file)).warnings).toEqual(warning(/no rows of data.*'Sheet1', 'Sheet2'/))
   })
 
   test('merged cells have their value once, unless fill_merged repeats it', async () => {
@@ -352,6 +379,11 @@ describe('refusals', () => {
     ],
   ])('%s', async (_, files, message) => {
     await expect(read(files)).rejects.toThrow(new RegExp(`^/t/.*${message.source}`))
+  })
+
+  test.runIf(isFull)('too many values are refused before the sheet is parsed', async () => {
+    const file = workbook([{ xml: `<row>${'<c><v>1</v></c>'.repeat(10)}</row>`.repeat(510_000) }])
+    await expect(read(file)).rejects.toThrow(/has at least 5,\d+,\d+ values.*range = /)
   })
 
   test('a range leaves out a cell far away', async () => {

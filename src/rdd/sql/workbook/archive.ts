@@ -80,6 +80,18 @@ export class Archive {
     }
   }
 
+  /** A lower bound on how often a part has this ASCII text. Counting stops beyond `enough`. */
+  async count(part: string, wanted: string, enough: number): Promise<number> {
+    await this.verify([part])
+    let count = 0
+    await this.#unpack(this.#entry(part), chunk => {
+      if (count > enough) return
+      const text = chunk.toString('latin1')
+      for (let at = text.indexOf(wanted); at >= 0; at = text.indexOf(wanted, at + 1)) count++
+    })
+    return count
+  }
+
   async parse(part: string, visitor: XmlVisitor): Promise<void> {
     await this.verify([part])
     const xml = parser(true, { position: false, strictEntities: true, maxTagDepth: DEPTH_MAX })

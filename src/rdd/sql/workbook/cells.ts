@@ -23,7 +23,9 @@ export interface Cell {
   /** DuckDB casts it to the type of the kind without loss. */
   text: string
   /** Why the value may not be what the author saw. */
-  doubt?: 'placeholder' | 'no date'
+  doubt?: 'placeholder' | 'no date' | 'rounded'
+  /** Its formula adds up a column. */
+  isSum?: boolean
 }
 
 /** What a number means in a format. `padded` has the pattern of one that adds leading zeros. */
@@ -60,6 +62,8 @@ const LEAP_DAY_1900 = 60
 /** A smaller number that is shown as a time of day is a duration that has run over, and a larger one has a date. */
 const DURATION_DAYS_MAX = 366
 const DECIMAL = /^[-+]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[-+]?\d+)?$/i
+/** Up to 22 digits, which use all the precision that a spreadsheet has. */
+const ROUNDED_ID = /^\d\.\d{13,}e\+(?:1\d|2[01])$/
 
 export type DateSystem = keyof typeof EPOCH_MS
 
@@ -76,7 +80,12 @@ export function numberCell(stored: string, style: NumberStyle, system: DateSyste
 function plainNumber(stored: string, value: number): Cell {
   if (Number.isSafeInteger(value)) return { kind: 'whole', text: String(value) }
   const digits = /^([-+]?\d+)(?:\.0*)?$/.exec(stored)?.[1]
-  if (digits === undefined) return { kind: 'double', text: String(value) }
+  if (digits === undefined) {
+    const cell: Cell = { kind: 'double', text: String(value) }
+    return Number.isInteger(value) && ROUNDED_ID.test(value.toExponential())
+      ? { ...cell, doubt: 'rounded' }
+      : cell
+  }
   const exact = BigInt(digits)
   return { kind: BigInt.asIntN(64, exact) === exact ? 'long' : 'huge', text: String(exact) }
 }

@@ -62,6 +62,11 @@ export class ColumnValues {
       return null
     }
     if (doubt === 'placeholder') doubtful('formulas whose stored result 0 may be a placeholder', recompute)
+    if (doubt === 'rounded')
+      doubtful(
+        `numbers such as ${text} that the workbook has stored without their last digits`,
+        'store ids as text',
+      )
     if (doubt === 'no date')
       doubtful(
         `numbers such as ${text} that have a date format but are no date, and stay numbers`,

@@ -9,7 +9,7 @@ import { folded, identifier, literal } from '../../duckdb/sql-text.ts'
 import { sizeOf, type FoundFile } from '../../plan/file-layout.ts'
 import type { FileResolver } from '../../plan/job-runner.ts'
 import { Archive } from './archive.ts'
-import { lettersOf, rangeOf, WHOLE_SHEET } from './areas.ts'
+import { lettersOf, rangeOf } from './areas.ts'
 import { ColumnValues } from './column-types.ts'
 import { readGrid, type Grid } from './sheet-grid.ts'
 import { sheetTable, type SheetTable, type Warn } from './sheet-table.ts'
@@ -98,15 +98,16 @@ export class Conversion {
         'hidden',
         `it is read because the first sheet, '${first.name}', is hidden; choose with sheet = '…'`,
       )
-    const grid = await readGrid(workbook, sheet, options.range ?? WHOLE_SHEET)
+    const grid = await readGrid(workbook, sheet, options.range)
     const table = sheetTable({ path, grid, options, warn })
+    const choice = `sheet = '…' chooses among ${sheetList(workbook)}`
+    if (options.sheet === undefined && workbook.sheets.length > 1 && (table?.rows.length ?? 0) === 0)
+      warn('empty', `it has no rows of data; ${choice}`)
     if (table !== undefined) {
       const rowsFile = await this.#writeRows(path, grid, table, warn)
       return { path, names: table.columns.map(({ name }) => name), rowsFile }
     }
     const lack = `has no values${options.range === undefined ? '' : ` in ${rangeOf(options.range)}`}`
-    const choice = `sheet = '…' chooses among ${sheetList(workbook)}`
-    if (options.sheet === undefined && workbook.sheets.length > 1) warn('empty', `it ${lack}; ${choice}`)
     this.#emptiness ??= badContent(path, `the sheet '${sheet.name}' ${lack}; ${choice}`)
     return undefined
   }

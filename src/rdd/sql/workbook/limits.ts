@@ -1,7 +1,7 @@
 import type { ShoalError } from '../../../base/errors.ts'
 import { sqlRefused } from '../../duckdb/sql-errors.ts'
 
-/** The planner holds one sheet in memory at a time, at about 100 bytes a cell. */
+/** The planner holds one sheet in memory at a time, at about 200 bytes a cell. */
 export const WORKBOOK_LIMITS = {
   /** Of all workbooks of a table, as stored. */
   storedBytes: 256 * 2 ** 20,

@@ -13,6 +13,9 @@ import {
   type Workbook,
 } from './workbook.ts'
 
+/** Files name functions in English, whatever the language of their author. */
+const SUM_OF_COLUMN = /^(?:SUBTOTAL\(|SUM\(\$?([A-Z]+)\$?\d+:\$?\1\$?\d+\)$)/
+
 /** The cells of a sheet that are not empty. Each addition is checked against the limits before it takes memory. */
 export class Grid {
   readonly merges: Area[] = []
@@ -59,25 +62,37 @@ export class Grid {
     area.left = Math.min(area.left, column)
     area.bottom = Math.max(area.bottom, row)
     area.right = Math.max(area.right, column)
-    const { cells, columns } = WORKBOOK_LIMITS
-    if (cellsIn(area) > cells || area.right - area.left >= columns)
-      throw tooLarge(
-        this.#path,
-        `the sheet spans at least ${rangeOf(area)}, and the limit is ${cells.toLocaleString('en')} cells in ${columns.toLocaleString('en')} columns`,
-        `name a smaller part with read_xlsx(…, range = 'A1:F1000'), or save the sheet as CSV`,
-      )
+    if (cellsIn(area) > WORKBOOK_LIMITS.cells || area.right - area.left >= WORKBOOK_LIMITS.columns)
+      throw tooManyCells(this.#path, `spans at least ${rangeOf(area)}`)
   }
 }
 
+function tooManyCells(path: string, size: string): Error {
+  const { cells, columns } = WORKBOOK_LIMITS
+  return tooLarge(
+    path,
+    `the sheet ${size}, and the limit is ${cells.toLocaleString('en')} cells in ${columns.toLocaleString('en')} columns`,
+    `name a smaller part with read_xlsx(…, range = 'A1:F1000'), or save the sheet as CSV`,
+  )
+}
+
 /** @param range Cells outside it are ignored. @throws BAD_CONTENT, SQL_REFUSED */
-export async function readGrid(workbook: Workbook, { part }: SheetEntry, range: Area): Promise<Grid> {
+export async function readGrid(
+  workbook: Workbook,
+  { part }: SheetEntry,
+  range: Area | undefined,
+): Promise<Grid> {
   const { archive, stringsPart } = workbook
   await archive.verify(stringsPart === undefined ? [part] : [part, stringsPart])
+  // Parsing would take several times as long to reach the limit.
+  const values = range === undefined ? await archive.count(part, '</v>', WORKBOOK_LIMITS.cells) : 0
+  if (values > WORKBOOK_LIMITS.cells)
+    throw tooManyCells(archive.path, `has at least ${values.toLocaleString('en')} values`)
   const reader = new SheetReader(
     workbook,
     await readSharedStrings(workbook),
     await readStyles(workbook),
-    range,
+    range ?? WHOLE_SHEET,
   )
   await archive.parse(part, reader)
   return reader.grid
@@ -93,8 +108,9 @@ class SheetReader implements XmlVisitor {
   #row = 0
   #column = 0
   /** The cell that is open. */
-  #cell: { type: string; style: number; hasFormula: boolean; stored: string | undefined } | undefined
-  #isInValue = false
+  #cell: { type: string; style: number; formula?: string; stored?: string } | undefined
+  /** The element in it that is open. */
+  #inner = ''
 
   constructor(workbook: Workbook, strings: string[], styleOf: (index: number) => NumberStyle, range: Area) {
     this.grid = new Grid(workbook.archive.path)
@@ -107,9 +123,9 @@ class SheetReader implements XmlVisitor {
   open(element: string, { r, t = 'n', s = '0', ref = '' }: Readonly<Record<string, string>>): void {
     const cell = this.#cell
     if (cell !== undefined) {
-      this.#isInValue = element === 'v'
+      this.#inner = element
       if (element === 'v') cell.stored = ''
-      else if (element === 'f') cell.hasFormula = true
+      else if (element === 'f') cell.formula = ''
       else this.#inline.open(element)
     } else if (element === 'c') {
       // Rows and cells without a reference follow the ones before them.
@@ -118,7 +134,7 @@ class SheetReader implements XmlVisitor {
         throw damaged(this.#workbook.archive.path, `the cell ${r ?? `in row ${row}`} is outside the sheet`)
       this.#row = row
       this.#column = column
-      this.#cell = { type: t, style: Number(s), hasFormula: false, stored: undefined }
+      this.#cell = { type: t, style: Number(s) }
     } else if (element === 'row') {
       this.#row = r === undefined ? this.#row + 1 : placeOf(r).row
       this.#column = 0
@@ -129,22 +145,27 @@ class SheetReader implements XmlVisitor {
   }
 
   text(text: string): void {
-    if (this.#isInValue) this.#cell!.stored += text
+    if (this.#inner === 'v') this.#cell!.stored += text
+    else if (this.#inner === 'f') this.#cell!.formula += text
     else this.#inline.text(text)
   }
 
   close(element: string): void {
-    this.#isInValue = false
+    this.#inner = ''
     this.#inline.close(element)
     if (element !== 'c' || this.#cell === undefined) return
     const inline = this.#inline.take()
     const cell = contains(this.#range, this.#row, this.#column) ? this.#value(inline) : undefined
-    if (cell !== undefined) this.grid.set(this.#row, this.#column, cell)
+    if (cell !== undefined) {
+      if (SUM_OF_COLUMN.test(this.#cell.formula ?? '')) cell.isSum = true
+      this.grid.set(this.#row, this.#column, cell)
+    }
     this.#cell = undefined
   }
 
   #value(inline: string): Cell | undefined {
-    const { type, style, hasFormula, stored } = this.#cell!
+    const { type, style, formula, stored } = this.#cell!
+    const hasFormula = formula !== undefined
     if (inline !== '') return textCell(inline)
     if (stored !== undefined && (type === 'str' || type === 'inlineStr')) return textCell(unescaped(stored))
     const value = stored?.trim() ?? ''

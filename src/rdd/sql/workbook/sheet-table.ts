@@ -23,6 +23,7 @@ interface Reading {
 
 /** So many rows decide where the header is. */
 const HEAD_ROWS = TITLE_ROWS_MAX + 30
+const TOTAL = /^(?:grand )?total:?$/i
 
 /** Undefined for a sheet without values. */
 export function sheetTable(reading: Reading): SheetTable | undefined {
@@ -57,7 +58,13 @@ export function sheetTable(reading: Reading): SheetTable | undefined {
       'titles',
       `row ${top} is read as the header, and the rows above it are skipped as a title; confirm or change that with range = '${lettersOf(used[0]!)}${top}:${lettersOf(used.at(-1)!)}'`,
     )
-  const merge = merged.find(each => each.top <= (rows.at(-1) ?? top))
+  const last = rows.at(-1) ?? top
+  if (range === undefined && rows.length > 1 && isTotal(grid, last, used))
+    warn(
+      'total',
+      `row ${last} looks like a total, and is read as data; leave it out with range = '${lettersOf(used[0]!)}${top}:${lettersOf(used.at(-1)!)}${last - 1}', or name a range that includes it`,
+    )
+  const merge = merged.find(each => each.top <= last)
   if (merge !== undefined && options.fillsMerged === undefined) {
     const name = columns.find(({ column }) => column >= merge.left)?.name ?? lettersOf(merge.left)
     warn(
@@ -115,6 +122,16 @@ function dataRows(filled: number[], { options, warn }: Reading): number[] {
     `row ${filled[gap - 1]! + 1} is empty and is skipped, and the rows below it are read as data; stop_at_empty = true ends the table there, and stop_at_empty = false reads empty rows as NULL`,
   )
   return filled
+}
+
+/** One below an empty row has the warning about that row. */
+function isTotal(grid: Grid, row: number, columns: readonly number[]): boolean {
+  const marks = (at: number): boolean[] =>
+    columns
+      .flatMap(column => grid.get(at, column) ?? [])
+      .map(({ text, isSum }) => isSum === true || TOTAL.test(text))
+  const above = marks(row - 1)
+  return above.length > 0 && !above.includes(true) && marks(row).includes(true)
 }
 
 function sequence(first: number, last: number): number[] {
