@@ -1,3 +1,6 @@
+import { mkdtempDisposable } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { bytesOf, textOf } from '../support/file-bytes.ts'
@@ -132,4 +135,43 @@ test('a checkpoint is read from the mesh when what it was computed from is gone'
     ['two', 2],
   ])
   expect((await mesh!.fs.stat(counts.getCheckpointFile()!)).type).toBe('directory')
+})
+
+test('CSV with a title and a total is read in many partitions, and its warnings reach the program', async () => {
+  const warnings: string[] = []
+  const mesh = await cluster().connectWith({ onWarning: text => warnings.push(text) })
+  const rows = Array.from({ length: 12_000 }, (_, id) => ({ id, price: id + 0.5 }))
+  const lines = rows.map(({ id }) => `${id};${id},5\n`).join('')
+  const path = own('/report.csv')
+  await mesh.fs.put(path, bytesOf(`Report;\nid;price\n${lines}Total;1,5\n`), {
+    parents: true,
+    partitionBytes: 64 * KIB,
+  })
+  await mesh.csv(path, { header: true }).count()
+  expect(warnings.splice(0).toSorted()).toEqual([
+    expect.stringContaining('skipFooter: 1'),
+    expect.stringContaining('skip: 1'),
+  ])
+  const read = mesh.csv(path, { header: true, types: true, skip: 1, skipFooter: 1, decimal: ',' })
+  expect(await read.getNumPartitions()).toBeGreaterThan(1)
+  expect(await read.collect()).toEqual(rows)
+  expect(warnings).toEqual([])
+})
+
+test('Parquet files of a Delta Lake table are read with a warning, in the mesh and on this machine', async () => {
+  const warnings: string[] = []
+  const mesh = await cluster().connectWith({ onWarning: text => warnings.push(text) })
+  const table = own('/orders')
+  await mesh.parallelize([{ id: 1 }], 1).saveAsParquet(`${table}/day=a`)
+  await mesh.parquet(table).count()
+  expect(warnings).toEqual([])
+  await mesh.fs.put(`${table}/_delta_log/0.json`, bytesOf('{}'), { parents: true })
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'shoal-delta-'))
+  await mesh.fs.downloadTree(table, join(folder.path, 'orders'))
+  for (const path of [`${table}/day=a`, `file:${folder.path}/orders`]) {
+    for (const rows of [mesh.parquet(path), mesh.sql(`from '${path}'`)]) {
+      await rows.count()
+      expect(warnings.splice(0)).toEqual([expect.stringContaining('/orders is a Delta Lake table')])
+    }
+  }
 })

@@ -2,6 +2,7 @@ import type { AbortOptions } from '../../base/deadline.ts'
 import { callSite } from '../call-site.ts'
 import { takeUndeclared } from '../codec/index.ts'
 import type { CsvOptions } from '../engine/formats/csv-options.ts'
+import type { JsonOptions } from '../engine/formats/json-line.ts'
 import type { ParquetOptions } from '../engine/formats/parquet-reader.ts'
 import { checkOptions, checkOptionsOf, emitWarning } from '../known-options.ts'
 import { partitionCount } from '../lineage/arguments.ts'
@@ -32,6 +33,8 @@ declare module './environment.ts' {
     persisted: Map<number, RDD<unknown>>
   }
 }
+
+interface JsonLinesOptions extends TextFileOptions, JsonOptions {}
 
 export interface DatasetOptions {
   runner: JobRunner
@@ -183,11 +186,11 @@ export class DatasetContext {
   ): RDD<Record<string, string>>
   csv(path: string | readonly string[], options?: CsvOptions): RDD<string[]>
   csv(path: string | readonly string[], options: CsvOptions = {}): RDD<string[] | Record<string, string>> {
-    return this.#made(sources.csv(path, options))
+    return this.#made(sources.csv(path, options, this.#environment.files))
   }
 
   /** The values of files with JSON on each line; empty lines are none. */
-  jsonLines<T = unknown>(path: string | readonly string[], options?: number | TextFileOptions): RDD<T> {
+  jsonLines<T = unknown>(path: string | readonly string[], options?: number | JsonLinesOptions): RDD<T> {
     return this.#made(sources.jsonLines(path, textOptions(options), this.#textPartitions))
   }
 

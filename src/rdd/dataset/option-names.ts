@@ -49,6 +49,15 @@ const CSV = {
   multiLine: true,
   folderColumns: true,
   types: true,
+  infer: true,
+  decimal: true,
+  thousands: true,
+  dateFormat: true,
+  nullValues: true,
+  skip: true,
+  skipFooter: true,
+  skipEmpty: true,
+  trim: true,
 } satisfies OptionNames<CsvOptions>
 const PARQUET = {
   columns: true,
@@ -83,7 +92,7 @@ export const ACCUMULATOR_PARAM = { zero: true, add: true, merge: true } satisfie
 export const CONTEXT_OPTIONS = {
   fromAsync: [2, ABORT],
   textFile: [1, TEXT_SOURCE],
-  jsonLines: [1, TEXT_SOURCE],
+  jsonLines: [1, { ...TEXT_SOURCE, decimals: true }],
   csv: [1, CSV],
   parquet: [1, PARQUET],
   sql: [1, { ...QUERY, tables: true }],

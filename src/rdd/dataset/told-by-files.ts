@@ -1,10 +1,9 @@
 import type { AbortOptions } from '../../base/deadline.ts'
 import type { CsvOptions } from '../engine/formats/csv-options.ts'
-import { csvDelimiter } from '../engine/formats/csv-reader.ts'
-import type { FileInput } from '../engine/formats/file-input.ts'
-import { sizeOf } from '../plan/file-layout.ts'
+import { csvDelimiter } from '../engine/formats/csv-files.ts'
+import { requesterInput } from '../engine/formats/file-input.ts'
 import type { FileResolver } from '../plan/job-runner.ts'
-import type { NodeId, Plan, StoredFile } from '../plan/plan.ts'
+import type { NodeId, Plan } from '../plan/plan.ts'
 
 /** What readers take from files themselves is looked up in so many: in others it is mostly the same. */
 const FILES_MAX = 16
@@ -24,7 +23,9 @@ export async function toldByFiles(
     for (const file of node.files.slice(0, FILES_MAX)) {
       options.signal?.throwIfAborted()
       // What is wrong with a file is the reader's to say.
-      const delimiter = await csvDelimiter(inputOf(file, resolver, options), csv).catch(() => undefined)
+      const delimiter = await csvDelimiter(requesterInput(file, resolver, options), csv).catch(
+        () => undefined,
+      )
       if (delimiter !== undefined) found.set(delimiter, [...(found.get(delimiter) ?? []), file.path])
     }
     told.set(id, describe(found, node.files.length))
@@ -39,26 +40,4 @@ function describe(found: ReadonlyMap<string, readonly string[]>, files: number):
   })
   if (kinds.length === 0) return ''
   return `values separated by ${kinds.join(', ')}${files > FILES_MAX ? ` (first ${FILES_MAX} files)` : ''}`
-}
-
-/** The whole file, read by the requester. */
-function inputOf(file: StoredFile, resolver: FileResolver, options: AbortOptions): FileInput {
-  const sizeBytes = sizeOf(file.blocks)
-  async function* bytes(start: number, end: number): AsyncGenerator<Uint8Array, void, undefined> {
-    yield* resolver.readStored(file, start, Math.min(end, sizeBytes), options)
-  }
-  return {
-    path: file.path,
-    sizeBytes,
-    start: 0,
-    end: sizeBytes,
-    bytes,
-    async gather(start, end) {
-      const chunks: Uint8Array[] = []
-      for await (const chunk of bytes(start, end)) chunks.push(chunk)
-      return new Uint8Array(Buffer.concat(chunks))
-    },
-    hold() {},
-    noticeMalformed() {},
-  }
 }

@@ -1,9 +1,11 @@
 import { textBytes, type TextReading } from '../../base/text-bytes.ts'
 import type { LineRange, PlanNode, TextSplit } from '../plan/plan.ts'
 import { piecesOf } from '../plan/text-splits.ts'
-import { lineDecoder, type BlockSource } from './block-source.ts'
+import { lineDecoder, type BlockSource, type ChunkDecoder } from './block-source.ts'
+import type { Block } from './block.ts'
 import { invalid, operatorName } from './branch.ts'
 import { fileInput } from './formats/file-input.ts'
+import { takeJsonWarning } from './formats/json-line.ts'
 import { LineText } from './line-text.ts'
 import type { TaskContext } from './task-context.ts'
 import { TextLines } from './text-lines.ts'
@@ -33,6 +35,21 @@ function lineText(task: TaskContext, path: string, reading: TextReading): LineTe
   return new LineText(path, reading, (file, lines) => task.noticeMalformed(file, lines))
 }
 
+/** Passes on what `jsonLines` has noticed in the blocks of a file, as soon as the loop is done with each. */
+function warning(task: TaskContext, path: string, decoder: ChunkDecoder): ChunkDecoder {
+  function* checked(blocks: Iterable<Block>): Generator<Block, void, undefined> {
+    for (const block of blocks) {
+      try {
+        yield block
+      } finally {
+        const [topic, text] = takeJsonWarning() ?? []
+        if (topic !== undefined) task.warn(topic, `${path}: ${text}`)
+      }
+    }
+  }
+  return { push: chunk => checked(decoder.push(chunk)), end: () => checked(decoder.end()) }
+}
+
 function linesIn(
   task: TaskContext,
   node: TextNode,
@@ -58,7 +75,7 @@ function linesIn(
     }
   }
   const decoder = lineDecoder(lines, reader, originAt, chunk => memory.free(chunk))
-  return { kind: 'chunks', chunks, decoder, memory: task.holding(operator) }
+  return { kind: 'chunks', chunks, decoder: warning(task, path, decoder), memory: task.holding(operator) }
 }
 
 /** Reads a file that is packed, or in UTF-16. One task reads all of it. */
@@ -75,7 +92,12 @@ function packedLines(
   const text = (): AsyncIterable<Uint8Array> => textBytes(path, input.bytes(0, end), { encoding, strict })
   const originAt = (byte: number): TextOrigin => ({ path, byte, before: text })
   const decoder = lineDecoder(lines, lineText(task, path, { strict }), originAt)
-  return { kind: 'chunks', chunks: text(), decoder, memory: task.holding(operator) }
+  return {
+    kind: 'chunks',
+    chunks: text(),
+    decoder: warning(task, path, decoder),
+    memory: task.holding(operator),
+  }
 }
 
 /** Bytes of a file in the blocks before one of its blocks. */

@@ -1,7 +1,10 @@
 import type { AbortOptions } from '../../base/deadline.ts'
 import { isWideEncoding, type TextReading } from '../../base/text-bytes.ts'
 import { encodeRows } from '../codec/index.ts'
-import type { CsvOptions } from '../engine/formats/csv-options.ts'
+import { commonTypes } from '../engine/formats/csv-files.ts'
+import { csvOptionsFault, isInferring, type CsvOptions } from '../engine/formats/csv-options.ts'
+import { requesterInput } from '../engine/formats/file-input.ts'
+import type { JsonOptions } from '../engine/formats/json-line.ts'
 import type { ParquetOptions } from '../engine/formats/parquet-reader.ts'
 import type { FileLayout } from '../plan/file-layout.ts'
 import type { FileResolver } from '../plan/job-runner.ts'
@@ -72,9 +75,13 @@ export function textFile(path: Paths, options: TextFileOptions, least: number, l
   }
 }
 
-export function jsonLines(path: Paths, options: TextFileOptions, least: number): Lineage {
+export function jsonLines(path: Paths, options: TextFileOptions & JsonOptions, least: number): Lineage {
   const label = 'jsonLines'
-  const parse = { op: 'flatMap', fn: builtin('jsonOfLine') } as const
+  const { decimals } = options
+  if (decimals !== undefined && !['number', 'string'].includes(decimals))
+    throw invalid(`${label}(): decimals is 'number' or 'string', not ${JSON.stringify(decimals)}`)
+  const fn = decimals === undefined ? builtin('jsonOfLine') : builtin('jsonOfLine', [], [{ decimals }])
+  const parse = { op: 'flatMap', fn } as const
   return steps(textFile(path, options, least, label), label, [parse])
 }
 
@@ -102,19 +109,21 @@ export function objectFile(path: Paths): Lineage {
   return files('objectFile', path, { by: 'file' }, builtin('readObjects'))
 }
 
-export function csv(path: Paths, options: CsvOptions): Lineage {
-  const { delimiter, quote, escape, multiLine, encoding = 'utf-8' } = options
-  const single = { delimiter, escape, ...(quote !== '' && { quote }) }
-  for (const [name, character] of Object.entries(single)) {
-    if (character !== undefined && (character.length !== 1 || character.charCodeAt(0) > 0x7f)) {
-      throw invalid(`csv(): ${name} is one ASCII character, not ${JSON.stringify(character)}`)
-    }
-  }
-  if (options.folderColumns === true && options.header !== true && options.columns === undefined)
-    throw invalid('csv(): folderColumns needs names of columns: header: true, or columns')
+export function csv(path: Paths, options: CsvOptions, resolver: FileResolver): Lineage {
+  const fault = csvOptionsFault(options)
+  if (fault !== undefined) throw invalid(`csv(): ${fault}`)
+  const { multiLine, encoding = 'utf-8' } = options
   const cuts = multiLine === true ? (['csv'] as const) : (['csv', 'lines'] as const)
   const layout = isWide('csv', encoding) ? ({ by: 'file' } as const) : ({ by: 'block', cuts } as const)
-  return files('csv', path, layout, builtin('readCsv', [], [{ ...options }]))
+  const given = { ...options }
+  return {
+    ...files('csv', path, layout, builtin('readCsv', [], [given])),
+    async inspect(found, abort) {
+      if (found.length < 2 || !isInferring(given)) return undefined
+      const inputs = found.map(file => requesterInput(file, resolver, abort))
+      return builtin('readCsv', [], [given, await commonTypes(inputs, given)])
+    },
+  }
 }
 
 /** Lines of such text can only be found from the beginning. @throws PLAN_INVALID for an encoding that nobody knows */
@@ -137,7 +146,10 @@ export function parquet(
   const layout = { by: 'block', cuts: ['binary', 'lines', 'csv'] } as const
   return {
     ...files('parquet', path, layout, builtin('readParquet', [], [{ ...options }])),
-    inspect: async (found, abort) => void (await warnOfTableFormats(found, resolver, warn, abort)),
+    async inspect(found, abort) {
+      await warnOfTableFormats(found, resolver, warn, abort)
+      return undefined
+    },
   }
 }
 

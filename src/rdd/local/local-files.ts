@@ -72,7 +72,8 @@ export class LocalFiles implements FileResolver {
   }
 
   async namesIn(directory: string, limit: number): Promise<string[]> {
-    const names = this.list(`${directory}/`).map(path => path.slice(directory.length + 1).split('/', 1)[0]!)
+    const prefix = directory.replace(/\/?$/, '/')
+    const names = this.list(prefix).map(path => path.slice(prefix.length).split('/', 1)[0]!)
     return [...new Set(names)].slice(0, limit)
   }
 

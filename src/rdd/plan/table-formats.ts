@@ -11,6 +11,8 @@ const FORMATS = [
 
 /** Only the shallowest directories are checked, so thousands of folders do not slow a scan. */
 const DIRECTORIES_MAX = 32
+/** One listing rules out all formats in most directories. In larger ones, each folder is looked up. */
+const LISTED_MAX = 32
 
 /** Warns of each Delta Lake, Hudi or Iceberg table that holds some of these files. */
 export async function warnOfTableFormats(
@@ -19,19 +21,24 @@ export async function warnOfTableFormats(
   warn: (message: string) => void,
   options: AbortOptions,
 ): Promise<void> {
-  const checks = possibleRoots(files).flatMap(root =>
-    FORMATS.map(async ({ format, folder, file, namesMax }) => {
-      const metadata = `${root}/${folder}`
-      // Whoever reads only the metadata knows what it is.
-      if (files.every(({ path }) => path.startsWith(`${metadata}/`))) return
-      const names = (await resolver.namesIn?.(metadata, namesMax, options)) ?? []
-      if (!names.some(name => file.test(name))) return
-      warn(
-        `${root || '/'} is ${format} table (it has ${folder}/), but its files are read as plain Parquet: deleted rows and ` +
-          `old versions of updated rows are included. Export the current rows to Parquet with the program that wrote the table`,
-      )
-    }),
-  )
+  const namesIn = async (directory: string, limit: number): Promise<string[]> =>
+    (await resolver.namesIn?.(directory || '/', limit, options)) ?? []
+  const checks = possibleRoots(files).map(async root => {
+    const entries = await namesIn(root, LISTED_MAX)
+    const possible = FORMATS.filter(({ folder }) => entries.length === LISTED_MAX || entries.includes(folder))
+    await Promise.all(
+      possible.map(async ({ format, folder, file, namesMax }) => {
+        const metadata = `${root}/${folder}`
+        // Whoever reads only the metadata knows what it is.
+        if (files.every(({ path }) => path.startsWith(`${metadata}/`))) return
+        if (!(await namesIn(metadata, namesMax)).some(name => file.test(name))) return
+        warn(
+          `${root || '/'} is ${format} table (it has ${folder}/), but its files are read as plain Parquet: deleted rows and ` +
+            `old versions of updated rows are included. Export the current rows to Parquet with the program that wrote the table`,
+        )
+      }),
+    )
+  })
   await Promise.all(checks)
 }
 

@@ -118,7 +118,7 @@ describe('CSV', () => {
         fc.array(fc.tuple(value, value), { maxLength: 20 }),
         fc.boolean(),
         async (rows, isPacked) => {
-          const local = createLocal()
+          const local = createLocal({ onWarning: () => {} })
           const codec = isPacked ? ({ codec: 'zstd' } as const) : {}
           await local.parallelize(rows, 3).saveAsCsv('/rows', codec)
           expect(await local.csv('/rows', { multiLine: true }).collect()).toEqual(rows)
@@ -197,6 +197,9 @@ describe('sinks', () => {
     }
     const names = await local.parquet<{ name: string | null }>('/p', { columns: ['name'] }).take(2)
     expect(names).toEqual([{ name: null }, { name: 'n1' }])
+    await expect(local.parquet('/p', { columns: ['nme'] }).count()).rejects.toThrow(
+      /no column "nme".*columns/,
+    )
     await expect(
       local.parallelize([{ a: 1 }, { b: 2 }], 1).saveAsParquet('/u', { columns: { a: 'INT32' } }),
     ).rejects.toThrow(/column "b"/)
@@ -228,6 +231,7 @@ describe('sinks', () => {
         gather: async (from: number, to: number) => Uint8Array.from(content.subarray(from, to)),
         hold: () => {},
         noticeMalformed: () => {},
+        warn: () => {},
       }
       for await (const some of read(input, AbortSignal.timeout(20_000))) found.push(...some)
       return found

@@ -63,7 +63,7 @@ describe('what is saved is read again', () => {
       .chain(names => rowsOf(Object.fromEntries(names.map(name => [name, TEXT]))))
     await fc.assert(
       fc.asyncProperty(columns, PARTS, fc.boolean(), async (rows, parts, isPacked) => {
-        const local = createLocal()
+        const local = createLocal({ onWarning: () => {} })
         const codec = isPacked ? ({ codec: 'gzip' } as const) : {}
         await local.parallelize(rows, parts).saveAsCsv('/rows', { header: true, ...codec })
         expect(await local.csv('/rows', { header: true, multiLine: true }).collect()).toEqual(
@@ -78,7 +78,7 @@ describe('what is saved is read again', () => {
     const rows = rowsOf({ n: NUMBER.filter(Number.isFinite), ok: fc.boolean(), at: DATE, id: LONG })
     await fc.assert(
       fc.asyncProperty(rows, PARTS, async (some, parts) => {
-        const local = createLocal()
+        const local = createLocal({ onWarning: () => {} })
         await local.parallelize(some, parts).saveAsCsv('/rows', { header: true })
         const types = { n: 'number', ok: 'boolean', at: 'date', id: 'bigint' } as const
         const read = await local.csv('/rows', { header: true, types }).collect()

@@ -26,6 +26,16 @@ test.for([
   }
 })
 
+test('the metadata is found in a directory of many folders', async () => {
+  const folders = Array.from({ length: 100 }, (_, i) => [`/lake/t/a=${i}/_SUCCESS`, ''] as const)
+  const { mesh, warnings } = await meshWith({
+    ...Object.fromEntries(folders),
+    '/lake/t/metadata/v1.metadata.json': '{}',
+  })
+  await mesh.parquet('/lake/t/data').count()
+  expect(warnings).toEqual([expect.stringContaining('Iceberg')])
+})
+
 test('plain Parquet beside such a table, or beside other metadata, is read without a warning', async () => {
   const { mesh, warnings } = await meshWith({
     '/lake/t2/_delta_log/0.json': '{"a":1}',

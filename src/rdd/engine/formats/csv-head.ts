@@ -1,15 +1,26 @@
-import { CsvParser, type CsvSyntax } from './csv-parser.ts'
-import { typeOfColumn, type CsvType } from './csv-types.ts'
-import type { CsvOptions } from './csv-options.ts'
+import { CsvColumns } from './csv-columns.ts'
+import type { Doubt } from './csv-doubts.ts'
+import { isInferring, type CommonTypes, type CsvOptions } from './csv-options.ts'
+import { CsvError, CsvParser, type CsvSyntax } from './csv-parser.ts'
+import { emptyDoubt, headerDoubts, isEmpty, lineCount, shapeAdvice } from './csv-shape.ts'
 
-/** What the beginning of a file tells of all of it, the same to each task. */
+/** What the beginning of a file says about all of it. Each task finds the same. */
 export interface CsvHead {
   syntax: CsvSyntax
+  /** The lines above the first row: skipped ones and the header. */
+  lines: number
   /** Undefined where rows are arrays. */
   names: readonly string[] | undefined
-  /** By column; undefined where values stay texts. */
-  types: readonly CsvType[] | undefined
+  /** How many columns behind `names` are skipped, because they have neither a name nor values. */
+  skippedColumns: number
+  columns: CsvColumns
+  /** Options that fit the file better than the given ones, in words. */
+  shapeAdvice(): string | undefined
+  doubts(): Doubt[]
 }
+
+/** Without inference, only so many records are needed to check the header. */
+const CHECKED_RECORDS = 100
 
 /** Each row names its columns so: none is lost because two have the same name, or one has none. */
 export function uniqueNames(given: readonly string[]): string[] {
@@ -29,40 +40,87 @@ export function uniqueNames(given: readonly string[]): string[] {
   })
 }
 
-/** @param text The first records. @throws CsvError */
-export function headOf(text: string, options: CsvOptions): CsvHead {
-  const syntax = syntaxOf(text, options)
-  const parser = new CsvParser(text, syntax)
-  const header = options.header === true ? (parser.next() ?? []) : undefined
-  const names = header === undefined ? options.columns : uniqueNames(header)
-  return { syntax, names, types: typesOf(parser, names, options.types) }
+/**
+ * @param text The first records of a file.
+ * @param isAll They are all that it has.
+ * @throws CsvError
+ */
+export function headOf(text: string, isAll: boolean, options: CsvOptions, common: CommonTypes): CsvHead {
+  const { header = false, skip = 0, quote = '"', escape = quote } = options
+  // Excel takes the delimiter from such a first line.
+  const declared = header ? /^"?sep=([^\w\r\n"])"?[,;\t]*(?:\r|\n|$)/i.exec(text)?.[1] : undefined
+  const skipped = Math.max(skip, declared === undefined ? 0 : 1)
+  const start = behindLines(text, skipped)
+  const body = text.slice(start)
+  const delimiter = options.delimiter ?? declared ?? (header ? delimiterOf(body) : ',')
+  const syntax = { delimiter, quote, escape }
+  const parser = new CsvParser(text, syntax, start)
+  const advice = (): string | undefined => (header ? shapeAdvice(body, syntax, options, skipped) : undefined)
+  const given = header ? (nextRecord(parser, options) ?? []) : undefined
+  const dataStart = Math.min(parser.position, text.length)
+  // The last line may have no end.
+  const lines = lineCount(text, dataStart) + (dataStart > 0 && !/[\r\n]/.test(text[dataStart - 1]!) ? 1 : 0)
+  const records = sampleOf(parser, isAll, options)
+  const unused = given === undefined ? 0 : unusedColumns(given, records)
+  const skippedColumns = options.skipEmpty === true ? unused : 0
+  const names =
+    given === undefined ? options.columns : uniqueNames(given.slice(0, given.length - skippedColumns))
+  const columns = new CsvColumns({ names, delimiter, records }, options, common)
+  const doubts = (): Doubt[] => {
+    const shape = advice()
+    // All else follows from a wrong header.
+    if (shape !== undefined) return [['csv shape', shape]]
+    const found = [...headerDoubts(given ?? [], options), ...columns.doubts()]
+    if (unused > 0 && options.skipEmpty === undefined)
+      found.push(
+        emptyDoubt(`its lines end with a delimiter, which makes the empty column "${names!.at(-1)}"`),
+      )
+    return found
+  }
+  return { syntax, lines, names, skippedColumns, columns, shapeAdvice: advice, doubts }
+}
+
+/** The position behind the first lines of a text. */
+export function behindLines(text: string, lines: number): number {
+  const lineEnd = /\r\n|\n|\r/g
+  for (let line = 0; line < lines; line++) if (!lineEnd.test(text)) return text.length
+  return lineEnd.lastIndex
 }
 
 /** Excel separates values by semicolons where the comma is in numbers, and by tabs in what it calls text. */
-function syntaxOf(
-  text: string,
-  { header = false, delimiter, quote = '"', escape = quote }: CsvOptions,
-): CsvSyntax {
-  if (delimiter !== undefined || !header) return { delimiter: delimiter ?? ',', quote, escape }
+function delimiterOf(text: string): string {
   const firstLine = /^[\r\n]*((?:"(?:[^"]|"")*"|[^\r\n"]|")*)/.exec(text)?.[1] ?? ''
   const outsideQuotes = firstLine.replaceAll(/"(?:[^"]|"")*"/g, '')
-  const told = outsideQuotes.includes(',') ? ',' : ['\t', ';'].find(each => outsideQuotes.includes(each))
-  return { delimiter: told ?? ',', quote, escape }
+  return [',', '\t', ';'].find(each => outsideQuotes.includes(each)) ?? ','
 }
 
-function typesOf(
-  parser: CsvParser,
-  names: readonly string[] | undefined,
-  types: CsvOptions['types'],
-): readonly CsvType[] | undefined {
-  if (types === undefined || types === false) return undefined
-  if (types !== true) {
-    if (Array.isArray(types)) return types as readonly CsvType[]
-    const byName = types as Readonly<Record<string, CsvType>>
-    return names?.map(name => byName[name] ?? 'string')
+function nextRecord(parser: CsvParser, { trim, skipEmpty }: CsvOptions): string[] | undefined {
+  let values = parser.next()
+  if (skipEmpty === true) while (values !== undefined && isEmpty(values)) values = parser.next()
+  return trim === true ? values?.map(value => value.trim()) : values
+}
+
+function sampleOf(parser: CsvParser, isAll: boolean, options: CsvOptions): string[][] {
+  const records: string[][] = []
+  const count = isInferring(options) ? Infinity : CHECKED_RECORDS
+  try {
+    for (let values; (values = nextRecord(parser, options)) !== undefined;) {
+      if (records.push(values) === count) return records
+    }
+  } catch (error) {
+    // The task that reads this record reports it.
+    if (!(error instanceof CsvError)) throw error
+    return records
   }
-  const columns: string[][] = []
-  for (let record = parser.next(); record !== undefined; record = parser.next())
-    for (const [index, value] of record.entries()) (columns[index] ??= []).push(value)
-  return columns.map(typeOfColumn)
+  for (let left = isAll ? (options.skipFooter ?? 0) : 0; left > 0 && records.length > 0;)
+    if (!isEmpty(records.pop()!)) left--
+  return records
+}
+
+/** Counts the last columns that have neither a name nor a value. */
+function unusedColumns(header: readonly string[], records: readonly (readonly string[])[]): number {
+  const isUsed = (name: string, i: number): boolean =>
+    name !== '' || records.some(values => (values[i] ?? '') !== '')
+  const last = header.findLastIndex(isUsed)
+  return last < 0 ? 0 : header.length - 1 - last
 }

@@ -27,12 +27,14 @@ export class CsvError extends Error {
 export class CsvParser {
   readonly #text: string
   readonly #syntax: CsvSyntax
-  #at = 0
+  #at: number
+  #recordStart = 0
   /** Where the next of each stands, at or behind `#at`; the text's length when there is none. */
   #quoteAt = -1
   #returnAt = -1
 
-  constructor(text: string, syntax: CsvSyntax) {
+  constructor(text: string, syntax: CsvSyntax, start = 0) {
+    this.#at = start
     this.#text = text
     this.#syntax = syntax
   }
@@ -40,6 +42,11 @@ export class CsvParser {
   /** Where the next record begins. */
   get position(): number {
     return this.#at
+  }
+
+  /** Where the record that was read last begins. */
+  get recordStart(): number {
+    return this.#recordStart
   }
 
   /** The values of the next record; undefined at the end. Empty lines are no records. @throws CsvError */
@@ -51,6 +58,7 @@ export class CsvParser {
         this.#at = this.#behind(end)
         continue
       }
+      this.#recordStart = this.#at
       if (this.#nextQuote() >= end) {
         const values = text.slice(this.#at, end).split(this.#syntax.delimiter)
         for (let i = 0; i < values.length; i++) values[i] = retainedString(values[i]!)

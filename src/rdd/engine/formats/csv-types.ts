@@ -1,63 +1,56 @@
+import { dateReader, readIsoDate, readSerial, withIsoZone } from './csv-dates.ts'
+import { notationReader, readNumber, withPlainSign, type NumberNotation } from './csv-numbers.ts'
+
+export const CSV_TYPES = ['string', 'number', 'bigint', 'boolean', 'date'] as const
+
 /** What the values of a column become. */
-export type CsvType = 'string' | 'number' | 'bigint' | 'boolean' | 'date'
+export type CsvType = (typeof CSV_TYPES)[number]
 
-/** Without zeros in front: 007 is a name, not a number. */
-const NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/
-const BOOLEAN = /^(?:true|false)$/i
-const DATE = /^\d{4}-\d\d-\d\d(?:[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:?\d\d)?)?$/
-
-/** As Shoal and Spark, pandas, and DuckDB write them. */
-const NOT_FINITE = new Map([
-  ['nan', Number.NaN],
-  ...['infinity', 'inf'].flatMap((name): [string, number][] => [
-    [name, Infinity],
-    [`-${name}`, -Infinity],
-  ]),
-])
-
-/** Undefined for what is no value of this type. */
-type Reader = (text: string) => unknown
-
-const READERS: Record<CsvType, Reader> = {
-  string: text => text,
-  number: text => (isExactNumber(text) ? Number(text) : NOT_FINITE.get(text.toLowerCase())),
-  bigint: text => (/^-?\d+$/.test(text) ? BigInt(text) : undefined),
-  boolean: text => (BOOLEAN.test(text) ? text.toLowerCase() === 'true' : undefined),
-  date: readDate,
+/** How a file writes values. */
+export interface ValueNotation extends NumberNotation {
+  /**
+   * Of dates that are not in ISO 8601: a format of `strptime` such as '%d.%m.%Y', or 'excel' for serial numbers in columns that
+   * `types` names as dates
+   */
+  dateFormat?: string
 }
 
-/** Those that values tell by themselves, the likeliest first. */
-const TOLD: readonly CsvType[] = ['number', 'boolean', 'date']
+/** Each returns undefined for text that is no value of its type. */
+export type ValueReaders = Record<CsvType, (text: string) => unknown>
 
-/** The type of a column by its first values: text, unless all that there are of them are of another one. */
-export function typeOfColumn(values: Iterable<string>): CsvType {
-  const present = [...values].filter(value => value !== '')
-  if (present.length === 0) return 'string'
-  return TOLD.find(type => present.every(value => READERS[type](value) !== undefined)) ?? 'string'
+/** The types that are inferred, the likeliest first. */
+export const INFERRED_TYPES = ['number', 'boolean', 'date'] as const satisfies CsvType[]
+
+/** Readers that accept only unambiguous spellings, so that they can infer types. */
+export function strictReaders(notation: ValueNotation): ValueReaders {
+  const plain = notationReader(notation)
+  const { dateFormat } = notation
+  // Any number would pass for a serial number.
+  const formatted = dateFormat === undefined || dateFormat === 'excel' ? undefined : dateReader(dateFormat)
+  return {
+    string: text => text,
+    number: text => readNumber(plain(text)),
+    bigint: text => (/^-?\d+$/.test(plain(text)) ? BigInt(plain(text)) : undefined),
+    boolean: text => (/^(?:true|false)$/i.test(text) ? text.length === 4 : undefined),
+    date: text => formatted?.(text) ?? readIsoDate(text),
+  }
 }
 
-/** An empty value is null, but for texts. Undefined for what is no value of this type. */
-export function readValue(type: CsvType, text: string): unknown {
-  return text === '' && type !== 'string' ? null : READERS[type](text)
+/** Readers for columns whose type the user has named: `+49` may be a phone number, but not in a column of numbers. */
+export function lenientReaders(strict: ValueReaders, { dateFormat }: ValueNotation = {}): ValueReaders {
+  return {
+    ...strict,
+    number: text => strict.number(text) ?? strict.number(withPlainSign(text)),
+    bigint: text => strict.bigint(text) ?? strict.bigint(withPlainSign(text)),
+    date: text =>
+      strict.date(text) ??
+      strict.date(withIsoZone(text)) ??
+      (dateFormat === 'excel' ? readSerial(text) : undefined),
+  }
 }
 
-/** Whole numbers beyond 2^53 would become others. */
-function isExactNumber(text: string): boolean {
-  return NUMBER.test(text) && (!/^-?\d+$/.test(text) || Number.isSafeInteger(Number(text)))
-}
-
-/** Without a zone it is UTC, whatever the machine's own is. */
-function readDate(text: string): Date | undefined {
-  if (!DATE.test(text)) return undefined
-  const iso = text.replace(' ', 'T')
-  const hasZone = iso.length === 10 || /(?:Z|[+-]\d\d:?\d\d)$/.test(iso.slice(10))
-  const date = new Date(hasZone ? iso : `${iso}Z`)
-  // 2025-02-30 would become a day of March.
-  const isReal = !Number.isNaN(date.getTime()) && isDayOfMonth(iso.slice(0, 10))
-  return isReal ? date : undefined
-}
-
-function isDayOfMonth(day: string): boolean {
-  const date = new Date(`${day}T00:00:00Z`)
-  return !Number.isNaN(date.getTime()) && date.toISOString().startsWith(day)
+/** Text, unless all values are of another type. Undefined without values. */
+export function inferType(values: readonly string[], readers: ValueReaders): CsvType | undefined {
+  if (values.length === 0) return undefined
+  return INFERRED_TYPES.find(type => values.every(value => readers[type](value) !== undefined)) ?? 'string'
 }

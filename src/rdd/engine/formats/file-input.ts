@@ -1,3 +1,6 @@
+import type { AbortOptions } from '../../../base/deadline.ts'
+import { sizeOf } from '../../plan/file-layout.ts'
+import type { FileResolver } from '../../plan/job-runner.ts'
 import type { FileRange, StoredFile } from '../../plan/plan.ts'
 import type { TaskInput, TaskMetrics, TaskPorts } from '../../plan/task.ts'
 import type { MemoryHolding } from '../memory/task-memory.ts'
@@ -17,6 +20,8 @@ export interface FileInput {
   hold(bytes: number): void
   /** So many lines of the file are not in the encoding in which they were read. */
   noticeMalformed(lines: number): void
+  /** Warns the program, once for each topic. */
+  warn(topic: string, text: string): void
 }
 
 /** What the reading of a file uses of its task. */
@@ -26,6 +31,7 @@ export interface ReadingTask {
   metrics: Pick<TaskMetrics, 'bytesRead'>
   holding(operator: string): Pick<MemoryHolding, 'bytes' | 'resize'>
   noticeMalformed(path: string, lines: number): void
+  warn(topic: string, text: string): void
 }
 
 /** A function over a range of a file, as a builtin. */
@@ -73,5 +79,29 @@ export function fileInput(
     },
     hold: held => memory.resize(held),
     noticeMalformed: lines => task.noticeMalformed(path, lines),
+    warn: (topic, text) => task.warn(topic, `${path}: ${text}`),
+  }
+}
+
+/** The whole file, read by the requester. */
+export function requesterInput(file: StoredFile, resolver: FileResolver, options: AbortOptions): FileInput {
+  const sizeBytes = sizeOf(file.blocks)
+  async function* bytes(start: number, end: number): AsyncGenerator<Uint8Array, void, undefined> {
+    yield* resolver.readStored(file, start, Math.min(end, sizeBytes), options)
+  }
+  return {
+    path: file.path,
+    sizeBytes,
+    start: 0,
+    end: sizeBytes,
+    bytes,
+    async gather(start, end) {
+      const chunks: Uint8Array[] = []
+      for await (const chunk of bytes(start, end)) chunks.push(chunk)
+      return new Uint8Array(Buffer.concat(chunks))
+    },
+    hold() {},
+    noticeMalformed() {},
+    warn() {},
   }
 }

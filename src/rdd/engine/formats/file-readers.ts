@@ -2,11 +2,11 @@ import { textBytes } from '../../../base/text-bytes.ts'
 import { unpacked } from '../../../base/unpacked.ts'
 import { decodeBatches } from '../../codec/index.ts'
 import { HEADER_BYTES, MAGIC } from '../../codec/batch-format.ts'
-import type { CsvOptions } from './csv-options.ts'
+import type { CommonTypes, CsvOptions } from './csv-options.ts'
 import { csvReader } from './csv-reader.ts'
 import { badContent } from '../../../base/bad-content.ts'
 import { type FileInput, type FileReader } from './file-input.ts'
-import { parseJsonLine } from './json-line.ts'
+import { jsonOfLine } from './json-line.ts'
 import { parquetReader, type ParquetOptions } from './parquet-reader.ts'
 import type { BuiltinMaker } from '../builtins/shared-builtins.ts'
 
@@ -33,9 +33,8 @@ export const FILE_READERS: Record<string, BuiltinMaker> = {
     input =>
       fixedRecords(input, recordBytes),
   readObjects: (): FileReader => objects,
-  readCsv: (options: CsvOptions): FileReader => csvReader(options),
-  /** flatMap over lines: empty ones are no elements. */
-  jsonOfLine: () => (line: string) => (line.trim() === '' ? [] : [parseJsonLine(line)]),
+  readCsv: (options: CsvOptions, common?: CommonTypes): FileReader => csvReader(options, common),
+  jsonOfLine,
   readParquet: (options: ParquetOptions): FileReader => parquetReader(options),
 }
 

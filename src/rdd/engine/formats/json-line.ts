@@ -1,5 +1,7 @@
-/** What a line of JSON with a whole number in it looks like that a number may not hold. */
-const LONG_DIGITS = /\d{16}/
+import { isRounded } from './exact-number.ts'
+
+/** Finds numbers that a double may not hold: 16 digits with 12 before the point, or more than any double is printed with. */
+const LONG_DIGITS = /[^\d.](?:\d{12}[\d.]{4}|[\d.]{19})/
 /** What Python and others write for numbers that JSON has none for; texts before, so that what is in them is passed over. */
 const TEXT_OR_NO_NUMBER = /"(?:[^"\\]|\\.)*"|-?\b(?:NaN|Infinity)\b/g
 
@@ -17,36 +19,75 @@ const TEXT = /"(?:[^"\\]|\\.)*"(\s*:)?/g
 /** Stands behind such names while they are parsed. */
 const LONGER = '\ue000\ue001'
 
+export interface JsonOptions {
+  /** Numbers with a fraction or an exponent: 'string' gives each with all its digits. @default numbers, with a warning of those that lose digits */
+  decimals?: 'number' | 'string'
+}
+
+type Reviver = (key: string, value: unknown, context?: { source?: string }) => unknown
+
+/** The first number that has lost digits since `takeJsonWarning` was called. A function over lines does not know its file. */
+let rounded: { key: string; source: string } | undefined
+
+/** Makes the function that `jsonLines` runs over lines: empty ones are no elements. */
+export function jsonOfLine({ decimals }: JsonOptions = {}): (line: string) => unknown[] {
+  const revive = decimals === undefined ? noticing : decimals === 'string' ? decimalsAsText : exact
+  return line => (line.trim() === '' ? [] : [parseJsonLine(line, revive)])
+}
+
+/** A warning about the lines that were parsed since the last call, as a topic and a text. */
+export function takeJsonWarning(): readonly [string, string] | undefined {
+  if (rounded === undefined) return undefined
+  const { key, source } = rounded
+  rounded = undefined
+  return [
+    `json key ${key}`,
+    `key ${JSON.stringify(key)} has ${source.slice(0, 60)}, which is rounded to ${Number(source)}. { decimals: 'string' } ` +
+      `keeps all digits, { decimals: 'number' } accepts the rounding`,
+  ]
+}
+
 /** A line as it is in the file, for whoever knows where it came from. */
 export class JsonLineError extends SyntaxError {
   readonly line: string
 
   constructor(line: string, cause: SyntaxError) {
     const shown = line.length > 80 ? `${line.slice(0, 80)}…` : line
-    super(`${cause.message} in the line ${shown}`, { cause })
+    super(`${cause.message} in the line ${shown}${formatAdvice(line)}`, { cause })
     this.line = line
   }
+}
+
+function formatAdvice(line: string): string {
+  if (/\r./.test(line))
+    return '; the lines of this file end with a carriage return alone: convert these to newlines'
+  if (!/^\s*(?:[[{]\s*$|\[\s*\{)/.test(line)) return ''
+  return '; if the file is one JSON value over many lines, read it with sql(), or with wholeTextFiles() and JSON.parse'
 }
 
 /**
  * The value of a line of JSON. Whole numbers that no number holds are bigints, and NaN and Infinity are read as Python
  * writes them. @throws JsonLineError
  */
-export function parseJsonLine(line: string): unknown {
+export function parseJsonLine(line: string, revive: Reviver = exact): unknown {
   const hasEscapedName = line.includes('"\\') && ESCAPED_NAME.test(line)
-  return hasEscapedName ? withPlainNames(parsed(withLongerNames(line), line)) : parsed(line, line)
+  return hasEscapedName
+    ? withPlainNames(parsed(withLongerNames(line), line, revive))
+    : parsed(line, line, revive)
 }
 
 /** @param line For errors. */
-function parsed(text: string, line: string): unknown {
+function parsed(text: string, line: string, revive: Reviver): unknown {
   try {
-    return LONG_DIGITS.test(text) ? JSON.parse(text, exact) : JSON.parse(text)
+    const isRevived =
+      revive === decimalsAsText || LONG_DIGITS.test(text) || (text.length > 15 && isDigit(text.charCodeAt(0)))
+    return isRevived ? JSON.parse(text, revive) : JSON.parse(text)
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error
     const mended = text.replaceAll(TEXT_OR_NO_NUMBER, withoutNames)
     if (mended === text) throw new JsonLineError(line, error)
     try {
-      return JSON.parse(mended, exact)
+      return JSON.parse(mended, revive)
     } catch {
       throw new JsonLineError(line, error)
     }
@@ -87,4 +128,23 @@ function exact(_key: string, value: unknown, context?: { source?: string }): unk
   if (typeof value !== 'number' || source === undefined) return value
   if (source in STANDS_FOR) return STANDS_FOR[source]
   return Number.isSafeInteger(value) || !/^-?\d+$/.test(source) ? value : BigInt(source)
+}
+
+/** A line that is just a number has nothing before it for `LONG_DIGITS` to match. */
+function isDigit(code: number): boolean {
+  return code >= 0x30 && code <= 0x39
+}
+
+function noticing(key: string, value: unknown, context?: { source?: string }): unknown {
+  const revived = exact(key, value, context)
+  const source = context?.source ?? ''
+  if (typeof revived === 'number' && !(source in STANDS_FOR) && isRounded(source, revived))
+    rounded ??= { key, source }
+  return revived
+}
+
+function decimalsAsText(key: string, value: unknown, context?: { source?: string }): unknown {
+  const source = context?.source ?? ''
+  const isDecimal = typeof value === 'number' && /[.e]/i.test(source) && !(source in STANDS_FOR)
+  return isDecimal ? source : exact(key, value, context)
 }

@@ -61,7 +61,14 @@ export function parquetReader(options: ParquetOptions): FileReader {
     const { parquetMetadataAsync, parquetReadObjects, parquetSchema } = await import('hyparquet')
     try {
       const metadata = await parquetMetadataAsync(file, { parsers: PARSERS })
-      const converters = parquetSchema(metadata).children.flatMap(column => {
+      const { children } = parquetSchema(metadata)
+      const missing = columns?.find(name => !children.some(({ element }) => element.name === name))
+      if (missing !== undefined && metadata.num_rows > 0n)
+        throw badContent(
+          path,
+          `it has no column "${missing}"; without { columns }, each row has the columns of its file`,
+        )
+      const converters = children.flatMap(column => {
         const { name } = column.element
         const convert = columns?.includes(name) === false ? undefined : converterOf(column, options)
         return convert === undefined ? [] : [{ name, convert }]

@@ -1,0 +1,153 @@
+import {
+  columnLabel,
+  doubtAboutSerials,
+  doubtAboutText,
+  POINT_OR_THOUSANDS,
+  provenDecimal,
+  shown,
+  typeOption,
+  type ColumnKey,
+  type ColumnSample,
+  type Doubt,
+} from './csv-doubts.ts'
+import { isInferring, type CommonTypes, type CsvOptions } from './csv-options.ts'
+import { isEmpty, isTotal } from './csv-shape.ts'
+import { inferType, strictReaders, type CsvType, type ValueReaders } from './csv-types.ts'
+
+/** The type of a column, and where it comes from. */
+export interface CsvColumn {
+  key: ColumnKey
+  type: CsvType
+  /** `none`: the type was to be inferred, but no sample has a value. */
+  source: 'options' | 'sample' | 'none'
+}
+
+/** The beginning of a file, from which types are inferred. */
+export interface CsvSample {
+  names: readonly string[] | undefined
+  delimiter: string
+  /** Cleaned as the options say. */
+  records: readonly (readonly string[])[]
+}
+
+/** Chooses the type of each column of one file. */
+export class CsvColumns {
+  readonly all: readonly CsvColumn[]
+  readonly #sample: CsvSample
+  readonly #options: CsvOptions
+  readonly #readers: ValueReaders
+  readonly #common: ReadonlyMap<ColumnKey, CsvType>
+  readonly #samples: readonly ColumnSample[]
+  /** The decimal separator that the options name, or that the sample proves. */
+  readonly #decimal: '.' | ',' | undefined
+
+  constructor(sample: CsvSample, options: CsvOptions, common: CommonTypes) {
+    this.#sample = sample
+    this.#options = options
+    this.#readers = strictReaders(options)
+    this.#common = new Map(common)
+    this.#samples = columnSamples(sample, options)
+    this.#decimal = options.decimal ?? (options.thousands === ',' ? '.' : provenDecimal(this.#samples))
+    this.all = this.#samples.map((each, index) => this.#column(each, index))
+  }
+
+  /** The file has decimal commas that no option names, so `1.200` must not be inferred to be 1.2. */
+  get refusesPoints(): boolean {
+    return this.#decimal === ',' && this.#options.decimal === undefined
+  }
+
+  /** Warnings about the inferred types. */
+  doubts(): Doubt[] {
+    // A total row has a warning of its own.
+    const last = this.#sample.records.findLast(values => !isEmpty(values)) ?? []
+    const total = isTotal(last) ? last : undefined
+    return this.all.flatMap((column, index) => {
+      const { key, type, source } = column
+      // Naming the type does not say what a point means.
+      if (source !== 'sample' && !(type === 'number' && this.refusesPoints)) return []
+      const all = this.#samples[index]!.values
+      const values = total === undefined ? all : all.filter(value => value !== total[index])
+      const doubt = this.#doubt({ key, values }, column) ?? this.#mismatch(key, type)
+      return doubt === undefined ? [] : [doubt]
+    })
+  }
+
+  #column({ key, values }: ColumnSample, index: number): CsvColumn {
+    const named = namedType(this.#options, key, index)
+    if (named !== undefined || !isInferring(this.#options))
+      return { key, type: named ?? 'string', source: 'options' }
+    const common = this.#common.get(key)
+    const isText =
+      common === 'string' || (this.refusesPoints && values.some(value => POINT_OR_THOUSANDS.test(value)))
+    const type = isText ? 'string' : (inferType(values, this.#readers) ?? common)
+    return { key, type: type ?? 'string', source: type === undefined ? 'none' : 'sample' }
+  }
+
+  #doubt(sample: ColumnSample, { type, source }: CsvColumn): Doubt | undefined {
+    const { key, values } = sample
+    const isNamed = source === 'options'
+    const own = type === 'string' ? inferType(values, this.#readers) : type
+    if (own === 'string') return doubtAboutText(sample, this.#readers, this.#options)
+    if (own !== 'number' || values.length === 0) return undefined
+    const ambiguous = this.#ambiguousNumber(values)
+    if (ambiguous === undefined) return type === 'number' && !isNamed ? doubtAboutSerials(sample) : undefined
+    return [
+      `csv column ${key}`,
+      `${columnLabel(key)} is read as ${type === 'number' ? 'numbers' : 'text'}, but ${pointAdvice(ambiguous)}`,
+    ]
+  }
+
+  /** A value such as `1.200`, where something suggests that the point separates thousands. */
+  #ambiguousNumber(values: readonly string[]): string | undefined {
+    if (this.#decimal !== undefined && !this.refusesPoints) return undefined
+    const pointed = values.filter(value => POINT_OR_THOUSANDS.test(value))
+    // Semicolons come from countries with decimal commas. And no program prints both 950 and 1.200 as decimals.
+    if (this.refusesPoints || this.#sample.delimiter === ';') return pointed[0]
+    return pointed.length < values.length && values.some(value => /^-?[1-9]\d{0,2}$/.test(value))
+      ? pointed.find(value => value.endsWith('0'))
+      : undefined
+  }
+
+  /** Only a file that was not sampled can differ from the others. */
+  #mismatch(key: ColumnKey, type: CsvType): Doubt | undefined {
+    const common = this.#common.get(key) ?? type
+    if (common === type) return undefined
+    const text = `${columnLabel(key)} is read as ${type} here, but as ${common} in other files. Name one type, as in ${typeOption(key, 'string')}`
+    return [`csv column ${key}`, text]
+  }
+}
+
+export function pointAdvice(value: string): string {
+  return (
+    `${shown(value)} may be ${value.replace('.', '')} or ${Number(value)}. Pass { decimal: ',', thousands: '.' } for the first, ` +
+    `or { decimal: '.' } for the second`
+  )
+}
+
+function columnSamples({ names, records }: CsvSample, options: CsvOptions): ColumnSample[] {
+  const { types, nullValues } = options
+  const count =
+    names?.length ??
+    records.reduce((most, { length }) => Math.max(most, length), Array.isArray(types) ? types.length : 0)
+  const nulls = new Set(nullValues)
+  return Array.from({ length: count }, (_, index) => {
+    const values: string[] = []
+    for (const record of isInferring(options) || typeof types === 'object' ? records : []) {
+      const value = record[index] ?? ''
+      // A line of spaces is no value.
+      if (value !== '' && !(nulls.size > 0 && nulls.has(value)) && (record.length > 1 || value.trim() !== ''))
+        values.push(value)
+    }
+    return { key: names?.[index] ?? index, values }
+  })
+}
+
+function namedType({ types }: CsvOptions, key: ColumnKey, index: number): CsvType | undefined {
+  if (typeof types !== 'object') return undefined
+  if (isList(types)) return types[index]
+  return typeof key === 'string' && Object.hasOwn(types, key) ? types[key] : undefined
+}
+
+function isList(types: object): types is readonly CsvType[] {
+  return Array.isArray(types)
+}

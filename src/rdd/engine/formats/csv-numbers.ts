@@ -1,0 +1,56 @@
+/** How a file writes numbers. */
+export interface NumberNotation {
+  /** The decimal separator. @default '.' */
+  decimal?: '.' | ','
+  /** The separator between thousands; ' ' stands for no-break spaces, too. @default none */
+  thousands?: ',' | '.' | ' ' | "'"
+}
+
+/** Without leading zeros: 007 is a name, not a number. */
+const NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/
+const SEPARATORS = { ',': ',', '.': '\\.', ' ': '[ \u00a0\u202f\u2009]', "'": "['’]" } as const
+
+/** As Shoal and Spark, pandas, and DuckDB write them. */
+const NOT_FINITE = new Map([
+  ['nan', Number.NaN],
+  ...['infinity', 'inf'].flatMap((name): [string, number][] => [
+    [name, Infinity],
+    [`-${name}`, -Infinity],
+  ]),
+])
+
+/** Reads a number as JavaScript writes it. Whole numbers beyond 2^53 are refused: they would change. */
+export function readNumber(text: string): number | undefined {
+  if (!NUMBER.test(text)) return NOT_FINITE.get(text.toLowerCase())
+  const value = Number(text)
+  return Math.abs(value) > Number.MAX_SAFE_INTEGER && !/[.e]/i.test(text) ? undefined : value
+}
+
+/** Rewrites numbers of a notation with a decimal point and no separators; '' for those that break it. */
+export function notationReader({ decimal = '.', thousands }: NumberNotation): (text: string) => string {
+  const ungrouped = thousands === undefined ? undefined : withoutSeparators(SEPARATORS[thousands], decimal)
+  if (decimal === '.') return ungrouped ?? (text => text)
+  return text => {
+    const plain = ungrouped?.(text) ?? text
+    return plain.includes('.') ? '' : plain.replace(',', '.')
+  }
+}
+
+function withoutSeparators(separator: string, decimal: '.' | ','): (text: string) => string {
+  // In India, all groups but the last have two digits.
+  const grouped = new RegExp(
+    `^-?[1-9]\\d{0,2}(?:${separator}\\d{2,3})*${separator}\\d{3}(?:[${decimal}]\\d+)?$`,
+  )
+  const separators = new RegExp(separator, 'g')
+  return text => (grouped.test(text) ? text.replaceAll(separators, '') : text)
+}
+
+/** Rewrites the signs and digits that people use: `+5`, `−5`, `(5)`, `5-`, `.5`, and full-width digits. */
+export function withPlainSign(text: string): string {
+  if (/[a-df-z]/i.test(text)) return text
+  return text
+    .replaceAll(/[\uff01-\uff5e]/g, wide => wide.normalize('NFKC'))
+    .replace(/^\((.+)\)$|^(.+)-$|^[−–](.+)$/, '-$1$2$3')
+    .replace(/^\+(?=[\d.,])/, '')
+    .replace(/^-?(?=[.,]\d)/, (sign: string) => `${sign}0`)
+}
