@@ -1,7 +1,13 @@
 import { createInterface } from 'node:readline/promises'
 import { asMeshId } from '../base/ids.ts'
 import { ShoalError } from '../base/errors.ts'
-import { inspectDirectory, recoverMesh, rejoinMesh, type DirectoryReport } from '../node/disk/recover.ts'
+import {
+  inspectDirectory,
+  noteRestored,
+  recoverMesh,
+  rejoinMesh,
+  type DirectoryReport,
+} from '../node/disk/recover.ts'
 import type { Settings } from './settings.ts'
 import { table } from './table.ts'
 import { colors, errorColors, note, print, printJson } from './terminal.ts'
@@ -10,17 +16,20 @@ export interface RecoverOptions {
   inspect?: boolean
   unsafe?: boolean
   rejoin?: string
+  restored?: boolean
   yes?: boolean
 }
 
 /** `shoal recover`: works on directories, for there is no mesh to ask. */
 export async function recover(
   directories: string[],
-  { inspect, unsafe, rejoin, yes }: RecoverOptions,
+  { inspect, unsafe, rejoin, restored, yes }: RecoverOptions,
   settings: Settings,
 ): Promise<void> {
-  if ([inspect === true, unsafe === true, rejoin !== undefined].filter(Boolean).length !== 1)
-    throw wrong('give one of --inspect, --unsafe and --rejoin')
+  if (
+    [inspect === true, unsafe === true, rejoin !== undefined, restored === true].filter(Boolean).length !== 1
+  )
+    throw wrong('give one of --inspect, --unsafe, --rejoin and --restored')
   if (unsafe === true && directories.length !== 1)
     throw wrong('--unsafe takes one directory: the one with the longest log, which --inspect tells')
   const reports = await Promise.all(directories.map(inspectDirectory))
@@ -30,6 +39,10 @@ export async function recover(
     return
   }
   for (const { directory, pid } of reports) if (pid !== undefined) throw locked(directory, pid)
+  if (restored === true) {
+    await restore(reports, yes === true, settings)
+    return
+  }
   if (rejoin !== undefined) {
     for (const { directory } of reports) await rejoinMesh(directory, asMeshId(rejoin))
     if (settings.json) printJson({ meshId: rejoin, directories })
@@ -48,6 +61,29 @@ export async function recover(
     'Start it, look at `shoal status` for partitions without a copy, and bring other peers that are left over with',
   )
   print(`  shoal recover --rejoin ${meshId} DIRECTORY`)
+}
+
+/** @param isMeant go on although the other voters that a copy knows are no majority: they may have changed since */
+async function restore(
+  reports: readonly DirectoryReport[],
+  isMeant: boolean,
+  settings: Settings,
+): Promise<void> {
+  const restored = new Set(reports.map(({ peerId }) => peerId))
+  const stuck = reports.find(
+    ({ voters }) =>
+      voters.length > 0 && 2 * voters.filter(voter => !restored.has(voter)).length <= voters.length,
+  )
+  if (stuck !== undefined && !isMeant) {
+    throw wrong(
+      `by the log in ${stuck.directory}, no majority of the voters is left to catch up with, so nobody could lead. ` +
+        'Restore all peers from one backup and start them as they are. If the mesh has gained voters since the copy, add --yes',
+    )
+  }
+  const directories = reports.map(({ directory }) => directory)
+  for (const directory of directories) await noteRestored(directory)
+  if (settings.json) printJson({ restored: directories })
+  else for (const { name } of reports) print(`${name} may start now: it has no vote until it has caught up`)
 }
 
 /**

@@ -5,7 +5,7 @@ import { humanMs } from './units.ts'
 export function staleNote({ index, ageMs }: AsOf): string {
   const heard =
     ageMs === undefined
-      ? 'which has heard no leader since it began'
+      ? 'which has not caught up with a leader since it began'
       : `which last heard a leader with a majority ${humanMs(ageMs)} ago`
   return `read as of log entry ${index} of this peer, ${heard}; there may be newer`
 }

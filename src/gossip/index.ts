@@ -1,7 +1,7 @@
 export { diskSpaceDefaults, membershipDefaults, raftDefaults, votersDefaults } from './config.ts'
 export type { DiskSpaceOptions, MembershipOptions, RaftOptions, VotersOptions } from './config.ts'
 export { DiskLogStore } from './disk/disk-log-store.ts'
-export { setAside } from './disk/log-damage.ts'
+export { markRestored, setAside, type LogDamage } from './disk/log-damage.ts'
 export { salvageLog, seizeLog } from './disk/log-salvage.ts'
 export type { Member } from './membership/member-table.ts'
 export { isOutForGood, Members, type MemberResult } from './membership/members.machine.ts'

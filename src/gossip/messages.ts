@@ -233,6 +233,7 @@ const raftMessage = z.discriminatedUnion('type', [
     term,
     commit: logIndex,
     round: sequence,
+    match: logIndex.optional(),
     life: lifeNumber.optional(),
   }),
   z.object({

@@ -1,5 +1,6 @@
 import { below } from '../../src/base/index.ts'
 import type { Random } from '../../src/base/index.ts'
+import { nextLife } from '../../src/gossip/raft/raft-types.ts'
 import type {
   LogLife,
   PersistEffect,
@@ -7,6 +8,10 @@ import type {
   RaftState,
   Snapshot,
 } from '../../src/gossip/raft/raft-types.ts'
+
+export interface DiskCopy extends RaftState {
+  snapshot: Snapshot | undefined
+}
 
 /** The disk of one peer: what was synced survives a crash, of the rest a part may, in the order of writing. */
 export class FakeDisk {
@@ -70,6 +75,25 @@ export class FakeDisk {
     this.#life = { number: (this.#life?.number ?? 0) + 1, forgot: true }
   }
 
+  /** A backup of what is durable now. */
+  copy(): DiskCopy {
+    return {
+      hardState: this.#hardState,
+      snapshot: this.#snapshot,
+      entries: [...this.#entries],
+      life: this.#life,
+    }
+  }
+
+  /** @param markedAtWallMs when the operator said that it is a copy, as `shoal recover --restored` does */
+  restore(copy: DiskCopy, markedAtWallMs?: number): void {
+    this.#hardState = copy.hardState
+    this.#snapshot = copy.snapshot
+    this.#entries = [...copy.entries]
+    this.#life = markedAtWallMs === undefined ? copy.life : nextLife(copy.life?.number ?? 0, markedAtWallMs)
+    this.#unsynced.length = 0
+  }
+
   /** Its log was lost, and what that promised is not settled yet. */
   get forgot(): boolean {
     return this.#life?.forgot === true
@@ -98,8 +122,8 @@ export class FakeDisk {
   }
 
   #keep(effect: PersistEffect, entriesMax: number): void {
-    const { hardState, settled, snapshot, log, truncateFrom, entries } = effect
-    if (settled === true) this.#life = { ...this.#life!, forgot: false }
+    const { hardState, life, snapshot, log, truncateFrom, entries } = effect
+    if (life !== undefined && (life.forgot || entriesMax === Infinity)) this.#life = life
     if (hardState !== undefined) this.#hardState = hardState
     if (snapshot !== undefined) this.#snapshot = snapshot
     if (log === 'reset') this.#entries = []

@@ -72,6 +72,20 @@ export const MUTANTS = {
       }
     },
   },
+  'goes on as before on an earlier copy of its disk': {
+    machine: class extends RaftMachine {
+      protected override mayKeepLife(): boolean {
+        return true
+      }
+    },
+  },
+  'commits whatever it holds up to the index of a heartbeat': {
+    machine: class extends RaftMachine {
+      protected override mayCommitUnseen(index: number): boolean {
+        return index <= this.log.lastIndex
+      }
+    },
+  },
   'answers reads without asking a majority': {
     machine: class extends RaftMachine {
       protected override mayAnswerRead(): boolean {

@@ -68,7 +68,8 @@ export class RaftChecker {
    */
   loses(peer: PeerId): void {
     this.#durableTerms.delete(peer)
-    this.#heldBeforeLoss.set(peer, this.#disks.get(peer)!.lastIndex)
+    const held = Math.max(this.#heldBeforeLoss.get(peer) ?? 0, this.#disks.get(peer)!.lastIndex)
+    this.#heldBeforeLoss.set(peer, held)
   }
 
   machine(peer: PeerId): RaftMachine {
@@ -163,7 +164,7 @@ export class RaftChecker {
     )
       return
     const before = machine.log.votersAt(entry.index - 1)
-    this.#rule(votersDifference(before, entry.voters) === 1, `${peer} changes several voters at a time`)
+    this.#rule(votersDifference(before, entry.voters) <= 1, `${peer} changes several voters at a time`)
     this.#rule(
       machine.log.termAt(machine.commitIndex) === machine.term,
       `${peer} changes voters before its own term's commit`,

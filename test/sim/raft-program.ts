@@ -89,7 +89,14 @@ export class RaftProgram implements Program {
     const { disk, options, checker } = init
     const { self, random } = around
     const Machine = init.mutant?.machine ?? RaftMachine
-    this.machine = new Machine({ self, state: disk.read(), random, options, nowMs: around.nowMs() })
+    this.machine = new Machine({
+      self,
+      state: disk.read(),
+      random,
+      options,
+      nowMs: around.nowMs(),
+      wallMs: around.wallMs(),
+    })
     this.#applied = this.machine.appliedIndex
     this.#lifeTag = `${self} ${random.next()}`
     if (disk.snapshot !== undefined) this.#restore(disk.snapshot.data)
@@ -170,7 +177,7 @@ export class RaftProgram implements Program {
     const view = { self, mayChange: !configPending, voters, lastIndex: log.lastIndex, fed, live: this.#live }
     const proposals = this.#autopilot.step({ type: 'ticked', view }, nowMs)
     this.#autopilot.assertInvariants()
-    for (const { voters } of proposals) this.step({ type: 'voters-proposed', voters })
+    for (const { voters, settles } of proposals) this.step({ type: 'voters-proposed', voters, settles })
   }
 
   #watchRoom(): void {

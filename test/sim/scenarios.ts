@@ -16,6 +16,17 @@ export interface Scenario {
 
 const peers = (...names: string[]) => names.map(asPeerId)
 
+/** `a` leads and commits an entry with `c` alone. Then `c` starts on a copy from before that. */
+function restoredAfterAcknowledging(stage: Stage, marked: boolean): void {
+  stage.elect('a', 'b', 'c')
+  stage.settle('a', 'b', 'c')
+  const copy = stage.backUp('c')
+  stage.propose('a')
+  stage.drop({ from: 'a', to: 'b' })
+  stage.settle('a', 'c')
+  stage.restore('c', copy, marked)
+}
+
 /** Two candidates of one term; `c` votes for `a` and, as far as it remembers or cares, may vote for `b`. */
 function rivals(stage: Stage, between: () => void): void {
   stage.wait('c')
@@ -325,6 +336,85 @@ export const SCENARIOS: readonly Scenario[] = [
       stage.settle('a', 'b', 'c')
       check(stage.machine('c').commitIndex === stage.machine('a').commitIndex, 'c has the log again')
       check(stage.machine('c').forgot, 'c has no vote')
+    },
+    survivors: ['a', 'b', 'c'],
+  },
+  {
+    name: 'a voter is restored from an earlier copy, hears its leader once, and is asked for its vote',
+    founders: ['a', 'b', 'c'],
+    catches: { 'goes on as before on an earlier copy of its disk': /lacks committed entry/ },
+    play: stage => {
+      restoredAfterAcknowledging(stage, false)
+      stage.beat('a')
+      stage.deliver({ from: 'a', to: 'c', type: 'heartbeat' })
+      stage.sync('c')
+      stage.crash('a')
+      stage.drop({ from: 'a' })
+      stage.crash('c')
+      stage.start('c')
+      stage.elect('b', 'c')
+    },
+    survivors: ['a', 'b', 'c'],
+  },
+  {
+    name: 'a voter is restored from a copy that is marked as one, hears no leader, and is asked for its vote',
+    founders: ['a', 'b', 'c'],
+    catches: { 'votes after losing its log': /lacks committed entry/ },
+    play: stage => {
+      restoredAfterAcknowledging(stage, true)
+      stage.crash('a')
+      stage.drop({ from: 'a' })
+      stage.elect('b', 'c')
+    },
+    survivors: ['a', 'b', 'c'],
+  },
+  {
+    name: 'a former leader is restored from a copy with entries that were never committed',
+    founders: ['a', 'b', 'c'],
+    catches: { 'commits whatever it holds up to the index of a heartbeat': /differs from another peer's/ },
+    play: stage => {
+      stage.elect('a', 'b', 'c')
+      stage.settle('a', 'b', 'c')
+      for (let count = 0; count < 5; count++) stage.propose('a')
+      stage.sync('a')
+      stage.drop({ from: 'a' })
+      const copy = stage.backUp('a')
+      stage.elect('b', 'c')
+      stage.settle('a', 'b', 'c')
+      stage.restore('a', copy)
+      stage.beat('b')
+      stage.settle('a', 'b', 'c')
+      stage.step('b', { type: 'connection-closed', peer: asPeerId('a') })
+      stage.beat('b')
+      stage.settle('a', 'b', 'c')
+      check(stage.machine('a').forgot, 'a knows that it is an earlier copy')
+      check(stage.machine('a').commitIndex === stage.machine('b').commitIndex, 'a has the log again')
+    },
+    survivors: ['a', 'b', 'c'],
+  },
+  {
+    name: 'a voter is restored from the same copy twice: the first settlement does not hold for the second time',
+    founders: ['a', 'b', 'c'],
+    catches: {},
+    play: stage => {
+      stage.elect('a', 'b', 'c')
+      stage.step('a', { type: 'peers-changed', peers: peers('a', 'b', 'c') })
+      stage.settle('a', 'b', 'c')
+      const copy = stage.backUp('c')
+      stage.propose('a')
+      stage.settle('a', 'b', 'c')
+      for (let turn = 0; turn < 2; turn++) {
+        stage.restore('c', copy)
+        stage.beat('a')
+        stage.settle('a', 'b', 'c')
+        check(stage.machine('c').commitIndex === stage.machine('a').commitIndex, 'c has the log again')
+        check(stage.machine('c').forgot, 'c has no vote')
+        for (const voters of [peers('a', 'b'), peers('a', 'b', 'c')]) {
+          stage.step('a', { type: 'voters-proposed', voters })
+          stage.settle('a', 'b', 'c')
+        }
+        check(!stage.machine('c').forgot, 'its loss is settled')
+      }
     },
     survivors: ['a', 'b', 'c'],
   },

@@ -5,6 +5,7 @@ import { genesisRaftState } from '../../src/gossip/raft/raft-types.ts'
 import { emptyRaftState } from '../support/empty-raft-state.ts'
 import type { RaftEvent, RaftMessage } from '../../src/gossip/raft/raft-types.ts'
 import { FakeDisk } from './fake-disk.ts'
+import type { DiskCopy } from './fake-disk.ts'
 import { RaftChecker } from './raft-checker.ts'
 import { RaftProgram } from './raft-program.ts'
 import type { Mutant, RaftPayload } from './raft-program.ts'
@@ -29,6 +30,7 @@ export type Which = Partial<{ from: string; to: string; type: RaftMessage['type'
 
 /** A disk that loses everything unsynced in a crash. */
 const UNLUCKY = { next: () => 0 }
+const WALL_ZERO_MS = 1_700_000_000_000
 const LONG_MS = 10_000
 
 /**
@@ -87,7 +89,7 @@ export class Stage {
         })
       },
       trace: () => {},
-      wallMs: () => 1_700_000_000_000 + actor.nowMs,
+      wallMs: () => WALL_ZERO_MS + actor.nowMs,
       exit: () => this.crash(name),
     }
     actor.program = new RaftProgram(
@@ -111,6 +113,25 @@ export class Stage {
     this.checker.loses(asPeerId(name))
     this.#actor(name).disk.lose()
     this.start(name)
+  }
+
+  backUp(name: string): DiskCopy {
+    return this.#actor(name).disk.copy()
+  }
+
+  /** It starts again on an earlier copy of its disk. @param marked the operator said so before the start */
+  restore(name: string, copy: DiskCopy, marked = false): void {
+    this.crash(name)
+    this.checker.loses(asPeerId(name))
+    const { disk, nowMs } = this.#actor(name)
+    disk.restore(copy, marked ? WALL_ZERO_MS + nowMs : undefined)
+    this.start(name)
+  }
+
+  /** The leader's next round of heartbeats is under way. */
+  beat(name: string): void {
+    this.#actor(name).nowMs += raftDefaults.learnerHeartbeatMs
+    this.step(name, { type: 'ticked' })
   }
 
   step(name: string, event: RaftEvent): void {

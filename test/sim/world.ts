@@ -169,6 +169,10 @@ export class World {
     this.trace.add(this.time.nowMs, peer, `wall clock ${byMs}`)
   }
 
+  wallMsOf(peer: PeerId): number {
+    return WALL_ZERO_MS + this.time.nowMs + this.#process(peer).wallJumpMs
+  }
+
   /** Everything runs, every link is clean. */
   heal(): void {
     this.network.heal()
@@ -195,7 +199,7 @@ export class World {
       self,
       random: this.random,
       nowMs: () => this.#nowOf(process),
-      wallMs: () => WALL_ZERO_MS + this.time.nowMs + process.wallJumpMs,
+      wallMs: () => this.wallMsOf(self),
       exit: () => {
         if (!dead()) this.crash(self)
       },

@@ -15,7 +15,7 @@ import { corrupt, segmentFirstIndex } from './log-segment.ts'
 import { LogSegments } from './log-segments.ts'
 import type { LogStore, StoredLog } from './log-store.ts'
 import { peerId } from '../messages.ts'
-import type { HardState, PersistEffect, RaftEntry, Snapshot } from '../raft/raft-types.ts'
+import type { HardState, LogLife, PersistEffect, RaftEntry, Snapshot } from '../raft/raft-types.ts'
 import { readSnapshotFile, snapshotIndex, snapshotName, snapshotParts } from './snapshot-file.ts'
 
 export interface DiskLogStoreOptions {
@@ -186,13 +186,14 @@ export class DiskLogStore implements LogStore {
   }
 
   async write(batch: readonly PersistEffect[]): Promise<void> {
+    const life = batch.findLast(effect => effect.life !== undefined)?.life
+    if (life?.forgot === true) await this.#writeLife(life)
     // Terms only go up, so the last one is enough. It is written BEFORE the entries, for none may be of a later term.
     const hardState = batch.findLast(effect => effect.hardState !== undefined)?.hardState
     if (hardState !== undefined || !this.#hasHardState)
       await this.#writeHardState(hardState ?? this.#hardState, this.#lastIndex)
     let unsynced = false
     for (const effect of batch) {
-      if (effect.settled === true) await this.#settle()
       if (effect.snapshot !== undefined) await this.#writeSnapshot(effect.snapshot, effect.log === 'reset')
       if (effect.truncateFrom !== undefined) await this.#truncateFrom(effect.truncateFrom)
       if (effect.entries !== undefined) {
@@ -203,6 +204,7 @@ export class DiskLogStore implements LogStore {
     // None is left when a snapshot from the leader has replaced the entries before it.
     if (unsynced) await this.#segments.sync()
     await this.#writeMark(this.#lastIndex)
+    if (life?.forgot === false) await this.#writeLife(life)
   }
 
   stopWaiting(): void {
@@ -213,9 +215,10 @@ export class DiskLogStore implements LogStore {
     this.#space.onChange(listener)
   }
 
-  async #settle(): Promise<void> {
-    this.#life = { ...this.#life!, forgot: false }
-    await this.#space.use(() => writeLife(this.#directory, this.#life!))
+  async #writeLife(life: LogLife): Promise<void> {
+    const record = { damages: [], moving: false, ...this.#life, ...life }
+    this.#life = record
+    await this.#space.use(() => writeLife(this.#directory, record))
   }
 
   async stageSnapshot(snapshot: Snapshot): Promise<void> {

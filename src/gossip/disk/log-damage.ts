@@ -4,6 +4,7 @@ import { crc32 } from 'node:zlib'
 import { z } from 'zod'
 import { pack, unpack } from '../../base/index.ts'
 import { replaceFile, syncDirectory } from './durable-file.ts'
+import { nextLife } from '../raft/raft-types.ts'
 import type { LogLife } from '../raft/raft-types.ts'
 
 /** A log that was found damaged: what was wrong with it, and where its files are kept. */
@@ -52,11 +53,20 @@ export async function setAside(directory: string, reason: string, wallMs: number
   const before = await readLife(directory).catch(() => undefined)
   const folder = `damaged-${new Date(wallMs).toISOString().replaceAll(':', '-')}`
   const damages = [...(before?.damages ?? []), { atMs: wallMs, reason, folder }].slice(-DAMAGES_MAX)
-  // By the clock, because the record of the last life may be among what is lost; but never back.
-  const number = Math.max((before?.number ?? 0) + 1, Math.floor(wallMs))
-  const record = { number, forgot: true, damages, moving: true }
+  const record = { ...nextLife(before?.number ?? 0, wallMs), damages, moving: true }
   await writeLife(directory, record)
   return await finishSettingAside(directory, record)
+}
+
+/** Begins a new life of a log that is an earlier copy, and keeps its entries. The peer must not run. */
+export async function markRestored(directory: string, wallMs: number): Promise<void> {
+  const before = await readLife(directory)
+  await writeLife(directory, {
+    damages: [],
+    moving: false,
+    ...before,
+    ...nextLife(before?.number ?? 0, wallMs),
+  })
 }
 
 /** The rest of `setAside`, also after a crash in the middle of it. */

@@ -108,14 +108,14 @@ export async function seizeLog(
   const index = Math.max(lastIndex, salvaged.lastIndex) + 1
   const timeMs = salvaged.entries.at(-1)?.timeMs ?? salvaged.snapshot?.timeMs ?? wallMs
   const config: RaftEntry = { kind: 'config', term, index, timeMs, voters: [self] }
-  const settled = stored.state.life?.forgot === true
+  const { life } = stored.state
   await store.write([
     {
       type: 'persist',
       seq: 0,
       hardState: { term, votedFor: self },
       entries: [config],
-      ...(settled && { settled }),
+      ...(life?.forgot === true && { life: { ...life, forgot: false } }),
     },
   ])
   await store.close()

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import {
+  hasCode,
   raceAbort,
   ShoalError,
   shortPeer,
@@ -102,6 +103,7 @@ export class ReplicatedLog implements AsyncDisposable {
       random: init.random ?? systemRandom,
       options: { ...raftDefaults, ...init.raft },
       nowMs: (init.clock ?? systemClock).nowMs(),
+      wallMs: (init.wallMs ?? Date.now)(),
     })
     const log = new ReplicatedLog(init, machine, stored.damages ?? [])
     log.#taker.sizeBytes = stored.snapshot?.data.byteLength ?? 0
@@ -186,11 +188,9 @@ export class ReplicatedLog implements AsyncDisposable {
     })
     this.#timer = setInterval(() => this.#onTick(), this.#raft.tickMs)
     if (machine.forgot) {
-      const { reason, folder } = damages.at(-1) ?? { reason: 'its log was lost', folder: '' }
-      this.#logger.error(
-        { reason, folder },
-        'the log is damaged and was set aside: fetching it anew, without a vote',
-      )
+      const { reason, folder } = damages.at(-1) ?? {}
+      const what = reason === undefined ? 'is an earlier copy' : 'is damaged and was set aside'
+      this.#logger.error({ reason, folder }, `the log ${what}: fetching it anew, without a vote`)
     }
     init.store.onSpace?.(space => this.#voters.spaceChanged(space))
   }
@@ -236,7 +236,10 @@ export class ReplicatedLog implements AsyncDisposable {
   asOf(): { index: number; ageMs?: number } {
     const heardMs = this.#machine.heardLeaderMs
     const index = this.#applier.index
-    return heardMs === undefined ? { index } : { index, ageMs: Math.max(0, this.#clock.nowMs() - heardMs) }
+    // An earlier copy of the log hears the leader long before it is as new as that.
+    return heardMs === undefined || this.#machine.forgot
+      ? { index }
+      : { index, ageMs: Math.max(0, this.#clock.nowMs() - heardMs) }
   }
 
   leader(): { peerId: PeerId; term: number } | undefined {
@@ -353,11 +356,14 @@ export class ReplicatedLog implements AsyncDisposable {
 
   #step(event: RaftEvent): void {
     if (this.#stopped.signal.aborted) return
+    const { forgot } = this.#machine
     try {
       this.#effects.add(this.#machine.step(event, this.#clock.nowMs()))
     } catch (error) {
-      this.#fail(internal('the election and log machine', error))
+      this.#fail(hasCode(error, 'LOG_CORRUPT') ? error : internal('the election and log machine', error))
     }
+    if (!forgot && this.#machine.forgot)
+      this.#logger.error({}, 'the log is an earlier copy: fetching it anew, without a vote')
   }
 
   // ---- Effects out

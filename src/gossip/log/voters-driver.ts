@@ -105,9 +105,9 @@ export class VotersDriver {
       fed: machine.progress(),
       live: this.#live,
     }
-    for (const { voters, reason } of this.#voters.step({ type: 'ticked', view }, awakeMs)) {
+    for (const { voters, settles, reason } of this.#voters.step({ type: 'ticked', view }, awakeMs)) {
       this.#logger.info({ voters, was: view.voters }, `voters change: ${reason}`)
-      this.#step({ type: 'voters-proposed', voters })
+      this.#step({ type: 'voters-proposed', voters, settles })
     }
   }
 

@@ -59,7 +59,7 @@ export class RaftApplied {
     const { life, out } = this.#context
     if (life?.forgot !== true || life.number !== number) return
     this.#context.life = { number, forgot: false }
-    out.draft.settled = true
+    out.draft.life = this.#context.life
   }
 
   // ---- Snapshots

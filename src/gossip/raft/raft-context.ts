@@ -12,8 +12,10 @@ export interface RaftContext {
   readonly log: RaftLog
   readonly out: RaftOutbox
   readonly time: LogTime
-  /** Undefined while the log is the peer's first. Set by `RaftApplied`. */
+  /** Undefined while the log is the peer's first. `RaftFollower` begins a life, `RaftApplied` settles it. */
   life: LogLife | undefined
+  /** The wall clock when this process started. */
+  readonly startedWallMs: number
   /** Time of the step under way; only the machine sets it. */
   nowMs: number
   /**

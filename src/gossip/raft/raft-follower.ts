@@ -1,19 +1,34 @@
 import type { PeerId } from '../../base/index.ts'
+import { ShoalError } from '../../base/index.ts'
 import type { RaftApplied } from './raft-applied.ts'
 import type { RaftContext } from './raft-context.ts'
 import type { RaftElection } from './raft-election.ts'
+import { nextLife } from './raft-types.ts'
 import type { LifeTold, MessageOf, RaftEntry, RaftMessage, Snapshot } from './raft-types.ts'
 
-/** Takes entries and snapshots from the leader that this peer follows, and answers how far this peer's log is. */
+/** The rules of `RaftMachine` that bind a follower. */
+export interface FollowerRules {
+  mayCommitUnseen(index: number): boolean
+  mayKeepLife(): boolean
+}
+
+/**
+ * Takes entries and snapshots from the leader that this peer follows, and answers how far this peer's log is. It also
+ * notices when the log is an earlier copy: the leader remembers an acknowledgement, or a life, that the log lacks.
+ */
 export class RaftFollower {
   readonly #context: RaftContext
   readonly #election: RaftElection
   readonly #applied: RaftApplied
+  readonly #rules: FollowerRules
+  /** How far this life of the log has acknowledged, according to the leader of that term. */
+  #acknowledged: { term: number; index: number } | undefined
 
-  constructor(context: RaftContext, election: RaftElection, applied: RaftApplied) {
+  constructor(context: RaftContext, election: RaftElection, applied: RaftApplied, rules: FollowerRules) {
     this.#context = context
     this.#election = election
     this.#applied = applied
+    this.#rules = rules
   }
 
   onAppend(from: PeerId, message: MessageOf<'append'>): void {
@@ -23,12 +38,15 @@ export class RaftFollower {
       (entry, at) => entry.index === prevIndex + 1 + at && entry.term <= message.term,
     )
     if (!gapless) return
+    this.#requireSameHistory(from, message)
     if (prevIndex < log.commitIndex) {
       // Old news: what is committed here is the same there.
       this.#acknowledge(from, log.commitIndex)
       return
     }
     if (log.termAt(prevIndex) !== prevTerm) {
+      if (this.#acknowledged?.term === message.term && prevIndex <= this.#acknowledged.index)
+        this.#beginLife()
       const agreement = log.agreementBefore(prevIndex, prevTerm)
       this.refuse(from, prevIndex, agreement)
       return
@@ -40,10 +58,12 @@ export class RaftFollower {
     this.#acknowledge(from, match)
   }
 
-  onHeartbeat(from: PeerId, { life, commit, round }: MessageOf<'heartbeat'>): void {
+  onHeartbeat(from: PeerId, { term, life = 0, commit, match = commit, round }: MessageOf<'heartbeat'>): void {
     const { log, out, awakeMs, options } = this.#context
-    // A commit index for an earlier life of this log says nothing of the entries that it has now.
-    if ((life ?? 0) === (this.#context.life?.number ?? 0)) log.commitTo(Math.min(commit, log.lastIndex))
+    const ownLife = this.#context.life?.number ?? 0
+    if (life === ownLife) this.#acknowledged = { term, index: match }
+    if (life > ownLife || (life === ownLife && match > log.lastIndex)) this.#beginLife(life)
+    if (this.#rules.mayCommitUnseen(commit)) log.commitTo(commit)
     const message: RaftMessage = {
       type: 'heartbeat-reply',
       term: this.#election.term,
@@ -85,6 +105,39 @@ export class RaftFollower {
       hintTerm: hint.term,
       ...this.#lifeTold(),
     })
+  }
+
+  /** The log stays: what it has is as good as any slow follower's. @param after the latest life that anybody knows */
+  #beginLife(after = this.#context.life?.number ?? 0): void {
+    if (this.#rules.mayKeepLife()) return
+    const life = nextLife(after, this.#context.startedWallMs)
+    this.#context.life = life
+    this.#context.out.draft.life = life
+    this.#acknowledged = undefined
+  }
+
+  /**
+   * Earlier copies that make a majority elect a leader which writes other entries in the place of committed ones. To
+   * follow it would mix two histories in one state.
+   * @throws LOG_CORRUPT
+   */
+  #requireSameHistory(leader: PeerId, { prevIndex, prevTerm, entries }: MessageOf<'append'>): void {
+    const { log } = this.#context
+    const replaces = (index: number, term: number): boolean =>
+      index <= log.commitIndex && (log.termAt(index) ?? term) !== term
+    const differs = ({ index, term, timeMs }: RaftEntry): boolean => {
+      const own = log.entryAt(index)
+      return own?.term === term ? own.timeMs !== timeMs : replaces(index, term)
+    }
+    const index = replaces(prevIndex, prevTerm) ? prevIndex : entries.find(differs)?.index
+    if (index === undefined) return
+    const reason = `the leader ${leader} has another entry ${index} than this peer had from the mesh`
+    throw new ShoalError(
+      'LOG_CORRUPT',
+      { file: 'meta', offset: 0, reason },
+      `${reason}: a majority of the voters was restored from earlier copies, and this peer was not. ` +
+        'Restore it too, or empty its data directory and join it anew. To keep its newer log instead, stop all peers and use `shoal recover`.',
+    )
   }
 
   #acknowledge(to: PeerId, match: number): void {

@@ -147,17 +147,20 @@ export class RaftLeader {
     if (toLearners) this.#learnerHeartbeatAtMs = nowMs + options.learnerHeartbeatMs
     const voters = new Set(log.voters)
     for (const [peer, progress] of this.#progress) {
-      if (!toLearners && !voters.has(peer)) continue
+      // A peer that was removed to settle its loss must say so before it is promoted, or it would be removed again.
+      if (!toLearners && !voters.has(peer) && progress.life?.forgot !== true) continue
       // With a commit index beyond what it acknowledged, the peer might commit entries of another leader.
       const commit = Math.min(progress.match, log.commitIndex)
-      const heartbeat: RaftMessage = { type: 'heartbeat', term: this.term, commit, round: this.#round }
-      const life = progress.life?.number
-      out.early({
-        type: 'send',
-        to: peer,
-        message: life === undefined ? heartbeat : { ...heartbeat, life },
-        ...(urgent && { urgent }),
-      })
+      const { match, life } = progress
+      const message: RaftMessage = {
+        type: 'heartbeat',
+        term: this.term,
+        commit,
+        round: this.#round,
+        ...(match > commit && { match }),
+        ...(life !== undefined && { life: life.number }),
+      }
+      out.early({ type: 'send', to: peer, message, ...(urgent && { urgent }) })
     }
   }
 
@@ -175,38 +178,44 @@ export class RaftLeader {
     if (this.#context.out.hasEntries) this.#sendAppends()
   }
 
-  proposeVoters(voters: PeerId[]): void {
+  /** @param learner with it the voters stay, and the entry only settles that peer's lost log */
+  proposeVoters(voters: PeerId[], learner: PeerId | undefined): void {
     const { log, out } = this.#context
-    const reason = this.#whyNotVoters(voters)
+    const reason = this.#whyNotVoters(voters, learner)
     if (reason !== undefined) {
       out.late({ type: 'voters-refused', voters, reason })
       return
     }
     const index = log.lastIndex + 1
-    const settles = this.#lifeSettledBy(voters)
+    const settles = this.#lifeSettledBy(voters, learner)
     const entry = { kind: 'config', term: this.term, index, timeMs: log.lastTimeMs, voters } as const
     this.#proposals.append(settles === undefined ? entry : { ...entry, settles })
     this.#feedPeers()
     this.#sendAppends()
   }
 
-  #whyNotVoters(voters: readonly PeerId[]): string | undefined {
+  #whyNotVoters(voters: readonly PeerId[], learner: PeerId | undefined): string | undefined {
     if (!this.#rules.mayChangeConfig())
       return 'the last change, or the first entry of this term, is not committed yet'
     if (voters.length === 0 || new Set(voters).size !== voters.length) return 'voters must be a non-empty set'
-    if (votersDifference(this.#context.log.voters, voters) !== 1)
-      return 'exactly one voter may come or go at a time'
-    return undefined
+    const difference = votersDifference(this.#context.log.voters, voters)
+    if (learner === undefined)
+      return difference === 1 ? undefined : 'exactly one voter may come or go at a time'
+    return difference === 0 && !voters.includes(learner)
+      ? undefined
+      : 'only a learner is settled without a change'
   }
 
   /**
    * The voter that comes or goes may have lost its log: then the entry names that life of the log, and settles what it
    * forgot.
    */
-  #lifeSettledBy(voters: readonly PeerId[]): number | undefined {
+  #lifeSettledBy(voters: readonly PeerId[], learner: PeerId | undefined): number | undefined {
     const before = this.#context.log.voters
     const changed =
-      voters.find(voter => !before.includes(voter)) ?? before.find(voter => !voters.includes(voter))
+      learner ??
+      voters.find(voter => !before.includes(voter)) ??
+      before.find(voter => !voters.includes(voter))
     const life = changed === undefined ? undefined : this.#progress.get(changed)?.life
     return life?.forgot === true ? life.number : undefined
   }
@@ -277,7 +286,7 @@ export class RaftLeader {
     if (!reply.ok) {
       const { rejected, hintIndex, hintTerm } = reply
       const agreement = hintTerm > 0 ? log.agreementBefore(hintIndex, hintTerm).index : hintIndex
-      if (progress.backUp(rejected, agreement)) this.#sendAppend(from, true)
+      if (progress.backUp(rejected, agreement, this.#round)) this.#sendAppend(from, true)
       return
     }
     if (reply.match > log.lastIndex || !progress.acknowledged(reply.match)) return
@@ -297,7 +306,7 @@ export class RaftLeader {
     if (!this.#sameLife(from, progress, reply)) return
     progress.heard(this.#context)
     progress.unfit = reply.unfit === true
-    progress.resume()
+    progress.resume(reply.round)
     if (progress.match < log.lastIndex || progress.state === 'probe') this.#sendAppend(from, true)
     if (this.#rules.mayCount(reply.life)) this.#reads.acknowledged(from, reply.round)
     this.#answerReads()

@@ -27,9 +27,9 @@ export class RaftOutbox {
     return this.#durableIndex
   }
 
-  /** This peer's term and vote are on its disk, so messages about them have left. */
+  /** This peer's term, vote and life are on its disk, so messages about them have left. */
   get hardStateDurable(): boolean {
-    return this.#draft?.hardState === undefined && this.#flushes.every(flush => !flush.hardState)
+    return !hasHardState(this.#draft) && this.#flushes.every(flush => !flush.hardState)
   }
 
   /**
@@ -94,7 +94,7 @@ export class RaftOutbox {
     if (draft?.hardState === undefined) effects.push(...this.#early)
     if (draft !== undefined) {
       const seq = ++this.#seq
-      this.#flushes.push({ seq, lastIndex, hardState: draft.hardState !== undefined, sinceMs: nowMs })
+      this.#flushes.push({ seq, lastIndex, hardState: hasHardState(draft), sinceMs: nowMs })
       effects.push({ type: 'persist', seq, ...draft })
     }
     if (draft?.hardState !== undefined) effects.push(...this.#early)
@@ -107,4 +107,8 @@ export class RaftOutbox {
     this.#draft = undefined
     return effects
   }
+}
+
+function hasHardState(draft: PersistDraft | undefined): boolean {
+  return draft?.hardState !== undefined || draft?.life?.forgot === true
 }

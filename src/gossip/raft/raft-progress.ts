@@ -29,6 +29,10 @@ export class RaftProgress {
   /** In the state `snapshot`: index of the snapshot, and when sending began. */
   snapshotIndex = 0
   snapshotSinceMs = 0
+  /** The latest round of heartbeats that the peer answered. */
+  #heardRound = 0
+  /** The round that was the latest when the peer first refused an append after `match`. */
+  #deniedRound: number | undefined
   #probeSent = false
   /** Last index of each append in flight, ascending. */
   #inflight: number[] = []
@@ -66,20 +70,32 @@ export class RaftProgress {
     const answersProbe = this.state === 'probe' && match === this.match
     const news = match > this.match
     this.answered = true
+    if (match >= this.match) this.#deniedRound = undefined
     if (news) this.match = match
     this.next = Math.max(this.next, match + 1)
     while (this.#inflight.length > 0 && this.#inflight[0]! <= match) this.#inflight.shift()
     return news || answersProbe
   }
 
-  /** An append after `rejected` did not fit; `agreement` is where it might. False when the reply is stale. */
-  backUp(rejected: number, agreement: number): boolean {
+  /**
+   * An append after `rejected` did not fit; `agreement` is where it might. False when nothing is to be sent for it.
+   * @param round the latest round of heartbeats
+   */
+  backUp(rejected: number, agreement: number, round: number): boolean {
     if (this.state === 'replicate') {
       if (rejected <= this.match) return false
       this.becomeProbe()
       return true
     }
     if (this.state !== 'probe' || this.next - 1 !== rejected) return false
+    if (rejected === this.match) {
+      // The peer lacks what it acknowledged. The next heartbeat shows it that, and it begins a new life of its log.
+      this.#deniedRound ??= round
+      if (this.#heardRound <= this.#deniedRound) return false
+      // A peer of 0.2.0 does not, and is fed all the same.
+      this.#deniedRound = undefined
+      this.match = 0
+    }
     this.next = Math.max(Math.min(rejected, agreement + 1), this.match + 1)
     this.#probeSent = false
     return true
@@ -92,12 +108,14 @@ export class RaftProgress {
     this.answered = false
     this.snapshotIndex = 0
     this.commitTold = 0
+    this.#deniedRound = undefined
     this.next = next
     this.#enter('probe')
   }
 
   /** A heartbeat came back: the link works, so what is still unanswered may be lost. */
-  resume(): void {
+  resume(round: number): void {
+    this.#heardRound = Math.max(this.#heardRound, round)
     this.#probeSent = false
     if (this.#inflight.length >= this.#inflightMax) this.#inflight.shift()
   }

@@ -21,7 +21,7 @@ export type RaftEntry = EntryHead &
     | {
         kind: 'config'
         voters: PeerId[]
-        /** The one peer that comes or goes had lost its log: what that life of it promised is settled here. */
+        /** A peer had lost its log: the one that comes or goes, or else a learner. That life's promises are settled here. */
         settles?: number | undefined
       }
     | { kind: 'command'; data: Uint8Array }
@@ -34,13 +34,21 @@ export interface HardState {
 }
 
 /**
- * Which life of its log a peer is in. A new one begins when the old log is found damaged and is set aside: from then on
- * the peer `forgot` what it promised, so that its answers count for nothing, until an entry of the log settles it.
+ * Which life of its log a peer is in. A new one begins when the log is found damaged, or to be an earlier copy: from
+ * then on the peer `forgot` what it promised, so that its answers count for nothing, until an entry of the log settles it.
  */
 export interface LogLife {
   /** Rises with each life of this peer; 0 of a log that was never lost. */
   number: number
   forgot: boolean
+}
+
+/**
+ * The life that follows the one of number `after`. It is numbered by the clock, because the record of the last life may
+ * be among what is lost.
+ */
+export function nextLife(after: number, wallMs: number): LogLife {
+  return { number: Math.max(after + 1, Math.floor(wallMs)), forgot: true }
 }
 
 /** State up to and including `index`, with what the log said about voters and time there. */
@@ -113,8 +121,18 @@ export type RaftMessage =
       hintIndex: number
       hintTerm: number
     } & LifeTold)
-  /** `commit` is for the life of the log that the leader knows, the first unless it says another. */
-  | { type: 'heartbeat'; term: number; commit: number; round: number; life?: number | undefined }
+  /**
+   * The receiver has acknowledged all up to `match`, or up to `commit` without it. That holds for the life of its log
+   * that the leader knows, the first unless it says another.
+   */
+  | {
+      type: 'heartbeat'
+      term: number
+      commit: number
+      round: number
+      match?: number | undefined
+      life?: number | undefined
+    }
   /** `unfit`: do not hand leadership over to me. */
   | ({ type: 'heartbeat-reply'; term: number; round: number; unfit?: boolean | undefined } & LifeTold)
   | { type: 'snapshot'; term: number; snapshot: Snapshot }
@@ -139,7 +157,8 @@ export type RaftEvent =
   | { type: 'received'; from: PeerId; message: RaftMessage }
   /** `wallMs` anchors log time at a leader's first proposal. Many proposals in one event share one flush. */
   | { type: 'proposed'; proposals: readonly Proposal[]; wallMs: number }
-  | { type: 'voters-proposed'; voters: readonly PeerId[] }
+  /** With `settles` the voters stay as they are, and the entry settles the lost log of that learner. */
+  | { type: 'voters-proposed'; voters: readonly PeerId[]; settles?: PeerId | undefined }
   /** `id` must never repeat, not even after a restart: a late answer to an old question would be a stale read. */
   | { type: 'read-requested'; id: string }
   /** The `persist` effect of this sequence number and all before it are durable. */
@@ -189,8 +208,8 @@ export interface PersistEffect {
   /** Counts up by one for each `persist` of this machine. */
   seq: number
   hardState?: HardState
-  /** An entry of the log settled what this peer had forgotten: its answers count again. */
-  settled?: boolean
+  /** A life that `forgot` is durable BEFORE the rest, and one that is settled only AFTER it. */
+  life?: LogLife
   /** Durable BEFORE `log` drops the entries that it replaces. */
   snapshot?: Snapshot
   /** After `snapshot`: `reset` drops every entry; `{ keepFrom }` allows dropping those before it. */

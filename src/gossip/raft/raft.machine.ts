@@ -32,6 +32,8 @@ export interface RaftComponents {
   random: Random
   options: RaftOptions
   nowMs: number
+  /** Milliseconds since the epoch. */
+  wallMs: number
 }
 
 /**
@@ -73,7 +75,7 @@ export class RaftMachine {
   #told: string
 
   constructor(components: RaftComponents) {
-    const { self, state, random, options, nowMs } = components
+    const { self, state, random, options, nowMs, wallMs } = components
     this.self = self
     this.options = options
     this.log = new RaftLog(state)
@@ -88,6 +90,7 @@ export class RaftMachine {
       out: this.#out,
       time: new LogTime(),
       life: state.life,
+      startedWallMs: wallMs,
       nowMs,
       awakeMs: nowMs,
     }
@@ -102,7 +105,10 @@ export class RaftMachine {
       deposed: () => this.#stopLeading(),
     })
     this.#applied = new RaftApplied(this.#context)
-    this.#following = new RaftFollower(this.#context, this.#election, this.#applied)
+    this.#following = new RaftFollower(this.#context, this.#election, this.#applied, {
+      mayCommitUnseen: index => this.mayCommitUnseen(index),
+      mayKeepLife: () => this.mayKeepLife(),
+    })
     this.#told = this.#roleKey()
   }
 
@@ -218,6 +224,19 @@ export class RaftMachine {
     return life?.forgot !== true
   }
 
+  /** A peer that lacks what it has acknowledged runs on an earlier copy of its disk, and may lack votes and terms too. */
+  protected mayKeepLife(): boolean {
+    return false
+  }
+
+  /**
+   * A heartbeat names no entry, and an earlier copy of the disk may hold others than those that were acknowledged. Only
+   * an entry of the leader's own term shows that the logs agree up to there.
+   */
+  protected mayCommitUnseen(index: number): boolean {
+    return this.log.termAt(index) === this.term
+  }
+
   /**
    * Raft §5.2, §5.4.1: a peer has one vote a term, and gives it only to a log that has every entry of its own that may
    * be committed.
@@ -294,7 +313,7 @@ export class RaftMachine {
         this.#onProposed(event.proposals, event.wallMs)
         break
       case 'voters-proposed':
-        this.#onVotersProposed([...event.voters])
+        this.#onVotersProposed([...event.voters], event.settles)
         break
       case 'read-requested':
         this.#onReadRequested({ id: event.id })
@@ -383,8 +402,8 @@ export class RaftMachine {
     }
   }
 
-  #onVotersProposed(voters: PeerId[]): void {
-    if (this.#leading !== undefined) this.#leading.proposeVoters(voters)
+  #onVotersProposed(voters: PeerId[], settles: PeerId | undefined): void {
+    if (this.#leading !== undefined) this.#leading.proposeVoters(voters, settles)
     else this.#out.late({ type: 'voters-refused', voters, reason: 'this peer does not lead' })
   }
 

@@ -35,6 +35,8 @@ export type VotersEvent =
 export interface ProposeVoters {
   type: 'propose-voters'
   voters: PeerId[]
+  /** The voters stay as they are: the entry settles the lost log of this learner. */
+  settles?: PeerId
   reason: string
 }
 
@@ -83,8 +85,9 @@ export class VotersMachine {
     const { view } = event
     this.#observe(view, nowMs)
     if (!view.mayChange) return []
-    const proposal = this.#decide(view, nowMs)
-    return proposal !== undefined && this.#isViable(proposal.voters) ? [proposal] : []
+    const change = this.#decide(view, nowMs)
+    if (change !== undefined && this.#isViable(change.voters)) return [change]
+    return this.#settleLearner(view, nowMs)
   }
 
   assertInvariants(): void {
@@ -174,6 +177,17 @@ export class VotersMachine {
       if (crowded !== undefined) return propose([...voters, best], `${best} is elsewhere than ${crowded}`)
     }
     return undefined
+  }
+
+  /** A learner that lost its log and is not needed as a voter would otherwise stay unsettled for ever. */
+  #settleLearner({ voters }: VotersView, nowMs: number): ProposeVoters[] {
+    const settles = [...this.#forgetfulLearners].find(
+      peer => nowMs - (this.#fitSinceMs.get(peer) ?? nowMs) >= this.#options.stableMs,
+    )
+    if (settles === undefined) return []
+    // Its answer to the entry takes a moment.
+    this.#fitSinceMs.delete(settles)
+    return [{ ...propose([...voters], `${settles} lost its log, and has it again`), settles }]
   }
 
   /** The voter that is gone longest, once that is long enough. */

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { ShoalError, type MeshId, type PeerId } from '../../base/index.ts'
-import { salvageLog, seizeLog, setAside } from '../../gossip/index.ts'
+import { markRestored, salvageLog, seizeLog, setAside } from '../../gossip/index.ts'
 import { DataDirectory, readMeshRecord, type MeshRecord } from './data-directory.ts'
 import { isSameLineage, loadIdentity, nextGeneration } from '../net/index.ts'
 import { lockHolder } from './process-lock.ts'
@@ -83,6 +83,16 @@ export async function rejoinMesh(path: string, meshId: MeshId, wallMs = Date.now
   await using directory = await DataDirectory.open(path)
   await setAside(directory.metaPath, `of generation ${before.meshId}, which was given up`, wallMs)
   await directory.writeMesh({ ...before, meshId, recoveredFrom: before.meshId })
+}
+
+/**
+ * Notes in a directory that it is an earlier copy, before its peer starts: the peer has no vote until it has caught up.
+ * @throws DATA_DIR_LOCKED, DATA_DIR_INVALID
+ */
+export async function noteRestored(path: string, wallMs = Date.now()): Promise<void> {
+  await meshOf(path)
+  await using directory = await DataDirectory.open(path)
+  await markRestored(directory.metaPath, wallMs)
 }
 
 async function meshOf(path: string): Promise<MeshRecord> {

@@ -61,6 +61,18 @@ describe('simulated meshes with files on disks that fail', () => {
     expect(checkLinearizable(meshModel, wrong).verdict).toBe('violated')
   })
 
+  it('peers that are restored from earlier copies are noticed, catch up and vote again', () => {
+    let noticed = 0
+    for (const name of ['old copies', 'marked copies']) {
+      for (let seed = 1; seed <= runs(2, 20); seed++) {
+        const result = runMeshSeed(seed, { profile: meshProfile(name) })
+        expect(result.failure, `seed ${seed} (${name})`).toBeUndefined()
+        noticed += result.noticed
+      }
+    }
+    expect(noticed).toBeGreaterThan(0)
+  })
+
   it('wall clocks that jump by an hour or a day, ten times a second, end no lease and harm nothing', () => {
     const calm = meshProfile('calm')
     const profile = { ...calm, name: 'mad clocks', everyMs: 100, acts: { 'clock-jump': 1 } }

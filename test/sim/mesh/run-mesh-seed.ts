@@ -32,6 +32,8 @@ export interface MeshSeedResult {
   /** Blocks visible at the end. */
   blocks: number
   deletions: number
+  /** Restored peers that their leader noticed. */
+  noticed: number
   history: readonly Operation[]
   failure: Error | undefined
   trace: readonly string[]
@@ -64,6 +66,7 @@ export function runMeshSeed(seed: number, options: MeshSeedOptions = {}): MeshSe
     done: run.clients.done,
     blocks: run.mesh.checker.truth.namespace.usage().blocks,
     deletions: run.mesh.checker.deletions,
+    noticed: run.mesh.noticed,
     history: run.clients.history,
     failure,
     trace: trace.lines,

@@ -110,6 +110,16 @@ export class SimBlockStore {
     this.#unsynced.clear()
   }
 
+  /** A backup of what is durable now. */
+  copy(): ReadonlyMap<BlockId, SimBlock> {
+    return new Map(this.#durable)
+  }
+
+  restore(copy: ReadonlyMap<BlockId, SimBlock>): void {
+    this.wipe()
+    for (const [blockId, block] of copy) this.#durable.set(blockId, block)
+  }
+
   any(random: Random): BlockId | undefined {
     return pick(random, this.list())
   }

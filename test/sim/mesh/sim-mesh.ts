@@ -6,7 +6,9 @@ import { genesisRaftState } from '../../../src/gossip/raft/raft-types.ts'
 import { emptyRaftState } from '../../support/empty-raft-state.ts'
 import { votersTarget } from '../../../src/gossip/raft/voters.machine.ts'
 import { checkDrain } from '../../../src/node/leader/drain.ts'
+import { check } from '../check.ts'
 import { FakeDisk } from '../fake-disk.ts'
+import type { DiskCopy } from '../fake-disk.ts'
 import { MemberChecker } from '../member-checker.ts'
 import { RaftChecker } from '../raft-checker.ts'
 import type { Trace } from '../trace.ts'
@@ -31,6 +33,8 @@ const PEERS_EVER_MAX = 9
 /** Between "I leave" and the end of the process: the news goes out. */
 const LEAVE_MS = 200
 const REPLICATION = 3
+/** A restored peer has heard a leader that stays by then, also over lossy links. */
+const NOTICE_MS = 8_000
 
 /** Whole peers in one world, their disks, and the checkers that look at all of them. */
 export class SimMesh {
@@ -42,7 +46,12 @@ export class SimMesh {
   readonly disks = new Map<PeerId, FakeDisk>()
   readonly #hosts = new Map<PeerId, string>()
   readonly #programs = new Map<PeerId, MeshPeer>()
+  readonly #backups = new Map<PeerId, { log: DiskCopy; blocks: ReturnType<SimBlockStore['copy']> }>()
+  /** By peers that were restored without being told: the last entry that they had before. */
+  readonly #heldBeforeRestore = new Map<PeerId, number>()
   readonly #init: SimMeshInit
+  /** Restored peers that their leader had to notice. */
+  noticed = 0
   #peersEver = 0
   #lost = false
   #commands = 0
@@ -116,6 +125,58 @@ export class SimMesh {
     this.world.start(peer)
   }
 
+  backUp(peer: PeerId): void {
+    this.#backups.set(peer, { log: this.disks.get(peer)!.copy(), blocks: this.stores.get(peer)!.copy() })
+  }
+
+  /**
+   * The process dies, and starts on its last backup, log and blocks, if the mesh promises to survive that.
+   * @param marked the operator runs `shoal recover --restored` first
+   */
+  restore(peer: PeerId, marked: boolean): void {
+    const backup = this.#backups.get(peer)
+    if (backup === undefined || !this.mayLoseLog(peer) || !this.checker.mayLose(peer)) return
+    const disk = this.disks.get(peer)!
+    if (!marked && this.#electionNeeds(peer, backup.log)) return
+    this.world.crash(peer)
+    this.log.loses(peer)
+    this.checker.loses(peer)
+    if (!marked) this.#heldBeforeRestore.set(peer, disk.lastIndex)
+    disk.restore(backup.log, marked ? this.world.wallMsOf(peer) : undefined)
+    this.stores.get(peer)!.restore(backup.blocks)
+    if (!marked) this.#expectNotice(peer, disk)
+    this.world.start(peer)
+  }
+
+  /** The window of an unmarked copy: its vote could elect a leader that lacks committed entries. */
+  #electionNeeds(peer: PeerId, { entries, snapshot }: DiskCopy): boolean {
+    const votersThen = entries.findLast(entry => entry.kind === 'config')?.voters ?? snapshot?.voters
+    if (votersThen?.length === 1) return true
+    if (this.leaders().some(leader => leader !== peer)) return false
+    const { voters } = this.log.machine(peer)
+    return voters.some(voter => (this.disks.get(voter)?.lastIndex ?? 0) < this.log.committedIndex)
+  }
+
+  /** A leader that remembers an acknowledgement which the copy lacks makes the peer begin a new life of its log. */
+  #expectNotice(peer: PeerId, disk: FakeDisk): void {
+    const [leader] = this.leaders()
+    if (leader === undefined) return
+    const machine = this.log.machine(leader)
+    const { term } = machine
+    const match = machine.progress().find(fed => fed.peer === peer)?.match ?? 0
+    if (match <= disk.lastIndex) return
+    const before = disk.read().life?.number
+    const held = this.#heldBeforeRestore.get(peer)
+    this.world.time.after(NOTICE_MS, () => {
+      const stayed = this.leaders().includes(leader) && this.log.machine(leader).term === term
+      // A snapshot may bring all that was lacking before the first heartbeat comes.
+      const isReplaced = (disk.snapshot?.index ?? 0) >= match
+      if (disk.read().life?.number !== before) this.noticed++
+      else if (stayed && !isReplaced && this.#heldBeforeRestore.get(peer) === held)
+        check(false, `${peer} has not noticed that it lacks entry ${match}, which it acknowledged`)
+    })
+  }
+
   /** An operator's order at this peer; undefined when it would be refused. */
   drain(at: PeerId): PeerId | undefined {
     const { state } = this.peer(at).log
@@ -150,6 +211,7 @@ export class SimMesh {
     for (const peer of running) {
       const machine = this.log.machine(peer)
       if (machine.leader !== leader || machine.term !== term) return `${peer} does not follow ${leader}`
+      if (machine.forgot) return `the lost log of ${peer} is not settled`
       if (machine.appliedIndex < this.log.ackedIndex - 100) return `${peer} lags behind`
     }
     return this.checker.unhealed(new Set(running), REPLICATION, this.#hosts, this.world.time.nowMs)
@@ -186,9 +248,18 @@ export class SimMesh {
 
   /** Whatever anybody takes for the voters, a majority of them has its log, without this peer. */
   #logSurvivesWithout(peer: PeerId): boolean {
+    // A leader may still remove a voter whose loss was settled a moment ago.
+    const doubted = this.leaders().flatMap(leader =>
+      this.log
+        .machine(leader)
+        .progress()
+        .filter(fed => fed.forgot),
+    )
     const sound = (voter: PeerId): boolean => {
+      if (doubted.some(fed => fed.peer === voter)) return false
       const disk = this.disks.get(voter)
-      return voter !== peer && disk !== undefined && !disk.forgot
+      if (voter === peer || disk === undefined || disk.forgot) return false
+      return disk.lastIndex >= (this.#heldBeforeRestore.get(voter) ?? 0)
     }
     return this.world.peers().every(other => {
       const { voters } = this.log.machine(other)

@@ -12,6 +12,9 @@ type StorageAct =
   | 'log-failed'
   | 'log-full'
   | 'log-lost'
+  | 'back-up'
+  | 'restore'
+  | 'restore-marked'
   | 'disk-mended'
   | 'clock-jump'
   | 'lose-peer'
@@ -97,6 +100,21 @@ export const MESH_PROFILES: readonly MeshNemesis[] = [
     peersMin: 4,
   },
   { name: 'amnesia', links: linksOf('leaders'), everyMs: 1_500, acts: { 'log-lost': 1 }, peersMin: 3 },
+  // A copy that is not marked is safe only while no election depends on it, so links are not cut here.
+  {
+    name: 'old copies',
+    links: linksOf('lossy'),
+    everyMs: 1_500,
+    acts: { 'back-up': 1, restore: 2 },
+    peersMin: 3,
+  },
+  {
+    name: 'marked copies',
+    links: linksOf('leaders'),
+    everyMs: 1_000,
+    acts: { 'back-up': 1, 'restore-marked': 2 },
+    peersMin: 3,
+  },
   {
     name: 'blackouts',
     links: linksOf('lossy'),
@@ -130,7 +148,9 @@ export function mayLowerReplication(nemesis: MeshNemesis): boolean {
 
 /** Whether copies rot or vanish while the log takes them for good. */
 function harmsCopies({ acts }: MeshNemesis): boolean {
-  return acts.flip !== undefined || acts.wipe !== undefined || acts['lose-peer'] !== undefined
+  return (['flip', 'wipe', 'lose-peer', 'restore', 'restore-marked'] as const).some(
+    act => acts[act] !== undefined,
+  )
 }
 
 /** Begins to trouble disks, clocks and members, until `untilMs`. It stays within what the mesh promises to survive. */
@@ -193,6 +213,13 @@ function perform(mesh: SimMesh, act: StorageAct): void {
       break
     case 'log-lost':
       if (mesh.mayLoseLog(peer)) mesh.loseLog(peer)
+      break
+    case 'back-up':
+      for (const each of stores.keys()) if (random.next() < 0.5) mesh.backUp(each)
+      break
+    case 'restore':
+    case 'restore-marked':
+      mesh.restore(peer, act === 'restore-marked')
       break
     case 'disk-mended':
       for (const each of stores.values()) if (random.next() < 0.7) each.fault = undefined

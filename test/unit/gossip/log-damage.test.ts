@@ -111,7 +111,8 @@ describe('a log that is damaged', () => {
     await damageMiddle()
     const store = open()
     await store.load()
-    await store.write([{ type: 'persist', seq: 1, settled: true, entries: history([A, B, C], 10, 50) }])
+    const life = { number: wallMs, forgot: false }
+    await store.write([{ type: 'persist', seq: 1, life, entries: history([A, B, C], 10, 50) }])
     await store.close()
     expect((await loaded()).state.life).toEqual({ number: wallMs, forgot: false })
     wallMs -= 3_600_000

@@ -32,6 +32,7 @@ export class MemoryLogStore implements LogStore {
 
   #persist(effect: PersistEffect): void {
     const { state } = this
+    if (effect.life !== undefined) state.life = { ...effect.life }
     if (effect.hardState !== undefined) state.hardState = { ...effect.hardState }
     if (effect.snapshot !== undefined) {
       const { data: _, ...meta } = effect.snapshot

@@ -196,6 +196,7 @@ export class RaftScript {
       random: { next: () => share },
       options: this.#options,
       nowMs: this.#nowMs,
+      wallMs: 1_000_000 + this.#nowMs,
     })
     const applied = snapshot === undefined ? [] : textOf(snapshot.data).split(' ')
     this.#peers.set(name, {

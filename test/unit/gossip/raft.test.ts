@@ -13,6 +13,7 @@ const [A, B, C] = ['a', 'b', 'c'].map(asPeerId) as [
   ReturnType<typeof asPeerId>,
   ReturnType<typeof asPeerId>,
 ]
+const WALL_MS = 1_000_000
 const BYTES = Buffer.from('x')
 
 function machineOf(state: RaftState, options: Partial<typeof raftDefaults> = {}): RaftMachine {
@@ -23,6 +24,7 @@ function machineOf(state: RaftState, options: Partial<typeof raftDefaults> = {})
     // Time passes in leaps here.
     options: { ...raftDefaults, stallMs: Infinity, ...options },
     nowMs: 0,
+    wallMs: WALL_MS,
   })
 }
 
@@ -449,5 +451,58 @@ describe('quorum', () => {
   test('of no voters nobody has a majority', () => {
     expect(hasMajority([], () => true)).toBe(false)
     expect(majorityValue([], () => 9)).toBe(0)
+  })
+})
+
+describe('an earlier copy of a log', () => {
+  const step = (machine: RaftMachine, message: RaftMessage): RaftEffect[] =>
+    machine.step({ type: 'received', from: B, message }, 1_500)
+  const follower = (): RaftMachine => machineOf(genesisRaftState([A, B, C], 0))
+  const noOp = (index: number, term: number, timeMs = 0) => ({ kind: 'no-op', index, term, timeMs }) as const
+
+  test.each<[string, { commit: number; match?: number; life?: number }, number]>([
+    ['a committed entry', { commit: 2 }, WALL_MS],
+    ['an entry that is not committed yet', { commit: 1, match: 2 }, WALL_MS],
+    ['a life, numbered by a clock that was ahead', { commit: 0, life: 2 * WALL_MS }, 2 * WALL_MS + 1],
+  ])('that lacks %s begins a new life, and says so only when that is durable', (_, known, number) => {
+    const machine = follower()
+    step(machine, { type: 'heartbeat', term: 2, commit: 1, round: 1 })
+    machine.step({ type: 'persisted', seq: 1 }, 1_500)
+    expect(machine.forgot).toBe(false)
+    const life = { number, forgot: true }
+    expect(step(machine, { type: 'heartbeat', term: 2, round: 2, ...known })).toEqual([
+      { type: 'persist', seq: 2, life },
+      { type: 'send', to: B, message: { type: 'heartbeat-reply', term: 2, round: 2, life } },
+    ])
+  })
+
+  test('at a peer of 0.2.0, which does not notice, is fed again after a heartbeat has had its chance', () => {
+    const machine = leaderOfThree()
+    machine.step({ type: 'connection-closed', peer: B }, 1_500)
+    const refusal = {
+      type: 'append-reply',
+      term: 2,
+      ok: false,
+      rejected: 2,
+      hintIndex: 1,
+      hintTerm: 1,
+    } as const
+    expect(appendsTo(step(machine, refusal))).toEqual([])
+    expect(appendsTo(step(machine, refusal))).toEqual([])
+    step(machine, { type: 'heartbeat-reply', term: 2, round: 1 })
+    expect(appendsTo(step(machine, refusal))).toMatchObject([{ prevIndex: 1, entries: [{ index: 2 }] }])
+    expect(machine.progress()).toContainEqual(expect.objectContaining({ peer: B, match: 0 }))
+  })
+
+  test.each([
+    ['of a later term', noOp(2, 3)],
+    ['of the same term, which it leads a second time', noOp(2, 2, 7)],
+  ])('that leads is not followed when it replaces a committed entry by one %s', (_, entry) => {
+    const machine = follower()
+    const append = { type: 'append', prevIndex: 1, prevTerm: 1, commit: 2 } as const
+    step(machine, { ...append, term: 2, entries: [noOp(2, 2)] })
+    expect(() => step(machine, { ...append, term: entry.term, entries: [entry] })).toThrow(
+      /restored from earlier copies/,
+    )
   })
 })

@@ -58,12 +58,15 @@ class Leader {
   run(ms: number): string[] {
     const from = this.history.length
     for (const end = this.nowMs + ms; this.nowMs < end; this.nowMs += 100) {
-      for (const { voters } of this.machine.step({ type: 'ticked', view: this.view() }, this.nowMs)) {
+      for (const { voters, settles } of this.machine.step(
+        { type: 'ticked', view: this.view() },
+        this.nowMs,
+      )) {
         const changed = [...voters, ...this.voters].filter(
           peer => voters.includes(peer) !== this.voters.includes(peer),
         )
-        expect(changed).toHaveLength(1)
-        this.forgot.delete(changed[0]!)
+        expect(changed).toHaveLength(settles === undefined ? 1 : 0)
+        this.forgot.delete(settles ?? changed[0]!)
         this.voters = voters
         this.history.push(voters.join(''))
       }
@@ -251,7 +254,17 @@ describe('voters', () => {
     expect(leader.run(10_000)).toEqual(['ac', 'acb'])
     const alone = new Leader('abc')
     alone.forgot.add('b').add('c')
-    expect(alone.run(60_000)).toEqual([])
+    expect(alone.run(60_000)).toEqual(['a', 'a', 'ab', 'abc'])
+  })
+
+  test('a learner that lost its log is settled once it has caught up, although no voter is needed', () => {
+    const leader = new Leader('abcd', 'abc')
+    leader.forgot.add('d')
+    leader.matches.set('d', 0)
+    expect(leader.run(5_000)).toEqual([])
+    leader.matches.delete('d')
+    expect(leader.run(5_000)).toEqual(['abc'])
+    expect(leader.forgot.size).toBe(0)
   })
 
   test('zones without a voter come before hosts without one', () => {
