@@ -189,6 +189,8 @@ export const MESH_LOG = {
 export const REPORT = {
   /** How long a peer may take to report how it is. */
   peerTimeoutMs: 2_000,
+  /** A living peer is behind when it takes longer than this to apply what the leader had applied at the start of a report. */
+  catchUpMs: 3_000,
   /** Peers asked at the same time. */
   parallel: 32,
   /** Peers in one answer: about half a kilobyte each. */

@@ -13,7 +13,9 @@ const bad = (text: string): Worry => ({ level: 'bad', text })
 /** What is wrong with peers. */
 export function peerWorries({ status, peers }: MeshReport): Worry[] {
   const found: Worry[] = []
-  for (const { name, peerId, vitals } of peers) {
+  for (const { name, peerId, vitals, behind } of peers) {
+    if (behind !== undefined)
+      found.push(warn(`${name}: it is behind the log by ${behind} ${behind === 1 ? 'entry' : 'entries'}`))
     if (vitals !== undefined) found.push(...ofPeer(name, vitals))
     else if (status.members.some(member => member.peerId === peerId && member.liveness === 'alive'))
       found.push(warn(`${name} did not say how it is`))
@@ -57,7 +59,10 @@ function ofPeer(name: string, { space, forgot, damagedLog, damagedLogs, store }:
   if (space === 'reserve')
     lines.push(bad(`${name}: its disk is full: it writes only metadata, from its reserve`))
   if (space === 'full') lines.push(bad(`${name}: its disk is full: it is read-only`))
-  if (forgot) lines.push(bad(`${name}: it lost its log, and has no vote until it is fetched again`))
+  if (forgot)
+    lines.push(
+      bad(`${name}: it lost its log or runs on an earlier copy, and has no vote until it has caught up`),
+    )
   if (damagedLog !== undefined) {
     const others = damagedLogs > 1 ? `, the newest of ${damagedLogs}` : ''
     lines.push(

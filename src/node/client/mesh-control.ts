@@ -16,6 +16,7 @@ import type { MeshAccess } from '../mesh-access.ts'
 import { placedPartitions, type MeshHistory, type Placement } from '../messages/history-messages.ts'
 import { meshHistory, type HistoryOptions } from './mesh-history.ts'
 import type { Patience } from './patient-access.ts'
+import { markBehind } from './peers-behind.ts'
 import { persistently } from '../persistently.ts'
 import {
   drainPeer,
@@ -63,10 +64,10 @@ export class MeshControl implements AsyncDisposable {
     return await this.#ask(peerStatus, {}, options)
   }
 
-  /** The status, and the load, memory, disk, log and blocks of each living peer. */
+  /** The status, and the load, memory, disk, log and blocks of each living peer. A peer that lags is given 3 s. */
   async report(options: AbortOptions = {}): Promise<MeshReport> {
     const [status, peers] = await Promise.all([this.status(options), this.#vitals(options)])
-    return { status, peers }
+    return { status, peers: await markBehind({ status, peers }, () => this.#vitals(options), options) }
   }
 
   async #vitals(options: AbortOptions): Promise<ReportedPeer[]> {

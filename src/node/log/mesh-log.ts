@@ -1,4 +1,6 @@
 import { randomBytes } from 'node:crypto'
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
 import { getHeapStatistics } from 'node:v8'
 import {
   hasCode,
@@ -20,6 +22,7 @@ import {
   type DiskSpaceOptions,
   ReplicatedLog,
   type LeaderView,
+  type LogDamage,
   type MemberCommand,
   type MemberResult,
   type RaftOptions,
@@ -70,6 +73,7 @@ export class MeshLog implements AsyncDisposable {
   readonly leader: LeaderCaller
   /** Names the mutations of this process, so that one that arrives twice is carried out once. */
   readonly #clientId = randomBytes(9).toString('base64url')
+  readonly #directory: string
   #seq = 0
   readonly #onApplied = new Set<(command: LogCommand) => void>()
   readonly #onRestored = new Set<() => void>()
@@ -105,7 +109,7 @@ export class MeshLog implements AsyncDisposable {
       ...(options.voters === undefined ? {} : { voters: options.voters }),
       logger: options.log,
     })
-    const meshLog = new MeshLog(options.transport, state, log)
+    const meshLog = new MeshLog(options, state, log)
     listeners.applied = command => {
       for (const listener of meshLog.#onApplied) listener(command)
     }
@@ -115,7 +119,8 @@ export class MeshLog implements AsyncDisposable {
     return meshLog
   }
 
-  private constructor(transport: PeerTransport, state: ReplicatedState, log: ReplicatedLog) {
+  private constructor({ transport, directory }: MeshLogOptions, state: ReplicatedState, log: ReplicatedLog) {
+    this.#directory = directory
     this.state = state
     this.log = log
     this.leader = new LeaderCaller({
@@ -151,6 +156,11 @@ export class MeshLog implements AsyncDisposable {
    */
   onRestored(listener: () => void): void {
     this.#onRestored.add(listener)
+  }
+
+  /** The damaged logs that were set aside, and that the operator has not deleted yet. */
+  damagedLogs(): LogDamage[] {
+    return this.log.status().damages.filter(({ folder }) => existsSync(join(this.#directory, folder)))
   }
 
   onLeader(listener: (view: LeaderView) => void): () => void {

@@ -96,5 +96,8 @@ export const meshVitals = message({
 /** The status of the mesh as one peer sees it, and the vitals of every living peer. */
 export interface MeshReport {
   status: PeerStatus
-  peers: ReportedPeer[]
+  peers: (ReportedPeer & {
+    /** Set when the peer stays behind the log: the entries that it has yet to apply. */
+    behind?: number
+  })[]
 }

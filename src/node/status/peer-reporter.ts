@@ -85,7 +85,8 @@ export class PeerReporter implements Disposable {
 
   async #vitals(): Promise<PeerVitals> {
     const { transport, meshLog, version, workers, memoryBytes, clock, startedMs } = this.#parts
-    const { space, forgot, damages, appliedIndex } = meshLog.log.status()
+    const { space, forgot, appliedIndex } = meshLog.log.status()
+    const damages = meshLog.damagedLogs()
     const http = this.#parts.http()
     const last = damages.at(-1)
     // A disk that fails does not say which one it is.

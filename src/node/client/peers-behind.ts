@@ -1,0 +1,32 @@
+import { sleep, systemClock, type AbortOptions } from '../../base/index.ts'
+import { REPORT } from '../config.ts'
+import type { MeshReport, ReportedPeer } from '../messages/report-messages.ts'
+
+const FIRST_PAUSE_MS = 50
+
+/**
+ * Marks the peers that stay behind the log. While the mesh is written to, most followers lack an entry at any moment.
+ * So the goal is fixed at what the leader had applied at first, and those short of it are asked again for a while.
+ */
+export async function markBehind(
+  { status, peers }: MeshReport,
+  askAgain: () => Promise<ReportedPeer[]>,
+  { signal, catchUpMs = REPORT.catchUpMs }: AbortOptions & { catchUpMs?: number } = {},
+): Promise<MeshReport['peers']> {
+  const leaderAt = (all: readonly ReportedPeer[]): number =>
+    all.find(({ peerId }) => peerId === status.leader)?.vitals?.appliedIndex ?? 0
+  const goal = leaderAt(peers)
+  const isShort = ({ vitals }: ReportedPeer): boolean => vitals !== undefined && vitals.appliedIndex < goal
+  const endMs = systemClock.nowMs() + catchUpMs
+  let latest: ReportedPeer[] = peers
+  let askedMs = systemClock.nowMs()
+  for (let pauseMs = FIRST_PAUSE_MS; latest.some(isShort) && askedMs < endMs; pauseMs *= 2) {
+    await sleep(Math.max(0, Math.min(pauseMs, endMs - systemClock.nowMs())), { signal })
+    askedMs = systemClock.nowMs()
+    latest = await askAgain()
+  }
+  const end = Math.max(goal, leaderAt(latest))
+  return latest.map(peer =>
+    isShort(peer) ? { ...peer, behind: end - (peer.vitals?.appliedIndex ?? 0) } : peer,
+  )
+}
