@@ -29,7 +29,8 @@ export interface ErrorDetails {
   DATA_DIR_LOST: { directory: string; reason: string }
   PORT_TAKEN: { address: string }
   LOG_CORRUPT: { file: string; offset: number; reason: string }
-  DRAIN_REFUSED: { peer: string; reason: string }
+  /** `takers`: the peers that would be left to take data, when the refusal is that they are too few. */
+  DRAIN_REFUSED: { peer: string; reason: string; takers?: number }
   ROTATION_FAILED: { reason: string; peers: string[] }
   NOT_A_MESH: { directory: string }
   CONFIG_INVALID: { option: string; reason: string }

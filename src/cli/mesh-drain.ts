@@ -1,10 +1,10 @@
 import { hasCode, ShoalError } from '../base/errors.ts'
-import { sleep } from '../base/index.ts'
+import { sleep, systemClock } from '../base/index.ts'
 import type { DrainProgress } from '../node/control.ts'
 import { attached } from './attached.ts'
 import { advised } from './files/advice.ts'
 import type { Settings } from './settings.ts'
-import { isWatched, print, printJson } from './terminal.ts'
+import { isWatched, note, print, printJson } from './terminal.ts'
 import { counted, humanBytes } from './units.ts'
 
 export interface DrainOptions {
@@ -15,6 +15,8 @@ export interface DrainOptions {
 
 /** Pause between two looks at the progress. */
 const LOOK_MS = 500
+/** A replacement that was started a moment ago has joined by then. */
+const JOIN_WAIT_MS = 15_000
 
 /** `shoal drain`: waits until the peer has left, unless told not to. @throws DRAIN_REFUSED, CONFIG_INVALID */
 export async function drain(
@@ -23,14 +25,15 @@ export async function drain(
   settings: Settings,
 ): Promise<void> {
   await attached(settings, async (mesh, signal) => {
-    const order = mesh.drain(peer, {
-      signal,
-      ...(cancel === undefined ? {} : { cancel }),
-      ...(degraded === undefined ? {} : { degraded }),
-      ...(forGood === undefined ? {} : { forGood }),
-    })
+    const order = (): Promise<DrainProgress> =>
+      mesh.drain(peer, {
+        signal,
+        ...(cancel === undefined ? {} : { cancel }),
+        ...(degraded === undefined ? {} : { degraded }),
+        ...(forGood === undefined ? {} : { forGood }),
+      })
     const begun = await advised(
-      order,
+      settings.wait ? awaitingReplacement(order, signal) : order(),
       repeatAdvice(`shoal drain ${peer}${cancel === true ? ' --cancel' : ''}`),
     )
     const say = (text: string, progress: DrainProgress): void => {
@@ -85,6 +88,25 @@ export async function drain(
       await sleep(LOOK_MS, { signal })
     }
   })
+}
+
+/** Repeats an order that is refused for want of peers: `systemctl start` returns before the new peer is a member. */
+async function awaitingReplacement(
+  order: () => Promise<DrainProgress>,
+  signal: AbortSignal,
+): Promise<DrainProgress> {
+  const endMs = systemClock.nowMs() + JOIN_WAIT_MS
+  for (let isFirst = true; ; isFirst = false) {
+    try {
+      return await order()
+    } catch (error) {
+      const needsPeers = hasCode(error, 'DRAIN_REFUSED') && error.details.takers !== undefined
+      if (!needsPeers || systemClock.nowMs() >= endMs) throw error
+    }
+    if (isFirst)
+      note(`too few peers would be left: waiting ${JOIN_WAIT_MS / 1_000} s for a new one to join …`)
+    await sleep(LOOK_MS, { signal })
+  }
 }
 
 /** `shoal forget`. @throws DRAIN_REFUSED when it lives, or has the last copy of something */

@@ -27,16 +27,19 @@ export function describePeers(report: MeshReport): string {
   const { files } = status
   const whole = facts([
     ['capacity', humanBytes(used + free)],
-    ['used', `${humanBytes(used)} (${share(used, used + free)}) by ${copies(sum('blocks'))} of partitions`],
+    [
+      'used',
+      `${humanBytes(used)} (${share(used, used + free)}) by ${counted(sum('blocks'), 'copy')} of partitions`,
+    ],
     ['free', humanBytes(free)],
     ['files', `${files.files} in ${counted(files.blocks, 'partition')}, ${humanBytes(files.sizeBytes)}`],
     [
       'too few copies',
-      `${files.underReplicated - files.missing} of partitions; ${files.short} more for want of peers`,
+      `${counted(files.underReplicated - files.missing, 'partition')}; ${files.short} more for want of peers`,
     ],
     ['one copy left', counted(files.lastCopies ?? 0, 'partition')],
     ['no living copy', counted(files.missing, 'partition')],
-    ['corrupt', `${copies(sum('corrupt'))}; ${sum('missing')} gone from disk`],
+    ['corrupt', `${counted(sum('corrupt'), 'copy')}; ${sum('missing')} gone from disk`],
     ['slots moving', String(files.slotsMoving)],
   ])
   const present = status.members
@@ -66,7 +69,10 @@ function describePeer(member: MemberStatus, vitals: PeerVitals | undefined): str
   return `${head}\n${facts([
     ...known,
     ['capacity', humanBytes(usedBytes + freeBytes)],
-    ['used', `${humanBytes(usedBytes)} (${share(usedBytes, usedBytes + freeBytes)}) by ${copies(blocks)}`],
+    [
+      'used',
+      `${humanBytes(usedBytes)} (${share(usedBytes, usedBytes + freeBytes)}) by ${counted(blocks, 'copy')}`,
+    ],
     [
       'free',
       humanBytes(freeBytes) +
@@ -95,7 +101,7 @@ function describePeer(member: MemberStatus, vitals: PeerVitals | undefined): str
 }
 
 function memoryOf({ rssBytes, rssPeakBytes, memoryBytes }: PeerVitals): string {
-  const now = `${humanBytes(rssBytes)}, at most ${humanBytes(rssPeakBytes)} so far`
+  const now = `${humanBytes(rssBytes)} with its workers; its own process at most ${humanBytes(rssPeakBytes)} so far`
   return memoryBytes === undefined ? now : `${now}; told to take ${humanBytes(memoryBytes)} beside its base`
 }
 
@@ -108,10 +114,6 @@ type Fact = [name: string, value: string]
 
 function facts(all: readonly Fact[]): string {
   return all.map(([name, value]) => `  ${colors.dim(name.padEnd(14))} ${value}`).join('\n')
-}
-
-function copies(count: number): string {
-  return `${count} ${count === 1 ? 'copy' : 'copies'}`
 }
 
 function share(part: number, whole: number): string {

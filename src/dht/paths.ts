@@ -4,6 +4,8 @@ import { ShoalError } from '../base/index.ts'
 export const NAME_BYTES_MAX = 255
 /** Bytes of a whole path, PATH_MAX of Linux. */
 export const PATH_BYTES_MAX = 4096
+/** What `rm` takes away lies here for a while, under its log time and the path it had: `/.trash/1760000000000/books/a.txt`. */
+export const TRASH_NAME = '.trash'
 
 /**
  * The names along an absolute path; none for the root. Doubled and trailing slashes and `.` are dropped; names are

@@ -348,3 +348,15 @@ test('wrong on purpose: each is one calm line that says what to do', async () =>
     }),
   )
 })
+
+test('get / leaves the trash behind, unless it is named', async () => {
+  await using own = new CliMesh('get-root')
+  await own.up('--peers', '1', '--workers', '1', '--no-http')
+  await using files = await connect({ from: own.cwd })
+  for (const path of ['/removed', '/.trashy']) await files.fs.put(path, 'text')
+  await files.fs.rm('/removed')
+  expect(await own.run('fs', 'get', '/', 'all')).toMatchObject({ code: 0 })
+  expect(await readdir(join(own.cwd, 'all'))).toEqual(['.trashy'])
+  expect(await own.run('fs', 'get', '/.trash', 'trash')).toMatchObject({ code: 0 })
+  expect((await readdir(join(own.cwd, 'trash'), { recursive: true })).join()).toContain('/removed')
+})

@@ -1,5 +1,6 @@
 import { posix } from 'node:path'
 import { ShoalError } from '../../base/errors.ts'
+import { TRASH_NAME } from '../../dht/client.ts'
 import type { FileEntry } from '../../dht/index.ts'
 import { downloadFile, downloadTree } from '../../node/files/download.ts'
 import { targetIn } from '../../node/files/local-file.ts'
@@ -91,7 +92,10 @@ async function sizeOf(
 ): Promise<{ bytes: number; files: number }> {
   if (entry.type === 'file') return { bytes: entry.sizeBytes, files: 1 }
   const { sizeBytes, files } = await mesh.fs.usage(entry.path, reading)
-  return { bytes: sizeBytes, files }
+  const top = entry.path === '/' ? await mesh.fs.ls('/', reading) : []
+  const trash = top.find(({ name }) => name === TRASH_NAME)
+  const leftOut = trash === undefined ? { bytes: 0, files: 0 } : await sizeOf(mesh, trash, reading)
+  return { bytes: sizeBytes - leftOut.bytes, files: files - leftOut.files }
 }
 
 /** Several go into a folder that is there; one goes into it too, or takes the very name. */

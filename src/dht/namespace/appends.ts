@@ -7,8 +7,7 @@ import { needQuota } from './quotas.ts'
 import type { OpenWrite } from './namespace-state.ts'
 import { isADirectory, notFound } from './namespace-tree.ts'
 import { ownText } from './packed-text.ts'
-import { joinNames } from '../paths.ts'
-import { TRASH_NAME } from './snapshots.ts'
+import { joinNames, TRASH_NAME } from '../paths.ts'
 
 /** Files that are added to: the new blocks stay apart until the commit shows them with the old ones. */
 

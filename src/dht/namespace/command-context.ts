@@ -2,8 +2,8 @@ import { ShoalError } from '../../base/index.ts'
 import type { NamespaceLimits } from '../config.ts'
 import type { NamespaceCommand } from './namespace-commands.ts'
 import type { NamespaceState } from './namespace-state.ts'
-import { invalidPath, joinNames, pathNames } from '../paths.ts'
-import { readOnly, SNAPSHOT_NAME, TRASH_NAME } from './snapshots.ts'
+import { invalidPath, joinNames, pathNames, TRASH_NAME } from '../paths.ts'
+import { readOnly, SNAPSHOT_NAME } from './snapshots.ts'
 
 /** What carrying out a command needs: the state, the limits, and when and where in the log it stands. */
 export interface CommandContext {

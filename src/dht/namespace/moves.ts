@@ -5,8 +5,7 @@ import { needMoveRoom } from './quotas.ts'
 import { pruneTrash } from './removals.ts'
 import { needNoSnapshots } from './snapshot-changes.ts'
 import { alreadyExists, notFound } from './namespace-tree.ts'
-import { invalidPath, joinNames } from '../paths.ts'
-import { TRASH_NAME } from './snapshots.ts'
+import { invalidPath, joinNames, TRASH_NAME } from '../paths.ts'
 
 export function mv(context: CommandContext, command: Mv): NamespaceAnswers['mv'] {
   const { state, timeMs } = context

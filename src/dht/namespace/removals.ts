@@ -5,9 +5,8 @@ import { needMoveRoom } from './quotas.ts'
 import { needNoSnapshots } from './snapshot-changes.ts'
 import { sumsOf } from './nodes.ts'
 import { alreadyExists, notFound } from './namespace-tree.ts'
-import { invalidPath, joinNames, PATH_BYTES_MAX, pathBytes } from '../paths.ts'
+import { invalidPath, joinNames, PATH_BYTES_MAX, pathBytes, TRASH_NAME } from '../paths.ts'
 import { trashNames } from './trash.ts'
-import { TRASH_NAME } from './snapshots.ts'
 
 export function rm(context: CommandContext, command: Rm): NamespaceAnswers['rm'] {
   const { state, timeMs } = context

@@ -9,8 +9,8 @@ import { changeable, type CommandContext } from './command-context.ts'
 import { upwards, type DirectoryNode, type SnapshotRecord, type TreeNode } from './nodes.ts'
 import { alreadyExists, notADirectory, notFound } from './namespace-tree.ts'
 import { ownText } from './packed-text.ts'
-import { invalidPath, joinNames, pathNames } from '../paths.ts'
-import { SNAPSHOT_NAME, TRASH_NAME } from './snapshots.ts'
+import { invalidPath, joinNames, pathNames, TRASH_NAME } from '../paths.ts'
+import { SNAPSHOT_NAME } from './snapshots.ts'
 
 export function createSnapshot(
   context: CommandContext,

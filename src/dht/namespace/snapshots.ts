@@ -1,4 +1,5 @@
 import { invariant, ShoalError } from '../../base/index.ts'
+import { TRASH_NAME } from '../paths.ts'
 import {
   upwards,
   type Attributes,
@@ -9,8 +10,6 @@ import {
   type TreeNode,
 } from './nodes.ts'
 
-/** What `rm` takes away lies here for a while, under its log time and the path it had: `/.trash/1760000000000/books/a.txt`. */
-export const TRASH_NAME = '.trash'
 /** Under this name a directory's snapshots can be read; nothing may be called so. */
 export const SNAPSHOT_NAME = '.snapshot'
 

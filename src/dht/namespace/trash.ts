@@ -1,7 +1,7 @@
 import { invariant } from '../../base/index.ts'
+import { TRASH_NAME } from '../paths.ts'
 import type { TreeNode } from './nodes.ts'
 import type { NamespaceTree } from './namespace-tree.ts'
-import { TRASH_NAME } from './snapshots.ts'
 
 /** Time that did not age anything, and the log time at which it was over. */
 type Leap = [atMs: number, leapMs: number]

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { mkdir, stat, truncate } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { ShoalError } from '../../base/index.ts'
+import { TRASH_NAME } from '../../dht/client.ts'
 import type { FileClient, FileEntry, PartitionPlace, ReadOptions } from '../../dht/index.ts'
 import {
   appendLocal,
@@ -123,7 +124,7 @@ export interface TreeDownloadOptions extends DownloadOptions {
   onFailed?: (path: string, error: unknown) => void
 }
 
-/** Copies a directory of the mesh with all in it into a local folder, which is made. */
+/** Copies a directory of the mesh with all in it into a local folder, which is made. Of `/`, the trash is left out. */
 export async function downloadTree(
   files: FileClient,
   directory: string,
@@ -144,6 +145,7 @@ export async function downloadTree(
     /** The directory that could not be made here; what is in it is listed right behind it. */
     let missing: string | undefined
     for await (const entry of walkTree(files, directory, { ...rest, signal })) {
+      if (root.path === '/' && `${entry.path}/`.startsWith(`/${TRASH_NAME}/`)) continue
       if (missing !== undefined && entry.path.startsWith(`${missing}/`)) continue
       if (entry.type === 'file') yield entry
       else

@@ -52,7 +52,7 @@ export function checkDrain(records: readonly MemberRecord[], member: MemberRecor
         `files would stay degraded. Start more peers first, or go on with fewer copies (--degraded)`
   throw new ShoalError(
     'DRAIN_REFUSED',
-    { peer: member.name, reason },
+    { peer: member.name, reason, takers: left },
     `${member.name} cannot be drained: ${reason}`,
   )
 }

@@ -10,10 +10,12 @@ import {
 } from '../../../src/cli/files/fsck.ts'
 import { count, describeBad, describeVerified, type VerifySums } from '../../../src/cli/files/verify.ts'
 import { checkOf } from '../../../src/cli/mesh-check.ts'
+import { describePlan } from '../../../src/cli/mesh-plan.ts'
 import { describePeers } from '../../../src/cli/mesh-report.ts'
 import { describeReport, memberTable } from '../../../src/cli/mesh-status.ts'
 import { asBlockId, asPeerId } from '../../../src/base/index.ts'
 import type { CheckedBlock, CheckedFile, VerifiedBlock } from '../../../src/dht/index.ts'
+import { markBehind } from '../../../src/node/client/peers-behind.ts'
 import type { PeerStatus } from '../../../src/node/index.ts'
 import type { MeshReport, PeerVitals } from '../../../src/node/messages/report-messages.ts'
 
@@ -205,7 +207,11 @@ describe('shoal status', () => {
     ['is read-only', vitals({ space: 'full' }), 'p1: its disk is full: it is read-only'],
     ['writes only metadata', vitals({ space: 'reserve' }), 'p1: its disk is full: it writes only metadata'],
     ['has little room', vitals({ space: 'low' }), 'p1: its disk is nearly full'],
-    ['lost its log', vitals({ forgot: true }), 'p1: it lost its log, and has no vote'],
+    [
+      'lost its log',
+      vitals({ forgot: true }),
+      'p1: it lost its log or runs on an earlier copy, and has no vote',
+    ],
     [
       'had damaged logs',
       vitals({ damagedLogs: 2, damagedLog: { reason: 'bad CRC', folder: 'damaged-1' } }),
@@ -220,6 +226,59 @@ describe('shoal status', () => {
   ])('a peer that %s is named', (_, mine, text) => {
     expect(shown(withPeer(mine))).toContain(text)
   })
+})
+
+describe('a peer that lags', () => {
+  /** p2 leads. At each look it has applied 100 entries more, and p1 as many as `follows` says. */
+  async function checked(
+    follows: (leaderAt: number) => number,
+    catchUpMs: number,
+  ): Promise<ReturnType<typeof checkOf>> {
+    let leaderAt = 0
+    const look = (): MeshReport['peers'] => {
+      leaderAt += 100
+      return REPORT.peers.map(peer => ({
+        ...peer,
+        vitals: vitals({ appliedIndex: peer.name === 'p1' ? follows(leaderAt) : leaderAt }),
+      }))
+    }
+    const peers = await markBehind({ status: STATUS, peers: look() }, async () => look(), { catchUpMs })
+    return checkOf({ status: STATUS, peers })
+  }
+
+  test('is named when it stays behind', async () => {
+    const { state, reasons } = await checked(() => 99, 100)
+    expect(state).toBe('degraded')
+    expect(plain(reasons.join('\n'))).toMatch(/^p1: it is behind the log by \d01 entries$/)
+  })
+
+  test('is well when it follows a log that grows, although it never has the last entry', async () => {
+    expect(await checked(leaderAt => Math.max(0, leaderAt - 250), 60_000)).toEqual({
+      state: 'well',
+      reasons: [],
+    })
+  })
+})
+
+test('shoal plan counts copies in English', () => {
+  const plan = {
+    peerId: 'id-1',
+    name: 'p1',
+    blocks: 3,
+    bytes: 9,
+    copies: [],
+    copyBlocks: 0,
+    copyBytes: 0,
+    graceMs: 0,
+    copyMs: 0,
+    bytesPerSecond: 1,
+    lost: [],
+    lostBlocks: 0,
+    single: [],
+    singleBlocks: 0,
+  }
+  expect(describePlan({ ...plan, unplaced: 3 })).toContain('3 copies would find no peer')
+  expect(describePlan({ ...plan, unplaced: 1 })).toContain('1 copy would find no peer')
 })
 
 test('shoal report tells all of each peer, of dead ones what is known, and leaves out who left', () => {
