@@ -105,7 +105,8 @@ function sampleOf(parser: CsvParser, isAll: boolean, options: CsvOptions): strin
   const count = isInferring(options) ? Infinity : CHECKED_RECORDS
   try {
     for (let values; (values = nextRecord(parser, options)) !== undefined;) {
-      if (records.push(values) === count) return records
+      // If the parser's own arrays lived this long, V8 would allocate all later ones in its old generation.
+      if (records.push(values.slice()) === count) return records
     }
   } catch (error) {
     // The task that reads this record reports it.
