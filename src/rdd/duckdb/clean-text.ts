@@ -51,22 +51,34 @@ function unquotedReturns(chunk: Buffer, quotes: CsvQuotes): number[] {
 
 /** Blank lines are looked for in so much of a text's end. */
 const END_BYTES = 1_024
+const FOOTER_BYTES_MAX = 2 ** 20
 
 /** How many bytes at the end are lines of nothing but spaces. */
 export function blankEndBytes(text: Uint8Array): number {
   return /(?<=\n) [ \n]*$/.exec(Buffer.from(text.subarray(-END_BYTES)).toString('latin1'))?.[0].length ?? 0
 }
 
-/** Leaves out the lines of spaces that editors leave at the end: DuckDB would take them for short records. */
-export async function* withoutBlankEnd(text: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+/**
+ * Leaves out the lines of spaces that editors leave at the end, which DuckDB would take for short records.
+ * @param footerLines So many lines before those are left out, too.
+ */
+export async function* withoutBlankEnd(
+  text: AsyncIterable<Uint8Array>,
+  footerLines = 0,
+): AsyncGenerator<Uint8Array, void> {
+  const heldBytes = footerLines === 0 ? END_BYTES : FOOTER_BYTES_MAX
   let held: Uint8Array = new Uint8Array()
   for await (const chunk of text) {
-    const bytes = chunk.length < END_BYTES ? Buffer.concat([held, chunk]) : chunk
+    const bytes = chunk.length < heldBytes ? Buffer.concat([held, chunk]) : chunk
     if (bytes === chunk) yield held
-    yield bytes.subarray(0, -END_BYTES)
-    held = bytes.subarray(-END_BYTES)
+    yield bytes.subarray(0, -heldBytes)
+    held = bytes.subarray(-heldBytes)
   }
-  yield held.subarray(0, held.length - blankEndBytes(held))
+  let end = held.length - blankEndBytes(held)
+  while (footerLines > 0 && held[end - 1] === NEWLINE) end--
+  for (let line = 0; line < footerLines; line++)
+    end = held.subarray(0, Math.max(0, end - 1)).lastIndexOf(NEWLINE) + 1
+  yield held.subarray(0, end)
 }
 
 export function countLines(bytes: Uint8Array): number {

@@ -1,5 +1,6 @@
 import { badContent } from '../../base/bad-content.ts'
 import type { ShoalError } from '../../base/errors.ts'
+import type { Scan } from '../plan/fragment.ts'
 import { countLines } from './clean-text.ts'
 import type { DuckError } from './sql-errors.ts'
 import { literal } from './sql-text.ts'
@@ -11,28 +12,53 @@ import type { Staging } from './staged-files.ts'
 const COUNTED_BYTES_MAX = 256 * 2 ** 20
 
 /** What helps, by what DuckDB has said. */
-const ADVICE: readonly [RegExp, string][] = [
-  [/unicode|utf-?8/i, `name its encoding: read_csv(path, encoding = 'windows-1252')`],
-  [
-    /converting column|transform error|whole numbers/,
-    `name the type, as in read_csv(path, types = {'name': 'DOUBLE'}), or let all rows decide with sample_size = -1`,
+const ADVICE: Record<Scan['format'], readonly [RegExp, string][]> = {
+  csv: [
+    [/unicode|utf-?8/i, `name its encoding: read_csv(path, encoding = 'windows-1252')`],
+    [
+      /converting column|whole numbers/,
+      `name the type, as in read_csv(path, types = {'name': 'DOUBLE'}), or infer it from all records with sample_size = -1`,
+    ],
+    [
+      /Original Line: +\n/,
+      `that line has nothing but spaces: remove it, or leave it out with read_csv(path, ignore_errors = true)`,
+    ],
+    [/Maximum line size/, `allow longer ones with read_csv(path, max_line_size = 16_000_000)`],
+    [/unterminated quote/, `if its values have line ends in them, store it with --format csv`],
+    [
+      /Number of Columns|sniffing/,
+      `name its form with read_csv(path, delim = ',', skip = 0, comment = '#'); null_padding = true fills short records, ` +
+        `ignore_errors = true leaves bad ones out, and skip_footer = 1 the last line`,
+    ],
   ],
-  [/Maximum line size/, `allow longer ones with read_csv(path, max_line_size = 16_000_000)`],
-  [/unterminated quote/, `if its values have line ends in them, store it with --format csv`],
-  [
-    /Number of Columns|sniffing/,
-    `name its form with read_csv(path, delim = ',', skip = 0, comment = '#'); null_padding = true fills short records, and ignore_errors = true leaves bad ones out`,
+  json: [
+    [/unicode|utf-?8/i, `name its encoding: read_json(path, encoding = 'windows-1252')`],
+    [
+      /transform error|whole numbers/,
+      `name the types, as in read_json(path, columns = {'name': 'DOUBLE', …}), or infer them from all records with sample_size = -1`,
+    ],
+    [/maximum_object_size/, `allow larger ones with read_json(path, maximum_object_size = 100_000_000)`],
+    [
+      /Malformed JSON/,
+      `read_json(path, format = 'newline_delimited', ignore_errors = true) gives NULL for such lines`,
+    ],
   ],
-]
+  parquet: [],
+}
 
-/** The expression for the message about a number that is not whole. @param path @param value Expressions */
+/** The expression for the message about a number that is not whole, in plans of 0.2.0. @param path @param value Expressions */
 export function notWholeText(path: string, column: string, value: string): string {
   const before = literal(`column "${column}" has `)
   return `${before} || ${value} || ', but its first rows had small whole numbers' || chr(10) || ' file = ' || ${path}`
 }
 
 /** @param copy The path that DuckDB has read. */
-export function unreadable(path: string, copy: string, reason: string): ShoalError<'BAD_CONTENT'> {
+export function unreadable(
+  format: Scan['format'],
+  path: string,
+  copy: string,
+  reason: string,
+): ShoalError<'BAD_CONTENT'> {
   const [said = ''] = reason.split(
     /\n\s*(?:Possible |Column .* is being converted|file = |Try |The search space)/,
   )
@@ -44,7 +70,7 @@ export function unreadable(path: string, copy: string, reason: string): ShoalErr
     .replace(/\.$/, '')
   // DuckDB shows another line than the one with the wrong bytes.
   const told = /Invalid unicode/.test(text) ? 'it is not all in UTF-8' : text
-  const advice = ADVICE.find(([sign]) => sign.test(said))?.[1]
+  const advice = ADVICE[format].find(([sign]) => sign.test(said))?.[1]
   return badContent(path, advice === undefined ? told : `${told}; ${advice}`)
 }
 
@@ -55,15 +81,19 @@ export async function fileError(
 ): Promise<ShoalError | undefined> {
   const staging = [...staged].find(({ path }) => reason.includes(path))
   if (staging === undefined) return undefined
-  const { host, file, range, path } = staging
+  const { format, file, range, path } = staging
   const line = /(?<=on Line: |in line )\d+/
-  if (!line.test(reason) || range.start > COUNTED_BYTES_MAX)
-    return unreadable(file.path, path, reason.replace(line, `$& behind byte ${range.start}`))
-  let before = 0
-  for await (const chunk of host.open(file).bytes(0, range.start)) before += countLines(chunk)
-  return unreadable(
-    file.path,
-    path,
-    reason.replace(line, number => String(before + Number(number))),
+  const before = line.test(reason) ? await linesBefore(staging) : undefined
+  const placed = reason.replace(line, number =>
+    before === undefined ? `${number} behind byte ${range.start}` : String(before + Number(number)),
   )
+  return unreadable(format, file.path, path, placed)
+}
+
+/** Lines of the file before the staged range. Undefined if that would take too long. */
+export async function linesBefore({ host, file, range }: Staging): Promise<number | undefined> {
+  if (range.start > COUNTED_BYTES_MAX) return undefined
+  let lines = 0
+  for await (const chunk of host.open(file).bytes(0, range.start)) lines += countLines(chunk)
+  return lines
 }

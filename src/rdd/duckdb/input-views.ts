@@ -1,12 +1,22 @@
 import { appendFileSync } from 'node:fs'
 import { badContent } from '../../base/bad-content.ts'
-import { ofPart, type Column, type FragmentInput, type InputSource, type Scan } from '../plan/fragment.ts'
+import type { ShoalError } from '../../base/errors.ts'
+import {
+  ofPart,
+  type Column,
+  type Fragment,
+  type FragmentInput,
+  type InputSource,
+  type Scan,
+} from '../plan/fragment.ts'
 import { unpacked } from './carried-types.ts'
+import { CheckedScan, MISFIT, SUSPECTS } from './checked-scan.ts'
 import type { Database } from './database.ts'
-import { notWholeText } from './file-errors.ts'
+import { fileError } from './file-errors.ts'
 import type { FragmentHost } from './fragment-host.ts'
 import { unknownKey } from './json-keys.ts'
-import { folded, identifier, literal, literalList, noRows } from './sql-text.ts'
+import type { DuckError } from './sql-errors.ts'
+import { folded, identifier, noRows, reader } from './sql-text.ts'
 import { stageParquet, stageText, type Staging } from './staged-files.ts'
 
 type Source<Kind> = Extract<InputSource, { kind: Kind }>
@@ -19,10 +29,19 @@ export class InputViews {
   readonly #host: FragmentHost
   readonly #signal: AbortSignal
   readonly #inputs: readonly FragmentInput[]
+  /** The result of the task has whole structs, not only fields that the query names. */
+  readonly #givesStructs: boolean
+  readonly #scans: CheckedScan[] = []
 
-  constructor(database: Database, inputs: readonly FragmentInput[], host: FragmentHost, signal: AbortSignal) {
+  constructor(
+    database: Database,
+    { inputs, columns, output }: Fragment,
+    host: FragmentHost,
+    signal: AbortSignal,
+  ) {
     this.#database = database
     this.#inputs = inputs
+    this.#givesStructs = output.kind !== 'exchange' && columns.some(hasStruct)
     this.#host = host
     this.#signal = signal
   }
@@ -37,7 +56,28 @@ export class InputViews {
       const sql = where === undefined ? rows : `FROM (${rows}) WHERE ${ofPart(where, this.#host.partition)}`
       views.push(`CREATE TEMP VIEW ${identifier(name)} AS ${sql}`)
     }
+    if (this.#hasChecks()) views.unshift(`CREATE TEMP SEQUENCE ${SUSPECTS}`)
     if (views.length > 0) await this.#database.run(views.join(';'))
+  }
+
+  /** Warns of the suspect values that the query has read. */
+  async warn(): Promise<void> {
+    if (!this.#hasChecks()) return
+    if ((await this.#database.rows(`SELECT 1 WHERE nextval('${SUSPECTS}') > 1`)).length === 0) return
+    for (const scan of this.#scans) await scan.warn(this.#database)
+  }
+
+  /** DuckDB's error as one about a stored file. Undefined if no file is to blame. */
+  async blame(error: DuckError): Promise<ShoalError | undefined> {
+    for (const scan of error.reason.includes(MISFIT) ? this.#scans : []) {
+      const refusal = await scan.refusal(this.#database)
+      if (refusal !== undefined) return refusal
+    }
+    return await fileError(error, this.staged.values())
+  }
+
+  #hasChecks(): boolean {
+    return this.#scans.some(({ hasChecks }) => hasChecks)
   }
 
   async #exchanged({ parent, buckets }: Source<'exchange'>, columns: readonly Column[]): Promise<string[]> {
@@ -59,10 +99,11 @@ export class InputViews {
   /** One SELECT for each run of ranges that are read in the same way. */
   async #stored({ scan, ranges }: Source<'files'>, columns: readonly Column[]): Promise<string[]> {
     const wanted = this.#wantedOf(scan)
-    const runs: { way: string; options: string[]; files: Staging[] }[] = []
+    const runs: { way: string; scan: CheckedScan }[] = []
     for (const { file: index, ...range } of ofPart(ranges, this.#host.partition)) {
       const file = scan.files[index]!
-      const { names, options: always, headOptions, quoting, mayHaveMore } = scan.readings[file.reading]!
+      const reading = scan.readings[file.reading]!
+      const { names, options: always, headOptions, quoting, footerLines, mayHaveMore } = reading
       const key = JSON.stringify([
         file.path,
         file.fileId,
@@ -70,11 +111,19 @@ export class InputViews {
         scan.format,
         scan.encoding,
         quoting,
+        footerLines,
         [...wanted],
       ])
       let staging = this.staged.get(key)
       if (staging === undefined) {
-        staging = { host: this.#host, signal: this.#signal, file, range, path: this.#database.newPath() }
+        staging = {
+          host: this.#host,
+          signal: this.#signal,
+          format: scan.format,
+          file,
+          range,
+          path: this.#database.newPath(),
+        }
         this.staged.set(key, staging)
         if (scan.format !== 'parquet') await stageText(staging, scan)
         else
@@ -83,35 +132,32 @@ export class InputViews {
             new Set(names.flatMap((name, at) => (wanted.has(folded(name)) ? [at] : []))),
           )
       }
-      if (mayHaveMore === true && names.every(name => columns.some(each => each.name === name)))
-        await this.#checkKeys(staging, columns)
+      if (mayHaveMore === true) await this.#checkKeys(staging, names, columns)
       const options = range.start === 0 ? [...always, ...headOptions] : always
       // A column of that name hides the number by which one reader tells its files apart.
       const isAlone = scan.constants.length > 0 && names.some(name => folded(name) === 'file_index')
       const way = `${file.reading} ${options.length} ${isAlone ? runs.length : ''}`
-      if (runs.at(-1)?.way !== way) runs.push({ way, options, files: [] })
-      runs.at(-1)!.files.push({ ...staging, file })
+      if (runs.at(-1)?.way !== way) runs.push({ way, scan: new CheckedScan(scan, reading, options, columns) })
+      runs.at(-1)!.scan.files.push({ ...staging, file })
     }
-    return runs.map(({ options, files }) => {
-      const items = columns.map(
-        ({ name, type }) => `(${valueOf(name, scan, files)})::${type} AS ${identifier(name)}`,
-      )
-      return `SELECT ${items.join(', ')} FROM ${reader(
-        scan.format,
-        files.map(({ path }) => path),
-        options,
-      )}`
-    })
+    for (const run of runs) this.#scans.push(run.scan)
+    return runs.map(run => run.scan.select())
   }
 
-  /** A query that wants all columns must not miss a key. */
-  async #checkKeys({ path, file }: Staging, columns: readonly Column[]): Promise<void> {
-    const found = await unknownKey(this.#database, [path], columns)
+  /** A query that wants all columns must not miss a key, and one that returns a struct should not miss a field. */
+  async #checkKeys(
+    { path, file }: Staging,
+    names: readonly string[],
+    columns: readonly Column[],
+  ): Promise<void> {
+    const wantsAll = names.every(name => columns.some(each => each.name === name))
+    const structs = this.#givesStructs ? columns.filter(hasStruct) : []
+    if (!wantsAll && structs.length === 0) return
+    const found = await unknownKey(this.#database, [path], wantsAll ? columns : structs, wantsAll)
     if (found === undefined) return
-    throw badContent(
-      file.path,
-      `it has a key "${found}" that the first records have not; read_json(path, sample_size = -1) finds all keys, and columns = {…} names those to read`,
-    )
+    const fault = `it has a key "${found}" that the first records have not; read_json(path, sample_size = -1) finds all keys, and columns = {…} names those to read`
+    if (wantsAll) throw badContent(file.path, fault)
+    this.#host.warn(`key ${found}`, `${file.path}: ${fault}`)
   }
 
   /** Names of the columns that any input has of these files. */
@@ -123,21 +169,6 @@ export class InputViews {
   }
 }
 
-/** A call of DuckDB's reader over files of this machine. */
-export function reader(format: Scan['format'], paths: readonly string[], options: readonly string[]): string {
-  return `read_${format}(${[literalList(paths), 'hive_partitioning = false', ...options].join(', ')})`
-}
-
-/** The expression that gives a column of the table from these files. */
-function valueOf(name: string, scan: Scan, files: readonly Staging[]): string {
-  const ofFile = (values: (string | null)[]): string =>
-    values.length === 1 ? literal(values[0]!) : `${literalList(values)}[file_index::BIGINT + 1]`
-  const constant = scan.constants.indexOf(name)
-  if (constant >= 0) return ofFile(files.map(({ file }) => file.constants[constant] ?? null))
-  const { file } = files[0]!
-  if (!scan.readings[file.reading]!.names.some(each => folded(each) === folded(name))) return 'NULL'
-  const it = identifier(name)
-  if (!scan.guessedWhole.includes(name)) return it
-  const failure = `error(${notWholeText(ofFile(files.map(({ path }) => path)), name, it)})`
-  return `CASE WHEN ${it} <> trunc(${it}) OR abs(${it}) > ${Number.MAX_SAFE_INTEGER} THEN ${failure} ELSE ${it} END`
+function hasStruct({ type }: Column): boolean {
+  return type.includes('STRUCT(')
 }

@@ -7,17 +7,21 @@ import { literalList, noRows } from './sql-text.ts'
 /**
  * A key of JSON files, at any depth, that the columns have no place for. DuckDB looks for such keys only where it has found the
  * columns itself.
+ * @param areAll Otherwise only keys inside these columns count.
  */
 export async function unknownKey(
   database: Database,
   paths: readonly string[],
   columns: readonly Column[],
+  areAll = true,
 ): Promise<string | undefined> {
   const row = await database.typeOf(`SELECT __row FROM (${noRows(columns)}) AS __row`)
   const records = `read_json_objects(${literalList(paths)}, format = 'auto', hive_partitioning = false)`
   for await (const chunk of database.chunks(`SELECT DISTINCT json_structure(json) FROM ${records}`)) {
     for (const structure of chunk.getColumnValues(0)) {
-      const path = unknownIn(database.library, JSON.parse(String(structure)), row)
+      const record: unknown = JSON.parse(String(structure))
+      const wanted = Object.entries(record ?? {}).filter(([key]) => columns.some(({ name }) => name === key))
+      const path = unknownIn(database.library, areAll ? record : Object.fromEntries(wanted), row)
       if (path !== undefined) return path.join('.')
     }
   }

@@ -20,6 +20,8 @@ export interface ColumnChunk extends Extent {
   /** The index of its column at the top of the schema. */
   column: number
   bloomFilter?: Extent
+  /** The writer has noted that it has no value. */
+  isAllNull: boolean
   /** Of 32 or 64 bit integers without a NULL among them, where the writer has noted them. */
   bounds?: { min: bigint; max: bigint }
 }
@@ -47,6 +49,7 @@ const CHUNK_METADATA = 3
 const METADATA = {
   type: 1,
   path: 3,
+  values: 5,
   bytes: 7,
   data: 9,
   dictionary: 11,
@@ -150,6 +153,7 @@ function rowGroup(reader: ThriftReader, bytes: Buffer): RowGroup {
 
 const NUMBERS: readonly number[] = [
   METADATA.type,
+  METADATA.values,
   METADATA.bytes,
   METADATA.data,
   METADATA.dictionary,
@@ -161,34 +165,43 @@ const NUMBERS: readonly number[] = [
 function columnChunk(reader: ThriftReader, columns: Map<string, number>): ColumnChunk {
   const numbers: number[] = []
   let name = ''
-  let bounds: ColumnChunk['bounds']
+  let statistics: Statistics = {}
   reader.struct(field => {
     const width = INTEGER_BYTES[numbers[METADATA.type] ?? 0]
     if (NUMBERS.includes(field)) numbers[field] = reader.integer()
     else if (field === METADATA.path) name = String(reader.list(() => reader.binary())[0])
-    else if (field === METADATA.statistics && width !== undefined) bounds = boundsOf(reader, width)
+    else if (field === METADATA.statistics) statistics = statisticsOf(reader, width)
   })
   const column = columns.get(name) ?? columns.size
   columns.set(name, column)
   // Some writers note 0 where there is no dictionary.
   const start = Math.min(numbers[METADATA.data] ?? 0, numbers[METADATA.dictionary] || Infinity)
-  const chunk: ColumnChunk = { column, start, end: start + (numbers[METADATA.bytes] ?? 0) }
+  const { nulls, min, max } = statistics
+  const isAllNull = nulls !== undefined && nulls === numbers[METADATA.values]
+  const chunk: ColumnChunk = { column, start, end: start + (numbers[METADATA.bytes] ?? 0), isAllNull }
   const bloom = numbers[METADATA.bloom] ?? 0
   if (bloom > 0)
     chunk.bloomFilter = { start: bloom, end: bloom + (numbers[METADATA.bloomBytes] ?? BLOOM_BYTES_MAX) }
-  if (bounds !== undefined) chunk.bounds = bounds
+  if (nulls === 0 && min !== undefined && max !== undefined) chunk.bounds = { min, max }
   return chunk
 }
 
-function boundsOf(reader: ThriftReader, width: number): ColumnChunk['bounds'] {
-  const found: bigint[] = []
+interface Statistics {
+  nulls?: number
+  min?: bigint
+  max?: bigint
+}
+
+/** @param width Bytes of a value, for integers. Other types give no bounds. */
+function statisticsOf(reader: ThriftReader, width: number | undefined): Statistics {
+  const found: Statistics = {}
   reader.struct(field => {
-    if (field === STATISTICS.nulls) found[field] = BigInt(reader.integer())
+    if (field === STATISTICS.nulls) found.nulls = reader.integer()
     if (field !== STATISTICS.min && field !== STATISTICS.max) return
     const bytes = reader.binary()
     if (bytes.length === width)
-      found[field] = width === 4 ? BigInt(bytes.readInt32LE()) : bytes.readBigInt64LE()
+      found[field === STATISTICS.min ? 'min' : 'max'] =
+        width === 4 ? BigInt(bytes.readInt32LE()) : bytes.readBigInt64LE()
   })
-  const [min, max] = [found[STATISTICS.min], found[STATISTICS.max]]
-  return found[STATISTICS.nulls] === 0n && min !== undefined && max !== undefined ? { min, max } : undefined
+  return found
 }

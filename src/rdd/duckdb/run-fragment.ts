@@ -2,7 +2,6 @@ import { ShoalError } from '../../base/errors.ts'
 import type { Fragment } from '../plan/fragment.ts'
 import { Database } from './database.ts'
 import { checkRoom, diskFull, spareBytesIn } from './disk-room.ts'
-import { fileError } from './file-errors.ts'
 import type { FragmentHost } from './fragment-host.ts'
 import { InputViews } from './input-views.ts'
 import { loadLibrary } from './library.ts'
@@ -26,12 +25,12 @@ export async function* runFragment(
   host: FragmentHost,
   signal: AbortSignal,
 ): AsyncGenerator<readonly unknown[], void> {
-  const { settings, inputs } = fragment
+  const { settings } = fragment
   await using database = await Database.open(loadLibrary(settings.version), {
     prefix: host.native.pathPrefix,
     signal,
   })
-  const views = new InputViews(database, inputs, host, signal)
+  const views = new InputViews(database, fragment, host, signal)
   try {
     const spareBytes = spareBytesIn(database.directory(), host)
     checkRoom(fragment.fetchedBytes, database.directory(), host)
@@ -44,6 +43,7 @@ export async function* runFragment(
         void sweepCopies(copiesDirectory, Math.min(COPIES.diskShare * spareBytes, COPIES.bytesMax))
     })
     yield* withinMemory(database, fragment, host)
+    await views.warn()
   } catch (error) {
     if (
       error instanceof Error &&
@@ -51,7 +51,7 @@ export async function* runFragment(
     )
       throw diskFull(host, 0, 'has filled the disk of its peer')
     if (!(error instanceof DuckError)) throw error
-    throw (await fileError(error, views.staged.values())) ?? sqlFailed(error.reason)
+    throw (await views.blame(error)) ?? sqlFailed(error.reason)
   }
 }
 

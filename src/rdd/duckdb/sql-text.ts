@@ -1,4 +1,4 @@
-import type { Column } from '../plan/fragment.ts'
+import type { Column, Scan } from '../plan/fragment.ts'
 
 /** Names and texts as SQL has them. Whatever comes from a user or a file enters a query through one of these. */
 
@@ -32,6 +32,11 @@ export function renamed(sql: string, columns: readonly Column[]): string {
 export function noRows(columns: readonly Column[]): string {
   const items = columns.map(({ name, type }) => `NULL::${type} AS ${identifier(name)}`)
   return `SELECT ${items.join(', ')} WHERE false`
+}
+
+/** A call of DuckDB's reader over files of this machine. */
+export function reader(format: Scan['format'], paths: readonly string[], options: readonly string[]): string {
+  return `read_${format}(${[literalList(paths), 'hive_partitioning = false', ...options].join(', ')})`
 }
 
 /** Results may have a name twice, but rows and files may not: the second `k` becomes `k_1`, as in DuckDB's own subqueries. */

@@ -2,11 +2,13 @@ import { hash } from 'node:crypto'
 import { appendFileSync, linkSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { isReadWhole, textBytes, utf8MarkBytes } from '../../base/text-bytes.ts'
+import { sizeOf } from '../plan/file-layout.ts'
 import type { Scan, ScannedFile } from '../plan/fragment.ts'
 import type { StoredBlock } from '../plan/stored-file.ts'
 import { blankEndBytes, withoutBlankEnd, withPlainLineEnds } from './clean-text.ts'
 import { checkRoom } from './disk-room.ts'
 import type { FragmentHost } from './fragment-host.ts'
+import { OddRows } from './odd-rows.ts'
 import { ParquetCopy } from './parquet-copy.ts'
 import { ParquetFooter, type ByteSource, type Extent } from './parquet-footer.ts'
 import { Recent } from './recent.ts'
@@ -31,6 +33,7 @@ const RETURN = 0x0d
 export interface Staging {
   host: FragmentHost
   signal: AbortSignal
+  format: Scan['format']
   file: ScannedFile
   range: Extent
   /** Where DuckDB is to find it. */
@@ -89,29 +92,47 @@ function footerOf(source: ByteSource, { file }: Staging): Promise<ParquetFooter>
 /** Text arrives unpacked, in UTF-8, and with one kind of line end. */
 export async function stageText(staging: Staging, { format, encoding, readings }: Scan): Promise<void> {
   const { host, file, range, signal } = staging
+  const reading = readings[file.reading]!
+  const { quoting, names } = reading
+  const odd = new OddRows(staging, reading)
+  const footerLines = range.end === sizeOf(file.blocks) ? (reading.footerLines ?? 0) : 0
   const isPlain = (chunk: Uint8Array, isFirst: boolean): boolean =>
     !(isFirst && (isReadWhole(chunk) || utf8MarkBytes(chunk) > 0)) &&
     blankEndBytes(chunk) === 0 &&
-    !Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length).includes(RETURN)
-  if (encoding === 'utf-8' && (await linked(staging, blockAt(file, range), isPlain))) {
+    !Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length).includes(RETURN) &&
+    !odd.hasEmptyRow(chunk, isFirst)
+  const mayLink = encoding === 'utf-8' && footerLines === 0
+  if (
+    mayLink &&
+    (await linked(staging, blockAt(file, range), {
+      name: `text ${odd.headLines} ${odd.emptyRow}`,
+      fits: isPlain,
+    }))
+  ) {
     host.countRead(range.end - range.start)
+    odd.warnOfTotals()
     return
   }
   const text = textBytes(file.path, host.open(file).bytes(range.start, range.end), { encoding, strict: true })
   let uncheckedBytes = 0
+  let isFirst = true
   // An old name could be a link to a block.
   writeFileSync(staging.path, '', { flag: 'wx' })
-  const { quoting, names } = readings[file.reading]!
   const lines = format === 'csv' ? withPlainLineEnds(text, quoting) : text
   const maySpacesCount = names.length === 1 || quoting?.delimiter === ' '
-  for await (const chunk of maySpacesCount ? lines : withoutBlankEnd(lines)) {
+  for await (const chunk of maySpacesCount && footerLines === 0
+    ? lines
+    : withoutBlankEnd(lines, footerLines)) {
     signal.throwIfAborted()
+    if (odd.hasEmptyRow(chunk, isFirst)) odd.warnOfEmptyRows()
+    isFirst = false
     appendFileSync(staging.path, chunk)
     uncheckedBytes += chunk.length
     if (uncheckedBytes < CHECKED_BYTES) continue
     checkRoom(CHECKED_BYTES, dirname(staging.path), host)
     uncheckedBytes = 0
   }
+  odd.warnOfTotals()
 }
 
 /** The block that has exactly this range. */
@@ -124,18 +145,18 @@ function blockAt({ blocks }: ScannedFile, { start, end }: Extent): StoredBlock |
   return undefined
 }
 
-/** Links a block of this peer whose checksums hold, and all of whose chunks fit. False when it has to be copied. */
+/** Links a block of this peer whose checksums hold, and all of whose chunks pass the test. False when it has to be copied. */
 async function linked(
   { host, path }: Staging,
   block: StoredBlock | undefined,
-  fits?: (chunk: Uint8Array, isFirst: boolean) => boolean,
+  test?: { name: string; fits: (chunk: Uint8Array, isFirst: boolean) => boolean },
 ): Promise<boolean> {
   const { blocks } = host.native
   if (blocks === undefined || block === undefined || block.offset !== undefined) return false
   const verify = async (): Promise<boolean> => {
     let isFirst = true
     for (const chunk of blocks.read(block.blockId)) {
-      if (fits?.(chunk, isFirst) === false) return false
+      if (test?.fits(chunk, isFirst) === false) return false
       isFirst = false
       host.free(chunk)
     }
@@ -144,13 +165,9 @@ async function linked(
   try {
     linkSync(blocks.pathOf(block.blockId), path)
     const { ino, mtimeMs, size } = statSync(path)
-    const key = [
-      block.blockId,
-      ino,
-      mtimeMs,
-      fits === undefined,
-      Math.floor(performance.now() / VERIFIED_MS),
-    ].join(' ')
+    const key = [block.blockId, ino, mtimeMs, test?.name, Math.floor(performance.now() / VERIFIED_MS)].join(
+      ' ',
+    )
     if (size === block.bytes && (await verdicts.of(key, verify))) return true
   } catch {
     // The block is not here or is damaged, or the disk has no hard links. The copy finds a good holder.

@@ -12,6 +12,16 @@ export const storedBlock = z.object({ blockId: text, bytes: count, offset: count
 export const storedFile = z.object({ path: text, fileId: text, blocks: z.array(storedBlock) })
 export const fileRange = z.object({ file: count, start: count, end: count })
 
+const valueCheck = z.object({
+  column: text,
+  path: texts,
+  kind: z.enum(['parsed', 'empty', 'double', 'widened']),
+  type: text,
+  format: text.exactOptional(),
+  marks: z.object({ decimal: text, thousands: text }).exactOptional(),
+  mayRound: z.boolean().exactOptional(),
+})
+
 const scan: z.ZodType<Scan> = z.object({
   format: z.enum(['parquet', 'csv', 'json']),
   encoding: text,
@@ -23,6 +33,11 @@ const scan: z.ZodType<Scan> = z.object({
       headOptions: texts,
       mayHaveMore: z.boolean().exactOptional(),
       quoting: z.object({ delimiter: text, quote: text, escape: text }).exactOptional(),
+      headLines: count.exactOptional(),
+      checks: z.array(valueCheck).exactOptional(),
+      isLenient: z.boolean().exactOptional(),
+      skipsEmptyRows: z.boolean().exactOptional(),
+      footerLines: count.exactOptional(),
     }),
   ),
   constants: texts,

@@ -21,6 +21,27 @@ export function ofPart<T>(items: ByPart<T>, partition: number): T {
   return items[items.length === 1 ? 0 : partition]!
 }
 
+/** How tasks check the values of a column, or those nested in it. */
+export interface ValueCheck {
+  column: string
+  /** Steps into the column: '.name' for a field, '[]' for the elements of a list, '{}' for the values of a map. */
+  path: string[]
+  /**
+   * - parsed: read as text, and converted to `type` if that changes nothing
+   * - empty: the sample had no value, so it stays text of `type`
+   * - double: a JSON number, of which the sample had none beyond 2^53
+   * - widened: stored as `type`, whose values the table's type may not hold
+   */
+  kind: 'parsed' | 'empty' | 'double' | 'widened'
+  type: string
+  /** Of dates that are not ISO 8601, as for strptime. */
+  format?: string
+  /** Of numbers that are not written as in SQL. An empty text stands for none. */
+  marks?: { decimal: string; thousands: string }
+  /** The planner has warned that the ends of long fractions are lost. */
+  mayRound?: boolean
+}
+
 /** How the files of a table are read that have the same columns and the same dialect. */
 export interface Reading {
   /** Columns that these files have. */
@@ -33,6 +54,15 @@ export interface Reading {
   mayHaveMore?: boolean
   /** Of CSV. An empty text stands for none. */
   quoting?: { delimiter: string; quote: string; escape: string }
+  /** Of CSV: lines before the first record. */
+  headLines?: number
+  checks?: ValueCheck[]
+  /** With ignore_errors: a value that cannot be parsed drops its CSV record, and is NULL in JSON. */
+  isLenient?: boolean
+  /** Of CSV: whether records of nothing but delimiters are left out. @default they are rows of NULL, with a warning */
+  skipsEmptyRows?: boolean
+  /** Of CSV: lines to leave out at the end of each file. @default none, with a warning for a row of totals */
+  footerLines?: number
 }
 
 export interface ScannedFile extends StoredFile {
@@ -50,7 +80,7 @@ export interface Scan {
   readings: Reading[]
   /** Columns that have one value for each file: its path, or what its folders name. */
   constants: string[]
-  /** Columns that only a sample has shown to be whole numbers. They are read as DOUBLE and checked, for DuckDB would round. */
+  /** Only in plans of 0.2.0, which have no `checks`: columns of whole numbers that are read as DOUBLE to find fractions. */
   guessedWhole: string[]
 }
 

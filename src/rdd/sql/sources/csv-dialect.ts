@@ -1,7 +1,7 @@
 import { badContent } from '../../../base/bad-content.ts'
-import { reader } from '../../duckdb/input-views.ts'
-import { literal } from '../../duckdb/sql-text.ts'
+import { literal, reader } from '../../duckdb/sql-text.ts'
 import type { Column, Reading } from '../../plan/fragment.ts'
+import { withCheckedHeader } from './csv-header.ts'
 import { ofSample, type FileLook } from './file-look.ts'
 import { passedOn } from './reader-options.ts'
 
@@ -10,6 +10,12 @@ export interface Dialect extends Required<Pick<Reading, 'options' | 'headOptions
   columns: Column[]
   /** Lines before the first record. */
   headLines: number
+  hasHeader: boolean
+  /** Of the types DATE and TIMESTAMP, where the sniffer has found another format than ISO 8601. */
+  formats: ReadonlyMap<string, string>
+  /** A space follows each delimiter. */
+  isSpaced: boolean
+  warnings: string[]
 }
 
 type Sniffed = [
@@ -25,6 +31,8 @@ type Sniffed = [
 ]
 
 export const TYPE_OPTIONS = ['columns', 'types', 'dtypes', 'column_types']
+export const DATE_OPTIONS = ['dateformat', 'date_format']
+export const TIMESTAMP_OPTIONS = ['timestampformat', 'timestamp_format']
 const DELIMITER_OPTIONS = ['delim', 'sep', 'delimiter', 'separator']
 /** What the sniffer's answer has taken in. */
 const SETTLED = [
@@ -37,10 +45,8 @@ const SETTLED = [
   'header',
   'names',
   'column_names',
-  'dateformat',
-  'date_format',
-  'timestampformat',
-  'timestamp_format',
+  ...DATE_OPTIONS,
+  ...TIMESTAMP_OPTIONS,
   'auto_detect',
   'all_varchar',
   'auto_type_candidates',
@@ -68,14 +74,13 @@ export async function sniffDialect(
   const named = /^sep=(.)\n/.exec(head)?.[1]
   if (named !== undefined && ![...DELIMITER_OPTIONS, 'skip'].some(name => passed.has(name)))
     return await sniffWith({ delim: literal(named), skip: '1' })
-  const given = passedOn(options, ['auto_detect'])
-  const sniffing = `sniff_csv(${[literal(sample), 'sample_size = -1', 'force_match = false', ...given].join(', ')})`
+  const sniffing = `sniff_csv(${[literal(sample), 'sample_size = -1', 'force_match = false', ...passedOn(options, ['auto_detect'])].join(', ')})`
   const sql = `SELECT Delimiter, Quote, "Escape", "Comment", SkipRows, HasHeader, "Columns", DateFormat, TimestampFormat FROM ${sniffing}`
   const lines = head.split('\n')
   const skipped = Number(passed.get('skip')) || 0
   const firstLine = (lines[skipped] ?? '').replaceAll(/"[^"]*"/g, '')
   const usual = /[,;\t|]/.exec(firstLine)?.[0]
-  const [sniffed] = await ofSample(path, sample, database.rows<Sniffed>(sql))
+  const [sniffed] = await ofSample('csv', path, sample, database.rows<Sniffed>(sql))
   const [delimiter, seenQuote, seenEscape, seenComment, skip, hasHeader, columns, date, timestamp] = sniffed!
   const comment = seenComment.replace('(empty)', '')
   // A record may begin with # as well, so only the lines above the header are taken for comments.
@@ -106,6 +111,7 @@ export async function sniffDialect(
       `columns = {${fields.join(', ')}}`,
     ]
     await ofSample(
+      'csv',
       path,
       sample,
       database.run(`SELECT count(COLUMNS(*)) FROM ${reader('csv', [sample], strictly)}`),
@@ -122,9 +128,21 @@ export async function sniffDialect(
   const header = lines.findIndex(
     (line, index) => index >= skip && line !== '' && !(comment !== '' && line.startsWith(comment)),
   )
-  return {
+  const hasDelimiter = DELIMITER_OPTIONS.some(name => passed.has(name))
+  const dialect: Dialect = {
     columns,
     headLines: hasHeader ? Math.max(header, skip) + 1 : skip,
+    hasHeader,
+    formats: new Map(
+      Object.entries({ DATE: date, TIMESTAMP: timestamp }).flatMap(([type, format]) =>
+        format === null || format === '%Y-%m-%d' ? [] : [[type, format]],
+      ),
+    ),
+    isSpaced:
+      columns.length > 1 &&
+      !hasDelimiter &&
+      lines.slice(skip, skip + 2).every(line => line.split(`${delimiter} `).length >= columns.length),
+    warnings: [],
     quoting: { delimiter, quote, escape },
     headOptions: [`header = ${hasHeader}`, `skip = ${skip}`],
     options: [
@@ -135,4 +153,7 @@ export async function sniffDialect(
       ...passedOn(options, SETTLED),
     ],
   }
+  if (['columns', 'names', 'column_names'].some(name => passed.has(name))) return dialect
+  const given = { delimiter: hasDelimiter, skip: passed.has('skip'), header: passed.has('header') }
+  return await withCheckedHeader(dialect, { lines: lines.slice(0, -1), skip, given }, sniffWith)
 }

@@ -1,20 +1,16 @@
 import { badContent } from '../../../base/bad-content.ts'
+import { hasCode } from '../../../base/errors.ts'
 import { isWideEncoding } from '../../../base/text-bytes.ts'
-import { reader } from '../../duckdb/input-views.ts'
-import { folded } from '../../duckdb/sql-text.ts'
-import { sniffDialect, TYPE_OPTIONS, type Dialect } from './csv-dialect.ts'
-import { blockPieces, commonColumns, ofEachFile, type FileLook, type Findings } from './file-look.ts'
-import { checkableWhole, columnsOption, headOf, sampleOf, type Sample } from './text-sample.ts'
-
-/** Files that begin with the same header. */
-interface Kind extends Dialect {
-  path: string
-  sample: Sample
-  files: number[]
-}
+import type { Piece } from '../steps/relation.ts'
+import { csvColumns, type Kind } from './csv-columns.ts'
+import { sniffDialect } from './csv-dialect.ts'
+import { blockPieces, ofEachFile, type FileLook, type Findings } from './file-look.ts'
+import { headOf, sampleOf } from './text-sample.ts'
 
 /** Of each file's beginning so much is kept, beside its first line, until the files are sorted by their headers. */
 const KEPT_HEAD_CHARS = 8_192
+/** So many records are enough to find the header by which files are sorted. */
+const HEADER_ROWS = 100
 
 /** Sniffs once for all files that have the same header, so that all tasks read by the same rules and types. */
 export async function csvTable(look: FileLook): Promise<Findings> {
@@ -32,23 +28,9 @@ export async function csvTable(look: FileLook): Promise<Findings> {
     left = left.filter(index => readingOf[index]! < 0)
   }
   if (kinds.length === 0) throw badContent(files[0]!.path, 'it is empty, so it has no columns')
-  // A header alone would make all columns text.
-  const filled = kinds.filter(({ sample, headLines }) => sample.lines > headLines)
-  const columns = await commonColumns(filled.length > 0 ? filled : kinds, look)
-  const types = new Map(columns.map(({ name, type }) => [folded(name), type]))
-  for (const kind of kinds)
-    kind.columns = kind.columns.map(({ name, type }) => ({ name, type: types.get(folded(name)) ?? type }))
-  const guessedWhole = await guessedIn(kinds, look)
   return {
-    columns,
-    guessedWhole,
+    ...(await csvColumns(kinds, look)),
     readingOf,
-    readings: kinds.map(kind => ({
-      names: kind.columns.map(({ name }) => name),
-      options: [...kind.options, columnsOption(kind.columns, guessedWhole)],
-      headOptions: kind.headOptions,
-      quoting: kind.quoting,
-    })),
     pieces: files.flatMap((file, index) => {
       const quoting = kinds[readingOf[index]!]?.quoting
       if (quoting === undefined) return []
@@ -59,46 +41,47 @@ export async function csvTable(look: FileLook): Promise<Findings> {
       const hasOpenLine = heads[index]!.split('\n')
         .slice(0, -1)
         .some(line => line.split(quoting.quote).length % 2 === 0)
-      return blockPieces(file, index, mayCut && (isSure || !(isLenient || hasOpenLine)))
+      const pieces = blockPieces(file, index, mayCut && (isSure || !(isLenient || hasOpenLine)))
+      return options.footerLines ? withWholeFooter(pieces) : pieces
     }),
   }
+}
+
+/** A footer may begin in the last block but one. */
+function withWholeFooter(pieces: readonly Piece[]): Piece[] {
+  const [before, last] = pieces.slice(-2)
+  return before && last ? [...pieces.slice(0, -2), { ...before, end: last.end }] : [...pieces]
 }
 
 async function kindOfFirst(left: readonly number[], heads: readonly string[], look: FileLook): Promise<Kind> {
   const first = left[0]!
   const { path } = look.files[first]!
-  const sniff = async (files: number[], headBytes: number): Promise<Kind> => {
+  const sniff = async (files: number[], headBytes: number, rows = look.options.sampleRows): Promise<Kind> => {
     const sample = await sampleOf(
       files.map(index => look.files[index]!),
       look,
-      { format: 'csv', headBytes, rows: look.options.sampleRows },
+      { format: 'csv', headBytes, rows },
     )
     return { ...(await sniffDialect(path, heads[first]!, sample.path, look)), path, sample, files }
   }
-  const alone = await sniff([first], 0)
-  const headerOf = (index: number): string =>
-    heads[index]!.split('\n', alone.headLines)
-      .map(line => `${line}\n`)
-      .join('')
-  const header = headerOf(first)
-  const files = left.filter(index => headerOf(index) === header)
-  return files.length > 1 && alone.sample.isComplete ? await sniff(files, header.length) : { ...alone, files }
-}
-
-/** Columns whose type the user has named are read as DuckDB reads them. */
-async function guessedIn(kinds: readonly Kind[], { database, options }: FileLook): Promise<string[]> {
-  if (kinds.every(({ sample }) => sample.isComplete)) return []
-  const named = folded(TYPE_OPTIONS.map(name => options.passed.get(name) ?? '').join(''))
-  let common: string[] | undefined
-  for (const kind of kinds) {
-    const read = (columns: string): string =>
-      reader('csv', [kind.sample.path], [...kind.options, ...kind.headOptions, columns])
-    common = (await checkableWhole(kind.columns, read, database)).filter(
-      name => common?.includes(name) ?? true,
-    )
+  const sniffAlike = async ({ headLines }: Kind): Promise<Kind> => {
+    const headerOf = (index: number): string =>
+      heads[index]!.split('\n', headLines)
+        .map(line => `${line}\n`)
+        .join('')
+    const header = headerOf(first)
+    const files = left.filter(index => headerOf(index) === header)
+    try {
+      return await sniff(files, header.length)
+    } catch (error) {
+      if (!hasCode(error, 'BAD_CONTENT')) throw error
+      // If a later file is to blame, the task that reads it names it and the line.
+      const alone = await sniff([first], 0)
+      return { ...alone, files, sample: { ...alone.sample, isComplete: false } }
+    }
   }
-  const keys = Array.from(named.matchAll(/(?:'([^']*)'|"([^"]*)"|(\w+))\s*:/g), ([, ...forms]) =>
-    forms.join(''),
-  )
-  return named.startsWith('[') ? [] : (common ?? []).filter(name => !keys.includes(folded(name)))
+  if (left.length === 1) return await sniff([first], 0)
+  const glance = await sniff([first], 0, HEADER_ROWS)
+  const kind = await sniffAlike(glance)
+  return kind.headLines === glance.headLines ? kind : await sniffAlike(kind)
 }

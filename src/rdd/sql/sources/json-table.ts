@@ -1,21 +1,21 @@
 import { badContent } from '../../../base/bad-content.ts'
 import { isWideEncoding } from '../../../base/text-bytes.ts'
-import { reader } from '../../duckdb/input-views.ts'
 import { unknownKey } from '../../duckdb/json-keys.ts'
-import { literal } from '../../duckdb/sql-text.ts'
+import { literal, reader } from '../../duckdb/sql-text.ts'
 import type { Column } from '../../plan/fragment.ts'
+import { jsonColumns } from './json-columns.ts'
 import { blockPieces, ofEachFile, ofSample, type FileLook, type Findings } from './file-look.ts'
 import { passedOn } from './reader-options.ts'
-import { checkableWhole, columnsOption, headOf, sampleOf, type Sample } from './text-sample.ts'
+import { columnsOption, headOf, sampleOf, type Sample } from './text-sample.ts'
 
-/** The keys of so many files are the columns, as in DuckDB. `union_by_name` looks at all. */
+/** The keys of so many files are the columns, as in DuckDB, and those of the last one. `union_by_name` looks at all. */
 const SAMPLED_FILES = 32
 
 type Form = 'empty' | 'lines' | 'document'
 
 /** Files with an object on each line are read block by block. Arrays and objects over several lines are read whole. */
 export async function jsonTable(look: FileLook): Promise<Findings> {
-  const { files, options, database } = look
+  const { files, options } = look
   const forms = await ofEachFile(look, async file => formOf(await headOf(file, 'json', options.encoding)))
   const filled = [...files.keys()].filter(index => forms[index] !== 'empty')
   if (filled.length === 0) throw badContent(files[0]!.path, 'it is empty, so it has no columns')
@@ -24,35 +24,43 @@ export async function jsonTable(look: FileLook): Promise<Findings> {
     ? filled.slice(0, 1)
     : options.isByName || options.sampleRows === Infinity
       ? filled
-      : filled.slice(0, SAMPLED_FILES)
+      : [...new Set([...filled.slice(0, SAMPLED_FILES), ...filled.slice(-1)])]
   const samples: Sample[] = []
   for (const index of sampled) {
     const rows = forms[index] === 'lines' || isNamed ? options.sampleRows / sampled.length : Infinity
     samples.push(await sampleOf([files[index]!], look, { format: 'json', headBytes: 0, rows }))
   }
   const paths = samples.map(({ path }) => path)
-  const { columns, common } = await detect(paths, look).catch(async (error: unknown) => {
+  const detected = await detect(paths, look).catch(async (error: unknown) => {
     for (const [at, path] of paths.entries())
-      await ofSample(files[sampled[at]!]!.path, path, detect([path], look))
+      await ofSample('json', files[sampled[at]!]!.path, path, detect([path], look))
     throw error
   })
-  if (!isNamed && !options.passed.has('ignore_errors')) await checkNames(columns, paths, look)
+  if (!isNamed && !options.passed.has('ignore_errors')) await checkNames(detected.columns, paths, look)
   const isSure =
     isNamed || (sampled.length === filled.length && samples.every(({ isComplete }) => isComplete))
-  const guessedWhole = isSure
-    ? []
-    : await checkableWhole(columns, named => reader('json', paths, [...common, named]), database)
+  const { common } = detected
+  const { columns, read, checks, warnings } = isNamed
+    ? { columns: detected.columns, read: detected.columns, checks: [], warnings: [] }
+    : await jsonColumns(
+        detected.columns,
+        { path: files[filled[0]!]!.path, isComplete: isSure },
+        named => reader('json', paths, [...common, columnsOption(named)]),
+        look,
+      )
   return {
     columns,
-    guessedWhole,
+    warnings,
     readings: ['newline_delimited', 'auto'].map(format => ({
       names: columns.map(({ name }) => name),
       options: [
         ...common,
-        columnsOption(columns, guessedWhole),
+        columnsOption(read),
         ...(options.passed.has('format') ? [] : [`format = '${format}'`]),
       ],
       headOptions: [],
+      checks,
+      isLenient: options.isLenient,
       mayHaveMore: !isSure && haveKeys(columns) && !options.passed.has('ignore_errors'),
     })),
     readingOf: forms.map(form => (form === 'lines' ? 0 : 1)),
@@ -97,7 +105,7 @@ async function detect(
     const next = guessed.shift()
     if (next === undefined || !columns.some(({ type }) => /DATE|TIMESTAMP/.test(type)))
       return { columns, common }
-    const same = `SELECT 1 WHERE ${digest(detecting)} = ${digest([...common, columnsOption(columns, [])])}`
+    const same = `SELECT 1 WHERE ${digest(detecting)} = ${digest([...common, columnsOption(columns)])}`
     if ((await database.rows(same).catch(() => [])).length > 0) return { columns, common }
     detecting.push(`${next} = 'iso'`)
   }

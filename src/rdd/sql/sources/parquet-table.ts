@@ -1,17 +1,10 @@
 import { writeFile } from 'node:fs/promises'
-import { reader } from '../../duckdb/input-views.ts'
 import { PARQUET_MAGIC, ParquetFooter, type RowGroup } from '../../duckdb/parquet-footer.ts'
-import { folded } from '../../duckdb/sql-text.ts'
+import { folded, reader } from '../../duckdb/sql-text.ts'
 import type { Column } from '../../plan/fragment.ts'
+import { commonColumns, mixedTypeWarnings, wideningChecks } from '../inference/common-columns.ts'
 import { bytesOfPieces, RANGED_TYPE, type Piece } from '../steps/relation.ts'
-import {
-  blockPieces,
-  commonColumns,
-  ofEachFile,
-  ofSample,
-  type FileLook,
-  type Findings,
-} from './file-look.ts'
+import { blockPieces, ofEachFile, ofSample, type FileLook, type Findings } from './file-look.ts'
 import { passedOn } from './reader-options.ts'
 
 /** Reads the footers of all files. DuckDB names the columns once for each schema among them. */
@@ -19,7 +12,10 @@ export async function parquetTable(look: FileLook): Promise<Findings> {
   const { files, database } = look
   const options = passedOn(look.options)
   const footers = await ofEachFile(look, file => ParquetFooter.read(file))
-  const kinds = new Map<string, { index: number; path: string; columns: Column[] }>()
+  const kinds = new Map<
+    string,
+    { index: number; path: string; columns: Column[]; empty: Set<string>; hasRows: boolean }
+  >()
   const columnBytes = new Map<string, number>()
   const pieces: Piece[][] = []
   for (const [index, footer] of footers.entries()) {
@@ -29,15 +25,27 @@ export async function parquetTable(look: FileLook): Promise<Findings> {
       const sample = database.newPath()
       await writeFile(sample, [PARQUET_MAGIC, footer.tailFor([])])
       const columns = await ofSample(
+        'parquet',
         file.path,
         sample,
         database.describe(`FROM ${reader('parquet', [sample], options)}`),
       )
-      kinds.set(footer.schema, (kind = { index: kinds.size, path: file.path, columns }))
+      kinds.set(
+        footer.schema,
+        (kind = {
+          index: kinds.size,
+          path: file.path,
+          columns,
+          empty: new Set(columns.map(({ name }) => name)),
+          hasRows: false,
+        }),
+      )
     }
     const columns = kind.columns.map(({ name, type }) => ({ name: folded(name), type }))
-    for (const { column, start, end } of footer.groups.flatMap(({ chunks }) => chunks)) {
+    kind.hasRows ||= footer.groups.length > 0
+    for (const { column, start, end, isAllNull } of footer.groups.flatMap(({ chunks }) => chunks)) {
       const name = columns[column]?.name ?? ''
+      if (!isAllNull) kind.empty.delete(kind.columns[column]?.name ?? '')
       columnBytes.set(name, (columnBytes.get(name) ?? 0) + end - start)
     }
     const isInOrder = footer.groups.every(({ start }, at, all) => at === 0 || start > all[at - 1]!.start)
@@ -47,15 +55,24 @@ export async function parquetTable(look: FileLook): Promise<Findings> {
     pieces.push(mayCut ? groupPieces(footer.groups, blocks, columns) : blocks)
   }
   const totalBytes = bytesOfPieces(pieces.flat())
+  const filled = [...kinds.values()].filter(({ hasRows }) => hasRows)
+  const schemas = filled.length > 0 ? filled : [...kinds.values()]
+  const common = await commonColumns(schemas, {
+    database,
+    isByName: look.options.isByName,
+    reader: 'read_parquet',
+  })
+  const types = new Map(common.columns.map(({ name, type }) => [folded(name), type]))
   return {
-    columns: await commonColumns([...kinds.values()], look),
-    readings: [...kinds.values()].map(({ columns }) => ({
-      names: columns.map(({ name }) => name),
+    columns: common.columns,
+    warnings: [...common.warnings, ...mixedTypeWarnings(schemas, common.columns)],
+    readings: [...kinds.values()].map(kind => ({
+      names: kind.columns.map(({ name }) => name),
       options,
       headOptions: [],
+      checks: wideningChecks(kind, types),
     })),
     readingOf: footers.map(({ schema }) => kinds.get(schema)!.index),
-    guessedWhole: [],
     pieces: pieces.flat(),
     shares: new Map([...columnBytes].map(([name, bytes]) => [name, bytes / totalBytes])),
   }

@@ -17,7 +17,7 @@ import { fileConstants } from './file-constants.ts'
 import type { FileLook } from './file-look.ts'
 import { jsonTable } from './json-table.ts'
 import { parquetTable } from './parquet-table.ts'
-import { readerOptions } from './reader-options.ts'
+import { checkOptionsFor, readerOptions } from './reader-options.ts'
 import { headOf } from './text-sample.ts'
 
 /** Files as a query names them. */
@@ -42,6 +42,9 @@ const ENDINGS = [
   ['csv', /\.[ct]sv(?:\.gz|\.zst)?$/i],
   ['json', /\.(?:json|jsonl|ndjson)(?:\.gz|\.zst)?$/i],
 ] as const
+
+/** Of one table. The next show when these are settled. */
+const WARNINGS_MAX = 20
 
 /** By the versions of their files; weighed by pieces times columns. */
 const known = new Recent<StoredTable>(1_000_000)
@@ -75,17 +78,21 @@ export async function storedTable(
   })
   const look = async (): Promise<StoredTable> =>
     tableOf({ files, database, options: await readerOptions(options, database) }, format)
-  // The text of a parameter does not tell its value.
-  if (options.values().some(sql => sql.includes('getvariable'))) return await look()
   const key = createHash('sha256')
     .update(JSON.stringify([found, format, [...options]]))
     .digest('hex')
-  return await known.of(key, look, ({ pieces, columns }) => (pieces.length + files.length) * columns.length)
+  // The text of a parameter does not tell its value.
+  const table = options.values().some(sql => sql.includes('getvariable'))
+    ? await look()
+    : await known.of(key, look, ({ pieces, columns }) => (pieces.length + files.length) * columns.length)
+  for (const warning of table.warnings.slice(0, WARNINGS_MAX)) warn(warning)
+  return table
 }
 
 async function tableOf(look: FileLook, named: Scan['format'] | undefined): Promise<StoredTable> {
   const format = named ?? (await formatOf(look))
-  const { columns: stored, readings, readingOf, guessedWhole, ...layout } = await TABLES[format](look)
+  checkOptionsFor(format, look.options)
+  const { columns: stored, readings, readingOf, ...layout } = await TABLES[format](look)
   const constants = await fileConstants(look)
   const columns = new Map(stored.map(column => [folded(column.name), column]))
   const { filename, encoding } = look.options
@@ -107,7 +114,7 @@ async function tableOf(look: FileLook, named: Scan['format'] | undefined): Promi
     files,
     readings,
     constants: constants.map(({ name }) => name),
-    guessedWhole,
+    guessedWhole: [],
   }
   return { kind: 'stored', columns: [...columns.values()], scan, ...layout }
 }

@@ -2,10 +2,9 @@ import { appendFile } from 'node:fs/promises'
 import { CsvQuotes } from '../../../base/csv-quotes.ts'
 import { textBytes } from '../../../base/text-bytes.ts'
 import { countLines, withoutBlankEnd, withPlainLineEnds } from '../../duckdb/clean-text.ts'
-import type { Database } from '../../duckdb/database.ts'
 import type { ByteSource } from '../../duckdb/parquet-footer.ts'
-import { DuckError, sqlRefused } from '../../duckdb/sql-errors.ts'
-import { identifier, literal } from '../../duckdb/sql-text.ts'
+import { sqlRefused } from '../../duckdb/sql-errors.ts'
+import { literal } from '../../duckdb/sql-text.ts'
 import type { Column } from '../../plan/fragment.ts'
 import type { FileLook } from './file-look.ts'
 
@@ -17,6 +16,9 @@ const READ_BYTES = { first: 16 * 1024, most: 8 * 2 ** 20 } as const
 const HEAD_BYTES = 16 * 1024
 /** Long records end a sample early, unless all rows are asked for. */
 const SAMPLE_BYTES = { enough: 32 * 2 ** 20, max: 2 ** 30 } as const
+
+/** When a sample has enough records, so many of the other files still add their beginnings. */
+const GLANCED = { files: 32, bytes: 8 * 1024 } as const
 
 export interface Sample {
   path: string
@@ -32,7 +34,12 @@ interface SampleOptions {
   rows: number
 }
 
-function textOf(file: ByteSource, format: 'csv' | 'json', encoding: string): AsyncIterable<Uint8Array> {
+function textOf(
+  file: ByteSource,
+  format: 'csv' | 'json',
+  encoding: string,
+  footerLines = 0,
+): AsyncIterable<Uint8Array> {
   async function* stored(): AsyncGenerator<Uint8Array, void> {
     for (
       let at = 0, bytes: number = READ_BYTES.first;
@@ -42,7 +49,7 @@ function textOf(file: ByteSource, format: 'csv' | 'json', encoding: string): Asy
       yield* file.bytes(at, at + bytes)
   }
   const text = textBytes(file.path, stored(), { encoding, strict: true })
-  return format === 'csv' ? withoutBlankEnd(withPlainLineEnds(text)) : text
+  return format === 'csv' ? withoutBlankEnd(withPlainLineEnds(text), footerLines) : text
 }
 
 /** The first line of a file and some kilobytes at least, a character for each byte of its UTF-8. */
@@ -63,19 +70,30 @@ export async function sampleOf(
   { database, options }: FileLook,
   { format, headBytes, rows }: SampleOptions,
 ): Promise<Sample> {
-  const sample = { path: database.newPath(), lines: 0, isComplete: false }
+  const sample = { path: database.newPath(), lines: 0, isComplete: true }
+  const stride = Math.ceil(files.length / GLANCED.files)
   let bytes = 0
+  const isEnough = (): boolean => sample.lines > rows || (rows < Infinity && bytes > SAMPLE_BYTES.enough)
   for (const [index, file] of files.entries()) {
+    if (isEnough() && (files.length - 1 - index) % stride !== 0) {
+      sample.isComplete = false
+      continue
+    }
     const quotes = format === 'csv' ? new CsvQuotes() : undefined
+    const leastBytes = bytes + (index === 0 ? 0 : GLANCED.bytes)
     let toSkip = index === 0 ? 0 : headBytes
     let last = NEWLINE
-    for await (const read of textOf(file, format, options.encoding)) {
+    for await (const read of textOf(file, format, options.encoding, options.footerLines)) {
       const chunk = read.subarray(toSkip)
       toSkip -= read.length - chunk.length
-      const isEnough = sample.lines > rows || (rows < Infinity && bytes > SAMPLE_BYTES.enough)
       const end = recordEnd(chunk, quotes)
-      await appendFile(sample.path, isEnough ? chunk.subarray(0, end) : chunk)
-      if (isEnough && end !== undefined) return sample
+      if (isEnough() && bytes >= leastBytes && end !== undefined) {
+        await appendFile(sample.path, chunk.subarray(0, end))
+        sample.isComplete = false
+        last = NEWLINE
+        break
+      }
+      await appendFile(sample.path, chunk)
       sample.lines += countLines(chunk)
       bytes += chunk.length
       last = chunk.at(-1) ?? last
@@ -87,7 +105,7 @@ export async function sampleOf(
     if (last !== NEWLINE) sample.lines++
     await appendFile(sample.path, last === NEWLINE ? '' : '\n')
   }
-  return { ...sample, isComplete: true }
+  return sample
 }
 
 /** Behind the first line end that is not in quotes. */
@@ -104,36 +122,6 @@ function recordEnd(chunk: Uint8Array, quotes: CsvQuotes | undefined): number | u
 }
 
 /** The option that names columns and types. */
-export function columnsOption(columns: readonly Column[], guessedWhole: readonly string[]): string {
-  const fields = columns.map(
-    ({ name, type }) => `${literal(name)}: ${literal(guessedWhole.includes(name) ? 'DOUBLE' : type)}`,
-  )
-  return `columns = {${fields.join(', ')}}`
-}
-
-/** Whole numbers so far below 2^53 are quantities, which may have a fraction further down. Larger ones are ids. */
-const QUANTITY_MAX = 2 ** 40
-
-/**
- * Columns of whole numbers that can be read as DOUBLE, to see a fraction that DuckDB would round away.
- * @param read The call that reads the sample with an option for its columns.
- */
-export async function checkableWhole(
-  columns: readonly Column[],
-  read: (columns: string) => string,
-  database: Database,
-): Promise<string[]> {
-  const names = columns.filter(({ type }) => type === 'BIGINT').map(({ name }) => name)
-  if (names.length === 0) return []
-  const items = names.map(name => `coalesce(max(abs(${identifier(name)})), 0)`)
-  try {
-    const [largest] = await database.rows<number[]>(
-      `SELECT ${items.join(', ')} FROM ${read(columnsOption(columns, names))}`,
-    )
-    return names.filter((_, index) => largest![index]! < QUANTITY_MAX)
-  } catch (error) {
-    // Hexadecimal numbers are no DOUBLE. What else is wrong with the file, the query will say.
-    if (error instanceof DuckError) return []
-    throw error
-  }
+export function columnsOption(columns: readonly Column[]): string {
+  return `columns = {${columns.map(({ name, type }) => `${literal(name)}: ${literal(type)}`).join(', ')}}`
 }

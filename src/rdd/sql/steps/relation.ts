@@ -20,6 +20,8 @@ export interface StoredTable {
   columns: Column[]
   scan: Scan
   pieces: Piece[]
+  /** Where the files leave the meaning of values open. */
+  warnings: readonly string[]
   /** The part of the bytes that each column has, by folded name. Absent for text, of which all is read. */
   shares?: ReadonlyMap<string, number>
 }
