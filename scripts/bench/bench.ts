@@ -27,6 +27,7 @@ import { OTHER_ENGINES } from './peers/other-engine.ts'
 import { cores, growth, peers, type PeersOptions } from './peers/peers.ts'
 import { JOB_NAMES } from './peers/workloads.ts'
 import { restore } from './restore.ts'
+import { scans } from './scans.ts'
 import { groupBy, join } from './sets.ts'
 import { sorting } from './sorting.ts'
 import { survival } from './survival.ts'
@@ -63,6 +64,7 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   notebook,
   placement,
   restore,
+  scans,
   survival,
   tables,
   'tables-survival': tablesSurvival,

@@ -59,7 +59,7 @@ const FLOORS: Record<string, Record<string, string>[]> = {
   ],
   'src/rdd/sql': [
     { rules: 'planner planning inner-queries', sources: 'stored-table' },
-    { steps: '*', workbook: 'workbook-files' },
+    { inference: '*', steps: '*', workbook: 'workbook-files' },
     { syntax: '*' },
   ],
   'src/rdd/engine': [

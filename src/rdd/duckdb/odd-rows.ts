@@ -1,7 +1,15 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import { sizeOf } from '../plan/file-layout.ts'
-import type { Reading } from '../plan/fragment.ts'
-import type { Staging } from './staged-files.ts'
+import type { Reading, ScannedFile } from '../plan/fragment.ts'
+import type { FragmentHost } from './fragment-host.ts'
+import type { Extent } from './parquet-footer.ts'
+
+interface Staged {
+  host: Pick<FragmentHost, 'warn'>
+  file: ScannedFile
+  range: Extent
+  path: string
+}
 
 /** The last lines are looked for in so much of a file's end. */
 const TAIL_BYTES = 16 * 1024
@@ -14,14 +22,14 @@ export class OddRows {
   /** With the line ends around it. Empty where none is looked for. */
   readonly emptyRow: string
   readonly headLines: number
-  readonly #staging: Pick<Staging, 'host' | 'file' | 'range' | 'path'>
+  readonly #staging: Staged
   readonly #reading: Reading
   /** The end of the chunk before. */
   #before = '\n'
   /** Lines above the first record that are still to come. */
   #headLines = 0
 
-  constructor(staging: Staging, reading: Reading) {
+  constructor(staging: Staged, reading: Reading) {
     this.#staging = staging
     this.#reading = reading
     this.headLines = staging.range.start === 0 ? (reading.headLines ?? 0) : 0
