@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { DuckDBInstance, type DuckDBConnection } from '@duckdb/node-api'
-import type { LocalDatasets } from '../../src/rdd/index.ts'
+import type { createLocal } from '../../src/rdd/index.ts'
 
 /** DuckDB beside Shoal: what one writes, the other reads. Files lie in a folder that is gone when the tests are. */
 export class Duck implements AsyncDisposable {
@@ -34,7 +34,7 @@ export class Duck implements AsyncDisposable {
   }
 
   /** Copies the part files of a saved dataset to this machine. @returns A pattern that names them */
-  async take(local: LocalDatasets, path: string, ending: string): Promise<string> {
+  async take(local: ReturnType<typeof createLocal>, path: string, ending: string): Promise<string> {
     const folder = this.newPath('')
     await mkdir(folder)
     const parts = local.files.list(path).filter(part => part.endsWith(ending))

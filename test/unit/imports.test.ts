@@ -58,7 +58,7 @@ const FLOORS: Record<string, Record<string, string>[]> = {
     { codec: 'index generated-function batch-format', values: '*' },
   ],
   'src/rdd/sql': [
-    { rules: 'planner planning inner-queries', sources: 'stored-table' },
+    { rules: 'needed-columns planner planning inner-queries', sources: 'stored-table' },
     { inference: '*', steps: '*', workbook: 'workbook-files' },
     { syntax: '*' },
   ],

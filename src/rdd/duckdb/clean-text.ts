@@ -75,7 +75,7 @@ export async function* withoutBlankEnd(
     held = bytes.subarray(-heldBytes)
   }
   let end = held.length - blankEndBytes(held)
-  while (footerLines > 0 && held[end - 1] === NEWLINE) end--
+  if (footerLines > 0) while (held[end - 1] === NEWLINE) end--
   for (let line = 0; line < footerLines; line++)
     end = held.subarray(0, Math.max(0, end - 1)).lastIndexOf(NEWLINE) + 1
   yield held.subarray(0, end)

@@ -18,6 +18,10 @@ export const PLAIN_NUMBER = String.raw`\s*-?(?:(?:0|[1-9]\d*)(?:\.\d*)?|\.\d+)(?
 export const ISO_DATE = String.raw`\s*\d{4}[-/]\d\d?[-/]\d\d?`
 /** Above this, a DOUBLE loses cents or the last digits of an id, not just the end of a long fraction. */
 const EXACT_MAX = '1e13'
+/** The integer nearest to 0 that is written with so many characters. A lookup costs less than pow(). */
+const POWERS = Array.from({ length: 19 }, (_, zeros) => 10n ** BigInt(zeros))
+const LEAST_BY_LENGTH = `[0, ${POWERS.slice(1).join(', ')}]`
+const NEGATIVE_BY_LENGTH = `[-1, ${POWERS.map(power => -power).join(', ')}]`
 const EARLIEST = `'1000-01-01'`
 
 export function matches(text: string, pattern: string): string {
@@ -123,8 +127,8 @@ function parsedRules({ type }: ValueCheck, text: string, value: string): Rules {
     case 'HUGEINT':
       return [
         // The number has as many digits as the text has characters.
-        [`${value} >= pow(10, ${length} - 1)`, 'NULL'],
-        [`${text} = '0' OR ${value} <= -pow(10, ${length} - 2)`, 'NULL'],
+        [`${value} >= ${LEAST_BY_LENGTH}[${length}]`, 'NULL'],
+        [`${value} <= ${NEGATIVE_BY_LENGTH}[${length}]`, 'NULL'],
         // 1.000 may be a thousand, and +4930123 is a phone number.
         [matches(text, String.raw`\s*(?:-?(?:0|[1-9]\d*)|\+\d{1,6})(?:\.(?:0{0,2}|0{4,}))?\s*`), 'NULL'],
         [`NOT ${matches(text, String.raw`\s*-?\d(?:\.\d+)?[eE]\+?\d+\s*`)}`, CHANGED],

@@ -6,6 +6,7 @@ import { folded, withUniqueNames } from '../duckdb/sql-text.ts'
 import type { FreezeEnvironment } from '../lineage/freeze.ts'
 import type { Column, QuerySettings } from '../plan/fragment.ts'
 import type { NamedTables, TableSource } from './named-tables.ts'
+import { NeededColumns } from './rules/needed-columns.ts'
 import { planQuery, planSmall } from './rules/planner.ts'
 import { Catalog } from './rules/planning.ts'
 import type { Relation } from './steps/relation.ts'
@@ -129,7 +130,9 @@ class QueryRun {
     return this.#bound(columns, tree, async rowsMax => {
       if (rowsMax !== undefined && !tree.modifiers.some(({ type }) => type.startsWith('LIMIT')))
         tree.modifiers.push(limit(rowsMax))
-      for (const [name, source] of declared) catalog.relations.set(name, await this.#relationOf(source))
+      const needed = new NeededColumns(tree)
+      for (const [name, source] of declared)
+        catalog.relations.set(name, checkingOnly(needed, await this.#relationOf(source)))
       const small = await planSmall(tree, { binder, catalog, tuning })
       if (small !== undefined) return small
       const [functions, workers] = await Promise.all([
@@ -190,6 +193,14 @@ class QueryRun {
     this.#runner.told.push(...steps)
     this.#relations.set(source, relation)
     return relation
+  }
+}
+
+function checkingOnly(needed: NeededColumns, relation: Relation): Relation {
+  if (relation.kind !== 'stored' || relation.readingsFor === undefined) return relation
+  return {
+    ...relation,
+    scan: { ...relation.scan, readings: relation.readingsFor(check => needed.mayUse(check)) },
   }
 }
 

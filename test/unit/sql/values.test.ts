@@ -300,6 +300,14 @@ describe('a value behind the sample', () => {
       })
   })
 
+  test('in one field of a struct matters only to queries that may use it', async () => {
+    const content = json('{"n":1,"price":5}', '{"n":2,"price":19.99}')
+    const from = `from read_json('/t', sample_size = 100) as t`
+    expect((await ask(content, `select max(t.v.n) ${from}`)).rows).toEqual(['2'])
+    for (const item of ['max(V.Price)', 'max(v)', `max(v['price'])`, 'max(t)', 'v.*'])
+      await expect(ask(content, `select ${item} ${from}`), item).rejects.toThrow('column "v.price"')
+  })
+
   test('that cannot be parsed drops its record with ignore_errors', async () => {
     const sql = `select count(*), sum(v) from read_csv('/t', sample_size = 100, ignore_errors = true)`
     expect((await ask(csv('1', 'many'), sql)).rows).toEqual([`${REPEATS}|${REPEATS}`])

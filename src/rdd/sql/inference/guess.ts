@@ -43,20 +43,23 @@ const EXAMPLES_MAX = 100
 /**
  * Sorts the sampled values of each guess into classes.
  * @param classify Gives the SQL for the class of `text`. Guesses with the same SQL share one pass over their sample.
+ * @param recordsMax Of a sample that is not complete, so many records are enough.
  */
 export async function classesOf(
   guesses: readonly Guess[],
   classify: (guess: Guess, text: string) => string,
   database: Database,
+  recordsMax = Infinity,
 ): Promise<Map<Guess, Classes>> {
   const all = new Map(guesses.map((guess): [Guess, Classes] => [guess, new Map()]))
-  for (const [{ rows }, sampled] of Map.groupBy(guesses, ({ sample }) => sample))
+  for (const [{ rows, isComplete }, sampled] of Map.groupBy(guesses, ({ sample }) => sample))
     for (const [sql, alike] of Map.groupBy(sampled, guess => classify(guess, 'v'))) {
       const isNested = alike.some(({ path }) => path.length > 0)
       const values = alike.map(({ column, path }) =>
         isNested ? leavesAt(path, identifier(column)) : identifier(column),
       )
-      const cells = `SELECT unnest(range(${alike.length})) AS n, unnest([${values.join(', ')}]) AS v FROM ${rows}`
+      const records = isComplete || recordsMax === Infinity ? rows : `(FROM ${rows} LIMIT ${recordsMax})`
+      const cells = `SELECT unnest(range(${alike.length})) AS n, unnest([${values.join(', ')}]) AS v FROM ${records}`
       const leaves = isNested ? `SELECT n, unnest(v) AS v FROM (${cells})` : cells
       const found = await database.rows<[number, string, number, string[]]>(
         `SELECT n::INTEGER, class, count(*)::DOUBLE, ` +

@@ -20,6 +20,7 @@ export interface Verification {
   database: Database
   /** With ignore_errors. */
   isLenient: boolean
+  sampleRows: number
 }
 
 /** Codes that DuckDB takes for a DOUBLE: 007.5, 12E3, a phone number, the name Nan. */
@@ -44,11 +45,19 @@ export async function verifyGuesses(
   const { format, database } = verification
   const doubts = new Doubts()
   const warnings: string[] = []
-  const typed = await classesOf(
-    guesses.filter(({ type }) => CHECKED_TYPE.test(type)),
-    (guess, text) => classOf(guess, text, verification),
-    database,
-  )
+  const checked = guesses.filter(({ type }) => CHECKED_TYPE.test(type))
+  const classify = (guess: Guess, text: string): string => classOf(guess, text, verification)
+  // Any value may settle a date format or a BOOLEAN. Of the others, tasks check those that are left out here.
+  const needsAll = (guess: Guess): boolean => guess.format !== undefined || guess.type === 'BOOLEAN'
+  const typed = new Map([
+    ...(await classesOf(checked.filter(needsAll), classify, database)),
+    ...(await classesOf(
+      checked.filter(guess => !needsAll(guess)),
+      classify,
+      database,
+      verification.sampleRows,
+    )),
+  ])
   for (const column of byColumn(typed)) {
     const { guess, classes } = column
     const type = await correctedType(column, verification, doubts)

@@ -1,5 +1,5 @@
 import { folded } from '../../duckdb/sql-text.ts'
-import type { Column } from '../../plan/fragment.ts'
+import type { Column, ValueCheck } from '../../plan/fragment.ts'
 import { bytesOf, type Relation } from '../steps/relation.ts'
 import { allOf, type Input } from '../steps/step.ts'
 import { isOrderByAll, isPlainStar } from '../syntax/nodes.ts'
@@ -27,20 +27,24 @@ export class NeededColumns {
   readonly #names = new Set<string>()
   /** What stands without a table may be one: `SELECT t FROM t`. */
   readonly #bare = new Set<string>()
+  /** Each mention, as its names: ['t', 'item', 'price']. */
+  readonly #paths: string[][] = []
   /** Tables of which all columns count. */
   readonly #entire = new Set<BaseTable>()
   /** Queries whose `*` gives only what is mentioned around them. */
   readonly #passing = new Set<Query>()
+  #hasStar = false
 
   /** @param without Conditions that are to leave the query. */
   constructor(query: Query, without: readonly Expression[] = []) {
     walk(query, node => {
       if (isFrom(node) && node.type === 'JOIN')
-        for (const name of node.using_columns) this.#names.add(folded(name))
+        for (const name of node.using_columns) this.#mention([folded(name)])
       if (!isExpression(node)) return true
       if (without.includes(node)) return false
       const names = (node.column_names ?? [node.catalog ?? '', node.schema ?? '']).filter(Boolean).map(folded)
-      for (const name of names) this.#names.add(name)
+      this.#mention(names)
+      this.#hasStar ||= node.class === 'STAR'
       if (names.length === 1) this.#bare.add(names[0]!)
       if (node.subquery_type === 'EXISTS' && isStarOnly(node.subquery!.node))
         this.#passing.add(node.subquery!.node)
@@ -57,6 +61,23 @@ export class NeededColumns {
     const shareOf = ({ name }: Column): number =>
       relation.kind === 'stored' ? (relation.shares?.get(folded(name)) ?? 0) : 0
     return [columns.reduce((least, each) => (shareOf(each) < shareOf(least) ? each : least))]
+  }
+
+  /** Whether the query may use a value nested in a column. `item.price` uses no other field of `item`. */
+  mayUse({ column, path }: Pick<ValueCheck, 'column' | 'path'>): boolean {
+    const differs = (name: string, depth: number): boolean =>
+      path.slice(0, depth + 1).every(step => step.startsWith('.')) &&
+      depth < path.length &&
+      folded(path[depth]!) !== `.${name}`
+    const isMentioned = this.#paths.some(names =>
+      names.some((name, at) => name === folded(column) && !names.slice(at + 1).some(differs)),
+    )
+    return isMentioned || this.#entire.size > 0 || this.#hasStar
+  }
+
+  #mention(names: string[]): void {
+    for (const name of names) this.#names.add(name)
+    if (names.length > 0) this.#paths.push(names)
   }
 
   #lookAt(query: Select): void {

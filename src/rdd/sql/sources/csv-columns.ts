@@ -41,7 +41,12 @@ export async function csvColumns(
   const types = new Map(common.columns.map(({ name, type }) => [folded(name), type]))
   const all = [...guesses.values()].flat().filter(({ column }) => types.has(folded(column)))
   adoptTypes(all, types)
-  const verification = { format: 'csv', database, isLenient: options.isLenient } as const
+  const verification = {
+    format: 'csv',
+    database,
+    isLenient: options.isLenient,
+    sampleRows: options.sampleRows,
+  } as const
   const [{ path, sample } = kinds[0]!] = filled
   const doubts = await ofSample('csv', path, sample.path, verifyGuesses(all, verification))
   for (const { column, type } of all) types.set(folded(column), type)

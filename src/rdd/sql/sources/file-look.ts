@@ -15,7 +15,10 @@ export interface FileLook {
 }
 
 /** What it finds. */
-export interface Findings extends Pick<StoredTable, 'columns' | 'pieces' | 'shares' | 'warnings'> {
+export interface Findings extends Pick<
+  StoredTable,
+  'columns' | 'pieces' | 'shares' | 'warnings' | 'readingsFor'
+> {
   readings: Reading[]
   /** For each file, the index of its reading. */
   readingOf: number[]

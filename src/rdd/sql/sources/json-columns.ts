@@ -8,8 +8,8 @@ import type { FileLook } from './file-look.ts'
 
 export interface JsonColumns {
   columns: Column[]
-  /** As tasks read them: with text for the values that they parse themselves. */
-  read: Column[]
+  /** The columns as tasks read them: with text for the values that these checks parse. */
+  readFor: (checks: readonly ValueCheck[]) => Column[]
   checks: ValueCheck[]
   warnings: string[]
 }
@@ -47,19 +47,22 @@ export async function jsonColumns(
     format: 'json',
     database,
     isLenient: options.isLenient,
+    sampleRows: options.sampleRows,
   })
   const checks = [...guesses.values()].flatMap(guess => checkOf(guess, 'json') ?? [])
-  const asText = new Set(
-    checks.filter(({ kind }) => kind === 'parsed').map(({ column, path }) => keyOf(column, path)),
-  )
   const verified = (type: string, column: string, path: string[]): string =>
     guesses.get(keyOf(column, path))?.type ?? type
   return {
     // In DuckDB's own spelling.
     columns: await database.describe(noRows(mapped(verified))),
-    read: mapped((type, column, path) =>
-      asText.has(keyOf(column, path)) ? 'VARCHAR' : verified(type, column, path),
-    ),
+    readFor: wanted => {
+      const asText = new Set(
+        wanted.filter(({ kind }) => kind === 'parsed').map(({ column, path }) => keyOf(column, path)),
+      )
+      return mapped((type, column, path) =>
+        asText.has(keyOf(column, path)) ? 'VARCHAR' : verified(type, column, path),
+      )
+    },
     checks,
     warnings,
   }

@@ -2,7 +2,7 @@ import { badContent } from '../../../base/bad-content.ts'
 import { isWideEncoding } from '../../../base/text-bytes.ts'
 import { unknownKey } from '../../duckdb/json-keys.ts'
 import { literal, reader } from '../../duckdb/sql-text.ts'
-import type { Column } from '../../plan/fragment.ts'
+import type { Column, Reading, ValueCheck } from '../../plan/fragment.ts'
 import { jsonColumns } from './json-columns.ts'
 import { blockPieces, ofEachFile, ofSample, type FileLook, type Findings } from './file-look.ts'
 import { passedOn } from './reader-options.ts'
@@ -40,29 +40,32 @@ export async function jsonTable(look: FileLook): Promise<Findings> {
   const isSure =
     isNamed || (sampled.length === filled.length && samples.every(({ isComplete }) => isComplete))
   const { common } = detected
-  const { columns, read, checks, warnings } = isNamed
-    ? { columns: detected.columns, read: detected.columns, checks: [], warnings: [] }
+  const { columns, readFor, checks, warnings } = isNamed
+    ? { columns: detected.columns, readFor: () => detected.columns, checks: [], warnings: [] }
     : await jsonColumns(
         detected.columns,
         { path: files[filled[0]!]!.path, isComplete: isSure },
         named => reader('json', paths, [...common, columnsOption(named)]),
         look,
       )
-  return {
-    columns,
-    warnings,
-    readings: ['newline_delimited', 'auto'].map(format => ({
+  const readingsOf = (wanted: ValueCheck[]): Reading[] =>
+    ['newline_delimited', 'auto'].map(format => ({
       names: columns.map(({ name }) => name),
       options: [
         ...common,
-        columnsOption(read),
+        columnsOption(readFor(wanted)),
         ...(options.passed.has('format') ? [] : [`format = '${format}'`]),
       ],
       headOptions: [],
-      checks,
+      checks: wanted,
       isLenient: options.isLenient,
       mayHaveMore: !isSure && haveKeys(columns) && !options.passed.has('ignore_errors'),
-    })),
+    }))
+  return {
+    columns,
+    warnings,
+    readings: readingsOf(checks),
+    readingsFor: mayUse => readingsOf(checks.filter(check => check.path.length === 0 || mayUse(check))),
     readingOf: forms.map(form => (form === 'lines' ? 0 : 1)),
     pieces: filled.flatMap(index => {
       const file = files[index]!

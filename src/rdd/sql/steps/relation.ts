@@ -1,6 +1,6 @@
 import { folded } from '../../duckdb/sql-text.ts'
 import type { Lineage } from '../../lineage/lineage.ts'
-import type { Column, Cut, ExchangeSizes, Scan } from '../../plan/fragment.ts'
+import type { Column, Cut, ExchangeSizes, Reading, Scan, ValueCheck } from '../../plan/fragment.ts'
 import type { FileRange } from '../../plan/stored-file.ts'
 
 /** The least of a file that a task can read by itself: a row group, a stored partition of text, or all of it. */
@@ -22,6 +22,8 @@ export interface StoredTable {
   pieces: Piece[]
   /** Where the files leave the meaning of values open. */
   warnings: readonly string[]
+  /** Of JSON: readings that check only these of the nested values, for checks of the others would cost time and refuse in vain. */
+  readingsFor?: (mayUse: (check: ValueCheck) => boolean) => Reading[]
   /** The part of the bytes that each column has, by folded name. Absent for text, of which all is read. */
   shares?: ReadonlyMap<string, number>
 }
