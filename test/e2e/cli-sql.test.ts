@@ -41,6 +41,20 @@ async function isRunning(): Promise<boolean> {
   return (await mesh.json<JobListing[]>('jobs')).some(({ status }) => status === 'running')
 }
 
+test('values behind the sample are checked in every block, and the program hears of them', async () => {
+  const usual = '1,10115,\n'.repeat(150_000)
+  writeFileSync(join(cwd, 'late.csv'), `id,zip,refund\n${usual}${usual},,\n2,01067,9\nEnd of report\n`)
+  await mesh.json('fs', 'put', 'late.csv', '/late.csv', '--partition-bytes', '1000000')
+  const from = `from read_csv('/late.csv', skip_footer = 1)`
+  const refused = await mesh.run('sql', `select max(zip) ${from}`)
+  expect(refused.code).toBe(1)
+  expect(refused.stderr).toMatch(/\/late.csv: column "zip" has 01067 in line 300003.*'VARCHAR'/)
+  const warned = await mesh.run('sql', `select count(*) as n, max(refund) as r ${from}`, '--format', 'csv')
+  expect(warned.stdout).toBe('n,r\n300002,9\n')
+  expect(warned.stderr).toMatch(/column "refund" is empty in the first records/)
+  expect(warned.stderr).toMatch(/it has empty rows/)
+})
+
 test('a stored workbook joins a local one, and a doubt about a value is a warning', async () => {
   const sheets = [
     {
