@@ -30,12 +30,13 @@ import { restore } from './restore.ts'
 import { scans } from './scans.ts'
 import { groupBy, join } from './sets.ts'
 import { sorting } from './sorting.ts'
+import { sqlMemory, type SqlMemoryOptions } from './sql-memory.ts'
 import { survival } from './survival.ts'
 import { tables, tablesSurvival, type TablesOptions } from './tables.ts'
 import { workers } from './workers.ts'
 
 /** Sizes of data, in bytes. */
-interface BenchOptions extends MemoryOptions, PeersOptions, TablesOptions {
+interface BenchOptions extends MemoryOptions, PeersOptions, SqlMemoryOptions, TablesOptions {
   text: number
   records: number
 }
@@ -65,6 +66,7 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   placement,
   restore,
   scans,
+  'sql-memory': sqlMemory,
   survival,
   tables,
   'tables-survival': tablesSurvival,
@@ -86,7 +88,9 @@ const program = new Command('npm run bench --')
   .addOption(size('--text', '1gb', 'text of word-count'))
   .addOption(size('--records', '1gb', 'records of sort'))
   .addOption(size('--size', '4gb', 'data of memory'))
-  .addOption(size('--memory', '512mb', 'of each peer of memory'))
+  .addOption(size('--memory', '512mb', 'of each peer of memory and sql-memory'))
+  .addOption(size('--values', '700mb', 'table of sql-memory'))
+  .option('--mesh <peers,workers>', 'of sql-memory', listOf(wholeNumber('--mesh', 1, 64)), [1, 1])
   .option('--scales <list>', 'of TPC-H in tables', listOf(numberFrom('--scales', 0.01, 1000)), [1, 10])
   .option('--questions <list>', 'of TPC-H (default: all)', listOf(wholeNumber('--questions', 1, 22)))
   .option('--rounds <count>', 'timed runs of each question or job', wholeNumber('--rounds', 1, 100), 3)

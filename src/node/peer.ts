@@ -147,6 +147,7 @@ class RunningPeer implements Peer {
   readonly #repair: RepairDriver
   readonly #executor: Executor
   readonly #workers: number
+  readonly #tasksBytes: number
   readonly #jobs: JobService
   readonly #relay: Relay
   readonly #role: LeaderRole
@@ -215,6 +216,8 @@ class RunningPeer implements Peer {
     const answers = new HeldAnswers()
     const machine = thisMachine()
     this.#workers = options.workers ?? defaultWorkers(machine, options)
+    const budget = memoryBudget(options, this.#workers, machine)
+    this.#tasksBytes = budget.tasksBytes
     this.#executor = new Executor(
       {
         transport,
@@ -235,7 +238,7 @@ class RunningPeer implements Peer {
         ...(options.packages === undefined ? {} : { packages: options.packages }),
         dataDirectory: directory.path,
         outputDirectory: directory.outputPath,
-        ...memoryBudget(options, this.#workers, machine),
+        ...budget,
         cacheDiskBytes: options.cacheDiskBytes ?? PEER.cacheDiskBytes,
         diskReserveBytes: options.diskReserveBytes ?? BLOCK_STORE_DEFAULTS.diskReserveBytes,
       },
@@ -341,6 +344,7 @@ class RunningPeer implements Peer {
       meshId: this.meshId,
       name: this.name,
       workers: this.#workers,
+      tasksBytes: this.#tasksBytes,
       workerUsage: () => this.#executor.workerUsage,
       startedMs: this.#startedMs,
       clock: systemClock,

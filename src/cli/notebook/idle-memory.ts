@@ -1,5 +1,5 @@
-import { getHeapStatistics, setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
+import { getHeapStatistics } from 'node:v8'
+import { collectGarbage } from '../../base/garbage.ts'
 
 const IDLE_MS = 5_000
 /** A larger heap holds the user's data. Collecting it would delay the next cell. */
@@ -13,9 +13,6 @@ const HEAP_BYTES_MAX = 256 * 2 ** 20
 export function shrinkWhenIdle(isIdle: () => boolean): NodeJS.Timeout {
   return setTimeout(() => {
     if (!isIdle() || getHeapStatistics().used_heap_size > HEAP_BYTES_MAX) return
-    // Only this one context gets the function: in others a user's `gc` would count as a global of the language.
-    setFlagsFromString('--expose-gc')
-    runInNewContext("gc({ type: 'major', flavor: 'last-resort' })")
-    setFlagsFromString('--no-expose-gc')
+    collectGarbage({ type: 'major', flavor: 'last-resort' })
   }, IDLE_MS).unref()
 }

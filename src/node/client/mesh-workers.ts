@@ -1,15 +1,16 @@
-import { withDeadline, type AbortOptions } from '../../base/index.ts'
+import { withDeadline } from '../../base/index.ts'
+import type { DatasetOptions } from '../../rdd/index.ts'
 import type { MeshOperations } from './mesh-control.ts'
+
+type WorkersOf = NonNullable<DatasetOptions['workers']>
 
 /** The answer only decides how finely queries are cut, so an old one will do. */
 const KNOWN_MS = 10_000
 const ANSWER_TIMEOUT_MS = 2_000
 
-/** Makes the function that tells how many workers each living peer has. */
-export function meshWorkers(
-  control: Pick<MeshOperations, 'status' | 'statusOf'>,
-): (options: AbortOptions) => Promise<ReadonlyMap<string, number>> {
-  let known: { workers: Map<string, number>; atMs: number } | undefined
+/** Makes the function that tells how many workers each living peer has, and how much memory their tasks get. */
+export function meshWorkers(control: Pick<MeshOperations, 'status' | 'statusOf'>): WorkersOf {
+  let known: { workers: Awaited<ReturnType<WorkersOf>>; atMs: number } | undefined
   return async ({ signal }) => {
     if (known !== undefined && performance.now() - known.atMs < KNOWN_MS) return known.workers
     const own = await control.status({ signal })
@@ -18,12 +19,15 @@ export function meshWorkers(
     const entries = await Promise.all(
       living.map(async ({ peerId }) => {
         // A peer that is slow to answer is taken to be like the attached one.
-        const { workers } =
+        const { workers, tasksBytes = Infinity } =
           peerId === own.peerId ? own : await control.statusOf(peerId, { signal: deadline }).catch(() => own)
-        return [peerId, workers] as const
+        return { peerId, workers, tasksBytes }
       }),
     )
-    known = { workers: new Map(entries.filter(([, workers]) => workers > 0)), atMs: performance.now() }
+    const working = entries.filter(({ workers }) => workers > 0)
+    const counts = new Map(working.map(({ peerId, workers }) => [peerId, workers]))
+    const taskBytes = Math.min(...working.map(({ workers, tasksBytes }) => tasksBytes / workers))
+    known = { workers: Object.assign(counts, { taskBytes }), atMs: performance.now() }
     return known.workers
   }
 }

@@ -3,8 +3,14 @@ import { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { fileURLToPath } from 'node:url'
 import { invariant, moduleBeside } from '../../base/index.ts'
+import { PEER } from '../config.ts'
 
 const QUICK_IMPORTS = new URL('../../../bin/quick-imports.js', import.meta.url).href
+/**
+ * For workers with little memory. DuckDB's allocator has an arena for each thread that runs a statement, and what one statement
+ * has freed would stay resident beside what the next one takes.
+ */
+const ONE_ARENA = { DUCKDB_JE_MALLOC_CONF: 'narenas:1' } as const
 
 /**
  * Starts a process that runs tasks, in a group with all that its tasks will start. It loads what they need, and waits for its
@@ -17,7 +23,7 @@ export function startWorkerProcess(oldSpaceMb: number): ChildProcess {
   const flags = ['--v8-pool-size=1', `--max-old-space-size=${oldSpaceMb}`]
   const child = spawn(process.execPath, [...flags, `--import=${QUICK_IMPORTS}`, path], {
     stdio: ['ignore', 'pipe', 'pipe', 'pipe', 'pipe'],
-    env: workerEnvironment(),
+    env: { ...(oldSpaceMb < PEER.oldSpaceMb && ONE_ARENA), ...workerEnvironment() },
     detached: process.platform !== 'win32',
     windowsHide: true,
   })

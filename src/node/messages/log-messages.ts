@@ -67,6 +67,8 @@ export const peerStatus = message({
     version: z.string(),
     upMs: z.number(),
     workers: z.number(),
+    /** The memory of all its tasks together. Peers before 0.3.0 do not report it. */
+    tasksBytes: z.number().nonnegative().optional(),
     rssBytes: z.number(),
     leader: z.string().optional(),
     term: z.number(),

@@ -16,6 +16,7 @@ export interface StatusParts {
   meshId: string
   name: string
   workers: number
+  tasksBytes: number
   /** What they take beside this process. */
   workerUsage(): { residentBytes: number; processorMs: number }
   version: string
@@ -56,6 +57,7 @@ function snapshot(parts: StatusParts, storeHealth: StoreHealth): PeerStatus {
     version,
     upMs: parts.clock.nowMs() - parts.startedMs,
     workers,
+    tasksBytes: parts.tasksBytes,
     rssBytes: process.memoryUsage.rss() + parts.workerUsage().residentBytes,
     ...(log.leader === undefined ? {} : { leader: log.leader }),
     term: log.term,

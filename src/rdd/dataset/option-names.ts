@@ -70,6 +70,7 @@ const TUNING = {
   wholeBytes: true,
   broadcastBytes: true,
   mergeRows: true,
+  taskBytes: true,
   parts: true,
   ranges: true,
   reuse: true,

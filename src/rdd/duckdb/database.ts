@@ -27,7 +27,15 @@ const IDLE_MAX = 2
 /** An interrupt is lost when it comes before the statement has begun, so it is repeated. */
 const INTERRUPT_EVERY_MS = 20
 /** What Shoal sets for each use. All other settings are locked. */
-const OPEN_SETTINGS = ['threads', 'memory_limit', 'max_temp_directory_size', 'TimeZone'] as const
+const OPEN_SETTINGS = [
+  'threads',
+  'memory_limit',
+  'max_temp_directory_size',
+  'TimeZone',
+  'preserve_insertion_order',
+  'partitioned_write_flush_threshold',
+  'allocator_bulk_deallocation_flush_threshold',
+] as const
 /** The folder in its directory for what it has no memory for. */
 const SPILL = 'spill'
 
@@ -89,6 +97,11 @@ export class Database implements AsyncDisposable {
     settings.delete(name)
     await this.run(`SET GLOBAL ${name} = ${literal(value)}`)
     settings.set(name, value)
+  }
+
+  /** Its instance closes with it, which returns all its memory to the system. */
+  discard(): void {
+    this.#isSpoiled = true
   }
 
   /** Sets the time zone, and binds the values of the parameters. */

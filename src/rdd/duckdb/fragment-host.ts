@@ -13,8 +13,10 @@ export interface FragmentHost {
   open(file: StoredFile): ByteSource
   /** Hands over the elements of a partition of a parent. */
   readParent(parent: number, partition: number, take: (piece: Uint8Array) => void): Promise<void>
-  /** Asks the peer for so much memory in all. */
-  reserve(totalBytes: number): boolean
+  /** Asks the peer for so much memory in all. @param isNeeded As of `TaskPorts.reserveMemory`. */
+  reserve(totalBytes: number, isNeeded?: boolean): boolean
+  /** DuckDB is going to fill so much. The rest of the task then uses the disk sooner, and leaves less garbage. */
+  economize(totalBytes: number): void
   /** Nobody refers to these bytes any more. */
   free(bytes: Uint8Array): void
   /** Warns the program, once for each topic. */

@@ -19,6 +19,9 @@ export interface ByteSource {
 export interface ColumnChunk extends Extent {
   /** The index of its column at the top of the schema. */
   column: number
+  /** Its values, and their encoded bytes before compression. */
+  values: number
+  uncompressedBytes: number
   bloomFilter?: Extent
   /** The writer has noted that it has no value. */
   isAllNull: boolean
@@ -50,6 +53,7 @@ const METADATA = {
   type: 1,
   path: 3,
   values: 5,
+  uncompressedBytes: 6,
   bytes: 7,
   data: 9,
   dictionary: 11,
@@ -154,6 +158,7 @@ function rowGroup(reader: ThriftReader, bytes: Buffer): RowGroup {
 const NUMBERS: readonly number[] = [
   METADATA.type,
   METADATA.values,
+  METADATA.uncompressedBytes,
   METADATA.bytes,
   METADATA.data,
   METADATA.dictionary,
@@ -178,7 +183,14 @@ function columnChunk(reader: ThriftReader, columns: Map<string, number>): Column
   const start = Math.min(numbers[METADATA.data] ?? 0, numbers[METADATA.dictionary] || Infinity)
   const { nulls, min, max } = statistics
   const isAllNull = nulls !== undefined && nulls === numbers[METADATA.values]
-  const chunk: ColumnChunk = { column, start, end: start + (numbers[METADATA.bytes] ?? 0), isAllNull }
+  const chunk: ColumnChunk = {
+    column,
+    start,
+    end: start + (numbers[METADATA.bytes] ?? 0),
+    values: numbers[METADATA.values] ?? 0,
+    uncompressedBytes: numbers[METADATA.uncompressedBytes] ?? 0,
+    isAllNull,
+  }
   const bloom = numbers[METADATA.bloom] ?? 0
   if (bloom > 0)
     chunk.bloomFilter = { start: bloom, end: bloom + (numbers[METADATA.bloomBytes] ?? BLOOM_BYTES_MAX) }

@@ -10,6 +10,10 @@ export function literal(text: string | null): string {
   return text === null ? 'NULL' : `'${text.replaceAll("'", "''")}'`
 }
 
+export function blobLiteral(hex: string): string {
+  return `unhex(${literal(hex)})`
+}
+
 export function literalList(texts: readonly (string | null)[]): string {
   return `[${texts.map(literal).join(', ')}]`
 }

@@ -1,13 +1,12 @@
 import { closeSync, existsSync, openSync, readdirSync, readSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Column, Cut, ExchangeSizes } from '../plan/fragment.ts'
+import { PIECE_BYTES, type Column, type Cut, type ExchangeSizes } from '../plan/fragment.ts'
 import { keepingZeros, packed } from './carried-types.ts'
 import type { Database } from './database.ts'
-import { literal } from './sql-text.ts'
+import { blobLiteral, literal } from './sql-text.ts'
 
 /** What fragments write: the buckets of exchanges, and saved files. */
 
-const PIECE_BYTES = 1 << 20
 /** The second version's encodings make files as small as compression would, in less time. */
 const EXCHANGE_FORMAT = [
   'format parquet',
@@ -18,18 +17,60 @@ const EXCHANGE_FORMAT = [
 /** DuckDB holds a row group for each bucket: so many rows of all together, within its own default for one. */
 const HELD_ROWS = { all: 500_000, min: 8_192, max: 122_880 } as const
 
+/** A file of one bucket has row groups of this part of the buffers, so that its readers need little memory too. */
+const UNCUT_GROUPS = 4
+/** DuckDB's default of the rows that it collects before it deals them out to the files of buckets. */
+const DEALT_ROWS = 524_288
+
+/** Bounds of what a writer holds. Without them DuckDB counts only rows, however wide they are. They need a single thread. */
+export interface Buffers {
+  /** One row group of a saved file. */
+  savedBytes: number
+  /** The row groups of all buckets of an exchange. */
+  exchangeBytes: number
+  dealtRows: number
+  /** The task has run out of memory before, so its rows are not few, and are not copied to count them. */
+  isFrugal: boolean
+}
+
 export interface WrittenExchange {
   rows: number
   files: { bucket: number; path: string }[]
 }
 
-export async function writeFile(
+/** @param groupBytes The most that a row group of Parquet has. */
+async function writeFile(
   database: Database,
   sql: string,
   options: readonly string[],
+  groupBytes: number | undefined,
 ): Promise<{ path: string; rows: number }> {
   const path = database.newPath()
-  return { path, rows: await database.run(`COPY (${sql}) TO ${literal(path)} (${options.join(', ')})`) }
+  const all =
+    groupBytes === undefined ? options : [...options, `row_group_size_bytes ${Math.ceil(groupBytes)}`]
+  try {
+    // DuckDB takes that option only without this setting. A single thread keeps the order all the same.
+    if (groupBytes !== undefined) await database.set('preserve_insertion_order', 'false')
+    return { path, rows: await database.run(`COPY (${sql}) TO ${literal(path)} (${all.join(', ')})`) }
+  } catch (error) {
+    rmSync(path, { recursive: true, force: true })
+    throw error
+  }
+}
+
+/** Row groups of a size that the user has named stay so. @returns the path of the file */
+export async function writeSaved(
+  database: Database,
+  sql: string,
+  options: readonly string[],
+  buffers: Buffers | undefined,
+): Promise<string> {
+  const isBounded = options.includes(`format 'parquet'`) && !namesGroupRows(options)
+  return (await writeFile(database, sql, options, isBounded ? buffers?.savedBytes : undefined)).path
+}
+
+export function namesGroupRows(options: readonly string[]): boolean {
+  return options.some(each => each.startsWith('row_group_size '))
 }
 
 /** @param from An item of FROM with these columns. */
@@ -39,33 +80,53 @@ export async function writeExchange(
   columns: readonly Column[],
   cut: Cut,
   partition: number,
+  buffers: Buffers | undefined,
 ): Promise<WrittenExchange> {
   const items = columns.map(packed).join(', ')
   const format = [...EXCHANGE_FORMAT, ...keepingZeros(columns)]
   const uncut = async (source: string, bucket: number): Promise<WrittenExchange> => {
-    const { path, rows } = await writeFile(database, `SELECT ${items} FROM ${source}`, format)
+    const { path, rows } = await writeFile(
+      database,
+      `SELECT ${items} FROM ${source}`,
+      format,
+      buffers && buffers.exchangeBytes / UNCUT_GROUPS,
+    )
     return { rows, files: rows === 0 ? [] : [{ bucket, path }] }
   }
-  if (cut.by !== 'hash') return uncut(from, cut.by === 'part' ? partition : 0)
+  if (cut.by === 'nothing' || cut.by === 'part') return uncut(from, cut.by === 'part' ? partition : 0)
   let source = from
-  if (cut.rowsMin > 0) {
+  if (cut.by === 'hash' && cut.rowsMin > 0 && buffers?.isFrugal !== true) {
     source = '__counted'
     await database.run(`CREATE OR REPLACE TEMP TABLE ${source} AS FROM ${from}`)
     const [counted] = await database.rows<[bigint]>(`SELECT count(*) FROM ${source}`)
     if (counted![0] < cut.rowsMin) return uncut(source, cut.buckets)
   }
-  const groupRows = Math.min(HELD_ROWS.max, Math.max(HELD_ROWS.min, Math.floor(HELD_ROWS.all / cut.buckets)))
+  const buckets = cut.by === 'hash' ? cut.buckets : cut.bounds.length + 1
+  const bucket = cut.by === 'hash' ? `${cut.hash} % ${buckets}` : rangeNumber(cut.bounds, 0)
+  if (cut.by === 'range') source = `(SELECT *, ${cut.key} AS __sort_key FROM ${source})`
+  await database.set('partitioned_write_flush_threshold', String(buffers?.dealtRows ?? DEALT_ROWS))
+  const groupRows = Math.min(HELD_ROWS.max, Math.max(HELD_ROWS.min, Math.floor(HELD_ROWS.all / buckets)))
   const { path, rows } = await writeFile(
     database,
-    `SELECT (${cut.hash} % ${cut.buckets})::INTEGER AS __bucket, ${items} FROM ${source}`,
+    `SELECT (${bucket})::INTEGER AS __bucket, ${items} FROM ${source}`,
     [...format, 'partition_by (__bucket)', `row_group_size ${groupRows}`],
+    buffers && buffers.exchangeBytes / Math.max(UNCUT_GROUPS, buckets),
   )
-  const files = Array.from({ length: cut.buckets }, (_, bucket) => {
-    const folder = join(path, `__bucket=${bucket}`)
+  const files = Array.from({ length: buckets }, (_, number) => {
+    const folder = join(path, `__bucket=${number}`)
     const names = existsSync(folder) ? readdirSync(folder).sort() : []
-    return names.map(name => ({ bucket, path: join(folder, name) }))
+    return names.map(name => ({ bucket: number, path: join(folder, name) }))
   })
   return { rows, files: files.flat() }
+}
+
+/** A binary search, as an expression. @param first The number of the range below these bounds. */
+function rangeNumber(bounds: readonly string[], first: number): string {
+  if (bounds.length === 0) return String(first)
+  const middle = bounds.length >> 1
+  const below = rangeNumber(bounds.slice(0, middle), first)
+  const above = rangeNumber(bounds.slice(middle + 1), first + middle + 1)
+  return `CASE WHEN __sort_key < ${blobLiteral(bounds[middle]!)} THEN ${below} ELSE ${above} END`
 }
 
 /** The pairs of the shuffle that carries the files. */

@@ -90,10 +90,11 @@ export class DecodedPartitions {
   }
 
   /** Reserves memory from the peer for the running task and the rows here, which make way for the task. */
-  reserve(taskBytes: number, ports: MemoryPorts): boolean {
+  reserve(taskBytes: number, ports: MemoryPorts, isNeeded = false): boolean {
     for (;;) {
       const total = taskBytes + this.#bytes
-      if ((this.#bytes === 0 || total <= ports.memoryLimitBytes) && ports.reserveMemory(total)) break
+      if ((this.#bytes === 0 || total <= ports.memoryLimitBytes) && ports.reserveMemory(total, isNeeded))
+        break
       const oldest = this.#entries.keys().next()
       if (oldest.done === true) return false
       this.#drop(oldest.value)

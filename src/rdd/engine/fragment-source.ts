@@ -1,5 +1,7 @@
+import { collectGarbage } from '../../base/garbage.ts'
 import type { FragmentHost } from '../duckdb/fragment-host.ts'
 import { temporaryPrefix } from '../duckdb/temporary-folders.ts'
+import { PIECE_BYTES } from '../plan/fragment.ts'
 import type { PlanNode } from '../plan/plan.ts'
 import type { NativePorts } from '../plan/task.ts'
 import { branchOf, invalid, operatorName, type Branch } from './branch.ts'
@@ -9,6 +11,12 @@ import type { SinkHooks } from './pipeline.ts'
 import { rowsSink, type RowsState } from './sinks.ts'
 import type { StreamFunction } from './stream-step.ts'
 import type { TaskContext } from './task-context.ts'
+
+/** The rest of a task's memory is left to the operators behind a fragment. */
+const CHARGED_SHARE_MAX = 3 / 4
+
+/** V8 lets 64 MiB of dead buffers and more pile up. A task that is short of memory collects them after so many bytes. */
+const GARBAGE_BYTES_MAX = 8 * 2 ** 20
 
 /** Runs the partitions of parents. */
 interface Driver {
@@ -27,6 +35,14 @@ export function fragmentSource(
 ): StreamFunction {
   const { ports, plan, metrics } = task
   const operator = operatorName(node)
+  const held = task.holding(operator)
+  let garbageBytes = 0
+  const passed = (bytes: number): void => {
+    garbageBytes += bytes
+    if (held.bytes === 0 || garbageBytes < GARBAGE_BYTES_MAX) return
+    garbageBytes = 0
+    collectGarbage({ type: 'minor' })
+  }
   const host: FragmentHost = {
     partition,
     partitions: node.partitions,
@@ -39,19 +55,26 @@ export function fragmentSource(
         for (const piece of state.rows.splice(0)) {
           if (!(piece instanceof Uint8Array)) throw invalid(`an input of ${operator} is no file`)
           take(piece)
+          passed(piece.length)
         }
       }
       const branch = branchOf(plan, node.parents[parent]!, bucket)
       await driver.drive(branch, { name: 'fragment', sink: () => rowsSink, state, hooks: { slice } })
     },
-    reserve: totalBytes => task.decoded.reserve(totalBytes, ports),
+    reserve: (totalBytes, isNeeded) => task.decoded.reserve(totalBytes, ports, isNeeded),
+    economize: totalBytes =>
+      held.hold(Math.min(totalBytes, CHARGED_SHARE_MAX * held.limitBytes) - held.bytes),
     free: bytes => ports.free?.(bytes),
     warn: (topic, text) => task.warn(topic, text),
     countRead: bytes => void (metrics.bytesRead += bytes),
   }
   return async function* (_none, _partition, signal) {
     const { runFragment } = await import('../duckdb/run-fragment.ts')
-    yield* runFragment(node.fragment, host, signal)
+    for await (const elements of runFragment(node.fragment, host, signal)) {
+      yield elements
+      // Files go on in pieces, one at a time.
+      if (node.fragment.output.kind !== 'rows') passed(PIECE_BYTES)
+    }
   }
 }
 

@@ -1,3 +1,4 @@
+import type { AbortOptions } from '../../base/deadline.ts'
 import { crc32 } from 'node:zlib'
 import { fromWire, ShoalError, type WireError } from '../../base/errors.ts'
 import { destroyed } from '../shared/broadcast.ts'
@@ -244,10 +245,16 @@ export class LocalDatasets extends DatasetContext implements AsyncDisposable {
   readonly runner: LocalRunner
 
   constructor(options: LocalOptions = {}) {
-    const { files: contents, memoryLimitBytes, ...rest } = options
+    const { files: contents, memoryLimitBytes, workers: given, ...rest } = options
     const files = new LocalFiles(contents)
     const runner = new LocalRunner({ files, ...(memoryLimitBytes !== undefined && { memoryLimitBytes }) })
-    super({ ...rest, runner, files })
+    const taskBytes = memoryLimitBytes ?? MEMORY_LIMIT_BYTES
+    super({
+      ...rest,
+      runner,
+      files,
+      workers: async abort => Object.assign(new Map(await given?.(abort)), { taskBytes }),
+    })
     this.files = files
     this.runner = runner
   }
@@ -267,7 +274,9 @@ export class LocalDatasets extends DatasetContext implements AsyncDisposable {
 }
 
 export interface LocalOptions
-  extends Omit<DatasetOptions, 'runner' | 'files'>, Omit<LocalRunnerOptions, 'files'> {
+  extends Omit<DatasetOptions, 'runner' | 'files' | 'workers'>, Omit<LocalRunnerOptions, 'files'> {
+  /** Tells the workers of each peer, by which queries are cut. @default one worker */
+  workers?: (options: AbortOptions) => Promise<ReadonlyMap<string, number>>
   /** Text files by path. */
   files?: Readonly<Record<string, string | Uint8Array>>
 }

@@ -53,6 +53,7 @@ const cut: z.ZodType<Cut> = z.discriminatedUnion('by', [
   z.object({ by: z.literal('nothing') }),
   z.object({ by: z.literal('part') }),
   z.object({ by: z.literal('hash'), hash: text, buckets: count.min(1), rowsMin: count }),
+  z.object({ by: z.literal('range'), key: text, bounds: z.array(text.regex(/^[\dA-F]*$/)) }),
 ])
 
 const output: z.ZodType<FragmentOutput> = z.discriminatedUnion('kind', [
@@ -75,6 +76,8 @@ export const fragment: z.ZodType<Fragment> = z.object({
   inputs: z.array(z.object({ name: text, columns, source, where: texts.exactOptional() })),
   columns,
   fetchedBytes: count,
+  weightBytes: count.exactOptional(),
+  splitBy: z.array(z.object({ input: text, hash: text })).exactOptional(),
   output,
   settings: z.object({ values: z.instanceof(Uint8Array), timeZone: text, version: text, nonce: text }),
 })

@@ -8,6 +8,15 @@ import type { FileRange, StoredFile } from './stored-file.ts'
 /** The optional dependency that runs fragments. */
 export const DUCKDB_PACKAGE = '@duckdb/node-api'
 
+/** DuckDB cannot read text or join with less memory, so a task gets this much whatever its share is. */
+export const FRAGMENT_BYTES_MIN = 96 * 2 ** 20
+
+/** Files leave a task in pieces of at most so much. */
+export const PIECE_BYTES = 1 << 20
+
+/** In the SQL of a fragment, the number of the task's partition. */
+export const PART_NUMBER = `getvariable('__part')`
+
 export interface Column {
   name: string
   /** As DuckDB names it: 'DECIMAL(15,2)'. */
@@ -121,6 +130,8 @@ export type Cut =
    * which all readers sift: thousands of tiny files would cost more.
    */
   | { by: 'hash'; hash: string; buckets: number; rowsMin: number }
+  /** By how many of the ascending `bounds`, in hexadecimal digits, are at most `key`, an expression that gives a BLOB. */
+  | { by: 'range'; key: string; bounds: string[] }
 
 export type FragmentOutput =
   | { kind: 'rows'; options: RowOptions }
@@ -157,6 +168,13 @@ export interface Fragment {
   columns: Column[]
   /** What a task fetches of exchanges, about. */
   fetchedBytes: number
+  /** What the inputs of all tasks together would take in memory, about. @default little */
+  weightBytes?: number
+  /**
+   * Expressions over these inputs. A task that runs out of memory may divide their rows by them, and run the query over one
+   * slice after the other.
+   */
+  splitBy?: { input: string; hash: string }[]
   output: FragmentOutput
   settings: QuerySettings
 }

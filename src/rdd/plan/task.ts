@@ -172,8 +172,11 @@ export interface TaskPorts {
   memoryLimitBytes: number
   /** So much of it may hold rows of cached partitions between tasks, until one wants it. @default none */
   decodedBytesMax?: number
-  /** The attempt wants to hold so many bytes in all; false when the peer has no more to give, and nothing has changed. */
-  reserveMemory(totalBytes: number): boolean
+  /**
+   * The attempt wants to hold so many bytes in all; false when the peer has no more to give, and nothing has changed.
+   * @param isNeeded It cannot spill instead, so only the grants of others stand against it, not a shortage.
+   */
+  reserveMemory(totalBytes: number, isNeeded?: boolean): boolean
   /**
    * Nobody refers any more to bytes that came from here or that the task made: their memory is free at once. Left to the
    * collector each 64 MB of them would set off a collection of the whole heap. Absent where others may have the same bytes.

@@ -29,8 +29,13 @@ describe.for([...Map.groupBy(SEEDS, seed => Math.floor(seed / 10))])(
       async (seed, { skip }) => {
         const query = randomSelect(seed)
         const wanted = (await agreedAnswer(judge, query)) ?? skip('DuckDB has no answer')
-        for (const way of ['in place', 'by key', ...(isFull ? (['by range'] as const) : [])] as const) {
-          const table = local.sql(query.sql, { tables, tuning: WAYS[way], asText: true })
+        for (const way of [
+          'in place',
+          'by key',
+          ...(isFull ? (['by range', 'small tasks'] as const) : []),
+        ] as const) {
+          const tuning = way === 'small tasks' ? { taskBytes: 200 } : WAYS[way]
+          const table = local.sql(query.sql, { tables, tuning, asText: true })
           const fault = await answerOf(table).then(given => difference(given, wanted, query), String)
           expect(fault, `${way}: ${query.sql}`).toBeUndefined()
         }

@@ -89,14 +89,14 @@ function askedMemory(shareBytes: number, cells: WorkerCells, watcher: Worker): T
   }
   return {
     shareBytes,
-    resize(totalBytes) {
+    resize(totalBytes, isNeeded = false) {
       if (totalBytes <= shareBytes) {
         if (grantedBytes > shareBytes) ask(0)
         grantedBytes = shareBytes
         return true
       }
       if (totalBytes <= grantedBytes) return true
-      if (isShortage(cells)) return false
+      if (!isNeeded && isShortage(cells)) return false
       const wantedBytes = Math.ceil(totalBytes / MIB / ASKED_MIB) * ASKED_MIB * MIB
       if (waitForAnswer(cells, ask(wantedBytes), ANSWER_TIMEOUT_MS)) {
         grantedBytes = wantedBytes

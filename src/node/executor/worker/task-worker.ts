@@ -148,7 +148,7 @@ const ports: TaskPorts = {
   memoryLimitBytes: settings.memoryLimitBytes,
   // What each worker may have whatever the others do: theirs is not less for it.
   decodedBytesMax: Math.min(settings.memoryLimitBytes / 2, memory.shareBytes),
-  reserveMemory: totalBytes => memory.resize(totalBytes),
+  reserveMemory: (totalBytes, isNeeded) => memory.resize(totalBytes, isNeeded),
   free({ buffer }) {
     if (buffer instanceof ArrayBuffer) buffer.transfer(0)
   },

@@ -8,7 +8,7 @@ export interface TaskMemory {
   /** What a worker gets whatever the others have. */
   readonly shareBytes: number
   /** The task wants to have so much in all; false when it cannot, and nothing has changed. Does not wait for others. */
-  resize(totalBytes: number): boolean
+  resize(totalBytes: number, isNeeded?: boolean): boolean
 }
 
 /** A worker's way to its peer. */

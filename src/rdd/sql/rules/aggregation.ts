@@ -1,6 +1,7 @@
 import type { Column } from '../../plan/fragment.ts'
+import { weightOfAll } from '../steps/relation.ts'
 import { checkCarried } from '../steps/step-runner.ts'
-import { allOf, bucketOf, type Step } from '../steps/step.ts'
+import { allOf, type Step } from '../steps/step.ts'
 import { windowsOf } from '../syntax/functions.ts'
 import { table } from '../syntax/nodes.ts'
 import { tablesIn, type Query, type Select } from '../syntax/tree.ts'
@@ -9,7 +10,7 @@ import { Facts } from './facts.ts'
 import { Grouping } from './grouping.ts'
 import { phasesOf, type Passing, type Phases } from './phases.ts'
 import type { Placement } from './placement.ts'
-import { hashCut, type Planning } from './planning.ts'
+import { bucketsFor, byKey, hashCut, isFew, type Planning } from './planning.ts'
 
 /** A SELECT with aggregates and without an ending, and where its tables are. */
 export interface Aggregation {
@@ -60,7 +61,7 @@ async function merging(
   phases: Proven,
   planning: Planning,
 ): Promise<Step> {
-  const { binder, runner, tuning, catalog } = planning
+  const { binder, runner, catalog } = planning
   const { first, second, view, passing } = phases
   // Without groups, the one argument of DISTINCT aggregates spreads the work. A window needs all groups.
   const isByArgument =
@@ -69,7 +70,12 @@ async function merging(
   const cut =
     keys.length === 0
       ? ({ by: 'nothing' } as const)
-      : hashCut(keys, placement.parts, planning, passing !== 'rows')
+      : hashCut(
+          keys,
+          bucketsFor(placement.parts, weightOfAll(placement.inputs), planning),
+          planning,
+          passing !== 'rows',
+        )
   const what = `${passing === 'rows' ? 'values to aggregate' : 'partial groups'} of ${placement.what}`
   const parts = await runner.exchange(
     {
@@ -90,13 +96,9 @@ async function merging(
     columns,
     inputs: [allOf(view, parts), ...others],
   }
-  if (cut.by !== 'hash' || parts.rows <= tuning.mergeRows) return inOnePlace
-  const byBucket: Step = {
-    ...inOnePlace,
-    how: 'by key',
-    parts: cut.buckets,
-    inputs: [bucketOf(view, parts), ...others],
-  }
+  if (cut.by !== 'hash' || isFew(parts, planning)) return inOnePlace
+  const keyed = byKey([{ view, relation: parts }], placement.parts, planning)
+  const byBucket: Step = { ...inOnePlace, ...keyed, inputs: [...keyed.inputs, ...others] }
   if (!isByArgument) return byBucket
   catalog.relations.set(view.name, parts)
   return await unlessUnproven(

@@ -1,14 +1,15 @@
 import { folded, identifier, nameList, renamed, withUniqueNames } from '../../duckdb/sql-text.ts'
 import type { Column } from '../../plan/fragment.ts'
-import type { Exchange } from '../steps/relation.ts'
-import { allOf, bucketOf, keyText, type Step } from '../steps/step.ts'
+import { weightOf, weightOfAll, type Exchange } from '../steps/relation.ts'
+import { allOf, keyText, type Step } from '../steps/step.ts'
 import type { Binder } from '../syntax/binder.ts'
 import { bareName, isOrderByAll, positionOf, signature } from '../syntax/nodes.ts'
 import { ownExpressions, type Expression, type Order, type Query } from '../syntax/tree.ts'
 import { Unproven } from '../syntax/unproven.ts'
-import { hashCut, type Planning } from './planning.ts'
+import { bucketsFor, byKey, dealtOut, exceedsTask, hashCut, isFew, type Planning } from './planning.ts'
+import { cutByRanges, hasSortKey, sampleOf, sortKey, tieBreaker } from './sampled-ranges.ts'
 
-/** DISTINCT, ORDER BY and LIMIT of a query, apart from it. Each task does what it can of them, and one task the rest. */
+/** DISTINCT, ORDER BY and LIMIT of a query, apart from it. Each task does what it can of them, and one task the rest, if that fits in its memory. */
 export interface Ending {
   columns: Column[]
   /** Expressions of ORDER BY that are not in the result. They travel behind its columns. */
@@ -53,8 +54,10 @@ export async function endingOf(query: Query, binder: Binder): Promise<Ending> {
   return ending
 }
 
-function directionOf({ type, null_order: nulls }: Order): string {
-  return (type.startsWith('DESC') ? 'DESC' : 'ASC') + (nulls.endsWith('FIRST') ? ' NULLS FIRST' : '')
+export function directionOf({ type, null_order: nulls }: Order): string {
+  return (
+    (type.startsWith('DESC') ? 'DESC' : 'ASC') + (nulls.endsWith('FIRST') ? ' NULLS FIRST' : ' NULLS LAST')
+  )
 }
 
 /** In ORDER BY a name is first that of a result, and only then that of a table's column. */
@@ -92,11 +95,14 @@ async function amountOf(amount: Expression | null, binder: Binder): Promise<bigi
   return row![0] ?? undefined
 }
 
-/** Ends a step whose rows are those of the query, with the hidden columns. */
-export async function ended(body: Step, ending: Ending, planning: Planning): Promise<Step> {
+/**
+ * Ends a step whose rows are those of the query, with the hidden columns.
+ * @param isScan It passes on each row of one table, so it costs no more to run it again than to read its result.
+ */
+export async function ended(body: Step, ending: Ending, planning: Planning, isScan = false): Promise<Step> {
   const { columns, isDistinct, orders, limit, offset } = ending
   if (!isDistinct && orders.length === 0 && limit === undefined && offset === 0n) return { ...body, columns }
-  const { runner, tuning } = planning
+  const { runner } = planning
   const select = isDistinct ? 'SELECT DISTINCT' : 'SELECT'
   const terms = orders.map(
     ({ position, direction }) => `${identifier(body.columns[position]!.name)} ${direction}`,
@@ -107,7 +113,9 @@ export async function ended(body: Step, ending: Ending, planning: Planning): Pro
     (limit === undefined ? '' : ` LIMIT ${limit}`) +
     (offset === 0n ? '' : ` OFFSET ${offset}`)
   const rows = renamed(body.sql, body.columns)
-  if (body.parts === 1) return { ...body, sql: last(rows), columns }
+  const weight = weightOfAll(body.inputs)
+  const isLarge = limit === undefined && exceedsTask(weight, planning)
+  if (body.parts === 1 && !isLarge) return { ...body, sql: last(rows), columns }
   const each = {
     ...body,
     sql: `${select} * FROM ${rows}${limit === undefined ? '' : `${order} LIMIT ${limit + offset}`}`,
@@ -128,17 +136,33 @@ export async function ended(body: Step, ending: Ending, planning: Planning): Pro
     columns,
     inputs: [allOf(view, parts)],
   })
-  if (!isDistinct || limit !== undefined) return merged(await runner.exchange(each, { by: 'nothing' }))
-  const cut = hashCut(body.columns.map(keyText), body.parts, planning, true)
-  const parts = await runner.exchange(each, cut)
-  if (parts.rows <= tuning.mergeRows) return merged(parts)
-  const distinct: Step = {
-    ...body,
-    how: 'by key',
-    what: 'DISTINCT',
-    parts: cut.buckets,
-    sql: `${select} * FROM ${PARTS}`,
-    inputs: [bucketOf(view, parts)],
+  if (isDistinct && limit === undefined) {
+    const cut = hashCut(body.columns.map(keyText), bucketsFor(body.parts, weight, planning), planning, true)
+    const relation = await runner.exchange(each, cut)
+    if (isFew(relation, planning)) return merged(relation)
+    const keyed = byKey([{ view, relation }], body.parts, planning)
+    const distinct = { ...body, ...keyed, what: 'DISTINCT', sql: `${select} * FROM ${PARTS}` }
+    return await ended(distinct, { ...ending, isDistinct: false }, planning)
   }
-  return await ended(distinct, { ...ending, isDistinct: false }, planning)
+  const keys = orders.map(({ position, direction }) => ({ ...body.columns[position]!, direction }))
+  if (limit !== undefined || offset > 0n || !keys.every(hasSortKey))
+    return merged(await runner.exchange(each, { by: 'nothing' }))
+  const sorted = async (source: Step): Promise<Step> => {
+    const texts = keys.map(({ name, direction }) => ({ text: identifier(name), direction }))
+    const sample = await sampleOf(source, `${sortKey(texts)} || ${tieBreaker(body.columns)}`, planning)
+    const { input, ranges } = await cutByRanges(PARTS, sample, planning)
+    return { how: 'by range', what, parts: ranges.length, sql: last(PARTS), columns, inputs: [input] }
+  }
+  if (isScan && isLarge) return await sorted(each)
+  const parts = await runner.exchange(each, { by: isLarge ? 'part' : 'nothing' })
+  if (!exceedsTask(weightOf(parts, parts.columns), planning)) return merged(parts)
+  const dealt = dealtOut(view, parts, planning, false)
+  return await sorted({
+    ...each,
+    how: 'in place',
+    what: 'the rows to sort',
+    parts: dealt.parts,
+    sql: `FROM ${PARTS}`,
+    inputs: [dealt.input],
+  })
 }

@@ -2,7 +2,7 @@ import { DuckError } from '../../duckdb/sql-errors.ts'
 import { identifier, literalList, nameList } from '../../duckdb/sql-text.ts'
 import type { Column, Cut } from '../../plan/fragment.ts'
 import { bytesOf, type Exchange } from '../steps/relation.ts'
-import { allOf, type Input } from '../steps/step.ts'
+import { allOf, type Input, type Step } from '../steps/step.ts'
 import { truth } from '../syntax/nodes.ts'
 import { become, ownExpressions } from '../syntax/tree.ts'
 import type { Facts } from './facts.ts'
@@ -70,8 +70,12 @@ export class Extractor {
     return shrinks && sizeOf(occurrence) * Math.max(1, readers - 1) >= this.#planning.tuning.wholeBytes
   }
 
-  /** The query may lose conditions by this: from now on it must read what comes out here. */
   async extract(occurrence: Occurrence, cut: Cut, keepsOrder = false): Promise<Exchange> {
+    return await this.#planning.runner.exchange(await this.scan(occurrence, keepsOrder), cut)
+  }
+
+  /** The query may lose conditions by this: from now on it must read what comes out of this step. */
+  async scan(occurrence: Occurrence, keepsOrder = false): Promise<Step> {
     const columns = this.#carried(occurrence)
     const { input, parts } = dealtOut(occurrence, occurrence.relation, this.#planning, keepsOrder)
     const inputs = new Map<Occurrence, Input>([[occurrence, input]])
@@ -92,10 +96,7 @@ export class Extractor {
       ...sieves.map(sieve => `only keys of ${titleOf(sieve)}`),
     ].join(', ')
     const sql = `SELECT ${nameList(columns)} FROM ${occurrence.name}${where(tests)}`
-    return await this.#planning.runner.exchange(
-      { how: 'in place', what, parts, sql, columns, inputs: [...inputs.values()] },
-      cut,
-    )
+    return { how: 'in place', what, parts, sql, columns, inputs: [...inputs.values()] }
   }
 
   /**

@@ -1,7 +1,7 @@
 import { folded, identifier } from '../../duckdb/sql-text.ts'
 import { bytesOfPieces, RANGED_TYPE, type Piece } from '../steps/relation.ts'
 import { evenPieces } from '../steps/shares.ts'
-import type { Input } from '../steps/step.ts'
+import { hashOf, keyText, type Input } from '../steps/step.ts'
 import type { Origin } from './scope.ts'
 
 /**
@@ -65,7 +65,16 @@ export function inputsByRange(
   ): Input[] =>
     pieces === undefined || relation.kind !== 'stored'
       ? []
-      : [{ name, columns, relation, pieces, ...(isSifted && { where: conditionsOf(column, ranges) }) }]
+      : [
+          {
+            name,
+            columns,
+            relation,
+            pieces,
+            hash: hashOf([keyText(column)]),
+            ...(isSifted && { where: conditionsOf(column, ranges) }),
+          },
+        ]
   return [
     ...inputOf(key!, isSifted ? overlapping : own),
     ...followers.flatMap(each => inputOf(each, piecesIn(each, needed))),

@@ -1,11 +1,10 @@
-import { bytesOf, type Exchange } from '../steps/relation.ts'
-import { allOf, bucketOf, keyText, type Input, type Step } from '../steps/step.ts'
-import { BUCKETS_MAX } from '../steps/tuning.ts'
+import { bytesOf, weightOf, weightOfAll, type Exchange } from '../steps/relation.ts'
+import { allOf, keyText, type Input, type Step, type View } from '../steps/step.ts'
 import { Unproven } from '../syntax/unproven.ts'
 import { sizeOf, titleOf, type Extractor } from './extractor.ts'
 import type { Facts } from './facts.ts'
 import { inputsByRange, rangesOf } from './key-ranges.ts'
-import { dealtOut, hashCut, partsFor, type Planning } from './planning.ts'
+import { bucketsFor, byKey, dealtOut, exceedsTask, hashCut, partsFor, type Planning } from './planning.ts'
 import { isSameOrigin, type Occurrence, type Origin } from './scope.ts'
 
 /** Which rows of which table each task of a SELECT gets. */
@@ -83,7 +82,7 @@ export class Placer {
         : []
     })
     const best = largest(choices, ({ bytes, isTogether }) => (isTogether ? 2 : 1) * bytes)
-    return best && (await this.#withOthers({ how: 'by range', ...best }, ready))
+    return best && (await this.withOthers({ how: 'by range', ...best }, ready))
   }
 
   /** Cuts each of these tables by the hash of its expressions. @param key What people are told that they are. */
@@ -92,17 +91,19 @@ export class Placer {
     key: string,
     isTogether: boolean,
   ): Promise<Placement> {
-    const parts = Math.min(BUCKETS_MAX, this.#partsFor([...keys.keys()].map(occurrence => ({ occurrence }))))
-    const inputs = await Promise.all(
+    const planning = this.#planning
+    const tables = [...keys.keys()].map(occurrence => ({ occurrence }))
+    const parts = this.#partsFor(tables)
+    const buckets = bucketsFor(parts, weightOfTables(tables), planning)
+    const exchanges = await Promise.all(
       [...keys].map(async ([occurrence, texts]) =>
-        viewOf(
-          bucketOf,
+        extracted(
           occurrence,
-          await this.#extractor.extract(occurrence, hashCut(texts, parts, this.#planning, false)),
+          await this.#extractor.extract(occurrence, hashCut(texts, buckets, planning, false)),
         ),
       ),
     )
-    return await this.#withOthers({ how: 'by key', key, parts, inputs, isTogether })
+    return await this.withOthers({ ...byKey(exchanges, parts, planning), key, isTogether })
   }
 
   /** Shrinks the followers first. What is left of them decides whether the driving table can stay in place. */
@@ -111,14 +112,23 @@ export class Placer {
     const { broadcastBytes, wholeBytes } = planning.tuning
     const [key, ...followers] = family
     const driving = key!.occurrence
-    const parts = Math.min(BUCKETS_MAX, this.#partsFor(family))
-    const isWorthCut = (bytes: number): boolean =>
-      bytes > broadcastBytes ||
-      (bytes > CUT_SHARE_MIN * broadcastBytes && bytes * (parts - 1) > CUT_COST * (bytes + sizeOf(driving)))
+    const parts = this.#partsFor(family)
+    const buckets = bucketsFor(parts, weightOfTables(family), planning)
+    const isWorthCut = (tables: readonly Pick<Occurrence, 'relation' | 'columns'>[]): boolean => {
+      const bytes = tables.reduce((sum, { relation, columns }) => sum + bytesOf(relation, columns), 0)
+      return (
+        bytes > broadcastBytes ||
+        exceedsTask(weightOfAll(tables), planning) ||
+        (bytes > CUT_SHARE_MIN * broadcastBytes && bytes * (parts - 1) > CUT_COST * (bytes + sizeOf(driving)))
+      )
+    }
     const cut = ({ occurrence, column }: Origin, mayBeFew: boolean): Promise<Exchange> =>
-      this.#extractor.extract(occurrence, hashCut([keyText(column)], parts, planning, mayBeFew))
-    const large = isWorthCut(bytesOfAll(followers))
-      ? followers.filter(({ occurrence }) => sizeOf(occurrence) * parts >= wholeBytes)
+      this.#extractor.extract(occurrence, hashCut([keyText(column)], buckets, planning, mayBeFew))
+    const large = isWorthCut(followers.map(({ occurrence }) => occurrence))
+      ? followers.filter(
+          ({ occurrence }) =>
+            sizeOf(occurrence) * parts >= wholeBytes || exceedsTask(weightOfAll([occurrence]), planning),
+        )
       : []
     const shrunk = await Promise.all(
       large.map(async each =>
@@ -127,24 +137,25 @@ export class Placer {
     )
     if (
       isWorthCut(
-        large.reduce((sum, { occurrence }, index) => sum + (shrunk[index]?.bytes ?? sizeOf(occurrence)), 0),
+        large.map(({ occurrence: { relation, columns } }, index) => ({
+          relation: shrunk[index] ?? relation,
+          columns,
+        })),
       )
     ) {
-      const inputs = await Promise.all(
+      const exchanges = await Promise.all(
         [...large, key!].map(async (each, index) =>
-          viewOf(bucketOf, each.occurrence, shrunk[index] ?? (await cut(each, false))),
+          extracted(each.occurrence, shrunk[index] ?? (await cut(each, false))),
         ),
       )
-      return await this.#withOthers({
-        how: 'by key',
+      return await this.withOthers({
+        ...byKey(exchanges, parts, planning),
         key: key!.column.name,
-        parts,
-        inputs,
         isTogether: this.#isTogether(family, together),
       })
     }
     const ready = shrunk.flatMap((exchange, index) =>
-      exchange === undefined ? [] : [viewOf(allOf, large[index]!.occurrence, exchange)],
+      exchange === undefined ? [] : [allExtracted(large[index]!.occurrence, exchange)],
     )
     const ranged = await this.byRange(
       together.filter(each => each.occurrence === driving).map(each => [each]),
@@ -154,14 +165,16 @@ export class Placer {
     )
     if (ranged !== undefined) return ranged
     const dealt = dealtOut(driving, driving.relation, planning, keepsOrder)
-    return await this.#withOthers(
-      { how: 'in place', parts: dealt.parts, inputs: [dealt.input], isTogether: dealt.parts === 1 },
+    const isTogether =
+      dealt.parts === 1 && !exceedsTask(weightOf(driving.relation, driving.columns), planning)
+    return await this.withOthers(
+      { how: 'in place', parts: dealt.parts, inputs: [dealt.input], isTogether },
       ready,
     )
   }
 
   /** Gives every task all that it needs of the tables that are not cut. @param ready Those that are extracted already. */
-  async #withOthers(
+  async withOthers(
     { how, key, parts, inputs, isTogether }: Omit<Placement, 'what'> & { key?: string },
     ready: readonly Input[] = [],
   ): Promise<Placement> {
@@ -184,7 +197,7 @@ export class Placer {
   /** All rows of a table that matter, in their order, for each of so many tasks. */
   async entire(occurrence: Occurrence, readers: number): Promise<Input> {
     if (!this.#extractor.isWorthIt(occurrence, readers)) return allOf(occurrence, occurrence.relation)
-    return viewOf(allOf, occurrence, await this.#extractor.extract(occurrence, { by: 'nothing' }, true))
+    return allExtracted(occurrence, await this.#extractor.extract(occurrence, { by: 'nothing' }, true))
   }
 
   /** A follower that an outer join fills with NULL has that value in every task. */
@@ -196,12 +209,20 @@ export class Placer {
   }
 
   #partsFor(some: readonly Pick<Origin, 'occurrence'>[]): number {
-    return partsFor(bytesOfAll(some), this.#planning)
+    return partsFor(bytesOfAll(some), weightOfTables(some), this.#planning)
   }
 }
 
-function viewOf(read: typeof bucketOf, { name }: Occurrence, exchange: Exchange): Input {
-  return read({ name, columns: exchange.columns }, exchange)
+function extracted({ name }: Occurrence, relation: Exchange): { view: View; relation: Exchange } {
+  return { view: { name, columns: relation.columns }, relation }
+}
+
+function allExtracted({ name }: Occurrence, exchange: Exchange): Input {
+  return allOf({ name, columns: exchange.columns }, exchange)
+}
+
+function weightOfTables(some: readonly Pick<Origin, 'occurrence'>[]): number {
+  return weightOfAll(some.map(({ occurrence }) => occurrence))
 }
 
 function bytesOfAll(some: readonly Pick<Origin, 'occurrence'>[]): number {

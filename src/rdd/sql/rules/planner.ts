@@ -1,4 +1,5 @@
 import { withUniqueNames } from '../../duckdb/sql-text.ts'
+import { weightOfAll } from '../steps/relation.ts'
 import type { Input, Step } from '../steps/step.ts'
 import { copied, isExpression, isFrom, isQuery, nodesIn, type Query } from '../syntax/tree.ts'
 import { Unproven, unlessUnproven } from '../syntax/unproven.ts'
@@ -8,11 +9,11 @@ import { Facts } from './facts.ts'
 import { InnerQueries } from './inner-queries.ts'
 import { bytesRead, plainInputs } from './needed-columns.ts'
 import { Placer } from './placement.ts'
-import { partsFor, type Planning } from './planning.ts'
+import { exceedsTask, partsFor, type Planning, type Sizing } from './planning.ts'
 import { cutSelect } from './select-block.ts'
 import { cutSetOperation } from './set-operation.ts'
 
-type Basics = Pick<Planning, 'binder' | 'catalog' | 'tuning'>
+type Basics = Pick<Planning, 'binder' | 'catalog'> & Sizing
 
 /**
  * Runs all steps of a query but the last, and gives that one. It cuts where a rule proves that the answer stays the same.
@@ -23,7 +24,7 @@ export async function planQuery(query: Query, planning: Planning): Promise<Step>
   const small = await planSmall(query, planning)
   if (small !== undefined) return small
   const inputs = plainInputs(query, catalog)
-  if (partsFor(bytesRead(inputs), planning) === 1)
+  if (partsFor(bytesRead(inputs), weightOfAll(inputs), planning) === 1)
     return await whole(query, inputs, 'one task is enough', planning)
   const plan = (inner: Query): Promise<Step> => planQuery(inner, planning)
   let settled = query
@@ -54,7 +55,9 @@ export async function planQuery(query: Query, planning: Planning): Promise<Step>
 /** The one step of a query that reads little. Undefined for others. */
 export async function planSmall(query: Query, basics: Basics): Promise<Step | undefined> {
   const inputs = plainInputs(query, basics.catalog)
-  const isSmall = inputs.length === 0 || bytesRead(inputs) < basics.tuning.wholeBytes
+  const isSmall =
+    inputs.length === 0 ||
+    (bytesRead(inputs) < basics.tuning.wholeBytes && !exceedsTask(weightOfAll(inputs), basics))
   return isSmall ? await whole(query, inputs, 'it is small', basics) : undefined
 }
 

@@ -1,9 +1,10 @@
-import type { Column, Cut } from '../../plan/fragment.ts'
-import { bytesOf, type Relation } from '../steps/relation.ts'
+import { identifier } from '../../duckdb/sql-text.ts'
+import { FRAGMENT_BYTES_MIN, type Column, type Cut } from '../../plan/fragment.ts'
+import { bytesOf, weightOf, type Exchange, type Relation } from '../steps/relation.ts'
 import { evenRuns, sharesOf, type Workers } from '../steps/shares.ts'
 import type { StepRunner } from '../steps/step-runner.ts'
-import type { Input, View } from '../steps/step.ts'
-import { BUCKETS_MAX, PART_BYTES, type SqlTuning } from '../steps/tuning.ts'
+import { bucketOf, hashOf, type Input, type Step, type View } from '../steps/step.ts'
+import { BUCKET_BYTES, BUCKETS_MAX, PART_BYTES, type SqlTuning } from '../steps/tuning.ts'
 import type { Binder } from '../syntax/binder.ts'
 import type { Functions } from '../syntax/functions.ts'
 
@@ -41,31 +42,65 @@ export interface Planning {
   workers: Workers
 }
 
-/** Tasks for so many bytes: one for each worker where that is worth it, or as many rounds as it takes. */
-export function partsFor(bytes: number, { tuning, workers }: Pick<Planning, 'tuning' | 'workers'>): number {
+/** Where the workers are not known yet, tasks are taken to have the least memory. */
+export type Sizing = Pick<Planning, 'tuning'> & Partial<Pick<Planning, 'workers'>>
+
+/** Rows that a task holds are to weigh this part of its memory. The rest is for hash tables, sort keys, readers and writers. */
+const FILL = 1 / 2
+/** However little memory a task has. */
+const BUCKETS_MIN = 4
+
+function taskBytesOf({ tuning, workers }: Sizing): number {
+  return tuning.taskBytes ?? Math.max(FRAGMENT_BYTES_MIN, workers?.taskBytes ?? 0)
+}
+
+/** Whether rows of this weight are more than the memory of one task. */
+export function exceedsTask(weight: number, sizing: Sizing): boolean {
+  return weight > taskBytesOf(sizing)
+}
+
+/** The weight of the rows that one task is to hold. */
+export function fitBytes(sizing: Sizing): number {
+  return FILL * taskBytesOf(sizing)
+}
+
+/** Buckets that a task has the memory to write at once. */
+export function bucketsMax(sizing: Sizing): number {
+  return Math.min(BUCKETS_MAX, Math.max(BUCKETS_MIN, Math.floor(taskBytesOf(sizing) / BUCKET_BYTES)))
+}
+
+/** Buckets for rows of this weight: one for each of so many tasks, or more where these could not hold them. */
+export function bucketsFor(parts: number, weight: number, planning: Planning): number {
+  const needed = Math.min(Math.ceil(weight / fitBytes(planning)), bucketsMax(planning))
+  return Math.min(BUCKETS_MAX, Math.max(parts, planning.tuning.parts ?? needed))
+}
+
+/** Tasks for so many stored bytes: one for each worker where that is worth it, or as many rounds as it takes. */
+export function partsFor(bytes: number, weight: number, planning: Planning): number {
+  const { tuning, workers } = planning
   const all = Math.max(
     1,
     workers.values().reduce((sum, count) => sum + count, 0),
   )
-  const rounds = Math.ceil(bytes / PART_BYTES.max / all)
-  return tuning.parts ?? Math.max(1, Math.min(rounds * all, Math.ceil(bytes / PART_BYTES.min)))
+  const rounds = Math.ceil(bytes / Math.min(PART_BYTES.max, taskBytesOf(planning)) / all)
+  // Only a step of several tasks is planned so that each can be split.
+  const least = exceedsTask(weight, planning) ? 2 : 1
+  return tuning.parts ?? Math.max(least, Math.min(rounds * all, Math.ceil(bytes / PART_BYTES.min)))
 }
 
 /**
- * A cut by the hash of some expressions. DuckDB's own tables use that hash too, and would be crowded by keys that agree in a
- * part of it: so it is hashed again.
+ * A cut by the hash of some expressions.
  * @param mayBeFew Tasks count their rows first, and leave few uncut.
  */
 export function hashCut(
   keys: readonly string[],
-  parts: number,
+  buckets: number,
   { tuning }: Planning,
   mayBeFew: boolean,
 ): Cut & { by: 'hash' } {
-  const buckets = Math.min(parts, BUCKETS_MAX)
   // With few buckets, small files cost less than counting.
   const rowsMin = mayBeFew && buckets > 2 ? Math.ceil(Math.min(tuning.mergeRows, 2 ** 32) / buckets) : 0
-  return { by: 'hash', hash: `hash(hash(${keys.join(', ')}))`, buckets, rowsMin }
+  return { by: 'hash', hash: hashOf(keys), buckets, rowsMin }
 }
 
 /** Deals a relation out to tasks as it lies. */
@@ -75,12 +110,37 @@ export function dealtOut(
   planning: Planning,
   keepsOrder: boolean,
 ): { input: Input; parts: number } {
-  const count = partsFor(bytesOf(relation, columns), planning)
+  const count = partsFor(bytesOf(relation, columns), weightOf(relation, columns), planning)
+  const view = {
+    name,
+    columns,
+    ...(!keepsOrder && { hash: hashOf(columns.map(each => identifier(each.name))) }),
+  }
   const atLeastOne = <T>(shares: T[][]): T[][] => (shares.length === 0 ? [[]] : shares)
   if (relation.kind === 'exchange') {
     const buckets = atLeastOne(evenRuns(relation.filled, count, () => 1))
-    return { input: { name, columns, relation, buckets }, parts: buckets.length }
+    return { input: { ...view, relation, buckets }, parts: buckets.length }
   }
   const pieces = atLeastOne(sharesOf(relation.pieces, count, planning.workers, keepsOrder))
-  return { input: { name, columns, relation, pieces }, parts: pieces.length }
+  return { input: { ...view, relation, pieces }, parts: pieces.length }
+}
+
+/**
+ * The tasks and inputs of a step over exchanges with the same cut. Their buckets were sized by what their steps read. Where
+ * less came out, a task takes several.
+ */
+export function byKey(
+  cut: readonly { view: View; relation: Exchange }[],
+  partsMin: number,
+  planning: Planning,
+): Pick<Step, 'how' | 'parts' | 'inputs'> {
+  const weight = cut.reduce((sum, { relation }) => sum + weightOf(relation, relation.columns), 0)
+  const buckets = cut.map(({ relation }) => (relation.cut.by === 'hash' ? relation.cut.buckets : 1))
+  const parts = Math.min(...buckets, bucketsFor(partsMin, weight, planning))
+  return { how: 'by key', parts, inputs: cut.map(({ view, relation }) => bucketOf(view, relation, parts)) }
+}
+
+/** Whether one task is to merge all these partial results. */
+export function isFew(parts: Exchange, planning: Planning): boolean {
+  return parts.rows <= planning.tuning.mergeRows && weightOf(parts, parts.columns) <= fitBytes(planning)
 }

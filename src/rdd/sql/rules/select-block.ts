@@ -12,6 +12,7 @@ import { Grouping } from './grouping.ts'
 import { formulaOf } from './merge-formulas.ts'
 import { largest, Placer, type Placement } from './placement.ts'
 import type { Planning } from './planning.ts'
+import { rangedWindows } from './ranged-windows.ts'
 import { originOf, overOneTable } from './scope.ts'
 
 /** A LIMIT up to this is looked for in the first piece of a table before all tasks begin. */
@@ -29,8 +30,8 @@ export async function cutSelect(query: Select, planning: Planning): Promise<Step
   const extractor = new Extractor(facts, planning)
   await extractor.pruneFiles()
   const placer = new Placer(facts, extractor, planning)
-  const asItIs = async (placement: Placement): Promise<Step> =>
-    ended({ ...placement, sql: await binder.print(body), columns }, ending, planning)
+  const asItIs = async (placement: Placement, isScan = false): Promise<Step> =>
+    ended({ ...placement, sql: await binder.print(body), columns }, ending, planning, isScan)
   const windows = windowsOf(query)
   if (functions.isGrouped(query)) {
     const grouping = await Grouping.of(query, facts.rows, planning)
@@ -48,10 +49,16 @@ export async function cutSelect(query: Select, planning: Planning): Promise<Step
       planning,
     )
   }
-  if (windows.length > 0) return await asItIs(await placeWindows(windows, facts, placer, planning))
+  if (windows.length > 0) {
+    const ranged = await rangedWindows({ body, columns, facts, extractor, placer }, planning)
+    if (ranged !== undefined) return await ended(ranged, ending, planning)
+    return await asItIs(await placeWindows(windows, facts, placer, planning))
+  }
+  const isScan =
+    query.from_table.type === 'BASE_TABLE' && facts.occurrences.length === 1 && query.where_clause === null
   const keepsOrder = facts.rows.leaves.length === 1 && ending.orders.length === 0 && !ending.isDistinct
   const glance = keepsOrder ? await fromFirstPiece(facts, ending, planning) : undefined
-  return glance ?? (await asItIs(await placer.place({ together: [], keepsOrder })))
+  return glance ?? (await asItIs(await placer.place({ together: [], keepsOrder }), isScan))
 }
 
 /** Cuts a table by what all windows are partitioned by, so that each partition is in one task. */

@@ -1,10 +1,11 @@
 import { identifier, renamed } from '../../duckdb/sql-text.ts'
 import type { Column } from '../../plan/fragment.ts'
-import { bucketOf, keyText, type Input, type Step } from '../steps/step.ts'
+import { weightOfAll } from '../steps/relation.ts'
+import { keyText, type Input, type Step } from '../steps/step.ts'
 import type { Query, SetOperation } from '../syntax/tree.ts'
 import { Unproven } from '../syntax/unproven.ts'
 import { ended, endingOf } from './ending.ts'
-import { hashCut, type Planning } from './planning.ts'
+import { bucketsFor, byKey, hashCut, type Planning } from './planning.ts'
 
 /** Plans each side by itself. UNION ALL puts their parts one after the other; the others cut both by the hash of whole rows. */
 export async function cutSetOperation(
@@ -26,11 +27,13 @@ export async function cutSetOperation(
     sql: views.map(({ name }) => `FROM ${name}`).join(` ${operator} `),
   }
   if (operator !== 'UNION ALL') {
-    const cut = hashCut(columns.map(keyText), Math.max(...sides.map(({ parts }) => parts)), planning, true)
-    const inputs = await Promise.all(
-      sides.map(async (side, index) => bucketOf(views[index]!, await runner.exchange(side, cut))),
+    const parts = Math.max(...sides.map(side => side.parts))
+    const buckets = bucketsFor(parts, weightOfAll(sides.flatMap(side => side.inputs)), planning)
+    const cut = hashCut(columns.map(keyText), buckets, planning, true)
+    const exchanges = await Promise.all(
+      sides.map(async (side, index) => ({ view: views[index]!, relation: await runner.exchange(side, cut) })),
     )
-    return await ended({ ...common, how: 'by key', parts: cut.buckets, inputs }, ending, planning)
+    return await ended({ ...common, ...byKey(exchanges, parts, planning) }, ending, planning)
   }
   const results = await Promise.all(sides.map(side => runner.exchange(side, { by: 'part' })))
   const inputs = results.map((relation, index): Input => ({

@@ -17,7 +17,7 @@ export interface FileLook {
 /** What it finds. */
 export interface Findings extends Pick<
   StoredTable,
-  'columns' | 'pieces' | 'shares' | 'warnings' | 'readingsFor'
+  'columns' | 'pieces' | 'shares' | 'weights' | 'warnings' | 'readingsFor'
 > {
   readings: Reading[]
   /** For each file, the index of its reading. */

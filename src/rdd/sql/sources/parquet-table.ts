@@ -3,7 +3,7 @@ import { PARQUET_MAGIC, ParquetFooter, type RowGroup } from '../../duckdb/parque
 import { folded, reader } from '../../duckdb/sql-text.ts'
 import type { Column } from '../../plan/fragment.ts'
 import { commonColumns, mixedTypeWarnings, wideningChecks } from '../inference/common-columns.ts'
-import { bytesOfPieces, RANGED_TYPE, type Piece } from '../steps/relation.ts'
+import { bytesOfPieces, RANGED_TYPE, VALUE_BYTES, type Piece } from '../steps/relation.ts'
 import { blockPieces, ofEachFile, ofSample, type FileLook, type Findings } from './file-look.ts'
 import { passedOn } from './reader-options.ts'
 
@@ -17,6 +17,7 @@ export async function parquetTable(look: FileLook): Promise<Findings> {
     { index: number; path: string; columns: Column[]; empty: Set<string>; hasRows: boolean }
   >()
   const columnBytes = new Map<string, number>()
+  const weights = new Map<string, number>()
   const pieces: Piece[][] = []
   for (const [index, footer] of footers.entries()) {
     const file = files[index]!
@@ -43,10 +44,13 @@ export async function parquetTable(look: FileLook): Promise<Findings> {
     }
     const columns = kind.columns.map(({ name, type }) => ({ name: folded(name), type }))
     kind.hasRows ||= footer.groups.length > 0
-    for (const { column, start, end, isAllNull } of footer.groups.flatMap(({ chunks }) => chunks)) {
+    for (const { column, start, end, values, uncompressedBytes, isAllNull } of footer.groups.flatMap(
+      ({ chunks }) => chunks,
+    )) {
       const name = columns[column]?.name ?? ''
       if (!isAllNull) kind.empty.delete(kind.columns[column]?.name ?? '')
       columnBytes.set(name, (columnBytes.get(name) ?? 0) + end - start)
+      weights.set(name, (weights.get(name) ?? 0) + uncompressedBytes + VALUE_BYTES * values)
     }
     const isInOrder = footer.groups.every(({ start }, at, all) => at === 0 || start > all[at - 1]!.start)
     // Rows are numbered from the first row group that DuckDB sees.
@@ -75,6 +79,7 @@ export async function parquetTable(look: FileLook): Promise<Findings> {
     readingOf: footers.map(({ schema }) => kinds.get(schema)!.index),
     pieces: pieces.flat(),
     shares: new Map([...columnBytes].map(([name, bytes]) => [name, bytes / totalBytes])),
+    weights: new Map([...weights].map(([name, bytes]) => [name, bytes / totalBytes])),
   }
 }
 

@@ -26,6 +26,8 @@ export interface StoredTable {
   readingsFor?: (mayUse: (check: ValueCheck) => boolean) => Reading[]
   /** The part of the bytes that each column has, by folded name. Absent for text, of which all is read. */
   shares?: ReadonlyMap<string, number>
+  /** The bytes that each column takes in memory for each stored byte of the table. Absent for text. */
+  weights?: ReadonlyMap<string, number>
 }
 
 /** What a step has left at the peers that ran it. */
@@ -50,4 +52,23 @@ export function bytesOf(relation: Relation, columns: readonly Column[]): number 
   const share =
     shares === undefined ? 1 : columns.reduce((sum, { name }) => sum + (shares.get(folded(name)) ?? 0), 0)
   return share * bytesOfPieces(pieces)
+}
+
+/** What a value takes in memory beside its encoded bytes. */
+export const VALUE_BYTES = 8
+/** Bytes in memory for each stored byte of text. */
+const TEXT_WEIGHT = { plain: 2, compressed: 8 } as const
+
+/** The weight of these columns: an estimate of their bytes in memory. It is too low for long values that a dictionary encodes. */
+export function weightOf(relation: Relation, columns: readonly Column[]): number {
+  if (relation.kind === 'exchange') return relation.bytes + VALUE_BYTES * relation.rows * columns.length
+  const { weights, pieces, scan } = relation
+  const isCompressed = /\.(?:gz|zst)$/i.test(scan.files[0]?.path ?? '')
+  const ofText = TEXT_WEIGHT[isCompressed ? 'compressed' : 'plain'] / relation.columns.length
+  const ofColumn = ({ name }: Column): number => (weights ? (weights.get(folded(name)) ?? 0) : ofText)
+  return columns.reduce((sum, each) => sum + ofColumn(each), 0) * bytesOfPieces(pieces)
+}
+
+export function weightOfAll(inputs: readonly { relation: Relation; columns: readonly Column[] }[]): number {
+  return inputs.reduce((sum, { relation, columns }) => sum + weightOf(relation, columns), 0)
 }

@@ -3,7 +3,10 @@ import { bytesOfPieces, type Piece } from './relation.ts'
 /** Which pieces of a table one task reads: pure arithmetic over sizes and holders. */
 
 /** Workers of each peer that can run fragments. */
-export type Workers = ReadonlyMap<string, number>
+export interface Workers extends ReadonlyMap<string, number> {
+  /** The memory of a task on the peer that has the least for each worker. */
+  readonly taskBytes?: number
+}
 
 /** Cuts a list into so many runs of about the same weight, or fewer where it is too short. None is empty. */
 export function evenRuns<T>(items: readonly T[], count: number, weigh: (item: T) => number): T[][] {

@@ -36,7 +36,7 @@ export class StepRunner {
   async exchange(step: Step, cut: Cut): Promise<Exchange> {
     const { how, what, parts, columns } = step
     checkCarried(columns)
-    const sizesBucket = cut.by === 'hash' ? cut.buckets + 1 : cut.by === 'part' ? parts : 1
+    const sizesBucket = bucketsOf(cut, parts)
     const pairs = fragmentOf(step, { kind: 'exchange', cut, sizesBucket }, this.#settings)
     const by = { kind: 'custom', partitions: sizesBucket + 1, fn: builtin('identity') } as const
     const shuffled = namedByContent(combined(namedByContent(pairs), 'exchange', by, { kind: 'none' }))
@@ -50,7 +50,7 @@ export class StepRunner {
         GUESSED.share * step.inputs.reduce((sum, input) => sum + bytesOf(input.relation, input.columns), 0)
       return { ...exchange, bytes, rows: bytes / GUESSED.rowBytes, filled: buckets }
     }
-    const sizes = await this.#collect<ExchangeSizes>(lineage, sizesBucket, pairs.label)
+    const sizes = await this.#collect<ExchangeSizes>(lineage, [sizesBucket], pairs.label)
     told.rows = sizes.reduce((sum, { rows }) => sum + rows, 0)
     told.bytes = sizes.reduce((sum, { bytes }) => sum + bytes, 0)
     const filled = new Set(sizes.flatMap(each => each.filled))
@@ -73,21 +73,38 @@ export class StepRunner {
   async columnsOf(step: Step): Promise<Column[]> {
     return await this.#collect<Column>(
       fragmentOf(step, { kind: 'columns' }, this.#settings),
-      0,
+      [0],
       'sql: columns',
     )
   }
 
-  async #collect<Row>(lineage: Lineage, partition: number, name: string): Promise<Row[]> {
+  /** Runs a step whose few rows the planner needs, in no order. Undefined where nothing runs. */
+  async rowsOf<Row>(step: Step): Promise<Row[] | undefined> {
+    const { how, what, parts } = step
+    this.told.push({ how, what, parts })
+    if (!this.#occasion.runsJobs) return undefined
+    const lineage = fragmentOf(step, { kind: 'rows', options: {} }, this.#settings)
+    return await this.#collect<Row>(
+      lineage,
+      Array.from({ length: parts }, (_, part) => part),
+      lineage.label,
+    )
+  }
+
+  async #collect<Row>(lineage: Lineage, only: number[], name: string): Promise<Row[]> {
     const { signal, labels, taskTimeoutMs } = this.#occasion.options
     const options = { signal, ...(labels && { labels }) }
     const plan = await freeze(lineage, { kind: 'collect' }, this.#environment, { ...options, taskTimeoutMs })
     const run = { ...options, name, ordered: false, isHelper: true }
-    let found: unknown[] = []
-    for await (const { rows } of partials(this.#environment.runner, { ...plan, only: [partition] }, run))
-      found = rows
-    return found as Row[]
+    const found: unknown[][] = []
+    for await (const { rows } of partials(this.#environment.runner, { ...plan, only }, run)) found.push(rows)
+    return found.flat() as Row[]
   }
+}
+
+function bucketsOf(cut: Cut, parts: number): number {
+  if (cut.by === 'range') return cut.bounds.length + 1
+  return cut.by === 'hash' ? cut.buckets + 1 : cut.by === 'part' ? parts : 1
 }
 
 /** @throws Unproven for columns that no exchange carries */

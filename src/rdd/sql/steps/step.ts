@@ -2,7 +2,7 @@ import { identifier } from '../../duckdb/sql-text.ts'
 import type { Lineage } from '../../lineage/lineage.ts'
 import type { ByPart, Column, FragmentInput, FragmentOutput, QuerySettings } from '../../plan/fragment.ts'
 import type { FileRange } from '../../plan/stored-file.ts'
-import type { Exchange, Piece, Relation, StoredTable } from './relation.ts'
+import { weightOfAll, type Exchange, type Piece, type Relation, type StoredTable } from './relation.ts'
 
 /** A step of a query, as `explain()` tells it. */
 export interface SqlStep {
@@ -21,10 +21,11 @@ export interface View {
   columns: Column[]
 }
 
-export type Input = View & { where?: ByPart<string> } & (
-    | { relation: StoredTable; pieces: ByPart<Piece[]> }
-    | { relation: Exchange; buckets: ByPart<number[]> }
-  )
+export type Input = View & {
+  where?: ByPart<string>
+  /** The rows of the step stay the same when each task divides its inputs further by this expression. */
+  hash?: string
+} & ({ relation: StoredTable; pieces: ByPart<Piece[]> } | { relation: Exchange; buckets: ByPart<number[]> })
 
 /** A fragment that does not know yet where its rows go. */
 export interface Step extends SqlStep {
@@ -40,20 +41,26 @@ export function allOf({ name, columns }: View, relation: Relation): Input {
     : { name, columns, relation, buckets: [relation.filled] }
 }
 
-/** Each task reads one bucket of a cut by hash, and its rows among those that were too few to cut. */
-export function bucketOf(view: View, relation: Exchange): Input {
+/** Each task reads its buckets of a cut by hash, and its rows among those that were too few to cut. @param parts At most one for each bucket. */
+export function bucketOf(view: View, relation: Exchange, parts: number): Input {
   const { cut, filled } = relation
   if (cut.by !== 'hash') return allOf(view, relation)
-  const numbers = Array.from({ length: cut.buckets }, (_, bucket) => bucket)
+  const numbers = Array.from({ length: parts }, (_, part) => part)
   return {
     name: view.name,
     columns: view.columns,
     relation,
-    buckets: numbers.map(own => filled.filter(bucket => bucket === own || bucket === cut.buckets)),
+    hash: cut.hash,
+    buckets: numbers.map(own => filled.filter(bucket => bucket % parts === own || bucket === cut.buckets)),
     ...(filled.includes(cut.buckets) && {
-      where: numbers.map(own => `${cut.hash} % ${cut.buckets} = ${own}`),
+      where: numbers.map(own => `${cut.hash} % ${cut.buckets} % ${parts} = ${own}`),
     }),
   }
+}
+
+/** DuckDB's own tables use its hash too, and would be crowded by keys that agree in a part of it: so it is hashed again. */
+export function hashOf(keys: readonly string[]): string {
+  return `hash(hash(${keys.join(', ')}))`
 }
 
 /** Equal values have equal hashes only when they are of one type. */
@@ -86,7 +93,21 @@ export function fragmentOf(step: Step, output: FragmentOutput, settings: QuerySe
       source: { kind: 'exchange', parent: parents.push(input.relation.lineage) - 1, buckets: input.buckets },
     }
   })
-  const fragment = { sql: step.sql, columns: step.columns, inputs, fetchedBytes, output, settings }
+  // The only task of a step may also do what needs all rows, such as a LIMIT.
+  const splitBy = step.inputs.flatMap(({ name, hash }) =>
+    hash === undefined || step.parts === 1 ? [] : [{ input: name, hash }],
+  )
+  const weightBytes = Math.ceil(weightOfAll(step.inputs))
+  const fragment = {
+    sql: step.sql,
+    columns: step.columns,
+    inputs,
+    fetchedBytes,
+    weightBytes,
+    splitBy,
+    output,
+    settings,
+  }
   return {
     op: 'fragment',
     label: labelOf(step),

@@ -8,6 +8,8 @@ export interface SqlTuning {
   broadcastBytes: number
   /** So many partial groups are merged by one task. @default 100_000 */
   mergeRows: number
+  /** The memory of a task, by which steps are sized. It does not change what tasks get. @default the least that a peer has for each worker */
+  taskBytes?: number
   /** Tasks of a step. @default by the size of its input and the workers of the mesh */
   parts?: number
   /** Tables that are stored in the order of a key are joined and grouped by ranges of it. @default true */
@@ -29,3 +31,6 @@ export const PART_BYTES = { min: 4 * MIB, max: 512 * MIB } as const
 
 /** DuckDB keeps a file open for each bucket. */
 export const BUCKETS_MAX = 256
+
+/** What a task that writes an exchange needs in memory for each bucket. */
+export const BUCKET_BYTES = 2 * MIB

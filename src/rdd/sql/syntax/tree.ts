@@ -16,10 +16,14 @@ export interface Expression {
   export_state?: boolean
   filter?: Expression | null
   order_bys?: { orders: Order[] }
+  /** WINDOW. The ends of its frame are names such as UNBOUNDED_PRECEDING. */
   partitions?: Expression[]
-  /** The frame of a WINDOW, such as CURRENT_ROW_ROWS. */
+  orders?: Order[]
+  arg_orders?: Order[]
+  filter_expr?: Expression | null
   start?: string
   end?: string
+  exclude_clause?: string
   /** COMPARISON */
   left?: Expression
   right?: Expression

@@ -1,0 +1,119 @@
+import { readFile } from 'node:fs/promises'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { answerOf, difference, Judge } from '../../../scripts/bench/tpch/judge.ts'
+import { createLocal } from '../../../src/rdd/index.ts'
+import { tempFolder } from '../../support/temp-folder.ts'
+import { isFull } from '../../support/thorough.ts'
+
+/** Queries over more rows than a task holds. One DuckDB says what is right. */
+
+const MIB = 2 ** 20
+/** The table weighs some six times this. */
+const SMALL_TASKS = { taskBytes: 24_000 }
+const mesh = createLocal()
+let judge: Judge
+
+beforeAll(async () => {
+  judge = await Judge.open()
+  await judge.run(`
+    create table t as select id, if(id % 10 = 0, nullif(id % 70, 20), 0) as k, md5(id::varchar) as s, nullif(id * 7 % 50, 9) as n,
+      ['-0.0', '0', 'nan', '-inf', null, '1.5'][id % 6 + 1]::double as x, [id % 3, nullif(id % 2, 0)] as l,
+      ['', 'a', 'A', 'a ', 'é', null, 'a' || chr(0)][id % 7 + 1] as w from range(1200) r(id)`)
+  await using folder = await tempFolder('large')
+  for (const part of [0, 1]) {
+    await judge.run(`copy (from t where id % 2 = ${part}) to $1 (format parquet)`, [`${folder.path}/part`])
+    mesh.files.write(`/t/${part}.parquet`, await readFile(`${folder.path}/part`))
+  }
+  mesh.registerTable('t', '/t')
+})
+afterAll(() => judge[Symbol.dispose]())
+
+async function explained(sql: string, isOrdered = false): Promise<string> {
+  const table = mesh.sql(sql, { tuning: SMALL_TASKS, asText: true })
+  expect(difference(await answerOf(table), await judge.answer(sql), { isOrdered })).toBeUndefined()
+  return await table.explain()
+}
+
+test.for([
+  ['a scan', 'from t order by s', /^1.*a sample of t\n2.*\n3. by range \(\d\d tasks\): ORDER BY$/],
+  ['directions, NULL and NaN', 'select id, s from t order by x desc nulls first, w, l desc, id', /by range/],
+  ['a filter that leaves many rows', 'from t where n > 3 order by w desc, id', /by range/],
+  ['a filter that leaves few', 'from t where n = 3 order by s', /^1.*\n2. merge/],
+  [
+    'intervals, which compare by length',
+    `select s from t order by if(id % 2 = 0, to_months((id % 5)::int), to_days((id % 150)::int)), id`,
+    /merge.*$/,
+  ],
+] as const)('a sort beyond the memory of a task: %s', async ([, sql, plan]) => {
+  expect(await explained(sql, true)).toMatch(plan)
+})
+
+test('rows that tie are spread over the ranges', async () => {
+  const sizes = await mesh
+    .sql('from t order by k', { tuning: SMALL_TASKS })
+    .mapPartitions(rows => [Array.from(rows).length])
+    .collect()
+  expect(Math.max(...sizes)).toBeLessThan(200)
+})
+
+test.for([
+  ['groups', 'select s, count(*) from t group by s'],
+  ['a join', 'select a.id, a.s, b.s from t a left join t b on a.k = b.id'],
+  ['DISTINCT', 'select distinct s, k from t'],
+  ['EXCEPT', 'select s from t except select s from t where n = 3'],
+  ['windows over small partitions', 'select s, rank() over (partition by id % 300 order by s) from t'],
+] as const)('tasks are sized by their memory: %s', async ([, sql]) => {
+  expect(await explained(sql)).toMatch(/by key \([34] tasks\).*$/)
+})
+
+test.for([
+  'select *, row_number() over (partition by k order by s) from t',
+  'select id, rank() over w, sum(n) over w, count(n) filter (id > 99) over w, min(s) over w from t window w as (partition by k order by n desc)',
+  'select id, max(s) over (partition by k), count(*) over (partition by k), sum(n) over (partition by k order by s rows unbounded preceding) from t',
+  `select s, row_number() over (order by x, s) as r from t where w <> 'a' qualify r % 7 = 0`,
+])('a window over a partition beyond the memory of a task: %s', async sql => {
+  expect(await explained(sql)).toMatch(/totals of t.*\n.*by range/)
+})
+
+test('a window without a formula keeps its partitions whole', async () => {
+  expect(await explained('select id, lag(s) over (partition by k order by s) from t')).toMatch(/by key.*$/)
+})
+
+test('a query that fits keeps its single task', async () => {
+  expect(await mesh.sql('from t order by s').explain()).toMatch(/^1. whole/)
+})
+
+describe('tasks that run out of memory', () => {
+  const tight = createLocal({ memoryLimitBytes: 96 * MIB })
+  /** The planner knows nothing of these 250 MB: they are computed from 25,000 numbers. */
+  const wide = `repeat(id::varchar, 10000 // length(id::varchar))`
+  const tuning = { wholeBytes: 0, broadcastBytes: 0, parts: 2, ranges: false }
+  beforeAll(async () => {
+    await tight.sql('select range as id from range(25000)').saveAsParquet('/ids', { rowGroupRows: 4096 })
+  })
+
+  test('are split', async () => {
+    const sql = `select id, len(list(${wide})) as n from '/ids' a join '/ids' b using (id) group by id`
+    const rows = await tight.sql(sql, { tuning, integers: 'number' }).collect()
+    expect(new Set(rows.map(({ id }) => id)).size).toBe(25_000)
+    expect(rows.filter(({ n }) => n === 1).length).toBe(25_000)
+  })
+
+  test('name the cause, and no other', async () => {
+    const failed = await tight
+      .sql(`select len(list(${wide})) from '/ids'`)
+      .collect()
+      .catch((error: unknown) => error)
+    expect(failed).toMatchObject({ code: 'TASK_MEMORY', message: expect.stringContaining('list()') })
+    expect(String(failed)).not.toMatch(/median|window|join/)
+  })
+
+  test.runIf(isFull)('write smaller row groups, unless the user has named their size', async () => {
+    const table = tight.sql('select repeat(md5(range::varchar), 60) as s from range(130000)')
+    await table.saveAsParquet('/wide')
+    expect(await tight.sql(`select count(distinct s) as n from '/wide'`).collect()).toEqual([{ n: 130_000n }])
+    await expect(table.saveAsParquet('/named', { rowGroupRows: 130_000 })).rejects.toThrow(
+      /lower rowGroupRows/,
+    )
+  })
+})
