@@ -162,11 +162,12 @@ export class CheckedScan {
     )
     const before = await linesBefore(staging)
     if (record === undefined || before === undefined) return undefined
+    const first = record + (staging.range.start === 0 ? (this.#reading.headLines ?? 0) : 0)
     const input = createReadStream(staging.path)
     try {
       let number = 0
       for await (const line of createInterface({ input, signal: staging.signal }))
-        if (++number >= record && line.includes(value)) return before + number
+        if (++number >= first && line.includes(value)) return before + number
       return undefined
     } finally {
       input.destroy()

@@ -1,6 +1,6 @@
 import type { Scan, ValueCheck } from '../plan/fragment.ts'
 import { TOTALS } from './odd-rows.ts'
-import { literal } from './sql-text.ts'
+import { identifier, literal } from './sql-text.ts'
 
 /** Messages about a value that does not fit the type of its column. */
 
@@ -36,7 +36,7 @@ export function typeAdvice(
         ? `${inner}[]`
         : step === '{}'
           ? `MAP(VARCHAR, ${inner})`
-          : `STRUCT(${step.slice(1)} ${inner})`,
+          : `STRUCT(${identifier(step.slice(1))} ${inner}, …)`,
     type,
   )
   const entry = `${literal(at.column)}: ${literal(nested)}`
@@ -86,7 +86,8 @@ function adviceOn(format: Scan['format'], misfit: Misfit): string {
 }
 
 /** A type that holds the value. */
-function betterType({ check: { kind, type }, value }: Misfit): string {
+function betterType({ check: { kind, type, marks }, value }: Misfit): string {
+  if (marks?.decimal === ',' && value.includes('.')) return 'VARCHAR'
   const text = value.trim().replace(/^"(.*)"$/s, '$1')
   const isTime = /^(?:DATE|TIME)/.test(type)
   if (/^\d{4}-\d\d-\d\d/.test(text) && (isTime || kind === 'empty')) {

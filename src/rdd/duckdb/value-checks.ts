@@ -16,6 +16,8 @@ type Rules = [condition: string, verdict: Verdict][]
 
 export const PLAIN_NUMBER = String.raw`\s*-?(?:(?:0|[1-9]\d*)(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?\s*`
 export const ISO_DATE = String.raw`\s*\d{4}[-/]\d\d?[-/]\d\d?`
+/** 9,50 and 25/03/2024, which sort wrongly as text as well. */
+const LOCAL_VALUE = String.raw`\s*-?\d[\d.]*,\d+(?:\.\d+)?\s*|\s*\d\d?[-./]\d\d?[-./]\d{4}(?: \d.*)?`
 /** Above this, a DOUBLE loses cents or the last digits of an id, not just the end of a long fraction. */
 const EXACT_MAX = '1e13'
 /** The integer nearest to 0 that is written with so many characters. A lookup costs less than pow(). */
@@ -91,8 +93,10 @@ function elements(collection: string, step: string): string {
 function rulesOf(check: ValueCheck, raw: string, value: string): Rules {
   const { kind, type, format } = check
   switch (kind) {
-    case 'empty':
-      return [[type === 'JSON' ? 'true' : matches(raw, `${PLAIN_NUMBER}|${ISO_DATE}(?:[ T]\\d.*)?`), SUSPECT]]
+    case 'empty': {
+      const typed = `${PLAIN_NUMBER}|${ISO_DATE}(?:[ T]\\d.*)?|${LOCAL_VALUE}`
+      return [[type === 'JSON' ? 'true' : matches(raw, typed), SUSPECT]]
+    }
     case 'double':
       return [[`abs(${raw}) >= ${2 ** 53} AND isfinite(${raw})`, SUSPECT]]
     case 'widened': {
@@ -119,15 +123,20 @@ function groupingRules({ marks }: ValueCheck, raw: string): Rules {
 
 function parsedRules({ type }: ValueCheck, text: string, value: string): Rules {
   const length = `strlen(${text})`
-  const leadingZero: Rules[number] = [`${text} < '0:' AND ${text} >= '00'`, CHANGED]
+  // 007.5, -007.5 and phone numbers. Most values are done with after one comparison.
+  const isPhone = `${text} < ',' AND ${matches(text, String.raw`\+\d{7,}`)}`
+  const code: Rules[number] = [
+    `${text} < '0:' AND (${text} >= '00' OR ${text} BETWEEN '-00' AND '-0:' OR ${isPhone})`,
+    CHANGED,
+  ]
   const nanoseconds: Rules[number] = [matches(text, String.raw`.*\.\d{6}0*[1-9].*`), SUSPECT]
   const time = String.raw`\d\d?:\d\d?(?::\d\d?(?:\.\d*)?)?`
   switch (type) {
     case 'BIGINT':
     case 'HUGEINT':
       return [
-        // The number has as many digits as the text has characters.
-        [`${value} >= ${LEAST_BY_LENGTH}[${length}]`, 'NULL'],
+        // The number has as many digits as the text has characters. From 0xF4240 on, so may a hexadecimal one.
+        [`${value} >= ${LEAST_BY_LENGTH}[${length}] AND (${value} < 1000000 OR ${text} >= '1')`, 'NULL'],
         [`${value} <= ${NEGATIVE_BY_LENGTH}[${length}]`, 'NULL'],
         // 1.000 may be a thousand, and +4930123 is a phone number.
         [matches(text, String.raw`\s*(?:-?(?:0|[1-9]\d*)|\+\d{1,6})(?:\.(?:0{0,2}|0{4,}))?\s*`), 'NULL'],
@@ -139,7 +148,7 @@ function parsedRules({ type }: ValueCheck, text: string, value: string): Rules {
         `trim(translate(split_part(${number}, 'e', 1), '.-+ ', ''), '0')`
       const printed = `printf('%.' || least(strlen(${digits(text)}), 400) - 1 || 'e', ${value})`
       return [
-        leadingZero,
+        code,
         [`${length} <= 15`, 'NULL'],
         // Programs print a DOUBLE with 17 digits, with an exponent, or with as many of its exact digits as they like.
         [`abs(${value}) < ${EXACT_MAX} AND strlen(ltrim(${text}, '-0.')) <= 18`, 'NULL'],
@@ -183,7 +192,7 @@ function parsedRules({ type }: ValueCheck, text: string, value: string): Rules {
       ]
     default: {
       const scale = /^DECIMAL\(\d+,(\d+)\)$/.exec(type)?.[1] ?? '0'
-      return [leadingZero, [`NOT ${matches(text, String.raw`\s*-?\d*(?:\.\d{0,${scale}}0*)?\s*`)}`, CHANGED]]
+      return [code, [`NOT ${matches(text, String.raw`\s*-?\d*(?:\.\d{0,${scale}}0*)?\s*`)}`, CHANGED]]
     }
   }
 }

@@ -51,6 +51,7 @@ describe('clean files keep their types, and give no warning', () => {
     ['VARCHAR', ['Smith, Jo', 'Doe, Al']],
     ['VARCHAR', ['12E3', '45E6']],
     ['VARCHAR', ['0x1F', '0x20']],
+    ['VARCHAR', ['0xFFFFFF', '0xFF00FF']],
     ['VARCHAR', ['-007', '1']],
     ['VARCHAR', ['Nan']],
     ['VARCHAR', ['9'.repeat(40), '1']],
@@ -64,6 +65,7 @@ describe('clean files keep their types, and give no warning', () => {
     [['yes', 'NO'], 'BOOLEAN', ['true', 'false']],
     [['t', 'f'], 'BOOLEAN', ['true', 'false']],
     [['1.000000000000000021e-02', '0.10000000000000000555'], 'DOUBLE', ['0.01', '0.1']],
+    [['25e3', '1.5'], 'DOUBLE', ['25000.0', '1.5']],
     [['01.02.2024'], 'DATE', ['2024-02-01']],
     [['01/02/2024', '01/22/2024'], 'DATE', ['2024-01-02', '2024-01-22']],
     [['12/31/24'], 'DATE', ['2024-12-31']],
@@ -88,6 +90,15 @@ describe('clean files keep their types, and give no warning', () => {
       '{"a":{"b":[89490200001234567801]}}\n',
       `select a.b[1] from '/t'`,
       ['89490200001234567801'],
+    ],
+    ['amounts per day', 'k,per_day\na,40000\n', `select per_day from '/t'`, ['40000']],
+    ['numbers beside lists in JSON', '{"a":[1,2]}\n{"a":[[3]]}\n', `from '/t'`, ['[1, 2]', '[[3]]']],
+    ['JSON to a depth', '{"a":5}\n', `from read_json('/t', maximum_depth = 1)`, ['5']],
+    [
+      'columns behind a list of types',
+      'a,b,c\n007,89490200001234567801,NO\n',
+      `from read_csv('/t', types = ['DECIMAL(4,1)'])`,
+      ['7.0|89490200001234567801|NO'],
     ],
     ['versions in JSON', '{"a":"1-2-3","b":"007"}\n', `from '/t'`, ['1-2-3|007']],
   ])('%s', async (_what, content, sql, rows) => {
@@ -140,6 +151,13 @@ describe('files of one table', () => {
       'max(v.a)',
       '1234567.89',
     ],
+    [
+      'decimals of 38 digits',
+      ['select 1.55::decimal(38,2) as v', 'select 1::decimal(38,0) as v'],
+      'sum(v)',
+      '2.55',
+    ],
+    ['a new field', ['select {a: [1]} as v', `select {A: [2.5], "B c": 'x'} as v`], 'max(v.a[1])', '2.5'],
     ['an INTEGER beside a FLOAT', ['select 16777217 as v', 'select 1.5::float as v'], 'max(v)', '16777217.0'],
     ['small BIGINTs beside a DOUBLE', ['select 7::bigint as v', 'select 1.5::double as v'], 'sum(v)', '8.5'],
   ])('%s', async (_what, contents, item, answer) => {
@@ -158,6 +176,21 @@ describe('files of one table', () => {
     expect(warnings).toEqual([expect.stringMatching(/^\/t\/0: column "v" is INTEGER here.*VARCHAR/)])
   })
 
+  test.each([
+    ['{a: 9}', `{a: 'x'}`],
+    ['[9]', `['x']`],
+  ])('so do nested ones: %s', async (first, second) => {
+    const { warnings } = await ask([`select ${first} as v`, `select ${second} as v`])
+    expect(warnings).toEqual([expect.stringMatching(/^\/t\/0: column "v" is .*INTEGER.* here.*VARCHAR/)])
+  })
+
+  test('a Parquet file without rows gives the order of columns, and its own with union_by_name', async () => {
+    const filled = 'select 3 as a, 4 as b'
+    expect((await ask([`select 'x' as b, 2 as a where false`, filled])).rows).toEqual(['4|3'])
+    const sql = `from read_parquet('/t', union_by_name = true)`
+    expect((await ask([filled, 'select 1 as c where false'], sql)).rows).toEqual(['3|4|null'])
+  })
+
   test('a ragged record in a later file is reported there', async () => {
     await expect(ask([column('1', '2'), `${column('3')}a,4,5\na,6\n`])).rejects.toThrow(/^\/t\/1: .*Line: 3/)
   })
@@ -166,6 +199,8 @@ describe('files of one table', () => {
 /** Each case has the option that its warning names, and the rows that this option gives without a warning. */
 test.each([
   [column('25.03.24', '31.12.24'), `dateformat = '%d.%m.%y'`, ['2024-03-25', '2024-12-31']],
+  [column('24/03/25', '24/12/31'), `dateformat = '%y/%m/%d'`, ['2024-03-25', '2024-12-31']],
+  [column('25-03-24', '31-12-24'), `dateformat = '%d-%m-%y'`, ['2024-03-25', '2024-12-31']],
   [column('01/02/2024'), `dateformat = '%d/%m/%Y'`, ['2024-02-01']],
   [column('12/31/55'), `types = {'v': 'VARCHAR'}`, ['12/31/55']],
   [column('25 Mar 2025', '1 May 2025'), `dateformat = '%d %b %Y'`, ['2025-03-25', '2025-05-01']],
@@ -192,6 +227,8 @@ test.each([
   ['Exported,today,,\nk,v,w,x\na,1,b,c\n', 'skip = 1', ['1']],
   ['```\nk,v\na,1\nb,2\n```\n', `delim = ',', skip = 1, skip_footer = 1`, ['1', '2']],
   ['v,2024\nOslo,5\nRome,7\n', 'header = true', ['Oslo', 'Rome']],
+  ['v,1800,1850\nOslo,5,6\n', 'header = true', ['Oslo']],
+  ['v,202412,202501\nOslo,5,6\n', 'header = true', ['Oslo']],
   ['k,v,\na,1,\n', `types = {'column2': 'VARCHAR'}`, ['1']],
   [['k\na\n', 'k,v\na,1\n'], 'union_by_name = true', ['null', '1']],
 ])('the warning about %j names %s', async (content, option, rows) => {
@@ -199,6 +236,19 @@ test.each([
   expect(warnings).toEqual([expect.stringMatching(/^\/t\/\d: /)])
   expect(warnings[0]).toContain(option)
   expect(await ask(content, `select v from read_csv('/t', ${option})`)).toMatchObject({ rows, warnings: [] })
+})
+
+test('amounts that look like years stay a record', async () => {
+  const { rows, warnings } = await ask('a,1950,2010\nb,950,1200\n')
+  expect(rows).toHaveLength(2)
+  expect(warnings).toEqual([expect.stringContaining('header = false')])
+})
+
+test('a named format takes no short year for a long one', async () => {
+  const sql = `select v from read_csv('/t', dateformat = '%d/%m/%Y')`
+  await expect(ask(column('25/03/2024', '25/03/24'), sql)).rejects.toThrow(
+    'column "v" has 25/03/24 in line 3',
+  )
 })
 
 test('1.200 beside decimal commas is not 1.2, and the commas stay text', async () => {
@@ -225,6 +275,9 @@ describe('a value behind the sample', () => {
     ['5', '89490200001234567801', 'DECIMAL(38,0)'],
     ['1700000000000', '1700000000000.5', 'DOUBLE'],
     ['250.1', '042.1', 'VARCHAR'],
+    ['250.1', '-042.1', 'VARCHAR'],
+    ['250.1', '+4930123456', 'VARCHAR'],
+    ['5', '0xFFFFFF', 'VARCHAR'],
     ['1.5', '12345678901234567.89', 'DECIMAL(38,2)'],
     ['2024-01-02', '2024-01-02 10:00:00', 'TIMESTAMP'],
     ['2024-01-02', '31-12-24', 'VARCHAR'],
@@ -276,12 +329,28 @@ describe('a value behind the sample', () => {
 
   test.each([
     ['read_csv', csv('', '100'), /column "v" is empty in the first records.*100.*types = \{'v': 'DOUBLE'\}/],
+    ['read_csv', csv('', '"9,50"'), /column "v" is empty in the first records.*decimal_separator/],
+    ['read_csv', csv('', '03/25/2024'), /column "v" is empty in the first records/],
     ['read_csv', csv('1.5', '0.123456789012345678901'), /column "v" has more digits/],
     ['read_json', json('null', '100'), /column "v" is empty in the first records/],
     ['read_json', json('{"a":[]}', '{"a":[9]}'), /column "v.a\[\]" is empty in the first records/],
     ['read_json', json('1.5', '89490200001234567801'), /column "v" has numbers beyond 2\^53/],
   ])('gets a warning from %s: %#', async (reader, content, warning) => {
     expect((await ask(content, last(reader))).warnings).toEqual([expect.stringMatching(warning)])
+  })
+
+  test('is placed in its own line, also where the line before has the same text', async () => {
+    await expect(ask(csv('100', '00'), last('read_csv'))).rejects.toThrow(`line ${REPEATS + 2},`)
+  })
+
+  test('gets advice that quotes its field, and leaves room for the others', async () => {
+    const content = json('{"n":1,"net price":5}', '{"n":1,"net price":1.5}')
+    await expect(ask(content, last('read_json'))).rejects.toThrow(`'STRUCT("net price" DOUBLE, …)'`)
+  })
+
+  test('with a point among decimal commas gets a type that holds it', async () => {
+    const sql = last('read_csv', `sample_size = 100, decimal_separator = ','`)
+    await expect(ask(csv('"1,5"', '1.200'), sql)).rejects.toThrow(`types = {'v': 'VARCHAR'}`)
   })
 
   test('that is a new field of a returned struct gets a warning', async () => {

@@ -2,6 +2,7 @@ import { badContent } from '../../../base/bad-content.ts'
 import type { Database } from '../../duckdb/database.ts'
 import { folded, noRows } from '../../duckdb/sql-text.ts'
 import type { Column, ValueCheck } from '../../plan/fragment.ts'
+import { DIGITS_MAX } from './guess.ts'
 
 /** Files that have the same columns. */
 export interface Schema {
@@ -14,6 +15,9 @@ export interface Schema {
 
 /** Integers and decimals with more digits than a FLOAT has. */
 const WIDE_NUMBER = /\b(?:U?(?:INTEGER|BIGINT|HUGEINT)|DECIMAL)\b/
+const DECIMAL = /^DECIMAL\((\d+),(\d+)\)$/
+/** In a nested type: the name of a field, if any, and a type without parts. */
+const LEAF = /(?:("(?:[^"]|"")*"|\w+) )?(?!STRUCT\(|MAP\()\b([A-Z][A-Z_ ]*(?:\([^)]*\))?)(?=$|[,)[])/g
 const FLOAT = /\bFLOAT(?=$|[,)[])/g
 
 /**
@@ -33,7 +37,7 @@ export async function commonColumns(
       const types = filled.get(folded(name)) ?? []
       const own = empty.has(name) ? (types[0]?.type ?? type) : type
       const isBeside = types.some(other => other.type !== own && WIDE_NUMBER.test(other.type))
-      return { name, type: isBeside ? own.replaceAll(FLOAT, 'DOUBLE') : own }
+      return { name, type: isBeside ? withLargestScale(own.replaceAll(FLOAT, 'DOUBLE'), types) : own }
     }),
   )
   const all = await database.describe([...new Set(voting.map(noRows))].join(' UNION ALL BY NAME '))
@@ -58,6 +62,13 @@ export async function commonColumns(
         `${reader}(path, union_by_name = true) reads them, and union_by_name = false leaves them out without this warning`,
     ],
   }
+}
+
+/** Where 38 digits do not hold both of two decimals, DuckDB gives up the fraction. Values rarely need all the whole digits. */
+function withLargestScale(type: string, others: readonly { type: string }[]): string {
+  const [, digits, own] = DECIMAL.exec(type) ?? []
+  const scale = Math.max(...others.map(other => Number(DECIMAL.exec(other.type)?.[2] ?? 0)))
+  return Number(digits) - Number(own) + scale > DIGITS_MAX ? `DECIMAL(${DIGITS_MAX},${scale})` : type
 }
 
 /** By folded name, the distinct types of the columns that have values. */
@@ -93,7 +104,10 @@ function isExact(from: string, to: string): boolean {
 export function mixedTypeWarnings(schemas: readonly Schema[], columns: readonly Column[]): string[] {
   const filled = filledTypes(schemas)
   return columns.flatMap(({ name, type }) => {
-    const odd = filled.get(folded(name))?.find(each => familyOf(each.type) !== familyOf(type))
+    const families = familiesOf(type)
+    const odd = filled
+      .get(folded(name))
+      ?.find(each => familiesOf(each.type).some(family => !families.includes(family)))
     if (odd === undefined) return []
     return [
       `${odd.path}: column "${name}" is ${odd.type} here, but is read and compared as ${type}, which other files have; ` +
@@ -102,9 +116,14 @@ export function mixedTypeWarnings(schemas: readonly Schema[], columns: readonly 
   })
 }
 
+/** Of the values at any depth, each with the name of its field. */
+function familiesOf(type: string): string[] {
+  if (!/^(?:STRUCT|MAP)\(|\]$/.test(type)) return [familyOf(type)]
+  return Array.from(type.matchAll(LEAF), ([, field = '', leaf = '']) => `${folded(field)} ${familyOf(leaf)}`)
+}
+
 function familyOf(type: string): string {
   if (/^(?:\w*INT|U?INTEGER|FLOAT|DOUBLE|DECIMAL.*\))$/.test(type)) return 'number'
   if (/^(?:VARCHAR|JSON|UUID|ENUM.*\))$/s.test(type)) return 'text'
-  if (/^(?:DATE|TIMESTAMP(?:_\w+)?)$/.test(type)) return 'time'
-  return /[)\]]$/.test(type) ? 'nested' : type
+  return /^(?:DATE|TIMESTAMP(?:_\w+)?)$/.test(type) ? 'time' : type
 }

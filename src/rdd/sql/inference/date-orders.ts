@@ -11,6 +11,8 @@ type Order = 'dmy' | 'mdy' | 'ymd'
 export const NO_DATE = '-'
 /** Part of the class of a value whose short year is read as one after 2039, and may be a year of birth. */
 const FAR = 'far'
+/** Likewise for a year after 2029, which in 24/12/31 is more likely the day. */
+const LATE = 'late'
 const FORMAT = /^%[dmyY](.)%[dmyY]\1%[dmyY](.*)$/
 
 /** The formats that a sniffed one stands for, the most likely first. */
@@ -31,7 +33,10 @@ export function ordersOf(format: string, text: string): string {
     // strptime takes 3 for a year, so that versions such as 1.2.3 would be dates.
     const year = each.includes('%y') ? String.raw`\d\d` : String.raw`\d{4}`
     const form = order === 'ymd' ? String.raw`\s*${year}\D.*` : String.raw`\s*\d+\D\d+\D${year}\b.*`
-    const far = each.includes('%y') ? `WHEN year(${date}) > 2039 THEN '${order} ${FAR}${order}'` : ''
+    const late = `${order} ${LATE}${order}`
+    const far = each.includes('%y')
+      ? `WHEN year(${date}) > 2039 THEN '${late} ${FAR}${order}' WHEN year(${date}) > 2029 THEN '${late}'`
+      : ''
     return `CASE WHEN ${date} IS NULL OR NOT ${matches(text, form)} THEN NULL ${far} ELSE '${order}' END`
   })
   return `coalesce(nullif(concat_ws(' ', ${items.join(', ')}), ''), '${NO_DATE}')`
@@ -56,7 +61,9 @@ export function settleOrders(dated: ReadonlyMap<Guess, Classes>, doubts: Doubts)
     const common = own.filter(order => open.every(other => other.own.includes(order)))
     const orders = common.length > 0 ? common : own
     const formats = formatsLike(format)
-    const [order, second] = orders
+    const isLate = (order: Order): boolean =>
+      open.some(other => other.classes.keys().some(name => name.includes(LATE + order)))
+    const [order, second] = orders.toSorted((a, b) => Number(isLate(a)) - Number(isLate(b)))
     guess.format = formats.get(order!)!
     const [example] = classes.values().next().value?.examples ?? []
     if (example === undefined) continue

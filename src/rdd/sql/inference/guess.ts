@@ -37,6 +37,9 @@ export type Classes = Map<string, Seen>
 export const CHECKED_TYPE =
   /^(?:BIGINT|HUGEINT|DOUBLE|DECIMAL\(38,\d+\)|BOOLEAN|DATE|TIME|TIMESTAMP(?: WITH TIME ZONE)?)$/
 
+/** Of a DECIMAL. */
+export const DIGITS_MAX = 38
+
 export const OTHER = 'other'
 const EXAMPLES_MAX = 100
 

@@ -12,7 +12,15 @@ import {
 } from '../../duckdb/value-checks.ts'
 import { fittingOrders, ordersOf, settleOrders } from './date-orders.ts'
 import { Doubts } from './doubts.ts'
-import { CHECKED_TYPE, classesOf, OTHER, type Classes, type Guess, type TextSample } from './guess.ts'
+import {
+  CHECKED_TYPE,
+  classesOf,
+  DIGITS_MAX,
+  OTHER,
+  type Classes,
+  type Guess,
+  type TextSample,
+} from './guess.ts'
 import { dateHint, numberHint, type TextValues } from './text-hints.ts'
 
 export interface Verification {
@@ -23,16 +31,17 @@ export interface Verification {
   sampleRows: number
 }
 
-/** Codes that DuckDB takes for a DOUBLE: 007.5, 12E3, a phone number, the name Nan. */
-const CODE = String.raw`\s*(?:-?0\d.*|\d{2,}[eE]\d+|\+\d{7,}|Nan)\s*`
+/** Codes that DuckDB takes for a DOUBLE: 007.5, a phone number, the name Nan. */
+const CODE = String.raw`\s*(?:-?0\d.*|\+\d{7,}|Nan)\s*`
+/** 12E3 is a code as well, unless fractions stand beside it. */
+const POWER = String.raw`\s*\d{2,}[eE]\d+\s*`
 /** 1.200, which is 1200 where commas are decimal. */
 const GROUPED = String.raw`-?[1-9]\d{0,2}\.\d{3}`
 /** The numbers that spreadsheets have for the days from 2000 to 2050, and names of columns that would hold dates. */
 const SERIAL_DAYS = {
   range: '36526 AND 55153',
-  name: /(?:^|[^a-z])(?:day|date|datum)(?:$|[^a-z])|_at$|_on$|Date$/i,
+  name: /(?:^|[^a-z])(?<!per.)(?:day|date|datum)(?:$|[^a-z])|_at$|_on$|Date$/i,
 } as const
-const DIGITS_MAX = 38
 
 /**
  * Checks DuckDB's guesses against their samples. A type that would change a value gives way to one that holds it, in all files.
@@ -98,8 +107,9 @@ function classOf(guess: Guess, text: string, { format, isLenient }: Verification
     `WHEN ${matches(text, String.raw`-?\d{1,3}`)} THEN 'small'`
   const rest = format === 'csv' ? grouped : `WHEN abs(${value}) >= ${2 ** 53} THEN 'vast'`
   return (
-    `CASE ${unparsed} WHEN ${value} IS NULL THEN 'code' WHEN ${ordinary} THEN CASE ${serial} ELSE '' END ` +
-    `WHEN ${matches(text, CODE)} THEN 'code' ELSE coalesce(${verdict}, CASE ${serial} ${rest} ELSE '' END) END`
+    `CASE ${unparsed} WHEN ${value} IS NULL THEN 'code' WHEN ${ordinary} THEN CASE ${serial} ELSE 'fraction' END ` +
+    `WHEN ${matches(text, CODE)} THEN 'code' WHEN ${matches(text, POWER)} THEN 'power' ` +
+    `ELSE coalesce(${verdict}, CASE ${serial} ${rest} ELSE '' END) END`
   )
 }
 
@@ -142,7 +152,8 @@ function byColumn(all: ReadonlyMap<Guess, Classes>): Column[] {
 async function correctedType(column: Column, { database }: Verification, doubts: Doubts): Promise<string> {
   const { guess, classes, isNoDate } = column
   if (guess.type === 'BOOLEAN') return booleanType(guess, [...classes.keys()], doubts)
-  if (isNoDate || classes.has('code')) return 'VARCHAR'
+  const hasCodes = classes.has('code') || (classes.has('power') && !classes.has('fraction'))
+  if (isNoDate || hasCodes) return 'VARCHAR'
   if (!classes.has(`${CHANGED}`)) return guess.type
   return guess.type === 'DOUBLE' ? await exactType(column.guesses, database) : 'VARCHAR'
 }
@@ -203,11 +214,17 @@ async function lookAtText(
     for (const each of column.guesses) each.isEmpty = classes.size === 0
     if (guess.type === 'JSON') {
       const [example] = [...values.examples, ...(classes.get('number')?.examples ?? [])]
-      if (example !== undefined && values.numbers >= Math.max(1, values.others))
+      // Numbers beside lists are coordinates of GeoJSON, or the like.
+      const isNested = values.examples.some(value => /^[[{]/.test(value))
+      const better =
+        values.others === 0
+          ? typeAdvice('json', guess, 'DOUBLE')
+          : `${typeAdvice('json', guess, 'VARCHAR')} with TRY_CAST`
+      if (example !== undefined && !isNested && values.numbers >= Math.max(1, values.others))
         doubts.add(
           guess,
           example,
-          `numbers mixed with other values are read as JSON, which sorts as text; name the type, as in ${typeAdvice('json', guess, 'DOUBLE')}, or 'JSON' to keep it`,
+          `numbers mixed with other values are read as JSON, which sorts as text; name the type, as in ${better}, or 'JSON' to keep it`,
         )
       continue
     }

@@ -1,5 +1,5 @@
 import { folded, reader } from '../../duckdb/sql-text.ts'
-import type { Column, Reading } from '../../plan/fragment.ts'
+import type { Column, Reading, ValueCheck } from '../../plan/fragment.ts'
 import { commonColumns, type Schema } from '../inference/common-columns.ts'
 import { checkOf, classesOf, type Guess, type TextSample } from '../inference/guess.ts'
 import { verifyGuesses } from '../inference/verify-guesses.ts'
@@ -67,7 +67,7 @@ export async function csvColumns(
 
 /** One for each column whose type the user has left open. */
 function guessesOf(kind: Kind, options: ReaderOptions): Guess[] {
-  const { passed, marks } = options
+  const { marks } = options
   const asText = columnsOption(kind.columns.map(({ name }) => ({ name, type: 'VARCHAR' })))
   const sample: TextSample = {
     path: kind.path,
@@ -77,9 +77,7 @@ function guessesOf(kind: Kind, options: ReaderOptions): Guess[] {
   }
   const named = namedColumns(kind.columns, options)
   return kind.columns.flatMap(({ name, type }): Guess[] => {
-    const formatOptions =
-      type === 'DATE' ? DATE_OPTIONS : type.startsWith('TIMESTAMP') ? TIMESTAMP_OPTIONS : []
-    if (named.has(folded(name)) || formatOptions.some(option => passed.has(option))) return []
+    if (named.has(folded(name)) || hasNamedFormat(type, options)) return []
     const format = kind.formats.get(type)
     const isNumber = /^(?:BIGINT|DOUBLE|VARCHAR)$/.test(type)
     return [
@@ -102,8 +100,13 @@ function namedColumns(columns: readonly Column[], { passed, isAllText }: ReaderO
     named.matchAll(/(?:'((?:[^']|'')*)'|"([^"]*)"|([\p{L}\p{N}_]+))\s*:/gu),
     ([, ...forms]) => forms.join('').replaceAll("''", "'"),
   )
-  const areAll = isAllText || (named !== '' && keys.length === 0)
-  return new Set(areAll ? columns.map(({ name }) => folded(name)) : keys)
+  if (keys.length > 0 && !isAllText) return new Set(keys)
+  // A list has the types of the first columns.
+  const listed = /^(?:\[|(?:\w+\.)?list_value\()/.test(named)
+    ? named.match(/'(?:[^']|'')*'/g)?.length
+    : undefined
+  const count = isAllText ? Infinity : named === '' ? 0 : listed
+  return new Set(columns.slice(0, count).map(({ name }) => folded(name)))
 }
 
 /** Gives each guess the type of the table. One that was empty also gets the date format of the other files. */
@@ -138,6 +141,23 @@ function formWarnings(kind: Kind, guesses: readonly Guess[], hasText: boolean): 
   return warnings
 }
 
+/** A format that the user has named takes the 24 of 25/03/24 for the year 24, where it has %Y. */
+function yearChecks(kind: Kind, columns: readonly Column[], options: ReaderOptions): ValueCheck[] {
+  const named = namedColumns(columns, options)
+  return columns.flatMap(({ name, type }, index): ValueCheck[] => {
+    const format = kind.formats.get(type)
+    const isNamed = hasNamedFormat(type, options) && kind.columns[index]!.type === type
+    return isNamed && !named.has(folded(name)) && format?.includes('%Y')
+      ? [{ column: name, path: [], kind: 'parsed', type, format }]
+      : []
+  })
+}
+
+function hasNamedFormat(type: string, { passed }: ReaderOptions): boolean {
+  const names = type === 'DATE' ? DATE_OPTIONS : type.startsWith('TIMESTAMP') ? TIMESTAMP_OPTIONS : []
+  return names.some(name => passed.has(name))
+}
+
 function readingOf(
   kind: Kind,
   columns: readonly Column[],
@@ -145,7 +165,10 @@ function readingOf(
   options: ReaderOptions,
 ): Reading {
   const { isLenient, skipsEmptyRows, footerLines } = options
-  const checks = guesses.flatMap(guess => checkOf(guess, 'csv') ?? [])
+  const checks = [
+    ...guesses.flatMap(guess => checkOf(guess, 'csv') ?? []),
+    ...yearChecks(kind, columns, options),
+  ]
   const asText = new Set(checks.map(({ column }) => column))
   const read = columns.map(({ name, type }) => ({ name, type: asText.has(name) ? 'VARCHAR' : type }))
   return {

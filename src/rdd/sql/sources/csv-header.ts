@@ -18,6 +18,8 @@ interface Head {
 /** A header is looked for in so many lines. */
 const LINES_MAX = 30
 const YEAR = /^(?:19|20)\d\d$/
+/** Also years of history and of forecasts, and months such as 202401. */
+const PERIOD = /^(?:1[5-9]|2[01])\d\d(?:0[1-9]|1[0-2])?$/
 
 /** Finds the header of a CSV file where DuckDB's sniffer has missed it, or warns where that cannot be proved. */
 export async function withCheckedHeader<Dialect extends Sniffed>(
@@ -101,16 +103,29 @@ function numberedHeader(rows: readonly string[][]): 'yes' | 'maybe' | 'no' {
   const at = (cells: readonly string[]): string[] => places.map(place => cells[place] ?? '')
   const [second] = records
   if (places.length === 0 || second === undefined) return 'no'
-  if (!at(first).every(cell => YEAR.test(cell)))
+  if (!at(first).every(cell => YEAR.test(cell))) {
+    const arePeriods = (cells: string[]): boolean => at(cells).every(cell => PERIOD.test(cell))
+    if (places.length > 1 && arePeriods(first) && isSorted(at(first)) && !records.some(arePeriods))
+      return 'maybe'
     return places.length >= 6 && isSeries(at(first)) && !isSeries(at(second)) ? 'maybe' : 'no'
+  }
   if (records.every(cells => at(cells).some(cell => YEAR.test(cell))))
     return places.length > 1 && isSeries(at(first)) && !isSeries(at(second)) ? 'maybe' : 'no'
-  return places.length > 1 && new Set(at(first)).size === places.length ? 'yes' : 'maybe'
+  // Two amounts of a first record may look like years by chance.
+  return isSeries(at(first)) || (places.length > 2 && isSorted(at(first))) ? 'yes' : 'maybe'
+}
+
+function stepsOf(cells: readonly string[]): number[] {
+  return cells.slice(1).map((cell, index) => Number(cell) - Number(cells[index]))
+}
+
+function isSorted(cells: readonly string[]): boolean {
+  return [1, -1].some(sign => stepsOf(cells).every(step => Math.sign(step) === sign))
 }
 
 /** 2020, 2021, 2022, or 2020, 2015, 2010. */
 function isSeries(cells: readonly string[]): boolean {
-  const steps = new Set(cells.slice(1).map((cell, index) => Number(cell) - Number(cells[index])))
+  const steps = new Set(stepsOf(cells))
   return steps.size === 1 && [1, 5, 10].some(step => steps.has(step) || steps.has(-step))
 }
 

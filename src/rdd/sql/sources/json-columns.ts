@@ -39,7 +39,9 @@ export async function jsonColumns(
   mapped((type, column, path) => {
     const isOpen = /^(?:DATE|TIMESTAMP)/.test(type)
       ? !hasFormat
-      : CHECKED_TYPE.test(type) || /^(?:VARCHAR|JSON)$/.test(type)
+      : CHECKED_TYPE.test(type) ||
+        type === 'VARCHAR' ||
+        (type === 'JSON' && !options.passed.has('maximum_depth'))
     if (isOpen) guesses.set(keyOf(column, path), { sample, column, path, type })
     return type
   })

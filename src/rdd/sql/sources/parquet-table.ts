@@ -59,8 +59,20 @@ export async function parquetTable(look: FileLook): Promise<Findings> {
     pieces.push(mayCut ? groupPieces(footer.groups, blocks, columns) : blocks)
   }
   const totalBytes = bytesOfPieces(pieces.flat())
-  const filled = [...kinds.values()].filter(({ hasRows }) => hasRows)
-  const schemas = filled.length > 0 ? filled : [...kinds.values()]
+  // A file without rows counts only where its columns cannot fail the query.
+  const filled = kinds.values().find(({ hasRows }) => hasRows)
+  const namesOf = (columns: Column[]): string =>
+    columns
+      .map(({ name }) => folded(name))
+      .sort()
+      .join()
+  const schemas = [...kinds.values()].filter(
+    ({ hasRows, columns }) =>
+      hasRows ||
+      filled === undefined ||
+      look.options.isByName ||
+      namesOf(columns) === namesOf(filled.columns),
+  )
   const common = await commonColumns(schemas, {
     database,
     isByName: look.options.isByName,
