@@ -86,25 +86,22 @@ function residentOrGone(pid: number): number {
 
 /** The saved rows ascend, within partitions and across them, and have the sum of all ids. */
 async function checkOrder(mesh: Mesh, rows: number): Promise<void> {
-  const runs = await mesh
-    .sql<{ id: number; s: string }>(`select id, s[:32] as s from '/result'`, { integers: 'number' })
-    .mapPartitions(function* (all) {
-      const run = { first: '', last: '', rows: 0, ids: 0, descents: 0 }
-      for (const { id, s } of all) {
-        run.first ||= s
-        if (s < run.last) run.descents += 1
-        run.last = s
-        run.rows += 1
-        run.ids += id
-      }
-      if (run.rows > 0) yield run
-    })
-    .collect()
-  const total = (field: 'rows' | 'descents'): number => runs.reduce((sum, run) => sum + run[field], 0)
-  assert.deepEqual([total('rows'), total('descents')], [rows, 0])
-  assert.equal(
-    runs.reduce((sum, { ids }) => sum + BigInt(ids), 0n),
-    (BigInt(rows) * BigInt(rows - 1)) / 2n,
+  const all = await mesh.sql<{ id: bigint; s: string }>(`select id, s[:32] as s from '/result'`).aggregate(
+    { first: '', last: '', rows: 0, ids: 0n, descents: 0 },
+    (run, { id, s }) => ({
+      first: run.first || s,
+      last: s,
+      rows: run.rows + 1,
+      ids: run.ids + id,
+      descents: run.descents + Number(s < run.last),
+    }),
+    (a, b) => ({
+      first: a.first || b.first,
+      last: b.last || a.last,
+      rows: a.rows + b.rows,
+      ids: a.ids + b.ids,
+      descents: a.descents + b.descents + Number(b.rows > 0 && b.first < a.last),
+    }),
   )
-  assert.ok(runs.every(({ first }, at) => at === 0 || runs[at - 1]!.last <= first))
+  assert.deepEqual([all.rows, all.ids, all.descents], [rows, (BigInt(rows) * BigInt(rows - 1)) / 2n, 0])
 }

@@ -36,10 +36,11 @@ export function fragmentSource(
   const { ports, plan, metrics } = task
   const operator = operatorName(node)
   const held = task.holding(operator)
+  let isEconomizing = false
   let garbageBytes = 0
   const passed = (bytes: number): void => {
     garbageBytes += bytes
-    if (held.bytes === 0 || garbageBytes < GARBAGE_BYTES_MAX) return
+    if (!isEconomizing || garbageBytes < GARBAGE_BYTES_MAX) return
     garbageBytes = 0
     collectGarbage({ type: 'minor' })
   }
@@ -62,8 +63,12 @@ export function fragmentSource(
       await driver.drive(branch, { name: 'fragment', sink: () => rowsSink, state, hooks: { slice } })
     },
     reserve: (totalBytes, isNeeded) => task.decoded.reserve(totalBytes, ports, isNeeded),
-    economize: totalBytes =>
-      held.hold(Math.min(totalBytes, CHARGED_SHARE_MAX * held.limitBytes) - held.bytes),
+    economize(totalBytes) {
+      isEconomizing = true
+      // Rows may go to a function of the user's, which cannot use the disk instead.
+      if (node.fragment.output.kind !== 'rows')
+        held.hold(Math.min(totalBytes, CHARGED_SHARE_MAX * held.limitBytes) - held.bytes)
+    },
     free: bytes => ports.free?.(bytes),
     warn: (topic, text) => task.warn(topic, text),
     countRead: bytes => void (metrics.bytesRead += bytes),

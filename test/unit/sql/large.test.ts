@@ -117,3 +117,15 @@ describe('tasks that run out of memory', () => {
     )
   })
 })
+
+test.runIf(isFull)('a function over the rows of a large step has the memory of its task', async () => {
+  await using tight = createLocal({ memoryLimitBytes: 96 * MIB })
+  await tight
+    .sql('select range as id, md5((id % 9)::varchar) as s from range(12000000)')
+    .saveAsParquet('/many')
+  const counts = await tight
+    .sql(`select repeat(s, 20) || id as s from '/many' where id < 60000`)
+    .mapPartitions(rows => [Array.from(rows).length])
+    .collect()
+  expect(counts.reduce((sum, count) => sum + count)).toBe(60_000)
+})
