@@ -37,6 +37,7 @@ async function explained(sql: string, isOrdered = false): Promise<string> {
 test.for([
   ['a scan', 'from t order by s', /^1.*a sample of t\n2.*\n3. by range \(\d\d tasks\): ORDER BY$/],
   ['directions, NULL and NaN', 'select id, s from t order by x desc nulls first, w, l desc, id', /by range/],
+  ['a key of few bytes', 'select id::integer as i, s, w from t order by i desc', /by range/],
   ['a filter that leaves many rows', 'from t where n > 3 order by w desc, id', /by range/],
   ['a filter that leaves few', 'from t where n = 3 order by s', /^1.*\n2. merge/],
   [
@@ -46,6 +47,28 @@ test.for([
   ],
 ] as const)('a sort beyond the memory of a task: %s', async ([, sql, plan]) => {
   expect(await explained(sql, true)).toMatch(plan)
+})
+
+test
+  .runIf(isFull)
+  .for([
+    'id % 2 = 0',
+    '(id % 200 - 100)::tinyint',
+    'x::float',
+    `date '1969-12-01' + n::integer`,
+    `timestamptz '1970-01-01' - to_hours(n)`,
+    `time '00:00' + to_minutes(n)`,
+    '(n - 20)::decimal(4, 1)',
+    '(n - 20)::hugeint',
+    'id::uhugeint',
+    's::uuid',
+    'encode(w)',
+    `['b', 'a', 'c'][id % 3 + 1]::enum('b', 'a', 'c')`,
+    '{a: n, b: w}',
+  ])('a sort by ranges of %s', async key => {
+  expect(
+    await explained(`select id, s, l, ${key} as key from t order by key desc, id::smallint`, true),
+  ).toMatch(/by range/)
 })
 
 test('rows that tie are spread over the ranges', async () => {
@@ -68,6 +91,7 @@ test.for([
 
 test.for([
   'select *, row_number() over (partition by k order by s) from t',
+  'select s, rank() over (partition by k > 0 order by n::smallint) from t',
   'select id, rank() over w, sum(n) over w, count(n) filter (id > 99) over w, min(s) over w from t window w as (partition by k order by n desc)',
   'select id, max(s) over (partition by k), count(*) over (partition by k), sum(n) over (partition by k order by s rows unbounded preceding) from t',
   `select s, row_number() over (order by x, s) as r from t where w <> 'a' qualify r % 7 = 0`,

@@ -46,7 +46,9 @@ export function hasSortKey({ type }: Pick<Column, 'type'>): boolean {
 /** Keys may be joined with `||`: of the same expressions, none begins with another. @param direction As in 'ASC NULLS LAST'. */
 export function sortKey(terms: readonly { text: string; direction: string }[]): string {
   if (terms.length === 0) return blobLiteral('')
-  return `create_sort_key(${terms.map(({ text, direction }) => `${text}, ${literal(direction)}`).join(', ')})`
+  const items = terms.map(({ text, direction }) => `${text}, ${literal(direction)}`)
+  // Without a text among them, DuckDB gives keys of up to eight bytes as numbers.
+  return `create_sort_key(${items.join(', ')}, '', 'ASC NULLS LAST')`
 }
 
 /** Behind a key, it lets rows that tie lie in several ranges. */
