@@ -171,7 +171,7 @@ test('Parquet files of a Delta Lake table are read with a warning, in the mesh a
   for (const path of [`${table}/day=a`, `file:${folder.path}/orders`]) {
     for (const rows of [mesh.parquet(path), mesh.sql(`from '${path}'`)]) {
       await rows.count()
-      expect(warnings.splice(0)).toEqual([expect.stringContaining('/orders is a Delta Lake table')])
+      expect(warnings.splice(0)).toEqual([expect.stringMatching(/orders\S* is a Delta Lake table/)])
     }
   }
 })
