@@ -652,6 +652,7 @@ describe('file service: directories', () => {
 
 describe('file service: garbage', () => {
   const GRACE_MS = 600_000
+  const REMOVED_GRACE_MS = 15_000
 
   it('deletes the blocks of removed and abandoned files after the grace time, and no others', async () => {
     await start(THREE)
@@ -673,9 +674,9 @@ describe('file service: garbage', () => {
     const garbage = store.list().filter(blockId => !isKept(blockId)).length
     expect(garbage).toBeGreaterThan(1)
     expect(await service.collectOrphans()).toMatchObject({ unneeded: garbage, deleted: 0 })
-    mesh.aheadMs += GRACE_MS - 1_000
+    mesh.aheadMs += REMOVED_GRACE_MS / 2
     expect(await service.collectOrphans()).toMatchObject({ deleted: 0 })
-    mesh.aheadMs += 2_000
+    mesh.aheadMs += REMOVED_GRACE_MS / 2
     expect(await service.collectOrphans()).toMatchObject({ deleted: garbage })
     expect(store.list().every(isKept)).toBe(true)
     expect(store.list()).toHaveLength(2)
