@@ -84,10 +84,10 @@ function parsed(text: string, line: string, revive: Reviver): unknown {
     return isRevived ? JSON.parse(text, revive) : JSON.parse(text)
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error
-    const mended = text.replaceAll(TEXT_OR_NO_NUMBER, withoutNames)
-    if (mended === text) throw new JsonLineError(line, error)
+    const repaired = text.replaceAll(TEXT_OR_NO_NUMBER, withoutNames)
+    if (repaired === text) throw new JsonLineError(line, error)
     try {
-      return JSON.parse(mended, revive)
+      return JSON.parse(repaired, revive)
     } catch {
       throw new JsonLineError(line, error)
     }
