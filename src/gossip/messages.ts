@@ -213,6 +213,7 @@ const raftMessage = z.discriminatedUnion('type', [
     term,
     prevIndex: logIndex,
     prevTerm: term,
+    prevTimeMs: entryHead.timeMs.optional(),
     entries: z.array(raftEntry).max(APPEND_ENTRIES_MAX),
     commit: logIndex,
   }),

@@ -121,15 +121,14 @@ export class RaftFollower {
    * follow it would mix two histories in one state.
    * @throws LOG_CORRUPT
    */
-  #requireSameHistory(leader: PeerId, { prevIndex, prevTerm, entries }: MessageOf<'append'>): void {
+  #requireSameHistory(leader: PeerId, append: MessageOf<'append'>): void {
     const { log } = this.#context
-    const replaces = (index: number, term: number): boolean =>
-      index <= log.commitIndex && (log.termAt(index) ?? term) !== term
-    const differs = ({ index, term, timeMs }: RaftEntry): boolean => {
+    const prev = { index: append.prevIndex, term: append.prevTerm, timeMs: append.prevTimeMs }
+    const index = [prev, ...append.entries].find(({ index, term, timeMs }) => {
       const own = log.entryAt(index)
-      return own?.term === term ? own.timeMs !== timeMs : replaces(index, term)
-    }
-    const index = replaces(prevIndex, prevTerm) ? prevIndex : entries.find(differs)?.index
+      if (own?.term === term) return own.timeMs !== (timeMs ?? own.timeMs)
+      return index <= log.commitIndex && (log.termAt(index) ?? term) !== term
+    })?.index
     if (index === undefined) return
     const reason = `the leader ${leader} has another entry ${index} than this peer had from the mesh`
     throw new ShoalError(

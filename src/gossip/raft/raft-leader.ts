@@ -260,10 +260,12 @@ export class RaftLeader {
     const commit = log.commitIndex
     progress.sent(entries.length, prevIndex + entries.length)
     progress.commitTold = commit
+    const prev = log.entryAt(prevIndex)
+    const time = prev && { prevTimeMs: prev.timeMs }
     out.early({
       type: 'send',
       to: peer,
-      message: { type: 'append', term: this.term, prevIndex, prevTerm, entries, commit },
+      message: { type: 'append', term: this.term, prevIndex, prevTerm, ...time, entries, commit },
     })
     return true
   }

@@ -107,6 +107,8 @@ export type RaftMessage =
       term: number
       prevIndex: number
       prevTerm: number
+      /** Tells two entries apart that a restored leader wrote in one term. Absent if compacted, and from 0.2.0. */
+      prevTimeMs?: number | undefined
       entries: RaftEntry[]
       commit: number
     }

@@ -505,4 +505,12 @@ describe('an earlier copy of a log', () => {
       /restored from earlier copies/,
     )
   })
+
+  test('that leads a term a second time is not followed when only the entry before an append differs', () => {
+    const machine = follower()
+    const append = { type: 'append', term: 2, commit: 2 } as const
+    step(machine, { ...append, prevIndex: 1, prevTerm: 1, entries: [noOp(2, 2, 5)] })
+    const next = { ...append, prevIndex: 2, prevTerm: 2, entries: [noOp(3, 2, 7)] }
+    expect(() => step(machine, { ...next, prevTimeMs: 7 })).toThrow(/restored from earlier copies/)
+  })
 })
