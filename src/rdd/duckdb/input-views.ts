@@ -15,6 +15,7 @@ import type { Database } from './database.ts'
 import { fileError } from './file-errors.ts'
 import type { FragmentHost } from './fragment-host.ts'
 import { unknownKey } from './json-keys.ts'
+import { withPlainNumbers } from './plain-numbers.ts'
 import type { DuckError } from './sql-errors.ts'
 import { folded, identifier, noRows, reader } from './sql-text.ts'
 import { stageParquet, stageText, type Staging } from './staged-files.ts'
@@ -103,7 +104,7 @@ export class InputViews {
     for (const { file: index, ...range } of ofPart(ranges, this.#host.partition)) {
       const file = scan.files[index]!
       const reading = scan.readings[file.reading]!
-      const { names, options: always, headOptions, quoting, footerLines, mayHaveMore } = reading
+      const { names, headOptions, quoting, footerLines, mayHaveMore } = reading
       const key = JSON.stringify([
         file.path,
         file.fileId,
@@ -133,11 +134,18 @@ export class InputViews {
           )
       }
       if (mayHaveMore === true) await this.#checkKeys(staging, names, columns)
+      const plain = await withPlainNumbers(
+        staging,
+        reading,
+        columns.filter(({ name }) => !scan.constants.includes(name)),
+      )
+      const { options: always } = plain ?? reading
       const options = range.start === 0 ? [...always, ...headOptions] : always
       // A column of that name hides the number by which one reader tells its files apart.
       const isAlone = scan.constants.length > 0 && names.some(name => folded(name) === 'file_index')
-      const way = `${file.reading} ${options.length} ${isAlone ? runs.length : ''}`
-      if (runs.at(-1)?.way !== way) runs.push({ way, scan: new CheckedScan(scan, reading, options, columns) })
+      const way = `${file.reading} ${options.length} ${plain === undefined} ${isAlone ? runs.length : ''}`
+      if (runs.at(-1)?.way !== way)
+        runs.push({ way, scan: new CheckedScan(scan, plain ?? reading, options, columns) })
       runs.at(-1)!.scan.files.push({ ...staging, file })
     }
     for (const run of runs) this.#scans.push(run.scan)

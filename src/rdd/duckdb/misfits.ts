@@ -97,7 +97,13 @@ function betterType({ check: { kind, type, marks }, value }: Misfit): string {
     return /:\d\d(?:\.\d+)? ?(?:[+-]\d|[A-Z])/.test(text) ? 'TIMESTAMPTZ' : 'TIMESTAMP'
   }
   const [, whole, fraction = ''] = /^-?(0|[1-9]\d*)(?:\.(\d+))?(?:e[+-]?\d+)?$/i.exec(text) ?? []
-  if (whole === undefined || isTime || kind === 'double' || whole.length + fraction.length > 38)
+  if (
+    whole === undefined ||
+    isTime ||
+    /e[+-]?\d{3}/i.test(text) ||
+    kind === 'double' ||
+    whole.length + fraction.length > 38
+  )
     return 'VARCHAR'
   if (whole.length + fraction.length <= 15) return 'DOUBLE'
   return `DECIMAL(38,${fraction === '' && type === 'DOUBLE' ? Math.min(6, 38 - whole.length) : fraction.length})`

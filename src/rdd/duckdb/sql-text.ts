@@ -43,6 +43,11 @@ export function reader(format: Scan['format'], paths: readonly string[], options
   return `read_${format}(${[literalList(paths), 'hive_partitioning = false', ...options].join(', ')})`
 }
 
+/** The option of a reader that names columns and types. */
+export function columnsOption(columns: readonly Column[]): string {
+  return `columns = {${columns.map(({ name, type }) => `${literal(name)}: ${literal(type)}`).join(', ')}}`
+}
+
 /** Results may have a name twice, but rows and files may not: the second `k` becomes `k_1`, as in DuckDB's own subqueries. */
 export function withUniqueNames(columns: readonly Column[]): Column[] {
   const taken = new Set<string>()

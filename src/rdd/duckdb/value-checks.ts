@@ -149,6 +149,8 @@ function parsedRules({ type }: ValueCheck, text: string, value: string): Rules {
       const printed = `printf('%.' || least(strlen(${digits(text)}), 400) - 1 || 'e', ${value})`
       return [
         code,
+        // 1e400 is not infinity, and 1e-400 is not 0.
+        [`(${value} = 0 OR isinf(${value})) AND ${matches(text, '[^eE]*[1-9][^eE]*[eE].*')}`, CHANGED],
         [`${length} <= 15`, 'NULL'],
         // Programs print a DOUBLE with 17 digits, with an exponent, or with as many of its exact digits as they like.
         [`abs(${value}) < ${EXACT_MAX} AND strlen(ltrim(${text}, '-0.')) <= 18`, 'NULL'],

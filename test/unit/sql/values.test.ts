@@ -278,6 +278,8 @@ describe('a value behind the sample', () => {
     ['250.1', '-042.1', 'VARCHAR'],
     ['250.1', '+4930123456', 'VARCHAR'],
     ['5', '0xFFFFFF', 'VARCHAR'],
+    ['1.5', '1e400', 'VARCHAR'],
+    ['1.5', '1e-400', 'VARCHAR'],
     ['1.5', '12345678901234567.89', 'DECIMAL(38,2)'],
     ['2024-01-02', '2024-01-02 10:00:00', 'TIMESTAMP'],
     ['2024-01-02', '31-12-24', 'VARCHAR'],
@@ -305,11 +307,36 @@ describe('a value behind the sample', () => {
     ['5', '9223372036854775807', '9223372036854775807'],
     ['1.5', '-0.00012345678901234567', '-0.00012345678901234567'],
     ['1.5', 'NaN', 'nan'],
+    ['1.5', '0.0e-10', '0.0'],
     ['', 'a note', 'a note'],
     ['2024-01-02', '2024-1-2', '2024-01-02'],
     ['2025-01-02 10:00:00', '2025-01-02T17:30:00.500Z', '2025-01-02 17:30:00.5'],
   ])('of CSV fits: %s, then %s', async (usual, late, read) => {
     expect(await ask(csv(usual, late), last('read_csv'))).toMatchObject({ rows: [read], warnings: [] })
+  })
+
+  describe('of a CSV file of plain numbers', () => {
+    const numbers = late => `k,i,f\n${'a,5,0.25\n'.repeat(REPEATS)}${late}`
+    const sums = `select sum(i), sum(f), count(k) from read_csv('/t', sample_size = 100)`
+
+    test.each([
+      ['b,-7,-1.5\n', '59993|2998.5|12001'],
+      ['"b,1,2",,\n', '60000|3000.0|12001'],
+      ['"b\n",1e+01,1e1', '60010|3010.0|12001'],
+    ])('fits: %j', async (late, row) => {
+      expect(await ask(numbers(late), sums)).toMatchObject({ rows: [row], warnings: [] })
+    })
+
+    test.each([
+      'b,1.5,1\n',
+      'b,1.5,1',
+      'b,07,1\n',
+      'b,7,01.5\n',
+      '"b,1,2\n",1.5,1\n',
+      'b,7,12345678901234567.89\n',
+    ])('is refused beside a file that fits: %j', async late => {
+      await expect(ask([numbers(''), numbers(late)], sums)).rejects.toThrow(/\/t\/1.*would change/)
+    })
   })
 
   test.each([
