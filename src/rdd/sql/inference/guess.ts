@@ -11,8 +11,8 @@ export interface TextSample {
   rows: string
   /** It has all records of its files. */
   isComplete: boolean
-  /** It has semicolons, as spreadsheets write where commas are decimal. */
-  mayHaveCommas?: boolean
+  /** Of CSV with several columns. */
+  delimiter?: string
 }
 
 /** The type that DuckDB has inferred for a column, or for a value nested in one. Inference corrects it in place. */
@@ -45,7 +45,7 @@ const EXAMPLES_MAX = 100
 
 /**
  * Sorts the sampled values of each guess into classes.
- * @param classify Gives the SQL for the class of `text`. Guesses with the same SQL share one pass over their sample.
+ * @param classify Gives the SQL for the class of `text`. Each sample is read once.
  * @param recordsMax Of a sample that is not complete, so many records are enough.
  */
 export async function classesOf(
@@ -55,23 +55,28 @@ export async function classesOf(
   recordsMax = Infinity,
 ): Promise<Map<Guess, Classes>> {
   const all = new Map(guesses.map((guess): [Guess, Classes] => [guess, new Map()]))
-  for (const [{ rows, isComplete }, sampled] of Map.groupBy(guesses, ({ sample }) => sample))
-    for (const [sql, alike] of Map.groupBy(sampled, guess => classify(guess, 'v'))) {
-      const isNested = alike.some(({ path }) => path.length > 0)
-      const values = alike.map(({ column, path }) =>
-        isNested ? leavesAt(path, identifier(column)) : identifier(column),
-      )
-      const records = isComplete || recordsMax === Infinity ? rows : `(FROM ${rows} LIMIT ${recordsMax})`
-      const cells = `SELECT unnest(range(${alike.length})) AS n, unnest([${values.join(', ')}]) AS v FROM ${records}`
-      const leaves = isNested ? `SELECT n, unnest(v) AS v FROM (${cells})` : cells
-      const found = await database.rows<[number, string, number, string[]]>(
-        `SELECT n::INTEGER, class, count(*)::DOUBLE, ` +
-          `coalesce((list(DISTINCT v) FILTER (class = '${OTHER}'))[:${EXAMPLES_MAX}], [any_value(v)]) ` +
-          `FROM (SELECT n, v, ${sql} AS class FROM (${leaves}) WHERE v IS NOT NULL) GROUP BY ALL ORDER BY ALL`,
-      )
-      for (const [index, name, count, examples] of found)
-        all.get(alike[index]!)!.set(name, { count, examples })
-    }
+  for (const [{ rows, isComplete }, unsorted] of Map.groupBy(guesses, ({ sample }) => sample)) {
+    // Guesses with the same SQL share one branch, so that a wide table compiles as fast as a narrow one.
+    const sampled: Guess[] = []
+    const branches: string[] = []
+    for (const [sql, alike] of Map.groupBy(unsorted, guess => classify(guess, 'v')))
+      branches.push(`WHEN n < ${sampled.push(...alike)} THEN ${sql}`)
+    const isNested = sampled.some(({ path }) => path.length > 0)
+    const values = sampled.map(({ column, path }) =>
+      isNested ? leavesAt(path, identifier(column)) : identifier(column),
+    )
+    const records = isComplete || recordsMax === Infinity ? rows : `(FROM ${rows} LIMIT ${recordsMax})`
+    const cells = `SELECT unnest(range(${sampled.length})) AS n, unnest([${values.join(', ')}]) AS v FROM ${records}`
+    const leaves = isNested ? `SELECT n, unnest(v) AS v FROM (${cells})` : cells
+    const found = await database.rows<[number, string, number, string[]]>(
+      `SELECT n::INTEGER, class, count(*)::DOUBLE, ` +
+        `coalesce((list(DISTINCT v) FILTER (class = '${OTHER}'))[:${EXAMPLES_MAX}], [any_value(v)]) ` +
+        `FROM (SELECT n, v, CASE ${branches.join(' ')} END AS class FROM (${leaves}) WHERE v IS NOT NULL) ` +
+        `GROUP BY ALL ORDER BY ALL`,
+    )
+    for (const [index, name, count, examples] of found)
+      all.get(sampled[index]!)!.set(name, { count, examples })
+  }
   return all
 }
 

@@ -1,9 +1,42 @@
 import type { DuckDBType } from '@duckdb/node-api'
+import type { Database } from '../../duckdb/database.ts'
 import type { Library } from '../../duckdb/library.ts'
-import { identifier } from '../../duckdb/sql-text.ts'
+import { identifier, noRows } from '../../duckdb/sql-text.ts'
+import type { Column } from '../../plan/fragment.ts'
 
-/** A type as SQL, with each type at the end of a path replaced. @param path As in a ValueCheck. */
-export function withLeaves(
+/** A type without parts, at any depth of a column. */
+export interface Leaf {
+  column: string
+  /** As in a ValueCheck. */
+  path: string[]
+  type: string
+}
+
+export interface NestedColumns {
+  leaves: Leaf[]
+  /** The columns with another type for each leaf. */
+  mapped: (replace: (leaf: Leaf) => string) => Column[]
+}
+
+export async function nestedColumns(columns: readonly Column[], database: Database): Promise<NestedColumns> {
+  const { library } = database
+  const row = await database.typeOf(`SELECT __row FROM (${noRows(columns)}) AS __row`)
+  const types = row instanceof library.DuckDBStructType ? row.entryTypes : []
+  const mapped: NestedColumns['mapped'] = replace =>
+    columns.map(({ name }, index) => ({
+      name,
+      type: withLeaves(library, types[index]!, (type, path) => replace({ column: name, path, type })),
+    }))
+  const leaves: Leaf[] = []
+  mapped(leaf => {
+    leaves.push(leaf)
+    return leaf.type
+  })
+  return { leaves, mapped }
+}
+
+/** A type as SQL, with each type at the end of a path replaced. */
+function withLeaves(
   duckdb: Library,
   type: DuckDBType,
   replace: (leaf: string, path: string[]) => string,

@@ -6,6 +6,8 @@ export interface TextValues {
   /** How many are plain numbers, and dates in ISO 8601. */
   numbers: number
   dates: number
+  /** How many of the numbers are whole and below 100. */
+  small: number
   /** How many are neither, and distinct examples of them. */
   others: number
   examples: readonly string[]
@@ -30,6 +32,8 @@ const DECORATED = new RegExp(
 /** A word in place of a number, or before one. House numbers and postcodes are neither. */
 const STRAY = /^\D*$|^(?:\p{L}+\.?\s|[<>~≈]=?\s?)-?[\d.,]+$/u
 const STRAYS_MAX = 3
+/** Among small numbers, a category: the chromosomes X and MT, the grade K. NA, ND and the like stand for a missing number. */
+const CATEGORY = /^(?!N)[A-Z]{1,2}$/
 
 const MONTH = '(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)([a-z]*)'
 const TIME = /(?:,?\s|T)\d\d?:\d\d(:\d\d)?(\.\d+)?(\s?[AP]M)?$/i
@@ -48,7 +52,12 @@ const DATES: readonly [RegExp, (found: RegExpExecArray) => string][] = [
   ],
 ]
 
-export function numberHint({ numbers, dates, others, examples }: TextValues): Hint | undefined {
+/** Jan 1 2000, as programs print dates. The text has one meaning, and arrives as written. */
+const PRINTED_DATE = /^[A-Z][a-z]{2} \d\d? \d{4}$/
+/** A JSON string such as 2001/01/31 06:55, which also sorts as its time does. */
+const SORTABLE_TIME = /^\d{4}\/\d\d\/\d\d \d\d:\d\d(?::\d\d)?$/
+
+export function numberHint({ numbers, dates, small, others, examples }: TextValues): Hint | undefined {
   const missing = examples.filter(value => MISSING.test(value.trim()))
   const rest = examples.filter(value => !missing.includes(value)).map(value => value.trim())
   const typed = Math.max(numbers, dates)
@@ -69,6 +78,9 @@ export function numberHint({ numbers, dates, others, examples }: TextValues): Hi
       example,
       text: 'numbers with a unit, or with a sign or digits that SQL does not know; convert them with replace() and a cast',
     }
+  // One letter alone may be a unit.
+  if (small === typed && others > 1 && missing.length === 0 && rest.every(value => CATEGORY.test(value)))
+    return undefined
   if (typed >= 2 * others && rest.length <= STRAYS_MAX && rest.every(value => STRAY.test(value)))
     return {
       example,
@@ -108,10 +120,12 @@ function separatorHint(values: readonly string[], numbers: number): Hint | undef
   }
 }
 
-export function dateHint({ numbers, examples }: TextValues, reader: string): Hint | undefined {
+export function dateHint({ numbers, examples }: TextValues, fileFormat: 'csv' | 'json'): Hint | undefined {
   const dates = examples.map(value => value.trim()).filter(value => !MISSING.test(value))
   const formats = dates.map(formatOf)
   if (numbers > 0 || formats.length === 0 || formats.includes(undefined)) return undefined
+  if (dates.every(date => PRINTED_DATE.test(date) || (fileFormat === 'json' && SORTABLE_TIME.test(date))))
+    return undefined
   // One date with the month first, or with its full name, speaks for all.
   const index = Math.max(
     0,
@@ -121,7 +135,7 @@ export function dateHint({ numbers, examples }: TextValues, reader: string): Hin
   const option = format.includes('%M') ? 'timestampformat' : 'dateformat'
   return {
     example: dates[index]!,
-    text: `dates; name their form, as in ${reader}(path, ${option} = '${format}')`,
+    text: `dates; name their form, as in read_${fileFormat}(path, ${option} = '${format}')`,
   }
 }
 

@@ -54,19 +54,22 @@ export async function verifyGuesses(
   const { format, database } = verification
   const doubts = new Doubts()
   const warnings: string[] = []
-  const checked = guesses.filter(({ type }) => CHECKED_TYPE.test(type))
   const classify = (guess: Guess, text: string): string => classOf(guess, text, verification)
-  // Any value may settle a date format or a BOOLEAN. Of the others, tasks check those that are left out here.
-  const needsAll = (guess: Guess): boolean => guess.format !== undefined || guess.type === 'BOOLEAN'
-  const typed = new Map([
-    ...(await classesOf(checked.filter(needsAll), classify, database)),
+  // Any value may settle text, a date format or a BOOLEAN. Of the others, tasks check those that are left out here.
+  const needsAll = (guess: Guess): boolean =>
+    isText(guess) || guess.format !== undefined || guess.type === 'BOOLEAN'
+  const open = guesses.filter(guess => isText(guess) || CHECKED_TYPE.test(guess.type))
+  const seen = new Map([
+    ...(await classesOf(open.filter(needsAll), classify, database)),
     ...(await classesOf(
-      checked.filter(guess => !needsAll(guess)),
+      open.filter(guess => !needsAll(guess)),
       classify,
       database,
       verification.sampleRows,
     )),
   ])
+  const typed = new Map(seen.entries().filter(([guess]) => !isText(guess)))
+  const demoted: Guess[] = []
   for (const column of byColumn(typed)) {
     const { guess, classes } = column
     const type = await correctedType(column, verification, doubts)
@@ -78,36 +81,53 @@ export async function verifyGuesses(
       if (type !== 'VARCHAR') continue
       delete each.format
       typed.delete(each)
+      demoted.push(each)
     }
     if (rounded === undefined) continue
     const misfit = { check: { ...guess, kind: 'parsed' }, value: rounded, isParsed: true } as const
     warnings.push(`${guess.sample.path}: ${suspicionOf(format, misfit)}`)
   }
   settleOrders(typed, doubts)
-  const withCommas = await lookAtText(guesses, verification, doubts)
+  for (const [guess, classes] of await classesOf(demoted, classify, database)) seen.set(guess, classes)
+  const texts = new Map(guesses.filter(isText).map(guess => [guess, seen.get(guess)!]))
+  const withCommas = lookAtText(texts, format, doubts)
   if (format === 'csv')
     for (const [guess, classes] of typed) lookAtNumbers(guess, classes, withCommas, doubts)
   return [...warnings, ...doubts.warnings()]
 }
 
+function isText({ type }: Guess): boolean {
+  return type === 'VARCHAR' || type === 'JSON'
+}
+
 function classOf(guess: Guess, text: string, { format, isLenient }: Verification): string {
   const { type } = guess
   if (type === 'BOOLEAN') return text
+  if (isText(guess))
+    return (
+      `CASE WHEN ${text} >= ':' THEN '${OTHER}' ${format === 'csv' ? `WHEN ${matches(text, String.raw`\d\d?`)} THEN 'small'` : ''} ` +
+      `WHEN ${matches(plainText(guess, text), PLAIN_NUMBER)} THEN 'number' ` +
+      `WHEN ${matches(text, String.raw`\s*\d{4}-\d\d-\d\d(?:[ T]\d.*)?`)} THEN 'date' ELSE '${OTHER}' END`
+    )
   const value = parsed(guess, text)
   const unparsed = isLenient ? `WHEN ${value} IS NULL THEN 'ignored'` : ''
   if (guess.format !== undefined) return `CASE ${unparsed} WHEN true THEN ${ordersOf(guess.format, text)} END`
   const verdict = `(${leafVerdict({ ...guess, kind: 'parsed' }, text, value, isLenient)})::VARCHAR`
   if (type !== 'BIGINT' && type !== 'DOUBLE') return `coalesce(${verdict}, '')`
-  const serial = `WHEN ${value} BETWEEN ${SERIAL_DAYS.range} THEN 'serial'`
-  if (type === 'BIGINT') return `coalesce(${verdict}, CASE ${serial} ELSE '' END)`
-  // One pattern settles most values.
+  const mayBeDays = SERIAL_DAYS.name.test(nameOf(guess))
+  const serial = `WHEN ${mayBeDays ? `${value} BETWEEN ${SERIAL_DAYS.range}` : 'false'} THEN 'serial'`
+  // One pattern settles most values, for less than a cast costs.
+  if (type === 'BIGINT')
+    return `CASE WHEN ${matches(text, String.raw`0|-?[1-9]\d{0,17}`)} THEN CASE ${serial} ELSE '' END ELSE coalesce(${verdict}, CASE ${serial} ELSE '' END) END`
   const ordinary = `strlen(${text}) <= 15 AND ${matches(text, String.raw`-?(?:0|[1-9]\d*)\.(?:\d\d?|\d{4,})`)}`
+  const fraction = `WHEN ${ordinary} THEN CASE ${serial} ELSE 'fraction' END`
+  const unread = `${unparsed} WHEN ${value} IS NULL THEN 'code'`
   const grouped =
     `WHEN ${matches(text, GROUPED)} THEN CASE WHEN suffix(${text}, '0') THEN 'grouped 0' ELSE 'grouped' END ` +
     `WHEN ${matches(text, String.raw`-?\d{1,3}`)} THEN 'small'`
   const rest = format === 'csv' ? grouped : `WHEN abs(${value}) >= ${2 ** 53} THEN 'vast'`
   return (
-    `CASE ${unparsed} WHEN ${value} IS NULL THEN 'code' WHEN ${ordinary} THEN CASE ${serial} ELSE 'fraction' END ` +
+    `CASE ${guess.marks === undefined ? `${fraction} ${unread}` : `${unread} ${fraction}`} ` +
     `WHEN ${matches(text, CODE)} THEN 'code' WHEN ${matches(text, POWER)} THEN 'power' ` +
     `ELSE coalesce(${verdict}, CASE ${serial} ${rest} ELSE '' END) END`
   )
@@ -192,21 +212,18 @@ async function exactType(guesses: readonly Guess[], database: Database): Promise
 }
 
 /** Marks the empty columns, and warns of text that is none. @returns the samples that have decimal commas */
-async function lookAtText(
-  guesses: readonly Guess[],
-  { format, database }: Verification,
+function lookAtText(
+  texts: ReadonlyMap<Guess, Classes>,
+  format: Verification['format'],
   doubts: Doubts,
-): Promise<Set<TextSample>> {
-  const classify = (guess: Guess, text: string): string =>
-    `CASE WHEN ${text} >= ':' THEN '${OTHER}' WHEN ${matches(plainText(guess, text), PLAIN_NUMBER)} THEN 'number' ` +
-    `WHEN ${matches(text, String.raw`\s*\d{4}-\d\d-\d\d(?:[ T]\d.*)?`)} THEN 'date' ELSE '${OTHER}' END`
-  const texts = guesses.filter(({ type }) => type === 'VARCHAR' || type === 'JSON')
+): Set<TextSample> {
   const withCommas = new Set<TextSample>()
-  for (const column of byColumn(await classesOf(texts, classify, database))) {
+  for (const column of byColumn(texts)) {
     const { guess, classes } = column
     const countOf = (name: string): number => classes.get(name)?.count ?? 0
     const values: TextValues = {
-      numbers: countOf('number'),
+      numbers: countOf('number') + countOf('small'),
+      small: countOf('small'),
       dates: countOf('date'),
       others: countOf(OTHER),
       examples: classes.get(OTHER)?.examples ?? [],
@@ -228,7 +245,7 @@ async function lookAtText(
         )
       continue
     }
-    const hint = dateHint(values, `read_${format}`) ?? (format === 'csv' ? numberHint(values) : undefined)
+    const hint = dateHint(values, format) ?? (format === 'csv' ? numberHint(values) : undefined)
     if (hint === undefined) continue
     const keeping = format === 'csv' ? `types = {'name': 'VARCHAR'}` : 'columns = {…}'
     doubts.add(
@@ -249,7 +266,7 @@ function lookAtNumbers(
   doubts: Doubts,
 ): void {
   const [day] = classes.get('serial')?.examples ?? []
-  if (day !== undefined && classes.size === 1 && SERIAL_DAYS.name.test(nameOf(guess)))
+  if (day !== undefined && classes.size === 1)
     doubts.add(
       guess,
       day,
@@ -259,6 +276,10 @@ function lookAtNumbers(
   if (grouped === undefined || guess.marks !== undefined) return
   if (!classes.keys().every(name => /^(?:grouped|small)/.test(name))) return
   const thousands = `read_csv(path, decimal_separator = ',', thousands = '.')`
+  // Spreadsheets write semicolons where commas are decimal, and commas where points are.
+  const { delimiter } = guess.sample
+  const mayBeGrouped =
+    delimiter === ';' || (delimiter !== ',' && classes.has('small') && classes.has('grouped 0'))
   if (withCommas.has(guess.sample)) {
     guess.marks = { decimal: ',', thousands: '.' }
     doubts.add(
@@ -266,7 +287,7 @@ function lookAtNumbers(
       grouped,
       `beside decimal commas, the point is read as a thousands separator; ${thousands} confirms that, and types = {'name': 'DOUBLE'} reads a decimal point`,
     )
-  } else if (guess.sample.mayHaveCommas || (classes.has('small') && classes.has('grouped 0')))
+  } else if (mayBeGrouped)
     doubts.add(
       guess,
       grouped,

@@ -73,7 +73,7 @@ function guessesOf(kind: Kind, options: ReaderOptions): Guess[] {
     path: kind.path,
     rows: reader('csv', [kind.sample.path], [...kind.options, ...kind.headOptions, asText]),
     isComplete: kind.sample.isComplete,
-    mayHaveCommas: kind.quoting.delimiter === ';',
+    ...(kind.columns.length > 1 && { delimiter: kind.quoting.delimiter }),
   }
   const named = namedColumns(kind.columns, options)
   return kind.columns.flatMap(({ name, type }): Guess[] => {

@@ -4,6 +4,7 @@ import type { Column, Reading } from '../../plan/fragment.ts'
 import { withCheckedHeader } from './csv-header.ts'
 import { ofSample, type FileLook } from './file-look.ts'
 import { passedOn } from './reader-options.ts'
+import type { Sample } from './text-sample.ts'
 
 /** How a CSV file is written, said so that each of its blocks is read alike. */
 export interface Dialect extends Required<Pick<Reading, 'options' | 'headOptions' | 'quoting'>> {
@@ -60,13 +61,14 @@ const SETTLED = [
 export async function sniffDialect(
   path: string,
   head: string,
-  sample: string,
+  sampled: Sample,
   look: FileLook,
 ): Promise<Dialect> {
+  const sample = sampled.path
   const { database, options } = look
   const { passed } = options
   const sniffWith = (defaults: Record<string, string>): Promise<Dialect> =>
-    sniffDialect(path, head, sample, {
+    sniffDialect(path, head, sampled, {
       ...look,
       options: { ...options, passed: new Map([...Object.entries(defaults), ...passed]) },
     })
@@ -74,7 +76,7 @@ export async function sniffDialect(
   const named = /^sep=(.)\n/.exec(head)?.[1]
   if (named !== undefined && ![...DELIMITER_OPTIONS, 'skip'].some(name => passed.has(name)))
     return await sniffWith({ delim: literal(named), skip: '1' })
-  const sniffing = `sniff_csv(${[literal(sample), 'sample_size = -1', 'force_match = false', ...passedOn(options, ['auto_detect'])].join(', ')})`
+  const sniffing = `sniff_csv(${[literal(sample), 'sample_size = -1', 'force_match = false', ...unusedMarks(sampled, passed), ...passedOn(options, ['auto_detect'])].join(', ')})`
   const sql = `SELECT Delimiter, Quote, "Escape", "Comment", SkipRows, HasHeader, "Columns", DateFormat, TimestampFormat FROM ${sniffing}`
   const lines = head.split('\n')
   const skipped = Number(passed.get('skip')) || 0
@@ -156,4 +158,11 @@ export async function sniffDialect(
   if (['columns', 'names', 'column_names'].some(name => passed.has(name))) return dialect
   const given = { delimiter: hasDelimiter, skip: passed.has('skip'), header: passed.has('header') }
   return await withCheckedHeader(dialect, { lines: lines.slice(0, -1), skip, given }, sniffWith)
+}
+
+/** The sniffer reads the whole sample once for each dialect that fits, also for those that differ in marks that never occur. */
+function unusedMarks({ marks }: Sample, passed: ReadonlyMap<string, string>): string[] {
+  const mayQuote = marks.values().some(mark => mark !== '#') || passed.has('quote') || passed.has('escape')
+  const mayComment = marks.has('#') || passed.has('comment')
+  return [...(mayQuote ? [] : [`quote = ''`, `escape = ''`]), ...(mayComment ? [] : [`comment = ''`])]
 }

@@ -96,7 +96,7 @@ function hasIndex([first = [], ...records]: readonly string[][]): boolean {
   return isNamed && records.length > 0 && records.every(([index = '']) => /^\d+$/.test(index))
 }
 
-/** Whether a first line that has numbers where all lines have some is a header of years or months. */
+/** Whether a first line that has numbers where all lines have some is a header of years, months or other steps. */
 function numberedHeader(rows: readonly string[][]): 'yes' | 'maybe' | 'no' {
   const [first = [], ...records] = rows.filter(cells => cells.some(Boolean))
   const places = [...first.keys()].filter(place => /^-?[\d.]+$/.test(first[place]!))
@@ -107,12 +107,23 @@ function numberedHeader(rows: readonly string[][]): 'yes' | 'maybe' | 'no' {
     const arePeriods = (cells: string[]): boolean => at(cells).every(cell => PERIOD.test(cell))
     if (places.length > 1 && arePeriods(first) && isSorted(at(first)) && !records.some(arePeriods))
       return 'maybe'
-    return places.length >= 6 && isSeries(at(first)) && !isSeries(at(second)) ? 'maybe' : 'no'
+    if (places.length >= 6 && isSeries(at(first)) && !isSeries(at(second))) return 'maybe'
+    const isLabelled = places.length > 1 && places.length < first.length && isSorted(at(first))
+    const isEven = (cells: string[]): boolean => new Set(stepsOf(at(cells))).size === 1
+    const standsOut = (places.length > 2 && !records.every(isEven)) || hasOwnLabel(first, records)
+    return isLabelled && isEven(first) && standsOut ? 'maybe' : 'no'
   }
   if (records.every(cells => at(cells).some(cell => YEAR.test(cell))))
     return places.length > 1 && isSeries(at(first)) && !isSeries(at(second)) ? 'maybe' : 'no'
   // Two amounts of a first record may look like years by chance.
   return isSeries(at(first)) || (places.length > 2 && isSorted(at(first))) ? 'yes' : 'maybe'
+}
+
+/** A text of the first line is written unlike all below it: `country` above `Norway`, or `Country` above `NO`. */
+function hasOwnLabel(first: readonly string[], records: readonly string[][]): boolean {
+  const styleOf = (cell = ''): number =>
+    [/^\p{L}$/u, /^\p{Lu}+$/u, /^\p{Lu}/u, /^\p{L}/u].findIndex(style => style.test(cell))
+  return first.some((cell, place) => records.every(cells => styleOf(cells[place]) !== styleOf(cell)))
 }
 
 function stepsOf(cells: readonly string[]): number[] {

@@ -62,7 +62,7 @@ async function kindOfFirst(left: readonly number[], heads: readonly string[], lo
       look,
       { format: 'csv', headBytes, rows },
     )
-    return { ...(await sniffDialect(path, heads[first]!, sample.path, look)), path, sample, files }
+    return { ...(await sniffDialect(path, heads[first]!, sample, look)), path, sample, files }
   }
   const sniffAlike = async ({ headLines }: Kind): Promise<Kind> => {
     const headerOf = (index: number): string =>

@@ -1,9 +1,10 @@
 import { badContent } from '../../../base/bad-content.ts'
 import { isWideEncoding } from '../../../base/text-bytes.ts'
 import { unknownKey } from '../../duckdb/json-keys.ts'
-import { literal, reader } from '../../duckdb/sql-text.ts'
+import { literal, literalList, reader } from '../../duckdb/sql-text.ts'
 import type { Column, Reading, ValueCheck } from '../../plan/fragment.ts'
-import { jsonColumns } from './json-columns.ts'
+import { hasPlainDates, jsonColumns } from './json-columns.ts'
+import { DATE_OPTIONS, TIMESTAMP_OPTIONS } from './csv-dialect.ts'
 import { blockPieces, ofEachFile, ofSample, type FileLook, type Findings } from './file-look.ts'
 import { passedOn } from './reader-options.ts'
 import { columnsOption, headOf, sampleOf, type Sample } from './text-sample.ts'
@@ -46,6 +47,7 @@ export async function jsonTable(look: FileLook): Promise<Findings> {
         detected.columns,
         { path: files[filled[0]!]!.path, isComplete: isSure },
         named => reader('json', paths, [...common, columnsOption(named)]),
+        recordsOf(paths, look),
         look,
       )
   const readingsOf = (wanted: ValueCheck[]): Reading[] =>
@@ -108,10 +110,22 @@ async function detect(
     const next = guessed.shift()
     if (next === undefined || !columns.some(({ type }) => /DATE|TIMESTAMP/.test(type)))
       return { columns, common }
+    const rowsAs = (named: Column[]): string => reader('json', paths, [...common, columnsOption(named)])
+    // The digests cost more than all the rest of planning.
+    const isUsual = ![...DATE_OPTIONS, ...TIMESTAMP_OPTIONS].some(name => passed.has(name))
+    if (isUsual && (await hasPlainDates(columns, rowsAs, database).catch(() => false)))
+      return { columns, common }
     const same = `SELECT 1 WHERE ${digest(detecting)} = ${digest([...common, columnsOption(columns)])}`
     if ((await database.rows(same).catch(() => [])).length > 0) return { columns, common }
     detecting.push(`${next} = 'iso'`)
   }
+}
+
+function recordsOf(paths: string[], { options: { passed } }: FileLook): string {
+  const given = ['format', 'ignore_errors', 'maximum_object_size'].flatMap(name =>
+    passed.has(name) ? [`${name} = ${passed.get(name)}`] : [],
+  )
+  return `read_json_objects(${[literalList(paths), 'hive_partitioning = false', ...given].join(', ')})`
 }
 
 /** DuckDB renames an empty key, and one that differs from another only in case. Tasks would find NULL by the new name. */

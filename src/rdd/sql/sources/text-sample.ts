@@ -20,11 +20,16 @@ const SAMPLE_BYTES = { enough: 32 * 2 ** 20, max: 2 ** 30 } as const
 /** When a sample has enough records, so many of the other files still add their beginnings. */
 const GLANCED = { files: 32, bytes: 8 * 1024 } as const
 
+/** What DuckDB's sniffer tries as quotes, escapes and the start of a comment. */
+const CSV_MARKS = ['"', "'", '\\', '#']
+
 export interface Sample {
   path: string
   lines: number
   /** It has all records of its files. */
   isComplete: boolean
+  /** Those of CSV_MARKS that it has. */
+  marks: Set<string>
 }
 
 interface SampleOptions {
@@ -70,7 +75,12 @@ export async function sampleOf(
   { database, options }: FileLook,
   { format, headBytes, rows }: SampleOptions,
 ): Promise<Sample> {
-  const sample = { path: database.newPath(), lines: 0, isComplete: true }
+  const sample = { path: database.newPath(), lines: 0, isComplete: true, marks: new Set<string>() }
+  const append = async (text: Uint8Array): Promise<void> => {
+    const buffer = Buffer.from(text.buffer, text.byteOffset, text.length)
+    for (const mark of CSV_MARKS) if (buffer.includes(mark)) sample.marks.add(mark)
+    await appendFile(sample.path, text)
+  }
   const stride = Math.ceil(files.length / GLANCED.files)
   let bytes = 0
   const isEnough = (): boolean => sample.lines > rows || (rows < Infinity && bytes > SAMPLE_BYTES.enough)
@@ -88,12 +98,12 @@ export async function sampleOf(
       toSkip -= read.length - chunk.length
       const end = recordEnd(chunk, quotes)
       if (isEnough() && bytes >= leastBytes && end !== undefined) {
-        await appendFile(sample.path, chunk.subarray(0, end))
+        await append(chunk.subarray(0, end))
         sample.isComplete = false
         last = NEWLINE
         break
       }
-      await appendFile(sample.path, chunk)
+      await append(chunk)
       sample.lines += countLines(chunk)
       bytes += chunk.length
       last = chunk.at(-1) ?? last
