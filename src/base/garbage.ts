@@ -1,17 +1,26 @@
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 
-type Collect = (options: { type: 'minor' | 'major'; flavor?: 'last-resort' }) => void
+type Collect = (options: { type: 'minor' } | { type: 'major'; flavor: 'last-resort' }) => void
+
+/** All threads share V8's flags, so each other thread may reset the flag once before this one has used it. */
+const TRIES_MAX = 64
 
 let collect: Collect | undefined
 
-/** Runs V8's garbage collector now. */
-export function collectGarbage(options: Parameters<Collect>[0]): void {
-  if (collect === undefined) {
-    // Only this one context gets the function: in others a user's `gc` would count as a global of the language.
+/** Collects the young generation, or the whole heap: that takes a tenth of a second or more, and also shrinks the heap. */
+export function collectGarbage(scope: 'young' | 'all'): void {
+  collect ??= exposedCollector()
+  collect?.(scope === 'young' ? { type: 'minor' } : { type: 'major', flavor: 'last-resort' })
+}
+
+/** Only one context gets the function: in others a user's `gc` would count as a global of the language. */
+function exposedCollector(): Collect | undefined {
+  let found: Collect | undefined
+  for (let tries = 0; found === undefined && tries < TRIES_MAX; tries++) {
     setFlagsFromString('--expose-gc')
-    collect = runInNewContext('gc') as Collect
-    setFlagsFromString('--no-expose-gc')
+    found = runInNewContext('globalThis.gc')
   }
-  collect(options)
+  setFlagsFromString('--no-expose-gc')
+  return found
 }

@@ -3,7 +3,7 @@ import { mkdir } from 'node:fs/promises'
 import { flushCompileCache } from 'node:module'
 import { basename, dirname, join, resolve } from 'node:path'
 import { ShoalError } from '../base/errors.ts'
-import { collectGarbage } from '../base/collect-garbage.ts'
+import { collectGarbage } from '../base/garbage.ts'
 import { tuneForStreams } from '../node/garbage-collection.ts'
 import {
   createPeer,
@@ -84,7 +84,7 @@ export async function runPeer(options: PeerProcessOptions, settings: Settings): 
   await loadPeer()
   tuneForStreams(memory)
   // Only a full collection shrinks the young generation, which has grown to 32 MiB while the peer loaded.
-  collectGarbage()
+  collectGarbage('all')
   const peer = await createPeer({
     dataDirectory: home.data,
     join,

@@ -13,6 +13,6 @@ const HEAP_BYTES_MAX = 256 * 2 ** 20
 export function shrinkWhenIdle(isIdle: () => boolean): NodeJS.Timeout {
   return setTimeout(() => {
     if (!isIdle() || getHeapStatistics().used_heap_size > HEAP_BYTES_MAX) return
-    collectGarbage({ type: 'major', flavor: 'last-resort' })
+    collectGarbage('all')
   }, IDLE_MS).unref()
 }

@@ -1,4 +1,4 @@
-import { collectGarbage } from '../../base/collect-garbage.ts'
+import { collectGarbage } from '../../base/garbage.ts'
 import { origin } from '../lineage/builders.ts'
 import { builtin, type Lineage } from '../lineage/lineage.ts'
 import { objectSink } from '../lineage/saved-lineage.ts'
@@ -65,7 +65,7 @@ export function freeUnreachableResults(): void {
   nextCollection ??= setTimeout(() => {
     nextCollection = undefined
     const startedMs = performance.now()
-    collectGarbage()
+    collectGarbage('all')
     collectDelayMs = Math.max(COLLECT_AFTER_MS, COLLECT_SHARE * (performance.now() - startedMs))
   }, collectDelayMs).unref()
 }

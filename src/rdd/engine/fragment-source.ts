@@ -42,7 +42,7 @@ export function fragmentSource(
     garbageBytes += bytes
     if (!isEconomizing || garbageBytes < GARBAGE_BYTES_MAX) return
     garbageBytes = 0
-    collectGarbage({ type: 'minor' })
+    collectGarbage('young')
   }
   const host: FragmentHost = {
     partition,
