@@ -152,6 +152,7 @@ describe('CSV as people save it', () => {
     [`${CLEAN},,,,,,\n`, { skipEmpty: false }],
     ['a, b\nx, y\n', { trim: false }],
     ['a;b\n1;1.200\n', { decimal: '.' }],
+    ['part\n12E3\n4711\n', { types: { part: 'number' }, infer: true }],
     [amounts('$1234.5', '$-9.25', '$0.5'), { types: { amount: 'string' }, infer: true }],
   ])('an option says that file %# is meant as it is', async ([text, options]) => {
     expect(await messagesOf(text)).toContain('/t/000: ')
@@ -225,6 +226,8 @@ describe('values behind the sample', () => {
     [`zip\n${many('10115')}01067\n`, `"zip" is a number, and "01067" is none.*zip: 'string'`],
     [`id,refund\n${many('1,')}2,9\n`, `"refund" is read as text.*"9".*refund: 'number'`],
     [`a;n\n${many('0,5;7')}0,5;1.200\n`, `"n".*1200 or 1.2`],
+    [`a;n\n${many('x;1000')}x;1.234\n`, `"n" is read as numbers.*1234 or 1.234`],
+    [`a,n\n${many('x,950')}x,1.200\n`, `"n" is read as numbers.*1200 or 1.2`],
     [`id,n\n${many('1,1')}Total,9\n`, 'skipFooter: 1'],
     [`x\n${many('1.5')}1234567890123456.78\n`, `"x".*rounded to 1234567890123456.8.*x: 'string'`],
     [`x\n${many('1.5')}1e999\n`, `"x".*rounded to Infinity`],

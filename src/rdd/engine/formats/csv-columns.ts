@@ -1,5 +1,6 @@
 import {
   columnLabel,
+  doubtAboutCodes,
   doubtAboutSerials,
   doubtAboutText,
   POINT_OR_THOUSANDS,
@@ -67,7 +68,7 @@ export class CsvColumns {
       if (source !== 'sample' && !(type === 'number' && this.refusesPoints)) return []
       const all = this.#samples[index]!.values
       const values = total === undefined ? all : all.filter(value => value !== total[index])
-      const doubt = this.#doubt({ key, values }, column) ?? this.#mismatch(key, type)
+      const doubt = this.#doubt({ key, values }, column, index) ?? this.#mismatch(key, type)
       return doubt === undefined ? [] : [doubt]
     })
   }
@@ -83,29 +84,25 @@ export class CsvColumns {
     return { key, type: type ?? 'string', source: type === undefined ? 'none' : 'sample' }
   }
 
-  #doubt(sample: ColumnSample, { type, source }: CsvColumn): Doubt | undefined {
+  #doubt(sample: ColumnSample, { type, source }: CsvColumn, index: number): Doubt | undefined {
     const { key, values } = sample
     const isNamed = source === 'options'
     const own = type === 'string' ? inferType(values, this.#readers) : type
     if (own === 'string') return doubtAboutText(sample, this.#readers, this.#options)
     if (own !== 'number' || values.length === 0) return undefined
-    const ambiguous = this.#ambiguousNumber(values)
-    if (ambiguous === undefined) return type === 'number' && !isNamed ? doubtAboutSerials(sample) : undefined
-    return [
-      `csv column ${key}`,
-      `${columnLabel(key)} is read as ${type === 'number' ? 'numbers' : 'text'}, but ${pointAdvice(ambiguous)}`,
-    ]
+    const pattern = this.ambiguousNumbers(index)
+    const ambiguous = pattern && values.find(value => pattern.test(value))
+    if (ambiguous !== undefined) return pointDoubt(key, type, ambiguous)
+    return type === 'number' && !isNamed ? (doubtAboutCodes(sample) ?? doubtAboutSerials(sample)) : undefined
   }
 
-  /** A value such as `1.200`, where something suggests that the point separates thousands. */
-  #ambiguousNumber(values: readonly string[]): string | undefined {
+  /** Matches values such as `1.200`. Undefined unless the sample suggests that a point separates thousands in this column. */
+  ambiguousNumbers(index: number): RegExp | undefined {
     if (this.#decimal !== undefined && !this.refusesPoints) return undefined
-    const pointed = values.filter(value => POINT_OR_THOUSANDS.test(value))
     // Semicolons come from countries with decimal commas. And no program prints both 950 and 1.200 as decimals.
-    if (this.refusesPoints || this.#sample.delimiter === ';') return pointed[0]
-    return pointed.length < values.length && values.some(value => /^-?[1-9]\d{0,2}$/.test(value))
-      ? pointed.find(value => value.endsWith('0'))
-      : undefined
+    if (this.refusesPoints || this.#sample.delimiter === ';') return POINT_OR_THOUSANDS
+    const hasShortWhole = this.#samples[index]!.values.some(value => /^-?[1-9]\d{0,2}$/.test(value))
+    return hasShortWhole ? /^-?[1-9]\d{0,2}\.\d\d0$/ : undefined
   }
 
   /** Only a file that was not sampled can differ from the others. */
@@ -115,6 +112,11 @@ export class CsvColumns {
     const text = `${columnLabel(key)} is read as ${type} here, but as ${common} in other files. Name one type, as in ${typeOption(key, 'string')}`
     return [`csv column ${key}`, text]
   }
+}
+
+export function pointDoubt(key: ColumnKey, type: CsvType, value: string): Doubt {
+  const text = `${columnLabel(key)} is read as ${type === 'number' ? 'numbers' : 'text'}, but ${pointAdvice(value)}`
+  return [`csv column ${key}`, text]
 }
 
 export function pointAdvice(value: string): string {

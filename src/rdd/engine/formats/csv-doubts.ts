@@ -203,6 +203,17 @@ function exception(values: readonly string[], readers: ValueReaders): string | u
   return undefined
 }
 
+/** Programs print an exponent with a sign, or after a fraction. Without both, `12E3` is more likely a code. */
+export function doubtAboutCodes({ key, values }: ColumnSample): Doubt | undefined {
+  const code = values.find(value => /^\d+E\d+$/.test(value))
+  if (code === undefined) return undefined
+  return [
+    `csv column ${key}`,
+    `${columnLabel(key)} is read as numbers, but ${shown(code)} may be a code. ${typeOption(key, 'string')} keeps it text, ` +
+      `${typeOption(key, 'number')} reads numbers`,
+  ]
+}
+
 /** Whether a column of numbers has the serial numbers that spreadsheets use for dates. */
 export function doubtAboutSerials({ key, values }: ColumnSample): Doubt | undefined {
   if (typeof key === 'number' || !DATE_NAME.test(key)) return undefined

@@ -1,4 +1,4 @@
-import { pointAdvice, type CsvColumn } from './csv-columns.ts'
+import { pointAdvice, pointDoubt, type CsvColumn } from './csv-columns.ts'
 import {
   columnLabel,
   dateFormatOptions,
@@ -47,7 +47,7 @@ export class CsvRows {
     this.#lenient = lenientReaders(this.#strict, options)
     const isTyped =
       isInferring(options) || typeof options.types === 'object' || options.nullValues !== undefined
-    this.#readers = isTyped ? head.columns.all.map(column => this.#reader(column)) : undefined
+    this.#readers = isTyped ? head.columns.all.map((column, index) => this.#reader(column, index)) : undefined
     this.#warnsOfEmpty = options.header === true && options.skipEmpty === undefined
   }
 
@@ -133,9 +133,9 @@ export class CsvRows {
   }
 
   /** Undefined for plain text. An empty value is null, but in text. */
-  #reader(column: CsvColumn): Reader | undefined {
+  #reader(column: CsvColumn, index: number): Reader | undefined {
     if (column.type === 'string' && column.source !== 'none') return undefined
-    const read = this.#valueReader(column)
+    const read = this.#valueReader(column, index)
     const isText = column.type === 'string'
     const nulls = new Set(this.#options.nullValues)
     if (nulls.size > 0)
@@ -143,19 +143,29 @@ export class CsvRows {
     return isText ? read : text => (text === '' ? null : read(text))
   }
 
-  #valueReader(column: CsvColumn): Reader {
+  #valueReader(column: CsvColumn, index: number): Reader {
     if (column.source === 'options') return this.#lenient[column.type]
     if (column.source === 'none') return this.#lateReader(column)
-    return column.type === 'number' ? this.#numberReader(column) : this.#strict[column.type]
+    return column.type === 'number' ? this.#numberReader(column, index) : this.#strict[column.type]
   }
 
-  /** Warns of the first number that loses digits. */
-  #numberReader({ key }: CsvColumn): Reader {
+  /** Warns of the first number that loses digits, or whose point may separate thousands. */
+  #numberReader({ key }: CsvColumn, index: number): Reader {
     const { number } = this.#strict
     const { refusesPoints } = this.#head.columns
+    let ambiguous = this.#head.columns.ambiguousNumbers(index)
     let isChecked = true
     return text => {
       const value = refusesPoints && POINT_OR_THOUSANDS.test(text) ? undefined : number(text)
+      if (
+        ambiguous !== undefined &&
+        text.length > 4 &&
+        text[text.length - 4] === '.' &&
+        ambiguous.test(text)
+      ) {
+        ambiguous = undefined
+        this.#warn(pointDoubt(key, 'number', text))
+      }
       if (isChecked && typeof value === 'number' && isRounded(text, value) && /\d/.test(text)) {
         isChecked = false
         this.#warn([
