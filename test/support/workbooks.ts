@@ -24,6 +24,10 @@ const FORMATS = [
   '00000',
   '0.00 &quot;days&quot;',
   '0.00 USD',
+  '[h]',
+  'yyyy-mm-dd hh:mm:ss.000000',
+  '00/00',
+  '00000;;',
 ] as const
 
 export function formatted(value: number | string, format: (typeof FORMATS)[number]): TestCell {

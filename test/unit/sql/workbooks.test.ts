@@ -48,6 +48,20 @@ describe('values', () => {
     ['whole numbers', [-3, null, number('1E3'), number('2.0')], 'BIGINT', ['-3', null, '1000', '2']],
     ['ids of 19 digits', [number('9007199254740993001'), 1], 'BIGINT', ['9007199254740993001', '1']],
     ['fractions', [1, number('0.10000000000000001'), 1e300], 'DOUBLE', ['1.0', '0.1', '1e+300']],
+    ['whole hours', [formatted(5, '[h]')], 'INTERVAL', ['5 days']],
+    [
+      'a format with microseconds',
+      [formatted(45_351.5, 'yyyy-mm-dd hh:mm:ss.000000')],
+      'TIMESTAMP',
+      ['2024-02-29 12:00:00'],
+    ],
+    ['numbers shown as fractions', [formatted(5, '00/00')], 'BIGINT', ['5']],
+    [
+      'a zero that its format hides',
+      [formatted(7, '00000;;'), formatted(0, '00000;;')],
+      'VARCHAR',
+      ['00007', '0'],
+    ],
     ['booleans', [true, false], 'BOOLEAN', ['true', 'false']],
     ['nothing', [null], 'VARCHAR', [null]],
     [

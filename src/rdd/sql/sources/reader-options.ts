@@ -1,4 +1,5 @@
 import type { Database } from '../../duckdb/database.ts'
+import { flagsOf, TABLE_OPTIONS } from '../../duckdb/reader-flags.ts'
 import { sqlInvalid, sqlRefused } from '../../duckdb/sql-errors.ts'
 import { identifier } from '../../duckdb/sql-text.ts'
 import type { Scan, ValueCheck } from '../../plan/fragment.ts'
@@ -29,17 +30,7 @@ export interface ReaderOptions {
 
 /** As DuckDB has it. */
 const SAMPLE_ROWS = 20_480
-const OWN = [
-  'encoding',
-  'union_by_name',
-  'filename',
-  'hive_partitioning',
-  'hive_types',
-  'hive_types_autocast',
-  'sample_size',
-  'skip_empty_rows',
-  'skip_footer',
-]
+const OWN = [...TABLE_OPTIONS, 'encoding', 'sample_size', 'skip_empty_rows', 'skip_footer']
 /** DuckDB gets these, and Shoal has to know them, too. */
 const SHARED = ['ignore_errors', 'all_varchar', 'decimal_separator', 'thousands']
 const FOOTER_LINES_MAX = 100
@@ -62,12 +53,7 @@ export async function readerOptions(
       name === 'hive_types' ? `to_json(${sql.replaceAll(/:\s*(\w+)\s*(?=[,}])/g, ": '$1'")})` : sql
     values.set(name, (await database.rows<[string]>(`SELECT coalesce((${value})::VARCHAR, '')`))[0]![0])
   }
-  const flag = (name: string): boolean | undefined => {
-    const value = values.get(name)
-    if (value === undefined) return undefined
-    if (!/^(?:true|false|[01])$/i.test(value)) throw sqlInvalid(`${name} is true or false, not ${value}`)
-    return /true|1/i.test(value)
-  }
+  const flag = flagsOf(values)
   const filename = values.get('filename') ?? 'false'
   const sampleRows = Number(values.get('sample_size') ?? SAMPLE_ROWS)
   if (!(sampleRows >= 1 || sampleRows === -1))

@@ -42,15 +42,17 @@ const BUILT_IN: readonly [NumberStyle, number[]][] = [
 export function numberStyle(formatId: number, pattern: string | undefined): NumberStyle {
   if (pattern === undefined) return BUILT_IN.find(([, ids]) => ids.includes(formatId))?.[0] ?? 'number'
   const bare = pattern.replaceAll(/"[^"]*"|[\\_*].|\[(?![hms]+\])[^\]]*\]/gi, '')
+  if (bare.includes('[')) return 'elapsed'
   let type: string
   try {
-    type = getFormatInfo(pattern).type
+    // Spreadsheets show milliseconds at most, but programs write patterns with microseconds.
+    type = getFormatInfo(pattern.replace(/(?<=s\.000)0+/i, '')).type
   } catch {
     // Programs write patterns that Excel would not, such as `0.00 USD`.
     return /yy|dd/i.test(bare) ? 'date' : 'number'
   }
-  if (type === 'date' || type === 'datetime') return type
-  if (type === 'time') return bare.includes('[') ? 'elapsed' : 'time'
+  if (type === 'date' || type === 'datetime' || type === 'time') return type
+  if (type === 'fraction') return 'number'
   return /^0[0#]+(?:;|$)/.test(bare.replaceAll(/[-+ ()/]/g, '')) ? { padded: pattern } : 'number'
 }
 
@@ -72,7 +74,7 @@ export function numberCell(stored: string, style: NumberStyle, system: DateSyste
   const value = Number(stored)
   if (!DECIMAL.test(stored) || !Number.isFinite(value)) return { kind: 'text', text: stored }
   if (typeof style === 'object' && Number.isSafeInteger(value) && value >= 0)
-    return { kind: 'text', text: format(style.padded, value, { nbsp: false, throws: false }) }
+    return { kind: 'text', text: format(style.padded, value, { nbsp: false, throws: false }) || stored }
   if (typeof style === 'object' || style === 'number') return plainNumber(stored, value)
   return temporal(value, style, system) ?? { ...plainNumber(stored, value), doubt: 'no date' }
 }

@@ -3,13 +3,14 @@ import { buffer } from 'node:stream/consumers'
 import { badContent } from '../../../base/bad-content.ts'
 import { OFFICE_HEAD_BYTES, spreadsheetOf } from '../../../base/office-files.ts'
 import { packingOf } from '../../../base/packings.ts'
+import { TABLE_OPTIONS } from '../../duckdb/reader-flags.ts'
 import { Recent } from '../../duckdb/recent.ts'
 import { sizeOf, type FoundFile } from '../../plan/file-layout.ts'
 import type { Scan } from '../../plan/fragment.ts'
 import type { FileResolver } from '../../plan/job-runner.ts'
 import type { ConversionContext, Converted } from './conversion.ts'
 import { mebibytes, tooLarge, WORKBOOK_LIMITS } from './limits.ts'
-import { TABLE_OPTIONS, workbookOptions } from './workbook-options.ts'
+import { workbookOptions } from './workbook-options.ts'
 
 /** How a query says that files are read. Its options are SQL. */
 interface Named<Format> {

@@ -1,4 +1,5 @@
 import type { Database } from '../../duckdb/database.ts'
+import { flagsOf, TABLE_OPTIONS } from '../../duckdb/reader-flags.ts'
 import { sqlInvalid } from '../../duckdb/sql-errors.ts'
 import { areaOf, type Area } from './areas.ts'
 
@@ -23,14 +24,6 @@ const OWN = [
   'empty_as_varchar',
   'fill_merged',
 ]
-/** These mean the same for all formats. */
-export const TABLE_OPTIONS = [
-  'union_by_name',
-  'filename',
-  'hive_partitioning',
-  'hive_types',
-  'hive_types_autocast',
-]
 
 /** @param given As SQL. @throws SQL_INVALID */
 export async function workbookOptions(
@@ -44,12 +37,7 @@ export async function workbookOptions(
       throw sqlInvalid(`read_xlsx() has no option ${name}; it has ${[...OWN, ...TABLE_OPTIONS].join(', ')}`)
     values.set(name, (await database.rows<[string]>(`SELECT coalesce((${sql})::VARCHAR, 'NULL')`))[0]![0])
   }
-  const flag = (name: string): boolean | undefined => {
-    const value = values.get(name)
-    if (value === undefined) return undefined
-    if (!/^(?:true|false|[01])$/i.test(value)) throw sqlInvalid(`${name} is true or false, not ${value}`)
-    return /true|1/i.test(value)
-  }
+  const flag = flagsOf(values)
   if (flag('empty_as_varchar') === false)
     throw sqlInvalid('empty_as_varchar is always true: a column without values is VARCHAR, so cast it')
   const named = values.get('range')
