@@ -12,6 +12,11 @@ export function canCarry(type: string): boolean {
   return type === 'HUGEINT' || type === 'INTERVAL' || AS_TEXT.test(type) || isKept(type)
 }
 
+/** No table of DuckDB holds a struct without names of fields, as `(a, b)` and `list_zip` make it. */
+export function fitsTable(type: string): boolean {
+  return !/STRUCT\((?:\w+|"NULL")(?:[,()[]| WITH )/.test(type)
+}
+
 /** Nested types are kept when all types in them are. The innermost struct or map is looked at first. */
 function isKept(type: string): boolean {
   let rest = type

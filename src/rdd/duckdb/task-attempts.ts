@@ -38,7 +38,7 @@ export async function* attemptsOf(
     yield { way: 'plain', bytes: FRAGMENT_BYTES_MIN, threads: 1 }
   } else {
     const bytes = granted(host, isAlone ? tasksBytes : tasksBytes / workers)
-    // One thread writes the same bytes in every attempt, as an exchange must.
+    // One thread writes the same bytes each time. If an exchange differs, as after a split, its readers start again.
     const threads = isAlone && kind !== 'exchange' ? Math.min(workers, Math.floor(bytes / THREAD_BYTES)) : 1
     yield { way: 'plain', bytes, threads: Math.max(1, threads) }
     await awaitTurn(host, signal)

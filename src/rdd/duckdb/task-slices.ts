@@ -1,4 +1,4 @@
-import type { Fragment } from '../plan/fragment.ts'
+import { SLICES_MAX, type Fragment } from '../plan/fragment.ts'
 import type { Database } from './database.ts'
 import { isOutOfMemory } from './memory-errors.ts'
 import { identifier, noRows } from './sql-text.ts'
@@ -6,8 +6,6 @@ import { identifier, noRows } from './sql-text.ts'
 /** Splits a task: its query runs over one slice of its inputs after the other, and a slice that fails is split again. */
 
 const FAN_OUT = 4
-/** What does not fit in so many slices has one key, or is not in the inputs that are split. */
-const SLICES_MAX = 256
 const RESULT = '__result'
 
 /**

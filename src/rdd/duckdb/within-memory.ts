@@ -15,7 +15,7 @@ const MIB = 2 ** 20
 const IDLE_BYTES_MAX = 64 * MIB
 /** Freed memory returns to the system from so much on. That costs time, so only tasks that will fill theirs do it early. */
 const RETURNED = { early: '16MiB', late: '512MiB' } as const
-/** Of writers in large steps. Those of exchanges are the same on all peers, so that attempts write the same bytes. */
+/** Of writers in large steps. Those of exchanges are the same on all peers, so that plain attempts write the same bytes. */
 const BUFFERS = { exchangeBytes: 32 * MIB, dealtRows: 65_536 } as const
 /** A row group of a saved file has this part of the task's memory at most, so that such a task can read it again. */
 const SAVED_SHARE = 1 / 16

@@ -1,6 +1,6 @@
 import { closeSync, existsSync, openSync, readdirSync, readSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { PIECE_BYTES, type Column, type Cut, type ExchangeSizes } from '../plan/fragment.ts'
+import { PIECE_BYTES, SLICES_MAX, type Column, type Cut, type ExchangeSizes } from '../plan/fragment.ts'
 import { keepingZeros, packed } from './carried-types.ts'
 import type { Database } from './database.ts'
 import { blobLiteral, literal } from './sql-text.ts'
@@ -29,13 +29,15 @@ export interface Buffers {
   /** The row groups of all buckets of an exchange. */
   exchangeBytes: number
   dealtRows: number
-  /** The task has run out of memory before, so its rows are not few, and are not copied to count them. */
+  /** The task has run out of memory before, so its rows are not copied to count them. It may have run in slices. */
   isFrugal: boolean
 }
 
 export interface WrittenExchange {
   rows: number
   files: { bucket: number; path: string }[]
+  /** The buckets that any attempt of this task may fill. Readers are planned once, and skip the others. */
+  filled: number[]
 }
 
 /** @param groupBytes The most that a row group of Parquet has. */
@@ -91,15 +93,30 @@ export async function writeExchange(
       format,
       buffers && buffers.exchangeBytes / UNCUT_GROUPS,
     )
-    return { rows, files: rows === 0 ? [] : [{ bucket, path }] }
+    return rows === 0
+      ? { rows, files: [], filled: [] }
+      : { rows, files: [{ bucket, path }], filled: [bucket] }
   }
   if (cut.by === 'nothing' || cut.by === 'part') return uncut(from, cut.by === 'part' ? partition : 0)
   let source = from
-  if (cut.by === 'hash' && cut.rowsMin > 0 && buffers?.isFrugal !== true) {
-    source = '__counted'
-    await database.run(`CREATE OR REPLACE TEMP TABLE ${source} AS FROM ${from}`)
-    const [counted] = await database.rows<[bigint]>(`SELECT count(*) FROM ${source}`)
-    if (counted![0] < cut.rowsMin) return uncut(source, cut.buckets)
+  let mayFill: number[] | undefined
+  if (cut.by === 'hash' && cut.rowsMin > 0) {
+    const isFrugal = buffers?.isFrugal === true
+    if (!isFrugal) {
+      source = '__counted'
+      await database.run(`CREATE OR REPLACE TEMP TABLE ${source} AS FROM ${from}`)
+    }
+    const [counted] = await database.rows<[bigint]>(
+      `SELECT count(*) FROM (FROM ${source} LIMIT ${cut.rowsMin})`,
+    )
+    const count = Number(counted![0])
+    // Each slice may repeat a partial group, so one attempt may cut the rows that another leaves uncut.
+    if ((isFrugal || count < cut.rowsMin) && count * SLICES_MAX >= cut.rowsMin)
+      mayFill = Array.from({ length: cut.buckets + 1 }, (_, bucket) => bucket)
+    if (count < cut.rowsMin) {
+      const written = await uncut(source, cut.buckets)
+      return { ...written, filled: mayFill ?? written.filled }
+    }
   }
   const buckets = cut.by === 'hash' ? cut.buckets : cut.bounds.length + 1
   const bucket = cut.by === 'hash' ? `${cut.hash} % ${buckets}` : rangeNumber(cut.bounds, 0)
@@ -116,8 +133,8 @@ export async function writeExchange(
     const folder = join(path, `__bucket=${number}`)
     const names = existsSync(folder) ? readdirSync(folder).sort() : []
     return names.map(name => ({ bucket: number, path: join(folder, name) }))
-  })
-  return { rows, files: files.flat() }
+  }).flat()
+  return { rows, files, filled: mayFill ?? files.map(file => file.bucket) }
 }
 
 /** A binary search, as an expression. @param first The number of the range below these bounds. */
@@ -131,7 +148,7 @@ function rangeNumber(bounds: readonly string[], first: number): string {
 
 /** The pairs of the shuffle that carries the files. */
 export function* exchangePairs(
-  { rows, files }: WrittenExchange,
+  { rows, files, filled }: WrittenExchange,
   sizesBucket: number,
 ): Generator<[number, Uint8Array | ExchangeSizes], void> {
   let bytes = 0
@@ -142,7 +159,7 @@ export function* exchangePairs(
     }
     yield [bucket, new Uint8Array()]
   }
-  yield [sizesBucket, { rows, bytes, filled: files.map(({ bucket }) => bucket) }]
+  yield [sizesBucket, { rows, bytes, filled }]
 }
 
 /** Reads a file and removes it. */

@@ -11,6 +11,9 @@ export const DUCKDB_PACKAGE = '@duckdb/node-api'
 /** DuckDB cannot read text or join with less memory, so a task gets this much whatever its share is. */
 export const FRAGMENT_BYTES_MIN = 96 * 2 ** 20
 
+/** A task is split into at most so many slices. What does not fit then has one key, or is not in the inputs that are split. */
+export const SLICES_MAX = 256
+
 /** Files leave a task in pieces of at most so much. */
 export const PIECE_BYTES = 1 << 20
 
@@ -146,7 +149,7 @@ export type FragmentOutput =
 export interface ExchangeSizes {
   rows: number
   bytes: number
-  /** Buckets that got any of it. */
+  /** Buckets that got any of it, or may when the task runs again. */
   filled: number[]
 }
 

@@ -1,6 +1,10 @@
 import { readFile } from 'node:fs/promises'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { answerOf, difference, Judge } from '../../../scripts/bench/tpch/judge.ts'
+import { fitsTable } from '../../../src/rdd/duckdb/carried-types.ts'
+import { Database } from '../../../src/rdd/duckdb/database.ts'
+import { duckdbVersion, loadLibrary } from '../../../src/rdd/duckdb/library.ts'
+import { writeExchange, type Buffers } from '../../../src/rdd/duckdb/written-files.ts'
 import { createLocal } from '../../../src/rdd/index.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
 import { isFull } from '../../support/thorough.ts'
@@ -103,6 +107,27 @@ test('a window without a formula keeps its partitions whole', async () => {
   expect(await explained('select id, lag(s) over (partition by k order by s) from t')).toMatch(/by key.*$/)
 })
 
+test('a window over COLUMNS() keeps its partitions whole', async () => {
+  expect(await explained(`select id, sum(columns('^(n|k)$')) over (order by id) from t`)).toMatch(/^1. whole/)
+})
+
+test('a window keeps its WHERE when a sample shows that its partitions fit', async () => {
+  await judge.run(
+    'create table sorted as select range // 3 as g, md5(range::varchar) as s, range % 7 as n from range(2400)',
+  )
+  await using folder = await tempFolder('large')
+  for (let part = 0; part < 8; part++) {
+    await judge.run(`copy (from sorted where g // 100 = ${part}) to $1 (format parquet)`, [
+      `${folder.path}/part`,
+    ])
+    mesh.files.write(`/sorted/${part}.parquet`, await readFile(`${folder.path}/part`))
+  }
+  mesh.registerTable('sorted', '/sorted')
+  expect(
+    await explained(`select g, rank() over (partition by g order by n) from sorted where s < 'a'`),
+  ).toMatch(/a sample of .*\n2. by range/)
+})
+
 test('a query that fits keeps its single task', async () => {
   expect(await mesh.sql('from t order by s').explain()).toMatch(/^1. whole/)
 })
@@ -122,6 +147,48 @@ describe('tasks that run out of memory', () => {
     expect(new Set(rows.map(({ id }) => id)).size).toBe(25_000)
     expect(rows.filter(({ n }) => n === 1).length).toBe(25_000)
   })
+
+  test.for([
+    ['STRUCT(a BIGINT, "b c" DATE)', true],
+    ['STRUCT(ID TIMESTAMP WITH TIME ZONE)[]', true],
+    ['STRUCT(BIGINT, VARCHAR)[]', false],
+    ['STRUCT(TIMESTAMP WITH TIME ZONE)', false],
+    ['STRUCT(a STRUCT(DECIMAL(4,1)))', false],
+  ] as const)('are split only if a table holds their rows: %s', ([type, isHeld]) => {
+    expect(fitsTable(type)).toBe(isHeld)
+  })
+
+  test.runIf(isFull)('may give structs without names', async () => {
+    await tight.sql('select range as id from range(8000000)').saveAsParquet('/long')
+    const sql = `select (id, count(*)) as pair from '/long' group by id having max(id) < 3`
+    expect(await tight.sql(sql, { tuning: { ...tuning, mergeRows: 0 } }).collect()).toHaveLength(3)
+  })
+
+  test.for([
+    [2, 2],
+    [900, 3_600],
+    [3_600, 3_600],
+  ] as const)(
+    'fill only buckets that readers expect: %i rows, and %i in slices',
+    async ([plainRows, slicedRows]) => {
+      await using database = await Database.open(loadLibrary(duckdbVersion()), {})
+      const cut = { by: 'hash', hash: 'hash(id)', buckets: 4, rowsMin: 1_000 } as const
+      const buffers = { savedBytes: MIB, exchangeBytes: MIB, dealtRows: 2_048, isFrugal: true }
+      const write = (rows: number, given?: Buffers) =>
+        writeExchange(
+          database,
+          `(select range % ${plainRows} as id from range(${rows}))`,
+          [{ name: 'id', type: 'BIGINT' }],
+          cut,
+          0,
+          given,
+        )
+      const attempts = [await write(plainRows), await write(slicedRows, buffers)]
+      const written = attempts.flatMap(({ files }) => files.map(({ bucket }) => bucket))
+      for (const { filled } of attempts) expect(filled).toEqual(expect.arrayContaining(written))
+      expect(attempts[0]!.filled).toHaveLength(plainRows === 2 ? 1 : plainRows === 900 ? 5 : 4)
+    },
+  )
 
   test('name the cause, and no other', async () => {
     const failed = await tight

@@ -1,7 +1,7 @@
 import type { Column } from '../../plan/fragment.ts'
 import { weightOfAll } from '../steps/relation.ts'
 import { checkCarried } from '../steps/step-runner.ts'
-import { allOf, type Step } from '../steps/step.ts'
+import { allOf, isCut, type Step } from '../steps/step.ts'
 import { windowsOf } from '../syntax/functions.ts'
 import { table } from '../syntax/nodes.ts'
 import { tablesIn, type Query, type Select } from '../syntax/tree.ts'
@@ -43,8 +43,6 @@ async function proven(
 ): Promise<Proven> {
   const { binder, catalog } = planning
   const phases = await phasesOf(query, grouping, passing, planning)
-  const isCut = (input: Placement['inputs'][number]): boolean =>
-    ('pieces' in input ? input.pieces : input.buckets).length > 1
   if (inputsOf(phases.second, placement).some(isCut))
     throw new Unproven('a subquery beside its aggregates needs a table that is cut')
   const passed = await binder.describe(phases.first)

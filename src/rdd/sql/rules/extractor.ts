@@ -70,11 +70,19 @@ export class Extractor {
     return shrinks && sizeOf(occurrence) * Math.max(1, readers - 1) >= this.#planning.tuning.wholeBytes
   }
 
+  /** The query may lose conditions by this: from now on it must read what comes out here. */
   async extract(occurrence: Occurrence, cut: Cut, keepsOrder = false): Promise<Exchange> {
-    return await this.#planning.runner.exchange(await this.scan(occurrence, keepsOrder), cut)
+    const step = await this.scan(occurrence, keepsOrder)
+    this.adopt(occurrence, step)
+    return await this.#planning.runner.exchange(step, cut)
   }
 
-  /** The query may lose conditions by this: from now on it must read what comes out of this step. */
+  /** Removes the conditions from the query whose columns the scan leaves out. From now on it must read the rows of that scan. */
+  adopt({ columns, conditions }: Occurrence, scan: Step): void {
+    if (scan.columns !== columns) for (const { conjunct } of conditions) become(conjunct, truth())
+  }
+
+  /** The step that reads what the query needs of a table. */
   async scan(occurrence: Occurrence, keepsOrder = false): Promise<Step> {
     const columns = this.#carried(occurrence)
     const { input, parts } = dealtOut(occurrence, occurrence.relation, this.#planning, keepsOrder)
@@ -108,10 +116,8 @@ export class Extractor {
     if (this.#facts.occurrences.length > 2) return columns
     const conjuncts = conditions.map(({ conjunct }) => conjunct)
     const rest = new NeededColumns(this.#facts.query, conjuncts).of(table, relation)
-    if (bytesOf(relation, rest) > sizeOf(occurrence) / 2 || !rest.every(each => columns.includes(each)))
-      return columns
-    for (const conjunct of conjuncts) become(conjunct, truth())
-    return rest
+    const isWorthIt = bytesOf(relation, rest) <= sizeOf(occurrence) / 2
+    return isWorthIt && rest.every(each => columns.includes(each)) ? rest : columns
   }
 
   /** Small tables, likely to have few of the keys, of which a column of this one needs a match. */

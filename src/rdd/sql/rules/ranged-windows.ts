@@ -5,7 +5,14 @@ import { checkCarried } from '../steps/step-runner.ts'
 import { allOf, type Input, type Step } from '../steps/step.ts'
 import { windowsOf } from '../syntax/functions.ts'
 import { bareName, select, signature } from '../syntax/nodes.ts'
-import { rewritten, tablesIn, type Expression, type Query, type Select } from '../syntax/tree.ts'
+import {
+  ownExpressions,
+  rewritten,
+  tablesIn,
+  type Expression,
+  type Query,
+  type Select,
+} from '../syntax/tree.ts'
 import { Unproven, unlessUnproven } from '../syntax/unproven.ts'
 import { haveSameTypes } from './aggregation.ts'
 import { directionOf } from './ending.ts'
@@ -68,6 +75,7 @@ export async function rangedWindows(windowed: Windowed, planning: Planning): Pro
   const sample = await sampleOf(source, key, planning, ownPartition)
   // A cut by hash needs no totals.
   if (proof.isPartitioned && sample.groupWeight <= fitBytes(planning)) return undefined
+  extractor.adopt(driving, source)
   const { input, ranges } = await cutByRanges(driving.name, sample, planning)
   const placement = await placer.withOthers({
     how: 'by range',
@@ -180,7 +188,9 @@ function formulaOf(window: Expression): Formula {
     window.distinct !== true &&
     window.exclude_clause === 'NO_OTHER' &&
     argumentOrders.length === 0 &&
-    children.length <= 1
+    children.length <= 1 &&
+    // COLUMNS() makes several windows of one.
+    !ownExpressions(window).some(each => each.class === 'STAR')
   if (formula === undefined || !isFromStart || !isPlain)
     throw new Unproven(`${name}() needs its whole partition`)
   return formula

@@ -1,3 +1,4 @@
+import { fitsTable } from '../../duckdb/carried-types.ts'
 import { identifier } from '../../duckdb/sql-text.ts'
 import type { Lineage } from '../../lineage/lineage.ts'
 import type { ByPart, Column, FragmentInput, FragmentOutput, QuerySettings } from '../../plan/fragment.ts'
@@ -39,6 +40,11 @@ export function allOf({ name, columns }: View, relation: Relation): Input {
   return relation.kind === 'stored'
     ? { name, columns, relation, pieces: [relation.pieces] }
     : { name, columns, relation, buckets: [relation.filled] }
+}
+
+/** Tasks get different parts of it. */
+export function isCut(input: Input): boolean {
+  return ('pieces' in input ? input.pieces : input.buckets).length > 1
 }
 
 /** Each task reads its buckets of a cut by hash, and its rows among those that were too few to cut. @param parts At most one for each bucket. */
@@ -93,9 +99,11 @@ export function fragmentOf(step: Step, output: FragmentOutput, settings: QuerySe
       source: { kind: 'exchange', parent: parents.push(input.relation.lineage) - 1, buckets: input.buckets },
     }
   })
-  // The only task of a step may also do what needs all rows, such as a LIMIT.
-  const splitBy = step.inputs.flatMap(({ name, hash }) =>
-    hash === undefined || step.parts === 1 ? [] : [{ input: name, hash }],
+  // Slices collect their rows in a table.
+  const canSplit = step.columns.every(({ type }) => fitsTable(type))
+  // The only task of a step may also do what needs all rows, such as a LIMIT. And what every task gets whole, every slice must.
+  const splitBy = step.inputs.flatMap(input =>
+    canSplit && input.hash !== undefined && isCut(input) ? [{ input: input.name, hash: input.hash }] : [],
   )
   const weightBytes = Math.ceil(weightOfAll(step.inputs))
   const fragment = {
