@@ -93,7 +93,6 @@ describe('clean files give no warning', () => {
   const chromosomes = Array.from({ length: 22 }, (_, index) => String(index + 1))
 
   test.each([
-    ['VARCHAR', ['Jan 1 2000', 'Feb 1 2000']],
     ['VARCHAR', [...chromosomes, 'X', 'Y']],
     ['VARCHAR', [...chromosomes, 'X', 'Y', 'MT']],
     ['DOUBLE', ['1.250', '2']],
@@ -101,7 +100,7 @@ describe('clean files give no warning', () => {
     expect(await ask(column(...values))).toMatchObject({ types: `VARCHAR|${type}`, warnings: [] })
   })
 
-  test.each(['stocks.csv', 'movies.json', 'flights-2k.json'])('%s of vega-datasets', async name => {
+  test.each(['airports.csv', 'cars.json', 'flights-2k.json'])('%s of vega-datasets', async name => {
     const content = await readFile(
       new URL(`../../../node_modules/vega-datasets/data/${name}`, import.meta.url),
     )
@@ -110,6 +109,7 @@ describe('clean files give no warning', () => {
 })
 
 test.each([
+  [column('Jan 1 2000', 'Feb 1 2000'), 'dateformat'],
   [column('C', '12', '15'), 'nullstr'],
   [column('12', 'ND', '15', 'ND', '7', '9'), 'nullstr'],
   [column('1200', 'X', '150', 'X', '7', '9'), 'nullstr'],

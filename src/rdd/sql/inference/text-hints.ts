@@ -52,8 +52,6 @@ const DATES: readonly [RegExp, (found: RegExpExecArray) => string][] = [
   ],
 ]
 
-/** Jan 1 2000, as programs print dates. The text has one meaning, and arrives as written. */
-const PRINTED_DATE = /^[A-Z][a-z]{2} \d\d? \d{4}$/
 /** A JSON string such as 2001/01/31 06:55, which also sorts as its time does. */
 const SORTABLE_TIME = /^\d{4}\/\d\d\/\d\d \d\d:\d\d(?::\d\d)?$/
 
@@ -124,8 +122,7 @@ export function dateHint({ numbers, examples }: TextValues, fileFormat: 'csv' | 
   const dates = examples.map(value => value.trim()).filter(value => !MISSING.test(value))
   const formats = dates.map(formatOf)
   if (numbers > 0 || formats.length === 0 || formats.includes(undefined)) return undefined
-  if (dates.every(date => PRINTED_DATE.test(date) || (fileFormat === 'json' && SORTABLE_TIME.test(date))))
-    return undefined
+  if (fileFormat === 'json' && dates.every(date => SORTABLE_TIME.test(date))) return undefined
   // One date with the month first, or with its full name, speaks for all.
   const index = Math.max(
     0,

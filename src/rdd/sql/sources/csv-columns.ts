@@ -1,4 +1,4 @@
-import { folded, reader } from '../../duckdb/sql-text.ts'
+import { columnsOption, folded, reader } from '../../duckdb/sql-text.ts'
 import type { Column, Reading, ValueCheck } from '../../plan/fragment.ts'
 import { commonColumns, type Schema } from '../inference/common-columns.ts'
 import { checkOf, classesOf, type Guess, type TextSample } from '../inference/guess.ts'
@@ -6,7 +6,7 @@ import { verifyGuesses } from '../inference/verify-guesses.ts'
 import { DATE_OPTIONS, TIMESTAMP_OPTIONS, TYPE_OPTIONS, type Dialect } from './csv-dialect.ts'
 import { ofSample, type FileLook, type Findings } from './file-look.ts'
 import type { ReaderOptions } from './reader-options.ts'
-import { columnsOption, type Sample } from './text-sample.ts'
+import type { Sample } from './text-sample.ts'
 
 /** Files that begin with the same header. */
 export interface Kind extends Dialect {

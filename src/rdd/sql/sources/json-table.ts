@@ -1,13 +1,13 @@
 import { badContent } from '../../../base/bad-content.ts'
 import { isWideEncoding } from '../../../base/text-bytes.ts'
 import { unknownKey } from '../../duckdb/json-keys.ts'
-import { literal, literalList, reader } from '../../duckdb/sql-text.ts'
+import { columnsOption, literal, literalList, reader } from '../../duckdb/sql-text.ts'
 import type { Column, Reading, ValueCheck } from '../../plan/fragment.ts'
 import { hasPlainDates, jsonColumns } from './json-columns.ts'
 import { DATE_OPTIONS, TIMESTAMP_OPTIONS } from './csv-dialect.ts'
 import { blockPieces, ofEachFile, ofSample, type FileLook, type Findings } from './file-look.ts'
 import { passedOn } from './reader-options.ts'
-import { columnsOption, headOf, sampleOf, type Sample } from './text-sample.ts'
+import { headOf, sampleOf, type Sample } from './text-sample.ts'
 
 /** The keys of so many files are the columns, as in DuckDB, and those of the last one. `union_by_name` looks at all. */
 const SAMPLED_FILES = 32

@@ -4,8 +4,6 @@ import { textBytes } from '../../../base/text-bytes.ts'
 import { countLines, withoutBlankEnd, withPlainLineEnds } from '../../duckdb/clean-text.ts'
 import type { ByteSource } from '../../duckdb/parquet-footer.ts'
 import { sqlRefused } from '../../duckdb/sql-errors.ts'
-import { literal } from '../../duckdb/sql-text.ts'
-import type { Column } from '../../plan/fragment.ts'
 import type { FileLook } from './file-look.ts'
 
 /** The first records of text files, which the planner fetches for DuckDB to tell their form and types. */
@@ -129,9 +127,4 @@ function recordEnd(chunk: Uint8Array, quotes: CsvQuotes | undefined): number | u
     at = end
   }
   return found
-}
-
-/** The option that names columns and types. */
-export function columnsOption(columns: readonly Column[]): string {
-  return `columns = {${columns.map(({ name, type }) => `${literal(name)}: ${literal(type)}`).join(', ')}}`
 }
