@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 
 /**
- * The tables of timers and limits in docs/protocols.md, from the `config.ts` of each folder: names, values, and what
+ * The tables of timers and limits in docs/constants.md, from the `config.ts` of each folder: names, values, and what
  * their comments say. `node scripts/limits.ts` writes them anew; a test demands that they are up to date.
  */
 
@@ -19,8 +19,7 @@ const FILES = [
   'src/web/api/config.ts',
   'src/cli/notebook/config.ts',
 ]
-const HEADING = '## Timers and limits\n'
-const DOCUMENT = 'docs/protocols.md'
+const DOCUMENT = 'docs/constants.md'
 
 const pathOf = (file: string): string => fileURLToPath(new URL(`../${file}`, import.meta.url))
 
@@ -39,19 +38,17 @@ async function limitsTables(): Promise<string> {
   return tables.join('\n')
 }
 
-/** The document with the tables as they should be. */
-export async function upToDate(document: string): Promise<string> {
-  const [before = ''] = document.split(HEADING)
+export async function constantsPage(): Promise<string> {
   const intro =
-    'Defaults; milliseconds and bytes by the name of the option. `node scripts/limits.ts` writes this part.'
-  return `${before}${HEADING}\n${intro}\n\n${await limitsTables()}`
+    'The defaults of all timers and limits. Names give the unit. `node scripts/limits.ts` generates this page.'
+  return `# Constants\n\n${intro}\n\n${await limitsTables()}`
 }
 
 function table(file: string, name: string, options: object, source: string): string {
   const rows = Object.entries(options).map(
     ([option, value]) => `| \`${option}\` | ${shown(value)} | ${commentOf(source, name, option)} |`,
   )
-  return `### \`${name}\` in \`${file}\`\n\n| option | value | meaning |\n| --- | --- | --- |\n${rows.join('\n')}\n`
+  return `## \`${name}\` in \`${file}\`\n\n| option | value | meaning |\n| --- | --- | --- |\n${rows.join('\n')}\n`
 }
 
 function shown(value: unknown): string {
@@ -79,7 +76,4 @@ function last(text: string, option: string): string | undefined {
   return end === undefined ? undefined : text.slice(text.lastIndexOf('/**', end) + 3, end)
 }
 
-if (import.meta.main) {
-  const path = pathOf(DOCUMENT)
-  writeFileSync(path, await upToDate(readFileSync(path, 'utf8')))
-}
+if (import.meta.main) writeFileSync(pathOf(DOCUMENT), await constantsPage())

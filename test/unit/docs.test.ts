@@ -2,13 +2,14 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
-import { upToDate } from '../../scripts/limits.ts'
+import { constantsPage } from '../../scripts/limits.ts'
 import { raftDefaults } from '../../src/gossip/config.ts'
 
-/** What docs/protocols.md lists is what the source has: neither less nor more. */
+/** What docs/protocols.md and docs/constants.md list is what the source has: neither less nor more. */
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url))
 const PROTOCOLS = readFileSync(join(ROOT, 'docs/protocols.md'), 'utf8')
+const CONSTANTS = readFileSync(join(ROOT, 'docs/constants.md'), 'utf8')
 
 /** First cells of the rows below a heading, without their backticks. */
 function rowsBelow(heading: string): string[] {
@@ -42,8 +43,8 @@ test('every error code is listed, and no other', () => {
 })
 
 test('timers and limits are those of the source (else: node scripts/limits.ts)', async () => {
-  expect(PROTOCOLS).toBe(await upToDate(PROTOCOLS))
-  expect(PROTOCOLS).toContain(`| \`heartbeatMs\` | ${raftDefaults.heartbeatMs} | Leader to voters.`)
+  expect(CONSTANTS).toBe(await constantsPage())
+  expect(CONSTANTS).toContain(`| \`heartbeatMs\` | ${raftDefaults.heartbeatMs} | Leader to voters.`)
 })
 
 test('every limit and every error code is used', () => {
@@ -57,8 +58,7 @@ test('every limit and every error code is used', () => {
   }
   // Where it is declared is one place.
   const isIdle = (name: string): boolean => (used.get(name)?.size ?? 0) < 2
-  const [, limits = ''] = PROTOCOLS.split('## Timers and limits\n')
-  const options = [...limits.matchAll(/^\| `(\w+)` \|/gm)].map(([, name]) => name!)
+  const options = [...CONSTANTS.matchAll(/^\| `(\w+)` \|/gm)].map(([, name]) => name!)
   expect(options.length).toBeGreaterThan(100)
   expect([...options, ...rowsBelow('## Errors')].filter(isIdle)).toEqual([])
 })
