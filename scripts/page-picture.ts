@@ -1,5 +1,5 @@
 import { writeFile } from 'node:fs/promises'
-import { interruptible } from '../src/cli/interrupt.ts'
+import { interruptible } from '../src/cli/terminal/interrupt.ts'
 import { readMeshKeyFile } from '../src/node/index.ts'
 import { doorToken } from '../src/web/door-token.ts'
 import { launchChromium } from './chromium.ts'

@@ -1,6 +1,6 @@
 import type { Mesh, RDD } from '../../src/index.ts'
 import { raceAbort } from '../../src/base/index.ts'
-import { colors } from '../../src/cli/terminal.ts'
+import { colors } from '../../src/cli/terminal/terminal.ts'
 import type { Inputs } from './inputs.ts'
 import * as oracle from './oracle.ts'
 import { bar, whole, type Screen } from './screen.ts'

@@ -1,6 +1,6 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { program } from '../../src/cli/main.ts'
-import { reportError } from '../../src/cli/error-report.ts'
+import { reportError } from '../../src/cli/terminal/error-report.ts'
 
 /**
  * What commands print with `--json`, and their exit codes. Run in the folder of a mesh of three peers, it uses each command that

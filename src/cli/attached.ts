@@ -1,10 +1,10 @@
 import type { AsOf } from '../dht/index.ts'
 import type { ControlConnectOptions, MeshOperations } from '../node/control.ts'
 import type { Mesh } from '../node/index.ts'
-import { interruptible } from './interrupt.ts'
+import { interruptible } from './terminal/interrupt.ts'
 import type { Settings } from './settings.ts'
 import { staleNote } from './stale-note.ts'
-import { note } from './terminal.ts'
+import { note } from './terminal/terminal.ts'
 
 /** Attaches to the mesh, does the work, and detaches. Ctrl-C aborts the signal. */
 export async function attached<T>(

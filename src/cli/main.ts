@@ -23,9 +23,9 @@ import { runCommand } from './commands/run.ts'
 import { sqlCommand } from './commands/sql.ts'
 import { statusCommand } from './commands/status.ts'
 import { upCommand } from './commands/up.ts'
-import { EXIT_FAILED, EXIT_USAGE, reportError } from './error-report.ts'
+import { EXIT_FAILED, EXIT_USAGE, reportError } from './terminal/error-report.ts'
 import { settingsOf, type Settings } from './settings.ts'
-import { quietOnBrokenPipe, quietOnExperiments } from './terminal.ts'
+import { quietOnBrokenPipe, quietOnExperiments } from './terminal/terminal.ts'
 
 /** How long open connections may keep the process after the command is done. */
 const LINGER_MS = 3_000

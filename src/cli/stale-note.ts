@@ -1,5 +1,5 @@
 import type { AsOf } from '../dht/index.ts'
-import { humanMs } from './units.ts'
+import { humanMs } from './terminal/units.ts'
 
 /** Says how old a stale answer may be. */
 export function staleNote({ index, ageMs }: AsOf): string {

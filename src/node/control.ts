@@ -19,7 +19,7 @@ export { newMeshKey, writeMeshKey } from './net/client.ts'
 export type { TaskPlace } from './peer-options.ts'
 export type { DeathPlan, DrainProgress } from './messages/placement-messages.ts'
 export { isRunning, lockHolder, type ProcessRun } from './disk/process-lock.ts'
-export { copyWorries, peerWorries, type Worry } from './worries.ts'
+export { copyWorries, peerWorries, type Worry } from './status/worries.ts'
 export type { MeshReport, PeerVitals } from './messages/report-messages.ts'
 
 export interface ControlAttachOptions extends ControlOptions, ClientOptions {}

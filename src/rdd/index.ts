@@ -8,7 +8,7 @@ export {
   type PackageNeed,
   type VariableUse,
 } from './closure/index.ts'
-export { expireCopies } from './duckdb/parquet-copy.ts'
+export { expireCopies } from './duckdb/parquet/parquet-copy.ts'
 export { JobTracer } from './story/job-tracer.machine.ts'
 export { packLocations, unpackLocations } from './plan/packed-locations.ts'
 export * from './plan/partition-inputs.ts'

@@ -1,6 +1,6 @@
 /** What threads that run tasks need of this folder: each loads it anew. */
 export { usePackagesOf } from './closure/index.ts'
-export { copiesDirectoryIn } from './duckdb/parquet-copy.ts'
+export { copiesDirectoryIn } from './duckdb/parquet/parquet-copy.ts'
 export { destroyed } from './shared/broadcast.ts'
 export {
   checkFrame,

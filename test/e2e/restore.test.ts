@@ -1,7 +1,7 @@
 import { cp, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import type { Check } from '../../src/cli/mesh-check.ts'
+import type { Check } from '../../src/cli/mesh/mesh-check.ts'
 import { connect } from '../../src/index.ts'
 import { inspectDirectory } from '../../src/node/disk/recover.ts'
 import { readLife } from '../../src/gossip/disk/log-damage.ts'

@@ -12,7 +12,7 @@ import {
   encodeRequest,
   FRAME,
   FrameParser,
-} from '../../src/node/net/frame-codec.ts'
+} from '../../src/node/net/rpc/frame-codec.ts'
 import { damaged, inChunks } from './fuzz-input.ts'
 import type { FuzzTarget } from './target.ts'
 

@@ -5,7 +5,7 @@ import type {
   TaskHost,
   TaskHostEvents,
   TaskHosts,
-} from '../../src/node/executor/task-host.ts'
+} from '../../src/node/executor/pool/task-host.ts'
 import { noMetrics } from '../../src/rdd/plan/task.ts'
 
 /** Some tasks end by themselves, some only when they are told to, and some not even then. */

@@ -1,7 +1,7 @@
 import { ShoalError } from '../../src/base/index.ts'
-import type { WorkerServices } from '../../src/node/executor/worker-services.ts'
-import { WorkerProcesses } from '../../src/node/executor/worker-processes.ts'
-import { WorkerThreads } from '../../src/node/executor/worker-threads.ts'
+import type { WorkerServices } from '../../src/node/executor/pool/worker-services.ts'
+import { WorkerProcesses } from '../../src/node/executor/pool/worker-processes.ts'
+import { WorkerThreads } from '../../src/node/executor/pool/worker-threads.ts'
 import { DatasetContext, encodePlan, type JobRunner, type Plan } from '../../src/rdd/index.ts'
 
 /** The plan of an action, as a requester would send it. */

@@ -47,7 +47,7 @@ const FLOORS: Record<string, Record<string, string>[]> = {
     { sql: 'index' },
     { lineage: '*', messages: '*', story: 'job-event job-tracer.machine job-view stage-label task-outcome' },
     {
-      engine: 'index task-runner builtins kept-rows builtins/* formats/*',
+      engine: 'index task-runner builtins cache/kept-rows builtins/* formats/*',
       output: '*',
       scheduler: 'scheduler.machine scheduler-types jobs.machine',
     },
@@ -63,30 +63,54 @@ const FLOORS: Record<string, Record<string, string>[]> = {
     { syntax: '*' },
   ],
   'src/rdd/engine': [
-    { formats: '*', tables: '*', text: 'text-branch line-chunks' },
+    { sources: '*' },
+    { text: 'text-branch line-chunks' },
+    { cache: '*', codegen: 'fused-loop recipe stage-code', sinks: '*', sort: '*' },
+    { formats: '*', tables: '*' },
     { builtins: '*' },
+    { blocks: '*' },
     { memory: '*' },
   ],
+  'src/rdd/engine/formats': [{ csv: 'csv-files csv-options csv-reader csv-text' }],
+  'src/rdd/dataset': [{ actions: '*' }],
+  'src/rdd/duckdb': [{ scan: '*' }, { parquet: 'parquet-copy parquet-footer' }],
+  'src/rdd/closure': [
+    { capture: 'capture class-instances link-closures plain-data', revive: 'revive' },
+    { syntax: '*' },
+    { packages: '*' },
+  ],
   'src/node': [
+    { peer: 'create-peer peer peer-meter' },
     { leader: 'leader-role drain-watch placement-orders session-sweeper' },
     {
       client: 'mesh mesh-control attach connect client-access patient-access find-mesh rotate-key',
-      status: 'members-view peer-reporter peer-status',
+      status: 'members-view peer-reporter peer-status worries',
     },
     {
-      executor: 'executor copy-targets part-storage',
+      executor: 'executor cache/copy-targets results/part-storage',
       jobs:
-        'job-leader job-service job-client event-log event-reader event-service detached-client ' +
-        'detached-ports detached-service held-answers',
+        'leader/job-leader leader/job-service leader/held-answers requester/job-client events/* ' +
+        'detached/detached-client detached/detached-ports detached/detached-service',
     },
     {
       broadcast: 'index messages',
       log: 'mesh-log mesh-version.machine leader-caller election-view output-commits store-failure',
     },
-    { disk: '*', files: '*', messages: '*' },
-    { net: 'index client identity secret-file' },
+    { access: '*', disk: '*', files: '*', messages: '*' },
+    { net: 'index client security/identity security/secret-file' },
+  ],
+  'src/node/net': [
+    { client: 'client-transport', libp2p: 'peer-transport' },
+    { rpc: '*', security: '*' },
+  ],
+  'src/node/jobs': [
+    { leader: 'job-leader job-service held-answers' },
+    { detached: '*', events: '*', requester: 'job-client' },
   ],
   'src/node/executor': [
+    { results: '*' },
+    { pool: 'task-host task-tally worker-pool worker-processes worker-services worker-threads' },
+    { cache: '*', shuffle: '*' },
     {
       worker:
         'worker-protocol worker-cells message-line watch-line file-part whole-batches kept-files memory-grants ' +
@@ -102,8 +126,10 @@ const FLOORS: Record<string, Record<string, string>[]> = {
     { commands: '*' },
     { notebook: 'kernel-process kernel-spec open-notebook' },
     { repl: 'repl completion evaluator operator-commands snippet-parser snippet-runtime' },
-    { sql: 'run-sql show-rows list-tables' },
-    { chaos: 'run-chaos check-history names', files: '*', job: '*', log: '*' },
+    { chaos: 'run-chaos check-history names', mesh: '*' },
+    { peer: 'local-peers one-peer peer-process recover', sql: 'run-sql show-rows list-tables' },
+    { files: '*', job: '*', log: '*' },
+    { terminal: '*' },
   ],
   'src/cli/notebook': [
     { help: 'typing-help' },

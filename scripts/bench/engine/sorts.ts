@@ -1,4 +1,4 @@
-import { sortOrder } from '../../../src/rdd/engine/sort.ts'
+import { sortOrder } from '../../../src/rdd/engine/sort/sort.ts'
 import { compete } from './contest.ts'
 
 export async function sorts(): Promise<void> {

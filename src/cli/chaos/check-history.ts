@@ -9,9 +9,9 @@ import {
   type Operation,
 } from '../../chaos/index.ts'
 import type { ModelName } from './names.ts'
-import { EXIT_FAILED } from '../error-report.ts'
+import { EXIT_FAILED } from '../terminal/error-report.ts'
 import type { Settings } from '../settings.ts'
-import { print, printJson } from '../terminal.ts'
+import { print, printJson } from '../terminal/terminal.ts'
 
 /** Sets the exit code: 0 only when the history is linearizable; undecided is not. */
 export async function checkHistory(file: string, model: ModelName, settings: Settings): Promise<void> {

@@ -6,7 +6,7 @@ import { blockDataPath } from '../../dht/index.ts'
 import type { Mesh, MeshDirectory } from '../../node/index.ts'
 import { killWorker } from './kill-worker.ts'
 import type { HarmName } from './names.ts'
-import { runningPeers, startPeer, type RunningPeer } from '../local-peers.ts'
+import { runningPeers, startPeer, type RunningPeer } from '../peer/local-peers.ts'
 
 export interface HarmParts {
   directory: MeshDirectory

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
 import { ShoalError, sleep } from '../../base/index.ts'
 import type { Mesh } from '../../node/index.ts'
-import type { RunningPeer } from '../local-peers.ts'
+import type { RunningPeer } from '../peer/local-peers.ts'
 
 /** Tasks of each job for each worker: enough for all to have one when a worker is chosen. */
 const TASKS_PER_WORKER = 4

@@ -14,12 +14,12 @@ import {
 } from '../../chaos/index.ts'
 import { attach, MESH_DIRECTORY, MeshDirectory, type Mesh, type PeerStatus } from '../../node/index.ts'
 import type { HarmName } from './names.ts'
-import { EXIT_FAILED } from '../error-report.ts'
-import { interruptible, Interrupted } from '../interrupt.ts'
-import { runningPeers, type RunningPeer } from '../local-peers.ts'
+import { EXIT_FAILED } from '../terminal/error-report.ts'
+import { interruptible, Interrupted } from '../terminal/interrupt.ts'
+import { runningPeers, type RunningPeer } from '../peer/local-peers.ts'
 import type { Settings } from '../settings.ts'
-import { colors, note, print, printJson } from '../terminal.ts'
-import { counted, humanMs } from '../units.ts'
+import { colors, note, print, printJson } from '../terminal/terminal.ts'
+import { counted, humanMs } from '../terminal/units.ts'
 import { drawHarm, harm, startAgain, type HarmParts } from './harms.ts'
 
 export interface ChaosOptions {

@@ -6,7 +6,7 @@ export function downCommand(): CommandType {
     .description('Stop all peers that run here. Their data stays: `shoal up` brings them back.')
     .option('--dir <dir>', 'folder that holds .shoal (default: the nearest above that has one)')
   return shared(command, 'shoal down').action(async (options: { dir?: string }, self: CommandType) => {
-    const { down } = await import('../mesh-down.ts')
+    const { down } = await import('../mesh/mesh-down.ts')
     await down(options, settingsOf(self))
   })
 }

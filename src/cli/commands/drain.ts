@@ -1,6 +1,6 @@
 import { Command, type Command as CommandType } from 'commander'
 import { settingsOf, shared } from '../settings.ts'
-import type { DrainOptions } from '../mesh-drain.ts'
+import type { DrainOptions } from '../mesh/mesh-drain.ts'
 
 export function drainCommand(): CommandType {
   const command = new Command('drain')
@@ -13,7 +13,7 @@ export function drainCommand(): CommandType {
     .option('--degraded', 'go on although fewer copies than wanted remain, for want of peers')
   return shared(command, 'shoal drain p4', 'shoal drain p4 --cancel').action(
     async (peer: string, options: DrainOptions, self: CommandType) => {
-      const { drain } = await import('../mesh-drain.ts')
+      const { drain } = await import('../mesh/mesh-drain.ts')
       await drain(peer, options, settingsOf(self))
     },
   )
@@ -25,7 +25,7 @@ export function forgetCommand(): CommandType {
     .argument('<peer>', 'its name or id')
   return shared(command, 'shoal forget p4').action(
     async (peer: string, _options: unknown, self: CommandType) => {
-      const { forget } = await import('../mesh-drain.ts')
+      const { forget } = await import('../mesh/mesh-drain.ts')
       await forget(peer, settingsOf(self))
     },
   )
@@ -40,7 +40,7 @@ export function weighCommand(): CommandType {
     .argument('<weight>', '0 to 1000; 1 is usual')
   return shared(command, 'shoal weigh p4 2').action(
     async (peer: string, weight: string, _options: unknown, self: CommandType) => {
-      const { weigh } = await import('../mesh-drain.ts')
+      const { weigh } = await import('../mesh/mesh-drain.ts')
       await weigh(peer, weight, settingsOf(self))
     },
   )

@@ -20,7 +20,7 @@ export function jobCommand(): CommandType {
       }: Partial<Record<'follow' | 'timeline' | 'events', boolean>>,
       self: CommandType,
     ) => {
-      const { showJob } = await import('../show-job.ts')
+      const { showJob } = await import('../mesh/show-job.ts')
       await showJob(job, { follow, timeline, events }, settingsOf(self))
     },
   )

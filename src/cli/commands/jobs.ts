@@ -5,7 +5,7 @@ export function jobsCommand(): CommandType {
   const command = new Command('jobs').description('List the jobs that the mesh remembers, the latest last.')
   return shared(command, 'shoal jobs', 'shoal jobs --json').action(
     async (_options: unknown, self: CommandType) => {
-      const { showJobs } = await import('../mesh-jobs.ts')
+      const { showJobs } = await import('../mesh/mesh-jobs.ts')
       await showJobs(settingsOf(self))
     },
   )
@@ -18,7 +18,7 @@ export function cancelCommand(): CommandType {
     .option('--reason <text>', 'told to whoever waits for the job')
   return shared(command, 'shoal cancel 1f0c9a2b3d4e/7').action(
     async (job: string, options: { reason?: string }, self: CommandType) => {
-      const { cancelRunning } = await import('../mesh-jobs.ts')
+      const { cancelRunning } = await import('../mesh/mesh-jobs.ts')
       await cancelRunning(job, options.reason, settingsOf(self))
     },
   )

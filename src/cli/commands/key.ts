@@ -9,7 +9,7 @@ export function keyCommand(): Command {
     .option('--without <peer>', 'a member that is away or must not get the new key; may be repeated', several)
   shared(rotate, 'shoal key rotate', 'shoal key rotate --without p4').action(
     async ({ without = [] }: { without?: string[] }, self: Command) => {
-      const { replaceKey } = await import('../replace-key.ts')
+      const { replaceKey } = await import('../mesh/replace-key.ts')
       await replaceKey(without, settingsOf(self))
     },
   )

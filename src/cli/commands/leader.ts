@@ -8,11 +8,11 @@ export function leaderCommand(): CommandType {
   return shared(command, 'shoal leader', 'shoal leader --why').action(
     async ({ why }: { why?: boolean }, self: CommandType) => {
       if (why === true) {
-        const { showWhy } = await import('../leader-why.ts')
+        const { showWhy } = await import('../mesh/leader-why.ts')
         await showWhy(settingsOf(self))
         return
       }
-      const { showLeader } = await import('../mesh-status.ts')
+      const { showLeader } = await import('../mesh/mesh-status.ts')
       await showLeader(settingsOf(self))
     },
   )

@@ -11,7 +11,7 @@ export function stopCommand(): CommandType {
     .option('--dir <dir>', DIR)
   return shared(command, 'shoal stop p2', 'shoal stop p2 --kill').action(
     async (peer: string, options: { dir?: string; kill?: boolean }, self: CommandType) => {
-      const { stopOne } = await import('../one-peer.ts')
+      const { stopOne } = await import('../peer/one-peer.ts')
       await stopOne(peer, options, settingsOf(self))
     },
   )
@@ -24,7 +24,7 @@ export function startCommand(): CommandType {
     .option('--dir <dir>', DIR)
   return shared(command, 'shoal start p2').action(
     async (peer: string, options: { dir?: string }, self: CommandType) => {
-      const { startOne } = await import('../one-peer.ts')
+      const { startOne } = await import('../peer/one-peer.ts')
       await startOne(peer, options, settingsOf(self))
     },
   )

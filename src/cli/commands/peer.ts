@@ -2,7 +2,7 @@ import { Command, Option, type Command as CommandType } from 'commander'
 import { PEER } from '../../node/config.ts'
 import { byteCount, settingsOf, several, shared, wholeNumber, numberFrom } from '../settings.ts'
 import { givenOptions } from '../option-sources.ts'
-import type { PeerProcessOptions } from '../peer-process.ts'
+import type { PeerProcessOptions } from '../peer/peer-process.ts'
 
 /** A smaller log would not hold what a peer says at its start. */
 const LOG_BYTES_MIN = 64 * 1024
@@ -111,7 +111,7 @@ export function peerCommand(): CommandType {
     'shoal peer --config /etc/shoal/peer.conf',
   ).action(async ({ config }: { config?: string }, self: CommandType) => {
     const options: PeerProcessOptions = givenOptions(self, own, config)
-    const { runPeer } = await import('../peer-process.ts')
+    const { runPeer } = await import('../peer/peer-process.ts')
     await runPeer(options, settingsOf(self))
   })
 }

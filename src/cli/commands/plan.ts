@@ -10,7 +10,7 @@ export function planCommand(): CommandType {
     )
   return shared(command, 'shoal plan --if-peer-dies p2').action(
     async ({ ifPeerDies }: { ifPeerDies: string }, self: CommandType) => {
-      const { showDeathPlan } = await import('../mesh-plan.ts')
+      const { showDeathPlan } = await import('../mesh/mesh-plan.ts')
       await showDeathPlan(ifPeerDies, settingsOf(self))
     },
   )

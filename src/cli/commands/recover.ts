@@ -1,5 +1,5 @@
 import { Command, type Command as CommandType } from 'commander'
-import type { RecoverOptions } from '../recover.ts'
+import type { RecoverOptions } from '../peer/recover.ts'
 import { settingsOf, shared } from '../settings.ts'
 
 export function recoverCommand(): CommandType {
@@ -23,7 +23,7 @@ export function recoverCommand(): CommandType {
     'shoal recover --rejoin 0123…cdef .shoal/peers/p4',
     'shoal recover --restored .shoal/peers/p3',
   ).action(async (directories: string[], options: RecoverOptions, self: CommandType) => {
-    const { recover } = await import('../recover.ts')
+    const { recover } = await import('../peer/recover.ts')
     await recover(directories, options, settingsOf(self))
   })
 }

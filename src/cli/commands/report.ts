@@ -7,7 +7,7 @@ export function reportCommand(): CommandType {
   )
   return shared(command, 'shoal report', 'shoal report --json').action(
     async (_options: unknown, self: CommandType) => {
-      const { showReport } = await import('../mesh-report.ts')
+      const { showReport } = await import('../mesh/mesh-report.ts')
       await showReport(settingsOf(self))
     },
   )

@@ -1,6 +1,6 @@
 import { Command, type Command as CommandType } from 'commander'
 import { numberFrom, settingsOf, shared } from '../settings.ts'
-import type { StatusOptions } from '../mesh-status.ts'
+import type { StatusOptions } from '../mesh/mesh-status.ts'
 
 export function statusCommand(): CommandType {
   const command = new Command('status')
@@ -24,11 +24,11 @@ export function statusCommand(): CommandType {
     'shoal status --peer p2 --json',
   ).action(async ({ check, ...options }: StatusOptions & { check?: true }, self: CommandType) => {
     if (check === true) {
-      const { showCheck } = await import('../mesh-check.ts')
+      const { showCheck } = await import('../mesh/mesh-check.ts')
       await showCheck(settingsOf(self))
       return
     }
-    const { showStatus } = await import('../mesh-status.ts')
+    const { showStatus } = await import('../mesh/mesh-status.ts')
     await showStatus(options, settingsOf(self))
   })
 }

@@ -1,7 +1,7 @@
 import { Command, Option, type Command as CommandType } from 'commander'
 import { PEER } from '../../node/config.ts'
 import { byteCount, settingsOf, shared, wholeNumber } from '../settings.ts'
-import type { UpOptions } from '../mesh-up.ts'
+import type { UpOptions } from '../mesh/mesh-up.ts'
 
 export function upCommand(): CommandType {
   const command = new Command('up')
@@ -49,7 +49,7 @@ export function upCommand(): CommandType {
     .option('--foreground', 'stay, and stop them all on Ctrl-C')
   return shared(command, 'shoal up --peers 5', 'shoal up --peers 2 --memory 512mb').action(
     async (options: UpOptions, self: CommandType) => {
-      const { up } = await import('../mesh-up.ts')
+      const { up } = await import('../mesh/mesh-up.ts')
       await up(options, settingsOf(self))
     },
   )

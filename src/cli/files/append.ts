@@ -1,9 +1,9 @@
 import { readLocal } from '../../node/files/local-file.ts'
 import { attached } from '../attached.ts'
-import { ByteProgress } from '../byte-progress.ts'
+import { ByteProgress } from '../terminal/byte-progress.ts'
 import type { Settings } from '../settings.ts'
-import { print, printJson } from '../terminal.ts'
-import { humanBytes, humanMs } from '../units.ts'
+import { print, printJson } from '../terminal/terminal.ts'
+import { humanBytes, humanMs } from '../terminal/units.ts'
 import { advised } from './advice.ts'
 import { noteDegraded } from './moved.ts'
 

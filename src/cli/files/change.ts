@@ -1,8 +1,8 @@
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { attached } from '../attached.ts'
 import type { Settings } from '../settings.ts'
-import { print, printJson } from '../terminal.ts'
-import { counted, humanBytes } from '../units.ts'
+import { print, printJson } from '../terminal/terminal.ts'
+import { counted, humanBytes } from '../terminal/units.ts'
 import { advised } from './advice.ts'
 import { expandPaths } from './paths.ts'
 

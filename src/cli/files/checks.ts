@@ -1,11 +1,11 @@
 import { hasCode } from '../../base/errors.ts'
 import type { FileEntry } from '../../dht/index.ts'
 import { attached } from '../attached.ts'
-import { ByteProgress } from '../byte-progress.ts'
-import { EXIT_FAILED, reportError } from '../error-report.ts'
-import { Interrupted } from '../interrupt.ts'
+import { ByteProgress } from '../terminal/byte-progress.ts'
+import { EXIT_FAILED, reportError } from '../terminal/error-report.ts'
+import { Interrupted } from '../terminal/interrupt.ts'
 import type { Settings } from '../settings.ts'
-import { print, printJson } from '../terminal.ts'
+import { print, printJson } from '../terminal/terminal.ts'
 import { consistency, expandAll } from './paths.ts'
 
 /** `shoal fs test` could not find out: neither yes (0) nor no (1). */

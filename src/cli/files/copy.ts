@@ -1,6 +1,6 @@
 import type { PutReply } from '../../dht/index.ts'
 import { attached } from '../attached.ts'
-import { ByteProgress } from '../byte-progress.ts'
+import { ByteProgress } from '../terminal/byte-progress.ts'
 import type { Settings } from '../settings.ts'
 import { advised, writeAdvice } from './advice.ts'
 import { Moved } from './moved.ts'

@@ -2,10 +2,10 @@ import { basename } from 'node:path'
 import type { FileEntry } from '../../dht/index.ts'
 import { writeLocal } from '../../node/files/local-file.ts'
 import { attached } from '../attached.ts'
-import { ByteProgress } from '../byte-progress.ts'
+import { ByteProgress } from '../terminal/byte-progress.ts'
 import type { Settings } from '../settings.ts'
-import { print, printBytes, printJson } from '../terminal.ts'
-import { counted, humanBytes, humanMs } from '../units.ts'
+import { print, printBytes, printJson } from '../terminal/terminal.ts'
+import { counted, humanBytes, humanMs } from '../terminal/units.ts'
 import { consistency, expandAll } from './paths.ts'
 
 /** `shoal fs getmerge`: the files of directories, one behind the other, as one local file. */

@@ -1,9 +1,9 @@
 import { ShoalError } from '../../base/errors.ts'
 import type { PutReply } from '../../dht/client.ts'
-import { describeError, EXIT_FAILED } from '../error-report.ts'
+import { describeError, EXIT_FAILED } from '../terminal/error-report.ts'
 import type { Settings } from '../settings.ts'
-import { note, print, printJson } from '../terminal.ts'
-import { counted, humanBytes, humanMs } from '../units.ts'
+import { note, print, printJson } from '../terminal/terminal.ts'
+import { counted, humanBytes, humanMs } from '../terminal/units.ts'
 
 /** What the mesh says of partitions with fewer copies than wanted. */
 type Degraded = Pick<Partial<PutReply>, 'degraded' | 'fullDisks'>

@@ -3,7 +3,7 @@ import type { MeshOperations } from '../../node/control.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { attached } from '../attached.ts'
 import type { Settings } from '../settings.ts'
-import { note, printBytes } from '../terminal.ts'
+import { note, printBytes } from '../terminal/terminal.ts'
 import { consistency, expandAll } from './paths.ts'
 
 /** `shoal fs cat` and `text`: whole files, one behind the other; `-` is standard input. */

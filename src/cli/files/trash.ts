@@ -1,8 +1,8 @@
 import { attached } from '../attached.ts'
 import type { Settings } from '../settings.ts'
-import { table } from '../table.ts'
-import { print, printJson } from '../terminal.ts'
-import { counted, humanBytes, humanTime } from '../units.ts'
+import { table } from '../terminal/table.ts'
+import { print, printJson } from '../terminal/terminal.ts'
+import { counted, humanBytes, humanTime } from '../terminal/units.ts'
 
 /** `shoal fs trash`: what was removed and can come back. */
 export async function showTrash(settings: Settings): Promise<void> {

@@ -1,11 +1,11 @@
 import type { VerifiedBlock } from '../../dht/index.ts'
 import type { MeshOperations } from '../../node/control.ts'
 import { attached } from '../attached.ts'
-import { ByteProgress } from '../byte-progress.ts'
-import { EXIT_FAILED } from '../error-report.ts'
+import { ByteProgress } from '../terminal/byte-progress.ts'
+import { EXIT_FAILED } from '../terminal/error-report.ts'
 import type { Settings } from '../settings.ts'
-import { colors, note, print, printJson } from '../terminal.ts'
-import { counted } from '../units.ts'
+import { colors, note, print, printJson } from '../terminal/terminal.ts'
+import { counted } from '../terminal/units.ts'
 import { consistency, expandAll } from './paths.ts'
 
 type Replica = VerifiedBlock['replicas'][number]

@@ -3,7 +3,7 @@ import { ShoalError } from '../../base/errors.ts'
 import type { DetachedJob, RDD } from '../../index.ts'
 import { attachedToCompute } from '../attached.ts'
 import type { Settings } from '../settings.ts'
-import { note, print, printJson } from '../terminal.ts'
+import { note, print, printJson } from '../terminal/terminal.ts'
 import { importJob } from './job-file.ts'
 import { isDataset, isDetachedJob } from './job-value.ts'
 

@@ -1,7 +1,7 @@
 import type { JobEvent } from '../../node/control.ts'
-import { drawBar } from '../byte-progress.ts'
-import { ProgressLine } from '../progress-line.ts'
-import { colors } from '../terminal.ts'
+import { drawBar } from '../terminal/byte-progress.ts'
+import { ProgressLine } from '../terminal/progress-line.ts'
+import { colors } from '../terminal/terminal.ts'
 import { describeProgress, JobProgress, type Progress } from './job-progress.ts'
 
 /** Shows one line for the running jobs, below everything that is printed. */

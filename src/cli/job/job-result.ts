@@ -1,6 +1,6 @@
 import type { Settings } from '../settings.ts'
 import { attachedToCompute } from '../attached.ts'
-import { colors, isWatched, note, print, printJson } from '../terminal.ts'
+import { colors, isWatched, note, print, printJson } from '../terminal/terminal.ts'
 import { printValue } from './job-value.ts'
 
 /** `shoal job result`. @throws what the job failed with, RESULT_GONE, JOB_UNKNOWN */

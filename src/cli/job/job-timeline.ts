@@ -1,5 +1,5 @@
 import { isOrdinary, type JobView, type Span } from '../../node/control.ts'
-import { humanMs } from '../units.ts'
+import { humanMs } from '../terminal/units.ts'
 
 /** A narrower timeline says nothing, and a wider one cannot be taken in. */
 const WIDTH_MIN = 20

@@ -1,6 +1,6 @@
 import type { DetachedJob, RDD } from '../../index.ts'
 import type { Settings } from '../settings.ts'
-import { print, printJson, shown } from '../terminal.ts'
+import { print, printJson, shown } from '../terminal/terminal.ts'
 
 /** What a job came to: of a list one element a line, texts without quotes. */
 export function printValue(value: unknown, settings: Settings): void {

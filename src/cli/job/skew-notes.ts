@@ -1,6 +1,6 @@
 import type { JobEvent, Skew } from '../../node/control.ts'
-import { errorColors, isWatched, note } from '../terminal.ts'
-import { counted } from '../units.ts'
+import { errorColors, isWatched, note } from '../terminal/terminal.ts'
+import { counted } from '../terminal/units.ts'
 import { skewLine } from './skew-line.ts'
 
 /** Pause between two lines, so that a loop of skewed jobs does not fill the screen. */

@@ -1,4 +1,4 @@
-import { colors } from '../terminal.ts'
+import { colors } from '../terminal/terminal.ts'
 
 /** How a job's status is shown wherever jobs are listed. */
 export const STATUS_COLORS = {

@@ -1,4 +1,4 @@
-import { errorColors } from '../terminal.ts'
+import { errorColors } from '../terminal/terminal.ts'
 
 /** What every line has, or what its text says already. */
 const TOLD = new Set(['level', 'time', 'msg', 'peer', 'part', 'pid', 'hostname'])

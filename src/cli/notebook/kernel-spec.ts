@@ -4,7 +4,7 @@ import { homedir } from 'node:os'
 import { join, resolve, sep } from 'node:path'
 import { ShoalError, toWire } from '../../base/errors.ts'
 import type { Settings } from '../settings.ts'
-import { note, print, printJson } from '../terminal.ts'
+import { note, print, printJson } from '../terminal/terminal.ts'
 import { PROGRAM } from './own-program.ts'
 
 export interface InstallOptions {

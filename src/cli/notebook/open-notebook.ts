@@ -7,10 +7,10 @@ import { isDeepStrictEqual, promisify } from 'node:util'
 import { z } from 'zod'
 import { ShoalError } from '../../base/errors.ts'
 import { MeshDirectory } from '../../node/control.ts'
-import { runningPeers } from '../local-peers.ts'
-import { up } from '../mesh-up.ts'
+import { runningPeers } from '../peer/local-peers.ts'
+import { up } from '../mesh/mesh-up.ts'
 import type { Settings } from '../settings.ts'
-import { note } from '../terminal.ts'
+import { note } from '../terminal/terminal.ts'
 import { KERNEL_SPEC, meshEnvironment, specDirectory, writeSpec } from './kernel-spec.ts'
 
 export interface NotebookOptions {

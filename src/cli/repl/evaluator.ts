@@ -1,5 +1,5 @@
 import vm from 'node:vm'
-import { Interrupted } from '../interrupt.ts'
+import { Interrupted } from '../terminal/interrupt.ts'
 import { asSyntaxError } from '../job/job-file.ts'
 import { shadows } from './shadows.ts'
 import { provideRuntime } from './snippet-runtime.ts'

@@ -1,9 +1,9 @@
 import type { MeshOperations } from '../../node/control.ts'
-import { jobsText } from '../mesh-jobs.ts'
-import { jobText, latestJob } from '../show-job.ts'
+import { jobsText } from '../mesh/mesh-jobs.ts'
+import { jobText, latestJob } from '../mesh/show-job.ts'
 import { fsckText } from '../files/fsck.ts'
-import { describePeers } from '../mesh-report.ts'
-import { describeReport } from '../mesh-status.ts'
+import { describePeers } from '../mesh/mesh-report.ts'
+import { describeReport } from '../mesh/mesh-status.ts'
 
 export interface OperatorCommand {
   help: string

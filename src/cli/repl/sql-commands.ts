@@ -1,8 +1,8 @@
 import type { Mesh } from '../../node/index.ts'
 import { listTables } from '../sql/list-tables.ts'
 import { printable, showRows } from '../sql/show-rows.ts'
-import { table } from '../table.ts'
-import { note, print } from '../terminal.ts'
+import { table } from '../terminal/table.ts'
+import { note, print } from '../terminal/terminal.ts'
 
 /** `.sql` */
 export async function showQuery(mesh: Mesh, text: string, signal: AbortSignal): Promise<void> {

@@ -1,7 +1,7 @@
 import type { Table } from '../../rdd/client.ts'
-import { table as drawn, type Column } from '../table.ts'
-import { colors, errorColors, note, printBytes } from '../terminal.ts'
-import { counted, humanMs } from '../units.ts'
+import { table as drawn, type Column } from '../terminal/table.ts'
+import { colors, errorColors, note, printBytes } from '../terminal/terminal.ts'
+import { counted, humanMs } from '../terminal/units.ts'
 
 const TERMINAL_ROWS = 100
 /** So many rows are held to align them. */

@@ -17,7 +17,7 @@ import {
   type BroadcastRef,
   type Requester,
 } from '../../rdd/index.ts'
-import type { Deliver } from '../mesh-access.ts'
+import type { Deliver } from '../access/mesh-access.ts'
 import { BroadcastSources } from './broadcast-sources.ts'
 import type { BroadcastStore, SharedMemory } from './broadcast-store.ts'
 import { fetchBroadcast, haveBroadcast, wantBroadcast } from './messages.ts'

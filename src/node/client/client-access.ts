@@ -10,7 +10,7 @@ import {
 } from '../../base/index.ts'
 import { Attachment, NEXT_PEER_MS } from './attachment.ts'
 import { leaderChanged } from '../messages/log-messages.ts'
-import type { MeshAccess } from '../mesh-access.ts'
+import type { MeshAccess } from '../access/mesh-access.ts'
 import { ClientTransport, dialFirst } from '../net/client.ts'
 import { relayToLeader, relayToPeer } from '../messages/relay-messages.ts'
 

@@ -1,9 +1,14 @@
 import { asPeerId, type AbortOptions, type MessageType } from '../../base/index.ts'
 import { asOfSchema, type AsOf } from '../../dht/client.ts'
 import { cancelJob, tellAtCaller, type JobEvent } from '../../rdd/watch.ts'
-import { chaosCut, chaosFill } from '../chaos-orders.ts'
+import { chaosCut, chaosFill } from '../messages/chaos-orders.ts'
 import { FileSystem } from '../files/file-system.ts'
-import { followJobEvents, jobHistory, type JobEventsOptions, type JobHistory } from '../jobs/event-reader.ts'
+import {
+  followJobEvents,
+  jobHistory,
+  type JobEventsOptions,
+  type JobHistory,
+} from '../jobs/events/event-reader.ts'
 import {
   leaderWhy,
   listJobs,
@@ -12,12 +17,12 @@ import {
   type LeaderWhy,
   type PeerStatus,
 } from '../messages/log-messages.ts'
-import type { MeshAccess } from '../mesh-access.ts'
+import type { MeshAccess } from '../access/mesh-access.ts'
 import { placedPartitions, type MeshHistory, type Placement } from '../messages/history-messages.ts'
 import { meshHistory, type HistoryOptions } from './mesh-history.ts'
 import type { Patience } from './patient-access.ts'
 import { markBehind } from './peers-behind.ts'
-import { persistently } from '../persistently.ts'
+import { persistently } from '../access/persistently.ts'
 import {
   drainPeer,
   drainStatus,

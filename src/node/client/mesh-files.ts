@@ -29,7 +29,7 @@ import { inParallel } from '../files/parallel.ts'
 import type { SessionFiles, StoredLocal } from '../files/session-files.ts'
 import { expandPattern } from '../files/tree.ts'
 import { commitOutput, HELD_PARTS_MAX, holdOutput } from '../messages/log-messages.ts'
-import type { MeshAccess } from '../mesh-access.ts'
+import type { MeshAccess } from '../access/mesh-access.ts'
 
 /** Files looked up at the same time: a directory of thousands takes a second, not a minute. */
 const FIND_AT_ONCE = 16

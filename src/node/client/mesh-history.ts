@@ -1,6 +1,6 @@
 import { asPeerId, type AbortOptions } from '../../base/index.ts'
 import { REPORT } from '../config.ts'
-import type { MeshAccess } from '../mesh-access.ts'
+import type { MeshAccess } from '../access/mesh-access.ts'
 import { peerHistory, type MeshHistory } from '../messages/history-messages.ts'
 import { peerStatus } from '../messages/log-messages.ts'
 

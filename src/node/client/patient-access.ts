@@ -1,6 +1,6 @@
 import { hasCode, sleep, type AbortOptions } from '../../base/index.ts'
 import { QUORUM_PATIENCE } from '../config.ts'
-import type { MeshAccess } from '../mesh-access.ts'
+import type { MeshAccess } from '../access/mesh-access.ts'
 
 export interface Patience {
   /** A call that no leader answered is put again for so long; 0: never. @default QUORUM_PATIENCE.waitMs */

@@ -11,7 +11,7 @@ import {
   type KeyState,
   type KeyStep,
 } from '../net/client.ts'
-import { isErrno, replaceSecretFile } from '../net/secret-file.ts'
+import { isErrno, replaceSecretFile } from '../net/security/secret-file.ts'
 import { MeshDirectory } from './mesh-directory.ts'
 
 const ROTATION_FILE = 'rotation.key'

@@ -1,8 +1,8 @@
 import type { Logger, PeerId, Transport } from '../../base/index.ts'
-import type { Deliver } from '../mesh-access.ts'
+import type { Deliver } from '../access/mesh-access.ts'
 import type { TaskPlace } from '../peer-options.ts'
-import type { PartTarget, StoredPart } from './part-files.ts'
-import type { WithAnswer } from './result-offers.ts'
+import type { PartTarget, StoredPart } from './results/part-files.ts'
+import type { WithAnswer } from './results/result-offers.ts'
 
 export interface ExecutorPorts {
   transport: Transport

@@ -1,7 +1,7 @@
 import { hasCode, raceAbort, ShoalError, sleep, type AbortOptions } from '../../base/index.ts'
 import type { Plan } from '../../rdd/client.ts'
 import { VERSION_GATE } from '../config.ts'
-import type { MeshAccess } from '../mesh-access.ts'
+import type { MeshAccess } from '../access/mesh-access.ts'
 import { meshVersion, type VersionStatus } from '../messages/log-messages.ts'
 
 /** The version of the mesh that each version of a plan needs. */

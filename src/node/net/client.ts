@@ -1,9 +1,9 @@
 /** What clients need of this folder: no libp2p. */
 export { asMultiaddr, isAddress } from './address-text.ts'
 export { dialFirst } from './dial-first.ts'
-export { ClientTransport } from './client-transport.ts'
-export { KeyRing } from './key-ring.ts'
-export { afterStep, type KeyState, type KeyStep } from './key-rotation.machine.ts'
+export { ClientTransport } from './client/client-transport.ts'
+export { KeyRing } from './security/key-ring.ts'
+export { afterStep, type KeyState, type KeyStep } from './security/key-rotation.machine.ts'
 export {
   MESH_KEY_FILE,
   newMeshKey,
@@ -11,4 +11,4 @@ export {
   readMeshKeyFile,
   replaceMeshKeyFile,
   writeMeshKey,
-} from './mesh-key.ts'
+} from './security/mesh-key.ts'

@@ -1,7 +1,7 @@
 import { ShoalError } from '../../base/index.ts'
-import { ADMISSION_FAILED } from './admission-proof.ts'
-import { MESH_KEY_FILE } from './mesh-key.ts'
-import { textOf } from './secret-file.ts'
+import { ADMISSION_FAILED } from './security/admission-proof.ts'
+import { MESH_KEY_FILE } from './security/mesh-key.ts'
+import { textOf } from './security/secret-file.ts'
 
 /** Refusals that say more than UNREACHABLE would. */
 const PASSED_ON: ReadonlySet<string> = new Set([

@@ -1,4 +1,4 @@
 export { isSameLineage, nextGeneration } from './hello.ts'
-export { loadIdentity } from './identity.ts'
-export { PeerTransport } from './peer-transport.ts'
-export type { RequestWatcher } from './request-watch.ts'
+export { loadIdentity } from './security/identity.ts'
+export { PeerTransport } from './libp2p/peer-transport.ts'
+export type { RequestWatcher } from './rpc/request-watch.ts'

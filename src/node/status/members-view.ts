@@ -1,7 +1,7 @@
 import type { PeerId } from '../../base/index.ts'
 import type { RepairMember } from '../../dht/index.ts'
 import type { LivePeer, MemberRecord, MembershipDriver } from '../../gossip/index.ts'
-import type { CopyTarget } from '../executor/copy-targets.ts'
+import type { CopyTarget } from '../executor/cache/copy-targets.ts'
 import type { MeshLog } from '../log/mesh-log.ts'
 
 /** The members as this peer sees them. The log says who is a member, gossip who lives and who is steady. */

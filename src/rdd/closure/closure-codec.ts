@@ -13,7 +13,7 @@ import type {
   SymbolValue,
   Value,
 } from './closure-graph.ts'
-import { packageName } from './package-files.ts'
+import { packageName } from './packages/package-files.ts'
 
 /**
  * The bytes of a captured closure: a version, the root, the nodes; each value a tag and its content. Written by hand

@@ -1,7 +1,7 @@
 import type { SharedHandle, ShippedHandle } from './shared-handle.ts'
 
-import type { PackageName } from './package-exports.ts'
-import type { PackageNeed } from './packages.ts'
+import type { PackageName } from './packages/package-exports.ts'
+import type { PackageNeed } from './packages/packages.ts'
 
 /**
  * A captured closure as plain data: a table of nodes, and values that point into it. Functions are nodes of their own

@@ -1,14 +1,20 @@
-export { capture, captureTraced, captureValue, type CaptureOptions, type TracedClosure } from './capture.ts'
-export { treatmentOf, type Treatment } from './argument-use.ts'
-export { instancesCanTravel } from './class-instances.ts'
-export { freeVariables, type VariableUse } from './free-variables.ts'
+export {
+  capture,
+  captureTraced,
+  captureValue,
+  type CaptureOptions,
+  type TracedClosure,
+} from './capture/capture.ts'
+export { treatmentOf, type Treatment } from './syntax/argument-use.ts'
+export { instancesCanTravel } from './capture/class-instances.ts'
+export { freeVariables, type VariableUse } from './syntax/free-variables.ts'
 export { encodeClosure } from './closure-codec.ts'
 export type { CapturedClosure, CapturedState, ClosureLinks } from './closure-graph.ts'
-export { isPlainData } from './plain-data.ts'
-export { reviveClosure, reviveValue, type ReviveContext } from './revive.ts'
+export { isPlainData } from './capture/plain-data.ts'
+export { reviveClosure, reviveValue, type ReviveContext } from './revive/revive.ts'
 export { SharedHandle, type SharedPort, type ShippedHandle } from './shared-handle.ts'
-export { packageMissing, Packages, usePackagesOf, type PackageNeed } from './packages.ts'
-export { statelessFunction } from './stateless.ts'
-export { onlyKeys, tokeniserOf, type Tokeniser } from './tokeniser.ts'
-export { linkClosures } from './link-closures.ts'
-export { childrenOf } from './declarations.ts'
+export { packageMissing, Packages, usePackagesOf, type PackageNeed } from './packages/packages.ts'
+export { statelessFunction } from './syntax/stateless.ts'
+export { onlyKeys, tokeniserOf, type Tokeniser } from './syntax/tokeniser.ts'
+export { linkClosures } from './capture/link-closures.ts'
+export { childrenOf } from './syntax/declarations.ts'

@@ -1,6 +1,6 @@
 import type { AbortOptions } from '../../base/deadline.ts'
 import { tellAtCaller } from '../call-site.ts'
-import type { CsvSaveOptions } from '../engine/formats/csv-text.ts'
+import type { CsvSaveOptions } from '../engine/formats/csv/csv-text.ts'
 import type { ParquetSaveOptions } from '../engine/formats/parquet-bytes.ts'
 import { checkOptionsOf } from '../known-options.ts'
 import { invalid } from '../lineage/arguments.ts'

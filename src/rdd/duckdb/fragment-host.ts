@@ -1,6 +1,6 @@
 import type { StoredFile } from '../plan/stored-file.ts'
 import type { NativePorts } from '../plan/task.ts'
-import type { ByteSource } from './parquet-footer.ts'
+import type { ByteSource } from './parquet/parquet-footer.ts'
 
 /** What a fragment needs of the task that runs it. */
 export interface FragmentHost {

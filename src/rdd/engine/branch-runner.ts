@@ -14,8 +14,8 @@ import {
   rowDecoder,
   type BlockSource,
   type PulledRows,
-} from './block-source.ts'
-import { rangeBlock, rowsBlock, type Block, type SourceShape } from './block.ts'
+} from './blocks/block-source.ts'
+import { rangeBlock, rowsBlock, type Block, type SourceShape } from './blocks/block.ts'
 import {
   branchOf,
   invalid,
@@ -26,27 +26,27 @@ import {
   type Branch,
   type BranchStep,
 } from './branch.ts'
-import { reduceSideSink } from './combine-sinks.ts'
+import { reduceSideSink } from './sinks/combine-sinks.ts'
 import { ENGINE } from './config.ts'
 import { fileInput, type FileReader } from './formats/file-input.ts'
 import { cogrouping, foldingOf, type Folding } from './tables/folding.ts'
-import { fragmentSource } from './fragment-source.ts'
+import { fragmentSource } from './sources/fragment-source.ts'
 import type { SinkCode } from './loop-spec.ts'
-import { PartitionKeeper } from './kept-rows.ts'
+import { PartitionKeeper } from './cache/kept-rows.ts'
 import { Pipeline, type PullPipeline, type ResolvedStep, type SinkHooks } from './pipeline.ts'
 import type { ResultRows } from './result-rows.ts'
-import { RepeatedRows } from './repeated-rows.ts'
-import { RowIterator } from './row-iterator.ts'
-import { areLeftAlone, type SinkFunction } from './shared-rows.ts'
+import { RepeatedRows } from './cache/repeated-rows.ts'
+import { RowIterator } from './blocks/row-iterator.ts'
+import { areLeftAlone, type SinkFunction } from './cache/shared-rows.ts'
 import { encoderSink, yieldSink, type EncoderState } from './sinks.ts'
 import type { StageFunctions } from './stage-functions.ts'
-import { cogroupSink, type GroupState } from './table-sinks.ts'
+import { cogroupSink, type GroupState } from './sinks/table-sinks.ts'
 import { SpillingTable } from './tables/spilling-table.ts'
 import { streamedBlocks, unlessCancelled, type StreamFunction } from './stream-step.ts'
 import type { TaskContext } from './task-context.ts'
 import { isPromise } from '../values/awaited.ts'
 import { sortedPairs, sortsPairs, sortTexts, takesValues } from './text/text-branch.ts'
-import { textSource } from './text-source.ts'
+import { textSource } from './sources/text-source.ts'
 
 type Node<Op extends PlanNode['op']> = Extract<PlanNode, { op: Op }>
 

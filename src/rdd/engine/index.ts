@@ -1,3 +1,10 @@
-export { checkFrame, damaged, framedChunks, frameHead, FRAME_HEAD_BYTES, readFrameHead } from './kept-rows.ts'
+export {
+  checkFrame,
+  damaged,
+  framedChunks,
+  frameHead,
+  FRAME_HEAD_BYTES,
+  readFrameHead,
+} from './cache/kept-rows.ts'
 export { TaskRunner } from './task-runner.ts'
 export { failedOutcome } from './task-error.ts'

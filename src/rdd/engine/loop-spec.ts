@@ -1,5 +1,5 @@
 import type { Tokeniser } from '../closure/index.ts'
-import type { SourceShape } from './block.ts'
+import type { SourceShape } from './blocks/block.ts'
 
 export type UserFunction = (...values: never[]) => unknown
 

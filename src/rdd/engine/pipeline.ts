@@ -1,10 +1,16 @@
 import { generateFunction } from '../codec/generated-function.ts'
-import { blocksNow, blocksOf, returnedBlocks, type BlockSource, type PulledRows } from './block-source.ts'
-import type { Block, SourceShape } from './block.ts'
-import { ExternalSort } from './external-sort.ts'
-import { compileLoop, type Loop } from './fused-loop.ts'
+import {
+  blocksNow,
+  blocksOf,
+  returnedBlocks,
+  type BlockSource,
+  type PulledRows,
+} from './blocks/block-source.ts'
+import type { Block, SourceShape } from './blocks/block.ts'
+import { ExternalSort } from './sort/external-sort.ts'
+import { compileLoop, type Loop } from './codegen/fused-loop.ts'
 import type { FusedStep, SinkCode, UserFunction } from './loop-spec.ts'
-import { RowIterator } from './row-iterator.ts'
+import { RowIterator } from './blocks/row-iterator.ts'
 import { streamedBlocks, unlessCancelled, type StreamFunction } from './stream-step.ts'
 import { failedWith } from './failed-element.ts'
 import { isPromise } from '../values/awaited.ts'

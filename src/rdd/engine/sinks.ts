@@ -1,5 +1,5 @@
 import type { PairEncoder, RowEncoder } from '../codec/index.ts'
-import { NO_BYTES } from './block.ts'
+import { NO_BYTES } from './blocks/block.ts'
 import { ENGINE } from './config.ts'
 import type { SinkCode, UserFunction } from './loop-spec.ts'
 import { bucketOf, hashKey, hashString } from '../values/hashing.ts'

@@ -4,8 +4,8 @@ import { invalid } from './branch.ts'
 import { resolveFunction } from './builtins.ts'
 import { partitionFunction, type PartitionOf } from './builtins/partition-function.ts'
 import type { UserFunction } from './loop-spec.ts'
-import { recipeName } from './recipe.ts'
-import type { StageCode } from './stage-code.ts'
+import { recipeName } from './codegen/recipe.ts'
+import type { StageCode } from './codegen/stage-code.ts'
 
 /** What a worker has of one job until it ends. */
 export interface JobCode {

@@ -1,4 +1,4 @@
-import { rowsBlock, type Block } from './block.ts'
+import { rowsBlock, type Block } from './blocks/block.ts'
 
 /** The elements of a partition. Those of a chunk are computed as they are read; read it to its end, once. */
 export type Chunks = AsyncIterable<Iterable<unknown>>

@@ -6,7 +6,7 @@ import { JsonLineError } from './formats/json-line.ts'
 import { failedElement, shortly } from './failed-element.ts'
 import { bigintAdvice } from './mixed-bigints.ts'
 import { lostClassAdvice } from './lost-class.ts'
-import type { LinePlace } from './text-place.ts'
+import type { LinePlace } from './blocks/text-place.ts'
 import type { TaskInput, TaskOutcome } from '../plan/task.ts'
 
 /** Stack frames that say nothing to the user: those of the engine and of Node. */

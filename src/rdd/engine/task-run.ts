@@ -4,12 +4,12 @@ import type { SpillFile, TaskOutcome } from '../plan/task.ts'
 import { AggregationTable } from './tables/aggregation-table.ts'
 import { BranchRunner, type Destination } from './branch-runner.ts'
 import { branchOf, invalid, isBuiltin, nodeOf, operatorName, type Branch } from './branch.ts'
-import { mapSideSink } from './combine-sinks.ts'
+import { mapSideSink } from './sinks/combine-sinks.ts'
 import type { SinkCode } from './loop-spec.ts'
 import { isFull, MapOutput } from './tables/map-output.ts'
 import type { ResolvedStep } from './pipeline.ts'
 import { ResultRows } from './result-rows.ts'
-import type { SinkFunction } from './shared-rows.ts'
+import type { SinkFunction } from './cache/shared-rows.ts'
 import {
   bucketSink,
   countSink,
@@ -24,7 +24,7 @@ import {
   type TakeState,
   type TextState,
 } from './sinks.ts'
-import { occurrenceSink, type TableState } from './table-sinks.ts'
+import { occurrenceSink, type TableState } from './sinks/table-sinks.ts'
 import type { StageFunctions } from './stage-functions.ts'
 import type { StreamFunction } from './stream-step.ts'
 import { isPromise } from '../values/awaited.ts'

@@ -1,4 +1,4 @@
-import { csvLayout, type CsvLayout, type CsvSaveOptions } from '../engine/formats/csv-text.ts'
+import { csvLayout, type CsvLayout, type CsvSaveOptions } from '../engine/formats/csv/csv-text.ts'
 import type { SaveCodec } from '../engine/formats/file-writers.ts'
 import type { RowFormat } from '../engine/formats/packed-rows.ts'
 import { parquetColumns, type ParquetSaveOptions } from '../engine/formats/parquet-bytes.ts'

@@ -6,7 +6,7 @@ import { packageNeeds } from './plan-codec.ts'
 
 /**
  * What requesters and the leader say to one another about jobs, through the peer that the requester is attached to
- * (`node/relay.ts`).
+ * (`node/peer/relay.ts`).
  */
 
 /** Starts a job, or tells a new leader of it. The plan is the body. Idempotent by job id. */

@@ -1,6 +1,6 @@
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { identifier, literal, renamed, withUniqueNames } from '../duckdb/sql-text.ts'
-import type { CsvSaveOptions } from '../engine/formats/csv-text.ts'
+import type { CsvSaveOptions } from '../engine/formats/csv/csv-text.ts'
 import { escapeFormula, FORMULA_START, NEGATIVE_NUMBER } from '../engine/formats/formulas.ts'
 import type { ParquetSaveOptions, ParquetType } from '../engine/formats/parquet-bytes.ts'
 import type { PackedOptions } from '../lineage/saved-lineage.ts'

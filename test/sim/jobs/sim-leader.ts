@@ -1,4 +1,4 @@
-import { CachedAt } from '../../../src/node/jobs/cached-at.ts'
+import { CachedAt } from '../../../src/node/jobs/leader/cached-at.ts'
 import { SCHEDULER } from '../../../src/rdd/config.ts'
 import { partitionInputs } from '../../../src/rdd/plan/partition-inputs.ts'
 import type { Plan } from '../../../src/rdd/plan/plan.ts'
@@ -13,7 +13,7 @@ import type { Place, SimPeer } from './sim-peer.ts'
 
 const TICK_MS = 500
 
-/** The driver of the real scheduler for one term, as `node/jobs/job-leader.ts` is. */
+/** The driver of the real scheduler for one term, as `node/jobs/leader/job-leader.ts` is. */
 export class SimLeader {
   readonly term: number
   readonly scheduler: Scheduler

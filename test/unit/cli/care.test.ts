@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { limitOf, modeOf, ownerOf } from '../../../src/cli/files/care.ts'
-import { byteLine } from '../../../src/cli/byte-progress.ts'
+import { byteLine } from '../../../src/cli/terminal/byte-progress.ts'
 
 describe('arguments of quota, chmod and chown', () => {
   it('limits have the units of HDFS', () => {

@@ -4,7 +4,7 @@ import { createLocal } from '../../../src/index.ts'
 import { readFileSync } from 'node:fs'
 import { silentLogger } from '../../../src/base/index.ts'
 import { Mesh } from '../../../src/node/index.ts'
-import type { MeshAccess } from '../../../src/node/mesh-access.ts'
+import type { MeshAccess } from '../../../src/node/access/mesh-access.ts'
 
 const FILES = [
   { name: 'books', type: 'directory' },

@@ -1,13 +1,13 @@
 import { stripVTControlCharacters as plain } from 'node:util'
 import { expect, test } from 'vitest'
 import { ShoalError } from '../../../src/base/index.ts'
-import { byteLine } from '../../../src/cli/byte-progress.ts'
-import { describeError } from '../../../src/cli/error-report.ts'
+import { byteLine } from '../../../src/cli/terminal/byte-progress.ts'
+import { describeError } from '../../../src/cli/terminal/error-report.ts'
 import { jobLine } from '../../../src/cli/job/job-bar.ts'
-import { jobTable } from '../../../src/cli/mesh-jobs.ts'
-import { table } from '../../../src/cli/table.ts'
+import { jobTable } from '../../../src/cli/mesh/mesh-jobs.ts'
+import { table } from '../../../src/cli/terminal/table.ts'
 import { viewJob, type JobEvent } from '../../../src/node/index.ts'
-import { humanBytes, humanMs } from '../../../src/cli/units.ts'
+import { humanBytes, humanMs } from '../../../src/cli/terminal/units.ts'
 
 test.each([
   [0, '0 B'],

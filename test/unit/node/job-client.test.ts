@@ -1,8 +1,8 @@
 import { crc32 } from 'node:zlib'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { ShoalError, silentLogger, toWire, type Handler, type MessageType } from '../../../src/base/index.ts'
-import { JobClient } from '../../../src/node/jobs/job-client.ts'
-import type { MeshAccess } from '../../../src/node/mesh-access.ts'
+import { JobClient } from '../../../src/node/jobs/requester/job-client.ts'
+import type { MeshAccess } from '../../../src/node/access/mesh-access.ts'
 import {
   closeJob,
   jobUpdate,

@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { asPeerId, pack, ShoalError, silentLogger } from '../../../src/base/index.ts'
 import { JOB_LEADER } from '../../../src/node/config.ts'
-import { HeldAnswers } from '../../../src/node/jobs/held-answers.ts'
-import { JobLeader } from '../../../src/node/jobs/job-leader.ts'
+import { HeldAnswers } from '../../../src/node/jobs/leader/held-answers.ts'
+import { JobLeader } from '../../../src/node/jobs/leader/job-leader.ts'
 import {
   createLocal,
   dropCached,

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto'
 import { beforeEach, expect, test } from 'vitest'
 import { bodyOf, silentLogger } from '../../../src/base/index.ts'
-import { HeldAnswers } from '../../../src/node/jobs/held-answers.ts'
-import { JobLeader } from '../../../src/node/jobs/job-leader.ts'
-import { JobService } from '../../../src/node/jobs/job-service.ts'
+import { HeldAnswers } from '../../../src/node/jobs/leader/held-answers.ts'
+import { JobLeader } from '../../../src/node/jobs/leader/job-leader.ts'
+import { JobService } from '../../../src/node/jobs/leader/job-service.ts'
 import { encodePlan, submitJob } from '../../../src/rdd/index.ts'
 import { MemoryNetwork, type MemoryTransport } from '../../support/memory-transport.ts'
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { ShoalError, type MessageType, type Reply } from '../../../src/base/index.ts'
 import { MeshControl } from '../../../src/node/client/mesh-control.ts'
 import { patient } from '../../../src/node/client/patient-access.ts'
-import type { MeshAccess } from '../../../src/node/mesh-access.ts'
+import type { MeshAccess } from '../../../src/node/access/mesh-access.ts'
 
 const PROGRESS = {
   peerId: 'a',

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { z } from 'zod'
 import { message, ShoalError, type MessageType, type Reply } from '../../../src/base/index.ts'
-import type { MeshAccess } from '../../../src/node/mesh-access.ts'
+import type { MeshAccess } from '../../../src/node/access/mesh-access.ts'
 import { patient } from '../../../src/node/client/patient-access.ts'
 
 const ask = message({

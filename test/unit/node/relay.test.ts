@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { bodyOf, collect, seededRandom, ShoalError, systemClock } from '../../../src/base/index.ts'
 import { LeaderCaller } from '../../../src/node/log/leader-caller.ts'
 import { relayToLeader, relayToPeer } from '../../../src/node/messages/relay-messages.ts'
-import { Relay } from '../../../src/node/relay.ts'
+import { Relay } from '../../../src/node/peer/relay.ts'
 import { cancelJob, fetchResult, jobUpdate, runTasks, submitJob } from '../../../src/rdd/index.ts'
 import { MemoryNetwork, type MemoryTransport } from '../../support/memory-transport.ts'
 

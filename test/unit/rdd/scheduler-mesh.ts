@@ -106,7 +106,7 @@ export class ModelMesh {
     }
   }
 
-  /** The earliest wake will do, as in `node/jobs/job-leader.ts`. */
+  /** The earliest wake will do, as in `node/jobs/leader/job-leader.ts`. */
   #wakeAfter(waitMs: number): void {
     const dueMs = this.time.nowMs + waitMs
     if (this.#wakeMs <= dueMs) return

@@ -1,6 +1,6 @@
 import { gzipSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
-import type { CsvOptions } from '../../../src/rdd/engine/formats/csv-options.ts'
+import type { CsvOptions } from '../../../src/rdd/engine/formats/csv/csv-options.ts'
 import { createLocal } from '../../../src/rdd/index.ts'
 
 /** A value arrives as it was written, or a message names the file, the column and the option that settles it. */

@@ -1,6 +1,6 @@
 import { inspect } from 'node:util'
 import { hasCode, ShoalError } from '../../../base/errors.ts'
-import { colors } from '../../terminal.ts'
+import { colors } from '../../terminal/terminal.ts'
 import { shortened } from '../display/showable.ts'
 
 /** An error as Jupyter's messages have it. */

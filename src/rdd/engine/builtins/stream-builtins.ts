@@ -1,4 +1,4 @@
-import { isIterable } from '../iterables.ts'
+import { isIterable } from '../blocks/iterables.ts'
 import { failedWith } from '../failed-element.ts'
 import { pipe, type PipeOptions } from './pipe.ts'
 import type { BuiltinMaker } from './shared-builtins.ts'

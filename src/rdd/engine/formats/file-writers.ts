@@ -1,7 +1,7 @@
 import { constants, createGzip, createZstdCompress } from 'node:zlib'
 import { Readable } from 'node:stream'
 import { encodeRows } from '../../codec/index.ts'
-import { csvLayout, csvText, type CsvLayout } from './csv-text.ts'
+import { csvLayout, csvText, type CsvLayout } from './csv/csv-text.ts'
 import { ENGINE } from '../config.ts'
 import { jsonText } from './json-text.ts'
 import { lookAtRows } from './rows-seen.ts'

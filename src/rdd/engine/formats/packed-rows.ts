@@ -1,6 +1,6 @@
 import { decodeRows, RowEncoder } from '../../codec/index.ts'
 import type { StreamFunction } from '../stream-step.ts'
-import { csvValue } from './csv-text.ts'
+import { csvValue } from './csv/csv-text.ts'
 import { parquetValue } from './parquet-bytes.ts'
 import { isRecord, RowsLook, type RowsSeen } from './rows-seen.ts'
 

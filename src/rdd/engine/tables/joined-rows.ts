@@ -1,4 +1,4 @@
-import { pairsBlock, type Block } from '../block.ts'
+import { pairsBlock, type Block } from '../blocks/block.ts'
 import { ENGINE } from '../config.ts'
 import type { ValueList } from './folding.ts'
 import type { SortedValues } from './loose-values.ts'

@@ -1,4 +1,4 @@
-import { pairsBlock, type Block } from '../block.ts'
+import { pairsBlock, type Block } from '../blocks/block.ts'
 import { ENGINE } from '../config.ts'
 import type { AggregationTable } from './aggregation-table.ts'
 import type { Folding } from './folding.ts'

@@ -1,6 +1,6 @@
 import { classOf, estimateBytes } from '../../codec/index.ts'
 import { AggregationTable, MISSED } from './aggregation-table.ts'
-import { inParts, pairsBlock, type Block } from '../block.ts'
+import { inParts, pairsBlock, type Block } from '../blocks/block.ts'
 import { ENGINE } from '../config.ts'
 import { DiskList } from './disk-list.ts'
 import { moveHeavyList, type Folding } from './folding.ts'

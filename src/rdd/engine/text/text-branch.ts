@@ -1,6 +1,6 @@
 import { textPairBatches, textsOf, type TextPairs } from '../../codec/index.ts'
-import { pairDecoder } from '../block-source.ts'
-import { pairsBlock, type Block } from '../block.ts'
+import { pairDecoder } from '../blocks/block-source.ts'
+import { pairsBlock, type Block } from '../blocks/block.ts'
 import { isBuiltin, type Branch } from '../branch.ts'
 import type { MemoryHolding } from '../memory/task-memory.ts'
 import { TextSort } from './text-sort.ts'

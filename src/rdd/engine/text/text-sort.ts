@@ -1,6 +1,6 @@
 import { TextSlices, type TextPairs } from '../../codec/index.ts'
 import { ENGINE } from '../config.ts'
-import { KEY_WORDS, radixSort, sameWords } from '../sort.ts'
+import { KEY_WORDS, radixSort, sameWords } from '../sort/sort.ts'
 import type { MemoryHolding } from '../memory/task-memory.ts'
 import { compareKeyBytes, TextRuns, type Take } from './text-runs.ts'
 

@@ -1,5 +1,5 @@
 import { literal } from '../../duckdb/sql-text.ts'
-import { matches } from '../../duckdb/value-checks.ts'
+import { matches } from '../../duckdb/scan/value-checks.ts'
 import type { Doubts } from './doubts.ts'
 import type { Classes, Guess } from './guess.ts'
 

@@ -1,4 +1,4 @@
-import { nameOf, shown } from '../../duckdb/misfits.ts'
+import { nameOf, shown } from '../../duckdb/scan/misfits.ts'
 import { literal } from '../../duckdb/sql-text.ts'
 import type { Guess } from './guess.ts'
 

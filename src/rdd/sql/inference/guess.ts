@@ -1,6 +1,6 @@
 import type { Database } from '../../duckdb/database.ts'
 import { identifier } from '../../duckdb/sql-text.ts'
-import { leavesAt } from '../../duckdb/value-checks.ts'
+import { leavesAt } from '../../duckdb/scan/value-checks.ts'
 import type { ValueCheck } from '../../plan/fragment.ts'
 
 /** The first records of files that are written alike. */

@@ -1,6 +1,6 @@
 import type { Database } from '../../duckdb/database.ts'
 import { literal, literalList } from '../../duckdb/sql-text.ts'
-import { leafVerdict, parsed } from '../../duckdb/value-checks.ts'
+import { leafVerdict, parsed } from '../../duckdb/scan/value-checks.ts'
 import type { ValueCheck } from '../../plan/fragment.ts'
 import { Doubts } from './doubts.ts'
 import { classesOf, type Guess } from './guess.ts'

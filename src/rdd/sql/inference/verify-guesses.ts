@@ -1,5 +1,5 @@
 import type { Database } from '../../duckdb/database.ts'
-import { nameOf, suspicionOf, typeAdvice } from '../../duckdb/misfits.ts'
+import { nameOf, suspicionOf, typeAdvice } from '../../duckdb/scan/misfits.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import {
   CHANGED,
@@ -9,7 +9,7 @@ import {
   PLAIN_NUMBER,
   plainText,
   SUSPECT,
-} from '../../duckdb/value-checks.ts'
+} from '../../duckdb/scan/value-checks.ts'
 import { fittingOrders, ordersOf, settleOrders } from './date-orders.ts'
 import { Doubts } from './doubts.ts'
 import {

@@ -1,6 +1,6 @@
 import type { Database } from '../../duckdb/database.ts'
-import { unreadable } from '../../duckdb/file-errors.ts'
-import type { ByteSource } from '../../duckdb/parquet-footer.ts'
+import { unreadable } from '../../duckdb/scan/file-errors.ts'
+import type { ByteSource } from '../../duckdb/parquet/parquet-footer.ts'
 import { DuckError, sqlInvalid } from '../../duckdb/sql-errors.ts'
 import type { FoundFile } from '../../plan/file-layout.ts'
 import type { Reading, Scan } from '../../plan/fragment.ts'

@@ -1,6 +1,6 @@
 import type { Database } from '../../duckdb/database.ts'
 import { noRows } from '../../duckdb/sql-text.ts'
-import { CHANGED, leafVerdict, matches, parsed } from '../../duckdb/value-checks.ts'
+import { CHANGED, leafVerdict, matches, parsed } from '../../duckdb/scan/value-checks.ts'
 import type { Column, ValueCheck } from '../../plan/fragment.ts'
 import { Doubts } from '../inference/doubts.ts'
 import { CHECKED_TYPE, checkOf, classesOf, type Guess, type TextSample } from '../inference/guess.ts'

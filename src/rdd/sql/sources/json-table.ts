@@ -1,6 +1,6 @@
 import { badContent } from '../../../base/bad-content.ts'
 import { isWideEncoding } from '../../../base/text-bytes.ts'
-import { unknownKey } from '../../duckdb/json-keys.ts'
+import { unknownKey } from '../../duckdb/scan/json-keys.ts'
 import { columnsOption, literal, literalList, reader } from '../../duckdb/sql-text.ts'
 import type { Column, Reading, ValueCheck } from '../../plan/fragment.ts'
 import { hasPlainDates, jsonColumns } from './json-columns.ts'

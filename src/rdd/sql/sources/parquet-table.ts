@@ -1,5 +1,5 @@
 import { writeFile } from 'node:fs/promises'
-import { PARQUET_MAGIC, ParquetFooter, type RowGroup } from '../../duckdb/parquet-footer.ts'
+import { PARQUET_MAGIC, ParquetFooter, type RowGroup } from '../../duckdb/parquet/parquet-footer.ts'
 import { folded, reader } from '../../duckdb/sql-text.ts'
 import type { Column } from '../../plan/fragment.ts'
 import { commonColumns, mixedTypeWarnings, wideningChecks } from '../inference/common-columns.ts'

@@ -1,5 +1,5 @@
 import type { Database } from '../../duckdb/database.ts'
-import { flagsOf, TABLE_OPTIONS } from '../../duckdb/reader-flags.ts'
+import { flagsOf, TABLE_OPTIONS } from '../../duckdb/scan/reader-flags.ts'
 import { sqlInvalid, sqlRefused } from '../../duckdb/sql-errors.ts'
 import { identifier } from '../../duckdb/sql-text.ts'
 import type { Scan, ValueCheck } from '../../plan/fragment.ts'

@@ -1,8 +1,8 @@
 import { appendFile } from 'node:fs/promises'
 import { CsvQuotes } from '../../../base/csv-quotes.ts'
 import { textBytes } from '../../../base/text-bytes.ts'
-import { countLines, withoutBlankEnd, withPlainLineEnds } from '../../duckdb/clean-text.ts'
-import type { ByteSource } from '../../duckdb/parquet-footer.ts'
+import { countLines, withoutBlankEnd, withPlainLineEnds } from '../../duckdb/scan/clean-text.ts'
+import type { ByteSource } from '../../duckdb/parquet/parquet-footer.ts'
 import { sqlRefused } from '../../duckdb/sql-errors.ts'
 import type { FileLook } from './file-look.ts'
 

@@ -7,7 +7,7 @@ import {
   mergeInMapOrder,
   readBuckets,
   type BucketPiece,
-} from '../../../../src/node/executor/bucket-stream.ts'
+} from '../../../../src/node/executor/shuffle/bucket-stream.ts'
 import { encodeRows, wholeBatchBytes } from '../../../../src/rdd/index.ts'
 import { gather } from '../../../support/gather.ts'
 

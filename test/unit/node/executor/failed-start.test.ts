@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
 import { silentLogger } from '../../../../src/base/index.ts'
-import { FailedStart } from '../../../../src/node/executor/failed-start.ts'
-import { LinkedWorker } from '../../../../src/node/executor/linked-worker.ts'
-import type { TaskHosts } from '../../../../src/node/executor/task-host.ts'
-import { WorkerPool } from '../../../../src/node/executor/worker-pool.ts'
+import { FailedStart } from '../../../../src/node/executor/pool/failed-start.ts'
+import { LinkedWorker } from '../../../../src/node/executor/pool/linked-worker.ts'
+import type { TaskHosts } from '../../../../src/node/executor/pool/task-host.ts'
+import { WorkerPool } from '../../../../src/node/executor/pool/worker-pool.ts'
 import { planOf, servicesOf } from '../../../support/task-threads.ts'
 
 test('where no worker starts a task says why, and counts as one that never began', async () => {

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { OutputStore } from '../../../../src/node/executor/output-store.ts'
+import { OutputStore } from '../../../../src/node/executor/shuffle/output-store.ts'
 import { gather } from '../../../support/gather.ts'
 
 /** Undefined when it is not there. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { ShoalError } from '../../../../src/base/index.ts'
-import { PartFiles, type PartTarget } from '../../../../src/node/executor/part-files.ts'
+import { PartFiles, type PartTarget } from '../../../../src/node/executor/results/part-files.ts'
 
 const target = (path: string): PartTarget => ({ path, format: 'lines', kept: false })
 const bytesOf = (text: string): Uint8Array => Buffer.from(text)

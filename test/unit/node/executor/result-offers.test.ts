@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { asPeerId, ShoalError } from '../../../../src/base/index.ts'
-import { ResultOffers } from '../../../../src/node/executor/result-offers.ts'
-import type { Deliver } from '../../../../src/node/mesh-access.ts'
+import { ResultOffers } from '../../../../src/node/executor/results/result-offers.ts'
+import type { Deliver } from '../../../../src/node/access/mesh-access.ts'
 import { JOBS, type ResultOffer } from '../../../../src/rdd/index.ts'
 
 const owner = { requester: { client: 'client', relay: 'relay', epoch: 0 } }

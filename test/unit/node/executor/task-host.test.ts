@@ -1,5 +1,5 @@
 import { afterEach, beforeAll, describe, expect, test } from 'vitest'
-import type { RunningTask, TaskHost, TaskHosts } from '../../../../src/node/executor/task-host.ts'
+import type { RunningTask, TaskHost, TaskHosts } from '../../../../src/node/executor/pool/task-host.ts'
 import { waitFor } from '../../../support/wait-for.ts'
 import { SimulatedWorkers } from '../../../support/simulated-workers.ts'
 import { planOf, processesOf, threadsOf } from '../../../support/task-threads.ts'

@@ -1,7 +1,7 @@
 import { afterEach, expect, test } from 'vitest'
 import { silentLogger } from '../../../../src/base/index.ts'
-import { TaskOutputSender } from '../../../../src/node/executor/task-output-sender.ts'
-import type { Deliver } from '../../../../src/node/mesh-access.ts'
+import { TaskOutputSender } from '../../../../src/node/executor/results/task-output-sender.ts'
+import type { Deliver } from '../../../../src/node/access/mesh-access.ts'
 import {
   JobOutput,
   RateLimit,

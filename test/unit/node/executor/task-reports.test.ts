@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { ShoalError, silentLogger, type PeerId } from '../../../../src/base/index.ts'
 import { EXECUTOR } from '../../../../src/node/config.ts'
-import { TaskReports } from '../../../../src/node/executor/task-reports.ts'
+import { TaskReports } from '../../../../src/node/executor/results/task-reports.ts'
 import { tasksEnded, type EndedOutcome } from '../../../../src/rdd/index.ts'
 import { MemoryNetwork, type MemoryTransport } from '../../../support/memory-transport.ts'
 import { waitFor } from '../../../support/wait-for.ts'

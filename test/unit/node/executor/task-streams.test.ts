@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { TaskStreams } from '../../../../src/node/executor/task-streams.ts'
+import { TaskStreams } from '../../../../src/node/executor/pool/task-streams.ts'
 import { STREAM_CREDIT_BYTES, type ToWorker } from '../../../../src/node/executor/worker/worker-protocol.ts'
 
 async function* chunks(sizes: readonly number[]): AsyncGenerator<{ bytes: Uint8Array }> {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { workerDeath, type DeadProcess } from '../../../../src/node/executor/worker-death.ts'
+import { workerDeath, type DeadProcess } from '../../../../src/node/executor/pool/worker-death.ts'
 
 const HEAP = { type: 'memory', limitBytes: 64 }
 

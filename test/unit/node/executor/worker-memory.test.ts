@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { WorkerMemoryMachine } from '../../../../src/node/executor/worker-memory.machine.ts'
+import { WorkerMemoryMachine } from '../../../../src/node/executor/pool/worker-memory.machine.ts'
 
 const quiet = { peerBytes: 0, availableBytes: 10_000 }
 

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import * as fc from 'fast-check'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { silentLogger } from '../../../../src/base/index.ts'
-import type { Place, RunningTask } from '../../../../src/node/executor/task-host.ts'
-import { WorkerPool, type PoolOutcome } from '../../../../src/node/executor/worker-pool.ts'
+import type { Place, RunningTask } from '../../../../src/node/executor/pool/task-host.ts'
+import { WorkerPool, type PoolOutcome } from '../../../../src/node/executor/pool/worker-pool.ts'
 import { SimulatedWorkers, type TaskEnd } from '../../../support/simulated-workers.ts'
 
 beforeEach(() => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { CachedAt } from '../../../../src/node/jobs/cached-at.ts'
+import { CachedAt } from '../../../../src/node/jobs/leader/cached-at.ts'
 
 const change = (
   partition: number,

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { detachedDuties, type DetachedView } from '../../../../src/node/jobs/detached-duties.ts'
+import { detachedDuties, type DetachedView } from '../../../../src/node/jobs/detached/detached-duties.ts'
 import type { JobRecord } from '../../../../src/rdd/index.ts'
 
 const FILES = { kind: 'files', path: '/out', overwrite: false } as const

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { asFileId, ShoalError, silentLogger, toWire, type FileId } from '../../../../src/base/index.ts'
 import { Namespace, type NamespaceCommand, type NamespaceResult } from '../../../../src/dht/index.ts'
 import { DETACHED_KEEPER } from '../../../../src/node/config.ts'
-import { DetachedKeeper } from '../../../../src/node/jobs/detached-keeper.ts'
+import { DetachedKeeper } from '../../../../src/node/jobs/detached/detached-keeper.ts'
 import {
   Jobs,
   partName,

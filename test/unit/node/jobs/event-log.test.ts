@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { silentLogger } from '../../../../src/base/index.ts'
 import { EVENT_LOG } from '../../../../src/node/config.ts'
-import { EventLog } from '../../../../src/node/jobs/event-log.ts'
+import { EventLog } from '../../../../src/node/jobs/events/event-log.ts'
 import { parseJobEvents, type JobEvent } from '../../../../src/rdd/index.ts'
 
 const ALL = 64 * 1024 * 1024

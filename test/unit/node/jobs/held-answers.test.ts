@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { JOB_LEADER } from '../../../../src/node/config.ts'
-import { HeldAnswers, type ReadyResults } from '../../../../src/node/jobs/held-answers.ts'
+import { HeldAnswers, type ReadyResults } from '../../../../src/node/jobs/leader/held-answers.ts'
 
 function ready(partition: number, inline?: Uint8Array): ReadyResults {
   const id = { stage: 0, partition, attempt: 0, term: 1 }

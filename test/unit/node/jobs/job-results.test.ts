@@ -8,9 +8,9 @@ import {
   systemClock,
   toWire,
 } from '../../../../src/base/index.ts'
-import { JobClient } from '../../../../src/node/jobs/job-client.ts'
+import { JobClient } from '../../../../src/node/jobs/requester/job-client.ts'
 import { LeaderCaller } from '../../../../src/node/log/leader-caller.ts'
-import type { MeshAccess } from '../../../../src/node/mesh-access.ts'
+import type { MeshAccess } from '../../../../src/node/access/mesh-access.ts'
 import {
   acceptResult,
   cancelJob,

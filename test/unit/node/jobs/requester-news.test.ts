@@ -1,6 +1,6 @@
 import { beforeEach, expect, test, vi } from 'vitest'
 import { silentLogger } from '../../../../src/base/index.ts'
-import { RequesterNews } from '../../../../src/node/jobs/requester-news.ts'
+import { RequesterNews } from '../../../../src/node/jobs/leader/requester-news.ts'
 import { jobUpdate, type JobEvent } from '../../../../src/rdd/index.ts'
 
 const base = { v: 1, jobId: 's/1', term: 1, seq: 0, timeMs: 0 } as const

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { ResultQueue } from '../../../../src/node/jobs/result-queue.ts'
+import { ResultQueue } from '../../../../src/node/jobs/requester/result-queue.ts'
 
 function offer(partition: number, inline?: Uint8Array, executor = 'a') {
   return { id: { partition }, executor, checksum: 0, sizeBytes: inline?.byteLength ?? 100, inline }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { abortConnection } from '../../../../src/node/net/abort-connection.ts'
+import { abortConnection } from '../../../../src/node/net/libp2p/abort-connection.ts'
 
 test('aborting a connection whose socket is closing does not throw, though libp2p does', () => {
   // What libp2p's connection does: the muxer says good-bye on the socket, which is closing already.

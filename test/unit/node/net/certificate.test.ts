@@ -3,8 +3,8 @@ import { generateKeyPair } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { generateCertificate, verifyPeerCertificate } from '@libp2p/tls/utils'
 import { describe, expect, test } from 'vitest'
-import { certifiedPeer, makeCertificate } from '../../../../src/node/net/certificate.ts'
-import { passingIdentity } from '../../../../src/node/net/identity.ts'
+import { certifiedPeer, makeCertificate } from '../../../../src/node/net/security/certificate.ts'
+import { passingIdentity } from '../../../../src/node/net/security/identity.ts'
 
 function certificate(): { made: X509Certificate; id: string } {
   const { key, id } = passingIdentity()

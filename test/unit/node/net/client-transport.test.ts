@@ -4,10 +4,10 @@ import { afterEach, expect, test } from 'vitest'
 import { z } from 'zod'
 import { asMeshId, message, silentLogger } from '../../../../src/base/index.ts'
 import { openAccess } from '../../../../src/node/client/client-access.ts'
-import { parseTarget } from '../../../../src/node/net/client-dial.ts'
-import { ClientTransport } from '../../../../src/node/net/client-transport.ts'
+import { parseTarget } from '../../../../src/node/net/client/client-dial.ts'
+import { ClientTransport } from '../../../../src/node/net/client/client-transport.ts'
 import { PeerTransport } from '../../../../src/node/net/index.ts'
-import { passingIdentity } from '../../../../src/node/net/identity.ts'
+import { passingIdentity } from '../../../../src/node/net/security/identity.ts'
 
 /** Clients come in without libp2p; what both ends then do together is in the transport contract (peer-transport.test.ts). */
 

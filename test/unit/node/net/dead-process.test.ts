@@ -8,7 +8,7 @@ import { z } from 'zod'
 import { asMeshId, message, silentLogger } from '../../../../src/base/index.ts'
 import type { PeerId } from '../../../../src/base/index.ts'
 import { PeerTransport } from '../../../../src/node/net/index.ts'
-import { passingIdentity } from '../../../../src/node/net/identity.ts'
+import { passingIdentity } from '../../../../src/node/net/security/identity.ts'
 
 const secret = Buffer.alloc(32, 5)
 const meshId = asMeshId('0'.repeat(32))
@@ -20,7 +20,7 @@ const script = `
   const { z } = await import('zod')
   const { asMeshId, message, silentLogger } = await import(${url('src/base/index.ts')})
   const { PeerTransport } = await import(${url('src/node/net/index.ts')})
-  const { passingIdentity } = await import(${url('src/node/net/identity.ts')})
+  const { passingIdentity } = await import(${url('src/node/net/security/identity.ts')})
   const transport = await PeerTransport.open({
     key: passingIdentity().key, secret: Buffer.alloc(32, 5), meshId: asMeshId('0'.repeat(32)),
     name: 'child', logger: silentLogger,

@@ -2,21 +2,21 @@ import { createHash, randomBytes } from 'node:crypto'
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { bodyOf, ShoalError } from '../../../../src/base/index.ts'
-import { BodyBudget } from '../../../../src/node/net/body-budget.ts'
+import { BodyBudget } from '../../../../src/node/net/rpc/body-budget.ts'
 import { BODY_WINDOW_BYTES, CHANNEL_LIMITS } from '../../../../src/node/net/config.ts'
 import type { ChannelLimits } from '../../../../src/node/net/config.ts'
-import type { RawAnswer } from '../../../../src/node/net/dispatcher.ts'
-import { FrameChannel } from '../../../../src/node/net/frame-channel.ts'
-import type { ChannelRequest } from '../../../../src/node/net/inbound-requests.ts'
-import type { ChannelCallOptions } from '../../../../src/node/net/outbound-requests.ts'
+import type { RawAnswer } from '../../../../src/node/net/rpc/dispatcher.ts'
+import { FrameChannel } from '../../../../src/node/net/rpc/frame-channel.ts'
+import type { ChannelRequest } from '../../../../src/node/net/rpc/inbound-requests.ts'
+import type { ChannelCallOptions } from '../../../../src/node/net/rpc/outbound-requests.ts'
 import {
   encodeFrame,
   encodeHeader,
   encodeReply,
   encodeRequest,
   FRAME,
-} from '../../../../src/node/net/frame-codec.ts'
-import { decodeError } from '../../../../src/node/net/wire-error.ts'
+} from '../../../../src/node/net/rpc/frame-codec.ts'
+import { decodeError } from '../../../../src/node/net/rpc/wire-error.ts'
 import { MemoryPort } from '../../../support/duplex-pair.ts'
 import type { DuplexPairOptions } from '../../../support/duplex-pair.ts'
 

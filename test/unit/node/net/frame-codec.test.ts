@@ -10,8 +10,8 @@ import {
   encodeRequest,
   FRAME,
   FrameParser,
-} from '../../../../src/node/net/frame-codec.ts'
-import type { FrameKind } from '../../../../src/node/net/frame-codec.ts'
+} from '../../../../src/node/net/rpc/frame-codec.ts'
+import type { FrameKind } from '../../../../src/node/net/rpc/frame-codec.ts'
 
 interface Seen {
   kind: FrameKind

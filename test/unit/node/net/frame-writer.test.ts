@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { FrameWriter } from '../../../../src/node/net/frame-writer.ts'
-import type { DuplexPort } from '../../../../src/node/net/frame-writer.ts'
+import { FrameWriter } from '../../../../src/node/net/rpc/frame-writer.ts'
+import type { DuplexPort } from '../../../../src/node/net/rpc/frame-writer.ts'
 
 test('what is let go while the port is full is never written, and the rest keeps its turn', () => {
   let drain = (): void => {}

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { expect, test } from 'vitest'
-import { IDENTITY_FILE, loadIdentity, rawKey } from '../../../../src/node/net/identity.ts'
+import { IDENTITY_FILE, loadIdentity, rawKey } from '../../../../src/node/net/security/identity.ts'
 
 test('a peer is who libp2p derives from the seed in its file, each time it starts', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'shoal-identity-'))

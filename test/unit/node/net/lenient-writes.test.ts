@@ -1,6 +1,6 @@
 import { multiaddrConnectionPair } from '@libp2p/utils'
 import { expect, test } from 'vitest'
-import { lenientWrites } from '../../../../src/node/net/lenient-writes.ts'
+import { lenientWrites } from '../../../../src/node/net/libp2p/lenient-writes.ts'
 
 test('writing to a connection that has ended throws in libp2p, and is lost with us', () => {
   const [strict] = multiaddrConnectionPair()

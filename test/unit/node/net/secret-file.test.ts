@@ -1,7 +1,11 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { createSecretFile, readSecretFile, SECRET_BYTES } from '../../../../src/node/net/secret-file.ts'
+import {
+  createSecretFile,
+  readSecretFile,
+  SECRET_BYTES,
+} from '../../../../src/node/net/security/secret-file.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
 
 const secretOf = (byte: number): Buffer => Buffer.alloc(SECRET_BYTES, byte)

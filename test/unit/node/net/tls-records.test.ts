@@ -2,7 +2,7 @@ import { PassThrough, Writable } from 'node:stream'
 import { setImmediate as turn } from 'node:timers/promises'
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { keepable, readRecords, writeTogether } from '../../../../src/node/net/tls-records.ts'
+import { keepable, readRecords, writeTogether } from '../../../../src/node/net/rpc/tls-records.ts'
 
 const FULL = 16 * 1024
 

@@ -2,7 +2,7 @@ import fs from 'node:fs'
 import vm from 'node:vm'
 import { afterAll, expect, test } from 'vitest'
 import { capture, encodeClosure, reviveClosure } from '../../../../src/rdd/closure/index.ts'
-import { functionLocation } from '../../../../src/rdd/closure/function-location.ts'
+import { functionLocation } from '../../../../src/rdd/closure/capture/function-location.ts'
 import { RemotePeer } from './fixtures/in-worker.ts'
 
 const remote = new RemotePeer()

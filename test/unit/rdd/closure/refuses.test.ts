@@ -7,7 +7,7 @@ import { Worker } from 'node:worker_threads'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { hasCode } from '../../../../src/base/index.ts'
 import { capture, type CaptureOptions } from '../../../../src/rdd/closure/index.ts'
-import { functionLocation } from '../../../../src/rdd/closure/function-location.ts'
+import { functionLocation } from '../../../../src/rdd/closure/capture/function-location.ts'
 import * as library from './fixtures/library.ts'
 import { audited } from './fixtures/audited.ts'
 

@@ -13,9 +13,9 @@ const before = { escape, unescape, atob, btoa, performance, Event, structuredClo
 const { btoa: nodesBtoa } = before
 globalThis.escape = text => text.replaceAll('<', '&lt;')
 globalThis.btoa = text => nodesBtoa(text) + '!'
-const { capture } = await import(${closure('capture')})
+const { capture } = await import(${closure('capture/capture')})
 const { encodeClosure } = await import(${closure('closure-codec')})
-const { reviveClosure } = await import(${closure('revive')})
+const { reviveClosure } = await import(${closure('revive/revive')})
 capture(() => Math.max)
 const nodesUnescape = unescape
 const secret = new WeakMap()

@@ -1,7 +1,7 @@
 import { parse } from 'csv-parse/sync'
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { CsvError, CsvParser } from '../../../../src/rdd/engine/formats/csv-parser.ts'
+import { CsvError, CsvParser } from '../../../../src/rdd/engine/formats/csv/csv-parser.ts'
 
 const RFC = { delimiter: ',', quote: '"', escape: '"' }
 

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { csvReader } from '../../../../src/rdd/engine/formats/csv-reader.ts'
+import { csvReader } from '../../../../src/rdd/engine/formats/csv/csv-reader.ts'
 import type { FileInput } from '../../../../src/rdd/engine/formats/file-input.ts'
-import { csvText } from '../../../../src/rdd/engine/formats/csv-text.ts'
+import { csvText } from '../../../../src/rdd/engine/formats/csv/csv-text.ts'
 import { partsOf } from '../../../../src/rdd/plan/file-layout.ts'
 
 function inputOf(bytes: Uint8Array, start: number, end: number, chunkBytes: number): FileInput {

@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest'
 import { encodeRows } from '../../../../src/rdd/codec/index.ts'
-import type { Block } from '../../../../src/rdd/engine/block.ts'
+import type { Block } from '../../../../src/rdd/engine/blocks/block.ts'
 import type { Branch } from '../../../../src/rdd/engine/branch.ts'
-import { DecodedPartitions } from '../../../../src/rdd/engine/decoded-partitions.ts'
-import { areLeftAlone } from '../../../../src/rdd/engine/shared-rows.ts'
+import { DecodedPartitions } from '../../../../src/rdd/engine/cache/decoded-partitions.ts'
+import { areLeftAlone } from '../../../../src/rdd/engine/cache/shared-rows.ts'
 import { createLocal } from '../../../../src/rdd/local/local-runner.ts'
 import type { Plan } from '../../../../src/rdd/plan/plan.ts'
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { RepeatedRows } from '../../../../src/rdd/engine/repeated-rows.ts'
+import { RepeatedRows } from '../../../../src/rdd/engine/cache/repeated-rows.ts'
 import { TaskMemory } from '../../../../src/rdd/engine/memory/task-memory.ts'
 import { TaskSpill } from '../../../../src/rdd/engine/memory/task-spill.ts'
 import { createLocal } from '../../../../src/rdd/index.ts'

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { compareValues } from '../../../../src/rdd/values/ordering.ts'
-import { sortOrder, sortRows } from '../../../../src/rdd/engine/sort.ts'
+import { sortOrder, sortRows } from '../../../../src/rdd/engine/sort/sort.ts'
 import { ENGINE } from '../../../../src/rdd/engine/config.ts'
 
 /** Array.prototype.sort is stable; the index keeps undefined from being moved by it. */

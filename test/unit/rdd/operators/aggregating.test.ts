@@ -5,7 +5,7 @@ import {
   boundedMean,
   boundedSum,
   normalQuantile,
-} from '../../../../src/rdd/dataset/approximate.ts'
+} from '../../../../src/rdd/dataset/actions/approximate.ts'
 import { addToSketch, estimateDistinct, newSketch } from '../../../../src/rdd/values/distinct-sketch.ts'
 import { wideHash } from '../../../../src/rdd/values/wide-hash.ts'
 import type { JobRunner } from '../../../../src/rdd/plan/job-runner.ts'

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { TreatmentOf } from './shared-rows.ts'
 
-const CLOSURES = new URL('../../../../../src/rdd/closure/', import.meta.url)
+const CLOSURES = new URL('../../../../../src/rdd/closure/syntax/', import.meta.url)
 /** The files of the analysis. */
 const FILES = ['argument-use', 'argument-walker', 'known-names', 'reading-calls']
 

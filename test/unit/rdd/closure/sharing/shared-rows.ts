@@ -1,7 +1,7 @@
 import { captureValue, encodeClosure, reviveValue } from '../../../../../src/rdd/closure/index.ts'
 import type { Treatment } from '../../../../../src/rdd/closure/index.ts'
 import type { Capture, Node, Value } from '../../../../../src/rdd/closure/closure-graph.ts'
-import { functionSource } from '../../../../../src/rdd/closure/function-source.ts'
+import { functionSource } from '../../../../../src/rdd/closure/syntax/function-source.ts'
 
 export type TreatmentOf = (closure: Uint8Array, given: readonly boolean[]) => Treatment
 

@@ -1,0 +1,47 @@
+import type { MeshReport } from '../../node/control.ts'
+import { attached } from '../attached.ts'
+import { describeLeader, filesTrouble, health, worries } from './mesh-status.ts'
+import type { Settings } from '../settings.ts'
+import { print, printJson } from '../terminal/terminal.ts'
+
+/** What `shoal status --check` ends with; 1 and 2 are those of all commands: it failed, it was used wrongly. */
+const EXITS = { well: 0, degraded: 3, critical: 4 } as const
+
+export interface Check {
+  state: keyof typeof EXITS
+  /** What is not as it should be, the worst first. */
+  reasons: string[]
+}
+
+/** `shoal status --check`: says only what is wrong. */
+export async function showCheck(settings: Settings): Promise<void> {
+  await attached(settings, async (mesh, signal) => {
+    const check = checkOf(await mesh.report({ signal }))
+    process.exitCode = EXITS[check.state]
+    if (settings.json) printJson(check)
+    else print([check.state, ...check.reasons].join('\n'))
+  })
+}
+
+/**
+ * Judges a mesh for scripts and monitors. `critical`: nothing can be changed, or some files cannot be read. `degraded`: all
+ * works, and something is to be mended or to be looked at.
+ */
+export function checkOf(report: MeshReport): Check {
+  const { members, leader, voters, files } = report.status
+  const critical: string[] = []
+  const degraded: string[] = []
+  const [leads, safety] = describeLeader(report.status)
+  if (leader === undefined) critical.push(leads!, safety!)
+  else if (voters.some(voter => members.find(({ peerId }) => peerId === voter)?.liveness !== 'alive'))
+    degraded.push(safety!)
+  for (const member of members) {
+    const isWell = member.state === 'left' || (member.state === 'up' && member.liveness === 'alive')
+    if (!isWell || member.quarantined) degraded.push(`${member.name} is ${health(member)}`)
+  }
+  const trouble = filesTrouble(report)
+  if (trouble.length > 0) (files.missing > 0 ? critical : degraded).push(`copies: ${trouble.join('; ')}`)
+  degraded.push(...worries(report).filter(line => line !== ''))
+  const state = critical.length > 0 ? 'critical' : degraded.length > 0 ? 'degraded' : 'well'
+  return { state, reasons: [...critical, ...degraded] }
+}

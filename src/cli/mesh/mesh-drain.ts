@@ -1,0 +1,147 @@
+import { hasCode, ShoalError } from '../../base/errors.ts'
+import { sleep, systemClock } from '../../base/index.ts'
+import type { DrainProgress } from '../../node/control.ts'
+import { attached } from '../attached.ts'
+import { advised } from '../files/advice.ts'
+import type { Settings } from '../settings.ts'
+import { isWatched, note, print, printJson } from '../terminal/terminal.ts'
+import { counted, humanBytes } from '../terminal/units.ts'
+
+export interface DrainOptions {
+  cancel?: boolean
+  degraded?: boolean
+  forGood?: boolean
+}
+
+/** Pause between two looks at the progress. */
+const LOOK_MS = 500
+/** A replacement that was started a moment ago has joined by then. */
+const JOIN_WAIT_MS = 15_000
+
+/** `shoal drain`: waits until the peer has left, unless told not to. @throws DRAIN_REFUSED, CONFIG_INVALID */
+export async function drain(
+  peer: string,
+  { cancel, degraded, forGood }: DrainOptions,
+  settings: Settings,
+): Promise<void> {
+  await attached(settings, async (mesh, signal) => {
+    const order = (): Promise<DrainProgress> =>
+      mesh.drain(peer, {
+        signal,
+        ...(cancel === undefined ? {} : { cancel }),
+        ...(degraded === undefined ? {} : { degraded }),
+        ...(forGood === undefined ? {} : { forGood }),
+      })
+    const begun = await advised(
+      settings.wait ? awaitingReplacement(order, signal) : order(),
+      repeatAdvice(`shoal drain ${peer}${cancel === true ? ' --cancel' : ''}`),
+    )
+    const say = (text: string, progress: DrainProgress): void => {
+      if (settings.json) printJson(progress)
+      else print(text)
+    }
+    if (cancel === true) {
+      say(`${begun.name} stays and takes its share again`, begun)
+      return
+    }
+    if (begun.state === 'left') {
+      say(
+        `${begun.name} is out of the mesh${begun.blocks > 0 ? '; what it held is being copied elsewhere' : ''}`,
+        begun,
+      )
+      return
+    }
+    if (!settings.wait) {
+      say(`${begun.name} is draining: ${describe(begun)}`, begun)
+      return
+    }
+    let shown = ''
+    for (;;) {
+      const progress = await mesh.drainStatus(begun.peerId, { signal }).catch((error: unknown) => {
+        // The peer that we were attached to is the one that left, and no other one is known.
+        if (hasCode(error, 'CONNECTION_LOST') || hasCode(error, 'UNREACHABLE')) return undefined
+        throw error
+      })
+      if (progress === undefined) {
+        print(`${begun.name} is gone, and with it this connection; \`shoal status\` shows whether it left`)
+        return
+      }
+      if (progress.state === 'left') {
+        say(`${progress.name} has left: everything it held is elsewhere`, progress)
+        return
+      }
+      if (progress.state === 'down') {
+        // It died on the way, and others have to make its copies.
+        await mesh.forget(progress.peerId, { signal })
+        continue
+      }
+      if (!progress.draining) {
+        throw new ShoalError(
+          'CANCELLED',
+          { what: `the drain of ${progress.name}` },
+          `somebody called the drain of ${progress.name} off; it stays`,
+        )
+      }
+      const text = `${progress.name}: ${describe(progress)}`
+      if (text !== shown && !settings.json && (isWatched() || shown === '')) process.stderr.write(`${text}\n`)
+      shown = text
+      await sleep(LOOK_MS, { signal })
+    }
+  })
+}
+
+/** Repeats an order that is refused for want of peers: `systemctl start` returns before the new peer is a member. */
+async function awaitingReplacement(
+  order: () => Promise<DrainProgress>,
+  signal: AbortSignal,
+): Promise<DrainProgress> {
+  const endMs = systemClock.nowMs() + JOIN_WAIT_MS
+  for (let isFirst = true; ; isFirst = false) {
+    try {
+      return await order()
+    } catch (error) {
+      const needsPeers = hasCode(error, 'DRAIN_REFUSED') && error.details.takers !== undefined
+      if (!needsPeers || systemClock.nowMs() >= endMs) throw error
+    }
+    if (isFirst)
+      note(`too few peers would be left: waiting ${JOIN_WAIT_MS / 1_000} s for a new one to join …`)
+    await sleep(LOOK_MS, { signal })
+  }
+}
+
+/** `shoal forget`. @throws DRAIN_REFUSED when it lives, or has the last copy of something */
+export async function forget(peer: string, settings: Settings): Promise<void> {
+  await attached(settings, async (mesh, signal) => {
+    await advised(mesh.forget(peer, { signal }), repeatAdvice(`shoal forget ${peer}`))
+    if (settings.json) printJson({ forgotten: peer })
+    else print(`${peer} is out of the mesh, and others take over its share. A new machine may have its name.`)
+  })
+}
+
+/** `shoal weigh`. */
+export async function weigh(peer: string, text: string, settings: Settings): Promise<void> {
+  const weight = Number(text)
+  if (text.trim() === '' || !(weight >= 0 && weight <= 1_000)) {
+    const reason = `it must be a number from 0 to 1000, not ${JSON.stringify(text)}`
+    throw new ShoalError('CONFIG_INVALID', { option: 'weight', reason }, `weight: ${reason}`)
+  }
+  await attached(settings, async (mesh, signal) => {
+    await advised(mesh.weigh(peer, weight, { signal }), repeatAdvice(`shoal weigh ${peer} ${text}`))
+    if (settings.json) printJson({ peer, weight })
+    else print(`${peer} takes data by weight ${weight} from now on`)
+  })
+}
+
+/** What to do when the mesh could not say, for all its patience, whether an order was carried out. */
+function repeatAdvice(command: string): Parameters<typeof advised>[1] {
+  const advice = `no leader said whether it was done; \`${command}\` may be given again, which changes nothing that is done`
+  return { UNKNOWN_OUTCOME: advice, TIMEOUT: advice }
+}
+
+function describe({ slots, blocks, bytes, unsafe, votes }: DrainProgress): string {
+  const parts = [
+    `still on it are ${counted(blocks, 'block')} (${humanBytes(bytes)}), ${unsafe} of which are not yet safe elsewhere, and ${counted(slots, 'slot')}`,
+  ]
+  if (votes) parts.push('its vote is to be given to another peer')
+  return parts.join('; ')
+}

@@ -1,0 +1,108 @@
+import { viewJob, type JobListing, type JobView, type MeshOperations } from '../../node/control.ts'
+import { attached } from '../attached.ts'
+import type { Settings } from '../settings.ts'
+import { table, type Column } from '../terminal/table.ts'
+import { colors, print, printJson } from '../terminal/terminal.ts'
+import { humanMs, humanTime } from '../terminal/units.ts'
+import { STATUS_COLORS } from '../job/status-colors.ts'
+
+/** `shoal jobs`. */
+export async function showJobs(settings: Settings): Promise<void> {
+  await attached(settings, async (mesh, signal) => {
+    if (settings.json) printJson(await mesh.jobs({ signal }))
+    else print(await jobsText(mesh, signal))
+  })
+}
+
+/** The list of jobs that the mesh remembers, with the progress of those that run. */
+export async function jobsText(mesh: MeshOperations, signal: AbortSignal): Promise<string> {
+  const jobs = await mesh.jobs({ signal })
+  const running = jobs.filter(({ status }) => status === 'running').slice(-LOOKED_AT_MAX)
+  const views = await Promise.all(
+    running.map(async ({ jobId }) => {
+      // The job may have ended and been forgotten meanwhile.
+      const history = await mesh.jobHistory(jobId, { signal }).catch(() => undefined)
+      return viewJob(jobId, history?.events ?? [])
+    }),
+  )
+  return jobs.length === 0 ? 'no jobs yet' : jobTable(jobs, Date.now(), views)
+}
+
+/** `shoal cancel`. @throws JOB_UNKNOWN when it does not run. */
+export async function cancelRunning(
+  jobId: string,
+  reason: string | undefined,
+  settings: Settings,
+): Promise<void> {
+  await attached(settings, async (mesh, signal) => {
+    await mesh.cancelJob(jobId, reason ?? 'cancelled with `shoal cancel`', { signal })
+    if (settings.json) printJson({ jobId, cancelled: true })
+    else print(`job ${jobId} is cancelled`)
+  })
+}
+
+/** @param views the progress of running jobs, from their events */
+export function jobTable(
+  jobs: readonly JobListing[],
+  nowMs: number,
+  views: readonly Pick<JobView, 'jobId' | 'stages'>[] = [],
+): string {
+  const progress = new Map(views.map(view => [view.jobId, progressOf(view)]))
+  const rows = jobs.map(({ jobId, name, status, startedMs, endedMs, reason, ...rest }) => {
+    const { tasks, retried } = progress.get(jobId) ?? rest
+    return [
+      jobId,
+      STATUS_COLORS[status](status),
+      humanTime(startedMs),
+      humanMs(Math.max(0, (endedMs ?? nowMs) - startedMs)),
+      tasks === undefined ? '' : String(tasks),
+      retried === undefined || retried === 0 ? '' : String(retried),
+      (reason === undefined ? name : `${name}: ${reason.replace(`job ${jobId} was cancelled: `, '')}`) +
+        detachedNote(rest, nowMs),
+    ]
+  })
+  const columns: Column[] = [
+    { title: 'JOB' },
+    { title: 'STATUS' },
+    { title: 'STARTED' },
+    { title: 'TOOK', align: 'right' },
+    { title: 'TASKS', align: 'right' },
+    { title: 'RETRIED', align: 'right' },
+    // `shoal job ID` tells the whole reason.
+    { title: 'NAME', mayBeCut: true },
+  ]
+  const isUsed = columns.map((_, at) => at === 0 || rows.some(row => row[at] !== ''))
+  return table(
+    columns.filter((_, at) => isUsed[at]),
+    rows.map(row => row.filter((_, at) => isUsed[at])),
+  )
+}
+
+function progressOf({ stages }: Pick<JobView, 'stages'>): { tasks?: string; retried?: number } {
+  const sum = (pick: (stage: JobView['stages'][number]) => number): number =>
+    stages.reduce((total, stage) => total + pick(stage), 0)
+  // Tasks whose outputs existed already are not counted.
+  const counted = (stage: JobView['stages'][number]): number => (stage.state === 'skipped' ? 0 : stage.tasks)
+  return stages.length === 0
+    ? {}
+    : { tasks: `${sum(({ done }) => done)}/${sum(counted)}`, retried: sum(({ retried }) => retried) }
+}
+
+/** How many running jobs are asked for their events. */
+const LOOKED_AT_MAX = 20
+
+/** Marks detached jobs, and says which of them have a result that waits. */
+function detachedNote(
+  { detached, keptUntilMs }: Pick<JobListing, 'detached' | 'keptUntilMs'>,
+  nowMs: number,
+): string {
+  if (detached === undefined) return ''
+  const { output } = detached
+  const what =
+    output.kind === 'files'
+      ? `detached, to ${output.path}`
+      : keptUntilMs === undefined
+        ? 'detached'
+        : `detached, its result waits ${humanMs(Math.max(0, keptUntilMs - nowMs))} longer`
+  return colors.dim(` (${what})`)
+}

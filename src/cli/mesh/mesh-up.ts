@@ -1,0 +1,379 @@
+import { existsSync } from 'node:fs'
+import { mkdir } from 'node:fs/promises'
+import { join, resolve } from 'node:path'
+import { sleep } from '../../base/deadline.ts'
+import { ShoalError, toWire } from '../../base/errors.ts'
+import {
+  attachControl,
+  defaultWorkers,
+  isRunning,
+  MESH_DIRECTORY,
+  MeshDirectory,
+  newMeshKey,
+  thisMachine,
+  writeMeshKey,
+  type LocalPeer,
+  type PeerStatus,
+  type TaskPlace,
+} from '../../node/control.ts'
+import { hostAndPort, parseHttpAddress } from '../../web/http-address.ts'
+import { EXIT_FAILED } from '../terminal/error-report.ts'
+import { interruptible } from '../terminal/interrupt.ts'
+import { crowding, runningPeers, startPeer, stopPeers } from '../peer/local-peers.ts'
+import { memberTable } from './mesh-status.ts'
+import type { Settings } from '../settings.ts'
+import { StatusLine } from '../terminal/status-line.ts'
+import { colors, note, print, printJson } from '../terminal/terminal.ts'
+import { counted, humanMs } from '../terminal/units.ts'
+
+export interface UpOptions {
+  peers?: number
+  workers?: number
+  tasks?: TaskPlace
+  /** Bytes. */
+  memory?: number
+  cacheMemory?: number
+  cacheDisk?: number
+  packages?: string
+  /** Address to serve HTTP at; false: none. */
+  http?: string | false
+  dir?: string
+  foreground?: boolean
+  allowChaos?: boolean
+}
+
+const PEERS_DEFAULT = 3
+/**
+ * How long the peers may take to agree after the last one has started: an election, and one voter added after
+ * another.
+ */
+const AGREE_TIMEOUT_MS = 60_000
+/** How long the address of the page is waited for; then it is left out. */
+const PAGE_WAIT_MS = 1_000
+const POLL_MS = 50
+/** Pause between two looks at whether all peers still run. */
+const WATCH_MS = 300
+
+/** A peer that could not be started, and why. */
+interface Sick {
+  name: string
+  error: ShoalError
+}
+
+/**
+ * Starts the missing peers of the local mesh, and waits until all agree. Those that cannot start are named, and the others
+ * serve. An interrupt stops those that this call has started.
+ */
+export async function up(options: UpOptions, settings: Settings): Promise<void> {
+  const startedMs = performance.now()
+  const directory = place(options)
+  const present = await directory.names()
+  const running = await runningPeers(directory)
+  const names = namesOf(present, options.peers)
+  const isMember = (name: string): boolean => existsSync(join(directory.dataDirectory(name), 'mesh.json'))
+  const missing = names
+    .filter(name => !running.some(peer => peer.name === name))
+    // Peers that belong to the mesh start first. Another one could only found a new mesh.
+    .sort((a, b) => Number(isMember(b)) - Number(isMember(a)))
+  await makeKey(directory, present)
+  const machine = thisMachine()
+  const workersOf = (name: string): number =>
+    options.workers ??
+    defaultWorkers(machine, {
+      peers: names.length,
+      index: names.indexOf(name),
+      memoryBytes: options.memory,
+    })
+  await interruptible(async signal => {
+    using line = new StatusLine()
+    try {
+      const sick = await start(directory, {
+        names,
+        missing,
+        isMember,
+        workersOf,
+        ...(options.tasks === undefined ? {} : { tasks: options.tasks }),
+        ...(options.memory === undefined ? {} : { memory: options.memory }),
+        ...(options.cacheMemory === undefined ? {} : { cacheMemory: options.cacheMemory }),
+        ...(options.cacheDisk === undefined ? {} : { cacheDisk: options.cacheDisk }),
+        ...(options.packages === undefined ? {} : { packages: resolve(options.packages) }),
+        ...(options.http === undefined ? {} : { http: options.http }),
+        allowChaos: options.allowChaos === true,
+        line,
+        signal,
+      })
+      const isWell = (name: string): boolean => !sick.some(peer => peer.name === name)
+      const well = names.filter(isWell)
+      const status = settings.wait ? await agreement(directory, well, line, signal) : undefined
+      line[Symbol.dispose]()
+      const tookMs = performance.now() - startedMs
+      const isPageDue = settings.wait && !settings.json && missing.length > 0 && options.http !== false
+      const page = await pageOf(directory, isPageDue ? PAGE_WAIT_MS : 0, signal)
+      report({
+        directory,
+        page,
+        names: well,
+        missing: missing.filter(isWell),
+        sick,
+        status,
+        tookMs,
+        settings,
+      })
+      if (options.peers !== undefined && options.peers < names.length)
+        note(
+          `this mesh has ${names.length} peers, not ${options.peers}, and all of them run: \`shoal drain NAME\` takes one out`,
+        )
+    } catch (error) {
+      if (!signal.aborted) throw error
+      line.show('stopping what was started …')
+      const started = (await runningPeers(directory)).filter(({ name }) => missing.includes(name))
+      await stopPeers(directory, started, { wait: true })
+      throw error
+    }
+    if (options.foreground === true) await stay(directory, signal)
+  })
+}
+
+function place({ dir }: UpOptions): MeshDirectory {
+  if (dir !== undefined) return new MeshDirectory(join(dir, MESH_DIRECTORY))
+  return MeshDirectory.find() ?? new MeshDirectory(MESH_DIRECTORY)
+}
+
+/** p1 … pN, and all other peers that have data here: without them the mesh may lack its quorum. */
+function namesOf(present: readonly string[], count: number | undefined): string[] {
+  const names = [...present]
+  const wanted = count ?? (present.length === 0 ? PEERS_DEFAULT : present.length)
+  for (let i = 1; names.length < wanted; i++) {
+    if (!names.includes(`p${i}`)) names.push(`p${i}`)
+  }
+  return names
+}
+
+async function makeKey(directory: MeshDirectory, present: readonly string[]): Promise<void> {
+  if (existsSync(directory.keyFile)) return
+  if (present.length > 0) await directory.meshKey()
+  await mkdir(directory.path, { recursive: true, mode: 0o700 })
+  await writeMeshKey(directory.path, newMeshKey())
+}
+
+interface StartParts {
+  names: readonly string[]
+  missing: readonly string[]
+  /** True when the peer has data of the mesh. */
+  isMember: (name: string) => boolean
+  workersOf: (name: string) => number
+  tasks?: TaskPlace
+  memory?: number
+  cacheMemory?: number
+  cacheDisk?: number
+  packages?: string
+  http?: string | false
+  allowChaos: boolean
+  line: StatusLine
+  signal: AbortSignal
+}
+
+/**
+ * Starts peers one after the other until one serves, as it may have to found the mesh, and then all others at once.
+ * @returns those that could not be started. @throws the first one's error when no peer serves
+ */
+async function start(directory: MeshDirectory, parts: StartParts): Promise<Sick[]> {
+  const { names, missing, isMember, workersOf, http, line, signal, ...how } = parts
+  let serving = names.length - missing.length
+  const show = (): void => line.show(`starting peers: ${serving} of ${names.length} …`)
+  show()
+  const sick: Sick[] = []
+  const one = async (name: string): Promise<void> => {
+    const join = (await directory.peers()).flatMap(({ addresses }) => addresses)
+    try {
+      const door = http === undefined ? {} : { http: httpOf(http, names.indexOf(name)) }
+      await startPeer(directory, {
+        name,
+        workers: workersOf(name),
+        ...how,
+        ...door,
+        join,
+        peers: names.length,
+        signal,
+      })
+      serving++
+      show()
+    } catch (error) {
+      if (signal.aborted || !(error instanceof ShoalError)) throw error
+      sick.push({ name, error })
+    }
+  }
+  const others = new Set(missing)
+  for (const name of missing) {
+    // A peer without data would found a second mesh beside the one that cannot be started.
+    if (serving > 0 || (sick.length > 0 && !isMember(name))) break
+    others.delete(name)
+    await one(name)
+  }
+  if (serving === 0 && sick[0] !== undefined) throw sick[0].error
+  const started = await Promise.allSettled([...others].map(one))
+  for (const result of started) if (result.status === 'rejected') throw result.reason
+  return sick
+}
+
+/** Peers of one machine cannot share a port, so each takes the one after that of the peer before. */
+function httpOf(http: string | false, index: number): string | false {
+  if (http === false) return false
+  const { host, port = 0 } = parseHttpAddress(http)
+  return port === 0 ? http : hostAndPort(host, port + index)
+}
+
+/** The address of a page, if any peer serves one by now. A door opens a moment after its peer serves. */
+async function pageOf(
+  directory: MeshDirectory,
+  waitMs: number,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  for (const untilMs = performance.now() + waitMs; ; await sleep(POLL_MS, { signal })) {
+    const page = (await directory.peers()).find(peer => peer.http !== undefined)?.http
+    if (page !== undefined || performance.now() >= untilMs) return page
+  }
+}
+
+/** Waits until there is a leader, all peers are up, and the mesh has the voters that its size asks for. */
+async function agreement(
+  directory: MeshDirectory,
+  names: readonly string[],
+  line: StatusLine,
+  signal: AbortSignal,
+): Promise<PeerStatus> {
+  const peers = (await directory.peers()).flatMap(({ addresses }) => addresses)
+  const slowdown = crowding(names.length)
+  const timeoutMs = slowdown * AGREE_TIMEOUT_MS
+  await using mesh = await attachControl({
+    peers,
+    meshKey: await directory.meshKey(),
+    name: 'shoal up',
+    // A peer that has just begun to serve still loads its door, which takes long on a busy machine.
+    timeoutMs,
+    signal,
+  })
+  const untilMs = performance.now() + timeoutMs
+  for (;;) {
+    const status = await mesh.status({ signal })
+    const lacking = whatLacks(status, names, await directory.peers())
+    if (lacking === undefined) return status
+    line.show(`waiting for ${lacking} …`)
+    if (performance.now() > untilMs) {
+      throw new ShoalError(
+        'TIMEOUT',
+        { what: lacking, timeoutMs },
+        `the mesh is not ready after ${timeoutMs / 1000} s: still waiting for ${lacking}; see the logs in ${join(directory.path, 'log')}`,
+      )
+    }
+    await ended(directory, names)
+    await sleep(slowdown * POLL_MS, { signal })
+  }
+}
+
+function whatLacks(
+  status: PeerStatus,
+  names: readonly string[],
+  serving: readonly LocalPeer[],
+): string | undefined {
+  const { members, leader, voters, votersTarget } = status
+  if (leader === undefined) return 'a leader to be elected'
+  // A peer that came back has a new address. Until the log has it, others may not reach the peer.
+  const addresses = new Set(serving.flatMap(peer => peer.addresses))
+  const up = members.filter(
+    member =>
+      member.state === 'up' &&
+      member.liveness === 'alive' &&
+      member.addresses.some(address => addresses.has(address)),
+  )
+  const away = names.filter(name => !up.some(member => member.name === name))
+  if (away.length > 0) return `${away.join(', ')} to be a member`
+  if (voters.length < votersTarget) return `voters (${voters.length} of ${votersTarget})`
+  return undefined
+}
+
+/** @throws UNREACHABLE when one of these peers has ended */
+async function ended(directory: MeshDirectory, names: readonly string[]): Promise<void> {
+  const running = await runningPeers(directory)
+  const gone = names.find(name => !running.some(peer => peer.name === name))
+  if (gone === undefined) return
+  throw new ShoalError(
+    'UNREACHABLE',
+    { peer: gone },
+    `peer ${gone} has ended; see its log, ${directory.logFile(gone)}`,
+  )
+}
+
+interface Report {
+  directory: MeshDirectory
+  names: readonly string[]
+  missing: readonly string[]
+  sick: readonly Sick[]
+  status: PeerStatus | undefined
+  tookMs: number
+  page: string | undefined
+  settings: Settings
+}
+
+function report({ directory, page, names, missing, sick, status, tookMs, settings }: Report): void {
+  for (const { name, error } of sick) {
+    process.exitCode = EXIT_FAILED
+    note(`error ${error.code}: ${error.message}`)
+    note(
+      `The others go on without ${name}. \`shoal start ${name}\` tries again. To have a new peer in its place: ` +
+        `\`shoal forget ${name}\`, remove ${directory.dataDirectory(name)}, \`shoal up --peers ${names.length + sick.length}\`.\n`,
+    )
+  }
+  if (settings.json) {
+    const failed = sick.map(({ name, error }) => ({ name, error: toWire(error) }))
+    printJson({
+      directory: directory.path,
+      started: missing,
+      ...(failed.length > 0 && { failed }),
+      ...status,
+    })
+    return
+  }
+  if (status === undefined) {
+    print(
+      `${counted(names.length, 'peer')} started: ${names.join(', ')}. \`shoal status\` tells when they agree.`,
+    )
+    return
+  }
+  const leader = status.members.find(({ role }) => role === 'leader')?.name ?? '?'
+  const done = missing.length === 0 ? 'ran already' : `in ${humanMs(tookMs)}`
+  const agreeing = names.length === 1 ? '1 peer is ready' : `${names.length} peers agree`
+  print(`${agreeing} (${done}); ${leader} leads, term ${status.term}.\n`)
+  print(memberTable(status))
+  const { cyan } = colors
+  const browse =
+    page === undefined ? '' : `\n${cyan('shoal open')}                    see it in the browser, at ${page}`
+  print(`
+${cyan('shoal fs put FILE /file.txt')}   keep a file, in ${counted(Math.min(3, names.length), 'copy').replace('copys', 'copies')}
+${cyan('shoal repl')}                    compute on it
+${cyan('shoal status')}                  see the mesh${browse}
+${cyan('shoal down')}                    stop it; the data stays in ${directory.path}`)
+}
+
+/**
+ * Stays until Ctrl-C, which stops the mesh. It reports peers that end before, those included that were started
+ * elsewhere.
+ */
+async function stay(directory: MeshDirectory, signal: AbortSignal): Promise<void> {
+  note('\nCtrl-C stops them.')
+  let watched = await runningPeers(directory)
+  while (!signal.aborted && watched.length > 0) {
+    // Ctrl-C is the normal end, not a failure.
+    await sleep(WATCH_MS, { signal }).catch(() => {})
+    for (const { name } of watched.filter(peer => !isRunning(peer))) {
+      note(`peer ${name} has ended; \`shoal up\` in this folder starts it again`)
+    }
+    watched = await runningPeers(directory)
+  }
+  if (watched.length === 0) {
+    note('no peer is left')
+    return
+  }
+  note(`stopping ${counted(watched.length, 'peer')} …`)
+  await stopPeers(directory, watched, { wait: true })
+}

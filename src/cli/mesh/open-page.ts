@@ -1,0 +1,78 @@
+import { resolve } from 'node:path'
+import { ShoalError } from '../../base/errors.ts'
+import { findMesh } from '../../node/control.ts'
+import { doorTicket, doorToken } from '../../web/door-token.ts'
+import { attached } from '../attached.ts'
+import { writeHadoopToken } from './hadoop-token-file.ts'
+import type { Settings } from '../settings.ts'
+import { note, print, printJson } from '../terminal/terminal.ts'
+
+/** `shoal open`. @throws UNREACHABLE when there is no such peer, or it serves no HTTP */
+export async function openPage(
+  peer: string | undefined,
+  { print: isPrinted = false }: { print?: boolean },
+  settings: Settings,
+): Promise<void> {
+  const { meshKey } = await findMesh(placeOf(settings))
+  const url = await attached(settings, async (mesh, signal) => {
+    const { status, peers } = await mesh.report({ signal })
+    const wanted = peer ?? status.name
+    const found = peers.find(({ name }) => name === wanted)
+    if (found?.vitals?.http !== undefined) return found.vitals.http
+    const why =
+      found === undefined
+        ? `no living peer is called ${wanted}; there are ${peers.map(({ name }) => name).join(', ')}`
+        : `${wanted} serves no HTTP: it was started with --no-http, or its port is taken (see its log)`
+    throw new ShoalError('UNREACHABLE', { peer: wanted }, why)
+  })
+  if (settings.json) printJson({ url, token: doorToken(meshKey) })
+  else await browse(url, meshKey, isPrinted)
+}
+
+/** Opens an address of a door in the browser, or prints it with the token where there is none. */
+export async function browse(url: string, meshKey: Uint8Array, isPrinted = false): Promise<void> {
+  const address = (token: string): string => `${url}?token=${token}`
+  if (isPrinted || !hasBrowser()) print(address(doorToken(meshKey)))
+  else {
+    const { default: open } = await import('open')
+    // Others can see what a program was started with, so it gets nothing that opens the door twice.
+    const browser = await open(address(doorTicket(meshKey, Date.now())))
+    browser.on('error', () => note(`no browser could be started; open ${address(doorToken(meshKey))}`))
+    print(`${url} opens in the browser`)
+  }
+}
+
+/** `shoal token` */
+export async function showToken(
+  { hadoop: file, address = [] }: { hadoop?: string; address?: string[] },
+  settings: Settings,
+): Promise<void> {
+  const { meshKey } = await findMesh(placeOf(settings))
+  const token = doorToken(meshKey)
+  if (file === undefined) {
+    if (settings.json) printJson({ token })
+    else print(token)
+    return
+  }
+  const { peers } = await attached(settings, (mesh, signal) => mesh.report({ signal }))
+  const doors = peers.flatMap(({ vitals }) => vitals?.http?.split('/')[2] ?? [])
+  const addresses = [...doors, ...address]
+  await writeHadoopToken(file, token, addresses)
+  if (settings.json) printJson({ file: resolve(file), addresses })
+  else
+    print(`${resolve(file)} has the token for ${addresses.join(', ')}: name it in HADOOP_TOKEN_FILE_LOCATION`)
+}
+
+function placeOf({ peer, key }: Settings): { peer?: string; keyFile?: string } {
+  return { ...(peer === undefined ? {} : { peer }), ...(key === undefined ? {} : { keyFile: key }) }
+}
+
+/** A Linux without a display has none that a person could see; elsewhere the system knows one. */
+function hasBrowser(): boolean {
+  const { env, platform } = process
+  if (env['SSH_CONNECTION'] !== undefined) return false
+  const isDisplayed = [env['DISPLAY'], env['WAYLAND_DISPLAY'], env['WSL_DISTRO_NAME']].some(
+    value => value !== undefined && value !== '',
+  )
+  return platform !== 'linux' || isDisplayed
+}

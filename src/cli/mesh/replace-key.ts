@@ -1,0 +1,35 @@
+import { rotateKey } from '../../node/control.ts'
+import { interruptible } from '../terminal/interrupt.ts'
+import type { Settings } from '../settings.ts'
+import { note, print, printJson } from '../terminal/terminal.ts'
+
+const STEPS_DONE = {
+  offer: 'the peers accept the new key',
+  use: 'the peers use the new key',
+  retire: 'the peers refuse the old key',
+}
+
+/** `shoal key rotate` */
+export async function replaceKey(without: readonly string[], { peer, key, json }: Settings): Promise<void> {
+  const tell = json ? () => {} : note
+  const rotation = await interruptible(async signal => {
+    signal.addEventListener('abort', () =>
+      tell('the old key may still open the mesh: run `shoal key rotate` again'),
+    )
+    return await rotateKey({
+      ...(peer === undefined ? {} : { peer }),
+      ...(key === undefined ? {} : { keyFile: key }),
+      without,
+      signal,
+      onStep: step => tell(STEPS_DONE[step]),
+    })
+  })
+  if (json) return printJson(rotation)
+  print(`the new key is in ${rotation.keyFile}, and on ${rotation.peers.join(', ')}`)
+  print('clients elsewhere need a copy of that file, and HTTP clients the new `shoal token`')
+  for (const name of rotation.without) {
+    print(
+      `${name} is shut out: stop it, copy that file over mesh.key in its data directory, and start it; or \`shoal forget ${name}\``,
+    )
+  }
+}

@@ -1,0 +1,46 @@
+import { sleep } from '../../base/index.ts'
+import { describeError } from '../terminal/error-report.ts'
+import { Interrupted } from '../terminal/interrupt.ts'
+import { print } from '../terminal/terminal.ts'
+import { humanTime } from '../terminal/units.ts'
+
+export const WATCH_SECONDS_DEFAULT = 2
+
+/** Moves the cursor home and erases what follows, so that the screen does not flicker. */
+const REDRAW = '\x1b[H\x1b[J'
+const CLEAR = '\x1b[2J'
+
+/**
+ * Shows something again and again until Ctrl-C, which is its normal end. On a terminal each look replaces the one
+ * before. Elsewhere they follow each other, with JSON one line each. When a look after the first fails, the error is
+ * shown, and the next one may succeed.
+ * @param every seconds; true: WATCH_SECONDS_DEFAULT
+ */
+export async function watch<Seen>(
+  look: () => Promise<Seen>,
+  describe: (seen: Seen) => string,
+  every: number | true,
+  { json, signal }: { json: boolean; signal: AbortSignal },
+): Promise<void> {
+  const everyMs = (every === true ? WATCH_SECONDS_DEFAULT : every) * 1_000
+  const isScreen = process.stdout.isTTY === true && !json
+  const show = (text: string): void =>
+    print(isScreen ? `${REDRAW}${humanTime(Date.now())}, every ${everyMs / 1_000} s\n\n${text}` : text)
+  try {
+    const first = await look()
+    if (isScreen) process.stdout.write(CLEAR)
+    show(json ? JSON.stringify(first) : describe(first))
+    for (;;) {
+      await sleep(everyMs, { signal })
+      try {
+        const seen = await look()
+        show(json ? JSON.stringify(seen) : `${isScreen ? '' : '\n'}${describe(seen)}`)
+      } catch (error) {
+        signal.throwIfAborted()
+        show(json ? JSON.stringify({ error: String(error) }) : describeError(error))
+      }
+    }
+  } catch (error) {
+    if (!(error instanceof Interrupted)) throw error
+  }
+}

@@ -1,0 +1,219 @@
+import { spawn } from 'node:child_process'
+import { mkdir, open, readFile, stat } from 'node:fs/promises'
+import { availableParallelism } from 'node:os'
+import { dirname } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { sleep } from '../../base/deadline.ts'
+import { fromWire, ShoalError, type WireError } from '../../base/errors.ts'
+import { rotate } from '../log/log-file.ts'
+import { fieldsOf, readableLine } from '../log/log-line.ts'
+import { keepStart } from './start-record.ts'
+import {
+  isRunning,
+  lockHolder,
+  type LocalPeer,
+  type MeshDirectory,
+  type ProcessRun,
+  type TaskPlace,
+} from '../../node/control.ts'
+
+const PROGRAM = fileURLToPath(new URL('../../../bin/shoal.js', import.meta.url))
+/** Pause between two looks at another process. */
+const POLL_MS = 25
+/** How long a peer may take until it serves. It loads the program, opens its disk and joins. */
+const START_TIMEOUT_MS = 30_000
+/** How long a peer may take to stop after SIGTERM. It gives itself 8 s. */
+const STOP_TIMEOUT_MS = 12_000
+/** From this size on the log of a local peer is put aside: some weeks of a quiet one. */
+const LOG_BYTES_MAX = 16 * 1024 * 1024
+/** Last lines of a failed peer's log that the user sees. */
+const LOG_TAIL_LINES = 8
+/** The deadlines are wide enough for so many peers on one core. */
+const PEERS_PER_CORE = 2
+
+export interface RunningPeer extends ProcessRun {
+  name: string
+}
+
+export interface StartOptions {
+  name: string
+  workers: number
+  /** Where its tasks run. @default as PeerOptions */
+  tasks?: TaskPlace
+  /** Bytes it may take. @default as the machine has */
+  memory?: number
+  /** Bytes of cached partitions. @default as PeerOptions */
+  cacheMemory?: number
+  cacheDisk?: number
+  /** Folder to find packages from. @default the one that holds `.shoal` */
+  packages?: string
+  /** Address to serve HTTP at; false: none. @default loopback, at the first free port from 4040 on */
+  http?: string | false
+  /** It obeys `shoal chaos`. @default false */
+  allowChaos?: boolean
+  /** How many peers will share the machine. @default those that have data here */
+  peers?: number
+  join: readonly string[]
+  signal: AbortSignal
+}
+
+/** How many times longer peers may take when so many share this machine. */
+export function crowding(peers: number): number {
+  return Math.max(1, Math.ceil(peers / (PEERS_PER_CORE * availableParallelism())))
+}
+
+/**
+ * Starts a peer of the local mesh as a process of its own, and waits until it serves. It outlives this process. Its
+ * host label is its name, so that copies are spread over local peers as they would be over machines.
+ * @throws the peer's own error when it ends instead, with the end of its log.
+ */
+export async function startPeer(directory: MeshDirectory, options: StartOptions): Promise<LocalPeer> {
+  const { name, workers, join, signal } = options
+  await keepStart(directory, name, options)
+  const slowdown = crowding(options.peers ?? (await directory.names()).length)
+  const logFile = directory.logFile(name)
+  await mkdir(dirname(logFile), { recursive: true, mode: 0o700 })
+  // Now, as its first lines tell why a peer cannot start.
+  const present = await stat(logFile).catch(() => undefined)
+  if (present !== undefined && present.size > LOG_BYTES_MAX) rotate(logFile)
+  const log = await open(logFile, 'a', 0o600)
+  const { size: logStart } = await log.stat()
+  const args = ['peer', '--data', directory.dataDirectory(name), '--name', name, '--host', name, '--json']
+  args.push(
+    '--workers',
+    String(workers),
+    '--log',
+    logFile,
+    '--log-size',
+    String(LOG_BYTES_MAX),
+    ...join.flatMap(address => ['--join', address]),
+  )
+  if (options.tasks !== undefined) args.push('--tasks', options.tasks)
+  if (options.memory !== undefined) args.push('--memory', String(options.memory))
+  if (options.cacheMemory !== undefined) args.push('--cache-memory', String(options.cacheMemory))
+  if (options.cacheDisk !== undefined) args.push('--cache-disk', String(options.cacheDisk))
+  if (options.packages !== undefined) args.push('--packages', options.packages)
+  if (options.http === false) args.push('--no-http')
+  else if (options.http !== undefined) args.push('--http', options.http)
+  if (options.allowChaos === true) args.push('--allow-chaos')
+  const child = spawn(process.execPath, [PROGRAM, ...args], {
+    cwd: dirname(directory.path),
+    detached: true,
+    stdio: ['ignore', log.fd, log.fd],
+  })
+  const failed = Promise.withResolvers<never>()
+  failed.promise.catch(() => {})
+  child.on('error', error => failed.reject(error))
+  child.on('exit', (code, killedBy) => {
+    void failureOf(name, logFile, logStart, killedBy ?? `exit code ${code}`).then(
+      failed.reject,
+      failed.reject,
+    )
+  })
+  await log.close()
+  try {
+    const serves = untilRegistered(directory, name, child.pid, { slowdown, signal })
+    return await Promise.race([serves, failed.promise])
+  } catch (error) {
+    child.kill('SIGTERM')
+    throw error
+  } finally {
+    child.removeAllListeners('exit')
+    child.unref()
+  }
+}
+
+async function untilRegistered(
+  directory: MeshDirectory,
+  name: string,
+  pid: number | undefined,
+  { slowdown, signal }: { slowdown: number; signal: AbortSignal },
+): Promise<LocalPeer> {
+  const timeoutMs = slowdown * START_TIMEOUT_MS
+  const untilMs = performance.now() + timeoutMs
+  for (;;) {
+    const found = (await directory.peers()).find(peer => peer.name === name && peer.pid === pid)
+    if (found !== undefined) return found
+    if (performance.now() > untilMs) {
+      throw new ShoalError(
+        'TIMEOUT',
+        { what: `the start of ${name}`, timeoutMs },
+        `peer ${name} does not serve after ${timeoutMs / 1000} s; see its log, ${directory.logFile(name)}`,
+      )
+    }
+    await sleep(slowdown * POLL_MS, { signal })
+  }
+}
+
+/** The peer's own error when its log holds one, with the last lines of the log. */
+async function failureOf(name: string, logFile: string, logStart: number, how: string): Promise<ShoalError> {
+  const text = (await readFile(logFile)).subarray(logStart).toString()
+  const lines = text.split('\n').filter(line => line !== '')
+  const error = lines.map(wireErrorIn).findLast(found => found !== undefined)
+  const tail = lines
+    .filter(line => wireErrorIn(line) === undefined)
+    .slice(-LOG_TAIL_LINES)
+    .map(line => `  ${readableLine(line)}`)
+    .join('\n')
+  const end = tail === '' ? '' : `\nthe end of its log (${logFile}):\n${tail}`
+  if (error === undefined) {
+    const reason = `peer ${name} ended at its start (${how})`
+    return new ShoalError('INTERNAL', { reason: '' }, `${reason}${end}`)
+  }
+  const { code, details } = fromWire(error)
+  return new ShoalError(code, details, `peer ${name} did not start: ${error.message}${end}`)
+}
+
+function wireErrorIn(line: string): WireError | undefined {
+  const { error } = fieldsOf(line)
+  const known = typeof error === 'object' && error !== null && 'code' in error && 'message' in error
+  return known && !line.includes('"level"') ? (error as WireError) : undefined
+}
+
+/** Peers of the local mesh whose process lives, whether they serve yet or not. */
+export async function runningPeers(directory: MeshDirectory): Promise<RunningPeer[]> {
+  const found: RunningPeer[] = []
+  for (const name of await directory.names()) {
+    const run = await lockHolder(directory.dataDirectory(name))
+    if (run !== undefined) found.push({ name, ...run })
+  }
+  return found
+}
+
+/**
+ * Asks peers to stop and waits for it; one that does not stop in time is killed, which costs it nothing but a
+ * slower next start. @returns the names of those that had to be killed.
+ */
+export async function stopPeers(
+  directory: MeshDirectory,
+  peers: readonly RunningPeer[],
+  options: { wait: boolean; kill?: boolean; onStopped?: (left: number) => void },
+): Promise<string[]> {
+  if (options.kill !== true) for (const { pid } of peers) kill(pid, 'SIGTERM')
+  if (!options.wait && options.kill !== true) return []
+  const untilMs = performance.now() + (options.kill === true ? 0 : STOP_TIMEOUT_MS)
+  const killed: string[] = []
+  for (let left = [...peers]; left.length > 0;) {
+    left = left.filter(isRunning)
+    options.onStopped?.(left.length)
+    if (left.length === 0) break
+    if (performance.now() > untilMs && killed.length === 0) {
+      for (const { name, pid } of left) {
+        kill(pid, 'SIGKILL')
+        killed.push(name)
+      }
+    }
+    await sleep(POLL_MS)
+  }
+  // Killed peers could not remove their files themselves.
+  for (const { name } of peers) await directory.unregister(name)
+  return killed
+}
+
+function kill(pid: number, signal: NodeJS.Signals): void {
+  try {
+    process.kill(pid, signal)
+  } catch {
+    // Gone already.
+  }
+}

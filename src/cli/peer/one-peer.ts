@@ -1,0 +1,98 @@
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { hasCode, ShoalError } from '../../base/errors.ts'
+import {
+  attachControl,
+  defaultWorkers,
+  MESH_DIRECTORY,
+  MeshDirectory,
+  thisMachine,
+} from '../../node/control.ts'
+import { interruptible } from '../terminal/interrupt.ts'
+import { runningPeers, startPeer, stopPeers } from './local-peers.ts'
+import type { Settings } from '../settings.ts'
+import { readStart } from './start-record.ts'
+import { print, printJson } from '../terminal/terminal.ts'
+
+/** The folder of a local mesh, and one of the peers that have data in it. @throws NOT_A_MESH, CONFIG_INVALID */
+async function placeOf(name: string, dir: string | undefined): Promise<MeshDirectory> {
+  const directory = dir === undefined ? MeshDirectory.find() : new MeshDirectory(join(dir, MESH_DIRECTORY))
+  if (directory === undefined || !existsSync(directory.path)) {
+    const path = dir ?? process.cwd()
+    throw new ShoalError('NOT_A_MESH', { directory: path }, `no mesh was started in ${path} or above`)
+  }
+  const names = await directory.names()
+  if (names.includes(name)) return directory
+  const reason = `no peer of this machine is called ${name}; there are ${names.join(', ')}`
+  throw new ShoalError('CONFIG_INVALID', { option: 'peer', reason }, reason)
+}
+
+/** `shoal stop`: one local peer, as `down` does with all. It is no failure when it does not run. */
+export async function stopOne(
+  name: string,
+  { dir, kill }: { dir?: string; kill?: boolean },
+  settings: Settings,
+): Promise<void> {
+  const directory = await placeOf(name, dir)
+  const running = (await runningPeers(directory)).filter(peer => peer.name === name)
+  const killed = await stopPeers(directory, running, { wait: settings.wait, kill: kill === true })
+  if (settings.json) printJson({ stopped: running.map(peer => peer.name), killed })
+  else if (running.length === 0) print(`${name} does not run`)
+  else if (killed.length === 0)
+    print(
+      `${name} ${settings.wait ? 'has stopped' : 'was asked to stop'}; \`shoal start ${name}\` brings it back`,
+    )
+  else print(`${name} was killed; \`shoal start ${name}\` brings it back`)
+}
+
+/**
+ * `shoal start`: one local peer, with the options that it had the last time. One that was drained takes part again, also when
+ * it was drained for good.
+ */
+export async function startOne(name: string, { dir }: { dir?: string }, settings: Settings): Promise<void> {
+  const directory = await placeOf(name, dir)
+  const names = await directory.names()
+  if ((await runningPeers(directory)).some(peer => peer.name === name)) {
+    if (settings.json) printJson({ started: [] })
+    else print(`${name} runs already`)
+    return
+  }
+  const workers = defaultWorkers(thisMachine(), { peers: names.length, index: names.indexOf(name) })
+  await interruptible(async signal => {
+    const join = (await directory.peers()).flatMap(({ addresses }) => addresses)
+    await readmit(directory, name, join, signal)
+    const { pid, addresses } = await startPeer(directory, {
+      workers,
+      ...(await readStart(directory, name)),
+      name,
+      join,
+      signal,
+    })
+    if (settings.json) printJson({ started: [name], pid, addresses })
+    else print(`${name} serves at ${addresses[0] ?? ''} (process ${pid})`)
+  })
+}
+
+/** Calls the drain of a peer off that has left. */
+async function readmit(
+  directory: MeshDirectory,
+  name: string,
+  peers: readonly string[],
+  signal: AbortSignal,
+): Promise<void> {
+  if (peers.length === 0) return
+  try {
+    await using mesh = await attachControl({
+      peers,
+      meshKey: await directory.meshKey(),
+      name: 'shoal start',
+      signal,
+    })
+    const { members } = await mesh.status({ signal })
+    const left = members.findLast(member => member.name === name && member.state === 'left')
+    if (left !== undefined) await mesh.drain(left.peerId, { cancel: true, signal })
+  } catch (error) {
+    // Without a leader the peer may be just what is missing.
+    if (!hasCode(error, 'NO_QUORUM') && !hasCode(error, 'UNREACHABLE')) throw error
+  }
+}

@@ -1,0 +1,217 @@
+import { existsSync } from 'node:fs'
+import { mkdir } from 'node:fs/promises'
+import { flushCompileCache } from 'node:module'
+import { basename, dirname, join, resolve } from 'node:path'
+import { ShoalError } from '../../base/errors.ts'
+import { collectGarbage } from '../../base/garbage.ts'
+import { tuneForStreams } from '../../node/garbage-collection.ts'
+import {
+  createPeer,
+  loadPeer,
+  MESH_DIRECTORY,
+  MeshDirectory,
+  readMeshKey,
+  readMeshKeyFile,
+  writeMeshKey,
+  type Peer,
+  type TaskPlace,
+} from '../../node/index.ts'
+import { Interrupted, EXIT_INTERRUPTED } from '../terminal/interrupt.ts'
+import { openPeerLog } from '../log/peer-log.ts'
+import { prepareDoor, type DoorSettings } from './peer-door.ts'
+import type { Settings } from '../settings.ts'
+import { print } from '../terminal/terminal.ts'
+
+export interface PeerProcessOptions extends DoorSettings {
+  data?: string
+  join?: string[]
+  meshKey?: string
+  name?: string
+  listen?: string[]
+  announce?: string[]
+  host?: string
+  zone?: string
+  weight?: number
+  /** MiB per second. */
+  copyRate?: number
+  workers?: number
+  tasks?: TaskPlace
+  /** Bytes. */
+  memory?: number
+  cacheMemory?: number
+  cacheDisk?: number
+  packages?: string
+  log?: string
+  /** Bytes. */
+  logSize?: number
+  allowChaos?: boolean
+}
+
+/** A peer's data directory, and the local mesh (`.shoal`) that it belongs to, if any. */
+interface Home {
+  name: string
+  data: string
+  local: MeshDirectory | undefined
+}
+
+/** A stop that takes longer is cut short. That loses nothing, as the peer's log is durable. */
+const STOP_TIMEOUT_MS = 8_000
+const DEFAULT_NAME = 'p1'
+/** Names of peers are used as file names. */
+const NAME_PATTERN = /^[A-Za-z0-9][\w.-]{0,63}$/
+
+/** Runs a peer until SIGINT or SIGTERM, or until it cannot go on. @throws what createPeer throws, and what made it fail. */
+export async function runPeer(options: PeerProcessOptions, settings: Settings): Promise<void> {
+  const home = homeOf(options)
+  const { logger: log, file } = openPeerLog(home.name, options.log, options.logSize)
+  const stop = new AbortController()
+  const onSignal = (signal: string): void => {
+    if (stop.signal.aborted) process.exit(EXIT_INTERRUPTED)
+    log.info({ signal }, 'stopping')
+    stop.abort(new Interrupted())
+  }
+  process.on('SIGINT', onSignal)
+  process.on('SIGTERM', onSignal)
+  // For whoever rotates the file. Without one it means that the terminal was closed.
+  process.on('SIGHUP', signal => (file === undefined ? onSignal(signal) : file.reopen()))
+
+  const door = await prepareDoor(options)
+  const join = await seedsOf(options, home)
+  const meshKey = await keyOf(options, home)
+  const { allowChaos, name, listen, announce, host, zone, weight, copyRate } = options
+  const { workers, tasks, memory, packages } = options
+  const { cacheMemory, cacheDisk } = options
+  await loadPeer()
+  tuneForStreams(memory)
+  // Only a full collection shrinks the young generation, which has grown to 32 MiB while the peer loaded.
+  collectGarbage('all')
+  const peer = await createPeer({
+    dataDirectory: home.data,
+    join,
+    log,
+    signal: stop.signal,
+    ...(home.local === undefined && name === undefined ? {} : { name: home.name }),
+    ...(meshKey === undefined ? {} : { meshKey }),
+    ...(allowChaos === undefined ? {} : { allowChaos }),
+    ...(listen === undefined ? {} : { listen }),
+    ...(announce === undefined ? {} : { announce }),
+    ...(host === undefined ? {} : { host }),
+    ...(zone === undefined ? {} : { zone }),
+    ...(weight === undefined ? {} : { weight }),
+    ...(copyRate === undefined ? {} : { copyBytesPerSecond: copyRate * 2 ** 20 }),
+    ...(workers === undefined ? {} : { workers }),
+    ...(tasks === undefined ? {} : { tasks }),
+    ...(memory === undefined ? {} : { memoryBytes: memory }),
+    ...(cacheMemory === undefined ? {} : { cacheBytes: cacheMemory }),
+    ...(cacheDisk === undefined ? {} : { cacheDiskBytes: cacheDisk }),
+    ...(packages === undefined ? {} : { packages: resolve(packages) }),
+  })
+  try {
+    await register(peer, home)
+    introduce(peer, home, settings)
+    void door?.open(peer, home.data, log, async http => {
+      await register(peer, home, http)
+      if (!settings.json) print(`its page: ${http} (shoal open ${peer.name} opens it)`)
+    })
+    // Else Node writes the compiled program when the process ends, which takes peers that stop together many seconds.
+    flushCompileCache()
+    await Promise.race([aborted(stop.signal), peer.drained, peer.failed.then(error => Promise.reject(error))])
+  } finally {
+    await door?.close()
+    await home.local?.unregister(home.name)
+    await Promise.race([peer.stop(), late()])
+    log.info({}, 'stopped')
+  }
+}
+
+function homeOf({ data, name = DEFAULT_NAME }: PeerProcessOptions): Home {
+  if (!NAME_PATTERN.test(name)) {
+    const reason = 'it must be of letters, digits, dots, dashes and underscores, at most 64'
+    throw new ShoalError(
+      'CONFIG_INVALID',
+      { option: '--name', reason },
+      `--name ${JSON.stringify(name)}: ${reason}`,
+    )
+  }
+  if (data === undefined) {
+    const local = MeshDirectory.find() ?? new MeshDirectory(MESH_DIRECTORY)
+    return { name, data: local.dataDirectory(name), local }
+  }
+  const path = resolve(data)
+  const folder = dirname(dirname(path))
+  const isLocal = basename(folder) === MESH_DIRECTORY && basename(dirname(path)) === 'peers'
+  if (!isLocal) return { name, data: path, local: undefined }
+  return { name: basename(path), data: path, local: new MeshDirectory(folder) }
+}
+
+/** The running peers of the local mesh, so that nobody founds a second mesh beside it by mistake. */
+async function seedsOf(
+  { join: given = [] }: PeerProcessOptions,
+  { data, local, name }: Home,
+): Promise<string[]> {
+  const running = (await local?.peers()) ?? []
+  if (given.length > 0) {
+    return given.flatMap(seed => running.find(peer => peer.name === seed)?.addresses ?? [seed])
+  }
+  const others = running.filter(peer => peer.name !== name)
+  if (others.length > 0) return others.flatMap(({ addresses }) => addresses)
+  const isMember = existsSync(join(data, 'mesh.json'))
+  const neighbours = ((await local?.names()) ?? []).filter(other => other !== name)
+  if (!isMember && neighbours.length > 0) {
+    throw new ShoalError(
+      'UNREACHABLE',
+      { peer: neighbours[0]! },
+      `${local!.path} holds a mesh (${neighbours.join(', ')}) of which no peer runs: start it with \`shoal up\`, then this peer`,
+    )
+  }
+  return []
+}
+
+async function keyOf({ meshKey }: PeerProcessOptions, { local }: Home): Promise<Uint8Array | undefined> {
+  if (meshKey !== undefined) return await readMeshKeyFile(meshKey)
+  return local !== undefined && existsSync(local.keyFile) ? await readMeshKey(local.path) : undefined
+}
+
+/** Writes the file by which clients find this peer. */
+async function register(peer: Peer, { name, data, local }: Home, http?: string): Promise<void> {
+  if (local === undefined) return
+  if (!existsSync(local.keyFile)) {
+    await mkdir(local.path, { recursive: true, mode: 0o700 })
+    await writeMeshKey(local.path, await readMeshKey(data))
+  }
+  // Clients here may not reach what is announced to others, as from inside of a container.
+  const addresses = [...new Set([...peer.listening(), ...peer.addresses()])]
+  await local.register({
+    name,
+    pid: process.pid,
+    addresses,
+    directory: data,
+    ...(http === undefined ? {} : { http }),
+  })
+}
+
+function introduce(peer: Peer, { data }: Home, { json }: Settings): void {
+  const addresses = peer.addresses()
+  if (json) {
+    print(
+      JSON.stringify({ name: peer.name, peerId: peer.id, meshId: peer.meshId, pid: process.pid, addresses }),
+    )
+    return
+  }
+  const key = join(data, 'mesh.key')
+  print(`peer ${peer.name} serves at ${addresses.join(' and ')}`)
+  print(`join it with: shoal peer --join ${addresses[0] ?? ''} --mesh-key ${key} --name NAME`)
+}
+
+async function aborted(signal: AbortSignal): Promise<void> {
+  if (signal.aborted) return
+  const { promise, resolve } = Promise.withResolvers<void>()
+  signal.addEventListener('abort', () => resolve(), { once: true })
+  await promise
+}
+
+async function late(): Promise<void> {
+  const { promise, resolve } = Promise.withResolvers<void>()
+  setTimeout(resolve, STOP_TIMEOUT_MS).unref()
+  await promise
+}

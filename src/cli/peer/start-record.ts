@@ -1,0 +1,35 @@
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { z } from 'zod'
+import type { MeshDirectory } from '../../node/control.ts'
+
+/** How a local peer was started last. `shoal start` does it in the same way. */
+const record = z.object({
+  workers: z.number(),
+  memory: z.number().exactOptional(),
+  cacheMemory: z.number().exactOptional(),
+  cacheDisk: z.number().exactOptional(),
+  packages: z.string().exactOptional(),
+  http: z.union([z.string(), z.literal(false)]).exactOptional(),
+  allowChaos: z.boolean().exactOptional(),
+})
+export type StartRecord = z.infer<typeof record>
+
+export async function keepStart(directory: MeshDirectory, name: string, how: StartRecord): Promise<void> {
+  const path = pathOf(directory, name)
+  await mkdir(dirname(path), { recursive: true, mode: 0o700 })
+  await writeFile(path, `${JSON.stringify(record.parse(how))}\n`, { mode: 0o600 })
+}
+
+/** @returns undefined when it was not started here, or the file is damaged */
+export async function readStart(directory: MeshDirectory, name: string): Promise<StartRecord | undefined> {
+  try {
+    return record.parse(JSON.parse(await readFile(pathOf(directory, name), 'utf8')))
+  } catch {
+    return undefined
+  }
+}
+
+function pathOf(directory: MeshDirectory, name: string): string {
+  return join(directory.path, 'start', `${name}.json`)
+}

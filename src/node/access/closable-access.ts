@@ -1,0 +1,46 @@
+import { hasCode, ShoalError } from '../../base/index.ts'
+import type { MeshAccess } from './mesh-access.ts'
+
+/** What a call is told when there is no connection any more. */
+const CUT_OFF = ['UNREACHABLE', 'CONNECTION_LOST', 'CANCELLED'] as const
+
+/**
+ * A mesh that is closed before its answers have come is a common slip: an `await` is missing, and the block of
+ * `await using` ends. Calls are told so, not that a peer cannot be reached.
+ */
+export class ClosableAccess {
+  #isClosed = false
+  readonly access: MeshAccess
+
+  constructor(given: MeshAccess) {
+    const open = async <T>(call: () => Promise<T>): Promise<T> => {
+      if (this.#isClosed) throw closedTooEarly()
+      try {
+        return await call()
+      } catch (error) {
+        throw this.#isClosed && CUT_OFF.some(code => hasCode(error, code)) ? closedTooEarly() : error
+      }
+    }
+    this.access = {
+      requester: () => given.requester(),
+      callLeader: (type, head, options) => open(() => given.callLeader(type, head, options)),
+      callPeer: (peer, type, head, options) => open(() => given.callPeer(peer, type, head, options)),
+      callAttached: (type, head, options) => open(() => given.callAttached(type, head, options)),
+      handle: (type, handler) => given.handle(type, handler),
+      onLeaderChange: listener => given.onLeaderChange(listener),
+      onReattached: listener => given.onReattached(listener),
+    }
+  }
+
+  /** From now on nothing is asked of the mesh. */
+  close(): void {
+    this.#isClosed = true
+  }
+}
+
+export const CLOSED_TOO_EARLY =
+  'the mesh was closed too early: await what you ask of it before close() is called, or the block of `await using` ends'
+
+function closedTooEarly(): ShoalError<'UNREACHABLE'> {
+  return new ShoalError('UNREACHABLE', { peer: '', reason: 'the mesh was closed' }, CLOSED_TOO_EARLY)
+}

@@ -1,0 +1,40 @@
+import type { AbortOptions, MessageType, PeerId, Reply, Transport } from '../../base/index.ts'
+import type { Requester } from '../../rdd/index.ts'
+
+/**
+ * How a requester reaches the mesh. A client goes through the peer that it is attached to; a program that embeds a
+ * peer goes through that one. The clients for jobs and files work over both.
+ */
+export interface MeshAccess {
+  /** The address for results: this requester, and the peer that relays for it. */
+  requester(): Requester
+  callLeader<Request, Head>(
+    type: MessageType<Request, Head>,
+    head: Request,
+    options?: AbortOptions & { body?: Uint8Array },
+  ): Promise<Head>
+  callPeer<Request, Head>(
+    peer: PeerId,
+    type: MessageType<Request, Head>,
+    head: Request,
+    options?: AbortOptions,
+  ): Promise<Reply<Head>>
+  /** Calls the attached peer, which is this process itself when it embeds a peer. */
+  callAttached<Request, Head>(
+    type: MessageType<Request, Head>,
+    head: Request,
+    options?: AbortOptions & { body?: AsyncIterable<Uint8Array>; timeoutMs?: number },
+  ): Promise<Reply<Head>>
+  handle: Transport['handle']
+  /** Another leader serves, and must be told of open jobs. */
+  onLeaderChange(listener: () => void): void
+  /** This client is attached to another peer now. The leader must be told, so that results find it. */
+  onReattached(listener: () => void): void
+}
+
+/** Sends a message to a requester, through the peer that it is attached to. */
+export type Deliver = <Request, Reply>(
+  to: Requester,
+  type: MessageType<Request, Reply>,
+  head: Request,
+) => Promise<Reply>

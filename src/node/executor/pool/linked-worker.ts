@@ -1,0 +1,177 @@
+import { ShoalError, toWire, type WireError } from '../../../base/index.ts'
+import type { KeptKey, TaskOutcome } from '../../../rdd/index.ts'
+import { ServedTask } from './served-task.ts'
+import type { HandedTasks, RunningTask, TaskHost, TaskHostEvents } from './task-host.ts'
+import { TaskHand } from './task-hand.ts'
+import type { CachedPartition } from '../worker/partition-cache.ts'
+import { handAfter } from '../worker/worker-cells.ts'
+import type { FromWorker, ToWorker } from '../worker/worker-protocol.ts'
+import { WorkerBroadcasts } from './worker-broadcasts.ts'
+import type { WorkerEnd, WorkerLink, WorkerLinkEvents } from './worker-link.ts'
+import type { WorkerServices } from './worker-services.ts'
+
+const MIB = 2 ** 20
+
+export interface LinkedWorkerOptions {
+  /** Starts the worker. */
+  start: (events: WorkerLinkEvents) => WorkerLink
+  /** Encoded bytes of broadcasts that stay in the worker between tasks. */
+  broadcastBytes: number
+  services: WorkerServices
+  events: TaskHostEvents
+}
+
+/** The peer's side of a worker, be it a thread or a process: it knows what the worker has, and serves the task that runs. */
+export class LinkedWorker implements TaskHost {
+  readonly #services: WorkerServices
+  readonly #events: TaskHostEvents
+  readonly #broadcasts: WorkerBroadcasts
+  readonly #link: WorkerLink
+  /** Jobs whose plan the worker has. */
+  readonly #plans = new Set<string>()
+  #hand = new TaskHand<RunningTask>(0, [])
+  /** The first of the hand that has not ended. */
+  #current: ServedTask | undefined
+  #isReady = false
+  #dead = false
+
+  constructor({ start, broadcastBytes, services, events }: LinkedWorkerOptions) {
+    this.#services = services
+    this.#events = events
+    this.#broadcasts = new WorkerBroadcasts(broadcastBytes)
+    this.#link = start({
+      onMessage: message => this.#onMessage(message),
+      onHandClosed: begun => this.#onHandClosed(begun),
+      onConsole: text => services.onConsole(text),
+      onExit: end => this.#onExit(end),
+    })
+  }
+
+  run({ tasks, plan, broadcasts }: HandedTasks): void {
+    const { send, drop } = this.#broadcasts.prepare(broadcasts)
+    if (drop.length > 0) this.#post({ type: 'forget-broadcasts', ids: drop })
+    for (const { id, bytes } of send) this.#post({ type: 'broadcast', id, bytes })
+    this.#hand = new TaskHand(handAfter(this.#hand.number), tasks)
+    const { jobId } = tasks[0]!
+    const known = this.#plans.has(jobId)
+    this.#plans.add(jobId)
+    const inputs = tasks.map(({ input }) => input)
+    const hand = this.#hand.number
+    this.#post({ type: 'run', jobId, plan: known ? undefined : plan, inputs, hand })
+    this.#next()
+  }
+
+  takeBack(): void {
+    this.#link.closeHand(this.#hand.number)
+  }
+
+  stop(task: RunningTask): void {
+    if (this.#current?.task !== task) return
+    this.#link.stopTask(this.#hand.number, this.#hand.currentNumber)
+    this.#current.stop()
+  }
+
+  async kill(): Promise<void> {
+    await this.#link.kill()
+  }
+
+  forgetJob(jobId: string): void {
+    if (this.#plans.delete(jobId)) this.#post({ type: 'forget-job', jobId })
+  }
+
+  forgetBroadcasts(ids: readonly string[]): void {
+    const known = this.#broadcasts.forget(ids)
+    if (known.length > 0) this.#post({ type: 'forget-broadcasts', ids: known })
+  }
+
+  shareCached(entry: CachedPartition): void {
+    const { fingerprint, partition, version } = entry
+    const at = this.#link.keptAt(entry)
+    if (at !== undefined) this.#post({ type: 'cached', key: { fingerprint, partition, version }, at })
+  }
+
+  unshareCached({ fingerprint, partition }: KeptKey): void {
+    this.#post({ type: 'uncached', key: { fingerprint, partition } })
+  }
+
+  #post(message: ToWorker): void {
+    if (!this.#dead) this.#link.post(message)
+  }
+
+  #next(): void {
+    const task = this.#hand.current
+    this.#current =
+      task === undefined ? undefined : new ServedTask(task, this.#services, message => this.#post(message))
+    this.#link.watch(task !== undefined)
+  }
+
+  #onHandClosed(begun: number): void {
+    this.#hand.close(begun)
+    if (this.#hand.current === undefined) this.#next()
+    this.#events.onTakenBack(begun)
+  }
+
+  #onMessage(message: FromWorker): void {
+    switch (message.type) {
+      case 'ready':
+        this.#isReady = true
+        this.#events.onReady()
+        break
+      case 'ended':
+        this.#onEnded(message.outcome)
+        break
+      case 'retiring':
+        this.#events.onRetiring()
+        break
+      case 'stray':
+        this.#services.onStray(message.attempt, message.text)
+        break
+      case 'used':
+        this.#services.usedPartition(message.key, message.damaged)
+        break
+      default:
+        this.#current?.onMessage(message)
+        break
+    }
+  }
+
+  #onEnded(outcome: TaskOutcome): void {
+    const ended = this.#current
+    if (ended === undefined) return
+    this.#hand.endCurrent()
+    this.#next()
+    ended.end()
+    this.#events.onEnded(ended.completed(outcome))
+  }
+
+  #onExit(end: WorkerEnd): void {
+    this.#dead = true
+    const current = this.#current
+    if (end.untoldLines > 0) current?.onPrinted([{ suppressed: end.untoldLines }])
+    const begun = this.#isReady ? this.#hand.begunAtDeath(end.begun) : 0
+    current?.end()
+    this.#services.onWorkerEnd(this.#link.filePrefix)
+    // No task has held anything before that.
+    const isEarly = !this.#isReady && end.cause.type === 'memory'
+    const cause: WorkerEnd['cause'] = isEarly
+      ? { type: 'crash', reason: 'it was ended before it was ready' }
+      : end.cause
+    this.#events.onExit(begun, causeOfDeath(cause, current?.task))
+  }
+}
+
+function causeOfDeath(cause: WorkerEnd['cause'], task: RunningTask | undefined): WireError {
+  if (cause.type === 'memory') {
+    const { limitBytes, heldBytes } = cause
+    const { stage, partition } = task?.input.id ?? { stage: 0, partition: 0 }
+    const limitMb = Math.round(limitBytes / MIB)
+    const held =
+      heldBytes === undefined
+        ? `the task held more than the ${limitMb} MB that it may have`
+        : `the task's process held ${Math.round(heldBytes / MIB)} MB, where its peer may have ${limitMb} MB in all`
+    const details = { peer: '', stage, partition, limitBytes }
+    return toWire(new ShoalError('TASK_OOM', details, `${held}; more partitions make smaller tasks`))
+  }
+  const { reason } = cause
+  return toWire(new ShoalError('INTERNAL', { reason }, `the worker ended under the task: ${reason}`))
+}

@@ -1,0 +1,444 @@
+import { invariant, type WireError } from '../../../base/index.ts'
+import type { KeptKey, TaskInput } from '../../../rdd/index.ts'
+import { KeptReaders } from './kept-readers.ts'
+import type { Place } from './task-host.ts'
+
+/** What the pool knows of a task; it is told apart from others by identity. */
+export interface PoolTask {
+  task: { jobId: string; input: Pick<TaskInput, 'holders'> }
+  place: Place
+}
+
+export type PoolEvent<Task> =
+  /** A task that waits for a worker; `turn-ended` hands it out. */
+  | { type: 'added'; task: Task }
+  /** Tasks that came in one turn of the event loop can go to a worker together. */
+  | { type: 'turn-ended' }
+  /** A worker should be ready before the first task: loading what tasks need takes longer than most of them. */
+  | { type: 'warmed-up' }
+  /** The worker has loaded all that tasks need. */
+  | { type: 'ready'; worker: number }
+  /** The worker begins no other task, and is to be killed. */
+  | { type: 'retiring'; worker: number }
+  /** The first task of the worker's hand has ended. */
+  | { type: 'ended'; worker: number }
+  /** Answer to `take-back`: so many tasks of the hand have begun, counted from its first, and no other will. */
+  | { type: 'taken-back'; worker: number; begun: number }
+  /** The worker is gone, after the ends that it could still tell of. */
+  | { type: 'exited'; worker: number; begun: number; error: WireError }
+  | { type: 'cancelled'; matches: (task: Task) => boolean; graceMs: number }
+  /** Who asks wants these tasks back as far as they have not begun. */
+  | { type: 'recalled'; matches: (task: Task) => boolean }
+  | { type: 'held'; isHeld: boolean }
+  /** This peer keeps the partition from now on, or no longer. */
+  | { type: 'kept'; key: KeptKey; isGone: boolean }
+  | { type: 'closed' }
+
+export type PoolEffect<Task> =
+  /** `isLarge`: with the memory of all workers. */
+  | { type: 'start'; worker: number; isLarge: boolean }
+  /** One after the other; all are of one job. */
+  | { type: 'run'; worker: number; tasks: readonly [Task, ...Task[]] }
+  | { type: 'take-back'; worker: number }
+  /** The task has begun. The worker is to be killed when the task runs on after `graceMs`. */
+  | { type: 'stop'; worker: number; task: Task; graceMs: number }
+  | { type: 'kill'; worker: number }
+  /** No worker has the task any more, and none has begun it. */
+  | { type: 'settle'; task: Task; how: 'returned' | 'cancelled' }
+  /** The worker has died: under the task, or before it could begin anything. */
+  | { type: 'died'; task: Task; hadBegun: boolean; error: WireError }
+
+interface Entry<Task> {
+  task: Task
+  /** It was cancelled after a worker had got it: how long it may take to stop. */
+  graceMs: number | undefined
+  isRecalled: boolean
+}
+
+interface Worker<Task> {
+  number: number
+  phase: 'starting' | 'ready' | 'retiring' | 'ending'
+  isLarge: boolean
+  /** No task has ended here yet. */
+  isFresh: boolean
+  /** What it was given and has not ended; the first one runs, or will next. */
+  hand: Entry<Task>[]
+  /** Tasks of the hand that have ended. */
+  ended: number
+  /**
+   * `open`: the worker begins one task of its hand after the other. `asked`: it was told to begin no more, and has not
+   * answered. `closed`: all of `hand` has begun. A hand is asked for once, so what comes of that has an end.
+   */
+  state: 'open' | 'asked' | 'closed'
+}
+
+/**
+ * Decides which worker of a peer runs which tasks. A worker gets several tasks at once (a hand), for telling it of each by
+ * itself costs more than a tiny task does. Some tasks take a thousand times as long as others, so a worker that has nothing
+ * to do gets what another one has not begun.
+ */
+export class PoolMachine<Task extends PoolTask> {
+  readonly #workersMax: number
+  readonly #handMax: number
+  readonly #workers: Worker<Task>[] = []
+  #queue: Task[] = []
+  /** Tasks that want a worker which has run nothing. */
+  #fresh: Task[] = []
+  /** Tasks that want all memory. */
+  #alone: Task[] = []
+  readonly #readers = new KeptReaders()
+  #isHeld = false
+  #isClosed = false
+  #effects: PoolEffect<Task>[] = []
+
+  constructor({ workers, handMax }: { workers: number; handMax: number }) {
+    this.#workersMax = workers
+    this.#handMax = handMax
+  }
+
+  /** How many tasks wait for a worker, be it in the hand of one. */
+  get waiting(): number {
+    return this.#workers.reduce(
+      (sum, worker) => sum + waitingAt(worker),
+      this.#queue.length + this.#fresh.length + this.#alone.length,
+    )
+  }
+
+  /** What the worker runs, or will next. */
+  running(worker: number): Task | undefined {
+    return this.#workers.find(({ number }) => number === worker)?.hand[0]?.task
+  }
+
+  step(event: PoolEvent<Task>): PoolEffect<Task>[] {
+    this.#apply(event)
+    if (event.type !== 'added') this.#decide()
+    const effects = this.#effects
+    this.#effects = []
+    return effects
+  }
+
+  #apply(event: PoolEvent<Task>): void {
+    switch (event.type) {
+      case 'added':
+        this.#enqueue([event.task])
+        break
+      case 'turn-ended':
+        break
+      case 'warmed-up':
+        if (this.#workers.length === 0 && !this.#isClosed) this.#start(false)
+        break
+      case 'ready':
+        this.#pass(this.#at(event.worker), 'ready')
+        break
+      case 'retiring':
+        this.#pass(this.#at(event.worker), 'retiring')
+        break
+      case 'ended':
+        this.#onEnded(this.#at(event.worker))
+        break
+      case 'taken-back':
+        this.#onTakenBack(this.#at(event.worker), event.begun)
+        break
+      case 'exited':
+        this.#onExited(this.#at(event.worker), event.begun, event.error)
+        break
+      case 'cancelled':
+        this.#onCancelled(event.matches, event.graceMs)
+        break
+      case 'recalled':
+        this.#onRecalled(event.matches)
+        break
+      case 'held':
+        this.#isHeld = event.isHeld
+        break
+      case 'kept':
+        if (event.isGone) this.#readers.forget(event.key)
+        else this.#readers.keep(event.key)
+        break
+      case 'closed':
+        this.#isClosed = true
+        this.#onCancelled(() => true, 0)
+        break
+    }
+  }
+
+  #at(number: number): Worker<Task> {
+    const worker = this.#workers.find(worker => worker.number === number)
+    invariant(worker !== undefined, `worker ${number} was started and has not exited`)
+    return worker
+  }
+
+  /** Phases come in their order, though what a worker says may come late. */
+  #pass(worker: Worker<Task>, phase: 'ready' | 'retiring'): void {
+    if (worker.phase === 'starting' || (worker.phase === 'ready' && phase === 'retiring'))
+      worker.phase = phase
+  }
+
+  #settle(tasks: readonly Task[], how: 'returned' | 'cancelled'): void {
+    for (const task of tasks) this.#effects.push({ type: 'settle', task, how })
+  }
+
+  /** @param isFirst They have waited longer than the others. */
+  #enqueue(tasks: readonly Task[], isFirst = false): void {
+    if (this.#isClosed) {
+      this.#settle(tasks, 'cancelled')
+      return
+    }
+    for (const [place, queue] of [
+      ['any', this.#queue],
+      ['fresh', this.#fresh],
+      ['alone', this.#alone],
+    ] as const) {
+      const here = tasks.filter(task => task.place === place)
+      if (isFirst) queue.unshift(...here)
+      else queue.push(...here)
+    }
+  }
+
+  #onEnded(worker: Worker<Task>): void {
+    const ended = worker.hand.shift()
+    invariant(ended !== undefined, `worker ${worker.number} ends only tasks that it was given`)
+    worker.ended += 1
+    worker.isFresh = false
+    this.#stopCurrent(worker)
+  }
+
+  #onTakenBack(worker: Worker<Task>, begun: number): void {
+    invariant(worker.state === 'asked', `worker ${worker.number} was asked for what it has not begun`)
+    worker.state = 'closed'
+    this.#putBack(worker.hand.splice(Math.max(0, begun - worker.ended)))
+    this.#stopCurrent(worker)
+  }
+
+  /** What has not begun is as if no worker had ever had it. */
+  #putBack(entries: readonly Entry<Task>[]): void {
+    const [cancelled, others] = parted(entries, ({ graceMs }) => graceMs !== undefined)
+    const [recalled, waiting] = parted(others, ({ isRecalled }) => isRecalled)
+    this.#settle(cancelled.map(taskOf), 'cancelled')
+    this.#settle(recalled.map(taskOf), 'returned')
+    this.#enqueue(waiting.map(taskOf), true)
+  }
+
+  /**
+   * What had begun has died with the worker. So has the first task of a worker that died before it did anything: else one
+   * that can never start would be tried for ever.
+   */
+  #onExited(worker: Worker<Task>, begun: number, error: WireError): void {
+    this.#workers.splice(this.#workers.indexOf(worker), 1)
+    this.#readers.forgetWorker(worker.number)
+    const hadBegun = begun > worker.ended
+    const lost = worker.hand.splice(0, Math.max(worker.isFresh ? 1 : 0, begun - worker.ended))
+    for (const { task } of lost) this.#effects.push({ type: 'died', task, hadBegun, error })
+    this.#putBack(worker.hand)
+  }
+
+  #onCancelled(matches: (task: Task) => boolean, graceMs: number): void {
+    this.#settle(this.#takeWaiting(matches), 'cancelled')
+    for (const worker of this.#workers) {
+      const cancelled = worker.hand.filter(({ task }) => matches(task))
+      if (cancelled.length === 0) continue
+      for (const entry of cancelled) entry.graceMs = Math.min(entry.graceMs ?? Infinity, graceMs)
+      this.#askBack(worker)
+      this.#stopCurrent(worker)
+    }
+  }
+
+  /** Who wants a place of its own has begun before. */
+  #onRecalled(matches: (task: Task) => boolean): void {
+    const isMeant = (task: Task): boolean => task.place === 'any' && matches(task)
+    this.#settle(this.#takeWaiting(isMeant), 'returned')
+    for (const worker of this.#workers) {
+      const recalled = worker.hand.filter(({ task }) => isMeant(task))
+      for (const entry of recalled) entry.isRecalled = true
+      if (recalled.length > 0) this.#askBack(worker)
+    }
+  }
+
+  #takeWaiting(matches: (task: Task) => boolean): Task[] {
+    const [alone, aloneLeft] = parted(this.#alone, matches)
+    const [fresh, freshLeft] = parted(this.#fresh, matches)
+    const [queued, queueLeft] = parted(this.#queue, matches)
+    this.#alone = aloneLeft
+    this.#fresh = freshLeft
+    this.#queue = queueLeft
+    return [...alone, ...fresh, ...queued]
+  }
+
+  #askBack(worker: Worker<Task>): void {
+    if (worker.state !== 'open' || worker.hand.length === 0) return
+    worker.state = 'asked'
+    this.#effects.push({ type: 'take-back', worker: worker.number })
+  }
+
+  /** Only once it is sure that the task has begun: one that has not costs its worker nothing. */
+  #stopCurrent({ number, state, hand: [current] }: Worker<Task>): void {
+    if (state !== 'closed' || current?.graceMs === undefined) return
+    this.#effects.push({ type: 'stop', worker: number, task: current.task, graceMs: current.graceMs })
+  }
+
+  #decide(): void {
+    if (this.#isClosed) return
+    for (const worker of this.#workers) if (worker.phase === 'retiring') this.#retire(worker)
+    if (this.#isHeld) for (const worker of this.#workers) this.#askBack(worker)
+    else if (this.#workers.some(({ isLarge }) => isLarge)) this.#endLarge()
+    else if (this.#alone.length > 0) this.#makeRoomForAlone()
+    else {
+      this.#handOutFresh()
+      this.#handOut()
+      this.#share()
+    }
+  }
+
+  #retire(worker: Worker<Task>): void {
+    this.#askBack(worker)
+    if (worker.hand.length === 0 && worker.state !== 'asked') this.#kill(worker)
+  }
+
+  /** A worker with the memory of all others runs one task. */
+  #endLarge(): void {
+    for (const worker of this.#workers) if (worker.hand.length === 0) this.#kill(worker)
+  }
+
+  #makeRoomForAlone(): void {
+    for (const worker of this.#workers) this.#askBack(worker)
+    if (this.#workers.some(({ hand }) => hand.length > 0)) return
+    // Idle ones hold what earlier tasks have left.
+    for (const worker of this.#workers) this.#kill(worker)
+    if (this.#workers.length === 0) this.#give(this.#start(true), [this.#alone.shift()!])
+  }
+
+  #kill(worker: Worker<Task>): void {
+    if (worker.phase === 'ending') return
+    worker.phase = 'ending'
+    this.#effects.push({ type: 'kill', worker: worker.number })
+  }
+
+  #start(isLarge: boolean): Worker<Task> {
+    let number = 0
+    while (this.#workers.some(worker => worker.number === number)) number++
+    const worker: Worker<Task> = {
+      number,
+      phase: 'starting',
+      isLarge,
+      isFresh: true,
+      hand: [],
+      ended: 0,
+      state: 'closed',
+    }
+    this.#workers.push(worker)
+    this.#effects.push({ type: 'start', worker: number, isLarge })
+    return worker
+  }
+
+  #give(worker: Worker<Task>, tasks: readonly [Task, ...Task[]]): void {
+    worker.hand = tasks.map(task => ({ task, graceMs: undefined, isRecalled: false }))
+    worker.ended = 0
+    worker.state = 'open'
+    for (const { task } of tasks) this.#readers.note(task.input, worker.number)
+    this.#effects.push({ type: 'run', worker: worker.number, tasks })
+  }
+
+  #handOutFresh(): void {
+    while (this.#fresh.length > 0) {
+      const unused = this.#workers.find(worker => isIdle(worker) && worker.isFresh)
+      const worker = unused ?? (this.#workers.length < this.#workersMax ? this.#start(false) : undefined)
+      if (worker === undefined) break
+      this.#give(worker, [this.#fresh.shift()!])
+    }
+    // Each of those that are left waits for a worker that goes.
+    const staying = this.#workers.filter(isStaying)
+    const lacking = this.#fresh.length - (this.#workers.length - staying.length)
+    if (lacking <= 0) return
+    for (const worker of staying.sort((a, b) => a.hand.length - b.hand.length).slice(0, lacking)) {
+      if (isIdle(worker)) this.#kill(worker)
+      // A single task may be another that wants such a place: they would take it from each other.
+      else if (worker.hand.length > 1) this.#askBack(worker)
+    }
+  }
+
+  #handOut(): void {
+    while (this.#queue.length > 0) {
+      const { input } = this.#queue[0]!.task
+      const idle = this.#workers.filter(isIdle)
+      const ready = idle.filter(({ phase }) => phase === 'ready')
+      const worker =
+        ready.find(({ number }) => this.#readers.suits(input, number)) ??
+        ready[0] ??
+        idle[0] ??
+        (this.#workers.length < this.#workersMax ? this.#start(false) : undefined)
+      if (worker === undefined) return
+      this.#give(worker, this.#takeFor(worker.number))
+    }
+  }
+
+  /** The next ones of one job; of those that read kept partitions one at a time, best what the worker has read before. */
+  #takeFor(worker: number): [Task, ...Task[]] {
+    const { jobId } = this.#queue[0]!.task
+    const at = this.#queue.findIndex(
+      ({ task }) => task.jobId === jobId && this.#readers.suits(task.input, worker),
+    )
+    if (at >= 0) return [this.#queue.splice(at, 1)[0]!]
+    const others = this.#queue.findIndex(
+      ({ task }) => task.jobId !== jobId || this.#readers.knows(task.input),
+    )
+    const alike = others < 0 ? this.#queue.length : others
+    const share = Math.ceil(alike / this.#workersMax)
+    const [next, ...more] = this.#queue.splice(0, Math.max(1, Math.min(share, this.#handMax)))
+    return [next!, ...more]
+  }
+
+  /** A worker that could begin at once gets what the fullest other one has not begun. */
+  #share(): void {
+    const isOneFree = this.#workers.some(worker => isIdle(worker) && worker.phase === 'ready')
+    // One at a time: what comes back may be enough for all.
+    if (!isOneFree || this.#workers.some(({ state }) => state === 'asked')) return
+    let fullest: Worker<Task> | undefined
+    for (const worker of this.#workers) {
+      if (waitingAt(worker) > (fullest === undefined ? 0 : waitingAt(fullest))) fullest = worker
+    }
+    if (fullest !== undefined) this.#askBack(fullest)
+  }
+
+  assertInvariants(): void {
+    invariant(this.#workers.length <= this.#workersMax, 'there are no more workers than there may be')
+    const hands = this.#workers.flatMap(({ hand }) => hand.map(taskOf))
+    const all = [...this.#queue, ...this.#fresh, ...this.#alone, ...hands]
+    invariant(new Set(all).size === all.length, 'each task is in one place')
+    const isLarge = this.#workers.some(({ isLarge }) => isLarge)
+    invariant(!isLarge || this.#workers.length === 1, 'a worker with all memory has no others beside it')
+    for (const { hand, state } of this.#workers) {
+      invariant(
+        state !== 'open' || hand.every(({ graceMs, isRecalled }) => graceMs === undefined && !isRecalled),
+        'a worker that has a cancelled or recalled task begins no other',
+      )
+    }
+    if (this.#isHeld || this.#isClosed || isLarge || this.#alone.length > 0) return
+    if (!this.#workers.some(worker => isIdle(worker) && worker.phase === 'ready')) return
+    const isAsked = this.#workers.some(({ state }) => state === 'asked')
+    invariant(isAsked || this.waiting === this.#fresh.length, 'no worker is idle while tasks wait')
+  }
+}
+
+function isStaying({ phase }: Worker<unknown>): boolean {
+  return phase === 'ready' || phase === 'starting'
+}
+
+function isIdle(worker: Worker<unknown>): boolean {
+  return worker.hand.length === 0 && worker.state !== 'asked' && isStaying(worker)
+}
+
+/** How many tasks of its hand another worker could begin sooner. */
+function waitingAt({ hand, state, phase }: Worker<PoolTask>): number {
+  if (state === 'closed' || hand[0]?.task.place !== 'any') return 0
+  return phase === 'ready' ? hand.length - 1 : hand.length
+}
+
+function taskOf<Task>({ task }: Entry<Task>): Task {
+  return task
+}
+
+function parted<Item>(items: readonly Item[], isFirst: (item: Item) => boolean): [Item[], Item[]] {
+  const [first, second]: [Item[], Item[]] = [[], []]
+  for (const item of items) (isFirst(item) ? first : second).push(item)
+  return [first, second]
+}

@@ -1,0 +1,130 @@
+import { ShoalError, toWire } from '../../../base/index.ts'
+import type { PrintedLine, TaskOutcome } from '../../../rdd/index.ts'
+import type { RunningTask } from './task-host.ts'
+import { TaskStreams } from './task-streams.ts'
+import type { FromWorker, ToWorker } from '../worker/worker-protocol.ts'
+import type { WorkerServices } from './worker-services.ts'
+
+/** Made once: an error with its stack for each task would cost more than a trivial task does. */
+const TASK_ENDED = new ShoalError('CANCELLED', { what: 'streams of an ended task' })
+
+/** The peer's side of a task that a worker runs: it answers what the task asks for, until the task is over. */
+export class ServedTask {
+  readonly task: RunningTask
+  readonly #services: WorkerServices
+  readonly #post: (message: ToWorker) => void
+  readonly #streams: TaskStreams
+  /** What the task writes is handed on in order; never rejects. */
+  #written: Promise<void> = Promise.resolve()
+  /** Lines that were printed and passed on, and those left out. */
+  #printed = 0
+  #suppressed = 0
+  #readFrom: string | undefined
+  #isOver = false
+
+  constructor(task: RunningTask, services: WorkerServices, post: (message: ToWorker) => void) {
+    this.task = task
+    this.#services = services
+    this.#post = post
+    this.#streams = new TaskStreams(post)
+  }
+
+  /** The task is to stop: it gets nothing more. */
+  stop(): void {
+    this.#streams.end(new ShoalError('CANCELLED', { what: `task of ${this.task.jobId}` }))
+  }
+
+  end(): void {
+    this.#isOver = true
+    this.#services.taskOver(this.task)
+    this.#streams.end(TASK_ENDED)
+  }
+
+  /** The outcome with what only the peer has counted. */
+  completed(outcome: TaskOutcome): TaskOutcome {
+    if ('metrics' in outcome && this.#printed + this.#suppressed > 0) {
+      outcome.metrics.outputLines = this.#printed
+      outcome.metrics.outputSuppressed = this.#suppressed
+    }
+    if ('metrics' in outcome && this.#readFrom !== undefined) outcome.metrics.readFrom = this.#readFrom
+    return outcome
+  }
+
+  onMessage(message: Exclude<FromWorker, { type: 'ready' | 'ended' | 'retiring' | 'stray' | 'used' }>): void {
+    const { task } = this
+    const services = this.#services
+    switch (message.type) {
+      case 'read-block': {
+        const { stream, blockId, start, end, holders } = message
+        void this.#streams.feed(stream, signal =>
+          plain(
+            services.readBlock(blockId, start, end, holders, signal, peer => {
+              this.#readFrom = peer
+            }),
+          ),
+        )
+        break
+      }
+      case 'fetch-buckets': {
+        const { stream, locations, reduce } = message
+        void this.#streams.feed(stream, signal => services.fetchBuckets(locations, reduce, signal))
+        break
+      }
+      case 'fetch-kept': {
+        const { stream, key, holders } = message
+        void this.#streams.feed(stream, signal => plain(services.fetchKept(key, holders, signal)))
+        break
+      }
+      case 'credit':
+        this.#streams.credit(message.stream, message.bytes)
+        break
+      case 'close-stream':
+        this.#streams.close(message.stream)
+        break
+      case 'room':
+        void this.#makeRoom(message)
+        break
+      case 'keep':
+        services.keepPartition(task, message.content)
+        break
+      case 'printed':
+        this.onPrinted(message.lines)
+        break
+      case 'output':
+        // One chunk after the other.
+        this.#written = this.#written.then(() => this.#writeOutput(message.task, message.bytes))
+        break
+    }
+  }
+
+  onPrinted(lines: PrintedLine[]): void {
+    for (const line of lines) {
+      if ('suppressed' in line) this.#suppressed += line.suppressed
+      else this.#printed += 1
+    }
+    this.#services.onPrinted(this.task, lines)
+  }
+
+  /** For the task, not the worker: what one was granted that died is free again. */
+  async #makeRoom(message: Extract<FromWorker, { type: 'room' }>): Promise<void> {
+    const { request, place, key, bytes } = message
+    const granted = await this.#services.keptRoom(this.task, place, key, bytes)
+    if (!this.#isOver) this.#post({ type: 'room-made', request, granted })
+  }
+
+  async #writeOutput(task: number, bytes: Uint8Array): Promise<void> {
+    const taken = { type: 'output-taken', task, bytes: bytes.byteLength } as const
+    // Behind the end of its attempt it would begin a part file that nobody closes.
+    if (this.#isOver) return
+    try {
+      await this.#services.writeOutput(this.task, bytes)
+      this.#post(taken)
+    } catch (error) {
+      this.#post({ ...taken, error: toWire(error) })
+    }
+  }
+}
+
+async function* plain(source: AsyncIterable<Uint8Array>): AsyncGenerator<{ bytes: Uint8Array }> {
+  for await (const bytes of source) yield { bytes }
+}

@@ -1,0 +1,130 @@
+import { Worker } from 'node:worker_threads'
+import { moduleBeside } from '../../../base/index.ts'
+import type { CachedPartition } from '../worker/partition-cache.ts'
+import { takeUntold } from '../worker/task-console.ts'
+import { closeHand, outputCounts, stopTask, workerCells } from '../worker/worker-cells.ts'
+import type { FromWorker, KeptAt, ThreadSettings, ToWorker } from '../worker/worker-protocol.ts'
+import type { WorkerEnd, WorkerLink, WorkerLinkEvents } from './worker-link.ts'
+
+const MIB = 2 ** 20
+
+/** How often the heap of a running task is looked at: at a gigabyte a second, memory for a tenth of that is at risk. */
+const HEAP_LOOK_MS = 100
+
+export interface ThreadLinkOptions {
+  settings: Omit<ThreadSettings, 'cells'>
+  /** What a task may have of the heap. */
+  oldSpaceMb: number
+}
+
+/** A worker that is a thread of the peer's process: both see the same cells, and bytes change hands without a copy. */
+export class ThreadLink implements WorkerLink {
+  readonly filePrefix: string
+  readonly #events: WorkerLinkEvents
+  readonly #cells = workerCells()
+  readonly #worker: Worker
+  readonly #heapBytes: number
+  /** The last that was begun. */
+  #hand = 0
+  /** Changes with each task. */
+  #tasks = 0
+  #heapTimer: NodeJS.Timeout | undefined
+  #lastError: Error | undefined
+  #outOfMemory = false
+
+  constructor({ settings, oldSpaceMb }: ThreadLinkOptions, events: WorkerLinkEvents) {
+    this.#events = events
+    this.#heapBytes = oldSpaceMb * MIB
+    this.#worker = new Worker(moduleBeside(import.meta.url, '../worker/task-worker'), {
+      workerData: { ...settings, cells: this.#cells } satisfies ThreadSettings,
+      resourceLimits: { maxOldGenerationSizeMb: 2 * oldSpaceMb },
+      stdout: true,
+      stderr: true,
+      execArgv: [],
+    })
+    this.filePrefix = `thread-${this.#worker.threadId}-`
+    // The process may end while workers are idle.
+    this.#worker.unref()
+    for (const stream of [this.#worker.stdout, this.#worker.stderr]) {
+      stream.setEncoding('utf8')
+      stream.on('data', (text: string) => events.onConsole(text))
+    }
+    this.#worker.on('message', (message: FromWorker) => events.onMessage(message))
+    this.#worker.on('error', error => {
+      this.#lastError = error
+    })
+    this.#worker.on('exit', code => this.#onWorkerExit(code))
+  }
+
+  post(message: ToWorker): void {
+    if (message.type === 'run') this.#hand = message.hand
+    if (message.type !== 'chunk') return this.#worker.postMessage(message)
+    // The copy is the worker's own; what came may be a view of a much larger buffer.
+    const bytes = new Uint8Array(message.bytes)
+    this.#worker.postMessage({ ...message, bytes }, [bytes.buffer])
+  }
+
+  closeHand(hand: number): void {
+    this.#events.onHandClosed(closeHand(this.#cells, hand))
+  }
+
+  stopTask(hand: number, number: number): void {
+    stopTask(this.#cells, hand, number)
+  }
+
+  watch(isBusy: boolean): void {
+    this.#tasks += 1
+    if (isBusy) {
+      this.#heapTimer ??= setInterval(() => this.#lookAtHeap(), HEAP_LOOK_MS).unref()
+    } else {
+      clearInterval(this.#heapTimer)
+      this.#heapTimer = undefined
+    }
+  }
+
+  /** Every thread reads the same shared memory, or the same file. */
+  keptAt({ chunks, file }: CachedPartition): KeptAt | undefined {
+    if (chunks !== undefined) return { chunks }
+    return file === undefined ? undefined : { file: file.path, fileBytes: file.sizeBytes }
+  }
+
+  async kill(): Promise<void> {
+    await this.#worker.terminate()
+  }
+
+  /**
+   * V8 ends the whole process, not just the worker, when one allocation (a Map that doubles) takes the heap far over its
+   * limit. So the limit is twice what a task may hold, and the task is ended here when it comes near: with garbage, a heap
+   * grows to halfway between what lives and the limit, which a task that keeps to what it may hold does not reach.
+   */
+  #lookAtHeap(): void {
+    const task = this.#tasks
+    this.#worker.getHeapStatistics().then(
+      ({ used_heap_size: usedBytes }) => {
+        if (this.#tasks !== task || usedBytes <= 1.5 * this.#heapBytes) return
+        this.#outOfMemory = true
+        void this.kill()
+      },
+      () => {
+        // It has ended meanwhile.
+      },
+    )
+  }
+
+  #onWorkerExit(code: number): void {
+    clearInterval(this.#heapTimer)
+    this.#events.onExit({
+      begun: closeHand(this.#cells, this.#hand),
+      // Counted in shared memory, so that it is exact although the thread could not tell.
+      untoldLines: takeUntold(outputCounts(this.#cells)),
+      cause: this.#causeOfDeath(code),
+    })
+  }
+
+  #causeOfDeath(code: number): WorkerEnd['cause'] {
+    const { code: reasonCode } = (this.#lastError ?? {}) as { code?: string }
+    if (this.#outOfMemory || reasonCode === 'ERR_WORKER_OUT_OF_MEMORY')
+      return { type: 'memory', limitBytes: this.#heapBytes }
+    return { type: 'crash', reason: this.#lastError?.message ?? `the worker thread exited with code ${code}` }
+  }
+}

@@ -1,0 +1,300 @@
+import { invariant, ShoalError, toWire, type Logger, type WireError } from '../../../base/index.ts'
+import type { KeptKey, TaskOutcome } from '../../../rdd/index.ts'
+import type { SharedBroadcast } from '../../broadcast/index.ts'
+import { EXECUTOR } from '../../config.ts'
+import { PoolMachine, type PoolEffect, type PoolEvent } from './pool.machine.ts'
+import type { Place, RunningTask, TaskHost, TaskHosts, WorkerUsage } from './task-host.ts'
+import { TaskTally } from './task-tally.ts'
+import type { CachedPartition } from '../worker/partition-cache.ts'
+
+/** How a task ended, that its worker died under it, or that it was called back before a worker began it. */
+export type PoolOutcome = TaskOutcome | WorkerDeath | { type: 'returned' }
+
+interface WorkerDeath {
+  type: 'worker-died'
+  error: WireError
+  /** False when the worker could not even begin. */
+  hadBegun: boolean
+}
+
+interface Pooled {
+  task: RunningTask
+  plan: Uint8Array
+  broadcasts: readonly SharedBroadcast[]
+  place: Place
+  addedMs: number
+  /** It was told to stop because its time is over. */
+  isLate: boolean
+  /** End its worker when it does not stop. */
+  graces: NodeJS.Timeout[]
+  done: PromiseWithResolvers<PoolOutcome>
+}
+
+interface Seat {
+  readonly host: TaskHost
+  /** The number that people are shown: the lowest that was free when the worker started. */
+  readonly lane: number
+  isReady: boolean
+  /** Ends the task that runs when its time is over. */
+  limit: { task: Pooled; timer: NodeJS.Timeout } | undefined
+}
+
+/**
+ * The workers of a peer: one is started ahead, others when first needed (each costs 20 to 25 MB); one that dies is
+ * replaced. Which of them runs what is decided by `PoolMachine`.
+ */
+export class WorkerPool {
+  readonly tally = new TaskTally()
+  readonly #machine: PoolMachine<Pooled>
+  readonly #hosts: TaskHosts
+  readonly #log: Logger
+  /** What a new worker is told before its first task. */
+  readonly #cached: () => CachedPartition[]
+  readonly #seats = new Map<number, Seat>()
+  /** What happened while effects were being performed. */
+  readonly #events: PoolEvent<Pooled>[] = []
+  #isStepping = false
+  #isTurnDue = false
+  #isClosed = false
+
+  constructor(options: { workers: number; hosts: TaskHosts; cached: () => CachedPartition[]; log: Logger }) {
+    const { workers, hosts, cached, log } = options
+    this.#machine = new PoolMachine({ workers, handMax: EXECUTOR.handMax })
+    this.#hosts = hosts
+    this.#cached = cached
+    this.#log = log
+  }
+
+  get usage(): WorkerUsage {
+    return this.#hosts.usage
+  }
+
+  /** Tasks that wait for a worker. */
+  get queued(): number {
+    return this.#machine.waiting
+  }
+
+  /**
+   * Runs the task when a worker is free; never rejects. Bounded by the leader, which knows the number of workers.
+   */
+  run(
+    task: RunningTask,
+    plan: Uint8Array,
+    broadcasts: readonly SharedBroadcast[] = [],
+    place: Place = 'any',
+  ): Promise<PoolOutcome> {
+    const done = Promise.withResolvers<PoolOutcome>()
+    void done.promise.then(outcome => this.tally.add(outcome))
+    const pooled = {
+      task,
+      plan,
+      broadcasts,
+      place,
+      addedMs: performance.now(),
+      isLate: false,
+      graces: [],
+      done,
+    }
+    this.#step({ type: 'added', task: pooled })
+    this.#soon()
+    return done.promise
+  }
+
+  #soon(): void {
+    if (this.#isTurnDue) return
+    this.#isTurnDue = true
+    process.nextTick(() => {
+      this.#isTurnDue = false
+      this.#step({ type: 'turn-ended' })
+    })
+  }
+
+  warmUp(): void {
+    this.#step({ type: 'warmed-up' })
+  }
+
+  /** Cancels what matches: what has not begun never does; the running stop within a slice or lose their worker. */
+  cancel(matches: (task: RunningTask) => boolean, graceMs: number): void {
+    this.#step({ type: 'cancelled', matches: ({ task }) => matches(task), graceMs })
+  }
+
+  /** No task begins until this is taken back; those that run go on. */
+  hold(isHeld: boolean): void {
+    this.#step({ type: 'held', isHeld })
+  }
+
+  /** Gives back what matches and has not begun. */
+  recall(matches: (task: RunningTask) => boolean): void {
+    this.#step({ type: 'recalled', matches: ({ task }) => matches(task) })
+  }
+
+  forgetJob(jobId: string): void {
+    for (const { host } of this.#seats.values()) host.forgetJob(jobId)
+  }
+
+  forgetBroadcasts(ids: readonly string[]): void {
+    for (const { host } of this.#seats.values()) host.forgetBroadcasts(ids)
+  }
+
+  /** Every worker can read it from now on. */
+  shareCached(entry: CachedPartition): void {
+    this.#step({ type: 'kept', key: entry, isGone: false })
+    for (const { host } of this.#seats.values()) host.shareCached(entry)
+  }
+
+  unshareCached(key: KeptKey): void {
+    this.#step({ type: 'kept', key, isGone: true })
+    for (const { host } of this.#seats.values()) host.unshareCached(key)
+  }
+
+  assertInvariants(): void {
+    this.#machine.assertInvariants()
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true
+    this.#step({ type: 'closed' })
+    this.#hosts.close()
+    await Promise.all(Array.from(this.#seats.values(), ({ host }) => host.kill()))
+  }
+
+  /** One event after the other: performing an effect may bring about the next one. */
+  #step(event: PoolEvent<Pooled>): void {
+    this.#events.push(event)
+    if (this.#isStepping) return
+    this.#isStepping = true
+    try {
+      for (let next = this.#events.shift(); next !== undefined; next = this.#events.shift()) {
+        for (const effect of this.#machine.step(next)) this.#perform(effect)
+      }
+    } finally {
+      this.#isStepping = false
+    }
+  }
+
+  #perform(effect: PoolEffect<Pooled>): void {
+    switch (effect.type) {
+      case 'start':
+        this.#start(effect.worker, effect.isLarge)
+        break
+      case 'run': {
+        const [{ plan, broadcasts }] = effect.tasks
+        const tasks = effect.tasks.map(({ task }) => task)
+        this.#seat(effect.worker).host.run({ tasks, plan, broadcasts })
+        this.#limit(effect.worker)
+        break
+      }
+      case 'take-back':
+        this.#seat(effect.worker).host.takeBack()
+        break
+      case 'stop':
+        this.#stop(this.#seat(effect.worker), effect.task, effect.graceMs)
+        break
+      case 'kill':
+        void this.#seat(effect.worker).host.kill()
+        break
+      case 'settle':
+        settle(effect.task, effect.how === 'returned' ? { type: 'returned' } : CANCELLED)
+        break
+      case 'died':
+        settle(effect.task, { type: 'worker-died', error: effect.error, hadBegun: effect.hadBegun })
+        break
+    }
+  }
+
+  #seat(worker: number): Seat {
+    const seat = this.#seats.get(worker)
+    invariant(seat !== undefined, `worker ${worker} was started and has not exited`)
+    return seat
+  }
+
+  #start(worker: number, isLarge: boolean): void {
+    const taken = new Set(Array.from(this.#seats.values(), seat => seat.lane))
+    let lane = 0
+    while (taken.has(lane)) lane += 1
+    const host = this.#hosts.start({
+      worker,
+      isLarge,
+      events: {
+        onReady: () => {
+          this.#seat(worker).isReady = true
+          this.#step({ type: 'ready', worker })
+          this.#limit(worker)
+        },
+        onEnded: outcome => {
+          const ended = this.#machine.running(worker)
+          this.#step({ type: 'ended', worker })
+          this.#limit(worker)
+          if (ended === undefined) return
+          if ('metrics' in outcome) {
+            outcome.metrics.worker = lane
+            outcome.metrics.waitedMs = Math.max(
+              0,
+              performance.now() - ended.addedMs - outcome.metrics.durationMs,
+            )
+          }
+          settle(ended, outcome)
+        },
+        onRetiring: () => this.#step({ type: 'retiring', worker }),
+        onTakenBack: begun => {
+          this.#step({ type: 'taken-back', worker, begun })
+          this.#limit(worker)
+        },
+        onExit: (begun, error) => {
+          clearTimeout(this.#seat(worker).limit?.timer)
+          this.#seats.delete(worker)
+          this.tally.workerExits += 1
+          const level = this.#machine.running(worker) === undefined ? 'debug' : 'warn'
+          if (!this.#isClosed) this.#log[level]({ workers: this.#seats.size, error }, 'a worker ended')
+          this.#step({ type: 'exited', worker, begun, error })
+        },
+      },
+    })
+    this.#seats.set(worker, { host, lane, isReady: false, limit: undefined })
+    for (const entry of this.#cached()) host.shareCached(entry)
+  }
+
+  /** The time of a task counts from when a worker can run it. */
+  #limit(worker: number): void {
+    const seat = this.#seat(worker)
+    const current = seat.isReady ? this.#machine.running(worker) : undefined
+    if (current === seat.limit?.task) return
+    clearTimeout(seat.limit?.timer)
+    seat.limit = undefined
+    if (current?.task.timeoutMs === undefined) return
+    const onOver = (): void => {
+      current.isLate = true
+      const matches = (task: Pooled): boolean => task === current
+      this.#step({ type: 'cancelled', matches, graceMs: EXECUTOR.cancelGraceMs })
+    }
+    seat.limit = { task: current, timer: setTimeout(onOver, current.task.timeoutMs) }
+  }
+
+  #stop({ host }: Seat, { task, graces }: Pooled, graceMs: number): void {
+    host.stop(task)
+    graces.push(setTimeout(() => void host.kill(), graceMs))
+  }
+}
+
+const CANCELLED: PoolOutcome = {
+  type: 'failed',
+  error: { code: 'CANCELLED', message: 'cancelled before it began', details: { what: 'task' } },
+}
+
+/** What ends well while it is being stopped has ended well. */
+function settle({ task, isLate, graces, done }: Pooled, outcome: PoolOutcome): void {
+  for (const timer of graces) clearTimeout(timer)
+  done.resolve(isLate && !('metrics' in outcome) ? { type: 'failed', error: timeout(task) } : outcome)
+}
+
+/** Without the peer, which the executor adds: the same on another peer is the same failure. */
+function timeout({ input: { id }, timeoutMs = 0 }: RunningTask): WireError {
+  const { stage, partition } = id
+  return toWire(
+    new ShoalError(
+      'TASK_TIMEOUT',
+      { peer: '', stage, partition, timeoutMs },
+      `partition ${partition} of stage ${stage} took longer than the ${timeoutMs} ms that a task of this job may`,
+    ),
+  )
+}

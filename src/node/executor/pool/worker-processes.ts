@@ -1,0 +1,248 @@
+import type { ChildProcess } from 'node:child_process'
+import { freemem } from 'node:os'
+import { FailedStart } from './failed-start.ts'
+import { LinkedWorker } from './linked-worker.ts'
+import { ProcessLink } from './process-link.ts'
+import type { TaskHost, TaskHostEvents, TaskHosts, WorkerUsage } from './task-host.ts'
+import { residentBytes } from '../worker/resident-bytes.ts'
+import { MemoryGrants } from '../worker/memory-grants.ts'
+import { WorkerMemoryMachine } from './worker-memory.machine.ts'
+import { killProcess, startWorkerProcess } from './worker-process.ts'
+import type { WorkerThreadsOptions } from './worker-threads.ts'
+
+const MIB = 2 ** 20
+/** How often memory is looked at while tasks run: as often as workers tell what they have. */
+const LOOK_EVERY_MS = 100
+/** How often is looked whether idle workers are of use. */
+const TIDY_EVERY_MS = 10_000
+/** A worker that has been idle for so long, and holds so much more than at its start, gives it back by going. */
+const LEFT_AFTER_MS = 30_000
+const LEFT_BYTES_MAX = 128 * MIB
+/** Young objects and buffers on their way, beside the heap of a task that keeps to what it may have. */
+const BESIDE_HEAP_BYTES = 96 * MIB
+/** How long a worker that nobody needs stays, but for the last one. */
+const IDLE_MS = 5 * 60_000
+/** Where the system starts no process, the next try comes after this; it doubles… */
+const START_PAUSE_MS = 1_000
+/** …up to this. */
+const START_PAUSE_MAX_MS = 30_000
+/** The spare one starts so long after the first task: that one goes first. */
+const SPARE_AFTER_MS = 1_000
+
+export interface WorkerProcessesOptions extends WorkerThreadsOptions {
+  /** Encoded bytes of kept partitions that all workers may have copies of. */
+  copiedBytes: number
+  /** What peer and workers may have beyond what they take when idle. */
+  totalBytes: number
+  /** Of the machine or container, what is left to others. */
+  memoryReserveBytes: number
+}
+
+interface Working {
+  link: ProcessLink
+  events: TaskHostEvents
+  residentBytes: number
+  processorMs: number
+  /** Undefined while it has a task. */
+  idleSinceMs: number | undefined
+}
+
+/**
+ * Workers that are processes of their own: whatever a task does to one, the peer and the other workers go on. One more is
+ * there in case that one dies, for a new one takes as long to start as many jobs take in all.
+ */
+export class WorkerProcesses implements TaskHosts {
+  readonly #options: WorkerProcessesOptions
+  readonly #bytesMax: number
+  readonly #grants: MemoryGrants
+  readonly #memory: WorkerMemoryMachine
+  readonly #working = new Map<number, Working>()
+  readonly #peerIdleBytes = residentBytes()
+  #spare: { child: ChildProcess; sinceMs: number } | undefined
+  readonly #tidyTimer: NodeJS.Timeout
+  #spareTimer: NodeJS.Timeout | undefined
+  #lookTimer: NodeJS.Timeout | undefined
+  #processorMs = 0
+  /** One after the other, since the last worker that did start. */
+  #failedStarts = 0
+  #isShort = false
+  #isClosed = false
+
+  constructor(options: WorkerProcessesOptions) {
+    const { workers, memoryBytes, totalBytes, memoryReserveBytes, oldSpaceMb } = options
+    this.#options = options
+    // What is promised to functions holds with the smallest budget, too.
+    this.#bytesMax = Math.max(totalBytes, oldSpaceMb * MIB + BESIDE_HEAP_BYTES)
+    this.#grants = MemoryGrants.of(workers, memoryBytes)
+    this.#memory = new WorkerMemoryMachine({
+      bytesMax: this.#bytesMax,
+      workers,
+      reserveBytes: memoryReserveBytes,
+    })
+    this.#tidyTimer = setInterval(() => this.#tidy(), TIDY_EVERY_MS).unref()
+  }
+
+  close(): void {
+    for (const timer of [this.#tidyTimer, this.#lookTimer, this.#spareTimer]) clearInterval(timer)
+    this.#isClosed = true
+    this.#endSpare()
+  }
+
+  start({ worker, isLarge, events }: Parameters<TaskHosts['start']>[0]): TaskHost {
+    const { settings, workers, copiedBytes, oldSpaceMb, aloneOldSpaceMb, broadcastBytes, services } =
+      this.#options
+    const heapMb = isLarge ? aloneOldSpaceMb : oldSpaceMb
+    const host = new LinkedWorker({
+      start: linkEvents => {
+        let child: ChildProcess
+        try {
+          child = (isLarge ? undefined : this.#takeSpare()) ?? startWorkerProcess(heapMb)
+        } catch (error) {
+          this.#failedStarts += 1
+          const pauseMs = Math.min(START_PAUSE_MS * 2 ** (this.#failedStarts - 1), START_PAUSE_MAX_MS)
+          return new FailedStart(String(error), pauseMs, linkEvents)
+        }
+        const link = new ProcessLink(
+          {
+            child,
+            settings: {
+              ...settings,
+              totalBytes: this.#options.totalBytes,
+              shareBytes: this.#grants.shareBytes,
+              copiedBytesMax: Math.floor(copiedBytes / workers),
+            },
+            heapBytes: heapMb * MIB,
+            onBusy: isBusy => this.#onBusy(worker, isBusy),
+            onWant: bytes => this.#grants.resize(worker, bytes),
+            onProcessor: ms => this.#onProcessor(worker, ms),
+            onResident: bytes => this.#onResident(worker, bytes),
+          },
+          linkEvents,
+        )
+        this.#working.set(worker, {
+          link,
+          events,
+          residentBytes: 0,
+          processorMs: 0,
+          idleSinceMs: performance.now(),
+        })
+        if (this.#isShort) link.tellShortage(true)
+        return link
+      },
+      broadcastBytes,
+      services,
+      events: {
+        ...events,
+        onReady: () => {
+          this.#failedStarts = 0
+          this.#memory.ready(worker, this.#working.get(worker)?.residentBytes ?? 0)
+          events.onReady()
+        },
+        onExit: (begun, error) => {
+          this.#working.delete(worker)
+          this.#memory.gone(worker)
+          this.#grants.resize(worker, 0)
+          events.onExit(begun, error)
+        },
+      },
+    })
+    return host
+  }
+
+  get usage(): WorkerUsage {
+    let residentBytes = 0
+    for (const working of this.#working.values()) residentBytes += working.residentBytes
+    return { residentBytes, processorMs: this.#processorMs }
+  }
+
+  #takeSpare(): ChildProcess | undefined {
+    const spare = this.#spare?.child
+    this.#spare = undefined
+    return spare?.exitCode === null && spare.signalCode === null ? spare : undefined
+  }
+
+  #startSpare(): void {
+    try {
+      if (this.#spare !== undefined) return
+      const child = startWorkerProcess(this.#options.oldSpaceMb)
+      this.#spare = { child, sinceMs: performance.now() }
+      child.once('exit', () => {
+        if (this.#spare?.child === child) this.#spare = undefined
+      })
+    } catch {
+      // The system has no room for it. Tasks that find no worker say so.
+    }
+  }
+
+  #endSpare(): void {
+    if (this.#spare !== undefined) killProcess(this.#spare.child)
+    this.#spare = undefined
+  }
+
+  #onBusy(worker: number, isBusy: boolean): void {
+    const working = this.#working.get(worker)
+    if (working === undefined || this.#isClosed) return
+    if (!isBusy) {
+      working.idleSinceMs = performance.now()
+      return
+    }
+    working.idleSinceMs = undefined
+    this.#lookTimer ??= setInterval(() => this.#look(), LOOK_EVERY_MS).unref()
+    if (this.#spare === undefined) {
+      this.#spareTimer ??= setTimeout(() => {
+        this.#spareTimer = undefined
+        this.#startSpare()
+      }, SPARE_AFTER_MS).unref()
+    }
+  }
+
+  #onProcessor(worker: number, ms: number): void {
+    const working = this.#working.get(worker)
+    if (working === undefined) return
+    this.#processorMs += ms - working.processorMs
+    working.processorMs = ms
+  }
+
+  #onResident(worker: number, bytes: number): void {
+    const working = this.#working.get(worker)
+    if (working !== undefined) working.residentBytes = bytes
+    this.#memory.resident(worker, bytes)
+  }
+
+  #look(): void {
+    const verdict = this.#memory.look({
+      peerBytes: residentBytes() - this.#peerIdleBytes,
+      // Of a container the system counts files that were read, too: there the budget is what holds.
+      availableBytes: freemem(),
+    })
+    if (verdict.type === 'over') {
+      const { worker, heldBytes } = verdict
+      const working = this.#working.get(worker)
+      // One that has no task is replaced, and nobody is to blame.
+      if (working?.idleSinceMs === undefined) working?.link.endForMemory(heldBytes, this.#bytesMax)
+      else working.events.onRetiring()
+    }
+    const isShort = verdict.type !== 'fine'
+    if (isShort !== this.#isShort) {
+      this.#isShort = isShort
+      for (const { link } of this.#working.values()) link.tellShortage(isShort)
+    }
+    if (isShort || Array.from(this.#working.values()).some(({ idleSinceMs }) => idleSinceMs === undefined))
+      return
+    clearInterval(this.#lookTimer)
+    this.#lookTimer = undefined
+  }
+
+  #tidy(): void {
+    const nowMs = performance.now()
+    const isOld = (sinceMs: number | undefined): boolean => sinceMs !== undefined && nowMs - sinceMs > IDLE_MS
+    if (isOld(this.#spare?.sinceMs)) this.#endSpare()
+    let left = this.#working.size
+    for (const [worker, { events, idleSinceMs }] of this.#working) {
+      if (idleSinceMs === undefined || nowMs - idleSinceMs < LEFT_AFTER_MS) continue
+      if (this.#memory.heldBytes(worker) <= LEFT_BYTES_MAX && (left === 1 || !isOld(idleSinceMs))) continue
+      left -= 1
+      events.onRetiring()
+    }
+  }
+}

@@ -1,0 +1,34 @@
+import type { KeptContent, KeptKey, PrintedLine, ShuffleLocations, TaskId } from '../../../rdd/index.ts'
+import type { FetchedPiece } from '../shuffle/bucket-stream.ts'
+import type { RunningTask } from './task-host.ts'
+
+/** What a worker asks of the peer while it runs a task. */
+export interface WorkerServices {
+  readBlock(
+    blockId: string,
+    start: number,
+    end: number,
+    holders: string[],
+    signal: AbortSignal,
+    onRemote: (peer: string) => void,
+  ): AsyncIterable<Uint8Array>
+  /** Buckets in map order. */
+  fetchBuckets(locations: ShuffleLocations, reduce: number, signal: AbortSignal): AsyncIterable<FetchedPiece>
+  keptRoom(task: RunningTask, place: 'memory' | 'disk', key: KeptKey, bytes: number): Promise<boolean>
+  keepPartition(task: RunningTask, content: KeptContent): void
+  usedPartition(key: KeptKey, damaged: boolean): void
+  /** Chunks that another peer keeps. Throws NOT_FOUND when none of the holders has them. */
+  fetchKept(key: KeptKey, holders: readonly string[], signal: AbortSignal): AsyncIterable<Uint8Array>
+  /** No more of it will be asked. */
+  taskOver(task: RunningTask): void
+  /** The next bytes of the file that the task saves. */
+  writeOutput(task: RunningTask, bytes: Uint8Array): Promise<void>
+  /** Lines that a task printed, in order. */
+  onPrinted(task: RunningTask, lines: PrintedLine[]): void
+  /** An error that no code caught, of an attempt that was over or of nobody. */
+  onStray(attempt: { jobId: string; id: TaskId } | undefined, text: string): void
+  /** Text that reached the worker's streams past `console`, or when no task was running. */
+  onConsole(text: string): void
+  /** The worker is gone: its unfinished files are nobody's now; their names begin so. */
+  onWorkerEnd(filePrefix: string): void
+}

@@ -1,0 +1,145 @@
+import { crc32 } from 'node:zlib'
+import { ShoalError, type PeerId, type WireError } from '../../../base/index.ts'
+import { encodeRows, type EndedOutcome, type TaskId, type TaskOutcome } from '../../../rdd/index.ts'
+import type { AccumulatorSender } from './accumulator-sender.ts'
+import type { ExecutorJob } from '../executor-job.ts'
+import type { OutputStore } from '../shuffle/output-store.ts'
+import type { ResultHandOver } from './result-hand-over.ts'
+import type { TaskParts } from './task-parts.ts'
+import type { PoolOutcome } from '../pool/worker-pool.ts'
+import { keptFileOf } from '../worker/worker-protocol.ts'
+import type { RunningTask } from '../pool/task-host.ts'
+
+type ResultOutcome = Extract<TaskOutcome, { type: 'result' }>
+
+export interface OutcomeSettlerPorts {
+  /** For errors that people read. */
+  peer: { id: PeerId; name: string }
+  store: OutputStore
+  parts: TaskParts
+  results: ResultHandOver
+  updates: AccumulatorSender
+  /** Tells the leader what this peer keeps of cached RDDs. */
+  tellKept(): Promise<void>
+}
+
+/** What becomes of what tasks made: outputs are sealed, results handed over, and what failed leaves nothing behind. */
+export class OutcomeSettler {
+  readonly #ports: OutcomeSettlerPorts
+  #spilledBytes = 0
+
+  constructor(ports: OutcomeSettlerPorts) {
+    this.#ports = ports
+  }
+
+  /** Written to disk for want of memory by tasks that ended; outputs count for themselves. */
+  get spilledBytes(): number {
+    return this.#spilledBytes
+  }
+
+  /** Seals or delivers what the task made. */
+  async settle(
+    job: ExecutorJob,
+    task: RunningTask,
+    output: string | undefined,
+    outcome: PoolOutcome,
+  ): Promise<EndedOutcome> {
+    const { jobId } = task
+    const { id } = task.input
+    if ('metrics' in outcome) this.#spilledBytes += outcome.metrics.spilledBytes
+    switch (outcome.type) {
+      case 'map-output': {
+        const { bytes, offsets, checksum, metrics } = outcome
+        if (output === undefined)
+          throw new ShoalError('PLAN_INVALID', { reason: 'a map task without an output name' })
+        await this.#tellUpdates(job, { jobId, shuffle: output, id }, outcome.updates)
+        const sealed = { jobId, session: job.session, id, shuffle: output, offsets, checksum }
+        const sizeBytes = bytes.byteLength
+        await this.#ports.store.sealMapOutput(sealed, bytes)
+        return { type: 'map-output', shuffle: output, checksum, sizeBytes, metrics }
+      }
+      case 'map-file': {
+        const { file, sizeBytes, offsets, checksum, metrics } = outcome
+        if (output === undefined)
+          throw new ShoalError('PLAN_INVALID', { reason: 'a map task without an output name' })
+        try {
+          await this.#tellUpdates(job, { jobId, shuffle: output, id }, outcome.updates)
+        } catch (error) {
+          await this.#ports.store.discard(keptFileOf(task))
+          throw error
+        }
+        const sealed = { jobId, session: job.session, id, shuffle: output, offsets, checksum }
+        await this.#ports.store.sealMapFile(sealed, { file, sizeBytes })
+        return { type: 'map-output', shuffle: output, checksum, sizeBytes, metrics }
+      }
+      case 'result': {
+        const made = job.save === undefined ? outcome : await this.#closePart(task, outcome)
+        const { checksum, rows, metrics } = made
+        await this.#ports.tellKept()
+        // A part that counts is all there is to a result: nobody waits for more of it.
+        const sizeBytes = made.bytes.byteLength
+        const accepted =
+          job.save?.kept !== undefined ||
+          (await this.#ports.results.handOver(job, jobId, id, { ...made, sizeBytes }, job.computing > 0))
+        return { type: 'result', checksum, sizeBytes, rows, accepted, metrics }
+      }
+      case 'result-file': {
+        const { rows, metrics } = outcome
+        const sealed = await this.#ports.store.sealResultFile({ jobId, session: job.session, id }, outcome)
+        await this.#ports.tellKept()
+        const updateBytes = outcome.updates?.byteLength
+        const made = {
+          bytes: undefined,
+          rows,
+          ...sealed,
+          ...(updateBytes === undefined ? {} : { updateBytes }),
+        }
+        const accepted = await this.#ports.results.handOver(job, jobId, id, made, job.computing > 0)
+        return { type: 'result', ...sealed, rows, accepted, metrics }
+      }
+      case 'failed': {
+        await this.#ports.parts.abandon(task)
+        // Of a thread that was ended because its task took too long.
+        if (outcome.error.code === 'TASK_TIMEOUT') await this.#ports.store.discard(keptFileOf(task))
+        const error = this.#located(outcome.error, task.shownAs ?? id)
+        return { type: 'failed', error, ...(outcome.fetch === undefined ? {} : { fetch: outcome.fetch }) }
+      }
+      case 'returned':
+        return outcome
+      case 'worker-died':
+        await this.letGo(task)
+        return { type: 'worker-died', error: this.#located(outcome.error, task.shownAs ?? id) }
+    }
+  }
+
+  /** Of what its thread had not finished when it died. */
+  async letGo(task: RunningTask): Promise<void> {
+    await this.#ports.parts.abandon(task)
+    await this.#ports.store.discard(keptFileOf(task))
+  }
+
+  async #tellUpdates(
+    job: ExecutorJob,
+    task: { jobId: string; shuffle: string; id: TaskId },
+    updates: Uint8Array | undefined,
+  ): Promise<void> {
+    if (updates !== undefined) await this.#ports.updates.send(job, task, updates)
+  }
+
+  /** The part file is stored durably; the one row of the result says where. */
+  async #closePart(task: RunningTask, outcome: ResultOutcome): Promise<ResultOutcome> {
+    const part = await this.#ports.parts.close(task)
+    // What it added to accumulators is at the end of the bytes, and stays there.
+    const updates = outcome.bytes.subarray(outcome.bytes.byteLength - (outcome.updateBytes ?? 0))
+    const bytes = Buffer.concat([encodeRows([part]), updates])
+    return { ...outcome, bytes, rows: 1, checksum: crc32(bytes) }
+  }
+
+  /** The worker does not know its peer; the caller wants to. */
+  #located(error: WireError, { stage, partition, attempt }: TaskId): WireError {
+    if (!error.code.startsWith('TASK_')) return error
+    const { id, name } = this.#ports.peer
+    const where = { peer: id, peerName: name, stage, partition, attempt }
+    return { ...error, details: { ...error.details, ...where } }
+  }
+}

@@ -1,0 +1,210 @@
+import { createHash, randomBytes } from 'node:crypto'
+import { fromWire, hasCode, ShoalError, type AbortOptions } from '../../../base/index.ts'
+import {
+  cancelJob,
+  decodeRows,
+  detachedDirectory,
+  detachedStatus,
+  detachJob,
+  encodePlan,
+  JOBS,
+  partName,
+  partsDirectory,
+  readsStoredResult,
+  takeResult,
+  tellAtCaller,
+  type DetachedFold,
+  type DetachedJob,
+  type DetachedStatus,
+  type DetachedTerms,
+  type Detacher,
+  type Plan,
+  type PlanNode,
+  type ResultOptions,
+} from '../../../rdd/client.ts'
+import { DETACHED_CLIENT } from '../../config.ts'
+import type { FileSystem } from '../../files/file-system.ts'
+import type { MeshAccess } from '../../access/mesh-access.ts'
+import { persistently } from '../../access/persistently.ts'
+import { VersionGate } from '../version-gate.ts'
+
+type Standing = Awaited<ReturnType<DetachedClient['standing']>>
+
+/**
+ * The client's side of detached jobs: hands a job over to the mesh, and asks the mesh for its state and result. It
+ * keeps no state of the jobs.
+ */
+export class DetachedClient implements Detacher {
+  readonly #access: MeshAccess
+  readonly #files: FileSystem
+  readonly #gate: VersionGate
+
+  constructor(access: MeshAccess, files: FileSystem) {
+    this.#access = access
+    this.#files = files
+    this.#gate = new VersionGate(access)
+  }
+
+  /**
+   * Stores the plan first and then tells the leader, so that any leader who finds the job in the log can read its
+   * plan.
+   */
+  async detach<R>(
+    plan: Plan,
+    terms: DetachedTerms,
+    options: AbortOptions & { name: string },
+  ): Promise<DetachedJob<R>> {
+    const { signal, name } = options
+    await persistently(() => this.#gate.admit(plan.version, { signal }), { signal, triesMax })
+    const jobId = `${randomBytes(SESSION_BYTES).toString('hex')}/1`
+    const nodes: PlanNode[] = []
+    for (const node of plan.nodes) nodes.push(await this.#withOwnFiles(node, jobId, nodes.length, options))
+    const bytes = encodePlan({ ...plan, nodes })
+    const planHash = createHash('sha256').update(bytes).digest('hex')
+    await this.#files.mkdir(partsDirectory(jobId), { parents: true, signal })
+    const path = `${detachedDirectory(jobId)}/plan`
+    await persistently(
+      () => this.#files.put(path, oneChunk(bytes), { format: 'binary', overwrite: true, signal }),
+      { signal, triesMax, orAfter: 'UNKNOWN_OUTCOME' },
+    )
+    const head = { jobId, name, planHash, requester: this.#access.requester(), detached: terms }
+    await persistently(() => this.#access.callLeader(detachJob, head, { signal }), { signal, triesMax })
+    return this.job<R>(jobId)
+  }
+
+  /** Copies a stored result into the job's directory. Each file there also renews the time that the leader waits for the job. */
+  async #withOwnFiles(
+    node: PlanNode,
+    jobId: string,
+    id: number,
+    { signal }: AbortOptions,
+  ): Promise<PlanNode> {
+    if (node.op !== 'files' || !readsStoredResult(node)) return node
+    const files: typeof node.files = []
+    for (const file of node.files) {
+      const path = `${detachedDirectory(jobId)}/table-${id}-${files.length}`
+      await persistently(() => this.#files.cp(file.path, path, { parents: true, overwrite: true, signal }), {
+        signal,
+        triesMax,
+        orAfter: 'UNKNOWN_OUTCOME',
+      })
+      const { fileId, partitions } = await this.#files.locate(path, { signal })
+      files.push({ path, fileId, blocks: partitions.map(({ blockId, bytes }) => ({ blockId, bytes })) })
+    }
+    return { ...node, files }
+  }
+
+  job<R>(jobId: string): DetachedJob<R> {
+    let taken: Promise<unknown> | undefined
+    const job: DetachedJob<R> = {
+      jobId,
+      status: async (options = {}) => statusOf(await this.standing(jobId, 0, options)),
+      wait: async (options = {}) => void (await this.#ended(jobId, options)),
+      result: async (options = {}) => {
+        taken ??= this.#result(jobId, options)
+        // A result that was cancelled, or could not be read, may be asked for again.
+        taken.catch(() => (taken = undefined))
+        return (await taken) as R
+      },
+      cancel: async (reason = 'asked to', options = {}) => {
+        await this.#access.callLeader(cancelJob, { jobId, reason }, options)
+      },
+    }
+    tellAtCaller(job)
+    return job
+  }
+
+  async standing(jobId: string, waitMs: number, options: AbortOptions) {
+    const { signal } = options
+    const timeoutMs = waitMs + DETACHED_CLIENT.answerTimeoutMs
+    const ask = async () =>
+      (await this.#access.callAttached(detachedStatus, { jobId, waitMs }, { signal, timeoutMs })).head
+    return await persistently(ask, { signal, triesMax })
+  }
+
+  /** Resolves when the job has ended. @throws the error that the job failed with */
+  async #ended(jobId: string, options: AbortOptions): Promise<Standing> {
+    for (;;) {
+      const standing = await this.standing(jobId, JOBS.standingWaitMs, options)
+      if (standing.status === 'done') return standing
+      if (standing.status !== 'running') throw failureOf(standing)
+    }
+  }
+
+  async #result(jobId: string, { keep = false, ...options }: ResultOptions): Promise<unknown> {
+    const { detached, keptUntilMs } = await this.#ended(jobId, options)
+    const { output, partitions } = detached
+    if (output.kind === 'files') return undefined
+    if (keptUntilMs === undefined) throw gone(jobId)
+    const rows: unknown[] = []
+    try {
+      for (let partition = 0; partition < partitions; partition++) {
+        const path = `${partsDirectory(jobId)}/${partName(partition, detached.suffix)}`
+        const chunks: Uint8Array[] = []
+        for await (const chunk of this.#files.get(path, options)) chunks.push(chunk)
+        // The columns of numbers in a batch are views, which must begin at multiples of eight.
+        if (chunks.length > 0)
+          for (const row of decodeRows(new Uint8Array(Buffer.concat(chunks)))) rows.push(row)
+      }
+    } catch (error) {
+      if (hasCode(error, 'NOT_FOUND')) throw gone(jobId)
+      throw error
+    }
+    const result = folded(output.fold, rows)
+    // If this message is lost, the mesh keeps the result until its time is over.
+    if (!keep) await this.#access.callLeader(takeResult, { jobId }, options).catch(() => undefined)
+    return result
+  }
+}
+
+const SESSION_BYTES = 6
+const { triesMax } = DETACHED_CLIENT
+
+async function* oneChunk(bytes: Uint8Array): AsyncGenerator<Uint8Array, void> {
+  yield bytes
+}
+
+function folded(fold: DetachedFold, rows: unknown[]): unknown {
+  switch (fold) {
+    case 'rows':
+      return rows
+    case 'none':
+      return undefined
+    case 'sum':
+      return rows.reduce<number>((sum, row) => sum + (row as number), 0)
+    case 'row':
+      if (rows.length === 0)
+        throw new ShoalError('EMPTY_RDD', { action: 'reduce' }, 'reduce() of an RDD without elements')
+      return rows[0]
+  }
+}
+
+function statusOf(standing: Standing): DetachedStatus {
+  const { jobId, name, status, startedMs, endedMs, reason, keptUntilMs, detached, partsDone } = standing
+  const { output, partitions } = detached
+  return {
+    jobId,
+    name,
+    status,
+    startedMs,
+    ...(endedMs !== undefined && { endedMs }),
+    ...(reason !== undefined && { reason }),
+    ...(keptUntilMs !== undefined && { keptUntilMs }),
+    parts: { done: partsDone, of: partitions },
+    ...(output.kind === 'files' && { path: output.path }),
+  }
+}
+
+function failureOf({ jobId, status, reason = status, code }: Standing): ShoalError {
+  if (status === 'cancelled' || code === undefined) {
+    const text = `detached job ${jobId} was cancelled: ${reason}`
+    return new ShoalError('JOB_CANCELLED', { job: jobId, reason }, text)
+  }
+  // The log has only the code and the message of the error.
+  return fromWire({ code, message: reason, details: { job: jobId } })
+}
+
+function gone(jobId: string): ShoalError<'RESULT_GONE'> {
+  const text = `the result of ${jobId} is gone: it was taken before, or its time is over; run the job again`
+  return new ShoalError('RESULT_GONE', { job: jobId }, text)
+}

@@ -1,0 +1,112 @@
+import { DETACHED_ROOT, detachedDirectory, type JobChange, type JobRecord } from '../../../rdd/index.ts'
+import { DETACHED_KEEPER } from '../../config.ts'
+
+type JobEnd = Extract<JobChange, { type: 'job-end' }>
+
+/** The state of all detached jobs, as their leader sees it. */
+export interface DetachedView {
+  /** Log time, in milliseconds since 1970, as well as this peer knows it. */
+  nowMs: number
+  /** How long this leader has led. */
+  ledMs: number
+  /** How long ago it last logged `age-results`; undefined when it has not. */
+  sinceAgedMs: number | undefined
+  /** False while some peers do not know that command. */
+  mayAge: boolean
+  /** The records of all detached jobs in the replicated state. */
+  jobs: readonly JobRecord[]
+  /** Jobs whose plan the scheduler of this leader has. */
+  taken: ReadonlySet<string>
+  /** Those of them that have all parts, with the number of their tasks. */
+  complete: ReadonlyMap<string, { tasks: number; retried: number }>
+  /** Ends of jobs that this leader has decided on, and that are not in the log yet. */
+  verdicts: ReadonlyMap<string, JobEnd>
+  /** The directories below `/.jobs`. */
+  directories: readonly { name: string; modifiedMs: number }[]
+  /** True while the job's directory of parts exists. */
+  hasParts(jobId: string): boolean
+  /** How long a directory without a job may stay. Its client may be about to hand the job over. */
+  orphanMs: number
+}
+
+export type DetachedDuty =
+  /** Read the job's plan, count its finished parts, and have the others computed. */
+  | { type: 'take-up'; job: JobRecord }
+  /** Make the output visible. An earlier leader may have done so already. */
+  | { type: 'commit'; job: JobRecord; tasks?: number; retried?: number }
+  | { type: 'end'; end: JobEnd }
+  /** Have the scheduler forget the job. */
+  | { type: 'let-go'; jobId: string }
+  /** Log that the mesh has run until now. */
+  | { type: 'age' }
+  /** Drop the result: nobody took it in time. */
+  | { type: 'expire'; jobId: string }
+  | { type: 'remove'; directory: string }
+
+/**
+ * What a leader has to do now for detached jobs. The answer depends on the state alone, so it does not matter which
+ * leader began a duty or how far it came. Pure.
+ */
+export function detachedDuties(view: DetachedView): DetachedDuty[] {
+  const duties: DetachedDuty[] = []
+  const claimed = new Set<string>()
+  const known = new Set<string>()
+  for (const job of view.jobs) {
+    const { jobId, status, detached, keptUntilMs } = job
+    if (detached === undefined) continue
+    const directory = detachedDirectory(jobId)
+    known.add(directory)
+    if (status === 'running') {
+      claimed.add(directory)
+      duties.push(...dutiesOf(job, view))
+      continue
+    }
+    if (view.taken.has(jobId)) duties.push({ type: 'let-go', jobId })
+    if (keptUntilMs === undefined) continue
+    claimed.add(directory)
+    // Until this leader has aged the results, the deadline may include time in which the mesh was down.
+    const isReliable = view.sinceAgedMs !== undefined || view.ledMs >= ttlOf(job)
+    if (isReliable && keptUntilMs <= view.nowMs) duties.push({ type: 'expire', jobId })
+  }
+  if (view.mayAge && view.jobs.some(job => needsAging(job, view))) duties.push({ type: 'age' })
+  for (const { name, modifiedMs } of view.directories) {
+    const directory = `${DETACHED_ROOT}/${name}`
+    if (claimed.has(directory)) continue
+    if (known.has(directory) || modifiedMs + view.orphanMs <= view.nowMs)
+      duties.push({ type: 'remove', directory })
+  }
+  return duties
+}
+
+/** 0 for a job without a result. */
+function ttlOf({ detached }: JobRecord): number {
+  return detached?.output.kind === 'result' ? detached.output.ttlMs : 0
+}
+
+/** Once in each term, if possible before the result exists. Then at intervals, because the next term counts only what was logged. */
+function needsAging(job: JobRecord, { sinceAgedMs }: DetachedView): boolean {
+  if (job.keptUntilMs === undefined)
+    return sinceAgedMs === undefined && job.status === 'running' && ttlOf(job) > 0
+  const { agingsPerTtl, ageEveryMinMs } = DETACHED_KEEPER
+  return (sinceAgedMs ?? Infinity) >= Math.max(ageEveryMinMs, ttlOf(job) / agingsPerTtl)
+}
+
+function dutiesOf(job: JobRecord, view: DetachedView): DetachedDuty[] {
+  const { jobId, detached } = job
+  const verdict = view.verdicts.get(jobId)
+  if (verdict !== undefined) return [{ type: 'end', end: verdict }]
+  const figures = view.complete.get(jobId)
+  const saves = detached?.output.kind === 'files'
+  if (!view.hasParts(jobId)) {
+    // The parts become the output all at once. That they are gone means that an earlier leader made them the output,
+    // and died before it said so.
+    if (saves) return [{ type: 'commit', job, ...figures }]
+    const reason = 'its parts were removed while it ran'
+    return [{ type: 'end', end: { type: 'job-end', jobId, status: 'failed', reason, code: 'NOT_FOUND' } }]
+  }
+  if (figures !== undefined) {
+    if (saves) return [{ type: 'commit', job, ...figures }]
+    return [{ type: 'end', end: { type: 'job-end', jobId, status: 'done', ...figures } }]
+  }
+  return view.taken.has(jobId) ? [] : [{ type: 'take-up', job }]
+}

@@ -1,0 +1,148 @@
+import { setImmediate } from 'node:timers/promises'
+import { asPeerId, collect, hasCode, ShoalError, sleep, type AbortOptions } from '../../../base/index.ts'
+import { compareJobEvents, JOB_EVENTS, jobEvents, parseJobEvents, type JobEvent } from '../../../rdd/watch.ts'
+import { EVENT_READER } from '../../config.ts'
+import { listJobs, peerStatus } from '../../messages/log-messages.ts'
+import type { MeshAccess } from '../../access/mesh-access.ts'
+import type { EventCursor } from './event-log.ts'
+
+export interface JobEventsOptions extends AbortOptions {
+  /** Goes on until the job has ended, whoever leads it. @default false: gives the events so far */
+  follow?: boolean
+}
+
+/** The history of a job, put together from the logs of all its leaders. */
+export interface JobHistory {
+  /** By term and number. */
+  events: JobEvent[]
+  /** Ids of peers that may have events of the job and did not answer. */
+  silent: string[]
+}
+
+/** @throws JOB_UNKNOWN when nobody has heard of it. */
+export async function jobHistory(
+  access: MeshAccess,
+  jobId: string,
+  options: AbortOptions = {},
+): Promise<JobHistory> {
+  const { events, silent } = await gather(access, jobId, undefined, options)
+  if (events.length === 0) await requireListed(access, jobId, options)
+  return { events, silent }
+}
+
+/** Gives each event once, in order, as leaders write them. @throws JOB_UNKNOWN when no peer has heard of the job */
+export async function* followJobEvents(
+  access: MeshAccess,
+  jobId: string,
+  options: JobEventsOptions = {},
+): AsyncGenerator<JobEvent, void, undefined> {
+  let after: EventCursor | undefined
+  const news = function* (events: readonly JobEvent[]): Generator<JobEvent, boolean, undefined> {
+    for (const event of events) {
+      after = { term: event.term, seq: event.seq }
+      yield event
+    }
+    return events.at(-1)?.type === 'job-ended'
+  }
+  for (;;) {
+    const { events, leader } = await gather(access, jobId, after, options)
+    if (events.length === 0 && after === undefined) await requireListed(access, jobId, options)
+    if ((yield* news(events)) || options.follow !== true) return
+    let from = leader
+    while (from !== undefined) {
+      const said = await ask(access, from, jobId, after, { ...options, waitMs: JOB_EVENTS.waitMaxMs })
+      if (yield* news(said?.events ?? [])) return
+      // A peer that leads no more, or does not answer, has no later events. The next round asks all peers again.
+      if (said?.leads === undefined) from = undefined
+      else if (said.events.length === 0 && !(await isRunning(access, jobId, options))) {
+        yield* news((await gather(access, jobId, after, options)).events)
+        return
+      }
+    }
+    await sleep(EVENT_READER.pauseMs, options)
+    if (!(await isRunning(access, jobId, options))) {
+      yield* news((await gather(access, jobId, after, options)).events)
+      return
+    }
+  }
+}
+
+/** Collects events from the leader, the voters, and then other peers, up to `peersMax`. */
+async function gather(
+  access: MeshAccess,
+  jobId: string,
+  after: EventCursor | undefined,
+  options: AbortOptions,
+): Promise<JobHistory & { leader: string | undefined }> {
+  const { leader, members } = (await access.callAttached(peerStatus, {}, options)).head
+  const present = members.filter(({ state }) => state !== 'left')
+  const rank = { leader: 0, voter: 1, learner: 2 }
+  const asked = present
+    .toSorted((a, b) => rank[a.role] - rank[b.role])
+    .slice(0, EVENT_READER.peersMax)
+    .map(({ peerId }) => peerId)
+  const answers = await Promise.all(asked.map(peer => ask(access, peer, jobId, after, options)))
+  const events: JobEvent[] = []
+  const silent: string[] = []
+  for (const [index, answer] of answers.entries()) {
+    if (answer === undefined) silent.push(asked[index]!)
+    else events.push(...answer.events)
+  }
+  events.sort(compareJobEvents)
+  return { events, silent, leader }
+}
+
+/** Reads all events of the job that the peer has after the cursor; undefined when it does not answer. */
+async function ask(
+  access: MeshAccess,
+  peer: string,
+  jobId: string,
+  after: EventCursor | undefined,
+  { waitMs, ...options }: AbortOptions & { waitMs?: number },
+): Promise<{ events: JobEvent[]; leads: number | undefined } | undefined> {
+  const events: JobEvent[] = []
+  let cursor = after
+  try {
+    for (;;) {
+      const head = {
+        jobId,
+        ...(cursor === undefined ? {} : { after: cursor }),
+        ...(waitMs === undefined ? {} : { waitMs }),
+      }
+      const reply = await access.callPeer(asPeerId(peer), jobEvents, head, options)
+      const bytes = await collect(reply.body, JOB_EVENTS.takenBytesMax)
+      const some = await parseInTurns(Buffer.from(bytes))
+      events.push(...some)
+      const last = some.at(-1)
+      if (!reply.head.more || last === undefined) return { events, leads: reply.head.leads }
+      cursor = { term: last.term, seq: last.seq }
+    }
+  } catch (error) {
+    options.signal?.throwIfAborted()
+    if (!(error instanceof ShoalError) || hasCode(error, 'BAD_MESSAGE')) throw error
+    return undefined
+  }
+}
+
+/** A peer that serves the page reads events on its main thread, and gossip must get its turns. */
+async function parseInTurns(lines: Buffer): Promise<JobEvent[]> {
+  const events: JobEvent[] = []
+  for (let start = 0; start < lines.length;) {
+    if (start > 0) await setImmediate()
+    const end = lines.indexOf('\n', start + JOB_EVENTS.parsedBytes) + 1 || lines.length
+    events.push(...parseJobEvents(lines.toString('utf8', start, end)))
+    start = end
+  }
+  return events
+}
+
+async function isRunning(access: MeshAccess, jobId: string, options: AbortOptions): Promise<boolean> {
+  const { jobs } = (await access.callAttached(listJobs, {}, options)).head
+  return jobs.some(job => job.jobId === jobId && job.status === 'running')
+}
+
+async function requireListed(access: MeshAccess, jobId: string, options: AbortOptions): Promise<void> {
+  const { jobs } = (await access.callAttached(listJobs, {}, options)).head
+  if (jobs.some(job => job.jobId === jobId)) return
+  throw new ShoalError('JOB_UNKNOWN', { job: jobId }, `no job ${jobId} is known; \`shoal jobs\` lists them`)
+}

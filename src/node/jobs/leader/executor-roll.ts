@@ -1,0 +1,123 @@
+import {
+  asPeerId,
+  collect,
+  raceAbort,
+  sleep,
+  toWire,
+  unpack,
+  withDeadline,
+  type Logger,
+  type PeerId,
+  type Transport,
+} from '../../../base/index.ts'
+import { inventory, inventoryBody, type Inventory } from '../../../rdd/index.ts'
+import { JOB_LEADER } from '../../config.ts'
+
+export interface ExecutorRollPorts {
+  transport: Transport
+  term: number
+  /** Peers that may run tasks, this one among them. */
+  livePeers(): PeerId[]
+  /** The version that the mesh uses. */
+  meshVersion(): number
+  onJoined(peer: PeerId, workers: number, has: Inventory): void
+  onGone(peer: PeerId): void
+  log: Logger
+}
+
+/** The executors that have sent their inventory in this term, and since they were last away. */
+export class ExecutorRoll {
+  readonly #ports: ExecutorRollPorts
+  /** Each with the newest version of the mesh that it knows. */
+  readonly #executors = new Map<string, number>()
+  readonly #asking = new Set<string>()
+  readonly #begun = Promise.withResolvers<void>()
+  #hasHeard = false
+  readonly #heard = Promise.withResolvers<void>()
+  #isStopped = false
+
+  constructor(ports: ExecutorRollPorts) {
+    this.#ports = ports
+  }
+
+  /** Asks all executors for their inventory, and merges answers as they come. */
+  start(onBegun: () => void): void {
+    const answers = this.askNew()
+    void answers.then(() => {
+      this.#hasHeard = true
+      this.#heard.resolve()
+    })
+    void Promise.race([answers, sleep(JOB_LEADER.inventoryWaitMs)]).then(() => {
+      this.#begun.resolve()
+      onBegun()
+    })
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#begun.resolve()
+    this.#heard.resolve()
+  }
+
+  /** Resolves when all executors have answered, or after `inventoryWaitMs`. */
+  get begun(): Promise<void> {
+    return this.#begun.promise
+  }
+
+  /**
+   * True when each executor that was asked at the beginning of the term has answered, or had `inventoryTimeoutMs`.
+   */
+  get hasHeard(): boolean {
+    return this.#hasHeard
+  }
+
+  /** Resolves when `hasHeard` is true. */
+  get heard(): Promise<void> {
+    return this.#heard.promise
+  }
+
+  has(peer: string): boolean {
+    return this.#executors.has(peer)
+  }
+
+  [Symbol.iterator](): IterableIterator<string> {
+    return this.#executors.keys()
+  }
+
+  /** Drops executors that are gone or too old, and asks living ones that have not sent their inventory. */
+  async askNew(): Promise<void> {
+    const live = new Set<string>(this.#ports.livePeers())
+    for (const [peer, version] of this.#executors)
+      if (!live.has(peer) || version < this.#ports.meshVersion()) this.strike(asPeerId(peer))
+    const unknown = [...live].filter(peer => !this.#executors.has(peer))
+    await Promise.all(unknown.map(peer => this.#ask(asPeerId(peer))))
+  }
+
+  /** Drops an executor that may be gone. The next `askNew` asks it again. */
+  strike(peer: PeerId): void {
+    this.#executors.delete(peer)
+    this.#ports.onGone(peer)
+  }
+
+  async #ask(peer: PeerId): Promise<void> {
+    if (this.#asking.has(peer)) return
+    this.#asking.add(peer)
+    const { transport, term, log } = this.#ports
+    try {
+      const timeoutMs = JOB_LEADER.inventoryTimeoutMs
+      using signal = withDeadline(`the inventory of ${peer}`, timeoutMs)
+      const { head, body } = await transport.call(peer, inventory, { term }, { timeoutMs, signal })
+      const bytes = await raceAbort(collect(body, JOB_LEADER.inventoryBytesMax), signal)
+      const has = inventoryBody.parse(unpack(bytes))
+      const { meshVersion = 1 } = head
+      // An outdated peer that comes back is a member until the log tells it to end. It could not read the plans.
+      if (this.#isStopped || meshVersion < this.#ports.meshVersion()) return
+      this.#executors.set(peer, meshVersion)
+      this.#ports.onJoined(peer, head.workers, has)
+    } catch (error) {
+      log.debug({ peer, error: toWire(error) }, 'an executor did not say what it has')
+    } finally {
+      this.#asking.delete(peer)
+    }
+  }
+}

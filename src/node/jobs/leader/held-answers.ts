@@ -1,0 +1,61 @@
+import type { z } from 'zod'
+import { JOBS, type resultReady } from '../../../rdd/index.ts'
+import { JOB_LEADER } from '../../config.ts'
+
+export type ReadyResults = Pick<z.infer<typeof resultReady.request>, 'jobId' | 'results'>
+
+interface Held {
+  results: ReadyResults['results']
+  bytes: number
+  /** Partitions of which the requester has no result yet. */
+  wanted: Set<number>
+  send: (results: ReadyResults['results']) => void
+}
+
+/**
+ * Holds answers to submissions back while their job may end at once, so that its results go with the answer. A small
+ * job costs its requester one message and one answer. Nobody hears whether an answer arrived, so its results stay
+ * sealed and are offered once more.
+ */
+export class HeldAnswers {
+  /** Job → held answer. Each ends when the scheduler spreads the job, or before. */
+  readonly #held = new Map<string, Held>()
+
+  /** Resolves with the results so far when they are complete, or when `letGo` is called. */
+  hold(jobId: string, wanted: Iterable<number>): Promise<ReadyResults['results']> {
+    // The plan came a second time while its first answer is held.
+    this.letGo(jobId)
+    const { promise, resolve } = Promise.withResolvers<ReadyResults['results']>()
+    this.#held.set(jobId, { results: [], bytes: 0, wanted: new Set(wanted), send: resolve })
+    return promise
+  }
+
+  /**
+   * Puts results into the held answer.
+   * @returns false when none is held: then the requester must be told in another way
+   */
+  take({ jobId, results }: ReadyResults): boolean {
+    const held = this.#held.get(jobId)
+    if (held === undefined) return false
+    const bytes = results.reduce((sum, { inline }) => sum + (inline?.byteLength ?? Infinity), held.bytes)
+    if (bytes > JOB_LEADER.answerBytesMax || held.results.length + results.length > JOBS.offersMax) {
+      this.letGo(jobId)
+      return false
+    }
+    held.bytes = bytes
+    held.results.push(...results)
+    for (const { id } of results) held.wanted.delete(id.partition)
+    if (held.wanted.size === 0) this.letGo(jobId)
+    return true
+  }
+
+  letGo(jobId: string): void {
+    const held = this.#held.get(jobId)
+    this.#held.delete(jobId)
+    held?.send(held.results)
+  }
+
+  letAllGo(): void {
+    for (const jobId of this.#held.keys()) this.letGo(jobId)
+  }
+}

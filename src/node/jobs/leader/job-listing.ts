@@ -1,0 +1,74 @@
+import { toWire, type Clock, type Logger } from '../../../base/index.ts'
+import { JOBS, SCHEDULER, type GatheredChanges, type JobChange } from '../../../rdd/index.ts'
+
+export interface JobListingPorts {
+  /** Writes the changes to the log. Jobs do not depend on it. */
+  record(command: GatheredChanges): Promise<unknown>
+  /** Jobs that are not detached and run, according to the log. */
+  listedAsRunning(): string[]
+  clock: Clock
+  log: Logger
+}
+
+/**
+ * Writes to the log when jobs begin and end, so that people can list them. Detached jobs have records of their own.
+ */
+export class JobListing {
+  readonly #ports: JobListingPorts
+  /**
+   * Starts and ends that are not in the log yet, in order. One entry is on its way at a time, so that none overtakes
+   * another.
+   */
+  #changes: { change: JobChange; atMs: number }[] = []
+  #onTheWay: { change: JobChange; atMs: number }[] = []
+  /** Job → since when it has been listed as running while this leader does not know it. */
+  readonly #unclaimed = new Map<string, number>()
+
+  constructor(ports: JobListingPorts) {
+    this.#ports = ports
+  }
+
+  /** Adds a change to the next log entry. */
+  add(change: JobChange): void {
+    this.#changes.push({ change, atMs: this.#ports.clock.nowMs() })
+  }
+
+  async write(): Promise<void> {
+    if (this.#onTheWay.length > 0) return
+    const { clock, log } = this.#ports
+    while (this.#changes.length > 0) {
+      this.#onTheWay = this.#changes.splice(0, JOBS.changesMax)
+      const nowMs = clock.nowMs()
+      const changes = this.#onTheWay.map(({ change, atMs }) =>
+        change.type === 'job-start' ? { ...change, agoMs: Math.round(nowMs - atMs) } : change,
+      )
+      try {
+        await this.#ports.record({ type: 'jobs', changes })
+      } catch (error) {
+        const jobs = changes.map(({ jobId }) => jobId)
+        log.debug({ jobs, error: toWire(error) }, 'jobs could not be listed')
+      }
+    }
+    this.#onTheWay = []
+  }
+
+  /**
+   * Jobs that have been listed as running for as long as a lease lasts, and that no requester has sent to this
+   * leader.
+   */
+  unclaimed(isLed: (jobId: string) => boolean, nowMs: number): string[] {
+    const listed = new Set(this.#ports.listedAsRunning())
+    for (const jobId of this.#unclaimed.keys()) if (!listed.has(jobId)) this.#unclaimed.delete(jobId)
+    for (const jobId of listed) {
+      if (isLed(jobId) || this.#isOnTheWay(jobId)) this.#unclaimed.delete(jobId)
+      else if (!this.#unclaimed.has(jobId)) this.#unclaimed.set(jobId, nowMs)
+    }
+    return [...this.#unclaimed].flatMap(([jobId, sinceMs]) =>
+      nowMs - sinceMs < SCHEDULER.leaseMs ? [] : [jobId],
+    )
+  }
+
+  #isOnTheWay(jobId: string): boolean {
+    return [...this.#changes, ...this.#onTheWay].some(({ change }) => change.jobId === jobId)
+  }
+}

@@ -1,0 +1,51 @@
+import { partitionInputs, planStages, runOnceStages, type JobSpec, type Plan } from '../../../rdd/index.ts'
+import type { CachedAt } from './cached-at.ts'
+import type { Submission } from './led-job.ts'
+
+export interface InputPlaces {
+  cachedAt: CachedAt
+  /** Peers that have the block, the best one first. */
+  holdersOf(blockId: string): string[]
+}
+
+/** Makes what the scheduler needs of a job: its stages, and for each task the peers near its input. */
+export function jobSpec(submission: Submission, plan: Plan, places: InputPlaces): JobSpec {
+  const { jobId, name, session, requester, accepted } = submission
+  const stages = planStages(plan)
+  const shuffles: JobSpec['shuffles'] = {}
+  const preferred: JobSpec['preferred'] = {}
+  const keptAt: JobSpec['keptAt'] = {}
+  const holders: JobSpec['holders'] = {}
+  for (const stage of stages) {
+    if (stage.sink.kind === 'shuffle') {
+      const key = `${session}/${plan.nodes[stage.sink.node]!.fingerprint}`
+      shuffles[stage.sink.node] = { key, maps: stage.partitions.length }
+    }
+    const preferredHere: Record<number, string[]> = (preferred[stage.id] = {})
+    const keptHere: Record<number, string[]> = (keptAt[stage.id] = {})
+    const holdersHere: Record<number, Record<string, string[]>> = (holders[stage.id] = {})
+    for (const partition of stage.partitions) {
+      const inputs = partitionInputs(plan, stage.root, partition)
+      const best = inputs.cached.flatMap(key => places.cachedAt.peers(key.fingerprint, key.partition))
+      if (best.length > 0) keptHere[partition] = [...best]
+      for (const blockId of inputs.blocks) {
+        const peers = places.holdersOf(blockId)
+        ;(holdersHere[partition] ??= {})[blockId] = peers
+        best.push(...peers)
+      }
+      if (best.length > 0)
+        preferredHere[partition] = inputs.isShare ? holdingMost(holdersHere[partition] ?? {}) : best
+    }
+  }
+  const fillsCache = plan.nodes.some(({ cached }) => cached)
+  const runsOnce = runOnceStages(plan, stages)
+  const where = { preferred, keptAt, holders }
+  return { jobId, name, session, requester, stages, shuffles, ...where, fillsCache, runsOnce, accepted }
+}
+
+/** The peers that hold the greatest number of these blocks. */
+function holdingMost(holders: Readonly<Record<string, string[]>>): string[] {
+  const held = Map.groupBy(Object.values(holders).flat(), peer => peer)
+  const most = Math.max(...held.values().map(({ length }) => length))
+  return [...held].flatMap(([peer, { length }]) => (length === most ? [peer] : []))
+}

@@ -1,0 +1,69 @@
+import type { z } from 'zod'
+import {
+  JOBS,
+  keptBlockId,
+  packLocations,
+  partitionInputs,
+  type Action,
+  type runTasks,
+  type SchedulerEffect,
+} from '../../../rdd/index.ts'
+import type { CachedAt } from './cached-at.ts'
+import type { LedJob } from './led-job.ts'
+
+type RunRequest = z.infer<typeof runTasks.request>
+type RunTasks = Extract<SchedulerEffect, { type: 'run-tasks' }>
+
+/**
+ * Makes the message that hands tasks to an executor.
+ * @param isFirst true when the executor does not have the plan yet: then a small plan goes along
+ */
+export function runRequest(
+  job: LedJob,
+  effect: RunTasks,
+  { term, cachedAt, isFirst }: { term: number; cachedAt: CachedAt; isFirst: boolean },
+): RunRequest {
+  const { stage } = effect
+  const { plan, planBytes } = job
+  const output = stage.sink.kind === 'shuffle' ? job.spec.shuffles[stage.sink.node]!.key : undefined
+  return {
+    term,
+    jobId: effect.jobId,
+    session: job.session,
+    planHash: job.planHash,
+    requester: job.requester,
+    // Only the leader needs the list of all partitions of the stage.
+    stage: { ...stage, partitions: [] },
+    shuffles: effect.shuffles.map(packLocations),
+    tasks: withKept(job, effect, cachedAt),
+    ...(isFirst && planBytes.byteLength <= JOBS.inlinePlanBytes ? { plan: planBytes } : {}),
+    ...(plan.packages === undefined ? {} : { packages: plan.packages }),
+    ...(plan.broadcasts === undefined ? {} : { broadcasts: plan.broadcasts }),
+    ...(stage.sink.kind === 'result' ? saved(plan.action, job.kept) : {}),
+    ...(output === undefined ? {} : { output }),
+    ...(plan.taskTimeoutMs === undefined ? {} : { timeoutMs: plan.taskTimeoutMs }),
+  }
+}
+
+/** Adds the peers that keep cached inputs now, which may be more than when the job was submitted. */
+function withKept({ plan }: LedJob, { stage, tasks }: RunTasks, cachedAt: CachedAt): RunTasks['tasks'] {
+  if (!plan.nodes.some(({ cached }) => cached)) return tasks
+  return tasks.map(task => {
+    const now = { ...task.holders }
+    for (const key of partitionInputs(plan, stage.root, task.id.partition).cached) {
+      const peers = cachedAt.peers(key.fingerprint, key.partition)
+      if (peers.length > 0) now[keptBlockId(key)] = peers
+    }
+    return { ...task, holders: now }
+  })
+}
+
+/** Tells result tasks where and in which format to write their part files. */
+function saved(action: Action, kept: LedJob['kept']): Pick<RunRequest, 'save'> {
+  const format =
+    action.kind === 'saveText' ? 'lines' : action.kind === 'saveBytes' ? action.format : undefined
+  if (format === undefined || (action.kind !== 'saveText' && action.kind !== 'saveBytes')) return {}
+  const copies = action.replication === undefined ? {} : { replication: action.replication }
+  if (kept === undefined) return { save: { path: action.path, format, ...copies } }
+  return { save: { path: kept.directory, format, ...copies, kept: { suffix: kept.suffix } } }
+}

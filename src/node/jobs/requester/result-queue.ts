@@ -1,0 +1,118 @@
+import { JOBS, partialOf, type PartialResult } from '../../../rdd/client.ts'
+
+export interface SealedResult {
+  partition: number
+  executor: string
+  checksum: number
+  sizeBytes: number
+  /** How many of its last bytes are the task's share of accumulators. */
+  updateBytes?: number
+}
+
+interface Offer {
+  id: { partition: number }
+  executor: string
+  checksum: number
+  sizeBytes: number
+  updateBytes?: number | undefined
+  inline?: Uint8Array | undefined
+}
+
+function bytesOf({ bytes, updates }: PartialResult): number {
+  return bytes.byteLength + (updates?.byteLength ?? 0)
+}
+
+/**
+ * Orders the results of a job's partitions: they arrive in any order, and the consumer takes one for each partition.
+ */
+export class ResultQueue {
+  /** Partitions that the consumer has not got yet, ascending. */
+  readonly #wanted: Set<number>
+  readonly #ordered: boolean
+  readonly #ready = new Map<number, PartialResult | SealedResult>()
+  readonly #accepted = new Set<number>()
+  /** Partition → the executor from which its sealed result could not be fetched, until another attempt offers it. */
+  readonly #lost = new Map<number, string>()
+  #waitingBytes = 0
+  #wake: (() => void) | undefined
+
+  constructor(partitions: readonly number[], ordered: boolean) {
+    this.#wanted = new Set(partitions)
+    this.#ordered = ordered
+  }
+
+  /** Takes an offered result. @returns true when the executor need not keep it */
+  offer(offer: Offer): boolean {
+    const { partition } = offer.id
+    if (this.#accepted.has(partition) || !this.#wanted.has(partition)) return true
+    const { inline, updateBytes } = offer
+    this.#lost.delete(partition)
+    if (inline !== undefined && this.#waitingBytes + inline.byteLength <= JOBS.waitingResultBytes) {
+      this.#waitingBytes += inline.byteLength
+      this.#accepted.add(partition)
+      this.#ready.set(partition, partialOf(partition, { bytes: inline, updateBytes }))
+    } else {
+      const { executor, checksum, sizeBytes } = offer
+      const updates = updateBytes === undefined ? {} : { updateBytes }
+      this.#ready.set(partition, { partition, executor, checksum, sizeBytes, ...updates })
+    }
+    this.#wake?.()
+    return this.#accepted.has(partition)
+  }
+
+  /**
+   * Resolves with the next result, that of the lowest partition if the job is ordered; undefined after the last. A
+   * sealed one has yet to be fetched.
+   */
+  async next(): Promise<PartialResult | SealedResult | undefined> {
+    for (;;) {
+      const [lowest] = this.#wanted
+      if (lowest === undefined) return undefined
+      const partition = this.#ordered ? lowest : this.#ready.keys().next().value
+      const result = partition === undefined ? undefined : this.#ready.get(partition)
+      if (result !== undefined) {
+        this.#ready.delete(result.partition)
+        if ('bytes' in result) {
+          this.#waitingBytes -= bytesOf(result)
+          this.#wanted.delete(result.partition)
+        }
+        return result
+      }
+      await new Promise<void>(resolve => {
+        this.#wake = resolve
+      })
+    }
+  }
+
+  /** The sealed result of this partition was fetched. Results of other attempts at it are dropped. */
+  accept(partition: number): void {
+    const offered = this.#ready.get(partition)
+    if (offered !== undefined && 'bytes' in offered) this.#waitingBytes -= bytesOf(offered)
+    this.#ready.delete(partition)
+    this.#accepted.add(partition)
+    this.#wanted.delete(partition)
+  }
+
+  /**
+   * The executor could not give its sealed result.
+   * @returns false when another attempt has offered one, so that nothing is lost
+   */
+  lose(partition: number, executor: string): boolean {
+    if (this.#ready.has(partition) || !this.#wanted.has(partition)) return false
+    this.#lost.set(partition, executor)
+    return true
+  }
+
+  /** Results that the leader must have computed again. */
+  lost(): { partition: number; executor: string }[] {
+    return Array.from(this.#lost, ([partition, executor]) => ({ partition, executor }))
+  }
+
+  accepted(): number[] {
+    return [...this.#accepted].sort((a, b) => a - b)
+  }
+
+  complete(): boolean {
+    return this.#wanted.size === 0
+  }
+}

@@ -1,0 +1,66 @@
+import * as disk from 'node:fs/promises'
+import { z } from 'zod'
+import { asPeerId, message, type Logger, type PeerId, type Transport } from '../../base/index.ts'
+import type { StoreFs } from '../../dht/index.ts'
+
+/** Longest time that one order lasts. Whoever gave it may be gone. */
+const CHAOS_MS_MAX = 10 * 60_000
+const PEERS_MAX = 1_024
+
+const forMs = z.int().min(0).max(CHAOS_MS_MAX)
+
+/**
+ * Refuse connections with these peers for some time. A later order replaces an earlier one. Only with `allowChaos`.
+ */
+export const chaosCut = message({
+  name: 'node.chaos.cut',
+  from: 'everyone',
+  request: z.object({ peers: z.array(z.string().min(1).max(128)).max(PEERS_MAX), forMs }),
+  reply: z.object({}),
+})
+
+/** Take the disk for full for some time. Only with `allowChaos`. */
+export const chaosFill = message({
+  name: 'node.chaos.fill',
+  from: 'everyone',
+  request: z.object({ forMs }),
+  reply: z.object({}),
+})
+
+/** Harms its own peer when `shoal chaos` orders it. Each harm ends by itself. */
+export class ChaosOrders implements Disposable {
+  /** The file system for the block store: the real one, except for the free space that it reports. */
+  readonly fs: StoreFs
+  #cutTimer: NodeJS.Timeout | undefined
+  #fullUntilMs = 0
+
+  constructor() {
+    this.fs = {
+      ...disk,
+      statfs: async path => {
+        const { bavail, bsize, frsize } = await disk.statfs(path)
+        return { bavail: performance.now() < this.#fullUntilMs ? 0 : bavail, bsize, frsize }
+      },
+    }
+  }
+
+  start(transport: Transport & { refuse(peers: readonly PeerId[]): void }, log: Logger): void {
+    transport.handle(chaosCut, ({ head }) => {
+      log.warn(head, 'cut off from other peers, as ordered')
+      clearTimeout(this.#cutTimer)
+      transport.refuse(head.peers.map(asPeerId).filter(peer => peer !== transport.self))
+      this.#cutTimer = setTimeout(() => transport.refuse([]), head.forMs)
+      this.#cutTimer.unref()
+      return {}
+    })
+    transport.handle(chaosFill, ({ head }) => {
+      log.warn(head, 'the disk counts as full, as ordered')
+      this.#fullUntilMs = performance.now() + head.forMs
+      return {}
+    })
+  }
+
+  [Symbol.dispose](): void {
+    clearTimeout(this.#cutTimer)
+  }
+}

@@ -1,0 +1,105 @@
+import { Socket } from 'node:net'
+import { connect, TLSSocket } from 'node:tls'
+import type {
+  ConnectionEncrypter,
+  MessageStream,
+  PeerId as Libp2pPeerId,
+  SecureConnectionOptions,
+  SecuredConnection,
+  StreamMessageEvent,
+} from '@libp2p/interface'
+import { peerIdFromString } from '@libp2p/peer-id'
+import { certifiedPeer, type Certificate } from '../security/certificate.ts'
+import { SecuredStream } from './secured-stream.ts'
+import { TLS_OPTIONS } from '../security/tls-options.ts'
+
+/** As in the libp2p TLS specification: both ends speak what @libp2p/tls speaks. */
+const PROTOCOL = '/tls/1.0.0'
+/** Generous, as a process on a busy machine may stand still in the middle of a handshake. */
+const HANDSHAKE_TIMEOUT_MS = 10_000
+
+/**
+ * TLS 1.3 as libp2p specifies it, different from @libp2p/tls in two ways:
+ * - The socket itself is encrypted, by Node, where the library goes through a JavaScript stream: twice the throughput.
+ * - The dates of certificates carry nothing: peers are known by the signature, and clocks may be wrong by any amount.
+ *
+ * One certificate serves all connections of a process, as in go-libp2p.
+ */
+export function meshTls(certificate: Certificate): () => ConnectionEncrypter {
+  return () => {
+    const secure = async (
+      connection: MessageStream,
+      isServer: boolean,
+      options: SecureConnectionOptions = {},
+    ): Promise<SecuredConnection> => {
+      const secured = { ...certificate, ...TLS_OPTIONS }
+      const inner = await takeSocket(connection)
+      const socket = isServer
+        ? new TLSSocket(inner, { ...secured, isServer, requestCert: true })
+        : connect({ socket: inner, ...secured })
+      inner.on('error', error => socket.destroy(error))
+      const signal = AbortSignal.any([
+        AbortSignal.timeout(HANDSHAKE_TIMEOUT_MS),
+        ...(options.signal === undefined ? [] : [options.signal]),
+      ])
+      try {
+        const remotePeer = await handshake(socket, options.remotePeer, signal)
+        return { remotePeer, connection: new SecuredStream(connection, socket) }
+      } catch (error) {
+        const failure = error instanceof Error ? error : new Error(String(error))
+        socket.destroy()
+        connection.abort(failure)
+        throw failure
+      }
+    }
+    return {
+      protocol: PROTOCOL,
+      secureInbound: async (connection, options) => await secure(connection, true, options),
+      secureOutbound: async (connection, options) => await secure(connection, false, options),
+    }
+  }
+}
+
+async function handshake(
+  socket: TLSSocket,
+  expected: Libp2pPeerId | undefined,
+  signal: AbortSignal,
+): Promise<Libp2pPeerId> {
+  const done = Promise.withResolvers<void>()
+  const onAbort = (): void => done.reject(signal.reason)
+  const onClose = (): void => done.reject(new Error('the connection closed during the TLS handshake'))
+  socket.once('secure', done.resolve)
+  // This listener stays. A later error is followed by `close`, which ends the connection.
+  socket.on('error', done.reject)
+  socket.once('close', onClose)
+  signal.addEventListener('abort', onAbort)
+  try {
+    signal.throwIfAborted()
+    await done.promise
+  } finally {
+    socket.off('close', onClose)
+    signal.removeEventListener('abort', onAbort)
+  }
+  return peerIdFromString(certifiedPeer(socket.getPeerX509Certificate(), expected?.toString()))
+}
+
+/**
+ * Takes the TCP socket from below a connection, and puts back what has been read from it. libp2p's interface does not
+ * have the socket, but all connections of @libp2p/tcp do.
+ */
+async function takeSocket(connection: MessageStream): Promise<Socket> {
+  if (!('socket' in connection) || !(connection.socket instanceof Socket))
+    throw new Error('the connection has no socket to encrypt')
+  const { socket } = connection
+  socket.pause()
+  socket.removeAllListeners('data')
+  // The remote may have sent the beginning of its handshake right behind the negotiation. A connection gives such
+  // bytes to its first listener.
+  const early: Uint8Array[] = []
+  const take = ({ data }: StreamMessageEvent): void => void early.push(data.subarray())
+  connection.addEventListener('message', take)
+  await Promise.resolve()
+  connection.removeEventListener('message', take)
+  if (early.length > 0) socket.unshift(Buffer.concat(early))
+  return socket
+}

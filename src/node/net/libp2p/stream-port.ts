@@ -1,0 +1,49 @@
+import type { Stream } from '@libp2p/interface'
+import type { DuplexPort } from '../rpc/frame-writer.ts'
+
+/** How long writing the rest may take when a port closes. Then it is cut. */
+const CLOSE_TIMEOUT_MS = 1_000
+
+/**
+ * Makes a libp2p stream the port of a channel. The stream is never paused, as the channel's credit bounds what
+ * arrives. When one direction ends, both do. (Iterating the stream instead would have no back-pressure: `onDrain()`
+ * resolves at once after its first time, and a killed remote looks like a clean close.)
+ */
+export function streamPort(stream: Stream): DuplexPort {
+  return {
+    send: bytes => stream.send(bytes),
+    get queuedBytes() {
+      return stream.writeBufferLength
+    },
+    onBytes(listener) {
+      stream.addEventListener('message', event => {
+        if (event.data instanceof Uint8Array) return listener(event.data)
+        for (const bytes of event.data) listener(bytes)
+      })
+    },
+    onDrain(listener) {
+      stream.addEventListener('drain', listener)
+    },
+    onClose(listener) {
+      let told = false
+      const tell = (error?: Error): void => {
+        if (told) return
+        told = true
+        listener(error)
+      }
+      stream.addEventListener('close', event => tell(event.error))
+      stream.addEventListener('remoteCloseWrite', () => {
+        tell()
+        shut(stream)
+      })
+    },
+    close: () => shut(stream),
+    abort: error => stream.abort(error),
+  }
+}
+
+function shut(stream: Stream): void {
+  stream.close({ signal: AbortSignal.timeout(CLOSE_TIMEOUT_MS) }).catch((error: unknown) => {
+    stream.abort(error instanceof Error ? error : new Error(String(error)))
+  })
+}

@@ -1,0 +1,196 @@
+import { randomBytes } from 'node:crypto'
+import { readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import {
+  asMeshId,
+  hasCode,
+  ShoalError,
+  sleep,
+  toWire,
+  type Logger,
+  type MeshId,
+  type PeerId,
+} from '../../base/index.ts'
+import { MEMBERS_KEEPER, PEER } from '../config.ts'
+import type { DataDirectory } from '../disk/data-directory.ts'
+import { KeyStore } from '../disk/key-store.ts'
+import { KnownAddresses } from '../disk/known-addresses.ts'
+import { handleKeyOrders } from './key-orders.ts'
+import { asMultiaddr, newMeshKey, readMeshKey, writeMeshKey } from '../net/client.ts'
+import { loadIdentity, PeerTransport } from '../net/index.ts'
+import { isErrno } from '../net/security/secret-file.ts'
+import type { PeerOptions } from '../peer-options.ts'
+
+export interface Bootstrapped {
+  transport: PeerTransport
+  keys: KeyStore
+  meshId: MeshId
+  name: string
+  /** True when this start founds the mesh. */
+  genesis: boolean
+  /**
+   * Random, made with the data directory. A peer that comes with the same key and another id has lost its data, and
+   * with it what it promised.
+   */
+  directoryId: string
+}
+
+const DIRECTORY_ID = /^[0-9a-f]{24}$/
+
+/** Starts the transport of a peer and finds its mesh: the peer founds one, joins one, or returns to its own. */
+export async function bootstrap(
+  directory: DataDirectory,
+  options: PeerOptions,
+  log: Logger,
+): Promise<Bootstrapped> {
+  const identity = await loadIdentity(directory.path)
+  const record = await directory.readMesh()
+  const seeds = options.join ?? []
+  // True also for a founder that stopped before its log was made, as others may have joined it by then.
+  const founding = record === undefined ? seeds.length === 0 : record.founding === true
+  await ensureMeshKey(directory, options.meshKey, record !== undefined && !founding, founding)
+  const keys = await KeyStore.open(directory.path)
+  const name = options.name ?? record?.name ?? identity.id.slice(-6)
+  const known = record?.meshId ?? (founding ? asMeshId(randomBytes(16).toString('hex')) : undefined)
+  if (founding && known !== undefined)
+    await directory.writeMesh({ meshId: known, name, generation: 1, founding })
+  const open = (listen: readonly string[]): Promise<PeerTransport> =>
+    PeerTransport.open({
+      key: identity.key,
+      secret: keys.ring,
+      meshId: known,
+      name,
+      listen,
+      handlersFollow: true,
+      ...(options.announce === undefined ? {} : { announce: options.announce }),
+      ...(options.dialFrom === undefined ? {} : { dialFrom: options.dialFrom }),
+      logger: log,
+    })
+  const listen = options.listen ?? PEER.listen
+  const transport = await open(await atLastPorts(directory, identity.id, listen, log)).catch(
+    (error: unknown) => {
+      if (!hasCode(error, 'PORT_TAKEN')) throw error
+      // Perhaps only the port of last time is taken. Where it was named by the user, this fails again.
+      return open(listen)
+    },
+  )
+  handleKeyOrders(transport, keys, log)
+  try {
+    let meshId = known
+    if (meshId === undefined) {
+      const met = await meetMesh(transport, seeds, log, options.signal)
+      // The log names all members, but this peer may stop before it has the log. Then it asks the same seed again.
+      await using addresses = new KnownAddresses(directory.path, log)
+      addresses.save([transport.addressesOf(met.peer)])
+      meshId = met.meshId
+    }
+    const directoryId = await directoryIdOf(directory)
+    // The founder records its mesh as founded only once its log says so too: see `createPeer`.
+    if (!founding)
+      await directory.writeMesh({ ...record, meshId, name, generation: (record?.generation ?? 0) + 1 })
+    return { transport, keys, meshId, name, genesis: founding, directoryId }
+  } catch (error) {
+    await transport.close()
+    throw error
+  }
+}
+
+/**
+ * Where the peer is to listen at any free port, the port of its last time takes the place of the 0. So peers that were all
+ * killed at once find each other at the old addresses.
+ */
+async function atLastPorts(
+  directory: DataDirectory,
+  self: PeerId,
+  listen: readonly string[],
+  log: Logger,
+): Promise<string[]> {
+  await using known = new KnownAddresses(directory.path, log)
+  const last = (await known.read()).filter(address => address.endsWith(`/p2p/${self}`))
+  return listen.map(address => {
+    const [, host] = /^(.+\/tcp\/)0$/.exec(asMultiaddr(address)) ?? []
+    // A wildcard stands for the addresses of all interfaces.
+    const start = host?.replace(/(?:0\.0\.0\.0|::)\/tcp\/$/, '')
+    const port = last.findLast(each => start !== undefined && each.startsWith(start))?.split('/')[4]
+    return host === undefined || port === undefined ? address : `${host}${port}`
+  })
+}
+
+/** Sees to it that the directory has a `mesh.key`. */
+async function ensureMeshKey(
+  directory: DataDirectory,
+  given: Uint8Array | undefined,
+  member: boolean,
+  founding: boolean,
+): Promise<void> {
+  if (member) {
+    try {
+      await readMeshKey(directory.path)
+      return
+    } catch (error) {
+      // Only its copy is lost: the others tell whether the given one is right.
+      if (given === undefined) throw error
+    }
+  }
+  if (founding) {
+    // An earlier start may have stopped right after it stored the key.
+    const kept = given ?? (await readMeshKey(directory.path).catch(() => undefined))
+    await writeMeshKey(directory.path, kept ?? newMeshKey())
+    return
+  }
+  const secret = given ?? (await readMeshKey(directory.path).catch(() => undefined))
+  if (secret === undefined) {
+    throw new ShoalError(
+      'NOT_ADMITTED',
+      { reason: 'no mesh key' },
+      `joining a mesh needs its secret: copy mesh.key of one of its peers and name it with --mesh-key`,
+    )
+  }
+  await writeMeshKey(directory.path, secret)
+}
+
+/**
+ * Tries the seeds until one answers. A peer that joins never founds a mesh instead. A wrong secret ends it at once.
+ */
+async function meetMesh(
+  transport: PeerTransport,
+  seeds: readonly string[],
+  log: Logger,
+  signal: AbortSignal | undefined,
+): Promise<{ peer: PeerId; meshId: MeshId }> {
+  let pauseMs: number = MEMBERS_KEEPER.joinRetryMinMs
+  for (;;) {
+    for (const seed of seeds) {
+      signal?.throwIfAborted()
+      try {
+        const peer = await transport.dialAddress(seed, { signal })
+        const { meshId } = transport
+        if (meshId !== undefined) return { peer, meshId }
+      } catch (error) {
+        if (
+          hasCode(error, 'NOT_ADMITTED') ||
+          hasCode(error, 'MESH_MISMATCH') ||
+          hasCode(error, 'CONFIG_INVALID')
+        ) {
+          throw error
+        }
+        log.warn({ seed, error: toWire(error).message }, 'cannot reach the peer to join; trying again')
+      }
+    }
+    await sleep(pauseMs, { signal })
+    pauseMs = Math.min(pauseMs * 2, MEMBERS_KEEPER.joinRetryMaxMs)
+  }
+}
+
+async function directoryIdOf(directory: DataDirectory): Promise<string> {
+  const path = join(directory.metaPath, 'directory.id')
+  const kept = await readFile(path, 'utf8').catch((error: unknown) => {
+    if (isErrno(error, 'ENOENT')) return ''
+    throw error
+  })
+  if (DIRECTORY_ID.test(kept)) return kept
+  // This also replaces a file that was half written when the process was killed. Nobody was told its id.
+  const drawn = randomBytes(12).toString('hex')
+  await writeFile(path, drawn, { mode: 0o600, flush: true })
+  return drawn
+}

@@ -1,0 +1,21 @@
+import { checkOptions, checkOptionsOf, directCaller, emitWarning } from '../../rdd/client.ts'
+import type { PeerOptions } from '../peer-options.ts'
+import type { Peer } from './peer.ts'
+
+/**
+ * Starts a peer in this process.
+ * @throws DATA_DIR_LOCKED, DATA_DIR_INVALID, PORT_TAKEN, NOT_ADMITTED, MESH_MISMATCH, LOG_CORRUPT
+ */
+export async function createPeer(options: PeerOptions): Promise<Peer> {
+  const at = directCaller(createPeer)
+  const startPeer = await loadPeer()
+  const { PEER_METHOD_OPTIONS, PEER_OPTIONS } = await import('./peer-option-names.ts')
+  checkOptions('createPeer', at, options, PEER_OPTIONS)
+  return checkOptionsOf(await startPeer(options), PEER_METHOD_OPTIONS, () => emitWarning)
+}
+
+/** Loads the code of peers. It is half of all the code here, and clients do not need it. */
+export async function loadPeer(): Promise<(options: PeerOptions) => Promise<Peer>> {
+  const { startPeer } = await import('./peer.ts')
+  return startPeer
+}

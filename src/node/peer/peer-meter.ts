@@ -1,0 +1,93 @@
+import { opendir, stat } from 'node:fs/promises'
+import { join } from 'node:path'
+import { raceAbort } from '../../base/index.ts'
+import type { JobEvent } from '../../rdd/index.ts'
+import type { Mesh } from '../client/mesh.ts'
+import type { DataDirectory } from '../disk/data-directory.ts'
+import type { Executor } from '../executor/executor.ts'
+import type { EventLog } from '../jobs/events/event-log.ts'
+import type { MeshLog } from '../log/mesh-log.ts'
+import { peerStatus, type PeerStatus } from '../messages/log-messages.ts'
+import { vitals, type PeerVitals } from '../messages/report-messages.ts'
+import type { PeerTransport, RequestWatcher } from '../net/index.ts'
+
+/** What a peer knows at one moment without asking any other. */
+export interface MeterReading {
+  status: PeerStatus
+  vitals: PeerVitals
+  connections: { peer: number; client: number }
+  folderBytes: { log: number; events: number; outputs: number }
+  commitIndex: number
+  runningJobs: number
+  tasks: Executor['tally']
+  workers: Executor['workerUsage']
+}
+
+interface MeterParts {
+  transport: PeerTransport
+  meshLog: MeshLog
+  executor: Executor
+  events: EventLog
+  directory: DataDirectory
+}
+
+/** A large shuffle has thousands of files, so sizes of folders may be this old. */
+const FOLDERS_AGE_MS = 30_000
+
+/** The meter of each peer in this process. It is no field of `Peer` or `Mesh`, whose fields are promised to programs. */
+export const METERS = new WeakMap<Mesh, PeerMeter>()
+
+/** What monitors may learn of one peer: its state, and what it does as it happens. */
+export class PeerMeter {
+  readonly #parts: MeterParts
+  #folders: { atMs: number; bytes: Promise<MeterReading['folderBytes']> } | undefined
+
+  constructor(parts: MeterParts) {
+    this.#parts = parts
+  }
+
+  /** Tells of the requests that this peer answers and of the jobs that it leads. A later call replaces the listeners. */
+  watch(onRequest: RequestWatcher, onJobEvent: (event: JobEvent) => void): void {
+    this.#parts.transport.watchRequests(onRequest)
+    this.#parts.events.onAppend = onJobEvent
+  }
+
+  async read(signal: AbortSignal): Promise<MeterReading> {
+    const { transport, meshLog, executor } = this.#parts
+    const folderBytes = await raceAbort(this.#folderBytes(), signal)
+    const connections = { peer: 0, client: 0 }
+    for (const { role } of transport.connections()) connections[role] += 1
+    return {
+      commitIndex: meshLog.log.status().commitIndex,
+      status: (await transport.call(transport.self, peerStatus, {}, { signal })).head,
+      vitals: (await transport.call(transport.self, vitals, {}, { signal })).head,
+      connections,
+      folderBytes,
+      runningJobs: meshLog.state.jobs.list().filter(({ status }) => status === 'running').length,
+      tasks: executor.tally,
+      workers: executor.workerUsage,
+    }
+  }
+
+  async #folderBytes(): Promise<MeterReading['folderBytes']> {
+    const { metaPath, eventsPath, outputPath } = this.#parts.directory
+    const atMs = performance.now()
+    if (this.#folders === undefined || atMs - this.#folders.atMs > FOLDERS_AGE_MS) {
+      const sizes = Promise.all([bytesIn(metaPath), bytesIn(eventsPath), bytesIn(outputPath)])
+      this.#folders = { atMs, bytes: sizes.then(([log, events, outputs]) => ({ log, events, outputs })) }
+    }
+    return await this.#folders.bytes
+  }
+}
+
+async function bytesIn(path: string): Promise<number> {
+  let bytes = 0
+  try {
+    const found = await stat(path)
+    if (!found.isDirectory()) return found.size
+    for await (const { name } of await opendir(path)) bytes += await bytesIn(join(path, name))
+  } catch {
+    // Files come and go while they are counted.
+  }
+  return bytes
+}

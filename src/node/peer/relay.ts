@@ -1,0 +1,109 @@
+import {
+  asPeerId,
+  collect,
+  ShoalError,
+  type MessageType,
+  type PeerId,
+  type Transport,
+} from '../../base/index.ts'
+import {
+  acceptResult,
+  accumulatorUpdates,
+  cancelJob,
+  closeJob,
+  dropBroadcast,
+  detachJob,
+  fetchResult,
+  jobEvents,
+  JOBS,
+  jobUpdate,
+  listKept,
+  renewLease,
+  resultLost,
+  resultReady,
+  submitJob,
+  taskOutput,
+  takeResult,
+  unpersist,
+} from '../../rdd/client.ts'
+import { wantBroadcast } from '../broadcast/messages.ts'
+import type { LeaderCaller } from '../log/leader-caller.ts'
+import type { Deliver } from '../access/mesh-access.ts'
+import { keyRound, keyStep } from '../messages/key-messages.ts'
+import { meshVersion, peerStatus } from '../messages/log-messages.ts'
+import { relayToClient, relayToLeader, relayToPeer } from '../messages/relay-messages.ts'
+
+/**
+ * A client has one connection: to the peer that it is attached to. That peer relays between the client and the rest
+ * of the mesh, and keeps no state of the client's jobs.
+ */
+
+/** The messages that a client may send through its peer, to the leader or to an executor. */
+const TO_LEADER = table(
+  submitJob,
+  cancelJob,
+  closeJob,
+  renewLease,
+  resultLost,
+  unpersist,
+  listKept,
+  dropBroadcast,
+  detachJob,
+  takeResult,
+  meshVersion,
+)
+const TO_PEER = table(fetchResult, acceptResult, jobEvents, peerStatus, keyRound, keyStep)
+/** The messages that peers may send to a client. */
+const TO_CLIENT = table(jobUpdate, resultReady, accumulatorUpdates, taskOutput, wantBroadcast)
+
+function table(...types: { name: string }[]): ReadonlyMap<string, MessageType<unknown, unknown>> {
+  return new Map(types.map(type => [type.name, type as MessageType<unknown, unknown>]))
+}
+
+export class Relay {
+  readonly #transport: Transport
+  readonly #leader: LeaderCaller
+
+  constructor(options: { transport: Transport; leader: LeaderCaller }) {
+    this.#transport = options.transport
+    this.#leader = options.leader
+  }
+
+  start(): void {
+    this.#transport.handle(relayToLeader, async ({ head, body, signal }) => {
+      const type = lookUp(TO_LEADER, head.type)
+      const bytes = await collect(body, JOBS.planBytesMax)
+      return { head: await this.#leader.call(type, head.head, { signal, body: bytes }) }
+    })
+    this.#transport.handle(relayToPeer, async ({ head, signal }) => {
+      const type = lookUp(TO_PEER, head.type)
+      const reply = await this.#transport.call(asPeerId(head.peer), type, head.head, { signal })
+      return { head: { head: reply.head }, body: reply.body }
+    })
+    this.#transport.handle(relayToClient, async ({ head, signal }) => {
+      const type = lookUp(TO_CLIENT, head.type)
+      const reply = await this.#transport.call(asPeerId(head.client), type, head.head, { signal })
+      return { head: reply.head }
+    })
+  }
+
+  readonly deliver: Deliver = async (to, type, head) => {
+    const { self } = this.#transport
+    if (to.relay === self) return (await this.#transport.call(to.client as PeerId, type, head)).head
+    const reply = await this.#transport.call(asPeerId(to.relay), relayToClient, {
+      client: to.client,
+      type: type.name,
+      head,
+    })
+    return type.reply.parse(reply.head.head)
+  }
+}
+
+function lookUp(
+  types: ReadonlyMap<string, MessageType<unknown, unknown>>,
+  name: string,
+): MessageType<unknown, unknown> {
+  const type = types.get(name)
+  if (type === undefined) throw new ShoalError('UNKNOWN_MESSAGE', { type: name }, `${name} is not relayed`)
+  return type
+}

@@ -1,0 +1,73 @@
+import { byName } from '../../base/units.ts'
+import type { MeshReport, PeerVitals } from '../messages/report-messages.ts'
+
+/** One line about something that is wrong. Command line and page show the same ones. */
+export interface Worry {
+  level: 'warn' | 'bad'
+  text: string
+}
+
+const warn = (text: string): Worry => ({ level: 'warn', text })
+const bad = (text: string): Worry => ({ level: 'bad', text })
+
+/** What is wrong with peers. */
+export function peerWorries({ status, peers }: MeshReport): Worry[] {
+  const found: Worry[] = []
+  for (const { name, peerId, vitals, behind } of peers) {
+    if (behind !== undefined)
+      found.push(warn(`${name}: it is behind the log by ${behind} ${behind === 1 ? 'entry' : 'entries'}`))
+    if (vitals !== undefined) found.push(...ofPeer(name, vitals))
+    else if (status.members.some(member => member.peerId === peerId && member.liveness === 'alive'))
+      found.push(warn(`${name} did not say how it is`))
+  }
+  return [
+    ...found,
+    ...mixedVersions(peers, 'version', 'an upgrade is not finished'),
+    ...mixedVersions(peers, 'duckdb', 'SQL runs only on the peers that have the DuckDB of its program'),
+  ]
+}
+
+/** Copies that their holders found damaged, or did not find. */
+export function copyWorries(peers: MeshReport['peers']): Worry[] {
+  const sum = (key: 'corrupt' | 'missing'): number =>
+    peers.reduce((total, { vitals }) => total + (vitals?.store[key] ?? 0), 0)
+  const corrupt = sum('corrupt')
+  const lost = sum('missing')
+  const found: Worry[] = []
+  if (corrupt > 0) found.push(bad(`${corrupt} corrupt ${corrupt === 1 ? 'copy' : 'copies'}, being mended`))
+  if (lost > 0) found.push(warn(`${lost} ${lost === 1 ? 'copy' : 'copies'} gone from disk, being made again`))
+  return found
+}
+
+/** Peers are upgraded one by one, and somebody may have forgotten some. */
+function mixedVersions(peers: MeshReport['peers'], key: 'version' | 'duckdb', meaning: string): Worry[] {
+  const names = new Map<string, string[]>()
+  for (const { name, vitals } of peers) {
+    const version = vitals?.[key] ?? 'none'
+    if (vitals !== undefined) names.set(version, [...(names.get(version) ?? []), name])
+  }
+  if (names.size < 2) return []
+  const each = [...names].map(([version, of]) => `${of.toSorted(byName).join(', ')} with ${version}`)
+  return [warn(`${meaning}: ${each.join('; ')}`)]
+}
+
+function ofPeer(name: string, { space, forgot, damagedLog, damagedLogs, store }: PeerVitals): Worry[] {
+  const lines: Worry[] = []
+  if (store.failure !== undefined)
+    lines.push(bad(`${name}: the disk of its copies failed and is given up: ${store.failure}`))
+  if (space === 'low') lines.push(warn(`${name}: its disk is nearly full`))
+  if (space === 'reserve')
+    lines.push(bad(`${name}: its disk is full: it writes only metadata, from its reserve`))
+  if (space === 'full') lines.push(bad(`${name}: its disk is full: it is read-only`))
+  if (forgot)
+    lines.push(
+      bad(`${name}: it lost its log or runs on an earlier copy, and has no vote until it has caught up`),
+    )
+  if (damagedLog !== undefined) {
+    const others = damagedLogs > 1 ? `, the newest of ${damagedLogs}` : ''
+    lines.push(
+      warn(`${name}: a damaged log is kept in meta/${damagedLog.folder} (${damagedLog.reason})${others}`),
+    )
+  }
+  return lines
+}

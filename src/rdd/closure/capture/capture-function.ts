@@ -1,0 +1,276 @@
+import { dirname, isAbsolute } from 'node:path'
+import { types } from 'node:util'
+import { builtinReference, isStandardGlobal, travelsByName } from '../builtin-references.ts'
+import type { CaptureOrigins } from './capture-origins.ts'
+import type { CaptureTrail } from './capture-trail.ts'
+import type { Capture, FunctionNode, Node, Property, Value } from '../closure-graph.ts'
+import type { VariableUse } from '../syntax/free-variables.ts'
+import { inspectFunction, type InspectedFunction } from '../function-inspector.ts'
+import { locationOf, sourceLocation } from './function-location.ts'
+import type { FunctionSource } from '../syntax/function-source.ts'
+import type { CaptureTrace } from './link-closures.ts'
+import { changesCopy } from '../syntax/mutations.ts'
+import { addedKeys, deletedMember } from './own-properties.ts'
+import { findPackage, packageName } from '../packages/package-files.ts'
+import { obstacleReasons } from './refusal.ts'
+import { replacedMembers } from '../replaced-globals.ts'
+import { SharedHandle } from '../shared-handle.ts'
+import { isNamespace, isNativeText, isObject, ownConstructor, textOf } from '../value-shape.ts'
+
+/** The graph that a capture is making, which takes the values that functions refer to. */
+export interface CaptureGraph {
+  /** Has the free names of functions whose own global object cannot be found. */
+  globals: object | undefined
+  value(value: unknown, isOnlyCalled?: boolean): Value
+  properties(holder: object, keys: readonly (string | symbol)[], isPrototype?: boolean): Property[]
+  /** Takes these exports of a module as an object. */
+  exports(namespace: object, members: ReadonlySet<string>): Value
+  read(holder: object, key: string): unknown
+  /** Captures a value apart from this graph, to see whether it is refused. */
+  probe: (value: unknown) => unknown
+}
+
+/** The order in which functions were first captured, which is that of the calls of their operators. */
+const orders = new WeakMap<Function, number>()
+let functionsSeen = 0
+
+/** Takes the functions and classes of one capture: their text, their variables and their properties. */
+export class FunctionCapturer {
+  /** The version of each package that they need, by its name. */
+  readonly packages = new Map<string, string | undefined>()
+  readonly #graph: CaptureGraph
+  readonly #trail: CaptureTrail
+  readonly #origins: CaptureOrigins
+  readonly #trace: CaptureTrace
+
+  constructor(graph: CaptureGraph, trail: CaptureTrail, origins: CaptureOrigins, trace: CaptureTrace) {
+    this.#graph = graph
+    this.#trail = trail
+    this.#origins = origins
+    this.#trace = trace
+  }
+
+  capture(fn: Function): Node {
+    const text = textOf(fn)
+    const inspected = inspectFunction(fn)
+    const { bound, location } = inspected
+    if (this.#trail.atStart) this.#trail.begin(locationOf(fn, location))
+    if (bound !== undefined) {
+      const [added] = addedKeys(fn, undefined)
+      if (added !== undefined)
+        this.#refuse(`it is a bound function with the property ${String(added)}; use an arrow function`)
+      return {
+        kind: 'bound',
+        target: this.#trail.within('.<bound function>', () => this.#graph.value(bound.target)),
+        thisArg: this.#trail.within('.<bound this>', () => this.#graph.value(bound.thisArg)),
+        args: bound.args.map((arg, i) =>
+          this.#trail.within(`.<bound argument ${i}>`, () => this.#graph.value(arg)),
+        ),
+      }
+    }
+    if (types.isProxy(fn)) this.#refuse('it is a Proxy; capture the function behind it')
+    if (isNativeText(text)) {
+      this.#refuse(
+        `it is the native function ${fn.name || '(anonymous)'}, which has no name that other peers know`,
+      )
+    }
+    const url = location?.url ?? ''
+    const packaged = this.#origins.packaged(fn, url)
+    if (packaged !== undefined) {
+      this.#trail.charge(packaged.package.length + packaged.path.join('.').length)
+      this.#need(packaged.package, packaged.version)
+      return { kind: 'package', ...packaged }
+    }
+    const source = this.#origins.parse(fn, text)
+    const place = location === undefined || url === '' ? undefined : sourceLocation(location, source)
+    if (!this.#trail.atStart) this.#trail.place = place
+    return { ...this.#functionNode(fn, source, inspected), location: place }
+  }
+
+  #functionNode(fn: Function, source: FunctionSource, { scopes, location }: InspectedFunction): FunctionNode {
+    const { obstacle, uses } = source.free
+    if (obstacle !== undefined) this.#refuse(obstacleReasons[obstacle])
+    this.#trail.charge(source.text.length + (this.#trail.place?.file.length ?? 0))
+    for (const { specifier } of source.free.dynamicImports) this.#import(specifier)
+    const deleted = deletedMember(fn, source)
+    if (deleted !== undefined)
+      this.#refuse(`its member ${deleted} was deleted, and its text would bring that back`)
+    if (source.privateStatics)
+      this.#trail.warn(`static #private state of ${fn.name} starts again on the executing peer`)
+    const realm = scopes.find(scope => scope.type === 'Global')?.variables
+    if (realm !== undefined && realm !== globalThis) this.#origins.addRealm(realm)
+    if (!orders.has(fn)) orders.set(fn, ++functionsSeen)
+    const holder = this.#trace.holders.get(fn)
+    const node = this.#trace.ids.get(fn) ?? 0
+    const user = {
+      fn,
+      node,
+      location,
+      order: orders.get(fn) ?? 0,
+      holder: typeof holder === 'function' ? undefined : holder,
+    }
+    const captures: Capture[] = []
+    for (const [name, use] of uses) {
+      this.#trail.within(name, () => {
+        const at = scopes.findIndex(({ type, variables }) => type !== 'Global' && name in variables)
+        const variables = scopes[at]?.variables ?? this.#globalsWith(name, use, realm)
+        if (variables === undefined) return
+        const value = this.#readVariable(variables, name)
+        const site = {
+          ...user,
+          capture: captures.length,
+          scopes: at < 0 ? [] : scopes.slice(at),
+          refuse: this.#trail.refusalHere(),
+        }
+        if (isNamespace(name, value)) {
+          for (const member of [...use.members].filter(each => each in value))
+            this.#trace.variables.push({
+              ...site,
+              name: member,
+              value: this.#graph.read(value, member),
+              assigned: false,
+              isMember: true,
+            })
+        } else if (!use.early)
+          this.#trace.variables.push({ ...site, name, value, assigned: use.assigned, isMember: false })
+        captures.push(this.#captured(name, use, value))
+      })
+    }
+    this.#superclass(fn, source, captures)
+    const properties = this.#graph.properties(fn, addedKeys(fn, source))
+    const prototype = this.#prototypeOf(fn, source)
+    const hasState =
+      properties.length > 0 || prototype !== undefined || captures.some(({ assigned }) => assigned)
+    if (hasState || source.type === 'class' || source.free.usesItself) this.#trace.stateful.add(fn)
+    return {
+      kind: 'function',
+      source: source.text,
+      form: source.form,
+      name: source.named || typeof fn.name !== 'string' || fn.name === '' ? undefined : fn.name,
+      captures,
+      properties,
+      prototype,
+      location: undefined,
+    }
+  }
+
+  /**
+   * Checks what an `import()` in the text names. The executing peer finds packages; a file of the user's own exists
+   * only here.
+   */
+  #import(specifier: string | undefined): void {
+    if (specifier === undefined || /^(\/|file:)/.test(specifier)) {
+      this.#trail.warn('import() of a name that is computed, or of a path, is resolved on the executing peer')
+    } else if (/^\.{0,2}\/|^\.{1,2}$|^#/.test(specifier)) {
+      this.#refuse(
+        `it calls import('${specifier}'), which names a file beside this one; ` +
+          'import it at the top of the file, and what the function uses of it travels along',
+      )
+    } else if (!/^(node|data):/.test(specifier) && process.getBuiltinModule(specifier) === undefined) {
+      const name =
+        packageName(specifier) ?? this.#refuse(`it calls import('${specifier}'), which names no package`)
+      const file = this.#trail.place?.file
+      const directory = file === undefined || !isAbsolute(file) ? process.cwd() : dirname(file)
+      this.#need(name, findPackage(name, directory)?.manifest.version)
+    }
+  }
+
+  #need(name: string, version: string | undefined): void {
+    if (version !== undefined || !this.packages.has(name)) this.packages.set(name, version)
+  }
+
+  #superclass(fn: Function, { superclass }: FunctionSource, captures: Capture[]): void {
+    if (superclass === undefined) return
+    const captured = captures.find(({ name }) => name === superclass)
+    if (captured !== undefined) captured.early = true
+    else {
+      const parent: unknown = Object.getPrototypeOf(fn)
+      const value = this.#trail.within(superclass, () => this.#graph.value(parent))
+      captures.push({ name: superclass, value, assigned: false, early: true })
+    }
+  }
+
+  /** Finds the global object that has a variable of the user's; undefined when the executing peer has its own. */
+  #globalsWith(name: string, use: VariableUse, realm: object | undefined): object | undefined {
+    for (const globals of [realm, this.#graph.globals, globalThis]) {
+      if (globals === undefined || !(name in globals)) continue
+      if (!travelsByName(name, globals, this.#graph.probe, this.#trail)) return globals
+      for (const member of replacedMembers(globals, name, use.members))
+        this.#trail.warn(
+          `the program has replaced ${name}.${member}, but tasks on peers use the original; capture the replacement`,
+        )
+      return undefined
+    }
+    if (use.typeofOnly || isStandardGlobal(name)) return undefined
+    return this.#refuse(
+      use.early
+        ? 'it is used only while the class is defined, so the engine kept no trace of it; use it in a method, too'
+        : 'no variable of that name can be seen from the function; declare or import it',
+    )
+  }
+
+  #readVariable(variables: object, name: string): unknown {
+    try {
+      return Reflect.get(variables, name)
+    } catch (error) {
+      return this.#refuse('it has no value yet; call the operator after its declaration', error)
+    }
+  }
+
+  #captured(name: string, use: VariableUse, value: unknown): Capture {
+    const isCopied = (part: object): boolean =>
+      !types.isProxy(part) && !(part instanceof SharedHandle) && this.#origins.reference(part) === undefined
+    if (use.assigned || use.mutations.some(mutation => changesCopy(value, mutation, isCopied))) {
+      this.#trail.warn(
+        `${use.assigned ? 'assigning' : 'modifying'} ${name} changes a copy: changes stay on the executing peer; use reduce() or an accumulator`,
+      )
+    }
+    const shipped = isNamespace(name, value)
+      ? this.#module(value, use)
+      : this.#graph.value(value, use.onlyCalled)
+    return { name, value: shipped, assigned: use.assigned, early: use.early }
+  }
+
+  /** Takes those exports of a module that the function uses by name. Others may be what cannot be shipped. */
+  #module(namespace: object, use: VariableUse): Value {
+    const module = types.isProxy(namespace) ? undefined : this.#builtinModule(namespace)
+    if (module !== undefined || use.whole) return module ?? this.#graph.value(namespace)
+    // A table of its own for each function: another one may use other members.
+    return this.#graph.exports(namespace, use.members)
+  }
+
+  /** `import * as fs from 'node:fs'`: the namespace object's default is the module itself. */
+  #builtinModule(namespace: object): Value | undefined {
+    if (!('default' in namespace)) return undefined
+    const module: unknown = this.#graph.read(namespace, 'default')
+    if (!isObject(module) || types.isProxy(module)) return undefined
+    const reference = builtinReference(module, [])
+    return reference?.kind === 'builtin' && reference.path.length === 0 ? reference : undefined
+  }
+
+  /**
+   * Takes methods that were put on `F.prototype` or replaced there, and inheritance that was set up by hand. What a class's own text
+   * defines is in the text.
+   */
+  #prototypeOf(fn: Function, source: FunctionSource): FunctionNode['prototype'] {
+    if (source.type !== 'function' && source.type !== 'class') return undefined
+    const prototype: unknown = Object.getOwnPropertyDescriptor(fn, 'prototype')?.value
+    if (!isObject(prototype)) return undefined
+    return this.#trail.within('.prototype', () => {
+      if (ownConstructor(prototype) !== fn) return { kind: 'replaced', value: this.#graph.value(prototype) }
+      const properties = this.#graph.properties(prototype, addedKeys(prototype, source), true)
+      const parent = Object.getPrototypeOf(prototype) as object | null
+      const base: unknown = source.superclass === undefined ? undefined : Object.getPrototypeOf(fn).prototype
+      const inherits =
+        base === undefined
+          ? parent === null || this.#origins.builtinPrototype(parent) !== 'Object'
+          : parent !== base
+      if (!inherits) return properties.length === 0 ? undefined : { kind: 'extended', parts: { properties } }
+      return { kind: 'extended', parts: { proto: this.#graph.value(parent), properties } }
+    })
+  }
+
+  #refuse(reason: string, cause?: unknown): never {
+    return this.#trail.refuse(reason, cause)
+  }
+}

@@ -1,0 +1,109 @@
+import { types } from 'node:util'
+import { inspectFunction } from '../function-inspector.ts'
+import { functionSource, type FunctionSource } from '../syntax/function-source.ts'
+import { isPlainData } from './plain-data.ts'
+import { isNativeText, isViewWithProperties, symbolValue, textOf } from '../value-shape.ts'
+
+/** Which own properties of a value a copy needs, beside those that come with the making of the copy. */
+
+type Key = string | symbol
+
+/** Nobody can name a hidden property under a private symbol without capturing the symbol, which is refused. */
+export function ownKeys(value: object): Key[] {
+  return Reflect.ownKeys(value).filter(
+    key =>
+      typeof key === 'string' ||
+      symbolValue(key) !== undefined ||
+      Object.prototype.propertyIsEnumerable.call(value, key),
+  )
+}
+
+/** Leaves out the elements of an array or a string, and its length. */
+export function namedKeys(value: object): Key[] {
+  return ownKeys(value).filter(key => typeof key !== 'string' || !/^(0|[1-9]\d*|length)$/.test(key))
+}
+
+/** Of a date, a URL and their like, which have state of the engine in some of theirs. */
+export function keysOfNative(value: object): Key[] {
+  return namedKeys(value).filter(
+    key => typeof key === 'string' && (key !== 'lastIndex' || !types.isRegExp(value)),
+  )
+}
+
+export function keysOfView(view: ArrayBufferView): Key[] {
+  return isViewWithProperties(view) ? namedKeys(view) : []
+}
+
+const OF_FUNCTIONS: readonly Key[] = ['length', 'name', 'prototype', 'arguments', 'caller']
+
+/** Of a function, or of its prototype: those that the function's text does not define as they are now. */
+export function addedKeys(holder: object, source: FunctionSource | undefined): Key[] {
+  const isStatic = typeof holder === 'function'
+  return ownKeys(holder).filter(key => {
+    const { enumerable, ...descriptor } = { ...Object.getOwnPropertyDescriptor(holder, key) }
+    if (key === 'prototype' && isStatic) return false
+    if (!enumerable && (isStatic ? OF_FUNCTIONS.includes(key) : key === 'constructor')) return false
+    const isInText = (fn: unknown): boolean =>
+      typeof fn === 'function' &&
+      source?.members.some(
+        member =>
+          member.isStatic === isStatic && (member.key ?? key) === key && member.text.endsWith(textOf(fn)),
+      ) === true
+    return !(
+      'value' in descriptor ? [descriptor.value] : [descriptor.get, descriptor.set].filter(Boolean)
+    ).every(isInText)
+  })
+}
+
+/** A member that the text of a class defines, and that the class has no more. */
+export function deletedMember(type: Function, { members }: FunctionSource): string | undefined {
+  return members.find(
+    ({ key, isStatic }) => key !== undefined && !Object.hasOwn(isStatic ? type : type.prototype, key),
+  )?.key
+}
+
+const PURE_GLOBALS = new Set(
+  'undefined NaN Infinity Math Object Array Map Set Number String Boolean JSON Error TypeError RangeError'.split(
+    ' ',
+  ),
+)
+
+/**
+ * Whether an accessor travels as its functions. It does when they use nothing but their object and captured data. Any
+ * other getter is read once, where the action runs: it may use this machine's files, assign a variable or throw.
+ */
+export function isLiveAccessor(get: Function | undefined, set: Function | undefined): boolean {
+  if ((get ?? set) === undefined || !usesOnlyData(get) || !usesOnlyData(set)) return false
+  return get === undefined || !(/\bthrow\b/.test(textOf(get)) || assignsVariables(get))
+}
+
+export function assignsVariables(fn: Function): boolean {
+  return (
+    usesOnlyData(fn) &&
+    functionSource(textOf(fn))
+      .free.uses.values()
+      .some(({ assigned }) => assigned)
+  )
+}
+
+function usesOnlyData(accessor: Function | undefined): boolean {
+  if (accessor === undefined) return true
+  const text = textOf(accessor)
+  if (isNativeText(text)) return false
+  const { scopes, location } = inspectFunction(accessor)
+  if (/^node:|\/node_modules\//.test(location?.url ?? '')) return false
+  try {
+    const { uses, obstacle, dynamicImports } = functionSource(text).free
+    const isData = (name: string): boolean => {
+      const scope = scopes.find(({ variables }) => name in variables)
+      return (
+        (scope?.type === 'Global' && PURE_GLOBALS.has(name)) ||
+        (scope !== undefined && isPlainData(Reflect.get(scope.variables, name)))
+      )
+    }
+    return obstacle === undefined && dynamicImports.length === 0 && uses.keys().every(isData)
+  } catch {
+    // Its text is no strict JavaScript, or a variable has no value yet.
+    return false
+  }
+}

@@ -1,0 +1,196 @@
+import type { ClosureScope, InspectedLocation } from '../function-inspector.ts'
+import { ScriptSyntax, type Declaration } from '../syntax/script-syntax.ts'
+import { textOf } from '../value-shape.ts'
+
+/**
+ * Finds out which captured variables are one variable of the program. The inspector gives only copies of scopes, so a
+ * variable is known by its declaration, and the runs of one scope are told apart by their values and their functions.
+ */
+
+/** One function's use of a variable that it does not declare. */
+export interface VariableSite {
+  fn: Function
+  name: string
+  value: unknown
+  assigned: boolean
+  /** From the scope that has the variable outwards; none for a global. */
+  scopes: readonly ClosureScope[]
+  location: InspectedLocation | undefined
+  /** The object through which the function was reached, if any. */
+  holder: object | undefined
+  /** Rises with each function that is captured for the first time. */
+  order: number
+  /** The function reads it as a member of `import * as`. */
+  isMember: boolean
+  /** @throws CLOSURE_REFUSED */
+  refuse(reason: string): never
+}
+
+/** Scopes that run once. The cells of a REPL share a `with` block. */
+const TOP_LEVEL = /^(Module|Script|Global|With Block)$/
+
+const UNCERTAIN =
+  'several functions use and assign it, and it is not certain which of them mean the same variable; ' +
+  'hold the state in an object, as in const state = { count: 0 }'
+
+/**
+ * Gives the variables that several functions use and one of them assigns, each as the list of its uses.
+ * @throws CLOSURE_REFUSED where that is uncertain
+ */
+export function sharedVariables<Site extends VariableSite>(sites: readonly Site[]): Site[][] {
+  const assigned = sites.filter(site => site.assigned)
+  if (assigned.length === 0) return []
+  const variables = Map.groupBy(sites, ({ name }) => name)
+    .values()
+    .filter(named => named.some(site => site.assigned))
+    .flatMap(named =>
+      partition(
+        named.filter(site => !site.isMember),
+        mayBeOne,
+      ),
+    )
+    .filter(uses => uses.some(site => site.assigned))
+    .flatMap(uses => byDeclaration(uses, sites))
+    .toArray()
+  const exported = variables.filter(([first]) => first !== undefined && isOfModule(first))
+  for (const site of sites)
+    if (!site.assigned && (site.isMember || isOfModule(site))) exporterOf(site, exported)?.push(site)
+  return variables.filter(uses => uses.some(site => site.assigned) && hasSeveralFunctions(uses))
+}
+
+/** Two copies of one scope have the same values, and so have all scopes around it. */
+function mayBeOne(left: VariableSite, right: VariableSite): boolean {
+  if (!Object.is(left.value, right.value)) return false
+  if (isGlobal(left) || isGlobal(right)) return left.scopes[0]?.type === right.scopes[0]?.type
+  if (left.location?.scriptId !== right.location?.scriptId || left.scopes.length !== right.scopes.length)
+    return false
+  return left.scopes.every(({ type, variables }, i) => {
+    const other = right.scopes[i]
+    if (type !== other?.type) return false
+    if (TOP_LEVEL.test(type)) return true
+    const isSame = (name: string): boolean =>
+      Object.is(valueIn(variables, name), valueIn(other.variables, name))
+    return Object.keys(variables).every(isSame)
+  })
+}
+
+function valueIn(variables: object, name: string): unknown {
+  // A variable that has no value yet throws when it is read.
+  return Object.getOwnPropertyDescriptor(variables, name)?.value
+}
+
+function byDeclaration<Site extends VariableSite>(uses: Site[], all: readonly VariableSite[]): Site[][] {
+  const type = uses[0]?.scopes[0]?.type ?? 'Global'
+  if (!hasSeveralFunctions(uses) || TOP_LEVEL.test(type)) return [uses]
+  const declared = uses.map(use => {
+    const { name, location, fn } = use
+    const syntax = location && ScriptSyntax.of(location.scriptId)
+    if (location === undefined || syntax === undefined) return use.refuse(UNCERTAIN)
+    return { use, ...syntax.declaration(name, location, textOf(fn).length), call: factoryCall(use, all) }
+  })
+  return [...Map.groupBy(declared, ({ scope }) => scope).values()]
+    .flatMap(byRun)
+    .map(run => run.map(({ use }) => use))
+}
+
+/** The call of the variable's own function that gave the program the function of this use, where a declaration shows it. */
+function factoryCall(use: VariableSite, all: readonly VariableSite[]): object | undefined {
+  const named = all.find(({ value, isMember }) => value === use.fn && !isMember)
+  if (named?.location === undefined) return undefined
+  const { name, location, fn } = named
+  const call = ScriptSyntax.of(location.scriptId)?.declaration(name, location, textOf(fn).length).madeBy
+  return call?.callee.type === 'Identifier' && use.scopes[0]?.type === `Closure (${call.callee.name})`
+    ? call
+    : undefined
+}
+
+type Declared = Declaration & { use: VariableSite; call: object | undefined }
+
+/** Divides the uses of one declaration by the run of its scope, such as the call of a factory, that made them. */
+function byRun<Use extends Declared>(uses: Use[]): Use[][] {
+  if (!uses.some(({ repeats }) => repeats) || !uses.some(({ use }) => use.assigned)) return [uses]
+  const calls = Map.groupBy(uses, ({ call }) => call)
+  if (!calls.has(undefined) && !calls.values().some(hasTwins)) return [...calls.values()]
+  if (!hasTwins(uses)) return [uses]
+  const functions = [...Map.groupBy(uses, ({ use }) => use.fn).values()]
+  const sites = new Set(uses.map(({ site }) => site)).size
+  if (sites === 1) return functions
+  const holders = Map.groupBy(uses, ({ use }) => use.holder)
+  if (!holders.has(undefined) && !holders.values().some(hasTwins)) return [...holders.values()]
+  // Functions that stand in the calls of operators are captured in the order in which the runs made them.
+  const ordered = functions.sort(([left], [right]) => (left?.use.order ?? 0) - (right?.use.order ?? 0))
+  const runs = Array.from({ length: functions.length / sites }, (_, run) =>
+    ordered.slice(run * sites, (run + 1) * sites).flat(),
+  )
+  const isRegular =
+    uses.every(({ isArgument, isMadeOnce }) => isArgument && isMadeOnce) && functions.length % sites === 0
+  return isRegular && !runs.some(hasTwins) ? runs : (uses[0]?.use.refuse(UNCERTAIN) ?? [])
+}
+
+/** Whether there are two functions that no single run of the scope can have made. */
+function hasTwins(uses: readonly Declared[]): boolean {
+  const once = uses.filter(({ isMadeOnce }) => isMadeOnce)
+  return new Set(once.map(({ use }) => use.fn)).size > new Set(once.map(({ site }) => site)).size
+}
+
+/** Finds the variable of another module that a function has imported, among those that are assigned. */
+function exporterOf<Site extends VariableSite>(site: Site, variables: readonly Site[][]): Site[] | undefined {
+  const { location } = site
+  const equal = variables.filter(
+    ([first]) => Object.is(first?.value, site.value) && first?.location?.scriptId !== location?.scriptId,
+  )
+  if (equal.length === 0 || location === undefined) return undefined
+  const imported = site.isMember
+    ? { exported: site.name, specifier: '' }
+    : ScriptSyntax.of(location.scriptId)?.importOf(site.name)
+  if (imported === undefined) return undefined
+  const exporting = equal.filter(
+    ([first]) =>
+      first?.location !== undefined &&
+      ScriptSyntax.of(first.location.scriptId)?.localOf(imported.exported) === first.name,
+  )
+  if (exporting.length === 0) return undefined
+  if (site.isMember)
+    site.refuse(
+      `a function of its module assigns it; import it by name, as in import { ${site.name} }, or read it through a function`,
+    )
+  const path = URL.parse(imported.specifier, location.url)?.pathname
+  const direct = exporting.find(
+    ([first]) => withoutEnding(URL.parse(first?.location?.url ?? '')?.pathname) === withoutEnding(path),
+  )
+  // Through a module that passes exports on, the variable may be any that has this name and value.
+  return (
+    direct ??
+    site.refuse(
+      `it is not certain which module's ${imported.exported} it is, and a function assigns that; import it from the module that declares it`,
+    )
+  )
+}
+
+/** TypeScript lets `./count.js` mean `./count.ts`. */
+function withoutEnding(path: string | undefined): string | undefined {
+  return path?.replace(/\.[cm]?[jt]s$/, '')
+}
+
+/** Whether all scripts see the same variable. */
+function isGlobal(site: VariableSite): boolean {
+  return !isOfModule(site) && TOP_LEVEL.test(site.scopes[0]?.type ?? 'Global')
+}
+
+function isOfModule({ scopes }: VariableSite): boolean {
+  return scopes[0]?.type === 'Module'
+}
+
+function hasSeveralFunctions(uses: readonly VariableSite[]): boolean {
+  return uses.some(({ fn }) => fn !== uses[0]?.fn)
+}
+
+function partition<T>(items: readonly T[], isAlike: (left: T, right: T) => boolean): T[][] {
+  const parts: [T, ...T[]][] = []
+  for (const item of items) {
+    const part = parts.find(([first]) => isAlike(first, item))
+    if (part === undefined) parts.push([item])
+    else part.push(item)
+  }
+  return parts
+}

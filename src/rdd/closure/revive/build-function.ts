@@ -1,0 +1,131 @@
+import vm from 'node:vm'
+import type { Capture, FunctionNode } from '../closure-graph.ts'
+import { functionSource } from '../syntax/function-source.ts'
+import { packagesHere } from '../packages/packages.ts'
+import { isObject } from '../value-shape.ts'
+
+/** Assigns a `let` of a function that was built before the value of that variable. */
+export type Assign = (value: unknown) => void
+
+/** Holds a variable that several functions share. */
+export interface Cell {
+  $: unknown
+}
+
+/** Gives the text of a function in which these variables are cells: `total` becomes `total.$`. */
+export function withCells(source: string, names: readonly string[]): string {
+  const { uses } = functionSource(source).free
+  const mentions = names.flatMap(
+    name => uses.get(name)?.mentions.map(mention => ({ name, ...mention })) ?? [],
+  )
+  let text = source
+  for (const { name, end, isShorthand } of mentions.sort((a, b) => b.end - a.end))
+    text = `${text.slice(0, end)}${isShorthand ? `:${name}` : ''}.$${text.slice(end)}`
+  return text
+}
+
+interface Built {
+  made: Function
+  assigns: Map<Capture, Assign>
+}
+
+/**
+ * Builds a function. Each has a script of its own, so that no other's type feedback slows it, and stands at the place
+ * where its author wrote it, so that stacks show that place. A captured variable becomes a `const`, which the
+ * optimiser folds; it becomes a `let` only where the text assigns it, or where its value is not there yet.
+ */
+export function buildFunction(
+  node: FunctionNode & { helpers?: ReadonlyMap<string, unknown> },
+  id: number,
+  values: ReadonlyMap<Capture, unknown>,
+): Built {
+  const given = freshName('$c', node)
+  const held: unknown[] = []
+  const assigned: Capture[] = []
+  let self = ''
+  let declarations = ''
+  for (const capture of node.captures) {
+    if (values.has(capture)) {
+      declarations += `${capture.assigned ? 'let' : 'const'} ${capture.name}=${given}[${held.length}];`
+      held.push(values.get(capture))
+    } else if (isSelf(capture, id) && !capture.assigned && node.form === 'expression') self = capture.name
+    else {
+      declarations += `let ${capture.name};`
+      assigned.push(capture)
+    }
+  }
+  for (const [name, helper] of node.helpers ?? []) {
+    declarations += `const ${name}=${given}[${held.length}];`
+    held.push(helper)
+  }
+  const { source, importer } = withImporter(node)
+  if (importer !== undefined) {
+    declarations += `const ${importer}=${given}[${held.length}];`
+    held.push((specifier: unknown) => packagesHere().import(String(specifier)))
+  }
+  const prefix = `(${given}=>{"use strict";${declarations}`
+  const setters = assigned.map(({ name }) => `,${given}=>{${name}=${given}}`).join('')
+  const [before, after] = wrapping(node, self)
+  const text = `${prefix}${before}${source}${after}${setters}]})`
+  const place = node.location && {
+    filename: node.location.file,
+    lineOffset: node.location.line - 1,
+    columnOffset: node.location.column - 1 - prefix.length - before.length,
+  }
+  const factory: unknown = new vm.Script(text, place ?? { filename: 'closure' }).runInThisContext()
+  if (typeof factory !== 'function') throw new TypeError('text that ends its own wrapping')
+  const [first, ...assigns] = factory(held) as [unknown, ...Assign[]]
+  const made = node.form === 'method' ? methodOf(first) : first
+  if (typeof made !== 'function') throw new TypeError('text that is no function')
+  return { made, assigns: new Map(assigned.map((capture, i) => [capture, assigns[i]!])) }
+}
+
+/**
+ * Replaces `import(…)`, which resolves nothing in a script without a file, by a call of a function that does. The
+ * name of that function is as long as the word, which leaves every other place of the text where it was.
+ */
+function withImporter({ source, form, captures }: FunctionNode): { source: string; importer?: string } {
+  if (!/\bimport\b/.test(source)) return { source }
+  const { dynamicImports } = functionSource(source).free
+  if (dynamicImports.length === 0) return { source }
+  const isFree = (name: string): boolean =>
+    !source.includes(name) && captures.every(capture => capture.name !== name)
+  const importer = IMPORTERS.find(isFree)
+  if (importer === undefined) throw new TypeError(`a ${form} that uses every name`)
+  let shipped = source
+  for (const { start } of dynamicImports) {
+    shipped = shipped.slice(0, start) + importer + shipped.slice(start + importer.length)
+  }
+  return { source: shipped, importer }
+}
+
+const IMPORTERS = ['$impor', ...Array.from({ length: 100 }, (_, i) => `$imp${String(i).padStart(2, '0')}`)]
+
+/** Gives the text around the source, up to the list that the script returns: `[function, setter, setter…`. */
+function wrapping(node: FunctionNode, self: string): [string, string] {
+  if (self !== '') return [`const ${self}=(`, `);return[${self}`]
+  if (node.form === 'method') return ['return[{', '}']
+  if (node.name === undefined) return ['return[(', ')']
+  // An anonymous function is named by the property it is the value of.
+  const name = JSON.stringify(node.name).replaceAll('\u2028', '\\u2028').replaceAll('\u2029', '\\u2029')
+  return [`return[{[${name}]:(`, `)}[${name}]`]
+}
+
+function isSelf({ value }: Capture, id: number): boolean {
+  return value.kind === 'node' && value.id === id
+}
+
+/** Gives the one method, getter or setter of an object literal. */
+function methodOf(holder: unknown): unknown {
+  const [key] = isObject(holder) ? Reflect.ownKeys(holder) : []
+  if (key === undefined) return undefined
+  const { value, ...accessors } = { ...Object.getOwnPropertyDescriptor(holder, key) }
+  return value ?? accessors.get ?? accessors.set
+}
+
+/** Finds a name that stands nowhere in the text, so that neither hides the other. */
+function freshName(wanted: string, node: FunctionNode): string {
+  let name = wanted
+  while (node.source.includes(name) || node.captures.some(capture => capture.name === name)) name += '$'
+  return name
+}

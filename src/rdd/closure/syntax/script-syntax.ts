@@ -1,0 +1,142 @@
+import { parse, type AnyNode, type CallExpression, type Identifier, type Literal, type Program } from 'acorn'
+import { boundNames, childrenOf, declareLexical, declarePattern, declareVars } from './declarations.ts'
+import { inspectScript, type InspectedLocation } from '../function-inspector.ts'
+
+/** Where a free variable of a function is declared. */
+export interface Declaration {
+  /** The block, loop, function or program whose scope has the variable. */
+  scope: AnyNode
+  /** The scope may run several times, each time with a variable of its own. */
+  repeats: boolean
+  /** The function's own place in the script. */
+  site: AnyNode
+  /** Each run of the scope makes at most one function at that place. */
+  isMadeOnce: boolean
+  /** The function stands directly among the arguments of a call. */
+  isArgument: boolean
+  /** The call whose result the variable is, or is a part of: `const { next } = counter()`. */
+  madeBy: CallExpression | undefined
+}
+
+const REPEATING = /Function|Class|^(For|While|DoWhile)/
+const LINE_END = /\r\n|[\n\r\u2028\u2029]/g
+/** So many parsed scripts are cached. */
+const SCRIPTS_MAX = 16
+
+const parsed = new Map<string, ScriptSyntax | undefined>()
+
+/** The syntax tree of a whole script of the user's, which says what the inspector's copies of scopes do not. */
+export class ScriptSyntax {
+  readonly #program: Program
+  readonly #lineStarts: number[]
+  readonly #startLine: number
+
+  private constructor(program: Program, lineStarts: number[], startLine: number) {
+    this.#program = program
+    this.#lineStarts = lineStarts
+    this.#startLine = startLine
+  }
+
+  /** Undefined when the script is gone, or is nothing that the parser knows. */
+  static of(scriptId: string): ScriptSyntax | undefined {
+    if (parsed.has(scriptId)) return parsed.get(scriptId)
+    const script = inspectScript(scriptId)
+    const program = script && (programOf(script.source, 'module') ?? programOf(script.source, 'script'))
+    let syntax: ScriptSyntax | undefined
+    if (script !== undefined && program !== undefined) {
+      const starts = Array.from(script.source.matchAll(LINE_END), end => end.index + end[0].length)
+      syntax = new ScriptSyntax(program, [-script.startColumn, ...starts], script.startLine)
+    }
+    if (parsed.size >= SCRIPTS_MAX) parsed.delete(parsed.keys().next().value ?? '')
+    parsed.set(scriptId, syntax)
+    return syntax
+  }
+
+  /** @param length Of the function's text. */
+  declaration(name: string, { line, column }: InspectedLocation, length: number): Declaration {
+    const offset = (this.#lineStarts[line - this.#startLine] ?? 0) + column
+    const around: AnyNode[] = []
+    let site: AnyNode = this.#program
+    while (site.end - site.start > length || !/Function|Class|Property|Method/.test(site.type)) {
+      const inner: AnyNode | undefined = childrenOf(site).findLast(
+        ({ start, end }) => start <= offset && offset < end,
+      )
+      if (inner === undefined) break
+      around.push(site)
+      site = inner
+    }
+    const at = Math.max(
+      0,
+      around.findLastIndex(node => declaredBy(node).has(name)),
+    )
+    const parent = around.at(-1)
+    return {
+      scope: around[at] ?? this.#program,
+      repeats: around.slice(0, at + 1).some(({ type }) => REPEATING.test(type)),
+      site,
+      isMadeOnce: !around.slice(at + 1).some(({ type }) => REPEATING.test(type)),
+      isArgument: parent?.type === 'CallExpression' && parent.callee !== site,
+      madeBy: callBehind(around[at] ?? this.#program, name),
+    }
+  }
+
+  /** Where a variable of the module comes from; undefined when it is the module's own. */
+  importOf(local: string): { specifier: string; exported: string } | undefined {
+    for (const statement of this.#program.body) {
+      if (statement.type !== 'ImportDeclaration') continue
+      const found = statement.specifiers.find(each => each.local.name === local)
+      if (found === undefined) continue
+      const exported = found.type === 'ImportSpecifier' ? nameOf(found.imported) : 'default'
+      return { specifier: String(statement.source.value), exported }
+    }
+    return undefined
+  }
+
+  /** The name of the module's own variable that it exports under this name. */
+  localOf(exported: string): string | undefined {
+    for (const statement of this.#program.body) {
+      if (statement.type !== 'ExportNamedDeclaration' || statement.source) continue
+      if (declaredBy({ ...this.#program, body: [statement] }).has(exported)) return exported
+      const found = statement.specifiers.find(each => nameOf(each.exported) === exported)
+      if (found !== undefined && this.importOf(nameOf(found.local)) === undefined) return nameOf(found.local)
+    }
+    return undefined
+  }
+}
+
+function programOf(source: string, sourceType: 'module' | 'script'): Program | undefined {
+  try {
+    return parse(source, { ecmaVersion: 'latest', sourceType, allowReturnOutsideFunction: true })
+  } catch {
+    return undefined
+  }
+}
+
+function nameOf(name: Identifier | Literal): string {
+  return name.type === 'Identifier' ? name.name : String(name.value)
+}
+
+function callBehind(scope: AnyNode, name: string): CallExpression | undefined {
+  const constants = statementsOf(scope).flatMap(each =>
+    each.type === 'VariableDeclaration' && each.kind === 'const' ? each.declarations : [],
+  )
+  let value: AnyNode | null | undefined = constants.find(({ id }) => boundNames(id).includes(name))?.init
+  while (value?.type === 'MemberExpression') value = value.object
+  return value?.type === 'CallExpression' ? value : undefined
+}
+
+function statementsOf(scope: AnyNode): AnyNode[] {
+  const children = scope.type === 'SwitchStatement' ? scope.cases.flatMap(childrenOf) : childrenOf(scope)
+  return children.map(child =>
+    child.type === 'ExportNamedDeclaration' ? (child.declaration ?? child) : child,
+  )
+}
+
+function declaredBy(node: AnyNode): Set<string> {
+  const names = new Set<string>()
+  declareLexical(statementsOf(node), names)
+  if (node.type === 'CatchClause' && node.param) declarePattern(node.param, names)
+  if ('params' in node) for (const parameter of node.params) declarePattern(parameter, names)
+  if ('params' in node || node.type === 'Program' || node.type === 'StaticBlock') declareVars(node, names)
+  return names
+}

@@ -1,0 +1,132 @@
+import { ShoalError } from '../../../base/errors.ts'
+import { encodeRows } from '../../codec/index.ts'
+import { checkOptionsOf } from '../../known-options.ts'
+import { origin } from '../../lineage/builders.ts'
+import { freeze } from '../../lineage/freeze.ts'
+import { actionFn } from '../../lineage/operand.ts'
+import { objectSink, savedLineage, withSummary, type Sink } from '../../lineage/saved-lineage.ts'
+import { mergedToOne } from '../../lineage/trees.ts'
+import { runsUserCode } from '../../lineage/user-code.ts'
+import {
+  readsStoredResult,
+  type DetachedJob,
+  type DetachedOutput,
+  type DetachOptions,
+} from '../../plan/detached-job.ts'
+import type { Plan, PlanNode } from '../../plan/plan.ts'
+import { derived, type Dataset } from '../dataset.ts'
+import { withSpeculation } from '../job-groups.ts'
+import { DETACHED_JOB_OPTIONS } from '../option-names.ts'
+import { partialsOf, type DetachableAction } from './result-actions.ts'
+import { sketch } from '../run.ts'
+import { sampleColumns } from '../saved-columns.ts'
+import { checkOutput, type OutputOptions } from '../saving.ts'
+
+/** What `run` and `save` do for a client that waits, the mesh does here on its own: it goes on whether or not the client lives. */
+
+export interface Detaching extends DetachOptions {
+  ttlMs: number
+}
+
+/** Levels in which partial results are merged on the peers; there is no requester to do it. */
+const MERGE_DEPTH = 2
+
+/** The mesh keeps the result until somebody asks for it. */
+export async function detach<R, Part>(
+  dataset: Dataset,
+  options: Detaching,
+  action: DetachableAction<R, Part>,
+): Promise<DetachedJob<R>> {
+  const { name, fold } = action
+  const partials = derived(dataset, partialsOf(dataset.lineage, action))
+  const rows = fold === 'row' ? await mergedOnPeers(partials, options, action) : partials
+  const output = { kind: 'result', fold, ttlMs: options.ttlMs } as const
+  return handOver<R>(rows, options, '', { ...objectSink(), name }, output)
+}
+
+export async function detachSaving(
+  dataset: Dataset,
+  options: Detaching,
+  path: string,
+  sink: Sink,
+  { overwrite = false, replication }: OutputOptions = {},
+): Promise<DetachedJob<void>> {
+  const { signal } = options
+  const { name, inferred } = sink
+  await checkOutput(dataset, path, name, { overwrite, signal })
+  const output = { kind: 'files', path, overwrite } as const
+  if (inferred === undefined) return handOver<void>(dataset, options, path, sink, output, replication)
+  if (runsUserCode(dataset.lineage)) {
+    // A cache would belong to this client, and make it wait for all rows.
+    const rows = derived(dataset, withSummary(dataset.lineage, name, inferred.format))
+    return handOver<void>(rows, options, path, inferred.packedSink, output, replication)
+  }
+  const labels = dataset.environment.runner.labels(options)
+  const seen = await sampleColumns(dataset, name, inferred.format, { signal, labels })
+  return handOver<void>(dataset, options, path, inferred.sinkOf(seen), output, replication)
+}
+
+/** One row, or none where there is nothing to start from. */
+async function mergedOnPeers<R, Part>(
+  partials: Dataset,
+  { signal }: Detaching,
+  { name, merge, start }: DetachableAction<R, Part>,
+): Promise<Dataset> {
+  const fn = actionFn(partials, merge, name)
+  const { partitions } = (await sketch(partials, { signal })).nodes.at(-1)!
+  if (partitions === 0) {
+    const slices = start === undefined ? [] : [encodeRows([start()])]
+    return derived(partials, { op: 'parallelize', ...origin(name), slices })
+  }
+  return derived(partials, mergedToOne(partials.lineage, name, fn, partitions, MERGE_DEPTH))
+}
+
+async function handOver<R>(
+  dataset: Dataset,
+  options: Detaching,
+  path: string,
+  sink: Sink,
+  output: DetachedOutput,
+  replication?: number,
+): Promise<DetachedJob<R>> {
+  const { environment } = dataset
+  const { detacher, runner } = environment
+  const { signal, name, taskTimeoutMs } = options
+  if (detacher === undefined) {
+    const what = 'a detached job outside a mesh'
+    throw new ShoalError('PLAN_INVALID', { reason: what }, `${what}: there is nobody who would go on with it`)
+  }
+  const { lineage, action } = savedLineage(dataset.lineage, path, sink, replication)
+  const labels = runner.labels(options)
+  const plan = await freeze(lineage, action, environment, { signal, labels, taskTimeoutMs, withValues: true })
+  needNoClient(plan)
+  const terms = { partitions: plan.nodes.at(-1)!.partitions, suffix: sink.suffix, output }
+  const job = await detacher.detach<R>(withSpeculation(plan, labels), terms, {
+    signal,
+    name: name ?? sink.name,
+  })
+  return checkOptionsOf(job, DETACHED_JOB_OPTIONS, () => environment.onWarning)
+}
+
+/** What belongs to the session of a client goes with it. */
+function needNoClient({ nodes, accumulators = [] }: Plan): void {
+  const what =
+    accumulators.length > 0
+      ? 'an accumulator, whose total is with its client: count with an action'
+      : nodes.some(readsOfSession)
+        ? 'a local file, a stream or a checkpoint without a path, which are stored only as long as their client lives: put them into the mesh, with a path of your own'
+        : undefined
+  if (what === undefined) return
+  throw new ShoalError('PLAN_INVALID', { reason: what }, `a detached job cannot use ${what}`)
+}
+
+function readsOfSession(node: PlanNode): boolean {
+  if (node.op === 'kept') return true
+  if (node.op === 'files' && readsStoredResult(node)) return false
+  if (node.op === 'files')
+    return node.files.some(({ path }) => OF_SESSION.test(path)) || OF_SESSION.test(node.path)
+  return node.op === 'textFile' && OF_SESSION.test(node.path)
+}
+
+/** Paths of this machine, and those below which a client's own things are. */
+const OF_SESSION = /(?:^|,)(?:file:|\/\.sessions\/|\/\.checkpoints\/)/

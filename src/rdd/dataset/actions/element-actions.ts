@@ -1,0 +1,289 @@
+import { hasCode, type ErrorCode } from '../../../base/errors.ts'
+import { seededRandom, shuffled } from '../../../base/random.ts'
+import { encodeRows } from '../../codec/index.ts'
+import { invalid } from '../../lineage/arguments.ts'
+import { steps } from '../../lineage/builders.ts'
+import { mapPartitions } from '../../lineage/elements.ts'
+import { builtin, type LineageFn, type UserFunction } from '../../lineage/lineage.ts'
+import { actionFn } from '../../lineage/operand.ts'
+import { foldInOrder, resultPartitions } from '../../lineage/requester.ts'
+import { chosenSeed } from '../../lineage/sampling.ts'
+import { checkDepth, mergedAsTree } from '../../lineage/trees.ts'
+import { KeyedMap } from '../../values/keyed-map.ts'
+import { compareValues } from '../../values/ordering.ts'
+import { drawPositions, mixedSeed } from '../../values/random-draws.ts'
+import { derived, type Dataset, type Pair } from '../dataset.ts'
+import type { LabelledPlan } from '../job-groups.ts'
+import { partialsOf, type DetachableAction } from './result-actions.ts'
+import { empty, frozen, partialRows, run, sketch, type ActionOptions, type ResultAction } from '../run.ts'
+import { cacheForUserCode } from '../temporary-cache.ts'
+
+/** Actions on elements of any kind. Those that can be detached, too, are in result-actions.ts. */
+
+/** `take` looks at so many times more partitions when those before gave nothing (PySpark's figure). */
+const TAKE_GROWTH = 4
+/** Else it looks at so many times what the yield so far suggests. */
+const TAKE_MARGIN = 1.5
+
+/** What the user's function makes of an element; without one it is the element itself. */
+type Key<T> = ((element: T) => unknown) | undefined
+
+export async function* toLocalIterator<T>(
+  dataset: Dataset,
+  options: ActionOptions = {},
+): AsyncGenerator<T, void, undefined> {
+  const name = 'toLocalIterator'
+  const plan = await frozen(dataset, { kind: 'collect' }, options)
+  const left = [...resultPartitions(plan)]
+  try {
+    for await (const { rows } of partialRows(dataset, plan, name, options, true)) {
+      yield* rows as T[]
+      left.shift()
+    }
+    return
+  } catch (error) {
+    // Peers compute ahead. What failed may be a partition that the loop never comes to.
+    if (left.length < 2 || !FAILURES_OF_DATA.some(code => hasCode(error, code))) throw error
+  }
+  for (const partition of left)
+    for await (const { rows } of partialRows(dataset, { ...plan, only: [partition] }, name, options))
+      yield* rows as T[]
+}
+
+/** How a job ends because of what is in one partition, or what a function makes of it. */
+const FAILURES_OF_DATA: readonly ErrorCode[] = [
+  'TASK_FAILED',
+  'VALUE_REFUSED',
+  'BAD_CONTENT',
+  'TASK_MEMORY',
+  'TASK_TIMEOUT',
+  'ZIP_LENGTHS',
+]
+
+/** What the function makes of these partitions, in this order. @param partitions @default all */
+export async function runJob<U>(
+  dataset: Dataset,
+  fn: UserFunction,
+  partitions: readonly number[] | undefined,
+  options: ActionOptions = {},
+): Promise<U[]> {
+  const name = 'runJob'
+  const plan = await frozen(
+    derived(dataset, mapPartitions(dataset, fn, false, name)),
+    { kind: 'collect' },
+    options,
+  )
+  const count = plan.nodes.at(-1)!.partitions
+  const wanted = partitions ?? upTo(0, count)
+  const unknown = wanted.find(
+    partition => !Number.isSafeInteger(partition) || partition < 0 || partition >= count,
+  )
+  if (unknown !== undefined)
+    throw invalid(`runJob(): there is no partition ${unknown}, for the dataset has ${count}, counted from 0`)
+  const only = [...new Set(wanted)].sort((a, b) => a - b)
+  const made = new Map<number, U[]>()
+  if (only.length > 0)
+    for await (const { partition, rows } of partialRows(dataset, { ...plan, only }, name, options))
+      made.set(partition, rows as U[])
+  return wanted.flatMap(partition => made.get(partition)!)
+}
+
+export async function take<T>(dataset: Dataset, num: number, options: ActionOptions = {}): Promise<T[]> {
+  checkCount('take', num)
+  const taken: T[] = []
+  if (num === 0) return taken
+  const plan = await frozen(dataset, { kind: 'take', count: num }, options)
+  const total = plan.nodes.at(-1)!.partitions
+  let looked = 0
+  while (taken.length < num && looked < total) {
+    const only = upTo(looked, Math.min(looked + partitionsToTry(num, taken.length, looked), total))
+    const round: LabelledPlan = { ...plan, only, action: { kind: 'take', count: num - taken.length } }
+    await foldInOrder(partialRows(dataset, round, 'take', options), only, rows => {
+      for (const row of rows) if (taken.length < num) taken.push(row as T)
+    })
+    looked += only.length
+  }
+  return taken
+}
+
+export async function first<T>(dataset: Dataset, options: ActionOptions = {}): Promise<T> {
+  const taken = await take<T>(dataset, 1, { name: 'first', ...options })
+  if (taken.length === 0) throw empty('first')
+  return taken[0]!
+}
+
+export async function isEmpty(dataset: Dataset, options: ActionOptions = {}): Promise<boolean> {
+  return (await take(dataset, 1, { name: 'isEmpty', ...options })).length === 0
+}
+
+export async function any<T>(dataset: Dataset, fn: Key<T>, options: ActionOptions = {}): Promise<boolean> {
+  const found = { op: 'filter', fn: keyFn(dataset, fn, 'any') } as const
+  const those = derived(dataset, steps(dataset.lineage, 'any', [found]))
+  return !(await isEmpty(those, { name: 'any', ...options }))
+}
+
+export async function all<T>(dataset: Dataset, fn: Key<T>, options: ActionOptions = {}): Promise<boolean> {
+  const missed = { op: 'filter', fn: builtin('not', [keyFn(dataset, fn, 'all')]) } as const
+  return isEmpty(derived(dataset, steps(dataset.lineage, 'all', [missed])), { name: 'all', ...options })
+}
+
+/** A job counts, a second one reads the partitions that have some of the elements drawn. */
+export async function takeSample<T>(
+  given: Dataset,
+  withReplacement: boolean,
+  num: number,
+  seed: number | undefined,
+  options: ActionOptions = {},
+): Promise<T[]> {
+  const name = 'takeSample'
+  checkCount(name, num)
+  const random = seededRandom(mixedSeed(chosenSeed(name, seed), 0))
+  const counting: ResultAction<number[], number> = {
+    name,
+    partial: { kind: 'count' },
+    start: () => [],
+    merge(counts, count) {
+      counts.push(count)
+      return counts
+    },
+  }
+  using cache = cacheForUserCode(given, name)
+  const dataset = cache?.dataset ?? given
+  const counts = await run(dataset, counting, options)
+  await cache?.registered(options)
+  const total = counts.reduce((sum, count) => sum + count, 0)
+  const drawn = [...drawPositions(random, num, total, withReplacement)].sort(([a], [b]) => a - b)
+  if (drawn.length === 0) return []
+  let start = 0
+  let next = 0
+  const wanted = counts.map(count => {
+    const places: [place: number, times: number][] = []
+    for (; next < drawn.length && drawn[next]![0] < start + count; next++) {
+      places.push([drawn[next]![0] - start, drawn[next]![1]])
+    }
+    start += count
+    return places
+  })
+  const fn = builtin('pickAt', [], [encodeRows(wanted)])
+  const plan = await frozen(dataset, { kind: 'partition', fn }, options)
+  const only = wanted.flatMap((places, partition) => (places.length > 0 ? [partition] : []))
+  const sample: T[] = []
+  await foldInOrder(partialRows(dataset, { ...plan, only }, name, options), only, ([picked]) => {
+    for (const element of picked as T[]) sample.push(element)
+  })
+  return shuffled(random, sample)
+}
+
+export async function min<T>(dataset: Dataset, key: Key<T>, options: ActionOptions = {}): Promise<T> {
+  return run(dataset, extreme(dataset, 'min', -1, key), options)
+}
+
+export async function max<T>(dataset: Dataset, key: Key<T>, options: ActionOptions = {}): Promise<T> {
+  return run(dataset, extreme(dataset, 'max', 1, key), options)
+}
+
+function extreme<T>(dataset: Dataset, name: string, sign: 1 | -1, key: Key<T>): ResultAction<T> {
+  const valueOf = key ?? identity
+  const fn = builtin('extreme', [keyFn(dataset, key, name)], [sign])
+  return {
+    name,
+    partial: { kind: 'reduce', fn },
+    merge: (left, right) => (compareValues(valueOf(right), valueOf(left)) * sign > 0 ? right : left),
+  }
+}
+
+export async function takeOrdered<T>(
+  dataset: Dataset,
+  num: number,
+  key: Key<T>,
+  options: ActionOptions = {},
+): Promise<T[]> {
+  return best(dataset, 'takeOrdered', 1, num, key, options)
+}
+
+export async function top<T>(
+  dataset: Dataset,
+  num: number,
+  key: Key<T>,
+  options: ActionOptions = {},
+): Promise<T[]> {
+  return best(dataset, 'top', -1, num, key, options)
+}
+
+async function best<T>(
+  dataset: Dataset,
+  name: string,
+  sign: 1 | -1,
+  num: number,
+  key: Key<T>,
+  options: ActionOptions,
+): Promise<T[]> {
+  checkCount(name, num)
+  if (num === 0) return []
+  const fn = builtin('best', [keyFn(dataset, key, name)], [num, sign])
+  const action: ResultAction<Pair<unknown, T>[]> = {
+    name,
+    partial: { kind: 'partition', fn },
+    start: () => [],
+    merge: (left, right) => [...left, ...right].sort(([a], [b]) => compareValues(a, b) * sign).slice(0, num),
+  }
+  return (await run(dataset, action, options)).map(([, element]) => element)
+}
+
+/** How often each element, or the key of each pair, occurs. @param counting The builtin that counts in one partition. */
+export async function occurrences<K>(
+  dataset: Dataset,
+  name: string,
+  counting: 'countValues' | 'countKeys',
+  options: ActionOptions = {},
+): Promise<Map<K, number>> {
+  const action: ResultAction<KeyedMap<K, number>, Pair<K, number>[]> = {
+    name,
+    partial: { kind: 'partition', fn: builtin(counting) },
+    start: () => new KeyedMap(),
+    merge(counts, some) {
+      for (const [key, count] of some) counts.update(key, 0, sum => sum + count)
+      return counts
+    },
+  }
+  return (await run(dataset, action, options)).toMap()
+}
+
+/** Has peers merge what partitions come to, in about `depth` levels, before the rest is merged here. */
+export async function runAsTree<R>(
+  dataset: Dataset,
+  action: DetachableAction<R>,
+  depth: number,
+  options: ActionOptions = {},
+): Promise<R> {
+  const { name, merge, start } = action
+  checkDepth(name, depth)
+  const fn = actionFn(dataset, merge, name)
+  const { partitions } = (await sketch(dataset, options)).nodes.at(-1)!
+  const tree = mergedAsTree(partialsOf(dataset.lineage, action), name, fn, partitions, depth)
+  // The zero is in the row of each partition already.
+  const first = partitions === 0 ? start : undefined
+  return run(derived(dataset, tree), { name, partial: { kind: 'collect' }, start: first, merge }, options)
+}
+
+function keyFn<T>(dataset: Dataset, key: Key<T>, action: string): LineageFn {
+  return key === undefined ? builtin('identity') : actionFn(dataset, key, action)
+}
+
+const identity = (element: unknown): unknown => element
+
+function partitionsToTry(num: number, taken: number, looked: number): number {
+  if (looked === 0) return 1
+  if (taken === 0) return looked * TAKE_GROWTH
+  const suggested = Math.floor((TAKE_MARGIN * num * looked) / taken) - looked
+  return Math.min(Math.max(suggested, 1), looked * TAKE_GROWTH)
+}
+
+function upTo(start: number, end: number): number[] {
+  return Array.from({ length: end - start }, (_, i) => start + i)
+}
+
+function checkCount(action: string, num: number): void {
+  if (!Number.isSafeInteger(num) || num < 0)
+    throw invalid(`${action}(): needs a whole number from 0 on, not ${num}`)
+}

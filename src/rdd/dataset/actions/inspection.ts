@@ -1,0 +1,48 @@
+import type { AbortOptions } from '../../../base/deadline.ts'
+import * as plans from '../../plan/explain.ts'
+import type { KeptReport } from '../../plan/job-runner.ts'
+import type { Plan } from '../../plan/plan.ts'
+import type { Dataset } from '../dataset.ts'
+import { sketch } from '../run.ts'
+import { toldByFiles } from './told-by-files.ts'
+
+/** What can be said of a dataset without running a job. Files are looked up. */
+
+/** How pairs find their partition. */
+export interface Partitioner {
+  kind: 'hash' | 'range' | 'custom'
+  numPartitions: number
+}
+
+export async function getNumPartitions(dataset: Dataset, options?: AbortOptions): Promise<number> {
+  return (await sketch(dataset, options)).nodes.at(-1)!.partitions
+}
+
+export async function partitioner(
+  dataset: Dataset,
+  options?: AbortOptions,
+): Promise<Partitioner | undefined> {
+  const { partitioner } = (await sketch(dataset, options)).nodes.at(-1)!
+  return partitioner && { kind: partitioner.kind, numPartitions: partitioner.partitions }
+}
+
+export async function explain(dataset: Dataset, options: AbortOptions = {}): Promise<string> {
+  const plan = await sketch(dataset, options)
+  const told = await toldByFiles(plan, dataset.environment.files, options)
+  return plans.explain(plan, await keptOf(dataset, plan, options), told)
+}
+
+export async function toDebugString(dataset: Dataset, options?: AbortOptions): Promise<string> {
+  const plan = await sketch(dataset, options)
+  return plans.toDebugString(plan, await keptOf(dataset, plan, options))
+}
+
+async function keptOf(
+  { environment }: Dataset,
+  { nodes }: Plan,
+  options: AbortOptions = {},
+): Promise<Map<string, KeptReport>> {
+  const cached = nodes.flatMap(({ cached, fingerprint }) => (cached ? [fingerprint] : []))
+  const reports = await environment.runner.kept(cached, options)
+  return new Map(reports.map(report => [report.fingerprint, report]))
+}

@@ -1,0 +1,43 @@
+import type { AbortOptions } from '../../../base/deadline.ts'
+import type { CsvOptions } from '../../engine/formats/csv/csv-options.ts'
+import { csvDelimiter } from '../../engine/formats/csv/csv-files.ts'
+import { requesterInput } from '../../engine/formats/file-input.ts'
+import type { FileResolver } from '../../plan/job-runner.ts'
+import type { NodeId, Plan } from '../../plan/plan.ts'
+
+/** What readers take from files themselves is looked up in so many: in others it is mostly the same. */
+const FILES_MAX = 16
+
+/** What the beginnings of files decide about how they are read, by node, in words. */
+export async function toldByFiles(
+  { nodes }: Plan,
+  resolver: FileResolver,
+  options: AbortOptions,
+): Promise<Map<NodeId, string>> {
+  const told = new Map<NodeId, string>()
+  for (const [id, node] of nodes.entries()) {
+    if (node.op !== 'files' || node.read.kind !== 'builtin' || node.read.name !== 'readCsv') continue
+    const [csv = {}] = (node.read.args ?? []) as [CsvOptions?]
+    if (csv.header !== true || csv.delimiter !== undefined) continue
+    const found = new Map<string, string[]>()
+    for (const file of node.files.slice(0, FILES_MAX)) {
+      options.signal?.throwIfAborted()
+      // What is wrong with a file is the reader's to say.
+      const delimiter = await csvDelimiter(requesterInput(file, resolver, options), csv).catch(
+        () => undefined,
+      )
+      if (delimiter !== undefined) found.set(delimiter, [...(found.get(delimiter) ?? []), file.path])
+    }
+    told.set(id, describe(found, node.files.length))
+  }
+  return told
+}
+
+function describe(found: ReadonlyMap<string, readonly string[]>, files: number): string {
+  const kinds = [...found].map(([delimiter, paths]) => {
+    const where = found.size === 1 ? '' : ` in ${paths.length === 1 ? paths[0]! : `${paths.length} files`}`
+    return `${JSON.stringify(delimiter)}${where}`
+  })
+  if (kinds.length === 0) return ''
+  return `values separated by ${kinds.join(', ')}${files > FILES_MAX ? ` (first ${FILES_MAX} files)` : ''}`
+}

@@ -1,0 +1,187 @@
+import { hash } from 'node:crypto'
+import { appendFileSync, linkSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { isReadWhole, textBytes, utf8MarkBytes } from '../../../base/text-bytes.ts'
+import { sizeOf } from '../../plan/file-layout.ts'
+import type { Scan, ScannedFile } from '../../plan/fragment.ts'
+import type { StoredBlock } from '../../plan/stored-file.ts'
+import { blankEndBytes, withoutBlankEnd, withPlainLineEnds } from './clean-text.ts'
+import { checkRoom } from '../disk-room.ts'
+import type { FragmentHost } from '../fragment-host.ts'
+import { OddRows } from './odd-rows.ts'
+import { ParquetCopy } from '../parquet/parquet-copy.ts'
+import { ParquetFooter, type ByteSource, type Extent } from '../parquet/parquet-footer.ts'
+import { Recent } from '../recent.ts'
+
+/**
+ * Brings ranges of stored files into DuckDB's directory. A block of this peer that DuckDB can read as it is gets a hard link
+ * there. Everything else is copied: of Parquet only the wanted columns of the wanted row groups, into a file with holes.
+ */
+
+/** Checksums of a linked block that has not changed are verified again after so long. */
+const VERIFIED_MS = 600_000
+/** Whether a block may be read in place, by block file and period. */
+const verdicts = new Recent<boolean>(10_000)
+/** By their column chunks, of some 200 bytes each. */
+const footers = new Recent<ParquetFooter>(100_000)
+/** Extents with less between them are read as one: checksums cover 64 KiB each anyway. */
+const GAP_BYTES = 64 * 1024
+/** Nobody knows how long a packed text is, so the disk is looked at each time that so much is written. */
+const CHECKED_BYTES = 4 * 2 ** 20
+const RETURN = 0x0d
+
+export interface Staging {
+  host: FragmentHost
+  signal: AbortSignal
+  format: Scan['format']
+  file: ScannedFile
+  range: Extent
+  /** Where DuckDB is to find it. */
+  path: string
+}
+
+/** @param columns Those that DuckDB may read, by their index in the file. */
+export async function stageParquet(staging: Staging, columns: ReadonlySet<number>): Promise<void> {
+  const { host, file, range, signal } = staging
+  const source = host.open(file)
+  const footer = await footerOf(source, staging)
+  const groups = footer.groups.filter(({ start }) => start >= range.start && start < range.end)
+  const chunks = groups.flatMap(group => group.chunks.filter(({ column }) => columns.has(column)))
+  const [only, other] = file.blocks
+  if (other === undefined && groups.length === footer.groups.length && (await linked(staging, only))) {
+    host.countRead(bytesOf(chunks))
+    return
+  }
+  const name = hash('sha256', JSON.stringify([file.blocks.at(-1), range.start, range.end]))
+  const { copiesDirectory } = host.native
+  using copy = new ParquetCopy(staging.path, copiesDirectory && join(copiesDirectory, name), {
+    sizeBytes: source.sizeBytes,
+    columns: groups.reduce((most, group) => Math.max(most, group.chunks.length), 0),
+    tail: () => footer.tailFor(groups),
+  })
+  const missing = chunks.filter(({ column }) => !copy.has(column))
+  checkRoom(bytesOf(missing), dirname(staging.path), host)
+  host.countRead(bytesOf(chunks) - bytesOf(missing))
+  for (const { start, end } of joined([
+    ...missing,
+    ...missing.flatMap(({ bloomFilter }) => bloomFilter ?? []),
+  ])) {
+    let at = start
+    for await (const chunk of source.bytes(start, end)) {
+      signal.throwIfAborted()
+      copy.write(chunk, at)
+      at += chunk.length
+      host.free(chunk)
+    }
+  }
+  for (const column of new Set(missing.map(chunk => chunk.column))) copy.mark(column)
+}
+
+function bytesOf(extents: readonly Extent[]): number {
+  return extents.reduce((sum, { start, end }) => sum + end - start, 0)
+}
+
+function footerOf(source: ByteSource, { file }: Staging): Promise<ParquetFooter> {
+  return footers.of(
+    JSON.stringify(file.blocks.at(-1)),
+    () => ParquetFooter.read(source),
+    ({ groups }) => groups.reduce((sum, { chunks }) => sum + chunks.length, 1),
+  )
+}
+
+/** Text arrives unpacked, in UTF-8, and with one kind of line end. */
+export async function stageText(staging: Staging, { format, encoding, readings }: Scan): Promise<void> {
+  const { host, file, range, signal } = staging
+  const reading = readings[file.reading]!
+  const { quoting, names } = reading
+  const odd = new OddRows(staging, reading)
+  const footerLines = range.end === sizeOf(file.blocks) ? (reading.footerLines ?? 0) : 0
+  const isPlain = (chunk: Uint8Array, isFirst: boolean): boolean =>
+    !(isFirst && (isReadWhole(chunk) || utf8MarkBytes(chunk) > 0)) &&
+    blankEndBytes(chunk) === 0 &&
+    !Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length).includes(RETURN) &&
+    !odd.hasEmptyRow(chunk, isFirst)
+  const mayLink = encoding === 'utf-8' && footerLines === 0
+  if (
+    mayLink &&
+    (await linked(staging, blockAt(file, range), {
+      name: `text ${odd.headLines} ${odd.emptyRow}`,
+      fits: isPlain,
+    }))
+  ) {
+    host.countRead(range.end - range.start)
+    odd.warnOfTotals()
+    return
+  }
+  const text = textBytes(file.path, host.open(file).bytes(range.start, range.end), { encoding, strict: true })
+  let uncheckedBytes = 0
+  let isFirst = true
+  // An old name could be a link to a block.
+  writeFileSync(staging.path, '', { flag: 'wx' })
+  const lines = format === 'csv' ? withPlainLineEnds(text, quoting) : text
+  const maySpacesCount = names.length === 1 || quoting?.delimiter === ' '
+  for await (const chunk of maySpacesCount && footerLines === 0
+    ? lines
+    : withoutBlankEnd(lines, footerLines)) {
+    signal.throwIfAborted()
+    if (odd.hasEmptyRow(chunk, isFirst)) odd.warnOfEmptyRows()
+    isFirst = false
+    appendFileSync(staging.path, chunk)
+    uncheckedBytes += chunk.length
+    if (uncheckedBytes < CHECKED_BYTES) continue
+    checkRoom(CHECKED_BYTES, dirname(staging.path), host)
+    uncheckedBytes = 0
+  }
+  odd.warnOfTotals()
+}
+
+/** The block that has exactly this range. */
+function blockAt({ blocks }: ScannedFile, { start, end }: Extent): StoredBlock | undefined {
+  let at = 0
+  for (const block of blocks) {
+    if (at === start && block.bytes === end - start) return block
+    at += block.bytes
+  }
+  return undefined
+}
+
+/** Links a block of this peer whose checksums hold, and all of whose chunks pass the test. False when it has to be copied. */
+async function linked(
+  { host, path }: Staging,
+  block: StoredBlock | undefined,
+  test?: { name: string; fits: (chunk: Uint8Array, isFirst: boolean) => boolean },
+): Promise<boolean> {
+  const { blocks } = host.native
+  if (blocks === undefined || block === undefined || block.offset !== undefined) return false
+  const verify = async (): Promise<boolean> => {
+    let isFirst = true
+    for (const chunk of blocks.read(block.blockId)) {
+      if (test?.fits(chunk, isFirst) === false) return false
+      isFirst = false
+      host.free(chunk)
+    }
+    return true
+  }
+  try {
+    linkSync(blocks.pathOf(block.blockId), path)
+    const { ino, mtimeMs, size } = statSync(path)
+    const key = [block.blockId, ino, mtimeMs, test?.name, Math.floor(performance.now() / VERIFIED_MS)].join(
+      ' ',
+    )
+    if (size === block.bytes && (await verdicts.of(key, verify))) return true
+  } catch {
+    // The block is not here or is damaged, or the disk has no hard links. The copy finds a good holder.
+  }
+  rmSync(path, { force: true })
+  return false
+}
+
+function joined(extents: readonly Extent[]): Extent[] {
+  const all: Extent[] = []
+  for (const { start, end } of extents.toSorted((a, b) => a.start - b.start)) {
+    const last = all.at(-1)
+    if (last !== undefined && start <= last.end + GAP_BYTES) last.end = Math.max(last.end, end)
+    else all.push({ start, end })
+  }
+  return all
+}

@@ -1,0 +1,58 @@
+import { isUtf8 } from 'node:buffer'
+import type { TextReading } from '../../../base/text-bytes.ts'
+import { badContent } from '../../../base/bad-content.ts'
+
+const NEWLINE = 0x0a
+const REPLACEMENT = '\ufffd'
+
+/** Turns whole lines into text, and notices those that are not in the encoding of their file. */
+export class LineText {
+  readonly #path: string
+  readonly #isStrict: boolean
+  readonly #decoder: InstanceType<typeof TextDecoder> | undefined
+  readonly #onMalformed: (path: string, lines: number) => void
+
+  constructor(path: string, reading: TextReading, onMalformed: (path: string, lines: number) => void) {
+    const { encoding = 'utf-8', strict = false } = reading
+    const decoder = new TextDecoder(encoding)
+    this.#path = path
+    this.#isStrict = strict
+    this.#decoder = decoder.encoding === 'utf-8' ? undefined : decoder
+    this.#onMalformed = onMalformed
+  }
+
+  /** @param lines Not all of it ASCII. */
+  read(lines: Buffer): string {
+    const text = this.#decoder === undefined ? lines.toString('utf8') : this.#decoder.decode(lines)
+    // Looking for one character costs next to nothing beside decoding.
+    if (text.includes(REPLACEMENT)) this.#look(lines, text)
+    return text
+  }
+
+  #look(lines: Buffer, text: string): void {
+    const malformed = this.#decoder === undefined ? notUtf8(lines) : linesWith(text)
+    const [first] = malformed
+    if (first === undefined) return
+    if (this.#isStrict) {
+      const encoding = this.#decoder?.encoding ?? 'UTF-8'
+      throw badContent(this.#path, `a line is not in ${encoding}: ${JSON.stringify(first.slice(0, 80))}`)
+    }
+    this.#onMalformed(this.#path, malformed.length)
+  }
+}
+
+function notUtf8(lines: Buffer): string[] {
+  const malformed: string[] = []
+  for (let start = 0; start < lines.length;) {
+    const newline = lines.indexOf(NEWLINE, start)
+    const end = newline < 0 ? lines.length : newline
+    const line = lines.subarray(start, end)
+    if (!isUtf8(line)) malformed.push(line.toString('utf8'))
+    start = end + 1
+  }
+  return malformed
+}
+
+function linesWith(text: string): string[] {
+  return text.split('\n').filter(line => line.includes(REPLACEMENT))
+}

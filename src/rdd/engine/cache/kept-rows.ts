@@ -1,0 +1,181 @@
+import { crc32 } from 'node:zlib'
+import { ShoalError } from '../../../base/errors.ts'
+import type { RowEncoder } from '../../codec/index.ts'
+import type { KeptLevel } from '../../plan/storage-level.ts'
+import type { KeptKey, KeptPorts, SpillFile } from '../../plan/task.ts'
+import type { TaskSpill } from '../memory/task-spill.ts'
+
+/** Encoded rows are kept in chunks of whole batches, of about so many bytes. */
+const CHUNK_BYTES = 256 * 1024
+
+/** In files and between peers each chunk has its length and CRC-32 before it: `u32 bytes | u32 crc | batches`. */
+export const FRAME_HEAD_BYTES = 8
+/** The largest batch and what may stand with it in a chunk. */
+const FRAME_BYTES_MAX = 0x7fff_ffff
+
+export function frameHead(chunk: Uint8Array): Uint8Array {
+  const head = Buffer.alloc(FRAME_HEAD_BYTES)
+  head.writeUInt32LE(chunk.length, 0)
+  head.writeUInt32LE(crc32(chunk), 4)
+  return head
+}
+
+/** Reads the head of a frame. @throws KEPT_DAMAGED */
+export function readFrameHead(head: Uint8Array): { bytes: number; crc: number } {
+  const view = new DataView(head.buffer, head.byteOffset, head.byteLength)
+  const bytes = view.getUint32(0, true)
+  if (bytes > FRAME_BYTES_MAX) throw damaged('its length cannot be right')
+  return { bytes, crc: view.getUint32(4, true) }
+}
+
+/** Compares a chunk with the checksum of its frame. @throws KEPT_DAMAGED */
+export function checkFrame(chunk: Uint8Array, crc: number): Uint8Array {
+  if (crc32(chunk) !== crc) throw damaged('it differs from its checksum')
+  return chunk
+}
+
+/** Reads the chunks of a file of frames as they are asked for. @throws KEPT_DAMAGED, and what reading throws */
+export function* framedChunks(
+  read: (start: number, end: number) => Uint8Array,
+  sizeBytes: number,
+): Generator<Uint8Array, void, undefined> {
+  for (let at = 0; at < sizeBytes;) {
+    const start = at + FRAME_HEAD_BYTES
+    if (start > sizeBytes) throw damaged('it is cut off')
+    const { bytes, crc } = readFrameHead(read(at, start))
+    at = start + bytes
+    if (at > sizeBytes) throw damaged('it is cut off')
+    yield checkFrame(read(start, at), crc)
+  }
+}
+
+export function damaged(reason: string): ShoalError<'KEPT_DAMAGED'> {
+  return new ShoalError(
+    'KEPT_DAMAGED',
+    { reason },
+    `a kept partition cannot be read: ${reason}; it is computed again`,
+  )
+}
+
+/**
+ * Keeps the rows of one partition while a task computes them: in the peer's memory as long as there is room, then on
+ * its disk, as the storage level allows. Rows that the peer has no room for go to a file of the attempt, which reads
+ * them from there once. So no partition is too large to be computed through, and none is computed twice.
+ */
+export class PartitionKeeper {
+  readonly #ports: KeptPorts
+  readonly #key: KeptKey
+  readonly #level: KeptLevel
+  readonly #spill: TaskSpill
+  #place: 'memory' | 'disk' | 'scratch'
+  readonly #chunks: Uint8Array<SharedArrayBuffer>[] = []
+  #file: SpillFile | undefined
+  readonly #extents: [start: number, end: number][] = []
+  #sizeBytes = 0
+  #fileBytes = 0
+
+  constructor(ports: KeptPorts, key: KeptKey, level: KeptLevel, spill: TaskSpill) {
+    this.#ports = ports
+    this.#key = key
+    this.#level = level
+    this.#spill = spill
+    this.#place = level.memory ? 'memory' : 'disk'
+  }
+
+  /** Takes whole batches from the encoder when they make up a chunk. */
+  take(encoder: RowEncoder): Promise<void> | undefined {
+    return encoder.encodedBytes < CHUNK_BYTES ? undefined : this.#put(encoder.take())
+  }
+
+  /**
+   * Takes the rest from the encoder, and hands the partition over to the peer. Gives all its chunks, also when the
+   * peer could not keep them.
+   */
+  async finish(encoder: RowEncoder): Promise<Iterable<Uint8Array>> {
+    encoder.flush()
+    if (encoder.encodedBytes > 0) await this.#put(encoder.take())
+    const { sizeBytes, file } = { sizeBytes: this.#sizeBytes, file: this.#file }
+    if (this.#place === 'memory') {
+      this.#ports.keep({ ...this.#key, level: this.#level, sizeBytes, chunks: this.#chunks })
+      return this.#chunks
+    }
+    if (this.#place === 'scratch') return this.#scratchChunks()
+    const path = (file ?? this.#ports.openFile()).seal()
+    this.#file = undefined
+    const kept = { ...this.#key, level: this.#level, sizeBytes, file: path, fileBytes: this.#fileBytes }
+    this.#ports.keep(kept)
+    return this.#ports.readFile(kept)
+  }
+
+  /**
+   * Drops the file of a partition that could not be computed. The memory that it was granted ends with the attempt.
+   */
+  abandon(): void {
+    if (this.#place === 'disk') this.#file?.close()
+    this.#file = undefined
+  }
+
+  async #put(chunk: Uint8Array): Promise<void> {
+    this.#sizeBytes += chunk.length
+    if (this.#place === 'memory') {
+      if (await this.#ports.room('memory', this.#key, chunk.length)) {
+        const shared = new Uint8Array(new SharedArrayBuffer(chunk.length))
+        shared.set(chunk)
+        this.#chunks.push(shared)
+        return
+      }
+      this.#place = 'disk'
+      for (const earlier of this.#chunks.splice(0)) await this.#write(earlier)
+      await this.#ports.room('memory', this.#key, 0)
+    }
+    await this.#write(chunk)
+  }
+
+  async #write(chunk: Uint8Array): Promise<void> {
+    const bytes = FRAME_HEAD_BYTES + chunk.length
+    if (this.#place === 'disk' && !(this.#level.disk && (await this.#ports.room('disk', this.#key, bytes)))) {
+      if (this.#level.pinned === true) throw this.#noRoom()
+      const kept = this.#file
+      this.#place = 'scratch'
+      this.#file = undefined
+      if (kept !== undefined) {
+        for (const earlier of framedChunks((start, end) => kept.read(start, end), this.#fileBytes))
+          this.#writeScratch(earlier)
+        kept.close()
+        await this.#ports.room('disk', this.#key, 0)
+      }
+    }
+    if (this.#place === 'scratch') {
+      this.#writeScratch(chunk)
+      return
+    }
+    this.#file ??= this.#ports.openFile()
+    this.#file.append(frameHead(chunk))
+    this.#file.append(chunk)
+    this.#fileBytes += bytes
+  }
+
+  #writeScratch(chunk: Uint8Array): void {
+    this.#file ??= this.#spill.open()
+    const start = this.#file.append(chunk)
+    this.#extents.push([start, start + chunk.length])
+    this.#spill.bytes += chunk.length
+  }
+
+  *#scratchChunks(): Generator<Uint8Array, void, undefined> {
+    const file = this.#file
+    if (file === undefined) return
+    for (const [start, end] of this.#extents) yield file.read(start, end)
+    this.#spill.close(file)
+  }
+
+  #noRoom(): ShoalError<'CACHE_FULL'> {
+    const { partition } = this.#key
+    return new ShoalError(
+      'CACHE_FULL',
+      { partition, bytes: this.#sizeBytes },
+      `partition ${partition} of a local checkpoint has no room among what this peer keeps: unpersist what is not needed, ` +
+        `give the peer more (--cache-disk), or use checkpoint(), which saves to mesh files`,
+    )
+  }
+}

@@ -1,0 +1,37 @@
+import { hasCode } from '../../../../base/errors.ts'
+import { CsvInput } from './csv-input.ts'
+import type { CommonTypes, CsvOptions } from './csv-options.ts'
+import type { CsvType } from './csv-types.ts'
+import type { FileInput } from '../file-input.ts'
+
+/** What the requester finds out about CSV files before tasks read them. */
+
+/** So many files share so many bytes of samples. Tasks warn of other files that differ. */
+const SAMPLED = { filesMax: 64, bytes: 256 * 1024, atOnce: 16 } as const
+
+/** The delimiter that is taken for a file, where the options name none. */
+export async function csvDelimiter(input: FileInput, options: CsvOptions): Promise<string> {
+  return (await new CsvInput(input, { ...options, types: false, infer: false }).head()).syntax.delimiter
+}
+
+/** Infers one type for each column of several files. A file without values has no say, and text holds all values. */
+export async function commonTypes(inputs: readonly FileInput[], options: CsvOptions): Promise<CommonTypes> {
+  const count = Math.min(inputs.length, SAMPLED.filesMax)
+  const sampled = Array.from(
+    { length: count },
+    (_, i) => inputs[Math.round((i * (inputs.length - 1)) / Math.max(1, count - 1))]!,
+  )
+  const sampleBytes = Math.floor(SAMPLED.bytes / count)
+  const types = new Map<string | number, CsvType>()
+  for (let at = 0; at < count; at += SAMPLED.atOnce) {
+    const heads = sampled.slice(at, at + SAMPLED.atOnce).map(input =>
+      new CsvInput(input, options).head([], sampleBytes).catch((error: unknown) => {
+        // The task that reads the file reports it.
+        if (!hasCode(error, 'BAD_CONTENT')) throw error
+      }),
+    )
+    for (const { key, type, source } of (await Promise.all(heads)).flatMap(head => head?.columns.all ?? []))
+      if (source === 'sample') types.set(key, (types.get(key) ?? type) === type ? type : 'string')
+  }
+  return [...types]
+}

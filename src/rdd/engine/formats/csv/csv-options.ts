@@ -1,0 +1,84 @@
+import type { TextReading } from '../../../../base/text-bytes.ts'
+import { dateFormatFault } from './csv-dates.ts'
+import { CSV_TYPES, type CsvType, type ValueNotation } from './csv-types.ts'
+
+export interface CsvOptions extends TextReading, ValueNotation {
+  /** The first record of each file names the columns: rows are objects. @default false: rows are arrays of strings */
+  header?: boolean
+  /** Names of the columns, of files that do not name them. */
+  columns?: readonly string[]
+  /**
+   * One character. @default ','; with `header`, where the first line of a file has no comma outside quotes, the tab or semicolon
+   * that it has, or what a first line `sep=;` names
+   */
+  delimiter?: string
+  /** One character; '' when quotes mean nothing. @default '"' */
+  quote?: string
+  /** Stands before a quote inside quotes: '\\' in files of Spark. @default the quote, doubled */
+  escape?: string
+  /** Values may have newlines: a file that was not stored with `format: 'csv'` is then read by one task. @default false */
+  multiLine?: boolean
+  /** Rows have the columns that folders name, too: `year` in `/sales/year=2025/a.csv`. Needs names of columns. @default false */
+  folderColumns?: boolean
+  /**
+   * What values become, by column; true: as the first 256 KiB of each file tell, where ids such as 007 stay texts. Empty values
+   * are null then, but for texts. @default false: all values are texts
+   */
+  types?: boolean | readonly CsvType[] | Readonly<Record<string, CsvType>>
+  /** Infers the types of the columns that `types` does not name. @default false: they are text */
+  infer?: boolean
+  /** Values that mean null, such as 'n/a', in columns of any type. @default none */
+  nullValues?: readonly string[]
+  /** Lines to skip at the beginning of each file, such as a title. @default 0, with a warning of what looks like a title */
+  skip?: number
+  /** Rows to skip at the end of each file, not counting empty ones. @default 0, with a warning of what looks like a total */
+  skipFooter?: number
+  /** Skips rows without values, and last columns without a name or values. @default false, with a warning of them */
+  skipEmpty?: boolean
+  /** Removes the spaces around names and values. @default false, with a warning where they look like padding */
+  trim?: boolean
+}
+
+/** The types that samples of several files have in common, by the name or the position of the column. */
+export type CommonTypes = readonly (readonly [column: string | number, type: CsvType])[]
+
+export function isInferring({ types, infer }: CsvOptions): boolean {
+  return types === true || infer === true
+}
+
+/** Why these options cannot be used; undefined if they can. */
+export function csvOptionsFault(options: CsvOptions): string | undefined {
+  const {
+    delimiter,
+    quote,
+    escape,
+    skip = 0,
+    skipFooter = 0,
+    decimal = '.',
+    thousands,
+    dateFormat,
+    types,
+  } = options
+  const { nullValues = [] } = options
+  for (const [name, character] of Object.entries({ delimiter, escape, ...(quote !== '' && { quote }) }))
+    if (character !== undefined && (character.length !== 1 || character.charCodeAt(0) > 0x7f))
+      return `${name} is one ASCII character, not ${JSON.stringify(character)}`
+  if (options.folderColumns === true && options.header !== true && options.columns === undefined)
+    return 'folderColumns needs names of columns: header: true, or columns'
+  for (const [name, count] of Object.entries({ skip, skipFooter }))
+    if (!Number.isInteger(count) || count < 0 || count > SKIPPED_MAX)
+      return `${name} is a whole number from 0 to ${SKIPPED_MAX}, not ${JSON.stringify(count)}`
+  if (!['.', ','].includes(decimal)) return `decimal is '.' or ',', not ${JSON.stringify(decimal)}`
+  if (thousands !== undefined && (thousands === decimal || ![',', '.', ' ', "'"].includes(thousands)))
+    return `thousands is ',', '.', ' ' or "'", and differs from decimal, which is '${decimal}'`
+  if (!Array.isArray(nullValues)) return `nullValues is a list, such as ['n/a']`
+  const unknown = Object.values(types ?? {}).find(
+    type => !CSV_TYPES.some(known => known === (type ?? 'string')),
+  )
+  if (unknown !== undefined) return `a type is one of ${CSV_TYPES.join(', ')}, not ${JSON.stringify(unknown)}`
+  const fault = dateFormat === undefined ? undefined : dateFormatFault(dateFormat)
+  return fault === undefined ? undefined : `dateFormat: ${fault}`
+}
+
+/** Skipped lines and rows are held in memory. */
+const SKIPPED_MAX = 10_000

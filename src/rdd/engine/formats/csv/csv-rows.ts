@@ -1,0 +1,197 @@
+import { pointAdvice, pointDoubt, type CsvColumn } from './csv-columns.ts'
+import {
+  columnLabel,
+  dateFormatOptions,
+  dateFormatsOf,
+  notationOption,
+  notationsOf,
+  POINT_OR_THOUSANDS,
+  shown,
+  typeOption,
+  type Doubt,
+} from './csv-doubts.ts'
+import type { CsvHead } from './csv-head.ts'
+import { isInferring, type CsvOptions } from './csv-options.ts'
+import { CsvError } from './csv-parser.ts'
+import { emptyDoubt, isEmpty, isTotal, totalDoubt } from './csv-shape.ts'
+import { inferType, lenientReaders, strictReaders, type ValueReaders } from './csv-types.ts'
+import { isRounded } from '../exact-number.ts'
+
+type Reader = (text: string) => unknown
+
+/** Makes rows of records, and checks each value against the type of its column. */
+export class CsvRows {
+  readonly #head: CsvHead
+  readonly #options: CsvOptions
+  readonly #ofFolders: object | undefined
+  readonly #warn: (doubt: Doubt) => void
+  readonly #strict: ValueReaders
+  readonly #lenient: ValueReaders
+  /** Undefined where all values stay as they are. */
+  readonly #readers: (Reader | undefined)[] | undefined
+  #warnsOfEmpty: boolean
+  #last: readonly string[] = []
+
+  /** @param ofFolders More columns, the same in each row. */
+  constructor(
+    head: CsvHead,
+    options: CsvOptions,
+    ofFolders: object | undefined,
+    warn: (doubt: Doubt) => void,
+  ) {
+    this.#head = head
+    this.#options = options
+    this.#ofFolders = ofFolders
+    this.#warn = warn
+    this.#strict = strictReaders(options)
+    this.#lenient = lenientReaders(this.#strict, options)
+    const isTyped =
+      isInferring(options) || typeof options.types === 'object' || options.nullValues !== undefined
+    this.#readers = isTyped ? head.columns.all.map((column, index) => this.#reader(column, index)) : undefined
+    this.#warnsOfEmpty = options.header === true && options.skipEmpty === undefined
+  }
+
+  /** Undefined for a record that is no row. @throws CsvError without a position: it is the record's */
+  rowOf(record: string[]): unknown {
+    const values = this.#options.trim === true ? record.map(value => value.trim()) : record
+    if (!isEmpty(values)) this.#last = values
+    else if (this.#skipsEmpty(values)) return undefined
+    const { names } = this.#head
+    if (names === undefined)
+      return this.#readers === undefined ? values : values.map((_, i) => this.#value(values, i))
+    if (values.length !== names.length) this.#checkLength(values, names.length)
+    const row: Record<string, unknown> = {}
+    if (this.#readers === undefined) for (let i = 0; i < names.length; i++) row[names[i]!] = values[i]
+    else for (let i = 0; i < names.length; i++) row[names[i]!] = this.#value(values, i)
+    return this.#ofFolders === undefined ? row : Object.assign(row, this.#ofFolders)
+  }
+
+  /** The file has ended. */
+  end(): void {
+    const { header, skipFooter } = this.#options
+    if (header === true && skipFooter === undefined && isTotal(this.#last)) this.#warn(totalDoubt(this.#last))
+  }
+
+  #skipsEmpty(values: readonly string[]): boolean {
+    if (this.#options.skipEmpty === true) return true
+    const { names, columns } = this.#head
+    if (values.length === 1) {
+      // A line of spaces is a value only in a single column of text.
+      const isTextColumn = (columns.all[0]?.type ?? 'string') === 'string'
+      return (names !== undefined && names.length !== 1) || (values[0] !== '' && !isTextColumn)
+    }
+    if (this.#warnsOfEmpty) this.#warn(emptyDoubt('it has rows of nothing but delimiters'))
+    this.#warnsOfEmpty = false
+    return false
+  }
+
+  #checkLength(values: readonly string[], count: number): void {
+    const { skippedColumns } = this.#head
+    const isOnlyLonger = values.length > count && this.#options.skipEmpty === true
+    if (isOnlyLonger && isEmpty(values.slice(count))) return
+    const advice =
+      skippedColumns > 0 && isOnlyLonger
+        ? 'a column without a name has a value here, so leave out { skipEmpty: true }'
+        : (this.#head.shapeAdvice() ??
+          'check { delimiter } and { quote }; { skip } and { skipFooter } skip lines above and below the table')
+    throw new CsvError(`a record has ${values.length} values where there are ${count} columns; ${advice}`, -1)
+  }
+
+  #value(values: readonly string[], index: number): unknown {
+    const text = values[index]!
+    const read = this.#readers?.[index]
+    if (read === undefined) return this.#options.nullValues?.includes(text) === true ? null : text
+    const value = read(text)
+    if (value !== undefined) return value
+    const column = this.#head.columns.all[index]!
+    const advice = isTotal(values)
+      ? '{ skipFooter: 1 } skips a total in the last row'
+      : this.#advice(column, text)
+    throw new CsvError(
+      `${columnLabel(column.key)} is a ${column.type}, and ${shown(text)} is none; ${advice}`,
+      -1,
+    )
+  }
+
+  #advice({ key, type, source }: CsvColumn, text: string): string {
+    if (this.#strict[type](text.trim()) !== undefined && text.trim() !== text)
+      return '{ trim: true } removes the spaces'
+    if (type === 'number' && this.#head.columns.refusesPoints && POINT_OR_THOUSANDS.test(text))
+      return pointAdvice(text)
+    if (this.#lenient[type](text) !== undefined) return `${typeOption(key, type)} reads it`
+    const notations = type === 'number' ? notationsOf([text]) : []
+    if (notations.length > 0) return `read it with ${notations.map(notationOption).join(' or ')}`
+    const formats = type === 'date' ? dateFormatsOf([text]) : []
+    if (formats.length > 0) return `read it with ${dateFormatOptions(formats)}`
+    const asText =
+      source === 'options'
+        ? `name the type 'string' in { types }`
+        : `name the type, as in ${typeOption(key, 'string')}`
+    return /\d/.test(text)
+      ? asText
+      : `${asText}, or pass { nullValues: [${shown(text)}] } if it means no value`
+  }
+
+  /** Undefined for plain text. An empty value is null, but in text. */
+  #reader(column: CsvColumn, index: number): Reader | undefined {
+    if (column.type === 'string' && column.source !== 'none') return undefined
+    const read = this.#valueReader(column, index)
+    const isText = column.type === 'string'
+    const nulls = new Set(this.#options.nullValues)
+    if (nulls.size > 0)
+      return text => (nulls.has(text) ? null : text !== '' ? read(text) : isText ? text : null)
+    return isText ? read : text => (text === '' ? null : read(text))
+  }
+
+  #valueReader(column: CsvColumn, index: number): Reader {
+    if (column.source === 'options') return this.#lenient[column.type]
+    if (column.source === 'none') return this.#lateReader(column)
+    return column.type === 'number' ? this.#numberReader(column, index) : this.#strict[column.type]
+  }
+
+  /** Warns of the first number that loses digits, or whose point may separate thousands. */
+  #numberReader({ key }: CsvColumn, index: number): Reader {
+    const { number } = this.#strict
+    const { refusesPoints } = this.#head.columns
+    let ambiguous = this.#head.columns.ambiguousNumbers(index)
+    let isChecked = true
+    return text => {
+      const value = refusesPoints && POINT_OR_THOUSANDS.test(text) ? undefined : number(text)
+      if (
+        ambiguous !== undefined &&
+        text.length > 4 &&
+        text[text.length - 4] === '.' &&
+        ambiguous.test(text)
+      ) {
+        ambiguous = undefined
+        this.#warn(pointDoubt(key, 'number', text))
+      }
+      if (isChecked && typeof value === 'number' && isRounded(text, value) && /\d/.test(text)) {
+        isChecked = false
+        this.#warn([
+          `csv column ${key}`,
+          `${columnLabel(key)} has ${shown(text)}, which is rounded to ${value}. ${typeOption(key, 'string')} keeps all ` +
+            `digits, ${typeOption(key, 'number')} accepts the rounding`,
+        ])
+      }
+      return value
+    }
+  }
+
+  /** Of a column that was empty in all samples: it is text, with a warning if its first value looks like something else. */
+  #lateReader({ key }: CsvColumn): Reader {
+    let isFirst = true
+    return text => {
+      if (!isFirst || text === '') return text
+      isFirst = false
+      const type = inferType([text], this.#strict) ?? 'string'
+      if (type !== 'string')
+        this.#warn([
+          `csv column ${key}`,
+          `${columnLabel(key)} is read as text, because it is empty in the first rows, but later it has ${shown(text)}. ` +
+            `Name its type, as in ${typeOption(key, type)}`,
+        ])
+      return text
+    }
+  }
+}

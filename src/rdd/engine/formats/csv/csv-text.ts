@@ -1,0 +1,161 @@
+import { escapeFormula } from '../formulas.ts'
+import { jsonText, numberText } from '../json-text.ts'
+import { isRecord, lookAt, shallowCopy, type RowsSeen } from '../rows-seen.ts'
+
+export interface CsvSaveOptions {
+  /** Each part file begins with the names of the columns; those of rows that are arrays are `column_1`, `column_2`, …. @default false */
+  header?: boolean
+  /**
+   * Names and order of the columns; of rows that are objects only these values are written. @default inferred from
+   * the rows
+   */
+  columns?: readonly string[]
+  /** @default ',' */
+  delimiter?: string
+  /** @default '"' */
+  quote?: string
+  /**
+   * Puts an apostrophe before text and column names that begin with `=`, `+`, `-`, `@`, a tab or a carriage return, so that
+   * spreadsheets do not evaluate them. Numbers stay as they are. @default false
+   */
+  escapeFormulas?: boolean
+}
+
+/** The same, when the columns are known. */
+export interface CsvLayout extends CsvSaveOptions {
+  /** Rows were looked at for the columns: one that has another is refused, because nobody chose to leave it out. */
+  isComplete?: boolean
+}
+
+/** Names the columns as rows have them that were looked at. @throws TypeError when some rows have names for their values and others none */
+export function csvLayout(options: CsvSaveOptions, { columns, longest }: RowsSeen): CsvLayout {
+  if (options.columns !== undefined) return options
+  if (columns.length > 0) {
+    if (longest >= 0) throw mixedRows()
+    return { ...options, columns: columns.map(([name]) => name), isComplete: true }
+  }
+  if (options.header !== true || longest < 0) return options
+  return { ...options, columns: Array.from({ length: longest }, (_, i) => `column_${i + 1}`) }
+}
+
+/** What readers may take for the delimiter when the first line has no other. */
+const TELLING = [',', ';', '\t']
+
+/**
+ * Writes rows (arrays, or objects by column) as CSV of RFC 4180, with `\n` behind each record. null and undefined are
+ * empty, dates ISO 8601, other objects JSON.
+ */
+export function csvText(given: CsvLayout): (rows: Iterable<unknown>) => string {
+  const { delimiter = ',', quote = '"', header = false, escapeFormulas = false } = given
+  const special = anyOf([delimiter, quote])
+  const specialInHead = anyOf([delimiter, quote, ...TELLING])
+  const quoted = (text: string): string => quote + text.replaceAll(quote, quote + quote) + quote
+  const record = (values: readonly unknown[], needsQuotes: RegExp): string => {
+    let text = ''
+    for (let i = 0; i < values.length; i++) {
+      let each = textOf(values[i], layout.columns?.[i] ?? i)
+      if (escapeFormulas && typeof values[i] !== 'number') each = escapeFormula(each)
+      if (i > 0) text += delimiter
+      text += needsQuotes.test(each) ? quoted(each) : each
+    }
+    // A line with nothing on it would be no record.
+    return (text === '' ? quote + quote : text) + '\n'
+  }
+  let layout = given
+  let valuesOf = rowReader(layout)
+  let isHeadDue = header
+  return chunk => {
+    let rows = chunk
+    if (layout.columns === undefined) {
+      // Plans of older programs did not look at rows beforehand.
+      const copies = Array.from(chunk, shallowCopy)
+      rows = copies
+      if (copies.length > 0) layout = csvLayout(given, lookAt(copies))
+      valuesOf = rowReader(layout)
+    }
+    const { columns } = layout
+    let text = ''
+    if (isHeadDue && columns !== undefined) {
+      text += record(columns, specialInHead)
+      isHeadDue = false
+    }
+    for (const row of rows) text += record(valuesOf(row), special)
+    return text
+  }
+}
+
+/** A byte-order mark at the beginning would be taken for one of the file. */
+function anyOf(characters: readonly string[]): RegExp {
+  const escaped = characters.map(character => character.replaceAll(/[\\\]^-]/g, String.raw`\$&`))
+  return new RegExp(`^\ufeff|[${escaped.join('')}\\r\\n]`)
+}
+
+/** A primitive that is written as the value would be. */
+export function csvValue(value: unknown, column: string | number): unknown {
+  if (typeof value === 'function' || typeof value === 'symbol') return null
+  return typeof value === 'object' && value !== null ? textOf(value, column) : value
+}
+
+function textOf(value: unknown, column: string | number): string {
+  switch (typeof value) {
+    case 'string':
+      return value
+    case 'number':
+      return numberText(value)
+    case 'bigint':
+    case 'boolean':
+      return String(value)
+    case 'object': {
+      if (value === null) return ''
+      const json = jsonText(value, OPERATOR, [column])
+      // Dates, bytes and others that are one text in JSON need no quotes of their own here.
+      return json.startsWith('"') ? (JSON.parse(json) as string) : json
+    }
+    default:
+      return ''
+  }
+}
+
+function rowReader({ columns, isComplete = false }: CsvLayout): (row: unknown) => readonly unknown[] {
+  const known = isComplete ? new Set(columns) : undefined
+  return row => {
+    if (!isRecord(row)) {
+      if (known !== undefined && row !== null && row !== undefined) throw mixedRows()
+      const values = Array.isArray(row) ? row : [row]
+      return columns === undefined ? values : filled(values, columns.length)
+    }
+    if (columns === undefined) throw mixedRows()
+    if (known === undefined) return columns.map(name => row[name])
+    const names = Object.keys(row)
+    // Most rows have exactly the columns, in their order.
+    if (names.length === columns.length && names.every((name, i) => name === columns[i]))
+      return Object.values(row)
+    const other = names.find(name => !known.has(name))
+    if (other !== undefined) throw unknownColumn(other)
+    return columns.map(name => row[name])
+  }
+}
+
+function mixedRows(): TypeError {
+  return new TypeError(
+    `${OPERATOR}(): some elements are objects, whose values have names, and others are none: map them to rows of one kind, ` +
+      `or name the columns, saveAsCsv(path, { columns: ['id', …] })`,
+  )
+}
+
+function filled(row: readonly unknown[], length: number): readonly unknown[] {
+  if (row.length > length)
+    throw new TypeError(
+      `${OPERATOR}(): an element has ${row.length} values where there are ${length} columns`,
+    )
+  return row.length === length ? row : Array.from({ length }, (_, i) => row[i])
+}
+
+function unknownColumn(name: string): TypeError {
+  return new TypeError(
+    `${OPERATOR}(): a row has a column ${JSON.stringify(name)} that the first rows have not: name the columns to write, ` +
+      `saveAsCsv(path, { columns: [${JSON.stringify(name)}, …] })`,
+  )
+}
+
+const OPERATOR = 'saveAsCsv'

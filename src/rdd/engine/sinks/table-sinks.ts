@@ -1,0 +1,121 @@
+import type { SpillingTable } from '../tables/spilling-table.ts'
+import { retained } from '../../values/retained-string.ts'
+import { MISSED, type AggregationTable } from '../tables/aggregation-table.ts'
+import { estimateBytes } from '../../codec/index.ts'
+import { checkPair, notPair, waits } from '../sinks.ts'
+import type { SinkCode, UserFunction } from '../loop-spec.ts'
+
+/** The sinks that fill a table by key. */
+
+const QUEUED_MAX = 128
+const OPEN = 'const table=state.table,values=table.values;'
+const FIND_OTHER = `typeof k==='number'&&(k|0)===k?table.findInteger(k|0):table.find(k)`
+/** Gives the place of the key `k` in the table. */
+const FIND = `typeof k==='string'?table.findString(k):${FIND_OTHER}`
+
+export interface TableState {
+  table: AggregationTable
+  /** Takes the pairs that the table has no room for. Null when the table takes all. */
+  spilling: SpillingTable | null
+}
+
+/**
+ * Combines the values of each key in a table.
+ * @param create Makes the first combined value of a key. Null: the first value is the combined one.
+ */
+export function combineSink(create: UserFunction | null, merge: UserFunction, operator: string): SinkCode {
+  const made = (value: string): string => (create === null ? `retained(${value})` : `create(${value})`)
+  const combine = (find: string): string =>
+    `const q=${find};if(q>=0){const m=merge(values[q],v);if(typeof m==='object'&&m instanceof Promise)waits();values[q]=m;}` +
+    `else if(table.insert(k)===${MISSED})state.spilling.defer(k,v,0);else values[values.length]=${made('v')};`
+  const drain = 'drain(block,state,queuedKeys,queuedValues,queued);queued=0;'
+  // Pairs queue up before a large table, to be looked up together. Only primitives do: nobody can change them meanwhile.
+  const pairBody =
+    `if(isLarge&&typeof v==='number'&&(typeof k==='string'||typeof k==='number')){` +
+    `queuedKeys[queued]=k;queuedValues[queued]=v;queuedAt[queued]=i;if(++queued===${QUEUED_MAX}){${drain}}}` +
+    `else{if(queued>0){${drain}}${combine(FIND)}}`
+  return {
+    define:
+      `const queuedAt=new Float64Array(${QUEUED_MAX}),drain=(block,state,keys,numbers,count)=>{${OPEN}table.expect(keys,0,count);` +
+      `let row=0;try{for(;row<count;row++){const k=keys[row],v=numbers[row];${combine(findExpected('row'))}}}` +
+      'catch(error){block.failedAt=queuedAt[row];throw error}};',
+    open: `${OPEN}const isLarge=table.isLarge,queuedKeys=[],queuedValues=[];let queued=0;`,
+    body: x => `{${halves(x)}${pairBody}}`,
+    pairs: expecting(combine),
+    wordBody: (x, word) => `{${halves(x)}${combine(findWord(word))}}`,
+    close: `if(queued>0){${drain}}`,
+    unwind: `if(queued>0&&block.failedAt===undefined){${drain}}`,
+    parts: { create, merge, retained, notPair: notPair(operator), waits: waits(operator) },
+  }
+}
+
+/** Counts how often each element occurs, in a table that takes all. */
+export const occurrenceSink: SinkCode = {
+  open: OPEN,
+  body: x => occurs(x, FIND),
+  wordBody: (x, word) => occurs(x, findWord(word)),
+  close: '',
+  parts: {},
+}
+
+function occurs(x: string, find: string): string {
+  return `{const k=${x},q=${find};if(q>=0)values[q]++;else{table.insert(k);values.push(1);}}`
+}
+
+/** Gathers the values of each key in one array, or in the `side`-th of several arrays (cogroup). */
+export interface GroupState extends TableState {
+  /** Bytes that the values take, by estimate. */
+  valueBytes: number
+  /** Values so far. The estimate measures one in 16. */
+  seen: number
+  /**
+   * Whether pairs are dropped whose key the table does not have yet. That ends when the table freezes: keys that it had
+   * may wait on disk then.
+   */
+  isClosed: boolean
+}
+
+export function groupSink(operator: string): SinkCode {
+  return collectingSink(operator, 0, 'values[q].push(w)', 'values.push([w])')
+}
+
+export function cogroupSink(side: number, sides: number, operator: string): SinkCode {
+  const made = Array.from({ length: sides }, (_, i) => (i === side ? '[w]' : '[]')).join(',')
+  return collectingSink(operator, side, `values[q][${side}].push(w)`, `values.push([${made}])`)
+}
+
+function collectingSink(operator: string, side: number, known: string, made: string): SinkCode {
+  const collect = (find: string): string =>
+    `let q=${find};if(q>=0||isOpen){` +
+    `const w=retained(v);if(q<0)q=table.insert(k);` +
+    `if(q===${MISSED})state.spilling.defer(k,w,${side});else{` +
+    `if(loose!==undefined){loose.values[loose.values.length]=w;loose.belongsTo(q<0?~q:q);}else if(q>=0)${known};else ${made};` +
+    `if((seen++&15)===0)bytes+=16*estimateBytes(w);}}`
+  return {
+    open:
+      `const table=state.table,values=table.values,loose=state.spilling.loose?.sides[${side}],isOpen=!state.isClosed||table.isFrozen;` +
+      'let seen=state.seen,bytes=0;',
+    body: x => `{${halves(x)}${collect(FIND)}}`,
+    pairs: expecting(collect),
+    close: 'state.seen=seen;state.valueBytes+=bytes;',
+    parts: { retained, estimateBytes, notPair: notPair(operator) },
+  }
+}
+
+function halves(x: string): string {
+  return `${checkPair(x)}const k=${x}[0],v=${x}[1];`
+}
+
+/** @param body Takes the pair `k`, `v`, given the expression that finds `k` in the table. */
+function expecting(body: (find: string) => string): NonNullable<SinkCode['pairs']> {
+  return { open: 'table.expect(a,p,e);', body: body(findExpected('i-p')) }
+}
+
+function findExpected(row: string): string {
+  return `typeof k==='string'?table.findExpected(${row},k):${FIND_OTHER}`
+}
+
+/** Where the key is the word, V8 sees that, and never reads the string. */
+function findWord(word: string): string {
+  return `place>=0&&Object.is(k,${word})?place:${FIND}`
+}

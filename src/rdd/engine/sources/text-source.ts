@@ -1,0 +1,109 @@
+import { textBytes, type TextReading } from '../../../base/text-bytes.ts'
+import type { LineRange, PlanNode, TextSplit } from '../../plan/plan.ts'
+import { piecesOf } from '../../plan/text-splits.ts'
+import { lineDecoder, type BlockSource, type ChunkDecoder } from '../blocks/block-source.ts'
+import type { Block } from '../blocks/block.ts'
+import { invalid, operatorName } from '../branch.ts'
+import { fileInput } from '../formats/file-input.ts'
+import { takeJsonWarning } from '../formats/json-line.ts'
+import { LineText } from '../blocks/line-text.ts'
+import type { TaskContext } from '../task-context.ts'
+import { TextLines } from '../blocks/text-lines.ts'
+import type { TextOrigin } from '../blocks/text-place.ts'
+import { lineChunks } from '../text/line-chunks.ts'
+
+type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>
+type TextNode = Extract<PlanNode, { op: 'textFile' }>
+
+/** Opens the lines of one partition of text files. */
+export function textSource(task: TaskContext, node: TextNode, partition: number): BlockSource {
+  const split = node.splits[partition]
+  if (split === undefined) throw invalid(`textFile ${node.path} has no split ${partition}`)
+  if (split.more === undefined) return linesOf(task, node, split)
+  const parts = [split, ...split.more].map(each => async () => linesOf(task, node, each))
+  return { kind: 'parts', parts }
+}
+
+function linesOf(task: TaskContext, node: TextNode, split: TextSplit): BlockSource {
+  if (split.packed !== undefined) return packedLines(task, node, split)
+  if (split.places === undefined) return linesIn(task, node, split, split)
+  const parts = split.places.map(place => async () => linesIn(task, node, split, place))
+  return { kind: 'parts', parts }
+}
+
+function lineText(task: TaskContext, path: string, reading: TextReading): LineText {
+  return new LineText(path, reading, (file, lines) => task.noticeMalformed(file, lines))
+}
+
+/** Passes on what `jsonLines` has noticed in the blocks of a file, as soon as the loop is done with each. */
+function warning(task: TaskContext, path: string, decoder: ChunkDecoder): ChunkDecoder {
+  function* checked(blocks: Iterable<Block>): Generator<Block, void, undefined> {
+    for (const block of blocks) {
+      try {
+        yield block
+      } finally {
+        const [topic, text] = takeJsonWarning() ?? []
+        if (topic !== undefined) task.warn(topic, `${path}: ${text}`)
+      }
+    }
+  }
+  return { push: chunk => checked(decoder.push(chunk)), end: () => checked(decoder.end()) }
+}
+
+function linesIn(
+  task: TaskContext,
+  node: TextNode,
+  { path = node.path, fileId, block, blockId, blockBytes, offset = 0 }: TextSplit,
+  range: LineRange,
+): BlockSource {
+  const operator = operatorName(node)
+  const memory = task.holding(operator)
+  const lines = new TextLines(range, memory, block === 0)
+  const holders = task.input.holders[blockId] ?? []
+  const { metrics, ports } = task
+  const read = (start: number, end: number): Chunks =>
+    ports.readBlock(blockId, offset + start, offset + end, holders)
+  const chunks = lineChunks(range, blockBytes, read, bytes => (metrics.bytesRead += bytes))
+  const { encoding = 'utf-8', strict = false } = node
+  const reader = lineText(task, path, { encoding, strict })
+  const originAt = (pieceAt: number): TextOrigin => {
+    const before = (): Chunks => read(0, pieceAt)
+    return {
+      path,
+      byte: bytesBefore(node, fileId, block) + pieceAt,
+      before: block === 0 ? before : undefined,
+    }
+  }
+  const decoder = lineDecoder(lines, reader, originAt, chunk => memory.free(chunk))
+  return { kind: 'chunks', chunks, decoder: warning(task, path, decoder), memory: task.holding(operator) }
+}
+
+/** Reads a file that is packed, or in UTF-16. One task reads all of it. */
+function packedLines(
+  task: TaskContext,
+  node: TextNode,
+  { fileId, path = node.path, packed = [], end }: TextSplit,
+): BlockSource {
+  const operator = operatorName(node)
+  const input = fileInput(task, { path, fileId, blocks: packed }, { start: 0, end }, operator)
+  const memory = task.holding(operator)
+  const lines = new TextLines({ start: 0, end: Number.MAX_SAFE_INTEGER }, memory)
+  const { encoding = 'utf-8', strict = false } = node
+  const text = (): AsyncIterable<Uint8Array> => textBytes(path, input.bytes(0, end), { encoding, strict })
+  const originAt = (byte: number): TextOrigin => ({ path, byte, before: text })
+  const decoder = lineDecoder(lines, lineText(task, path, { strict }), originAt)
+  return {
+    kind: 'chunks',
+    chunks: text(),
+    decoder: warning(task, path, decoder),
+    memory: task.holding(operator),
+  }
+}
+
+/** Bytes of a file in the blocks before one of its blocks. */
+function bytesBefore({ splits }: TextNode, fileId: string, block: number): number {
+  const sizes = new Map<number, number>()
+  for (const split of splits.flatMap(piecesOf))
+    if (split.fileId === fileId && split.block < block) sizes.set(split.block, split.blockBytes)
+  return sizes.values().reduce((sum, bytes) => sum + bytes, 0)
+}
