@@ -5,7 +5,6 @@ export {
   type CaptureOptions,
   type TracedClosure,
 } from './capture/capture.ts'
-export { treatmentOf, type Treatment } from './syntax/argument-use.ts'
 export { instancesCanTravel } from './capture/class-instances.ts'
 export { freeVariables, type VariableUse } from './syntax/free-variables.ts'
 export { encodeClosure } from './closure-codec.ts'

@@ -8,8 +8,6 @@ export class BatchReader {
   readonly #bytes: Buffer
   /** Whether the batch lies in memory that threads share. */
   readonly isShared: boolean
-  /** Whether the batch has had other objects than arrays and plain ones so far. */
-  hasSpecial = false
   #position: number
   readonly #end: number
 

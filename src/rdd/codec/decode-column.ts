@@ -44,7 +44,7 @@ export function readColumn(reader: BatchReader, count: number, depth: number, of
     case COLUMN.object:
       return { values: readObjects(reader, count, depth), kind: 'a' }
     case COLUMN.any:
-      return { values: readMixed(reader, count), kind: 'a' }
+      return { values: readTagged(reader, count), kind: 'a' }
     default:
       throw malformed(`a column of unknown kind ${kind}`)
   }
@@ -158,13 +158,6 @@ function readText(reader: BatchReader, encoding: number, sizeBytes: number): str
   if (encoding === TEXT.utf8) return reader.utf8(sizeBytes)
   if (encoding === TEXT.utf16) return reader.utf16(sizeBytes)
   throw malformed(`text in unknown encoding ${encoding}`)
-}
-
-function readMixed(reader: BatchReader, count: number): unknown[] {
-  const values = readTagged(reader, count)
-  // Not looked at more closely: most mixed columns are of primitives.
-  reader.hasSpecial ||= values.some(value => typeof value === 'object' && value !== null)
-  return values
 }
 
 function checkDepth(depth: number): void {

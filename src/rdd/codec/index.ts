@@ -3,7 +3,6 @@ export { isForOlderReaders, writeForOlderReaders } from './extra-properties.ts'
 export { estimateBytes } from './estimate-bytes.ts'
 export {
   decodeBatches,
-  decodeKeptBatches,
   decodePairBatches,
   decodeRows,
   wholeBatchBytes,

@@ -41,19 +41,6 @@ export function* decodeBatches(bytes: Uint8Array): Generator<ArrayLike<unknown>,
   for (const batch of batchesOf(bytes)) yield readColumn(batch.reader, batch.rows, 0).values
 }
 
-/**
- * Decodes the same with two facts about each batch: whether its rows have only primitives, arrays and plain objects,
- * and how many bytes it took.
- */
-export function* decodeKeptBatches(
-  bytes: Uint8Array,
-): Generator<{ rows: ArrayLike<unknown>; isPlain: boolean; sizeBytes: number }, void, undefined> {
-  for (const { reader, rows: count, bytes: batch } of batchesOf(bytes)) {
-    const rows = readColumn(reader, count, 0).values
-    yield { rows, isPlain: !reader.hasSpecial, sizeBytes: batch.length }
-  }
-}
-
 /** Decodes pairs batch by batch, keys and values apart. @throws BAD_MESSAGE when a row is not a pair */
 export function* decodePairBatches(bytes: Uint8Array): Generator<PairColumns, void, undefined> {
   for (const { reader, rows: count, bytes: batch } of batchesOf(bytes)) {

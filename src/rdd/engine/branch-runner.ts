@@ -37,7 +37,6 @@ import { Pipeline, type PullPipeline, type ResolvedStep, type SinkHooks } from '
 import type { ResultRows } from './result-rows.ts'
 import { RepeatedRows } from './cache/repeated-rows.ts'
 import { RowIterator } from './blocks/row-iterator.ts'
-import { areLeftAlone, type SinkFunction } from './cache/shared-rows.ts'
 import { encoderSink, yieldSink, type EncoderState } from './sinks.ts'
 import type { StageFunctions } from './stage-functions.ts'
 import { cogroupSink, type GroupState } from './sinks/table-sinks.ts'
@@ -67,8 +66,6 @@ export interface Destination<State> {
    * only during the call.
    */
   lines?: (bytes: Uint8Array) => Promise<void>
-  /** The functions that the sink calls with elements. Absent when the sink looks at elements itself. */
-  functions?: readonly SinkFunction[]
 }
 
 /** Opens the leaf of a branch and runs its elements through the steps into a sink. */
@@ -84,18 +81,7 @@ export class BranchRunner {
   /** Runs a branch into its destination. The pipeline is compiled at most once per (job, stage, branch). */
   async drive<State>(branch: Branch, destination: Destination<State>): Promise<void> {
     if (sortsPairs(branch) && (await this.#driveSorted(branch, destination))) return
-    await this.#driveFrom(
-      branch,
-      await this.#open(branch, this.#leavesAlone(branch, destination)),
-      destination,
-    )
-  }
-
-  #leavesAlone<State>(branch: Branch, { name, functions }: Destination<State>): boolean {
-    if (!branch.cached) return false
-    return this.#functions.once(`${branch.path} ${name} reads`, () =>
-      areLeftAlone(this.#task.plan, branch, functions),
-    )
+    await this.#driveFrom(branch, await this.#open(branch), destination)
   }
 
   async #driveFrom<State>(
@@ -209,14 +195,11 @@ export class BranchRunner {
     return { kind: node.op === 'shuffle' || node.op === 'cogroup' ? 'pairs' : 'rows' }
   }
 
-  /**
-   * Opens the leaf of a branch. @param leftAlone The functions of the branch leave elements as they are, so several
-   * tasks may share them.
-   */
-  async #open(branch: Branch, leftAlone = false): Promise<BlockSource> {
+  /** Opens the leaf of a branch. */
+  async #open(branch: Branch): Promise<BlockSource> {
     const { leaf, partition } = branch
     const node = nodeOf(this.#task.plan, leaf)
-    if (branch.cached) return this.#cached(leaf, node, partition, leftAlone)
+    if (branch.cached) return this.#cached(leaf, node, partition)
     switch (node.op) {
       case 'parallelize': {
         const slice = node.slices[partition]
@@ -265,19 +248,15 @@ export class BranchRunner {
    * Reads a partition of a cached node from this peer, else from another that keeps it. When none does, computes the
    * whole partition and keeps it here.
    */
-  async #cached(id: NodeId, node: PlanNode, partition: number, leftAlone: boolean): Promise<BlockSource> {
+  async #cached(id: NodeId, node: PlanNode, partition: number): Promise<BlockSource> {
     const { input, plan, ports } = this.#task
     const { kept } = ports
     const version = keptVersion(plan, { node: id, partition }, input.shuffles)
     const key = { fingerprint: node.fingerprint, partition, version }
-    const blocksOf = (chunks: Iterable<Uint8Array>): BlockSource => ({
-      kind: 'blocks',
-      blocks: leftAlone ? this.#task.decoded.read(key, chunks, ports) : keptBlocks(chunks),
-    })
     const known = await kept.read(key, input.holders[keptBlockId(key)] ?? [])
     if (known !== undefined) {
       this.#task.metrics.cacheHits++
-      if (Symbol.iterator in known) return blocksOf(known)
+      if (Symbol.iterator in known) return { kind: 'blocks', blocks: keptBlocks(known) }
       const memory = this.#task.holding(operatorName(node))
       return { kind: 'chunks', chunks: known, decoder: rowDecoder, memory }
     }
@@ -286,7 +265,7 @@ export class BranchRunner {
     try {
       const branch = branchOf(this.#task.plan, id, partition, id)
       const runner = new BranchRunner(this.#task, this.#functions.ofCached(id))
-      return blocksOf(await runner.#keep(branch, keeper, operatorName(node)))
+      return { kind: 'blocks', blocks: keptBlocks(await runner.#keep(branch, keeper, operatorName(node))) }
     } catch (error) {
       keeper.abandon()
       throw error

@@ -4,7 +4,6 @@ import type { Block } from './blocks/block.ts'
 import { failedLine, type LinePlace } from './blocks/text-place.ts'
 import type { Plan } from '../plan/plan.ts'
 import { noMetrics, type TaskInput, type TaskMetrics, type TaskPorts } from '../plan/task.ts'
-import type { DecodedPartitions } from './cache/decoded-partitions.ts'
 import type { PipelineContext } from './pipeline.ts'
 import type { NoticeBook, TaskWarnings } from '../shared/notices.ts'
 import { TaskMemory } from './memory/task-memory.ts'
@@ -13,8 +12,6 @@ import { TaskSpill } from './memory/task-spill.ts'
 /** What the runner of a worker gives each of its tasks. */
 export interface TaskEnvironment {
   ports: TaskPorts
-  /** The thread's decoded rows of cached partitions. */
-  decoded: DecodedPartitions
   notices: NoticeBook
   warnings: TaskWarnings
 }
@@ -39,11 +36,11 @@ export class TaskContext implements PipelineContext {
     this.input = input
     this.ports = environment.ports
     this.#environment = environment
-    const { ports, decoded } = environment
+    const { ports } = environment
     this.#spill = new TaskSpill(() => ports.openSpill('scratch'))
     this.#memory = new TaskMemory(
       ports.memoryLimitBytes,
-      totalBytes => decoded.reserve(totalBytes, ports),
+      totalBytes => ports.reserveMemory(totalBytes),
       this.#spill,
       bytes => ports.free?.(bytes),
     )
@@ -93,11 +90,6 @@ export class TaskContext implements PipelineContext {
     return this.#memory.holding(operator)
   }
 
-  /** The thread's decoded rows of cached partitions. */
-  get decoded(): DecodedPartitions {
-    return this.#environment.decoded
-  }
-
   /** The files of the attempt, for what it has no memory for. */
   get spill(): TaskSpill {
     return this.#spill
@@ -119,7 +111,7 @@ export class TaskContext implements PipelineContext {
   /** Gives back the memory and disk of an attempt that is over. */
   close(): void {
     this.#spill.closeAll()
-    this.#environment.decoded.reserve(0, this.ports)
+    this.ports.reserveMemory(0)
   }
 }
 

@@ -9,7 +9,6 @@ import type { SinkCode } from './loop-spec.ts'
 import { isFull, MapOutput } from './tables/map-output.ts'
 import type { ResolvedStep } from './pipeline.ts'
 import { ResultRows } from './result-rows.ts'
-import type { SinkFunction } from './cache/shared-rows.ts'
 import {
   bucketSink,
   countSink,
@@ -76,16 +75,16 @@ export class TaskRun {
         return this.#runner.encode(branch, name, result)
       case 'count': {
         const state: CountState = { count: 0 }
-        await this.#runner.drive(branch, { name, sink: () => countSink, state, functions: [] })
+        await this.#runner.drive(branch, { name, sink: () => countSink, state })
         return encoder.append(state.count)
       }
       case 'reduce': {
-        const { started, value } = await this.#fold(branch, action, { value: undefined, started: false })
+        const { started, value } = await this.#fold(branch, action.fn, { value: undefined, started: false })
         if (started) encoder.append(value)
         return
       }
       case 'fold': {
-        const { value } = await this.#fold(branch, action, {
+        const { value } = await this.#fold(branch, action.fn, {
           value: decodeRows(action.zero)[0],
           started: true,
         })
@@ -105,10 +104,10 @@ export class TaskRun {
     }
   }
 
-  async #fold(branch: Branch, folding: SinkFunction, state: FoldState): Promise<FoldState> {
-    const sink = (): SinkCode => foldSink(this.#functions.resolve(folding.fn), this.#task.plan.action.kind)
-    const recipe = [this.#task.plan.action.kind, folding.fn]
-    await this.#runner.drive(branch, { name: 'fold', sink, recipe, state, functions: [folding] })
+  async #fold(branch: Branch, fn: FunctionRef, state: FoldState): Promise<FoldState> {
+    const sink = (): SinkCode => foldSink(this.#functions.resolve(fn), this.#task.plan.action.kind)
+    const recipe = [this.#task.plan.action.kind, fn]
+    await this.#runner.drive(branch, { name: 'fold', sink, recipe, state })
     return state
   }
 
@@ -134,8 +133,7 @@ export class TaskRun {
       return { op: 'stream', fn, operator: 'forEach' }
     }
     const state: CountState = { count: 0 }
-    const functions = [{ fn: ref }]
-    await this.#runner.drive(branch, { name: 'forEach', sink: () => countSink, state, lastStep, functions })
+    await this.#runner.drive(branch, { name: 'forEach', sink: () => countSink, state, lastStep })
   }
 
   async #take(branch: Branch, count: number, result: ResultRows): Promise<void> {

@@ -3,7 +3,6 @@ import { reviveClosure, type ReviveContext } from '../closure/index.ts'
 import { declareClass, isDeclared, writeForOlderReaders } from '../codec/index.ts'
 import type { Plan } from '../plan/plan.ts'
 import type { TaskInput, TaskOutcome, TaskPorts } from '../plan/task.ts'
-import { DecodedPartitions } from './cache/decoded-partitions.ts'
 import { ENGINE } from './config.ts'
 import { specimens } from './specimens.ts'
 import { StageCode } from './codegen/stage-code.ts'
@@ -32,7 +31,6 @@ export class TaskRunner {
   static readonly specimens = specimens()
   readonly #revive: (closure: Uint8Array, context: ReviveContext) => Function
   readonly #jobs = new Map<string, Job>()
-  readonly #decoded = new DecodedPartitions()
   readonly #number = runners++
 
   constructor(options: TaskRunnerOptions = {}) {
@@ -51,10 +49,7 @@ export class TaskRunner {
     const functions = new StageFunctions({ ...job, plan }, `${this.#number}:${jobKey}:${input.id.stage}`)
     shared.begin(ports)
     writeForOlderReaders(plan.version === 1)
-    const context = new TaskContext(plan, input, {
-      ports,
-      decoded: this.#decoded,
-      notices: shared.notices,
+    const context = new TaskContext(plan, input, { ports,      notices: shared.notices,
       warnings: shared.warnings,
     })
     try {
@@ -70,11 +65,6 @@ export class TaskRunner {
   /** Drops what was compiled for the job. */
   endJob(jobKey: string): void {
     this.#jobs.delete(jobKey)
-  }
-
-  /** The peer keeps the partition, or all partitions with this fingerprint, no more: its decoded rows go, too. */
-  forgetKept(fingerprint: string, partition?: number): void {
-    this.#decoded.forget(fingerprint, partition)
   }
 
   #jobOf(jobKey: string, plan: Plan): Job {

@@ -118,7 +118,6 @@ export class LocalRunner implements JobRunner {
 
   forget(fingerprints: readonly string[]): void {
     this.#kept.forget(fingerprints)
-    for (const fingerprint of fingerprints) this.#engine.forgetKept(fingerprint)
   }
 
   /** Drops all shuffles, cached partitions and decoded broadcasts. */
@@ -204,7 +203,6 @@ export class LocalRunner implements JobRunner {
       writeOutput: async chunk => void written.push(chunk.slice()),
       cancelled: () => options.signal?.aborted === true,
       memoryLimitBytes: this.#memoryLimitBytes,
-      decodedBytesMax: this.#memoryLimitBytes / 2,
       reserveMemory: () => true,
       // As workers do: what goes on to read such bytes fails here, too.
       free({ buffer }) {

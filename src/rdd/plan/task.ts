@@ -170,8 +170,6 @@ export interface TaskPorts {
   cancelled(): boolean
   /** Bytes a task may hold in tables and buffers; what is more goes to disk. */
   memoryLimitBytes: number
-  /** So much of it may hold rows of cached partitions between tasks, until one wants it. @default none */
-  decodedBytesMax?: number
   /**
    * The attempt wants to hold so many bytes in all; false when the peer has no more to give, and nothing has changed.
    * @param isNeeded It cannot spill instead, so only the grants of others stand against it, not a shortage.

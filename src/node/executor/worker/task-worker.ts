@@ -146,8 +146,6 @@ const ports: TaskPorts = {
     return stray !== undefined || isStopped(cells, running.hand, running.number)
   },
   memoryLimitBytes: settings.memoryLimitBytes,
-  // What each worker may have whatever the others do: theirs is not less for it.
-  decodedBytesMax: Math.min(settings.memoryLimitBytes / 2, memory.shareBytes),
   reserveMemory: (totalBytes, isNeeded) => memory.resize(totalBytes, isNeeded),
   free({ buffer }) {
     if (buffer instanceof ArrayBuffer) buffer.transfer(0)
@@ -353,7 +351,6 @@ port.listen(message => {
       break
     case 'uncached':
       kept.unshare(message.key)
-      runner.forgetKept(message.key.fingerprint, message.key.partition)
       break
     case 'room-made':
       asking.get(message.request)?.(message.granted)

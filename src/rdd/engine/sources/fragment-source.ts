@@ -62,7 +62,7 @@ export function fragmentSource(
       const branch = branchOf(plan, node.parents[parent]!, bucket)
       await driver.drive(branch, { name: 'fragment', sink: () => rowsSink, state, hooks: { slice } })
     },
-    reserve: (totalBytes, isNeeded) => task.decoded.reserve(totalBytes, ports, isNeeded),
+    reserve: (totalBytes, isNeeded) => ports.reserveMemory(totalBytes, isNeeded),
     economize(totalBytes) {
       isEconomizing = true
       // Rows may go to a function of the user's, which cannot use the disk instead.
