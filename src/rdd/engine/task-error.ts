@@ -1,11 +1,11 @@
 import { inspect } from 'node:util'
 import { badContent } from '../../base/bad-content.ts'
 import { hasCode, ShoalError, toWire, type WireError } from '../../base/errors.ts'
+import { withoutHelperNames } from '../closure/index.ts'
 import { GENERATED_FILE } from '../codec/generated-function.ts'
 import { JsonLineError } from './formats/json-line.ts'
 import { failedElement, shortly } from './failed-element.ts'
-import { bigintAdvice } from './mixed-bigints.ts'
-import { lostClassAdvice } from './lost-class.ts'
+import { errorHint } from './error-hints.ts'
 import type { LinePlace } from './blocks/text-place.ts'
 import type { TaskInput, TaskOutcome } from '../plan/task.ts'
 
@@ -51,9 +51,8 @@ export function failedOutcome(thrown: unknown, input: TaskInput, place?: LinePla
 function userError(thrown: unknown, { id }: TaskInput, line: LinePlace | undefined): WireError {
   const { stage, partition, attempt } = id
   const failed = failedElement(thrown)
-  const advice = bigintAdvice(thrown, failed?.element) + lostClassAdvice(thrown, failed?.element)
-  const message = headline(thrown) + advice
-  const stack = userStack(thrown)
+  const message = withoutHelperNames(headline(thrown)) + errorHint(thrown, failed?.element)
+  const stack = withoutHelperNames(userStack(thrown))
   const place = stack
     .split('\n')
     .find(line => isFrame(line) && !isOwn(line))

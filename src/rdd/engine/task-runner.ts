@@ -49,7 +49,9 @@ export class TaskRunner {
     const functions = new StageFunctions({ ...job, plan }, `${this.#number}:${jobKey}:${input.id.stage}`)
     shared.begin(ports)
     writeForOlderReaders(plan.version === 1)
-    const context = new TaskContext(plan, input, { ports,      notices: shared.notices,
+    const context = new TaskContext(plan, input, {
+      ports,
+      notices: shared.notices,
       warnings: shared.warnings,
     })
     try {

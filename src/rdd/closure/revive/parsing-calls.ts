@@ -35,7 +35,8 @@ export function withQuickParsing(
   unique: string,
 ): { source: string; helpers: Map<string, unknown> } {
   const helpers = new Map<string, unknown>()
-  const mayParse = form === 'expression' && /\.s(plit|lice)\(/.test(source) && !source.includes('split$')
+  const mayParse =
+    form === 'expression' && /\.s(plit|lice)\(/.test(source) && !/(split|Number)\$/.test(source)
   const ownsNumber = OTHER_NUMBER.test(source) || captures.some(({ name }) => name === 'Number')
   const body = mayParse && !ownsNumber ? functionNode(source)?.body : undefined
   let changed = source
@@ -46,7 +47,7 @@ export function withQuickParsing(
     if (/Function|Class/.test(node.type) || helpers.size === HELPERS_MAX) return
     const found = node.type === 'CallExpression' ? replacementOf(node, source) : undefined
     if (found === undefined) return childrenOf(node).forEach(visit)
-    const name = `split$${helpers.size}`
+    const name = `${found.quick === sliceNumber ? 'Number' : 'split'}$${helpers.size}`
     put(node.start, `${name}${found.head}`.padEnd(found.length))
     // `Number(line.slice(…))` ends with two brackets, and its replacement with one.
     put(node.end - 2, ' ')
@@ -55,6 +56,11 @@ export function withQuickParsing(
   }
   if (body !== undefined) visit(body)
   return { source: changed, helpers }
+}
+
+/** V8 quotes calls in some messages, as in `split$0(...).foo is not a function`. */
+export function withoutHelperNames(message: string): string {
+  return message.replaceAll(/\b(split|Number)\$\d+(?=\(\.\.\.\))/g, '$1')
 }
 
 function replacementOf(call: CallExpression, source: string): Replacement | undefined {

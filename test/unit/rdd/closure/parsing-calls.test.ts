@@ -1,6 +1,7 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { capture, encodeClosure, reviveClosure } from '../../../../src/rdd/closure/index.ts'
+import { createLocal } from '../../../../src/rdd/index.ts'
 import { runs } from '../../../support/thorough.ts'
 
 const asStep = fn => reviveClosure(encodeClosure(capture(fn)), { step: 'test' })
@@ -48,6 +49,20 @@ test.each(REPLACED.map(fn => [String(fn), fn]))('%s gives its own results and er
     expect(outcome(quick, args)).toEqual(outcome(fn, args))
   })
   fc.assert(property, { seed: 18, numRuns: runs(500, 20_000) })
+})
+
+test.each([
+  ['split(...).sum', line => line.split(',').sum()],
+  ['Number(...).trim', line => Number(line.slice(1)).trim()],
+])('an error quotes %s, not a helper', async (call, fn) => {
+  await using mesh = createLocal()
+  const error = await mesh
+    .parallelize(['1,2'])
+    .map(fn)
+    .collect()
+    .catch(thrown => thrown)
+  expect(error.message).toContain(`${call} is not a function`)
+  expect(error.details.stack).not.toMatch(/\$\d/)
 })
 
 test('other calls, other functions named Number, and inner functions keep their text', () => {
