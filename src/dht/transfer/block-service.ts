@@ -1,3 +1,4 @@
+import { pipe } from 'it-pipe'
 import {
   asFileId,
   ShoalError,
@@ -241,10 +242,13 @@ export class BlockService {
       { blockId },
       { timeoutMs: readHeadTimeoutMs, signal },
     )
-    const body = withIdleLimit(reply.body, `block ${blockId} from ${source}`, readIdleMs, signal)
-    const paced = request.urgent === true ? body : this.#throttle.paced(body, signal)
     try {
-      return await this.#ports.store.write(blockId, paced, { signal, expect: { sizeBytes: bytes, sha256 } })
+      return await pipe(
+        reply.body,
+        body => withIdleLimit(body, `block ${blockId} from ${source}`, readIdleMs, signal),
+        body => (request.urgent === true ? body : this.#throttle.paced(body, signal)),
+        body => this.#ports.store.write(blockId, body, { signal, expect: { sizeBytes: bytes, sha256 } }),
+      )
     } finally {
       // A full disk refuses before it reads a byte: an untouched body would keep its share of what may be under way to this peer.
       forget(reply.body[Symbol.asyncIterator]().return?.())

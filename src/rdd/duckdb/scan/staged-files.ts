@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto'
 import { appendFileSync, linkSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { pipe } from 'it-pipe'
 import { isReadWhole, textBytes, utf8MarkBytes } from '../../../base/text-bytes.ts'
 import { sizeOf } from '../../plan/file-layout.ts'
 import type { Scan, ScannedFile } from '../../plan/fragment.ts'
@@ -113,16 +114,18 @@ export async function stageText(staging: Staging, { format, encoding, readings }
     odd.warnOfTotals()
     return
   }
-  const text = textBytes(file.path, host.open(file).bytes(range.start, range.end), { encoding, strict: true })
+  const maySpacesCount = names.length === 1 || quoting?.delimiter === ' '
+  const chunks = pipe(
+    host.open(file).bytes(range.start, range.end),
+    bytes => textBytes(file.path, bytes, { encoding, strict: true }),
+    text => (format === 'csv' ? withPlainLineEnds(text, quoting) : text),
+    lines => (maySpacesCount && footerLines === 0 ? lines : withoutBlankEnd(lines, footerLines)),
+  )
   let uncheckedBytes = 0
   let isFirst = true
   // An old name could be a link to a block.
   writeFileSync(staging.path, '', { flag: 'wx' })
-  const lines = format === 'csv' ? withPlainLineEnds(text, quoting) : text
-  const maySpacesCount = names.length === 1 || quoting?.delimiter === ' '
-  for await (const chunk of maySpacesCount && footerLines === 0
-    ? lines
-    : withoutBlankEnd(lines, footerLines)) {
+  for await (const chunk of chunks) {
     signal.throwIfAborted()
     if (odd.hasEmptyRow(chunk, isFirst)) odd.warnOfEmptyRows()
     isFirst = false
