@@ -15,7 +15,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: '{{ $value }} partitions have no living copy.'
+          summary: '{{ $value }} partitions have no live replica.'
           action: Start the peers that hold them. `shoal fs fsck /` names the files.
 
       - alert: ShoalCopiesLacking

@@ -51,7 +51,7 @@ export async function* unpacked(
     const reason = error instanceof Error ? error.message : String(error)
     throw badContent(
       path,
-      `it begins as ${packing} but cannot be unpacked (${reason}); read its bytes with cat`,
+      `it begins as ${packing} but cannot be decompressed (${reason}); read its bytes with cat`,
       error,
     )
   } finally {
@@ -73,7 +73,7 @@ function notUnpacked(
 ): ShoalError<'BAD_CONTENT'> {
   return badContent(
     path,
-    `it is packed with ${packing}, which Shoal does not unpack: store what "${UNPACK_WITH[packing]} FILE" gives, as it is or ` +
-      `packed with zstd or gzip`,
+    `it is compressed with ${packing}, which Shoal does not decompress: store what "${UNPACK_WITH[packing]} FILE" gives, as it is or ` +
+      `compressed with zstd or gzip`,
   )
 }

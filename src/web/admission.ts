@@ -68,7 +68,7 @@ export class Admission {
     }
     if (!changes && this.#options.open === 'read') return undefined
     const refusal = refuse(
-      'This needs the token of the mesh: `shoal open` opens the page with it, `shoal token` prints it.',
+      'This needs the token of the mesh: `shoal open` opens the web UI with it, `shoal token` prints it.',
       401,
     )
     // Basic would make browsers ask for a password, and send it for pages of others from then on.

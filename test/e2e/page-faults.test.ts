@@ -43,7 +43,7 @@ test.runIf(isFull && hasBrowser)(
     await sees(page, `${first} is gone. You are at`)
     expect(page.url().replace(/^http:\/\/.*?\//, '')).toBe(view)
     await page.getByRole('link', { name: 'Mesh', exact: true }).click()
-    await page.getByRole('heading', { name: /partitions lack a copy/ }).waitFor()
+    await page.getByRole('heading', { name: /partitions lack a replica/ }).waitFor()
     await page.locator('.card.gone .copy').first().waitFor()
     await page.getByRole('link', { name: job.name }).click()
 

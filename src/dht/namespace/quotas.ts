@@ -63,7 +63,7 @@ export function namesOf({ sums }: DirectoryNode): number {
 }
 
 function exceeded(path: string, what: 'names' | 'bytes', limit: number, used: number, more: number) {
-  const unit = what === 'names' ? 'files and directories' : 'bytes with all copies'
+  const unit = what === 'names' ? 'files and directories' : 'bytes with all replicas'
   return new ShoalError(
     'QUOTA_EXCEEDED',
     { path, what, limit, used },

@@ -139,7 +139,7 @@ export function corruptReplica(block: string, peer: string, reason: string): Sho
   return new ShoalError(
     'CORRUPT_REPLICA',
     { block, peer },
-    `the copy of block ${block} on ${peer} is corrupt: ${reason}`,
+    `the replica of block ${block} on ${peer} is corrupt: ${reason}`,
   )
 }
 

@@ -146,7 +146,7 @@ export class StoreDisk {
       const failure = new ShoalError(
         'DISK_FAILED',
         { peer: this.peer, operation: 'work at all', reason },
-        `the block store of ${this.peer} has failed (${reason}): its copies count as lost and are made elsewhere; ` +
+        `the block store of ${this.peer} has failed (${reason}): its replicas count as lost and are re-replicated elsewhere; ` +
           `replace the disk and start the peer again`,
         { cause: error },
       )

@@ -237,7 +237,7 @@ function corrupt(block: BlockStatus, peer: PeerId, reason: string): ShoalError {
   return new ShoalError(
     'CORRUPT_REPLICA',
     { block: block.blockId, peer },
-    `the copy of block ${block.blockId} on ${peer} is bad: ${reason}`,
+    `the replica of block ${block.blockId} on ${peer} is bad: ${reason}`,
   )
 }
 

@@ -207,6 +207,6 @@ function tellable(info: MemberInfo): MemberInfo {
   throw new ShoalError(
     'CONFIG_INVALID',
     { option, reason },
-    `${option} of this peer cannot be told to others: ${reason}`,
+    `${option} of this peer cannot be announced to other peers: ${reason}`,
   )
 }

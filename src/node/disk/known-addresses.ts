@@ -64,7 +64,10 @@ export class KnownAddresses implements AsyncDisposable {
         await writeFile(`${this.#path}.new`, text, { mode: 0o600 })
         await rename(`${this.#path}.new`, this.#path)
       } catch (error) {
-        this.#log.warn({ path: this.#path, reason: textOf(error) }, 'addresses of the others were not kept')
+        this.#log.warn(
+          { path: this.#path, reason: textOf(error) },
+          'the addresses of other peers could not be saved',
+        )
       }
       this.#saved = text
     }

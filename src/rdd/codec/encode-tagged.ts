@@ -104,7 +104,7 @@ class TaggedEncoder {
         else this.#object(value)
         return
       default:
-        throw new Untold(`a ${typeof value} cannot travel`)
+        throw new Untold(`a ${typeof value} cannot be serialized`)
     }
   }
 
@@ -313,7 +313,7 @@ function viewName(value: ArrayBufferView | ArrayBuffer): ViewName {
   if (Buffer.isBuffer(value)) return 'Buffer'
   const name = Object.prototype.toString.call(value).slice('[object '.length, -1)
   const known = VIEW_NAMES.find(each => each === name)
-  if (known === undefined) throw new Untold(`a ${name} cannot travel`)
+  if (known === undefined) throw new Untold(`a ${name} cannot be serialized`)
   return known
 }
 

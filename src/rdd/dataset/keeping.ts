@@ -31,7 +31,7 @@ export function persist({ lineage }: Dataset, level: StorageLevel | StorageLevel
   const { level: known = wanted } = marks
   if (known !== wanted) {
     throw invalid(
-      `persist(): ${describe(lineage)} is kept as ${known.name}; unpersist() it before it can be ${wanted.name}`,
+      `persist(): ${describe(lineage)} is persisted as ${known.name}; unpersist() it before it can be ${wanted.name}`,
     )
   }
   if (wanted !== StorageLevel.NONE) marks.level = wanted

@@ -169,7 +169,7 @@ export class Database implements AsyncDisposable {
     if (result.returnType !== this.library.ResultReturnType.INVALID) return
     // A stream that fails just ends, and the library does not say why. Computed again in one go, it does.
     await this.run(`SELECT max(hash(COLUMNS(*))) FROM (${sql})`)
-    throw new DuckError('the query failed after its first rows, and DuckDB does not tell why')
+    throw new DuckError('the query failed after its first rows, and DuckDB reports no cause')
   }
 
   /** A thread cannot be ended while a native call of it is under way, so it computes in short calls. */

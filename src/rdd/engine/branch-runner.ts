@@ -439,9 +439,9 @@ function lost(node: PlanNode, partition: number): ShoalError<'CHECKPOINT_LOST'> 
   return new ShoalError(
     'CHECKPOINT_LOST',
     { partition, operator },
-    `partition ${partition} of the ${operator} is gone with the peers that kept it, and what it was computed from is ` +
-      `forgotten: compute it anew; checkpoint() keeps to mesh files, and persist(StorageLevel.MEMORY_AND_DISK_2) before ` +
-      `localCheckpoint() on two peers`,
+    `partition ${partition} of the ${operator} is gone with the peers that cached it, and its lineage was ` +
+      `truncated: compute it again. checkpoint() saves to mesh files, and persist(StorageLevel.MEMORY_AND_DISK_2) before ` +
+      `localCheckpoint() caches on two peers`,
   )
 }
 

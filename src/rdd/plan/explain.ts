@@ -58,7 +58,7 @@ function explainStage(
     if (node.cached) notes.push(describeKept(node, kept.get(node.fingerprint)))
     else if (id === shared) {
       const others = stages.filter(other => other !== stage && members[other.id]!.includes(id))
-      notes.push(`computed in stage ${others.map(({ id }) => id).join(', ')} too; cache() would keep it`)
+      notes.push(`computed in stage ${others.map(({ id }) => id).join(', ')} too; cache() would avoid that`)
     }
     return {
       id,
@@ -138,19 +138,19 @@ export function stageNodes(plan: Plan, stage: Stage): NodeId[] {
   return [...seen].filter(id => !unread(id)).sort((a, b) => a - b)
 }
 
-/** `kept in memory and on disk, 2 copies: 3 of 8 partitions are (1.5 MiB in memory)`. */
+/** `cached in memory and on disk, 2 replicas: 3 of 8 partitions are (1.5 MiB in memory)`. */
 function describeKept(
   { level = MEMORY_LEVEL, partitions }: PlanNode,
   report: KeptReport | undefined,
 ): string {
   const places = [...(level.memory ? ['in memory'] : []), ...(level.disk ? ['on disk'] : [])].join(' and ')
-  const copies = level.copies === 1 ? '' : `, ${level.copies} copies`
-  if (report === undefined) return `kept ${places}${copies}`
+  const copies = level.copies === 1 ? '' : `, ${level.copies} replicas`
+  if (report === undefined) return `cached ${places}${copies}`
   const bytes = [
     ...(report.memoryBytes > 0 ? [`${sizeText(report.memoryBytes)} in memory`] : []),
     ...(report.diskBytes > 0 ? [`${sizeText(report.diskBytes)} on disk`] : []),
   ].join(', ')
-  return `kept ${places}${copies}: ${report.partitions} of ${partitions} are${bytes === '' ? '' : ` (${bytes})`}`
+  return `cached ${places}${copies}: ${report.partitions} of ${partitions} are${bytes === '' ? '' : ` (${bytes})`}`
 }
 
 /** As Spark writes sizes: `1.5 MiB`. */

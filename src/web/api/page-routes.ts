@@ -21,7 +21,7 @@ export function pageRoutes(): Route[] {
   }
   const file = async ({ url, request }: Visit): Promise<Answer> => {
     const found = (await read()).files.get(url.pathname)
-    if (found === undefined) return text('The page has no such file.', 404)
+    if (found === undefined) return text('The web UI has no such file.', 404)
     const headers = { 'content-type': found.type, 'cache-control': 'private, no-cache', etag: found.etag }
     return request.headers['if-none-match'] === found.etag
       ? { status: 304, headers }

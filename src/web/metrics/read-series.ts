@@ -55,14 +55,14 @@ const PEER = {
     '1 when this peer has given up its disk.',
     ({ vitals }) => vitals.store.failure !== undefined,
   ),
-  shoal_copies: one('Copies of partitions that this peer holds.', ({ vitals }) => vitals.store.blocks),
+  shoal_copies: one('Replicas of partitions that this peer holds.', ({ vitals }) => vitals.store.blocks),
   shoal_bad_copies: by(
     'fault',
-    'Bad copies on this peer that are not mended yet.',
+    'Bad replicas on this peer that are not repaired yet.',
     ({ vitals: { store } }) => ({ corrupt: store.corrupt, missing: store.missing }),
   ),
   shoal_mended_copies_total: one(
-    'Bad copies that this peer has mended.',
+    'Bad replicas that this peer has repaired.',
     ({ vitals }) => vitals.store.repaired,
   ),
 }
@@ -89,14 +89,14 @@ const MESH = {
   ),
   shoal_partitions: one('Partitions of all files.', ({ status }) => status.files.blocks),
   shoal_partitions_under_replicated: one(
-    'Partitions that lack copies which living peers could hold.',
+    'Under-replicated partitions whose missing replicas live peers could hold.',
     ({ status }) => status.files.underReplicated,
   ),
   shoal_partitions_last_copy: one(
-    'Partitions that want several copies and have one living copy.',
+    'Partitions with a replication factor above 1 and only one live replica.',
     ({ status }) => status.files.lastCopies ?? 0,
   ),
-  shoal_partitions_missing: one('Partitions without a living copy.', ({ status }) => status.files.missing),
+  shoal_partitions_missing: one('Partitions without a live replica.', ({ status }) => status.files.missing),
   shoal_slots_moving: one(
     'Slots of the ring that are changing owners.',
     ({ status }) => status.files.slotsMoving,

@@ -74,7 +74,7 @@ describe('unpacked', () => {
         isClosed = true
       }
     }
-    await expect(read(unpacked('f', source()))).rejects.toThrow(`packed with ${name}`)
+    await expect(read(unpacked('f', source()))).rejects.toThrow(`compressed with ${name}`)
     expect(isClosed).toBe(true)
   })
 })

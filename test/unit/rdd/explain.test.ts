@@ -54,7 +54,7 @@ describe('explain', () => {
       stage 1: 3 tasks; writes the shuffle of #4
         #3 parallelize  job.ts  3 part.  local data, 32 bytes
       stage 2: 4 tasks, after stage 0, 1; writes the shuffle of #7
-        #1 partitionBy "people"  job.ts  4 part.  shuffle by hash(4), as #0 has no known partitioner; pairs sent as they are; read from stage 0; kept in memory
+        #1 partitionBy "people"  job.ts  4 part.  shuffle by hash(4), as #0 has no known partitioner; pairs sent as they are; read from stage 0; cached in memory
         #2 mapValues             job.ts  4 part.
         #4 join                  job.ts  4 part.  shuffle by hash(4), as #3 has no known partitioner; pairs sent as they are; read from stage 1
         #5 join                  job.ts  4 part.  of #2, #4 by key; no shuffle of #2: partitioned by hash(4) already
@@ -90,10 +90,10 @@ describe('explain', () => {
       "collect of 5 partitions in 3 stages
       stage 0: 2 tasks; writes the shuffle of #2
         #0 range  job.ts  2 part.  100 numbers from 0
-        #1 keyBy  job.ts  2 part.  computed in stage 1 too; cache() would keep it
+        #1 keyBy  job.ts  2 part.  computed in stage 1 too; cache() would avoid that
       stage 1: 2 tasks; writes the shuffle of #6
         #0 range  job.ts  2 part.  100 numbers from 0
-        #1 keyBy  job.ts  2 part.  computed in stage 0 too; cache() would keep it
+        #1 keyBy  job.ts  2 part.  computed in stage 0 too; cache() would avoid that
       stage 2: 5 tasks, after stage 0, 1; result
         #2 partitionBy  job.ts  3 part.  shuffle by hash(3), as #1 has no known partitioner; pairs sent as they are; read from stage 0
         #3 partitionBy  job.ts  3 part.  no shuffle: partitioned by hash(3) already

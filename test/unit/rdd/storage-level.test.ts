@@ -23,7 +23,7 @@ describe('storage levels', () => {
     expect([numbers.isCached, numbers.getStorageLevel()]).toEqual([true, StorageLevel.MEMORY_AND_DISK])
     expect([...local.getPersistentRDDs()]).toEqual([[numbers.id(), numbers]])
     expect(() => numbers.cache()).toThrow(
-      'RDD "numbers" range at storage-level.test.ts:20 is kept as MEMORY_AND_DISK; unpersist() it before it can be MEMORY_ONLY',
+      'RDD "numbers" range at storage-level.test.ts:20 is persisted as MEMORY_AND_DISK; unpersist() it before it can be MEMORY_ONLY',
     )
     numbers.unpersist()
     expect([numbers.getStorageLevel(), local.getPersistentRDDs().size]).toEqual([StorageLevel.NONE, 0])
@@ -53,7 +53,7 @@ describe('storage levels', () => {
     const computed = await large().sum()
     const toDisk = large().persist('MEMORY_AND_DISK')
     expect([await toDisk.sum(), await toDisk.sum()]).toEqual([computed, computed])
-    expect(await toDisk.explain()).toMatch(/kept in memory and on disk: 1 of 1 are \(11.\d MiB on disk\)/)
+    expect(await toDisk.explain()).toMatch(/cached in memory and on disk: 1 of 1 are \(11.\d MiB on disk\)/)
     toDisk.unpersist()
     local.runner.keptMax.disk = 1 << 20
     for (const level of ['MEMORY_ONLY', 'MEMORY_AND_DISK', 'DISK_ONLY'] as const) {

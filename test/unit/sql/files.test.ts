@@ -82,7 +82,7 @@ test.each([
     /key "a.c"/,
     `from read_json('/t', sample_size = 9)`,
   ],
-  ['half a Parquet file', ['PAR1 and no more'], /cut short/],
+  ['half a Parquet file', ['PAR1 and no more'], /truncated/],
   ['nothing', [''], /empty/],
 ])('%s is refused with its cause', async (_form, contents, message, sql) => {
   await expect(read(contents, sql)).rejects.toMatchObject({

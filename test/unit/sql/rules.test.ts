@@ -228,8 +228,8 @@ test.each([
   ['sample', `select count(*) from (from sales using sample 10 rows)`],
   ['COLLATE', `select count(*) from (select distinct item collate nocase from sales)`],
   ['rows around it', `select (select sum(units)) from sales`],
-  ['cannot travel', `select [id::hugeint << 100] from sales order by id limit 2`],
-  ['cannot travel', `select count(distinct (shop, item)) from sales where weight < 1e400`],
+  ['cannot be shuffled', `select [id::hugeint << 100] from sales order by id limit 2`],
+  ['cannot be shuffled', `select count(distinct (shop, item)) from sales where weight < 1e400`],
   ['does not print', `select 1. * sum(units) as n from sales`],
   ['PIVOT', `pivot sales on shop % 2 using sum(units) group by item order by item`],
 ])('whole: %s', async (reason, sql) => {

@@ -35,11 +35,11 @@ function look(timeMs: number, { gone = '', leader = 'p1', term = 1, ...copies } 
 test.each([
   [{}, 'All is well.', 'Two peers may die'],
   [{ gone: 'p5' }, 'Not all peers are here.', 'One more peer may die'],
-  [{ isShort: true }, 'All can be read, but from fewer copies than wanted.', 'more living peers'],
+  [{ isShort: true }, 'All can be read, but from fewer replicas than wanted.', 'more live peers'],
   [
     { gone: 'p4 p5', underReplicated: 9, lastCopies: 2 },
-    '9 partitions lack a copy.',
-    'p4 and p5 are gone. Two have one copy left.',
+    '9 partitions lack a replica.',
+    'p4 and p5 are gone. Two have one replica left.',
   ],
   [{ gone: 'p5', underReplicated: 9, missing: 1 }, '1 partition cannot be read.', 'p5 is gone.'],
   [{ gone: 'p1', leader: '' }, 'A new leader is being elected.', 'p1 is gone.'],
@@ -70,11 +70,11 @@ test('the diary keeps what changed, and gives back each moment', () => {
   expect(newsOf(diary.since(0)).map(({ atMs, text }) => `${atMs} ${text}`)).toEqual([
     '2 p1 is gone.',
     '2 Nobody leads: an election begins.',
-    '2 4 partitions lack a copy.',
+    '2 4 partitions lack a replica.',
     '4 p2 leads, in term 3.',
-    '4 New copies are being made.',
+    '4 New replicas are being made.',
     '5 p1 is back.',
-    '5 Every partition has all its copies again.',
+    '5 Every partition has all its replicas again.',
   ])
   for (const [timeMs, state] of states.entries())
     expect(momentAt(diary.since(0), timeMs).peers).toEqual(momentAt(look(0, state), 0).peers)

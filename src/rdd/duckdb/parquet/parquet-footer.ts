@@ -103,7 +103,7 @@ export class ParquetFooter {
     if (tail.length < TAIL_BYTES || !tail.subarray(-PARQUET_MAGIC.length).equals(PARQUET_MAGIC))
       throw badContent(
         path,
-        'it does not end as Parquet does: it is cut short, packed, encrypted, or of another format',
+        'it does not end as Parquet does: it is truncated, compressed, encrypted, or of another format',
       )
     const length = tail.readUInt32LE(tail.length - TAIL_BYTES) + TAIL_BYTES
     if (length > Math.min(sizeBytes, FOOTER_BYTES_MAX))

@@ -53,7 +53,7 @@ export function damaged(reason: string): ShoalError<'KEPT_DAMAGED'> {
   return new ShoalError(
     'KEPT_DAMAGED',
     { reason },
-    `a kept partition cannot be read: ${reason}; it is computed again`,
+    `a cached partition cannot be read: ${reason}; it is computed again`,
   )
 }
 
@@ -174,7 +174,7 @@ export class PartitionKeeper {
     return new ShoalError(
       'CACHE_FULL',
       { partition, bytes: this.#sizeBytes },
-      `partition ${partition} of a local checkpoint has no room among what this peer keeps: unpersist what is not needed, ` +
+      `partition ${partition} of a local checkpoint does not fit in this peer's cache: unpersist what is not needed, ` +
         `give the peer more (--cache-disk), or use checkpoint(), which saves to mesh files`,
     )
   }

@@ -1,4 +1,5 @@
 import { appendFile } from 'node:fs/promises'
+import { pipe } from 'it-pipe'
 import { CsvQuotes } from '../../../base/csv-quotes.ts'
 import { textBytes } from '../../../base/text-bytes.ts'
 import { countLines, withoutBlankEnd, withPlainLineEnds } from '../../duckdb/scan/clean-text.ts'
@@ -52,7 +53,7 @@ function textOf(
       yield* file.bytes(at, at + bytes)
   }
   const text = textBytes(file.path, stored(), { encoding, strict: true })
-  return format === 'csv' ? withoutBlankEnd(withPlainLineEnds(text), footerLines) : text
+  return format === 'csv' ? pipe(text, withPlainLineEnds, lines => withoutBlankEnd(lines, footerLines)) : text
 }
 
 /** The first line of a file and some kilobytes at least, a character for each byte of its UTF-8. */
@@ -107,7 +108,7 @@ export async function sampleOf(
       last = chunk.at(-1) ?? last
       if (bytes > SAMPLE_BYTES.max)
         throw sqlRefused(
-          `${file.path}: types are told from 1 GiB of text at most; name them with columns = {…}, or store one record a line and leave out sample_size`,
+          `${file.path}: types are inferred from 1 GiB of text at most; name them with columns = {…}, or store one record a line and leave out sample_size`,
         )
     }
     if (last !== NEWLINE) sample.lines++

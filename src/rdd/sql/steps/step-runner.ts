@@ -110,5 +110,5 @@ function bucketsOf(cut: Cut, parts: number): number {
 /** @throws Unproven for columns that no exchange carries */
 export function checkCarried(columns: readonly Column[]): void {
   const odd = columns.find(({ type }) => !canCarry(type))
-  if (odd !== undefined) throw new Unproven(`values of the type ${odd.type} cannot travel between peers`)
+  if (odd !== undefined) throw new Unproven(`values of the type ${odd.type} cannot be shuffled between peers`)
 }

@@ -70,7 +70,7 @@ export class Archive {
     if (this.#unpackedBytes > WORKBOOK_LIMITS.unpackedBytes)
       throw tooLarge(
         this.path,
-        `it unpacks to ${mebibytes(this.#unpackedBytes)}, and the limit is ${mebibytes(WORKBOOK_LIMITS.unpackedBytes)}`,
+        `it decompresses to ${mebibytes(this.#unpackedBytes)}, and the limit is ${mebibytes(WORKBOOK_LIMITS.unpackedBytes)}`,
       )
     for (const entry of entries) {
       let checksum = 0

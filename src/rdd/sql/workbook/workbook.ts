@@ -32,7 +32,10 @@ export async function openWorkbook(archive: Archive): Promise<Workbook> {
   const main = (await relationshipsOf(archive, '')).find(({ type }) => type === 'officeDocument')?.part
   if (main === undefined && archive.has('content.xml')) throw badContent(archive.path, SPREADSHEET_ADVICE.ods)
   if (main === undefined)
-    throw badContent(archive.path, 'it is a ZIP archive, not a workbook: unpack it and store the files in it')
+    throw badContent(
+      archive.path,
+      'it is a ZIP archive, not a workbook: extract it and store the files in it',
+    )
   if (main.endsWith('.bin'))
     throw badContent(
       archive.path,

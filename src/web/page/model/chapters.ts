@@ -37,7 +37,7 @@ function opening({ stages, firstLeader, attempts }: Replay): Chapter[] {
   const waiting = stages.find(({ parents }) => parents.length > 0)
   const chapters: Chapter[] = []
   if (paths.length > 0) {
-    const text = `This job reads ${listed(paths)}. A file is cut into partitions, and a hash gives each a place on the ring: the dots. The peers that own that place keep a copy: the squares.`
+    const text = `This job reads ${listed(paths)}. A file is cut into partitions, and a hash gives each a place on the ring: the dots. The peers that own that place store a replica: the squares.`
     chapters.push({ atMs: 0, idea: 'data', title: 'The data lies on a ring', text })
   }
   chapters.push({
@@ -57,11 +57,11 @@ function opening({ stages, firstLeader, attempts }: Replay): Chapter[] {
     paths.length > 0
       ? [
           'Tasks go to the data',
-          'Functions are small and data is large, so the leader prefers a peer that has a copy. A coloured square is being read. A dashed line means that the data had to travel after all.',
+          'Functions are small and data is large, so the leader prefers a peer that has a replica. A coloured square is being read. A dashed line means that the data had to travel after all.',
         ]
       : [
           'Tasks go to free workers',
-          'This job reads no files, so any peer will do. The functions travel there with the variables that they use, and each worker runs one task at a time.',
+          'This job reads no files, so any peer will do. The functions are sent there with the variables that they use, and each worker runs one task at a time.',
         ]
   return [...chapters, { atMs: (first.fromMs + first.toMs) / 2, idea: 'tasks', title, text }]
 }
@@ -76,7 +76,7 @@ function shuffle({ id, parents, attempts: [first] }: Stage): Chapter[] {
 
 function death({ peer, fromMs, led }: Absence): Chapter {
   const text = sentences(
-    `What ${peer} was running is lost, and so are the outputs that only it had. Files live on in their other copies.`,
+    `What ${peer} was running is lost, and so are the outputs that only it had. Files live on in their other replicas.`,
     led
       ? 'It was also the only one to know which task runs where.'
       : 'The leader gives its tasks to the others.',

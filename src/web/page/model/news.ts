@@ -51,14 +51,17 @@ export function newsOf(events: readonly MeshEvent[]): Happening[] {
 function* ofCopies(before: MeshEventOf<'copies'>, now: MeshEventOf<'copies'>): Generator<Line> {
   const lacks = ({ underReplicated, isShort }: typeof now): boolean => underReplicated > 0 || isShort
   if (now.underReplicated > before.underReplicated)
-    yield ['warn', `${plural(now.underReplicated, 'partition lacks', 'partitions lack')} a copy.`]
+    yield ['warn', `${plural(now.underReplicated, 'partition lacks', 'partitions lack')} a replica.`]
   if (now.missing > before.missing) yield ['bad', `${plural(now.missing, 'partition')} cannot be read.`]
-  if (now.isShort && !before.isShort) yield ['warn', 'There are fewer living peers than copies wanted.']
+  if (now.isShort && !before.isShort)
+    yield ['warn', 'There are fewer live peers than the replication factor.']
   if (now.isMoving && !before.isMoving)
     yield [
       'ok',
-      now.underReplicated > 0 ? 'New copies are being made.' : 'Slots of the ring move to their new owners.',
+      now.underReplicated > 0
+        ? 'New replicas are being made.'
+        : 'Slots of the ring move to their new owners.',
     ]
-  if (lacks(before) && !lacks(now)) yield ['ok', 'Every partition has all its copies again.']
+  if (lacks(before) && !lacks(now)) yield ['ok', 'Every partition has all its replicas again.']
   else if (before.isMoving && !now.isMoving) yield ['ok', 'The moves have ended.']
 }

@@ -43,15 +43,15 @@ export function verdictOf({ peers, copies }: Moment, isEmpty: boolean): Verdict 
       'bad',
       `${plural(missing, 'partition')} cannot be read.`,
       away,
-      'No living peer has a copy. “shoal fs fsck /” names the files.',
+      'No live peer has a replica. “shoal fs fsck /” names the files.',
     )
   if (underReplicated > 0) {
     return verdict(
       'warn',
-      `${plural(underReplicated, 'partition lacks', 'partitions lack')} a copy.`,
+      `${plural(underReplicated, 'partition lacks', 'partitions lack')} a replica.`,
       away,
-      lastCopies > 0 && `${capital(spelled(lastCopies, 'has', 'have'))} one copy left.`,
-      isMoving || away === '' ? 'New copies are being made.' : 'New copies are made after a short wait.',
+      lastCopies > 0 && `${capital(spelled(lastCopies, 'has', 'have'))} one replica left.`,
+      isMoving || away === '' ? 'New replicas are being made.' : 'New replicas are made after a short wait.',
       margin,
     )
   }
@@ -59,10 +59,10 @@ export function verdictOf({ peers, copies }: Moment, isEmpty: boolean): Verdict 
     return verdict(
       'warn',
       lastCopies > 0
-        ? 'All can be read, but from one copy.'
-        : 'All can be read, but from fewer copies than wanted.',
+        ? 'All can be read, but from one replica.'
+        : 'All can be read, but from fewer replicas than wanted.',
       away,
-      'More copies need more living peers.',
+      'More replicas need more live peers.',
       margin,
     )
   }
@@ -71,7 +71,7 @@ export function verdictOf({ peers, copies }: Moment, isEmpty: boolean): Verdict 
       'warn',
       'Not all peers are here.',
       away,
-      !isEmpty && 'No copy is known to be missing.',
+      !isEmpty && 'No replica is known to be missing.',
       margin,
     )
   if (isEmpty)
@@ -80,7 +80,7 @@ export function verdictOf({ peers, copies }: Moment, isEmpty: boolean): Verdict 
       'Ready.',
       `${leader.name} leads a mesh of ${spelled(peers.length, 'peer')}. Nothing is stored yet.`,
     )
-  return verdict('ok', 'All is well.', `Every partition has all its copies. ${leader.name} leads.`, margin)
+  return verdict('ok', 'All is well.', `Every partition has all its replicas. ${leader.name} leads.`, margin)
 }
 
 function verdict(level: Level, head: string, ...text: (string | false)[]): Verdict {

@@ -12,7 +12,7 @@ import type { ViewProps } from './view-props.ts'
 const FRESH_MS = 5_000
 const NONE: Partition[] = []
 const EXPLAIN =
-  'A file is cut into partitions. A hash puts each at a place on the circle, and the peers that own the place keep its copies. ' +
+  'A file is cut into partitions. A hash puts each at a place on the circle, and the peers that own the place store its replicas. ' +
   'Point at a dot or a square to see them. Hollow squares are on peers that are gone; green ones were just made.'
 
 /** The ring with the copies of all files, and a way through it for keyboards and screen readers. */
@@ -73,7 +73,7 @@ export function DataPanel({
     partitions.length < total && `the first ${whole(partitions.length)} partitions`,
     placed !== undefined &&
       placed.atMs > atMs &&
-      `copies as at ${clock(placed.atMs)}, when this page was opened`,
+      `replicas as at ${clock(placed.atMs)}, when this page was opened`,
   ]
   return panel(
     {
@@ -91,7 +91,7 @@ export function DataPanel({
       fresh,
     }),
     mesh.files.blocks === 0
-      ? empty('Put a file into the mesh, and its copies appear here.', 'shoal fs put FILE /')
+      ? empty('Put a file into the mesh, and its replicas appear here.', 'shoal fs put FILE /')
       : stepper,
   )
 }

@@ -85,7 +85,7 @@ function holderTable(places: readonly Place[], mesh: MeshNow): Child {
       el('i.held', {
         class: classes(at >= live && 'gone'),
         role: 'img',
-        'aria-label': at < live ? 'a copy' : 'a copy, but gone',
+        'aria-label': at < live ? 'a replica' : 'a lost replica',
       })
     )
   }

@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks'
 import type { Listing } from '../../api/api-types.ts'
 import { go, linkTo } from '../data/address.ts'
 import { Refusal } from '../data/ask.ts'
-import { bytes, clock, plural, spelled, whole } from '../model/words.ts'
+import { bytes, clock, plural, whole } from '../model/words.ts'
 import { classes, el, type Child } from '../parts/el.ts'
 import { empty, headline, loading, panel, sign } from '../parts/frames.ts'
 import { useAnswer } from '../parts/hooks.ts'
@@ -92,8 +92,8 @@ function filesHeadline(
   ])
   const text =
     type === 'file'
-      ? `${bytes(sizeBytes)} in ${plural(partitions, 'partition')}, wanted in ${spelled(replication, 'copy', 'copies')}. Changed at ${clock(modifiedMs, nowMs)}.`
-      : `${plural(usage.files, 'file')}, ${bytes(usage.sizeBytes)}; ${bytes(usage.storedBytes)} with all copies.`
+      ? `${bytes(sizeBytes)} in ${plural(partitions, 'partition')}, replication factor ${replication}. Changed at ${clock(modifiedMs, nowMs)}.`
+      : `${plural(usage.files, 'file')}, ${bytes(usage.sizeBytes)}; ${bytes(usage.storedBytes)} with all replicas.`
   return headline(path === '/' ? { head: 'Files', text } : { crumbs, head: name, text })
 }
 

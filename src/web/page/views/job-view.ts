@@ -20,7 +20,7 @@ const EXPLAIN = {
   timeline:
     'Each row is a worker, each bar a task: one partition of one stage. When a peer dies its rows stop, and others do its work again. What other peers had finished is kept.',
   plan: 'The program became stages. Inside a stage each task works alone on its partition. Between stages rows travel to where their key belongs (a shuffle), so a stage waits for all of the one before.',
-  ring: 'Squares are copies of the input. A coloured one is being read, mostly by the peer that holds it: tasks go to the data. A dashed line means that data travels.',
+  ring: 'Squares are replicas of the input. A coloured one is being read, mostly by the peer that holds it: tasks go to the data. A dashed line means that data travels.',
 }
 
 /** How far is it, why is it slow, what failed? */

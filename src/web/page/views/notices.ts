@@ -55,7 +55,7 @@ function trouble({ link, mesh, others: { doors }, nowMs }: Known): Child {
         el('b', 'This browser is no longer let in.'),
         ' ',
         el('code', 'shoal open'),
-        ' opens the page with the present token.',
+        ' opens the web UI with the current token.',
       )
     case 'searching':
       return el(
@@ -70,7 +70,7 @@ function trouble({ link, mesh, others: { doors }, nowMs }: Known): Child {
         silent,
         ` This browser reaches no other peer, so you see the mesh as at ${clock(nowMs)}. `,
         el('code', next === undefined ? 'shoal open' : `shoal open ${next}`),
-        ' opens the page of one that lives. This one keeps trying.',
+        ' opens the web UI of a live peer. This one keeps trying.',
       )
     }
   }

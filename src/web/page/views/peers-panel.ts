@@ -77,7 +77,7 @@ export function PeersPanel(props: PeersProps): Child {
   const foot = [
     el(
       'tr',
-      el('th', { scope: 'row' }, 'Copies missing'),
+      el('th', { scope: 'row' }, 'Under-replicated'),
       el('td.strip', strip(strips.ofMissingCopies)),
       el('td.num', { colspan: 4 }, lacking),
     ),

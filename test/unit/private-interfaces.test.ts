@@ -1,0 +1,33 @@
+import { execFileSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { createInterface } from 'node:readline'
+import { PassThrough } from 'node:stream'
+import { expect, test } from 'vitest'
+import { KERNEL_SPEC } from '../../src/cli/notebook/kernel-spec.ts'
+
+/** The private interfaces of docs/architecture.md whose loss no other test would notice. */
+
+const source = path => readFileSync(new URL(`../../src/${path}`, import.meta.url), 'utf8')
+
+test('V8 knows the flags that we set while it runs', () => {
+  const known = execFileSync(process.execPath, ['--v8-options'], { encoding: 'utf8' })
+  const text = source('node/garbage-collection.ts') + source('base/garbage.ts')
+  const flags = Array.from(text.matchAll(/setFlagsFromString\(.--(?:no-)?([a-z-]+)/g), ([, flag]) => flag)
+  expect(flags.length).toBeGreaterThan(3)
+  expect(flags.filter(flag => !known.includes(`  --${flag} `))).toEqual([])
+})
+
+test("Node knows the kernel's flag", () => {
+  expect(process.allowedNodeEnvironmentFlags.has(KERNEL_SPEC.argv[1])).toBe(true)
+})
+
+test('readline passes each key through _ttyWrite, where the REPL holds it back', () => {
+  const input = new PassThrough()
+  const lines = createInterface({ input, output: new PassThrough(), terminal: true })
+  const held = []
+  expect(Reflect.get(lines, '_ttyWrite')).toBeTypeOf('function')
+  Reflect.set(lines, '_ttyWrite', text => held.push(text))
+  input.emit('data', Buffer.from('ab'))
+  lines.close()
+  expect([held, lines.line]).toEqual([['a', 'b'], ''])
+})
