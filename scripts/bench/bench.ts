@@ -1,57 +1,37 @@
 /**
  * The figures of the whole system, ours and the baseline in turn in one run: `npm run bench` runs all,
  * `node scripts/bench/bench.ts latency files` some. Peers run as processes, as users start them.
- * `SHOAL_BENCH_ENGINES=DIR` compares with engines of others, too, as far as they are in the `node_modules` of that folder:
- * `npm i @duckdb/node-api` (word-count, group-by, join, sort) and `npm i --ignore-scripts skale` (numeric).
  * `engine.ts` and `closure.ts` beside this file measure parts of a worker in one process.
  */
 import { Argument, Command, Option } from 'commander'
 import { byteCount, numberFrom, wholeNumber } from '../../src/cli/settings.ts'
 import { stopAll } from './bench-mesh.ts'
-import { numericChain, wordCount } from './compute.ts'
-import { cost } from './cost.ts'
 import { door, webHdfs } from './doors.ts'
 import { failover } from './failover.ts'
 import { Figures } from './figures.ts'
 import { files } from './files.ts'
 import { idle } from './idle.ts'
-import { iterations } from './iterations.ts'
 import { latency } from './latency.ts'
 import { membership } from './membership.ts'
 import { memory, type MemoryOptions } from './memory.ts'
 import { placement } from './placement.ts'
 import { namespace } from './namespace.ts'
 import { notebook } from './notebook.ts'
-import { pageRank } from './page-rank.ts'
 import { OTHER_ENGINES } from './peers/other-engine.ts'
 import { cores, growth, peers, type PeersOptions } from './peers/peers.ts'
 import { JOB_NAMES } from './peers/workloads.ts'
 import { restore } from './restore.ts'
 import { scans } from './scans.ts'
-import { groupBy, join } from './sets.ts'
-import { sorting } from './sorting.ts'
 import { sqlMemory, type SqlMemoryOptions } from './sql-memory.ts'
 import { survival } from './survival.ts'
 import { tables, tablesSurvival, type TablesOptions } from './tables.ts'
 import { workers } from './workers.ts'
 
-/** Sizes of data, in bytes. */
-interface BenchOptions extends MemoryOptions, PeersOptions, SqlMemoryOptions, TablesOptions {
-  text: number
-  records: number
-}
+type BenchOptions = MemoryOptions & PeersOptions & SqlMemoryOptions & TablesOptions
 
 const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promise<void>> = {
   idle,
   latency,
-  'word-count': wordCount,
-  numeric: numericChain,
-  cost,
-  'group-by': groupBy,
-  join,
-  sort: sorting,
-  iterations,
-  'page-rank': pageRank,
   peers,
   growth,
   cores,
@@ -85,8 +65,6 @@ function listOf(parse: (text: string) => number): (text: string) => number[] {
 const program = new Command('npm run bench --')
   .description('Measures the whole system beside plain scripts and other tools; peers run as processes.')
   .addArgument(new Argument('[benchmarks...]', 'all when none is named').choices(Object.keys(BENCHES)))
-  .addOption(size('--text', '1gb', 'text of word-count'))
-  .addOption(size('--records', '1gb', 'records of sort'))
   .addOption(size('--size', '4gb', 'data of memory'))
   .addOption(size('--memory', '512mb', 'of each peer of memory and sql-memory'))
   .addOption(size('--values', '700mb', 'table of sql-memory'))

@@ -5,11 +5,13 @@ the answer. Each engine computes in its own operators, and no row passes through
 """
 
 import json
+import math
 import os
 import sys
 
 ITERATIONS, DIMENSIONS, RATE, KEY_CHARACTERS = 10, 10, 0.1, 10
 FEATURES = [f"x{i}" for i in range(DIMENSIONS)]
+CENTRES = [[math.sin((c + 1) * (i + 1)) / 2 for i in range(DIMENSIONS)] for c in range(8)]
 WORD = "[a-z']+"
 
 
@@ -20,8 +22,20 @@ def descend(size, gradient_at):
     return weights
 
 
+def cluster(means_at):
+    """`means_at` gives a row for each cluster that has points: its number, then its mean."""
+    centres = list(CENTRES)
+    for _ in range(ITERATIONS):
+        for c, *mean in means_at(centres):
+            centres[c] = mean
+    return [x for centre in centres for x in centre]
+
+
 class Sql:
     """The queries that DuckDB and Spark share."""
+
+    def row(self, query):
+        return self.rows(query)[0]
 
     def words(self, inputs, **_):
         self.lines(inputs[0])
@@ -66,6 +80,23 @@ class Sql:
 
         return descend(size, gradient_at)
 
+    def k_means(self, inputs, **_):
+        self.csv("a", inputs[0], dict.fromkeys(["y", *FEATURES], "double"))
+        self.keep("points", f"select {', '.join(FEATURES)} from a")
+
+        def distance(centre):
+            return " + ".join(f"({x} - {at:.17e}) * ({x} - {at:.17e})" for x, at in zip(FEATURES, centre))
+
+        def means_at(centres):
+            names = [f"d{c}" for c in range(len(centres))]
+            distances = ", ".join(f"{distance(centre)} {name}" for centre, name in zip(centres, names))
+            nearest = f"select *, least({', '.join(names)}) d from (select *, {distances} from points)"
+            cases = " ".join(f"when {name} then {c}" for c, name in enumerate(names))
+            means = ", ".join(f"avg({x})" for x in FEATURES)
+            return self.rows(f"select case d {cases} end, {means} from ({nearest}) group by 1")
+
+        return cluster(means_at)
+
 
 class DuckDb(Sql):
     WORDS = f"unnest(regexp_extract_all(lower(value), $${WORD}$$))"
@@ -86,8 +117,8 @@ class DuckDb(Sql):
     def keep(self, name, query):
         self.db.execute(f"create or replace table {name} as {query}")
 
-    def row(self, query):
-        return self.db.execute(query).fetchall()[0]
+    def rows(self, query):
+        return self.db.execute(query).fetchall()
 
     def save(self, query, output):
         os.mkdir(output)
@@ -121,8 +152,8 @@ class Spark(Sql):
     def keep(self, name, query):
         self.spark.sql(query).localCheckpoint().createOrReplaceTempView(name)
 
-    def row(self, query):
-        return self.spark.sql(query).collect()[0]
+    def rows(self, query):
+        return self.spark.sql(query).collect()
 
     def save(self, query, output):
         self.spark.sql(query).write.text(output)
@@ -186,9 +217,24 @@ class Polars:
 
         return descend(size, gradient_at)
 
+    def k_means(self, inputs, **_):
+        points = self.csv(inputs[0], **dict.fromkeys(["y", *FEATURES], pl.Float64)).drop("y").collect().lazy()
+
+        def means_at(centres):
+            distances = {
+                f"d{c}": sum((pl.col(x) - at) ** 2 for x, at in zip(FEATURES, centre))
+                for c, centre in enumerate(centres)
+            }
+            nearest = pl.coalesce(pl.when(pl.col(d) == pl.col("d")).then(c) for c, d in enumerate(distances))
+            measured = points.with_columns(**distances).with_columns(d=pl.min_horizontal(*distances))
+            return measured.group_by(c=nearest).agg(pl.col(FEATURES).mean()).collect(engine="streaming").rows()
+
+        return cluster(means_at)
+
 
 engine = {"duckdb": DuckDb, "polars": Polars, "pyspark": Spark}[sys.argv[1]](int(sys.argv[2]))
 print(json.dumps(engine.version), flush=True)
 for line in sys.stdin:
     order = json.loads(line)
-    print(json.dumps([float(number) for number in getattr(engine, order["job"])(**order)]), flush=True)
+    job = getattr(engine, order["job"].replace("-", "_"))
+    print(json.dumps([float(number) for number in job(**order)]), flush=True)

@@ -5,7 +5,9 @@
 import { createReadStream, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
+import { assign, emptyClusters, meansOf } from './k-means.ts'
 import {
+  CENTRES,
   DIMENSIONS,
   ITERATIONS,
   KEY_CHARACTERS,
@@ -124,6 +126,20 @@ const JOBS: Record<JobName, (order: Order) => Promise<number[]> | number[]> = {
       weights = weights.map((weight, i) => weight - (RATE * gradient[i]!) / size)
     }
     return [...weights]
+  },
+
+  async 'k-means'({ inputs }) {
+    const points: number[][] = []
+    for await (const lines of linesOf(inputs[0]!)) {
+      for (const line of lines) points.push(line.split(',').map(Number).slice(1))
+    }
+    let centres = CENTRES
+    for (let iteration = 0; iteration < ITERATIONS; iteration++) {
+      const clusters = emptyClusters(centres)
+      for (const x of points) assign(clusters, centres, x)
+      centres = meansOf(clusters, centres)
+    }
+    return centres.flat()
   },
 }
 

@@ -43,9 +43,8 @@ async function firstRuns(figures: Figures, options: PeersOptions): Promise<void>
     async [Symbol.asyncDispose]() {},
   }))
   const columns = engines.map(({ name }) => `${name}, first run`)
-  for (const [job, [before, now]] of await table(options.jobs, columns, each =>
-    contest(engines, each, options),
-  ))
+  const jobs = options.jobs.filter(job => release.jobs.includes(job))
+  for (const [job, [before, now]] of await table(jobs, columns, each => contest(engines, each, options)))
     compare(figures, `${job}, first run against ${RELEASE.version}`, now!, before!, FIRST_RUN_MAX)
 }
 

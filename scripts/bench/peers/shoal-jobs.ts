@@ -1,5 +1,14 @@
 import type { Mesh } from '../../../src/index.ts'
-import { DIMENSIONS, ITERATIONS, KEY_CHARACTERS, RATE, type JobName, type Order } from './workloads.ts'
+import { assign, emptyClusters, meansOf } from './k-means.ts'
+import {
+  CENTRES,
+  DIMENSIONS,
+  ITERATIONS,
+  KEY_CHARACTERS,
+  RATE,
+  type JobName,
+  type Order,
+} from './workloads.ts'
 
 /** The jobs as a user writes them. */
 export const SHOAL_JOBS: Record<JobName, (mesh: Mesh, order: Order) => Promise<number[]>> = {
@@ -88,6 +97,28 @@ export const SHOAL_JOBS: Record<JobName, (mesh: Mesh, order: Order) => Promise<n
     }
     points.unpersist()
     return weights
+  },
+
+  async 'k-means'(mesh, { inputs, partitions }) {
+    const points = mesh
+      .textFile(inputs, partitions)
+      .map(line => line.split(',').map(Number).slice(1))
+      .cache()
+    let centres = CENTRES
+    for (let iteration = 0; iteration < ITERATIONS; iteration++) {
+      const clusters = await points.aggregate(
+        emptyClusters(centres),
+        (found, x) => assign(found, centres, x),
+        (left, right) =>
+          left.map(({ count, sum }, c) => ({
+            count: count + right[c]!.count,
+            sum: sum.map((value, i) => value + right[c]!.sum[i]!),
+          })),
+      )
+      centres = meansOf(clusters, centres)
+    }
+    points.unpersist()
+    return centres.flat()
   },
 }
 

@@ -1,6 +1,6 @@
 import { BenchRows, sequence } from '../bench-rows.ts'
 
-export const JOB_NAMES = ['words', 'sums', 'join', 'sort', 'squares', 'ranks', 'logistic'] as const
+export const JOB_NAMES = ['words', 'sums', 'join', 'sort', 'squares', 'ranks', 'logistic', 'k-means'] as const
 export type JobName = (typeof JOB_NAMES)[number]
 
 /** What an engine is asked to compute. */
@@ -15,10 +15,14 @@ export interface Order {
   partitions: number | undefined
 }
 
-/** Of PageRank and of the regression. `engines.py` has the same. */
+/** Of PageRank, the regression and k-means. `engines.py` has the same. */
 export const ITERATIONS = 10
 export const DIMENSIONS = 10
 export const RATE = 0.1
+/** Where k-means starts. The coordinates are irrational, so that no point is equally far from two centres. */
+export const CENTRES = Array.from({ length: 8 }, (_, c) =>
+  Array.from({ length: DIMENSIONS }, (_zero, i) => Math.sin((c + 1) * (i + 1)) / 2),
+)
 export const KEY_CHARACTERS = 10
 /** With the newline. */
 export const RECORD_BYTES = 100
@@ -42,6 +46,7 @@ export const WORKLOADS: Record<JobName, Workload> = {
   squares: { size: 1e8, target: 1.2, inputs: () => [] },
   ranks: { size: 1e6, target: 3, inputs: size => [links(size / 10)] },
   logistic: { size: 1e6, target: 0.9, inputs: () => [point] },
+  'k-means': { size: 1e6, target: 0.9, inputs: () => [point] },
 }
 
 /** Writes the inputs of a job, the same on every run. They last as long as `files`. */
@@ -89,7 +94,7 @@ function record(_i: number, random: () => number): string {
 }
 
 /** Two clouds, one of each label, so that there is something to find. */
-export function point(_i: number, random: () => number): string {
+function point(_i: number, random: () => number): string {
   const label = random() < 0.5 ? -1 : 1
   const x = Array.from({ length: DIMENSIONS }, () => (random() * 2 - 1 + label * 0.3).toFixed(4))
   return `${label},${x.join(',')}`
