@@ -6,9 +6,9 @@ import { promisify } from 'node:util'
 import { sleep } from '../../src/base/index.ts'
 import { doorToken } from '../../src/web/door-token.ts'
 import { BenchMesh, cpuSeconds, residentBytes } from './bench-mesh.ts'
-import { BenchText } from './bench-text.ts'
+import { BenchText } from './support/bench-text.ts'
 import { interleaved, mbPerSecond, median, ms, timeMs, type Figures } from './figures.ts'
-import { ProcessorTime } from './processor-time.ts'
+import { ProcessorTime } from './support/processor-time.ts'
 
 const SHOAL = join(import.meta.dirname, '../../bin/shoal.js')
 const ROUNDS = 3

@@ -1,10 +1,10 @@
 import { open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { BenchMesh, residentBytes } from './bench-mesh.ts'
-import { BenchText } from './bench-text.ts'
-import { encryptedStreamMs } from './encrypted-stream.ts'
+import { BenchText } from './support/bench-text.ts'
+import { encryptedStreamMs } from './support/encrypted-stream.ts'
 import { interleaved, ms, timeMs, type Figures } from './figures.ts'
-import { ProcessorTime } from './processor-time.ts'
+import { ProcessorTime } from './support/processor-time.ts'
 
 const PEERS = 3
 const COPIES = 3

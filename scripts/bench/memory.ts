@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { BenchMesh, peakResidentBytes, residentBytes, withWorkers } from './bench-mesh.ts'
-import { sequence } from './bench-rows.ts'
-import { bookBytes } from './bench-text.ts'
-import { checkSorted } from './check-sorted.ts'
+import { sequence } from './support/bench-rows.ts'
+import { bookBytes } from './support/bench-text.ts'
+import { checkSorted } from './support/check-sorted.ts'
 import { mbPerSecond, ms, timeMs, type Figures } from './figures.ts'
 
 const PEERS = 2

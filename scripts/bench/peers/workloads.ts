@@ -1,4 +1,4 @@
-import { BenchRows, sequence } from '../bench-rows.ts'
+import { BenchRows, sequence } from '../support/bench-rows.ts'
 
 export const JOB_NAMES = ['words', 'sums', 'join', 'sort', 'squares', 'ranks', 'logistic', 'k-means'] as const
 export type JobName = (typeof JOB_NAMES)[number]

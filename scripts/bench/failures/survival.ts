@@ -1,8 +1,8 @@
-import { attach, type Mesh } from '../../src/node/index.ts'
-import type { LocalPeer } from '../../src/node/disk/mesh-directory.ts'
-import { BenchMesh } from './bench-mesh.ts'
+import { attach, type Mesh } from '../../../src/node/index.ts'
+import type { LocalPeer } from '../../../src/node/disk/mesh-directory.ts'
+import { BenchMesh } from '../bench-mesh.ts'
 import { leaderOf } from './failover.ts'
-import { median, ms, timeMs, type Figures } from './figures.ts'
+import { median, ms, timeMs, type Figures } from '../figures.ts'
 
 const PEERS = 4
 const ROUNDS = 5

@@ -2,10 +2,10 @@ import { randomFillSync } from 'node:crypto'
 import { open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as wait } from 'node:timers/promises'
-import { attach, type Mesh } from '../../src/node/index.ts'
-import { BenchMesh } from './bench-mesh.ts'
-import { encryptedStreamMs } from './encrypted-stream.ts'
-import { mbPerSecond, ms, timeMs, type Figures } from './figures.ts'
+import { attach, type Mesh } from '../../../src/node/index.ts'
+import { BenchMesh } from '../bench-mesh.ts'
+import { encryptedStreamMs } from '../support/encrypted-stream.ts'
+import { mbPerSecond, ms, timeMs, type Figures } from '../figures.ts'
 
 const PEERS = 5
 const FILE_BYTES = 100_000_000

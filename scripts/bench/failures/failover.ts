@@ -1,8 +1,8 @@
 import { setTimeout as wait } from 'node:timers/promises'
-import { attach, type Mesh } from '../../src/node/index.ts'
-import type { LocalPeer } from '../../src/node/disk/mesh-directory.ts'
-import { BenchMesh } from './bench-mesh.ts'
-import { median, ms, quantile, timeMs, type Figures } from './figures.ts'
+import { attach, type Mesh } from '../../../src/node/index.ts'
+import type { LocalPeer } from '../../../src/node/disk/mesh-directory.ts'
+import { BenchMesh } from '../bench-mesh.ts'
+import { median, ms, quantile, timeMs, type Figures } from '../figures.ts'
 
 const PEERS = 5
 const KILLS = 20

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import type { Mesh } from '../../src/node/index.ts'
+import type { Mesh } from '../../../src/node/index.ts'
 
 /** Reads a saved sort part by part on the peers: each is in order, and begins where the one before ended or later. */
 export async function checkSorted(

@@ -1,11 +1,11 @@
 import { createReadStream } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { Duck } from '../../test/support/duckdb.ts'
-import { releasedBuild } from '../../test/support/released-build.ts'
-import { BenchMesh, cpuSeconds, withWorkers } from './bench-mesh.ts'
-import { median, type Figures } from './figures.ts'
-import { RELEASE } from './peers/released-engine.ts'
+import { Duck } from '../../../test/support/duckdb.ts'
+import { releasedBuild } from '../../../test/support/released-build.ts'
+import { BenchMesh, cpuSeconds, withWorkers } from '../bench-mesh.ts'
+import { median, type Figures } from '../figures.ts'
+import { RELEASE } from '../peers/released-engine.ts'
 
 /** What checking values costs a scan: processor time of client, peer and workers against the last release. */
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
-import { attach, type Mesh } from '../../src/node/index.ts'
-import { BenchMesh, residentBytes, withWorkers } from './bench-mesh.ts'
-import { ms, timeMs, type Figures } from './figures.ts'
+import { attach, type Mesh } from '../../../src/node/index.ts'
+import { BenchMesh, residentBytes, withWorkers } from '../bench-mesh.ts'
+import { ms, timeMs, type Figures } from '../figures.ts'
 
 const MIB = 2 ** 20
 const ROW_BYTES = 210

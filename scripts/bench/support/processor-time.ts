@@ -1,5 +1,5 @@
-import { cpuSeconds, withWorkers, type BenchMesh } from './bench-mesh.ts'
-import { median, type Figures } from './figures.ts'
+import { cpuSeconds, withWorkers, type BenchMesh } from '../bench-mesh.ts'
+import { median, type Figures } from '../figures.ts'
 
 /** Resolves to how long its turn took, in ms; to 0 when it is not installed. */
 type Contender = (round: number) => Promise<number>
