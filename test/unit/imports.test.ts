@@ -47,7 +47,7 @@ const FLOORS: Record<string, Record<string, string>[]> = {
     { sql: 'index' },
     { lineage: '*', messages: '*', story: 'job-event job-tracer.machine job-view stage-label task-outcome' },
     {
-      engine: 'index task-runner builtins cache/kept-rows builtins/* formats/*',
+      engine: 'index task-runner builtins cache/partition-writer builtins/* formats/*',
       output: '*',
       scheduler: 'scheduler.machine scheduler-types jobs.machine',
     },
@@ -65,7 +65,8 @@ const FLOORS: Record<string, Record<string, string>[]> = {
   'src/rdd/engine': [
     { sources: '*' },
     { text: 'text-branch line-chunks' },
-    { cache: '*', codegen: 'fused-loop recipe stage-code', sinks: '*', sort: '*' },
+    { cache: '*', codegen: 'fused-loop stage-code', sort: '*' },
+    { sinks: '*' },
     { formats: '*', tables: '*' },
     { builtins: '*' },
     { blocks: '*' },

@@ -32,12 +32,12 @@ import { fileInput, type FileReader } from './formats/file-input.ts'
 import { cogrouping, foldingOf, type Folding } from './tables/folding.ts'
 import { fragmentSource } from './sources/fragment-source.ts'
 import type { SinkCode } from './loop-spec.ts'
-import { PartitionKeeper } from './cache/kept-rows.ts'
+import { PartitionWriter } from './cache/partition-writer.ts'
 import { Pipeline, type PullPipeline, type ResolvedStep, type SinkHooks } from './pipeline.ts'
 import type { ResultRows } from './result-rows.ts'
 import { RepeatedRows } from './cache/repeated-rows.ts'
 import { RowIterator } from './blocks/row-iterator.ts'
-import { encoderSink, yieldSink, type EncoderState } from './sinks.ts'
+import { encoderSink, yieldSink, type EncoderState } from './sinks/sinks.ts'
 import type { StageFunctions } from './stage-functions.ts'
 import { cogroupSink, type GroupState } from './sinks/table-sinks.ts'
 import { SpillingTable } from './tables/spilling-table.ts'
@@ -261,7 +261,7 @@ export class BranchRunner {
       return { kind: 'chunks', chunks: known, decoder: rowDecoder, memory }
     }
     if (node.op === 'kept') throw lost(node, partition)
-    const keeper = new PartitionKeeper(kept, key, node.level ?? MEMORY_LEVEL, this.#task.spill)
+    const keeper = new PartitionWriter(kept, key, node.level ?? MEMORY_LEVEL, this.#task.spill)
     try {
       const branch = branchOf(this.#task.plan, id, partition, id)
       const runner = new BranchRunner(this.#task, this.#functions.ofCached(id))
@@ -272,7 +272,7 @@ export class BranchRunner {
     }
   }
 
-  async #keep(branch: Branch, keeper: PartitionKeeper, operator: string): Promise<Iterable<Uint8Array>> {
+  async #keep(branch: Branch, keeper: PartitionWriter, operator: string): Promise<Iterable<Uint8Array>> {
     const encoder = new RowEncoder()
     const holding = this.#task.holding(operator)
     // What is encoded leaves after each slice: its bound is the slice's.

@@ -5,6 +5,6 @@ export {
   frameHead,
   FRAME_HEAD_BYTES,
   readFrameHead,
-} from './cache/kept-rows.ts'
+} from './cache/partition-writer.ts'
 export { TaskRunner } from './task-runner.ts'
 export { failedOutcome } from './task-error.ts'

@@ -14,7 +14,7 @@ import { RowIterator } from './blocks/row-iterator.ts'
 import { streamedBlocks, unlessCancelled, type StreamFunction } from './stream-step.ts'
 import { failedWith } from './failed-element.ts'
 import { isPromise } from '../values/awaited.ts'
-import { rowsSink, yieldSink, type RowsState, type YieldState } from './sinks.ts'
+import { rowsSink, yieldSink, type RowsState, type YieldState } from './sinks/sinks.ts'
 import type { MemoryHolding } from './memory/task-memory.ts'
 
 /** A step with its functions ready to be called. Steps over a whole partition stand between two fused loops. */

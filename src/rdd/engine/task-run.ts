@@ -22,7 +22,7 @@ import {
   type FoldState,
   type TakeState,
   type TextState,
-} from './sinks.ts'
+} from './sinks/sinks.ts'
 import { occurrenceSink, type TableState } from './sinks/table-sinks.ts'
 import type { StageFunctions } from './stage-functions.ts'
 import type { StreamFunction } from './stream-step.ts'

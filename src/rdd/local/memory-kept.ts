@@ -1,4 +1,4 @@
-import { framedChunks } from '../engine/cache/kept-rows.ts'
+import { framedChunks } from '../engine/cache/partition-writer.ts'
 import type { KeptReport } from '../plan/job-runner.ts'
 import { MemorySpill } from './memory-spill.ts'
 import type { KeptContent, KeptKey, KeptPorts, SpillFile } from '../plan/task.ts'

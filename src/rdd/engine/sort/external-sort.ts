@@ -1,7 +1,7 @@
 import { estimateBytes } from '../../codec/index.ts'
 import { rowsBlock, type Block } from '../blocks/block.ts'
 import { compareValues } from '../../values/ordering.ts'
-import type { RowsState } from '../sinks.ts'
+import type { RowsState } from '../sinks/sinks.ts'
 import { sortRows } from './sort.ts'
 import { SortedRuns } from '../tables/sorted-runs.ts'
 import type { MemoryHolding } from '../memory/task-memory.ts'

@@ -8,7 +8,7 @@ import { branchOf, invalid, operatorName, type Branch } from '../branch.ts'
 import { fileInput } from '../formats/file-input.ts'
 import type { SinkCode } from '../loop-spec.ts'
 import type { SinkHooks } from '../pipeline.ts'
-import { rowsSink, type RowsState } from '../sinks.ts'
+import { rowsSink, type RowsState } from '../sinks/sinks.ts'
 import type { StreamFunction } from '../stream-step.ts'
 import type { TaskContext } from '../task-context.ts'
 

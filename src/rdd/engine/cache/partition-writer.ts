@@ -62,7 +62,7 @@ export function damaged(reason: string): ShoalError<'KEPT_DAMAGED'> {
  * its disk, as the storage level allows. Rows that the peer has no room for go to a file of the attempt, which reads
  * them from there once. So no partition is too large to be computed through, and none is computed twice.
  */
-export class PartitionKeeper {
+export class PartitionWriter {
   readonly #ports: KeptPorts
   readonly #key: KeptKey
   readonly #level: KeptLevel

@@ -1,11 +1,11 @@
-import type { PairEncoder, RowEncoder } from '../codec/index.ts'
-import { NO_BYTES } from './blocks/block.ts'
-import { ENGINE } from './config.ts'
-import type { SinkCode, UserFunction } from './loop-spec.ts'
-import { bucketOf, hashKey, hashString } from '../values/hashing.ts'
-import type { PartitionOf } from './builtins/partition-function.ts'
-import { lineText } from './formats/plain-text.ts'
-import { notAwaited } from '../values/awaited.ts'
+import type { PairEncoder, RowEncoder } from '../../codec/index.ts'
+import { NO_BYTES } from '../blocks/block.ts'
+import { ENGINE } from '../config.ts'
+import type { SinkCode, UserFunction } from '../loop-spec.ts'
+import { bucketOf, hashKey, hashString } from '../../values/hashing.ts'
+import type { PartitionOf } from '../builtins/partition-function.ts'
+import { lineText } from '../formats/plain-text.ts'
+import { notAwaited } from '../../values/awaited.ts'
 
 /**
  * The sinks: text that is inlined at the end of a loop, and the state that it works on. A new sink is one function
