@@ -10,12 +10,13 @@ import {
   type Logger,
   type MeshId,
   type PeerId,
+  type Transport,
 } from '../../base/index.ts'
 import { MEMBERS_KEEPER, PEER } from '../config.ts'
 import type { DataDirectory } from '../disk/data-directory.ts'
 import { KeyStore } from '../disk/key-store.ts'
 import { KnownAddresses } from '../disk/known-addresses.ts'
-import { handleKeyOrders } from './key-orders.ts'
+import { keyRound, keyStep } from '../messages/key-messages.ts'
 import { asMultiaddr, newMeshKey, readMeshKey, writeMeshKey } from '../net/client.ts'
 import { loadIdentity, PeerTransport } from '../net/index.ts'
 import { isErrno } from '../net/security/secret-file.ts'
@@ -193,4 +194,16 @@ async function directoryIdOf(directory: DataDirectory): Promise<string> {
   const drawn = randomBytes(12).toString('hex')
   await writeFile(path, drawn, { mode: 0o600, flush: true })
   return drawn
+}
+
+/** Has this peer do its part of `shoal key rotate`. */
+function handleKeyOrders(transport: Transport, keys: KeyStore, log: Logger): void {
+  transport.handle(keyRound, () => ({ round: keys.round }))
+  transport.handle(keyStep, async ({ head }) => {
+    const { step, round, spared } = head
+    await keys.take(head)
+    if (step === 'retire') keys.ring.expel(new Set(spared))
+    log.info({ step, round }, 'took a step of a key rotation')
+    return {}
+  })
 }

@@ -1,10 +1,11 @@
-import type { CapturedState, ReviveContext } from '../closure/index.ts'
-import type { FunctionRef, NodeId, Plan, PlanNode } from '../plan/plan.ts'
+import { serialize } from 'node:v8'
+import { statelessFunction, type CapturedState, type ReviveContext } from '../closure/index.ts'
+import { closureRefs } from '../plan/plan-graph.ts'
+import type { ClosureRef, FunctionRef, NodeId, Plan, PlanNode } from '../plan/plan.ts'
 import { invalid } from './branch.ts'
 import { resolveFunction } from './builtins.ts'
 import { partitionFunction, type PartitionOf } from './builtins/partition-function.ts'
 import type { UserFunction } from './loop-spec.ts'
-import { recipeName } from './codegen/recipe.ts'
 import type { StageCode } from './codegen/stage-code.ts'
 
 /** What a worker has of one job until it ends. */
@@ -80,4 +81,16 @@ export class StageFunctions {
     if (by.kind === 'hash') return null
     return this.once(`partitioner ${fingerprint}`, () => partitionFunction(by, ref => this.resolve(ref)))
   }
+}
+
+/**
+ * Names what a pipeline is made of, so that the stages of a loop in the user's program can share one: V8 takes as long
+ * to optimise a pipeline as the pipeline takes for some hundred thousand rows.
+ * @param recipe Parts of the plan, and other plain data: all that the pipeline depends on.
+ * @returns Undefined when a function has state: each stage then needs its own copy.
+ */
+function recipeName({ closures }: Plan, recipe: unknown): string | undefined {
+  const isStateless = ({ id, links }: ClosureRef): boolean =>
+    links === undefined && statelessFunction(closures[id] ?? new Uint8Array()) !== undefined
+  return closureRefs(recipe).every(isStateless) ? serialize(recipe).toString('latin1') : undefined
 }

@@ -1,4 +1,5 @@
 import { once } from 'node:events'
+import type { Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import { bodyOf, pack, ShoalError, withDeadline } from '../../../base/index.ts'
 import type { CallOptions, Handler, Logger, MeshId, MessageType, PeerId, Reply } from '../../../base/index.ts'
@@ -11,7 +12,8 @@ import { FrameChannel } from '../rpc/frame-channel.ts'
 import { checkMesh, decodeHello, encodeHello, HELLO_VERSION, NAME_CHARS_MAX } from '../hello.ts'
 import { passingIdentity } from '../security/identity.ts'
 import { readMeshKeyFile } from '../security/mesh-key.ts'
-import { socketPort } from './socket-port.ts'
+import type { DuplexPort } from '../rpc/frame-writer.ts'
+import { cutOff, readRecords, writeTogether } from '../rpc/tls-records.ts'
 
 export interface ClientTransportOptions {
   /** The mesh's secret. */
@@ -160,5 +162,31 @@ export class ClientTransport implements AsyncDisposable {
 
   #tell(peer: PeerId, state: 'open' | 'closed'): void {
     for (const watcher of this.#watchers) watcher(peer, state)
+  }
+}
+
+/** How long writing the rest may take when a port closes. Then it is cut. */
+const CLOSE_TIMEOUT_MS = 1_000
+
+/** Makes a socket the port of a channel. The socket is never paused, as the channel's credit bounds what arrives. */
+function socketPort(socket: Socket): DuplexPort {
+  let failure: Error | undefined
+  socket.on('error', error => {
+    failure = error
+  })
+  return {
+    send: bytes => writeTogether(socket, bytes),
+    get queuedBytes() {
+      return socket.writableLength
+    },
+    onBytes: listener => readRecords(socket, listener),
+    onDrain: listener => void socket.on('drain', listener),
+    onClose: listener => void socket.once('close', () => listener(failure)),
+    close() {
+      socket.end()
+      const cut = setTimeout(() => socket.destroy(), CLOSE_TIMEOUT_MS).unref()
+      socket.once('close', () => clearTimeout(cut))
+    },
+    abort: error => cutOff(socket, error),
   }
 }
