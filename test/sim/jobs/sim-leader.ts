@@ -1,4 +1,4 @@
-import { CachedAt } from '../../../src/node/jobs/leader/cached-at.ts'
+import { CacheTracker } from '../../../src/node/jobs/leader/cache-tracker.ts'
 import { SCHEDULER } from '../../../src/rdd/config.ts'
 import { partitionInputs } from '../../../src/rdd/plan/partition-inputs.ts'
 import type { Plan } from '../../../src/rdd/plan/plan.ts'
@@ -21,7 +21,7 @@ export class SimLeader {
   readonly #peer: SimPeer
   readonly #plans = new Map<string, Plan>()
   readonly #places = new Map<string, Place>()
-  readonly #keptAt = new CachedAt()
+  readonly #keptAt = new CacheTracker()
   /** Partitions of detached jobs that were there when this leader took them on. */
   readonly #keptBefore = new Map<string, number[]>()
   readonly #executors = new Set<SimPeer>()

@@ -32,7 +32,7 @@ import {
 import { JOB_LEADER } from '../../config.ts'
 import type { Deliver } from '../../access/mesh-access.ts'
 import { AwakeClock } from './awake-clock.ts'
-import { CachedAt, type KeptListing } from './cached-at.ts'
+import { CacheTracker, type KeptListing } from './cache-tracker.ts'
 import { DetachedKeeper, type DetachedPorts } from '../detached/detached-keeper.ts'
 import { ExecutorOrders } from './executor-orders.ts'
 import { ExecutorRoll } from './executor-roll.ts'
@@ -83,7 +83,7 @@ export class JobLeader {
   readonly #executors: ExecutorRoll
   readonly #orders: ExecutorOrders
   readonly #listing: JobListing
-  readonly #cachedAt = new CachedAt()
+  readonly #cachedAt = new CacheTracker()
   readonly #exchanges = new IdleExchanges()
   readonly detached: DetachedKeeper | undefined
   /** Runs until the next batch of log entries and of orders to executors leaves. */

@@ -1,9 +1,9 @@
 import { partitionInputs, planStages, runOnceStages, type JobSpec, type Plan } from '../../../rdd/index.ts'
-import type { CachedAt } from './cached-at.ts'
+import type { CacheTracker } from './cache-tracker.ts'
 import type { Submission } from './led-job.ts'
 
 export interface InputPlaces {
-  cachedAt: CachedAt
+  cachedAt: CacheTracker
   /** Peers that have the block, the best one first. */
   holdersOf(blockId: string): string[]
 }

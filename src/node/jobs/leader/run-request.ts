@@ -8,7 +8,7 @@ import {
   type runTasks,
   type SchedulerEffect,
 } from '../../../rdd/index.ts'
-import type { CachedAt } from './cached-at.ts'
+import type { CacheTracker } from './cache-tracker.ts'
 import type { LedJob } from './led-job.ts'
 
 type RunRequest = z.infer<typeof runTasks.request>
@@ -21,7 +21,7 @@ type RunTasks = Extract<SchedulerEffect, { type: 'run-tasks' }>
 export function runRequest(
   job: LedJob,
   effect: RunTasks,
-  { term, cachedAt, isFirst }: { term: number; cachedAt: CachedAt; isFirst: boolean },
+  { term, cachedAt, isFirst }: { term: number; cachedAt: CacheTracker; isFirst: boolean },
 ): RunRequest {
   const { stage } = effect
   const { plan, planBytes } = job
@@ -46,7 +46,7 @@ export function runRequest(
 }
 
 /** Adds the peers that keep cached inputs now, which may be more than when the job was submitted. */
-function withKept({ plan }: LedJob, { stage, tasks }: RunTasks, cachedAt: CachedAt): RunTasks['tasks'] {
+function withKept({ plan }: LedJob, { stage, tasks }: RunTasks, cachedAt: CacheTracker): RunTasks['tasks'] {
   if (!plan.nodes.some(({ cached }) => cached)) return tasks
   return tasks.map(task => {
     const now = { ...task.holders }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { CachedAt } from '../../../../src/node/jobs/leader/cached-at.ts'
+import { CacheTracker } from '../../../../src/node/jobs/leader/cache-tracker.ts'
 
 const change = (
   partition: number,
@@ -17,7 +17,7 @@ const change = (
 })
 
 test('what peers say of a partition replaces what they said before', () => {
-  const at = new CachedAt()
+  const at = new CacheTracker()
   at.describe('f', 'map')
   at.change('a', change(0, 10))
   at.change('a', change(0, 20))
@@ -33,7 +33,7 @@ test('what peers say of a partition replaces what they said before', () => {
 })
 
 test('a peer, a session and an RDD go with all there is of them', () => {
-  const at = new CachedAt()
+  const at = new CacheTracker()
   at.change('a', change(0, 1))
   at.change('b', change(0, 1))
   at.change('b', change(0, 1, false, 't', 'g'))

@@ -16,7 +16,7 @@ export interface KeptListing extends KeptReport {
  * Which executors keep which cached partitions, as they reported. The scheduler uses it to place tasks; results do
  * not depend on it.
  */
-export class CachedAt {
+export class CacheTracker {
   /** Fingerprint → partition → peer. */
   readonly #copies = new Map<string, Map<number, Map<string, Copy>>>()
   /** Fingerprint → the RDD as its user knows it. */
