@@ -35,7 +35,7 @@ import { AwakeClock } from './awake-clock.ts'
 import { CacheTracker, type KeptListing } from './cache-tracker.ts'
 import { DetachedKeeper, type DetachedPorts } from '../detached/detached-keeper.ts'
 import { ExecutorOrders } from './executor-orders.ts'
-import { ExecutorRoll } from './executor-roll.ts'
+import { ExecutorRegistry } from './executor-registry.ts'
 import type { HeldAnswers, ReadyResults } from './held-answers.ts'
 import { IdleExchanges } from './idle-exchanges.ts'
 import { JobListing, type JobListingPorts } from './job-listing.ts'
@@ -68,7 +68,7 @@ export interface JobLeaderPorts extends JobListingPorts {
 /**
  * Leads jobs for one term: gives the scheduler machine its events and performs its effects in order.
  * When the term ends, all of this is dropped. The next leader builds its own state from what executors list
- * (`ExecutorRoll`) and from the plans that requesters send again.
+ * (`ExecutorRegistry`) and from the plans that requesters send again.
  */
 export class JobLeader {
   readonly term: number
@@ -80,7 +80,7 @@ export class JobLeader {
   readonly #jobs = new Map<string, LedJob>()
   /** Jobs that ran when this term began, until their plans come or they end. */
   readonly #unled: Set<string>
-  readonly #executors: ExecutorRoll
+  readonly #executors: ExecutorRegistry
   readonly #orders: ExecutorOrders
   readonly #listing: JobListing
   readonly #cachedAt = new CacheTracker()
@@ -102,7 +102,7 @@ export class JobLeader {
     this.#unled = new Set(ports.listedAsRunning())
     this.#listing = new JobListing(ports)
     this.#orders = new ExecutorOrders(ports)
-    this.#executors = new ExecutorRoll({
+    this.#executors = new ExecutorRegistry({
       transport: ports.transport,
       term: ports.term,
       livePeers: () => ports.livePeers(),

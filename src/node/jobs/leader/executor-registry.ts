@@ -13,7 +13,7 @@ import {
 import { inventory, inventoryBody, type Inventory } from '../../../rdd/index.ts'
 import { JOB_LEADER } from '../../config.ts'
 
-export interface ExecutorRollPorts {
+export interface ExecutorRegistryPorts {
   transport: Transport
   term: number
   /** Peers that may run tasks, this one among them. */
@@ -26,8 +26,8 @@ export interface ExecutorRollPorts {
 }
 
 /** The executors that have sent their inventory in this term, and since they were last away. */
-export class ExecutorRoll {
-  readonly #ports: ExecutorRollPorts
+export class ExecutorRegistry {
+  readonly #ports: ExecutorRegistryPorts
   /** Each with the newest version of the mesh that it knows. */
   readonly #executors = new Map<string, number>()
   readonly #asking = new Set<string>()
@@ -36,7 +36,7 @@ export class ExecutorRoll {
   readonly #heard = Promise.withResolvers<void>()
   #isStopped = false
 
-  constructor(ports: ExecutorRollPorts) {
+  constructor(ports: ExecutorRegistryPorts) {
     this.#ports = ports
   }
 
