@@ -34,7 +34,7 @@ import type { Deliver } from '../../access/mesh-access.ts'
 import { AwakeClock } from './awake-clock.ts'
 import { CacheTracker, type KeptListing } from './cache-tracker.ts'
 import { DetachedKeeper, type DetachedPorts } from '../detached/detached-keeper.ts'
-import { ExecutorOrders } from './executor-orders.ts'
+import { SchedulerBackend } from './scheduler-backend.ts'
 import { ExecutorRegistry } from './executor-registry.ts'
 import type { HeldAnswers, ReadyResults } from './held-answers.ts'
 import { IdleExchanges } from './idle-exchanges.ts'
@@ -81,7 +81,7 @@ export class JobLeader {
   /** Jobs that ran when this term began, until their plans come or they end. */
   readonly #unled: Set<string>
   readonly #executors: ExecutorRegistry
-  readonly #orders: ExecutorOrders
+  readonly #orders: SchedulerBackend
   readonly #listing: JobListing
   readonly #cachedAt = new CacheTracker()
   readonly #exchanges = new IdleExchanges()
@@ -101,7 +101,7 @@ export class JobLeader {
     this.#clock = new AwakeClock(ports.clock)
     this.#unled = new Set(ports.listedAsRunning())
     this.#listing = new JobListing(ports)
-    this.#orders = new ExecutorOrders(ports)
+    this.#orders = new SchedulerBackend(ports)
     this.#executors = new ExecutorRegistry({
       transport: ports.transport,
       term: ports.term,

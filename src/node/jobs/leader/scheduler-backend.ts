@@ -2,7 +2,7 @@ import { asPeerId, toWire, type Logger, type MessageType, type Transport } from 
 import { forgetJob } from '../../../rdd/index.ts'
 
 /** Sends executors the orders that need no answer. Orders to forget jobs go in batches. */
-export class ExecutorOrders {
+export class SchedulerBackend {
   readonly #ports: { transport: Transport; term: number; log: Logger }
   /** Executor → jobs that it is to forget with the next batch. */
   readonly #toForget = new Map<string, Set<string>>()
