@@ -43,7 +43,7 @@ import { jobSpec } from './job-spec.ts'
 import type { LedJob, Submission } from './led-job.ts'
 import { checkExecutors } from './package-check.ts'
 import { RepeatedWork, type EarlierProgress } from '../repeated-work.ts'
-import { RequesterNews } from './requester-news.ts'
+import { AttachedListener } from './job-listener.ts'
 import { runRequest } from './run-request.ts'
 
 export interface JobLeaderPorts extends JobListingPorts {
@@ -76,7 +76,7 @@ export class JobLeader {
   readonly #scheduler: Scheduler
   readonly #tracer: JobTracer
   /** Jobs that their requester has closed, while the tracer waits for the reports of their last tasks. */
-  readonly #ending = new Map<string, { news: RequesterNews; resolve: () => void }>()
+  readonly #ending = new Map<string, { news: AttachedListener; resolve: () => void }>()
   readonly #jobs = new Map<string, LedJob>()
   /** Jobs that ran when this term began, until their plans come or they end. */
   readonly #unled: Set<string>
@@ -382,7 +382,7 @@ export class JobLeader {
     for (const { cached, fingerprint, label, name: given } of plan.nodes) {
       if (cached) this.#cachedAt.describe(fingerprint, given === undefined ? label : `${given} (${label})`)
     }
-    const news = new RequesterNews({
+    const news = new AttachedListener({
       jobId,
       term: this.term,
       requester: () => job.requester,

@@ -1,6 +1,6 @@
 import type { JobSpec, Plan, Requester } from '../../../rdd/index.ts'
 import type { EarlierProgress, RepeatedWork } from '../repeated-work.ts'
-import type { RequesterNews } from './requester-news.ts'
+import type { AttachedListener } from './job-listener.ts'
 
 export interface Submission {
   jobId: string
@@ -27,7 +27,7 @@ export interface LedJob {
   spec: JobSpec
   /** Executors that have the plan. */
   sentTo: Set<string>
-  news: RequesterNews
+  news: AttachedListener
   /** Set for a job that was taken over. */
   repeated?: RepeatedWork
 }

@@ -1,6 +1,6 @@
 import { beforeEach, expect, test, vi } from 'vitest'
 import { silentLogger } from '../../../../src/base/index.ts'
-import { RequesterNews } from '../../../../src/node/jobs/leader/requester-news.ts'
+import { AttachedListener } from '../../../../src/node/jobs/leader/job-listener.ts'
 import { jobUpdate, type JobEvent } from '../../../../src/rdd/index.ts'
 
 const base = { v: 1, jobId: 's/1', term: 1, seq: 0, timeMs: 0 } as const
@@ -16,7 +16,7 @@ let sent: unknown[][]
 let onTheirWay: (() => void)[]
 let relay: string
 let isLed: boolean
-let news: RequesterNews
+let news: AttachedListener
 
 function arrive(): void {
   for (const resolve of onTheirWay.splice(0)) resolve()
@@ -27,7 +27,7 @@ beforeEach(() => {
   onTheirWay = []
   relay = 'a'
   isLed = true
-  news = new RequesterNews({
+  news = new AttachedListener({
     jobId: 's/1',
     term: 1,
     requester: () => ({ client: 'c', relay, epoch: 0 }),

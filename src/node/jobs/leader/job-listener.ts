@@ -3,7 +3,7 @@ import { toWire, type Logger, type WireError } from '../../../base/index.ts'
 import { JOB_EVENTS, jobUpdate, type JobEvent, type Requester } from '../../../rdd/index.ts'
 import type { Deliver } from '../../access/mesh-access.ts'
 
-export interface RequesterNewsPorts {
+export interface AttachedListenerPorts {
   jobId: string
   term: number
   /** Asked anew for each message, as the requester may attach to another peer. */
@@ -15,8 +15,8 @@ export interface RequesterNewsPorts {
 }
 
 /** Sends the requester of one job its events, its progress and its end. */
-export class RequesterNews {
-  readonly #ports: RequesterNewsPorts
+export class AttachedListener {
+  readonly #ports: AttachedListenerPorts
   /** True when the requester has been sent progress. Then it is sent the last progress, too. */
   #hasSaid = false
   #isSending = false
@@ -25,7 +25,7 @@ export class RequesterNews {
   /** The latest progress, which waits while a message is on its way. */
   #next: JobEvent | undefined
 
-  constructor(ports: RequesterNewsPorts) {
+  constructor(ports: AttachedListenerPorts) {
     this.#ports = ports
   }
 
