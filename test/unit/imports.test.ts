@@ -90,7 +90,7 @@ const FLOORS: Record<string, Record<string, string>[]> = {
     {
       executor: 'executor cache/copy-targets results/part-storage',
       jobs:
-        'leader/job-leader leader/job-service leader/held-answers requester/job-client events/* ' +
+        'leader/job-leader leader/job-service leader/deferred-replies requester/job-client events/* ' +
         'detached/detached-client detached/detached-ports detached/detached-service',
     },
     {
@@ -105,7 +105,7 @@ const FLOORS: Record<string, Record<string, string>[]> = {
     { rpc: '*', security: '*' },
   ],
   'src/node/jobs': [
-    { leader: 'job-leader job-service held-answers' },
+    { leader: 'job-leader job-service deferred-replies' },
     { detached: '*', events: '*', requester: 'job-client' },
   ],
   'src/node/executor': [

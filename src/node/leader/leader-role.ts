@@ -3,7 +3,7 @@ import type { FileService, RepairDriver } from '../../dht/index.ts'
 import type { MembershipDriver } from '../../gossip/index.ts'
 import type { EventLog } from '../jobs/events/event-log.ts'
 import { detachedPorts } from '../jobs/detached/detached-ports.ts'
-import type { HeldAnswers } from '../jobs/leader/held-answers.ts'
+import type { DeferredReplies } from '../jobs/leader/deferred-replies.ts'
 import { JobLeader, type JobLeaderPorts } from '../jobs/leader/job-leader.ts'
 import type { JobService } from '../jobs/leader/job-service.ts'
 import { MembersKeeper } from './members-keeper.ts'
@@ -24,7 +24,7 @@ export interface LeaderRoleParts {
   jobs: JobService
   files: FileService
   deliver: Deliver
-  answers: HeldAnswers
+  answers: DeferredReplies
   /** Stores the events of the jobs that this peer leads. */
   events: EventLog
   members: MembersView

@@ -39,7 +39,7 @@ import { filePorts } from './file-ports.ts'
 import { EventLog } from '../jobs/events/event-log.ts'
 import { answerEvents } from '../jobs/events/event-service.ts'
 import { answerDetached } from '../jobs/detached/detached-service.ts'
-import { HeldAnswers } from '../jobs/leader/held-answers.ts'
+import { DeferredReplies } from '../jobs/leader/deferred-replies.ts'
 import { JobService } from '../jobs/leader/job-service.ts'
 import { KnownAddresses } from '../disk/known-addresses.ts'
 import { LeaderRole } from '../leader/leader-role.ts'
@@ -213,7 +213,7 @@ class RunningPeer implements Peer {
     )
     this.#relay = new Relay({ transport, leader: meshLog.leader })
     this.#jobs = new JobService({ transport, notLeader: () => this.#leaderHint() })
-    const answers = new HeldAnswers()
+    const answers = new DeferredReplies()
     const machine = thisMachine()
     this.#workers = options.workers ?? defaultWorkers(machine, options)
     const budget = memoryBudget(options, this.#workers, machine)

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { asPeerId, pack, ShoalError, silentLogger } from '../../../src/base/index.ts'
 import { JOB_LEADER } from '../../../src/node/config.ts'
-import { HeldAnswers } from '../../../src/node/jobs/leader/held-answers.ts'
+import { DeferredReplies } from '../../../src/node/jobs/leader/deferred-replies.ts'
 import { JobLeader } from '../../../src/node/jobs/leader/job-leader.ts'
 import {
   createLocal,
@@ -73,7 +73,7 @@ function leaderOf(transport: MemoryTransport, live: string[]): JobLeader {
     livePeers: () => live.map(asPeerId),
     record: command => record(command),
     listedAsRunning: () => running,
-    answers: new HeldAnswers(),
+    answers: new DeferredReplies(),
     events: { append: events => told.push(...events), letGo: () => {} },
     deliver: () => Promise.reject(new ShoalError('UNREACHABLE', { peer: 'client' })),
     clock: { nowMs: () => nowMs },

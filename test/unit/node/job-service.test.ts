@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { beforeEach, expect, test } from 'vitest'
 import { bodyOf, silentLogger } from '../../../src/base/index.ts'
-import { HeldAnswers } from '../../../src/node/jobs/leader/held-answers.ts'
+import { DeferredReplies } from '../../../src/node/jobs/leader/deferred-replies.ts'
 import { JobLeader } from '../../../src/node/jobs/leader/job-leader.ts'
 import { JobService } from '../../../src/node/jobs/leader/job-service.ts'
 import { encodePlan, submitJob } from '../../../src/rdd/index.ts'
@@ -44,7 +44,7 @@ function lead(): JobLeader {
     livePeers: () => [],
     record: () => Promise.resolve(),
     listedAsRunning: () => [],
-    answers: new HeldAnswers(),
+    answers: new DeferredReplies(),
     events: { append: () => {}, letGo: () => {} },
     deliver: () => Promise.reject(new Error('nobody there')),
     clock: { nowMs: () => 0 },

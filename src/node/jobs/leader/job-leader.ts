@@ -36,7 +36,7 @@ import { CacheTracker, type KeptListing } from './cache-tracker.ts'
 import { DetachedKeeper, type DetachedPorts } from '../detached/detached-keeper.ts'
 import { SchedulerBackend } from './scheduler-backend.ts'
 import { ExecutorRegistry } from './executor-registry.ts'
-import type { HeldAnswers, ReadyResults } from './held-answers.ts'
+import type { DeferredReplies, ReadyResults } from './deferred-replies.ts'
 import { IdleExchanges } from './idle-exchanges.ts'
 import { JobListing, type JobListingPorts } from './job-listing.ts'
 import { jobSpec } from './job-spec.ts'
@@ -58,7 +58,7 @@ export interface JobLeaderPorts extends JobListingPorts {
   /** The leader that this peer followed last, and when it last heard of it, by the wall clock. */
   former?: { peer: PeerId; heardMs: number } | undefined
   deliver: Deliver
-  answers: HeldAnswers
+  answers: DeferredReplies
   /** Stores the events of jobs on this peer's disk. */
   events: { append(events: readonly JobEvent[]): void; letGo(): void }
   /** Undefined: this leader takes no detached jobs. */

@@ -17,7 +17,7 @@ interface Held {
  * job costs its requester one message and one answer. Nobody hears whether an answer arrived, so its results stay
  * sealed and are offered once more.
  */
-export class HeldAnswers {
+export class DeferredReplies {
   /** Job → held answer. Each ends when the scheduler spreads the job, or before. */
   readonly #held = new Map<string, Held>()
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { JOB_LEADER } from '../../../../src/node/config.ts'
-import { HeldAnswers, type ReadyResults } from '../../../../src/node/jobs/leader/held-answers.ts'
+import { DeferredReplies, type ReadyResults } from '../../../../src/node/jobs/leader/deferred-replies.ts'
 
 function ready(partition: number, inline?: Uint8Array): ReadyResults {
   const id = { stage: 0, partition, attempt: 0, term: 1 }
@@ -15,7 +15,7 @@ async function partitionsOf(answer: Promise<ReadyResults['results']>): Promise<n
 }
 
 test('an answer leaves with the last result that its requester lacks', async () => {
-  const answers = new HeldAnswers()
+  const answers = new DeferredReplies()
   const answer = answers.hold('s/1', [1, 2])
   expect(answers.take(ready(2, SMALL))).toBe(true)
   expect(answers.take(ready(1, SMALL))).toBe(true)
@@ -24,7 +24,7 @@ test('an answer leaves with the last result that its requester lacks', async () 
 })
 
 test('one that is let go takes what there is, and later results go by themselves', async () => {
-  const answers = new HeldAnswers()
+  const answers = new DeferredReplies()
   const answer = answers.hold('s/1', [1, 2])
   answers.take(ready(1, SMALL))
   answers.letGo('s/1')
@@ -33,7 +33,7 @@ test('one that is let go takes what there is, and later results go by themselves
 })
 
 test('a result that is fetched by itself, or too large for the answer, lets it go', async () => {
-  const answers = new HeldAnswers()
+  const answers = new DeferredReplies()
   for (const large of [undefined, new Uint8Array(JOB_LEADER.answerBytesMax)]) {
     const answer = answers.hold('s/1', [1, 2])
     answers.take(ready(1, SMALL))
@@ -43,7 +43,7 @@ test('a result that is fetched by itself, or too large for the answer, lets it g
 })
 
 test('a plan that comes again while its answer waits is answered instead', async () => {
-  const answers = new HeldAnswers()
+  const answers = new DeferredReplies()
   const first = answers.hold('s/1', [1])
   const second = answers.hold('s/1', [1])
   expect(await first).toEqual([])
