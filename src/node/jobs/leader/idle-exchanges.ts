@@ -1,4 +1,4 @@
-import type { LedJob } from './led-job.ts'
+import type { ActiveJob } from './active-job.ts'
 
 /** People look at a result and then save it within this time. Later, its steps run again. */
 const IDLE_MS = 600_000
@@ -13,7 +13,7 @@ export class IdleExchanges {
   readonly #neededMs = new Map<string, number>()
 
   /** The job has begun, or still runs. */
-  neededBy({ plan, spec }: Pick<LedJob, 'plan' | 'spec'>, nowMs: number): void {
+  neededBy({ plan, spec }: Pick<ActiveJob, 'plan' | 'spec'>, nowMs: number): void {
     for (const { root, sink } of spec.stages) {
       if (sink.kind !== 'shuffle' || plan.nodes[root]?.op !== 'fragment') continue
       const { key } = spec.shuffles[sink.node]!

@@ -40,7 +40,7 @@ import type { DeferredReplies, ReadyResults } from './deferred-replies.ts'
 import { IdleExchanges } from './idle-exchanges.ts'
 import { JobListing, type JobListingPorts } from './job-listing.ts'
 import { jobSpec } from './job-spec.ts'
-import type { LedJob, Submission } from './led-job.ts'
+import type { ActiveJob, Submission } from './active-job.ts'
 import { checkExecutors } from './package-check.ts'
 import { RepeatedWork, type EarlierProgress } from '../repeated-work.ts'
 import { AttachedListener } from './job-listener.ts'
@@ -77,7 +77,7 @@ export class JobLeader {
   readonly #tracer: JobTracer
   /** Jobs that their requester has closed, while the tracer waits for the reports of their last tasks. */
   readonly #ending = new Map<string, { news: AttachedListener; resolve: () => void }>()
-  readonly #jobs = new Map<string, LedJob>()
+  readonly #jobs = new Map<string, ActiveJob>()
   /** Jobs that ran when this term began, until their plans come or they end. */
   readonly #unled: Set<string>
   readonly #executors: ExecutorRegistry
@@ -209,7 +209,7 @@ export class JobLeader {
     return await this.#ports.answers.hold(jobId, wanted)
   }
 
-  #announce(job: LedJob, resumed: boolean, earlier?: EarlierProgress): void {
+  #announce(job: ActiveJob, resumed: boolean, earlier?: EarlierProgress): void {
     const { name, plan, spec, requester } = job
     const { former, transport } = this.#ports
     const inherited = (): InheritedWork => {
@@ -371,7 +371,7 @@ export class JobLeader {
     return this.#scheduler.jobs()
   }
 
-  #newJob(submission: Submission, planBytes: Uint8Array): LedJob {
+  #newJob(submission: Submission, planBytes: Uint8Array): ActiveJob {
     const { jobId, name, planHash, session, requester } = submission
     const { deliver, log } = this.#ports
     const plan = decodePlan(planBytes)
@@ -391,7 +391,7 @@ export class JobLeader {
       log,
     })
     const sentTo = new Set<string>()
-    const job: LedJob = { name, planBytes, planHash, session, requester, plan, spec, sentTo, news }
+    const job: ActiveJob = { name, planBytes, planHash, session, requester, plan, spec, sentTo, news }
     this.#exchanges.neededBy(job, this.#ports.clock.nowMs())
     return job
   }

@@ -1,6 +1,6 @@
 import { partitionInputs, planStages, runOnceStages, type JobSpec, type Plan } from '../../../rdd/index.ts'
 import type { CacheTracker } from './cache-tracker.ts'
-import type { Submission } from './led-job.ts'
+import type { Submission } from './active-job.ts'
 
 export interface InputPlaces {
   cachedAt: CacheTracker

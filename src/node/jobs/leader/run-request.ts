@@ -9,7 +9,7 @@ import {
   type SchedulerEffect,
 } from '../../../rdd/index.ts'
 import type { CacheTracker } from './cache-tracker.ts'
-import type { LedJob } from './led-job.ts'
+import type { ActiveJob } from './active-job.ts'
 
 type RunRequest = z.infer<typeof runTasks.request>
 type RunTasks = Extract<SchedulerEffect, { type: 'run-tasks' }>
@@ -19,7 +19,7 @@ type RunTasks = Extract<SchedulerEffect, { type: 'run-tasks' }>
  * @param isFirst true when the executor does not have the plan yet: then a small plan goes along
  */
 export function runRequest(
-  job: LedJob,
+  job: ActiveJob,
   effect: RunTasks,
   { term, cachedAt, isFirst }: { term: number; cachedAt: CacheTracker; isFirst: boolean },
 ): RunRequest {
@@ -46,7 +46,11 @@ export function runRequest(
 }
 
 /** Adds the peers that keep cached inputs now, which may be more than when the job was submitted. */
-function withKept({ plan }: LedJob, { stage, tasks }: RunTasks, cachedAt: CacheTracker): RunTasks['tasks'] {
+function withKept(
+  { plan }: ActiveJob,
+  { stage, tasks }: RunTasks,
+  cachedAt: CacheTracker,
+): RunTasks['tasks'] {
   if (!plan.nodes.some(({ cached }) => cached)) return tasks
   return tasks.map(task => {
     const now = { ...task.holders }
@@ -59,7 +63,7 @@ function withKept({ plan }: LedJob, { stage, tasks }: RunTasks, cachedAt: CacheT
 }
 
 /** Tells result tasks where and in which format to write their part files. */
-function saved(action: Action, kept: LedJob['kept']): Pick<RunRequest, 'save'> {
+function saved(action: Action, kept: ActiveJob['kept']): Pick<RunRequest, 'save'> {
   const format =
     action.kind === 'saveText' ? 'lines' : action.kind === 'saveBytes' ? action.format : undefined
   if (format === undefined || (action.kind !== 'saveText' && action.kind !== 'saveBytes')) return {}

@@ -15,7 +15,7 @@ export interface Submission {
 }
 
 /** What the leader knows of a job, beside the scheduler's state. */
-export interface LedJob {
+export interface ActiveJob {
   name: string
   planBytes: Uint8Array
   planHash: string
