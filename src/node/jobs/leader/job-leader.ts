@@ -38,7 +38,7 @@ import { SchedulerBackend } from './scheduler-backend.ts'
 import { ExecutorRegistry } from './executor-registry.ts'
 import type { DeferredReplies, ReadyResults } from './deferred-replies.ts'
 import { IdleExchanges } from './idle-exchanges.ts'
-import { JobListing, type JobListingPorts } from './job-listing.ts'
+import { JobRecorder, type JobRecorderPorts } from './job-recorder.ts'
 import { jobSpec } from './job-spec.ts'
 import type { ActiveJob, Submission } from './active-job.ts'
 import { checkExecutors } from './package-check.ts'
@@ -46,7 +46,7 @@ import { RepeatedWork, type EarlierProgress } from '../repeated-work.ts'
 import { AttachedListener } from './job-listener.ts'
 import { runRequest } from './run-request.ts'
 
-export interface JobLeaderPorts extends JobListingPorts {
+export interface JobLeaderPorts extends JobRecorderPorts {
   transport: Transport
   term: number
   /** Holders of a block, best first. */
@@ -82,7 +82,7 @@ export class JobLeader {
   readonly #unled: Set<string>
   readonly #executors: ExecutorRegistry
   readonly #orders: SchedulerBackend
-  readonly #listing: JobListing
+  readonly #listing: JobRecorder
   readonly #cachedAt = new CacheTracker()
   readonly #exchanges = new IdleExchanges()
   readonly detached: DetachedKeeper | undefined
@@ -100,7 +100,7 @@ export class JobLeader {
     this.#tracer = new JobTracer({ term: ports.term })
     this.#clock = new AwakeClock(ports.clock)
     this.#unled = new Set(ports.listedAsRunning())
-    this.#listing = new JobListing(ports)
+    this.#listing = new JobRecorder(ports)
     this.#orders = new SchedulerBackend(ports)
     this.#executors = new ExecutorRegistry({
       transport: ports.transport,

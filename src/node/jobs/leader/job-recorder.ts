@@ -1,7 +1,7 @@
 import { toWire, type Clock, type Logger } from '../../../base/index.ts'
 import { JOBS, SCHEDULER, type GatheredChanges, type JobChange } from '../../../rdd/index.ts'
 
-export interface JobListingPorts {
+export interface JobRecorderPorts {
   /** Writes the changes to the log. Jobs do not depend on it. */
   record(command: GatheredChanges): Promise<unknown>
   /** Jobs that are not detached and run, according to the log. */
@@ -13,8 +13,8 @@ export interface JobListingPorts {
 /**
  * Writes to the log when jobs begin and end, so that people can list them. Detached jobs have records of their own.
  */
-export class JobListing {
-  readonly #ports: JobListingPorts
+export class JobRecorder {
+  readonly #ports: JobRecorderPorts
   /**
    * Starts and ends that are not in the log yet, in order. One entry is on its way at a time, so that none overtakes
    * another.
@@ -24,7 +24,7 @@ export class JobListing {
   /** Job → since when it has been listed as running while this leader does not know it. */
   readonly #unclaimed = new Map<string, number>()
 
-  constructor(ports: JobListingPorts) {
+  constructor(ports: JobRecorderPorts) {
     this.#ports = ports
   }
 
