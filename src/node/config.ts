@@ -299,7 +299,7 @@ export const PEER = {
   drainViewMs: 30_000,
 } as const
 
-export const DETACHED_KEEPER = {
+export const DETACHED_DRIVER = {
   /** How often the leader renews the sessions of detached jobs, which have no client. */
   renewEveryMs: 5_000,
   /** How long one duty for a detached job may take. Reading its plan from slow disks takes longest. */

@@ -1,5 +1,5 @@
 import { DETACHED_ROOT, detachedDirectory, type JobChange, type JobRecord } from '../../../rdd/index.ts'
-import { DETACHED_KEEPER } from '../../config.ts'
+import { DETACHED_DRIVER } from '../../config.ts'
 
 type JobEnd = Extract<JobChange, { type: 'job-end' }>
 
@@ -87,7 +87,7 @@ function ttlOf({ detached }: JobRecord): number {
 function needsAging(job: JobRecord, { sinceAgedMs }: DetachedView): boolean {
   if (job.keptUntilMs === undefined)
     return sinceAgedMs === undefined && job.status === 'running' && ttlOf(job) > 0
-  const { agingsPerTtl, ageEveryMinMs } = DETACHED_KEEPER
+  const { agingsPerTtl, ageEveryMinMs } = DETACHED_DRIVER
   return (sinceAgedMs ?? Infinity) >= Math.max(ageEveryMinMs, ttlOf(job) / agingsPerTtl)
 }
 

@@ -2,7 +2,7 @@ import { collect, toWire, type Logger } from '../../../base/index.ts'
 import { JOBS, type JobsResult } from '../../../rdd/index.ts'
 import type { FileService } from '../../../dht/index.ts'
 import type { MeshLog } from '../../log/mesh-log.ts'
-import type { DetachedPorts } from './detached-keeper.ts'
+import type { DetachedPorts } from './detached-driver.ts'
 
 /** Connects the keeper of detached jobs with the log and the files of this peer. */
 export function detachedPorts(parts: {

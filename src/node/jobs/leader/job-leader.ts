@@ -33,7 +33,7 @@ import { JOB_LEADER } from '../../config.ts'
 import type { Deliver } from '../../access/mesh-access.ts'
 import { AwakeClock } from './awake-clock.ts'
 import { CacheTracker, type KeptListing } from './cache-tracker.ts'
-import { DetachedKeeper, type DetachedPorts } from '../detached/detached-keeper.ts'
+import { DetachedDriver, type DetachedPorts } from '../detached/detached-driver.ts'
 import { SchedulerBackend } from './scheduler-backend.ts'
 import { ExecutorRegistry } from './executor-registry.ts'
 import type { DeferredReplies, ReadyResults } from './deferred-replies.ts'
@@ -85,7 +85,7 @@ export class JobLeader {
   readonly #listing: JobRecorder
   readonly #cachedAt = new CacheTracker()
   readonly #exchanges = new IdleExchanges()
-  readonly detached: DetachedKeeper | undefined
+  readonly detached: DetachedDriver | undefined
   /** Runs until the next batch of log entries and of orders to executors leaves. */
   #gathering: NodeJS.Timeout | undefined
   readonly #clock: AwakeClock
@@ -114,8 +114,8 @@ export class JobLeader {
     this.detached = ports.detached === undefined ? undefined : this.#keeper(ports.detached)
   }
 
-  #keeper(ports: DetachedPorts): DetachedKeeper {
-    return new DetachedKeeper(ports, {
+  #keeper(ports: DetachedPorts): DetachedDriver {
+    return new DetachedDriver(ports, {
       takeUp: (job, planBytes, done) => this.#takeUp(job, planBytes, done),
       accept: (jobId, partitions) =>
         this.#step({ type: 'result-accepted', jobId, partitions: [...partitions] }),
@@ -263,7 +263,7 @@ export class JobLeader {
     throw new ShoalError('JOB_UNKNOWN', { job: jobId }, `no job ${jobId} is running`)
   }
 
-  async #cancelDetached(keeper: DetachedKeeper, jobId: string, reason: string): Promise<void> {
+  async #cancelDetached(keeper: DetachedDriver, jobId: string, reason: string): Promise<void> {
     await keeper.cancel(jobId, reason)
     this.#step({ type: 'job-cancelled', jobId, reason })
   }

@@ -26,7 +26,7 @@ import {
   tasksEnded,
   unpersist,
 } from '../../../rdd/index.ts'
-import type { DetachedKeeper } from '../detached/detached-keeper.ts'
+import type { DetachedDriver } from '../detached/detached-driver.ts'
 import type { JobLeader } from './job-leader.ts'
 
 /** Answers the messages that go to the leader of jobs. While this peer does not lead, it names the leader instead. */
@@ -130,7 +130,7 @@ export class JobService {
     })
   }
 
-  #detached(): DetachedKeeper {
+  #detached(): DetachedDriver {
     const { detached } = this.#required()
     invariant(detached !== undefined, 'a peer that leads keeps detached jobs')
     return detached

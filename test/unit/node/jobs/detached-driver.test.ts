@@ -2,8 +2,8 @@ import { setImmediate } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { asFileId, ShoalError, silentLogger, toWire, type FileId } from '../../../../src/base/index.ts'
 import { Namespace, type NamespaceCommand, type NamespaceResult } from '../../../../src/dht/index.ts'
-import { DETACHED_KEEPER } from '../../../../src/node/config.ts'
-import { DetachedKeeper } from '../../../../src/node/jobs/detached/detached-keeper.ts'
+import { DETACHED_DRIVER } from '../../../../src/node/config.ts'
+import { DetachedDriver } from '../../../../src/node/jobs/detached/detached-driver.ts'
 import {
   Jobs,
   partName,
@@ -37,7 +37,7 @@ class World {
   commits = 0
   #index = 0
   #files = 0
-  readonly #keepers: DetachedKeeper[] = []
+  readonly #keepers: DetachedDriver[] = []
 
   apply(command: NamespaceCommand): NamespaceResult {
     const result = this.namespace.apply(command, { index: ++this.#index, term: 1, timeMs: this.epochMs })
@@ -86,7 +86,7 @@ class World {
   }
 
   /** Leads from here on. */
-  keeper(): DetachedKeeper {
+  keeper(): DetachedDriver {
     const ask = async <T>(what: string, answer: () => T): Promise<T> => {
       await Promise.resolve()
       if (this.refuses(what)) throw new ShoalError('NO_QUORUM', { term: 1, voters: [] })
@@ -94,7 +94,7 @@ class World {
       if (this.loses(what)) throw LOST
       return result
     }
-    const keeper = new DetachedKeeper(
+    const keeper = new DetachedDriver(
       {
         jobs: () => this.jobs.list(),
         exists: path => this.namespace.exists(path),
@@ -301,7 +301,7 @@ test('a directory that no job claims goes in the end, and not while its client m
   world.prepare('a/1')
   const keeper = world.keeper()
   keeper.look()
-  world.epochMs += DETACHED_KEEPER.orphanMs - 1
+  world.epochMs += DETACHED_DRIVER.orphanMs - 1
   keeper.look()
   expect(world.namespace.exists(partsDirectory('a/1'))).toBe(true)
   world.epochMs += 1

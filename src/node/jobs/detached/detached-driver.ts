@@ -23,7 +23,7 @@ import {
   type JobsCommand,
   type JobsResult,
 } from '../../../rdd/index.ts'
-import { DETACHED_KEEPER } from '../../config.ts'
+import { DETACHED_DRIVER } from '../../config.ts'
 import { detachedDuties, type DetachedDuty } from './detached-duties.ts'
 
 /** What the keeper needs from its peer. */
@@ -70,7 +70,7 @@ type JobEnd = Extract<JobChange, { type: 'job-end' }>
  * log, counts durable parts as done, commits outputs, and cleans up. The next leader finds everything it needs in the
  * log and in files.
  */
-export class DetachedKeeper {
+export class DetachedDriver {
   readonly #ports: DetachedPorts
   readonly #scheduling: DetachedScheduling
   readonly #taken = new Set<string>()
@@ -176,7 +176,7 @@ export class DetachedKeeper {
     this.countParts(this.#landedBefore)
     this.#landedBefore = this.#landed
     this.#landed = new Set()
-    if (nowMs - this.#renewedMs >= DETACHED_KEEPER.renewEveryMs) {
+    if (nowMs - this.#renewedMs >= DETACHED_DRIVER.renewEveryMs) {
       this.#renewedMs = nowMs
       this.#scheduling.renew(this.#running().map(({ jobId }) => jobId))
     }
@@ -200,7 +200,7 @@ export class DetachedKeeper {
       verdicts: this.#verdicts,
       directories,
       hasParts: jobId => this.#ports.exists(partsDirectory(jobId)),
-      orphanMs: DETACHED_KEEPER.orphanMs,
+      orphanMs: DETACHED_DRIVER.orphanMs,
     })
     for (const duty of duties) void this.#begin(duty)
   }
@@ -211,19 +211,19 @@ export class DetachedKeeper {
     this.#busy.add(key)
     const { signal: stopped } = this.#stopped
     try {
-      using signal = withDeadline(`${duty.type} of a detached job`, DETACHED_KEEPER.dutyTimeoutMs, stopped)
+      using signal = withDeadline(`${duty.type} of a detached job`, DETACHED_DRIVER.dutyTimeoutMs, stopped)
       await this.#perform(duty, signal)
       if (duty.type === 'expire') {
         this.look()
         // Log time may lag behind the wall clock, so the log may find the result too young. Then this is tried again, at
         // long intervals.
-        await sleep(DETACHED_KEEPER.expireAgainMs, { signal: stopped })
+        await sleep(DETACHED_DRIVER.expireAgainMs, { signal: stopped })
       }
     } catch (error) {
       if (stopped.aborted) return
       this.#ports.log.debug({ duty: key, error: toWire(error) }, 'will be tried again')
       // A quorum, or a holder, takes a moment to come back.
-      await sleep(DETACHED_KEEPER.againMs, { signal: stopped }).catch(() => {})
+      await sleep(DETACHED_DRIVER.againMs, { signal: stopped }).catch(() => {})
     } finally {
       this.#busy.delete(key)
     }
