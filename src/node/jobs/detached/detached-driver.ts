@@ -24,7 +24,7 @@ import {
   type JobsResult,
 } from '../../../rdd/index.ts'
 import { DETACHED_DRIVER } from '../../config.ts'
-import { detachedDuties, type DetachedDuty } from './detached-duties.ts'
+import { reconcileDetached, type DetachedEffect } from './reconcile-detached.ts'
 
 /** What the keeper needs from its peer. */
 export interface DetachedPorts {
@@ -189,7 +189,7 @@ export class DetachedDriver {
     const jobs = this.#ports.jobs().filter(({ detached }) => detached !== undefined)
     const directories = this.#ports.list(DETACHED_ROOT) ?? []
     if (jobs.length === 0 && directories.length === 0) return
-    const duties = detachedDuties({
+    const duties = reconcileDetached({
       nowMs: this.#ports.epochMs(),
       ledMs: this.#ledMs,
       sinceAgedMs: this.#agedMs === undefined ? undefined : this.#ledMs - this.#agedMs,
@@ -205,7 +205,7 @@ export class DetachedDriver {
     for (const duty of duties) void this.#begin(duty)
   }
 
-  async #begin(duty: DetachedDuty): Promise<void> {
+  async #begin(duty: DetachedEffect): Promise<void> {
     const key = nameOf(duty)
     if (this.#busy.has(key)) return
     this.#busy.add(key)
@@ -230,7 +230,7 @@ export class DetachedDriver {
     this.look()
   }
 
-  async #perform(duty: DetachedDuty, signal: AbortSignal): Promise<void> {
+  async #perform(duty: DetachedEffect, signal: AbortSignal): Promise<void> {
     switch (duty.type) {
       case 'take-up':
         await this.#takeUp(duty.job, signal)
@@ -287,7 +287,7 @@ export class DetachedDriver {
   }
 
   /** Makes the output visible by one log entry. When the entry is repeated, the first one counts. */
-  async #commit(duty: Extract<DetachedDuty, { type: 'commit' }>, signal: AbortSignal): Promise<void> {
+  async #commit(duty: Extract<DetachedEffect, { type: 'commit' }>, signal: AbortSignal): Promise<void> {
     const { type: _, job, ...figures } = duty
     const { jobId, detached } = job
     if (detached?.output.kind !== 'files') return
@@ -321,7 +321,7 @@ export class DetachedDriver {
 
 const FILE_ID_BYTES = 16
 
-function nameOf(duty: DetachedDuty): string {
+function nameOf(duty: DetachedEffect): string {
   switch (duty.type) {
     case 'take-up':
     case 'commit':

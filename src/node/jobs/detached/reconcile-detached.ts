@@ -29,7 +29,7 @@ export interface DetachedView {
   orphanMs: number
 }
 
-export type DetachedDuty =
+export type DetachedEffect =
   /** Read the job's plan, count its finished parts, and have the others computed. */
   | { type: 'take-up'; job: JobRecord }
   /** Make the output visible. An earlier leader may have done so already. */
@@ -47,8 +47,8 @@ export type DetachedDuty =
  * What a leader has to do now for detached jobs. The answer depends on the state alone, so it does not matter which
  * leader began a duty or how far it came. Pure.
  */
-export function detachedDuties(view: DetachedView): DetachedDuty[] {
-  const duties: DetachedDuty[] = []
+export function reconcileDetached(view: DetachedView): DetachedEffect[] {
+  const duties: DetachedEffect[] = []
   const claimed = new Set<string>()
   const known = new Set<string>()
   for (const job of view.jobs) {
@@ -91,7 +91,7 @@ function needsAging(job: JobRecord, { sinceAgedMs }: DetachedView): boolean {
   return (sinceAgedMs ?? Infinity) >= Math.max(ageEveryMinMs, ttlOf(job) / agingsPerTtl)
 }
 
-function dutiesOf(job: JobRecord, view: DetachedView): DetachedDuty[] {
+function dutiesOf(job: JobRecord, view: DetachedView): DetachedEffect[] {
   const { jobId, detached } = job
   const verdict = view.verdicts.get(jobId)
   if (verdict !== undefined) return [{ type: 'end', end: verdict }]

@@ -1,6 +1,9 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { detachedDuties, type DetachedView } from '../../../../src/node/jobs/detached/detached-duties.ts'
+import {
+  reconcileDetached,
+  type DetachedView,
+} from '../../../../src/node/jobs/detached/reconcile-detached.ts'
 import type { JobRecord } from '../../../../src/rdd/index.ts'
 
 const FILES = { kind: 'files', path: '/out', overwrite: false } as const
@@ -40,26 +43,26 @@ function view(fields: Partial<DetachedView>): DetachedView {
 test('a job goes through take-up, commit and end, wherever a new leader finds it', () => {
   const jobs = [record('a/1')]
   const [job] = jobs
-  expect(detachedDuties(view({ jobs }))).toEqual([{ type: 'take-up', job }])
-  expect(detachedDuties(view({ jobs, taken: new Set(['a/1']) }))).toEqual([])
+  expect(reconcileDetached(view({ jobs }))).toEqual([{ type: 'take-up', job }])
+  expect(reconcileDetached(view({ jobs, taken: new Set(['a/1']) }))).toEqual([])
   const complete = new Map([['a/1', { tasks: 2, retried: 0 }]])
-  expect(detachedDuties(view({ jobs, taken: new Set(['a/1']), complete }))).toEqual([
+  expect(reconcileDetached(view({ jobs, taken: new Set(['a/1']), complete }))).toEqual([
     { type: 'commit', job, tasks: 2, retried: 0 },
   ])
   // An earlier leader committed its output, for its parts are elsewhere now: nothing is computed again.
-  expect(detachedDuties(view({ jobs, hasParts: () => false }))).toEqual([{ type: 'commit', job }])
+  expect(reconcileDetached(view({ jobs, hasParts: () => false }))).toEqual([{ type: 'commit', job }])
   const end = { type: 'job-end', jobId: 'a/1', status: 'done' } as const
   const verdicts = new Map([['a/1', end]])
-  expect(detachedDuties(view({ jobs, complete, verdicts }))).toEqual([{ type: 'end', end }])
+  expect(reconcileDetached(view({ jobs, complete, verdicts }))).toEqual([{ type: 'end', end }])
 })
 
 test('a result stays where its parts are; a job without parts cannot go on', () => {
   const jobs = [record('a/1', { detached: { partitions: 2, suffix: '', output: RESULT } })]
   const complete = new Map([['a/1', { tasks: 2, retried: 1 }]])
-  expect(detachedDuties(view({ jobs, complete }))).toEqual([
+  expect(reconcileDetached(view({ jobs, complete }))).toEqual([
     { type: 'end', end: { type: 'job-end', jobId: 'a/1', status: 'done', tasks: 2, retried: 1 } },
   ])
-  expect(detachedDuties(view({ jobs, hasParts: () => false }))).toMatchObject([
+  expect(reconcileDetached(view({ jobs, hasParts: () => false }))).toMatchObject([
     { type: 'end', end: { status: 'failed', code: 'NOT_FOUND' } },
   ])
 })
@@ -73,20 +76,20 @@ test('directories go when nobody needs them: at once after the end, late when no
   const jobs = [record('kept/1', { ...kept, keptUntilMs: 1_001 }), record('over/1', kept), record('runs/1')]
   const directories = ['kept-1', 'over-1', 'runs-1', 'new-1'].map(name => ({ name, modifiedMs: 901 }))
   directories.push({ name: 'orphan-1', modifiedMs: 900 })
-  const duties = detachedDuties(view({ jobs, directories, taken: new Set(['runs/1', 'over/1']) }))
+  const duties = reconcileDetached(view({ jobs, directories, taken: new Set(['runs/1', 'over/1']) }))
   expect(duties).toEqual([
     { type: 'let-go', jobId: 'over/1' },
     { type: 'remove', directory: '/.jobs/over-1' },
     { type: 'remove', directory: '/.jobs/orphan-1' },
   ])
-  expect(detachedDuties(view({ jobs, nowMs: 1_001, taken: new Set(['runs/1']) }))).toEqual([
+  expect(reconcileDetached(view({ jobs, nowMs: 1_001, taken: new Set(['runs/1']) }))).toEqual([
     { type: 'expire', jobId: 'kept/1' },
   ])
 })
 
 test('attached jobs are none of its business', () => {
   const { detached: _, ...attached } = record('s/1')
-  expect(detachedDuties(view({ jobs: [attached] }))).toEqual([])
+  expect(reconcileDetached(view({ jobs: [attached] }))).toEqual([])
 })
 
 test('whatever the state: no directory that is needed is removed, and every running job has one thing to be done at most', () => {
@@ -110,7 +113,7 @@ test('whatever the state: no directory that is needed is removed, and every runn
       ids,
       ids,
       (jobs, taken, complete, parts) => {
-        const duties = detachedDuties(
+        const duties = reconcileDetached(
           view({
             jobs,
             taken: new Set(taken),
