@@ -44,7 +44,7 @@ import {
 import { CLOSED_TOO_EARLY } from '../../access/closable-access.ts'
 import { JOB_CLIENT } from '../../config.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
-import { JobClosings } from './job-closings.ts'
+import { JobCloser } from './job-closer.ts'
 import { OutputClient } from './output-client.ts'
 import { earlierProgress } from '../repeated-work.ts'
 import { ResultQueue } from './result-queue.ts'
@@ -87,7 +87,7 @@ export class JobClient implements JobRunner {
   readonly #log: Logger
   readonly #jobs = new Map<string, OpenJob>()
   readonly #listeners = new Set<(event: JobEvent) => void>()
-  readonly #closings: JobClosings
+  readonly #closings: JobCloser
   /** Warnings about packages that were printed already. Each is printed once. */
   readonly #warned = new Set<string>()
   #seq = 0
@@ -103,7 +103,7 @@ export class JobClient implements JobRunner {
     this.#access = access
     this.#gate = new VersionGate(access)
     this.#log = log
-    this.#closings = new JobClosings(access, log, events => void this.#emitAll(events))
+    this.#closings = new JobCloser(access, log, events => void this.#emitAll(events))
     this.#shared = new SharedClient(access, this.session, log)
     this.#output = new OutputClient(access, jobId => this.#jobs.get(jobId)?.name, options.onTaskOutput)
   }

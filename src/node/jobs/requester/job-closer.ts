@@ -12,7 +12,7 @@ interface ClosedJob {
 /**
  * Tells the leader which jobs this requester has closed. Small jobs wait for the next submission, if it comes soon.
  */
-export class JobClosings {
+export class JobCloser {
   readonly #access: MeshAccess
   readonly #log: Logger
   readonly #onEvents: (events: readonly unknown[] | undefined) => void
