@@ -36,7 +36,7 @@ test('every type of event is described, with each of its fields, and no other', 
 })
 
 test('the fields that every event has are described', () => {
-  expect(rowsBelow('Every event has').map(([name]) => namesIn(name!)[0])).toEqual(
+  expect(rowsBelow('Common fields').map(([name]) => namesIn(name!)[0])).toEqual(
     OF_ALL.toSpliced(1, 1).toSpliced(1, 0, 'type'),
   )
 })
@@ -45,8 +45,8 @@ test('every figure and outcome is described', () => {
   const ended = jobEventSchema.options.find(({ shape }) => shape.type.value === 'task-ended')!
   if (!('figures' in ended.shape && 'leaderMs' in ended.shape)) throw new Error('no figures')
   const figures = Object.keys(ended.shape.figures.unwrap().shape)
-  expect(rowsBelow('Figures').flatMap(([name]) => namesIn(name!))).toEqual(figures)
-  const outcomes = rowsBelow('Outcomes of an attempt').map(([name]) => namesIn(name!)[0])
+  expect(rowsBelow('Task metrics').flatMap(([name]) => namesIn(name!))).toEqual(figures)
+  const outcomes = rowsBelow('Attempt outcomes').map(([name]) => namesIn(name!)[0])
   expect(outcomes).toEqual(ended.shape.outcome.options)
 })
 
