@@ -64,61 +64,51 @@ function exitWhenRead(): void {
 export function program(): Command {
   const { version } = createRequire(import.meta.url)('../../package.json') as { version: string }
   const root = new Command('shoal')
-    .description('A peer-to-peer mesh for data sets: replicated files and resilient distributed datasets.')
+    .description('A peer-to-peer dataset mesh: replicated files, RDDs and SQL.')
     .version(version, '-v, --version')
     .enablePositionalOptions()
     .exitOverride()
     .showHelpAfterError('(--help shows how)')
     .helpCommand(false)
+    .configureHelp({ subcommandTerm: command => command.name() })
     .addHelpText(
       'after',
       '\nExample:\n  $ shoal up --peers 5\n  $ shoal fs put moby-dick.txt /books/moby-dick.txt --parents\n  $ shoal repl',
     )
-    .option('--peer <address>', 'peer to attach to: an address, or the name of a local peer')
-    .option('--key <file>', "the mesh's key file")
-    .option('--json', 'print JSON, for programs')
-    .option('--no-wait', 'do not wait for the mesh')
-    .option('--stale', 'reads may answer what the peer knows')
-    .option('--debug', 'show stacks of errors')
-  const commands = [
-    upCommand(),
-    peerCommand(),
-    statusCommand(),
-    openCommand(),
-    tokenCommand(),
-    keyCommand(),
-    reportCommand(),
-    logsCommand(),
-    fsCommand(),
-    runCommand(),
-    sqlCommand(),
-    replCommand(),
-    notebookCommand(),
-    jupyterCommand(version),
-    jobsCommand(),
-    jobCommand(),
-    cancelCommand(),
-    leaderCommand(),
-    recoverCommand(),
-    drainCommand(),
-    forgetCommand(),
-    weighCommand(),
-    planCommand(),
-    chaosCommand(),
-    downCommand(),
-    completionCommand(),
-    helpCommand(),
-    versionCommand(version),
-    stopCommand(),
-    startCommand(),
-  ]
-  for (const command of commands) root.addCommand(inherit(command, root))
+    .option('--peer <address>', 'peer to connect to: an address or a local peer name')
+    .option('--key <file>', 'mesh key file')
+    .option('--json', 'print JSON')
+    .option('--no-wait', 'do not wait for a leader')
+    .option('--stale', 'allow stale reads')
+    .option('--debug', 'show stack traces')
+  const groups = {
+    'Start and stop:': [upCommand(), downCommand(), startCommand(), stopCommand(), peerCommand()],
+    'Files and queries:': [fsCommand(), sqlCommand(), replCommand(), notebookCommand()],
+    'Jobs:': [runCommand(), jobsCommand(), jobCommand(), cancelCommand()],
+    'Monitor:': [statusCommand(), reportCommand(), leaderCommand(), logsCommand(), openCommand()],
+    'Administer:': [
+      drainCommand(),
+      forgetCommand(),
+      weighCommand(),
+      planCommand(),
+      recoverCommand(),
+      keyCommand(),
+      tokenCommand(),
+      chaosCommand(),
+    ],
+    'Setup and help:': [jupyterCommand(version), completionCommand(), helpCommand(), versionCommand(version)],
+  }
+  for (const [heading, commands] of Object.entries(groups))
+    for (const command of commands) root.addCommand(inherit(command, root).helpGroup(heading))
   return root
 }
 
-/** Added commands do not take over their parent's settings by themselves. */
+/**
+ * Added commands do not take over their parent's settings by themselves. The parent's help lists the first sentence of
+ * each description.
+ */
 function inherit(command: Command, parent: Command): Command {
-  command.copyInheritedSettings(parent)
+  command.copyInheritedSettings(parent).summary(command.description().replace(/\.(?: .*)?$/, ''))
   for (const child of command.commands) inherit(child, command)
   return command
 }

@@ -20,18 +20,15 @@ export interface Settings {
 /** Declares the options that a command shares with all others, and shows how it is used. */
 export function shared(command: Command, ...examples: string[]): Command {
   return command
-    .option('--peer <address>', 'peer to attach to: an address, or the name of a local peer (SHOAL_PEER)')
-    .option('--key <file>', "the mesh's key file (SHOAL_KEY)")
-    .option('--json', 'print JSON, for programs')
-    .option(
-      '--no-wait',
-      'do not wait for the mesh: no waiting for a leader, reads answer what the peer knows, up and down return at once',
-    )
+    .option('--peer <address>', 'peer to connect to: an address or a local peer name (env: SHOAL_PEER)')
+    .option('--key <file>', 'mesh key file (env: SHOAL_KEY)')
+    .option('--json', 'print JSON')
+    .option('--no-wait', 'do not wait for a leader; implies --stale, and makes up and down return at once')
     .option(
       '--stale',
-      'reads may answer what the peer knows, also without a leader; how old that may be is said',
+      'allow stale reads from the connected peer, even without a leader, and report their age',
     )
-    .option('--debug', 'show stacks of errors')
+    .option('--debug', 'show stack traces')
     .addHelpText('after', `\nExample:\n${examples.map(example => `  $ ${example}`).join('\n')}`)
 }
 

@@ -6,23 +6,24 @@ import type { ChaosOptions } from '../chaos/run-chaos.ts'
 export function chaosCommand(): CommandType {
   const command = new Command('chaos')
     .description(
-      'Do harm to the local mesh while clients write and read, and check that it kept its promises: nothing acknowledged ' +
-        'is lost, no wrong bytes, every answer fits into one order. Exit code 0 when it did, 1 when it did not.',
+      'Inject faults into the local mesh. Clients read and write meanwhile, and the command checks that no acknowledged ' +
+        'write is lost, no read returns wrong bytes, and the history is linearizable. Exits with 1 if a check fails.',
     )
-    .option('--actions <list>', `what to do, separated by commas: ${HARMS.join(', ')}`, harmsOf, [
+    .option('--actions <list>', `comma-separated faults: ${HARMS.join(', ')}`, harmsOf, [
       'kill',
       'pause',
       'corrupt',
     ])
-    .option('--rounds <n>', 'how often to do one of them', wholeNumber('--rounds', 1, 100_000), 5)
-    .option('--clients <n>', 'that write and read meanwhile', wholeNumber('--clients', 1, 64), 6)
-    .option('--seed <n>', 'decides what is done to whom (default: drawn)', wholeNumber('--seed', 0, 2 ** 31))
+    .option('--rounds <n>', 'number of faults to inject', wholeNumber('--rounds', 1, 100_000), 5)
+    .option('--clients <n>', 'number of concurrent clients', wholeNumber('--clients', 1, 64), 6)
     .option(
-      '--history <file>',
-      'write down what the clients did and were told, a JSON line for each operation',
+      '--seed <n>',
+      'seed for choosing faults and peers (default: random)',
+      wholeNumber('--seed', 0, 2 ** 31),
     )
-    .option('--dir <dir>', 'folder that holds .shoal (default: the nearest above that has one)')
-    .option('--yes', 'do not ask before')
+    .option('--history <file>', 'record each client operation and its result as a JSON line')
+    .option('--dir <dir>', 'directory that contains .shoal (default: search upwards from here)')
+    .option('--yes', 'do not ask for confirmation')
     .addCommand(checkCommand())
   return shared(
     command,
@@ -37,11 +38,9 @@ export function chaosCommand(): CommandType {
 
 function checkCommand(): CommandType {
   const command = new Command('check')
-    .description(
-      'Check a history of operations: could one copy, one thing after another, have given these answers?',
-    )
-    .argument('<file>', 'JSON lines, as --history writes them')
-    .option('--model <name>', MODELS.join(', '), modelOf, 'namespace')
+    .description('Check a recorded history for linearizability.')
+    .argument('<file>', 'JSON lines written by --history')
+    .option('--model <name>', `model to check against: ${MODELS.join(', ')}`, modelOf, 'namespace')
   return shared(command, 'shoal chaos check chaos.jsonl').action(
     async (file: string, options: { model: ModelName }, self: CommandType) => {
       const { checkHistory } = await import('../chaos/check-history.ts')

@@ -4,8 +4,8 @@ const SHELLS = ['bash', 'zsh', 'fish'] as const
 
 export function completionCommand(): CommandType {
   return new Command('completion')
-    .description('Print what has your shell complete commands and options with the Tab key.')
-    .addArgument(new Argument('<shell>', 'which one').choices(SHELLS))
+    .description('Print a shell completion script.')
+    .addArgument(new Argument('<shell>', 'target shell').choices(SHELLS))
     .addHelpText(
       'after',
       '\nExample:\n  $ eval "$(shoal completion bash)"        in ~/.bashrc' +

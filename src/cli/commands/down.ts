@@ -3,8 +3,8 @@ import { settingsOf, shared } from '../settings.ts'
 
 export function downCommand(): CommandType {
   const command = new Command('down')
-    .description('Stop all peers that run here. Their data stays: `shoal up` brings them back.')
-    .option('--dir <dir>', 'folder that holds .shoal (default: the nearest above that has one)')
+    .description('Stop all local peers. Their data stays on disk, and `shoal up` restarts them.')
+    .option('--dir <dir>', 'directory that contains .shoal (default: search upwards from here)')
   return shared(command, 'shoal down').action(async (options: { dir?: string }, self: CommandType) => {
     const { down } = await import('../mesh/mesh-down.ts')
     await down(options, settingsOf(self))

@@ -5,12 +5,12 @@ import type { DrainOptions } from '../mesh/mesh-drain.ts'
 export function drainCommand(): CommandType {
   const command = new Command('drain')
     .description(
-      'Move everything off a peer: its copies are made elsewhere and verified, its vote goes to another one; then it leaves and stops.',
+      'Decommission a peer. Its replicas are copied to other peers and verified, and another peer takes over its vote. Then it leaves the mesh and stops.',
     )
-    .argument('<peer>', 'its name or id')
-    .option('--cancel', 'call it off: the peer stays and takes its share again')
-    .option('--for-good', 'it stays out, also when it is started again, until `shoal start` or --cancel')
-    .option('--degraded', 'go on although fewer copies than wanted remain, for want of peers')
+    .argument('<peer>', 'peer name or id')
+    .option('--cancel', 'cancel the drain: the peer stays and stores its share of the data again')
+    .option('--for-good', 'keep the peer out even if it restarts, until `shoal start` or --cancel')
+    .option('--degraded', 'proceed even if too few peers remain for the replication factor')
   return shared(command, 'shoal drain p4', 'shoal drain p4 --cancel').action(
     async (peer: string, options: DrainOptions, self: CommandType) => {
       const { drain } = await import('../mesh/mesh-drain.ts')
@@ -21,8 +21,10 @@ export function drainCommand(): CommandType {
 
 export function forgetCommand(): CommandType {
   const command = new Command('forget')
-    .description('Take a dead peer out of the mesh at once, as nobody will start it again.')
-    .argument('<peer>', 'its name or id')
+    .description(
+      'Remove a dead peer from the mesh. Use it when the peer will not be restarted; it takes effect at once.',
+    )
+    .argument('<peer>', 'peer name or id')
   return shared(command, 'shoal forget p4').action(
     async (peer: string, _options: unknown, self: CommandType) => {
       const { forget } = await import('../mesh/mesh-drain.ts')
@@ -34,10 +36,10 @@ export function forgetCommand(): CommandType {
 export function weighCommand(): CommandType {
   const command = new Command('weigh')
     .description(
-      'Change the share of the data that a peer takes, while it runs: twice the weight, twice the data; 0 takes none.',
+      'Set the storage weight of a running peer. Its share of the data is proportional to its weight; with 0 it stores none.',
     )
-    .argument('<peer>', 'its name or id')
-    .argument('<weight>', '0 to 1000; 1 is usual')
+    .argument('<peer>', 'peer name or id')
+    .argument('<weight>', '0 to 1000; peers start with 1')
   return shared(command, 'shoal weigh p4 2').action(
     async (peer: string, weight: string, _options: unknown, self: CommandType) => {
       const { weigh } = await import('../mesh/mesh-drain.ts')

@@ -8,9 +8,7 @@ import { transferCommands } from './fs/transfers.ts'
 
 /** `shoal fs …`: the files of the mesh, by the names that HDFS gave its commands. */
 export function fsCommand(): CommandType {
-  const fs = new Command('fs').description(
-    'Files of the mesh: put, get, cat, ls and more, by the names that HDFS gave them.',
-  )
+  const fs = new Command('fs').description('Work with files, as with `hdfs dfs`.')
   const all = [
     ...transferCommands(),
     ...readingCommands(),
@@ -22,7 +20,7 @@ export function fsCommand(): CommandType {
   for (const command of all) fs.addCommand(command)
   return fs.addHelpText(
     'after',
-    '\nPaths in the mesh begin with / and may hold *, ?, [a-c] and {a,b}; quote them, so that the shell leaves them alone.' +
+    '\nMesh paths start with / and may contain the globs *, ?, [a-c] and {a,b}.\nQuote globs so that your shell does not expand them.' +
       '\n\nExample:\n  $ shoal fs put moby-dick.txt /books/moby-dick.txt --parents\n  $ shoal fs ls -R /',
   )
 }

@@ -3,8 +3,8 @@ import { Command, type Command as CommandType } from 'commander'
 /** `shoal help fs put` is `shoal fs put --help`. */
 export function helpCommand(): CommandType {
   return new Command('help')
-    .description('Show how a command is used.')
-    .argument('[command...]', 'its words')
+    .description('Show help for a command.')
+    .argument('[command...]', 'command and subcommand')
     .addHelpText('after', '\nExample:\n  $ shoal help fs put')
     .action((words: string[], _options: unknown, self: CommandType) => {
       let at = self.parent!

@@ -4,11 +4,13 @@ import { cancelCommand } from './jobs.ts'
 
 export function jobCommand(): CommandType {
   const command = new Command('job')
-    .description('Show what a job did: its stages, peers, slowest tasks, failures, skew.')
-    .argument('[job]', 'its id, as `shoal jobs` shows it; without it, the latest')
-    .option('--follow', 'go on, line by line, until the job has ended')
-    .option('--timeline', 'draw which peer ran tasks when')
-    .option('--events', 'print the events themselves, as JSON lines (docs/job-events.md)')
+    .description(
+      'Show the history or result of a job. The history has its stages, peers, slowest tasks, failures and skew.',
+    )
+    .argument('[job]', 'job id from `shoal jobs` (default: the latest job)')
+    .option('--follow', 'print events as they happen, until the job ends')
+    .option('--timeline', 'draw a timeline of tasks by peer')
+    .option('--events', 'print the raw job events as JSON lines (docs/job-events.md)')
   command.addCommand(resultCommand()).addCommand(cancelCommand())
   return shared(command, 'shoal job 1f0c9a2b3d4e/7 --timeline', 'shoal job --follow').action(
     async (
@@ -29,10 +31,10 @@ export function jobCommand(): CommandType {
 function resultCommand(): CommandType {
   const command = new Command('result')
     .description(
-      'Wait for a detached job, and print its result: one element a line. Once printed it is gone from the mesh.',
+      'Wait for a detached job and print its result. Prints one element per line, then deletes the result from the mesh.',
     )
-    .argument('<job>', 'its id, as `shoal run --detach` and `shoal jobs` show it')
-    .option('--keep', 'leave it where it is, until its time is over')
+    .argument('<job>', 'job id from `shoal run --detach` or `shoal jobs`')
+    .option('--keep', 'leave the result in the mesh until it expires')
   return shared(command, 'shoal job result 1f0c9a2b3d4e/1').action(
     async (job: string, { keep = false }: { keep?: boolean }, self: CommandType) => {
       const { showResult } = await import('../job/job-result.ts')

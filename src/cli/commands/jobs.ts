@@ -2,7 +2,7 @@ import { Command, type Command as CommandType } from 'commander'
 import { settingsOf, shared } from '../settings.ts'
 
 export function jobsCommand(): CommandType {
-  const command = new Command('jobs').description('List the jobs that the mesh remembers, the latest last.')
+  const command = new Command('jobs').description('List running and recent jobs. The newest comes last.')
   return shared(command, 'shoal jobs', 'shoal jobs --json').action(
     async (_options: unknown, self: CommandType) => {
       const { showJobs } = await import('../mesh/mesh-jobs.ts')
@@ -13,9 +13,9 @@ export function jobsCommand(): CommandType {
 
 export function cancelCommand(): CommandType {
   const command = new Command('cancel')
-    .description('Cancel a running job, whoever started it.')
-    .argument('<job>', 'its id, as `shoal jobs` shows it')
-    .option('--reason <text>', 'told to whoever waits for the job')
+    .description('Cancel a running job. Any client may have submitted it.')
+    .argument('<job>', 'job id from `shoal jobs`')
+    .option('--reason <text>', 'reason reported to clients that wait for the job')
   return shared(command, 'shoal cancel 1f0c9a2b3d4e/7').action(
     async (job: string, options: { reason?: string }, self: CommandType) => {
       const { cancelRunning } = await import('../mesh/mesh-jobs.ts')

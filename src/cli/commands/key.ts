@@ -4,9 +4,9 @@ import { settingsOf, several, shared } from '../settings.ts'
 export function keyCommand(): Command {
   const rotate = new Command('rotate')
     .description(
-      'Replace the key of the running mesh, and with it the HTTP token. Whoever has only the old one is shut out.',
+      'Rotate the mesh key and the HTTP token. The mesh keeps running; peers and clients with only the old key can no longer connect.',
     )
-    .option('--without <peer>', 'a member that is away or must not get the new key; may be repeated', several)
+    .option('--without <peer>', 'skip a peer that is down or must not get the new key (repeatable)', several)
   shared(rotate, 'shoal key rotate', 'shoal key rotate --without p4').action(
     async ({ without = [] }: { without?: string[] }, self: Command) => {
       const { replaceKey } = await import('../mesh/replace-key.ts')
@@ -14,7 +14,7 @@ export function keyCommand(): Command {
     },
   )
   return new Command('key')
-    .description("Look after the mesh's secret.")
+    .description('Manage the mesh key.')
     .addHelpText('after', '\nExample:\n  $ shoal key rotate')
     .addCommand(rotate)
 }

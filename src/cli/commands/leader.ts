@@ -3,8 +3,8 @@ import { settingsOf, shared } from '../settings.ts'
 
 export function leaderCommand(): CommandType {
   const command = new Command('leader')
-    .description('Name the peer that leads.')
-    .option('--why', 'and tell who voted for it, whom it feeds, and what happened before')
+    .description('Show the current leader.')
+    .option('--why', 'also show its votes, the progress of its followers, and earlier elections')
   return shared(command, 'shoal leader', 'shoal leader --why').action(
     async ({ why }: { why?: boolean }, self: CommandType) => {
       if (why === true) {

@@ -4,11 +4,11 @@ import type { LogsOptions } from '../log/show-logs.ts'
 
 export function logsCommand(): CommandType {
   const command = new Command('logs')
-    .description('Show what peers on this machine have logged, readable; with --json as it is in the files.')
-    .argument('[peer]', 'its name (default: all of them, in the order of time)')
-    .option('-f, --follow', 'go on with new lines, until Ctrl-C')
-    .option('-n, --lines <n>', 'how many (default: 100)', wholeNumber('--lines', 0, 1_000_000))
-    .option('--dir <dir>', 'folder that holds .shoal (default: the nearest above that has one)')
+    .description('Show the logs of local peers. With --json, print the raw JSON lines.')
+    .argument('[peer]', 'peer name (default: all peers, merged by time)')
+    .option('-f, --follow', 'print new lines until Ctrl-C')
+    .option('-n, --lines <n>', 'number of lines (default: 100)', wholeNumber('--lines', 0, 1_000_000))
+    .option('--dir <dir>', 'directory that contains .shoal (default: search upwards from here)')
   return shared(command, 'shoal logs', 'shoal logs p2 --follow').action(
     async (peer: string | undefined, options: LogsOptions, self: CommandType) => {
       const { showLogs } = await import('../log/show-logs.ts')

@@ -5,10 +5,10 @@ import { settingsOf, shared, wholeNumber } from '../settings.ts'
 
 export function notebookCommand(): Command {
   const command = new Command('notebook')
-    .description('Open JupyterLab, with cells of TypeScript on the mesh. Starts a mesh when none runs here.')
-    .argument('[file]', 'notebook to open, or to make')
+    .description('Open JupyterLab with the TypeScript kernel. Starts a local mesh if none is running.')
+    .argument('[file]', 'notebook to open or create')
     .option('--lecture', 'copy the six notebooks of the lecture to ./lecture, and start five peers there')
-    .option('--no-browser', 'only print the address')
+    .option('--no-browser', 'only print the URL')
     .option(
       '--port <n>',
       "JupyterLab's port (default: the first free one from 8888 on)",
@@ -27,7 +27,7 @@ export function notebookCommand(): Command {
 
 export function jupyterCommand(version: string): Command {
   return new Command('jupyter')
-    .description('The kernel that runs notebooks in Jupyter and VS Code.')
+    .description('Manage the kernel for Jupyter and VS Code.')
     .addHelpText('after', '\nExample:\n  $ shoal jupyter install')
     .addCommand(installCommand())
     .addCommand(kernelCommand(version), { hidden: true })
@@ -36,11 +36,11 @@ export function jupyterCommand(version: string): Command {
 function installCommand(): Command {
   const command = new Command('install')
     .description(
-      'Tell Jupyter and VS Code of the kernel. With --peer and --key it always attaches to that mesh.',
+      'Register the kernel with Jupyter and VS Code. With --peer and --key, the kernel always connects to that mesh.',
     )
     .option(
       '--sys-prefix <dir>',
-      "install into this Python environment (default: your own Jupyter's data folder)",
+      "install into this Python environment (default: the user's Jupyter data directory)",
     )
     .option('--remove', 'remove the kernel')
   return shared(command, 'shoal jupyter install', 'shoal jupyter install --sys-prefix .venv').action(
@@ -54,9 +54,9 @@ function installCommand(): Command {
 /** Some frontends, such as `jupyter run`, pass their own arguments on to the kernel. */
 function kernelCommand(version: string): Command {
   return new Command('kernel')
-    .description('Be the kernel of one notebook. Jupyter starts this.')
+    .description('Run the kernel of one notebook. Jupyter starts this command.')
     .argument('<file>', "Jupyter's connection file")
-    .argument('[ignored...]', 'what the frontend adds')
+    .argument('[ignored...]', 'extra arguments from the frontend')
     .allowUnknownOption()
     .addHelpText('after', '\nExample:\n  $ shoal jupyter kernel kernel-1234.json')
     .action(async (file: string) => {

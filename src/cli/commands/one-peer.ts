@@ -1,13 +1,13 @@
 import { Command, type Command as CommandType } from 'commander'
 import { settingsOf, shared } from '../settings.ts'
 
-const DIR = 'folder that holds .shoal (default: the nearest above that has one)'
+const DIR = 'directory that contains .shoal (default: search upwards from here)'
 
 export function stopCommand(): CommandType {
   const command = new Command('stop')
-    .description('Stop one peer that runs here. Its data stays: `shoal start` brings it back.')
-    .argument('<peer>', 'its name')
-    .option('--kill', 'end its process at once, as when a machine loses its power')
+    .description('Stop one local peer. Its data stays on disk, and `shoal start` restarts it.')
+    .argument('<peer>', 'peer name')
+    .option('--kill', 'kill the process at once, to simulate a crash')
     .option('--dir <dir>', DIR)
   return shared(command, 'shoal stop p2', 'shoal stop p2 --kill').action(
     async (peer: string, options: { dir?: string; kill?: boolean }, self: CommandType) => {
@@ -19,8 +19,8 @@ export function stopCommand(): CommandType {
 
 export function startCommand(): CommandType {
   const command = new Command('start')
-    .description('Start one peer that has data here, with its options of last time.')
-    .argument('<peer>', 'its name')
+    .description('Restart one local peer. It uses the options of its last start.')
+    .argument('<peer>', 'peer name')
     .option('--dir <dir>', DIR)
   return shared(command, 'shoal start p2').action(
     async (peer: string, options: { dir?: string }, self: CommandType) => {

@@ -3,9 +3,9 @@ import { settingsOf, shared } from '../settings.ts'
 
 export function openCommand(): CommandType {
   const command = new Command('open')
-    .description('Open the page that a peer serves in the browser, or print its address where there is none.')
-    .argument('[peer]', 'name of the peer (default: the one that answers)')
-    .option('--print', 'print the address, with the token')
+    .description('Open the web UI. Prints the URL if there is no browser.')
+    .argument('[peer]', 'peer name (default: the connected peer)')
+    .option('--print', 'print the URL, including the access token')
   return shared(command, 'shoal open', 'shoal open p2', 'shoal open --print').action(
     async (peer: string | undefined, options: { print?: true }, self: CommandType) => {
       const { openPage } = await import('../mesh/open-page.ts')
@@ -16,16 +16,14 @@ export function openCommand(): CommandType {
 
 export function tokenCommand(): CommandType {
   const command = new Command('token')
-    .description(
-      'Print what programs need to come in over HTTP. Whoever has it can read and change all files.',
-    )
+    .description('Print the HTTP access token. It grants read and write access to all files.')
     .option(
       '--hadoop <file>',
-      'write it into a file for HADOOP_TOKEN_FILE_LOCATION, for the peers that run now',
+      'write a token file for HADOOP_TOKEN_FILE_LOCATION that covers the running peers',
     )
     .option(
       '--address <address...>',
-      'with --hadoop: also for this HOST:PORT (a proxy, a published port) or name service',
+      'with --hadoop: also cover this HOST:PORT (a proxy, a published port) or name service',
     )
   return shared(
     command,

@@ -3,10 +3,10 @@ import { settingsOf, shared } from '../settings.ts'
 
 export function planCommand(): CommandType {
   const command = new Command('plan')
-    .description('Say what would be done, and change nothing.')
+    .description('Predict the effect of a peer failure. Changes nothing.')
     .requiredOption(
       '--if-peer-dies <peer>',
-      'name or id: what would be copied, from whom to whom, how long it takes, and which files would be in danger',
+      'peer name or id: show what would be re-replicated, between which peers, how long it would take, and which files would be at risk',
     )
   return shared(command, 'shoal plan --if-peer-dies p2').action(
     async ({ ifPeerDies }: { ifPeerDies: string }, self: CommandType) => {

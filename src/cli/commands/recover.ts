@@ -5,17 +5,17 @@ import { settingsOf, shared } from '../settings.ts'
 export function recoverCommand(): CommandType {
   const command = new Command('recover')
     .description(
-      'Bring back a mesh whose majority of voters is lost for good, or one peer from a backup. Peers must be stopped.',
+      'Recover from quorum loss or from a backup. Use it when a majority of the voters is permanently lost, or after restoring a data directory. The peers must be stopped.',
     )
-    .argument('<dir...>', 'data directories of peers, as .shoal/peers/p1')
-    .option('--inspect', 'only tell what is readable of each, and which has the longest log')
-    .option('--unsafe', 'make the peer of the one directory the only voter of a new generation of the mesh')
+    .argument('<dir...>', 'peer data directories, such as .shoal/peers/p1')
+    .option('--inspect', 'only show what is readable in each directory, and which has the longest log')
+    .option('--unsafe', 'make this peer the only voter of a new generation of the mesh')
+    .option('--rejoin <mesh>', 'move these peers, with their blocks, to that generation')
     .option(
-      '--rejoin <mesh>',
-      'bring the peers of these directories, with their blocks, over to that generation',
+      '--restored',
+      'mark the directories as restored from a backup: their peers catch up before they vote',
     )
-    .option('--restored', 'these directories are earlier copies: their peers catch up before they vote')
-    .option('--yes', 'do not ask')
+    .option('--yes', 'do not ask for confirmation')
   return shared(
     command,
     'shoal recover --inspect .shoal/peers/*',

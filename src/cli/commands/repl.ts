@@ -3,7 +3,7 @@ import { settingsOf, shared } from '../settings.ts'
 
 export function replCommand(): CommandType {
   const command = new Command('repl').description(
-    'Type TypeScript against the mesh: `mesh` is in scope, await works, Ctrl-C cancels a job, Ctrl-D leaves.',
+    'Start an interactive TypeScript shell. `mesh` is in scope and top-level await works. Ctrl-C cancels a job, Ctrl-D exits.',
   )
   return shared(command, 'shoal repl', 'shoal repl --peer p3').action(
     async (_options: unknown, self: CommandType) => {

@@ -3,7 +3,7 @@ import { settingsOf, shared } from '../settings.ts'
 
 export function reportCommand(): CommandType {
   const command = new Command('report').description(
-    'Tell all about each peer: its disk, its copies and when they were verified, its log, its load.',
+    'Show details of each peer. These are its disk, replicas, scrub progress, log position and load.',
   )
   return shared(command, 'shoal report', 'shoal report --json').action(
     async (_options: unknown, self: CommandType) => {

@@ -4,20 +4,17 @@ import { settingsOf, shared } from '../settings.ts'
 export function runCommand(): CommandType {
   const command = new Command('run')
     .description(
-      'Run a job: a TypeScript or JavaScript module. Its default export, if it is a function, is called with the mesh ' +
-        'and the arguments; else the module attaches by itself with connect().',
+      'Run a TypeScript or JavaScript job. If its default export is a function, it is called with the mesh ' +
+        'and the arguments. Otherwise the module calls connect() itself.',
     )
-    .argument('<file>', 'the module')
-    .argument('[args...]', 'for the job')
-    .option('--detach', 'hand the RDD that it returns over to the mesh, print the id of the job, and go')
+    .argument('<file>', 'job module')
+    .argument('[args...]', 'arguments for the job')
+    .option('--detach', 'submit the returned RDD as a detached job, print the job id and exit')
     .option(
       '--save <path>',
-      'with --detach: save it as text in that directory of the mesh, instead of keeping its elements',
+      'with --detach: save the RDD as text in this mesh directory instead of collecting it',
     )
-    .option(
-      '--print',
-      'print what the function returns, one element of a list a line (default: only on a terminal)',
-    )
+    .option('--print', 'print the return value, one array element per line (default: only on a terminal)')
     .passThroughOptions()
   return shared(
     command,

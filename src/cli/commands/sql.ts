@@ -6,28 +6,31 @@ import type { SqlCommandOptions } from '../sql/run-sql.ts'
 export function sqlCommand(): Command {
   const formats = ['table', 'csv', 'tsv', 'json', 'jsonl', 'parquet']
   const command = new Command('sql')
-    .description("Answer a SELECT over CSV, JSON, Parquet and .xlsx files of the mesh, in DuckDB's dialect.")
-    .argument('[query]', 'in quotes (default: read from stdin)')
+    .description(
+      "Run a SQL query. It is a SELECT in DuckDB's dialect, over CSV, JSON, Parquet and .xlsx files in the mesh.",
+    )
+    .argument('[query]', 'query text, quoted (default: read from stdin)')
     .option('-f, --file <file>', 'read the query from a local file')
     .addOption(
-      new Option('--format <format>', 'default: table; with --out, by its ending, else parquet').choices(
-        formats,
-      ),
+      new Option(
+        '--format <format>',
+        'output format (default: table; with --out, from its extension, or parquet)',
+      ).choices(formats),
     )
     .option('--escape-formulas', "in CSV and TSV, put ' before text that a spreadsheet would evaluate")
-    .option('--out <path>', 'save the rows in this directory of the mesh')
-    .option('--overwrite', 'replace what is at --out')
+    .option('--out <path>', 'save the result in this mesh directory')
+    .option('--overwrite', 'replace existing output at --out')
     .option(
       '--max-rows <count>',
-      'rows that a table shows (default: 100 on a terminal, else all)',
+      'maximum rows in table output (default: 100 on a terminal, else all)',
       wholeNumber('--max-rows', 1, 1e9),
     )
-    .option('--table <name=path>', 'give files a name; may be repeated', named('--table'))
-    .option('--value <name=text>', 'the value of $name in the query; may be repeated', named('--value'))
-    .option('--time-zone <zone>', 'such as Europe/Berlin (default: UTC)')
-    .addOption(new Option('--explain', 'show the steps, and run nothing').conflicts(['out', 'format']))
+    .option('--table <name=path>', 'register a path as a table (repeatable)', named('--table'))
+    .option('--value <name=text>', 'bind the query parameter $name (repeatable)', named('--value'))
+    .option('--time-zone <zone>', 'time zone, such as Europe/Berlin (default: UTC)')
+    .addOption(new Option('--explain', 'show the query plan without running it').conflicts(['out', 'format']))
     .addOption(
-      new Option('--analyze', 'run the query, and show its steps with their sizes').conflicts([
+      new Option('--analyze', 'run the query and show its plan with actual sizes').conflicts([
         'out',
         'format',
       ]),

@@ -5,16 +5,16 @@ import type { StatusOptions } from '../mesh/mesh-status.ts'
 export function statusCommand(): CommandType {
   const command = new Command('status')
     .description(
-      'Show who is in the mesh and how they are, who leads it, how safe its files are, and what is wrong.',
+      'Show the health of the mesh. Lists the peers, the leader, the replication state and any problems.',
     )
     .option(
       '--watch [seconds]',
-      'look again and again until Ctrl-C (default: every 2 s)',
+      'refresh until Ctrl-C (default: every 2 s)',
       numberFrom('--watch', 0.1, 86_400),
     )
     .option(
       '--check',
-      'say only what is wrong, for monitors; exit code 0: well, 3: degraded, 4: critical, 1: no peer answers',
+      'print only problems, for monitoring; exit code 0: well, 3: degraded, 4: critical, 1: no peer answers',
     )
   return shared(
     command,

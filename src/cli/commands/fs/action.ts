@@ -26,7 +26,10 @@ export function splitTarget(args: readonly string[]): { sources: string[]; targe
 }
 
 /** `-h` is for sizes that people can read, as in HDFS. */
-export function withHumanSizes(command: Command, text = 'sizes like 1.5 MiB (they are)'): Command {
+export function withHumanSizes(
+  command: Command,
+  text = 'human-readable sizes, such as 1.5 MiB (the default)',
+): Command {
   return command.helpOption('--help', 'display help for command').option('-h, --human', text)
 }
 

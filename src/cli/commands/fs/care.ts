@@ -8,7 +8,7 @@ export function careCommands(): Command[] {
 }
 
 function trash(): Command {
-  const command = new Command('trash').description('What was removed in the last day, and can come back.')
+  const command = new Command('trash').description('List the trash. It holds deleted files for one day.')
   return on(command, ['shoal fs trash'], async (_args, _options, settings) => {
     const { showTrash } = await import('../../files/trash.ts')
     await showTrash(settings)
@@ -17,9 +17,9 @@ function trash(): Command {
 
 function undelete(): Command {
   const command = new Command('undelete')
-    .description('Bring back what was removed, to where it was.')
-    .argument('<path>', 'where it was; also of something in a directory that was removed')
-    .option('--to <path>', 'to another place')
+    .description('Restore a file or directory from the trash.')
+    .argument('<path>', 'original path, which may be inside a deleted directory')
+    .option('--to <path>', 'restore to this path instead')
   return on(command, ['shoal fs undelete /data/old.csv'], async (args, options, settings) => {
     const { undelete: bringBack } = await import('../../files/trash.ts')
     await bringBack(args[0]!, options, settings)
@@ -28,10 +28,10 @@ function undelete(): Command {
 
 function expunge(): Command {
   const command = new Command('expunge')
-    .description('Empty the trash: what is in it goes for good.')
+    .description('Empty the trash permanently.')
     .option(
       '--older-than <minutes>',
-      'only what was removed so long ago',
+      'only entries deleted at least this long ago',
       wholeNumber('--older-than', 0, 1_000_000),
     )
   return on(
@@ -46,10 +46,10 @@ function expunge(): Command {
 
 function quota(): Command {
   const command = new Command('quota')
-    .description('Show or set how much a directory may hold.')
-    .argument('<path>', 'a directory in the mesh')
-    .option('--names <n>', 'files and directories, itself included; none lifts the limit')
-    .option('--bytes <n>', 'with all copies, such as 10g; none lifts the limit')
+    .description('Show or set the quotas of a directory.')
+    .argument('<path>', 'mesh directory')
+    .option('--names <n>', 'name quota: files and directories, itself included; none clears it')
+    .option('--bytes <n>', 'space quota, counting all replicas, such as 10g; none clears it')
   return on(
     command,
     ['shoal fs quota /data --bytes 10g', 'shoal fs quota /data'],
@@ -62,24 +62,24 @@ function quota(): Command {
 
 function snapshot(): Command {
   const command = new Command('snapshot').description(
-    'Keep a directory readable as it is now, at DIRECTORY/.snapshot/NAME.',
+    'Manage directory snapshots. A snapshot is read-only, at DIRECTORY/.snapshot/NAME.',
   )
   const create = new Command('create')
-    .description('Make a snapshot.')
-    .argument('<directory>', 'in the mesh')
-    .argument('[name]', 'default: the time in UTC')
+    .description('Create a snapshot.')
+    .argument('<directory>', 'mesh directory')
+    .argument('[name]', 'snapshot name (default: the current time in UTC)')
   const list = new Command('list')
     .description('List the snapshots of a directory.')
-    .argument('<directory>', 'in the mesh')
+    .argument('<directory>', 'mesh directory')
   const rename = new Command('rename')
-    .description('Give a snapshot another name.')
-    .argument('<directory>', 'in the mesh')
-    .argument('<name>', 'as it is')
-    .argument('<to>', 'as it is to be')
+    .description('Rename a snapshot.')
+    .argument('<directory>', 'mesh directory')
+    .argument('<name>', 'current name')
+    .argument('<to>', 'new name')
   const remove = new Command('delete')
-    .description('Remove a snapshot; the directory stays as it is.')
-    .argument('<directory>', 'in the mesh')
-    .argument('<name>', 'of the snapshot')
+    .description('Delete a snapshot. The directory does not change.')
+    .argument('<directory>', 'mesh directory')
+    .argument('<name>', 'snapshot name')
   const all = [
     on(create, ['shoal fs snapshot create /data before-cleaning'], async ([directory, name], _, settings) => {
       const { createSnapshot } = await import('../../files/care.ts')
@@ -104,10 +104,10 @@ function snapshot(): Command {
 
 function setrep(): Command {
   const command = new Command('setrep')
-    .description('Set how many copies of files are wanted; they are made or dropped afterwards.')
-    .argument('<copies>', 'from 1 to 16', wholeNumber('<copies>', 1, 16))
-    .argument('<path...>', 'in the mesh')
-    .option('-R, --recursive', 'all files in directories')
+    .description('Set the replication factor. Replicas are added or removed in the background.')
+    .argument('<replicas>', 'replication factor, 1 to 16', wholeNumber('<replicas>', 1, 16))
+    .argument('<path...>', 'mesh paths')
+    .option('-R, --recursive', 'apply to all files in directories')
   return on(command, ['shoal fs setrep 2 /data/old.csv'], async ([copies, ...paths], options, settings) => {
     const { setCopies } = await import('../../files/care.ts')
     await setCopies(Number(copies), paths, options, settings)
@@ -116,10 +116,10 @@ function setrep(): Command {
 
 function chmod(): Command {
   const command = new Command('chmod')
-    .description('Note a mode. It is kept for people and other systems; nothing enforces it.')
+    .description('Set the permission mode. It is recorded but not enforced.')
     .argument('<mode>', 'octal, such as 644')
-    .argument('<path...>', 'in the mesh')
-    .option('-R, --recursive', 'and all below')
+    .argument('<path...>', 'mesh paths')
+    .option('-R, --recursive', 'apply recursively')
   return on(
     command,
     ['shoal fs chmod 640 /data/flights.csv'],
@@ -132,12 +132,10 @@ function chmod(): Command {
 
 function chown(): Command {
   const command = new Command('chown')
-    .description(
-      'Note an owner and a group. They are kept for people and other systems; nothing enforces them.',
-    )
+    .description('Set the owner and group. They are recorded but not enforced.')
     .argument('<owner>', 'OWNER, OWNER:GROUP or :GROUP')
-    .argument('<path...>', 'in the mesh')
-    .option('-R, --recursive', 'and all below')
+    .argument('<path...>', 'mesh paths')
+    .option('-R, --recursive', 'apply recursively')
   return on(command, ['shoal fs chown ada:staff /data'], async ([owner, ...paths], options, settings) => {
     const { ownerOf, setAttributes } = await import('../../files/care.ts')
     await setAttributes(ownerOf(owner!), paths, options, settings)
@@ -146,10 +144,10 @@ function chown(): Command {
 
 function touch(): Command {
   const command = new Command('touch')
-    .description('Set the time of files to now, or make empty ones.')
-    .argument('<path...>', 'in the mesh')
-    .option('-c, --no-create', 'make none')
-    .option('-t, --time <time>', 'this time, such as 2026-11-22 (midnight here) or 2026-11-22T19:04:05Z')
+    .description('Update modification times or create empty files.')
+    .argument('<path...>', 'mesh paths')
+    .option('-c, --no-create', 'do not create files')
+    .option('-t, --time <time>', 'use this time, such as 2026-11-22 (local midnight) or 2026-11-22T19:04:05Z')
   return on(command, ['shoal fs touch /data/_SUCCESS'], async (args, { create, ...options }, settings) => {
     const { touch: setTime } = await import('../../files/care.ts')
     await setTime(args, { ...options, noCreate: create === false }, settings)
@@ -158,7 +156,7 @@ function touch(): Command {
 
 function df(): Command {
   const command = withHumanSizes(
-    new Command('df').description('The disks of the peers: size, used by files, and free.'),
+    new Command('df').description('Show capacity, used and free space per peer.'),
   ).option('-b, --bytes', 'sizes in bytes')
   return on(command, ['shoal fs df'], async (_args, options, settings) => {
     const { showDisks } = await import('../../files/care.ts')

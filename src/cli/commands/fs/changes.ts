@@ -8,9 +8,9 @@ export function changeCommands(): Command[] {
 
 function mkdir(): Command {
   const command = new Command('mkdir')
-    .description('Make directories.')
-    .argument('<path...>', 'in the mesh')
-    .option('-p, --parents', 'missing parents too; one that is there is fine')
+    .description('Create directories.')
+    .argument('<path...>', 'mesh paths')
+    .option('-p, --parents', 'create missing parents; an existing directory is not an error')
   return on(command, ['shoal fs mkdir -p /data/2026'], async (args, options, settings) => {
     const { makeDirectories } = await import('../../files/change.ts')
     await makeDirectories(args, options['parents'] === true, settings)
@@ -19,9 +19,9 @@ function mkdir(): Command {
 
 function mv(): Command {
   const command = new Command('mv')
-    .description('Move or rename; into the target when that is a directory.')
+    .description('Move or rename files and directories. If the target is a directory, they move into it.')
     .usage('[options] <from...> <to>')
-    .argument('<from...>', 'in the mesh; then where to')
+    .argument('<from...>', 'source paths, then the target')
   const examples = ['shoal fs mv /data/draft.csv /data/final.csv', "shoal fs mv '/in/*.csv' /data"]
   return on(command, examples, async (args, _options, settings) => {
     needTarget(args, '<to>')
@@ -33,11 +33,11 @@ function mv(): Command {
 
 function rm(): Command {
   const command = new Command('rm')
-    .description('Remove files and directories; for a day the trash has them.')
-    .argument('<path...>', 'in the mesh')
-    .option('-r, --recursive', 'a directory with all in it')
-    .option('--skip-trash', 'for good, at once')
-    .option('-f, --force', 'what is not there is no error')
+    .description('Delete files and directories. They stay in the trash for one day.')
+    .argument('<path...>', 'mesh paths')
+    .option('-r, --recursive', 'delete directories and their contents')
+    .option('--skip-trash', 'delete permanently')
+    .option('-f, --force', 'ignore paths that do not exist')
   return on(
     command,
     ['shoal fs rm /data/old.csv', 'shoal fs rm -r /data/2025'],

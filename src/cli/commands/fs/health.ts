@@ -9,12 +9,12 @@ export function healthCommands(): Command[] {
 function fsck(): Command {
   const command = new Command('fsck')
     .description(
-      'Say whether files have all their copies, by the log, by who is alive, and by what the holders know of their disks. Ends with 0 only when all is healthy.',
+      'Report missing, corrupt and under-replicated partitions. Uses metadata, peer liveness and what the peers know of their disks. Exits with 0 only if everything is healthy.',
     )
-    .argument('[path]', 'a file, or a directory with all below', '/')
-    .option('--files', 'name files that are healthy, too')
-    .option('--blocks', 'name all partitions and blocks')
-    .option('--locations', 'and the peers that hold them')
+    .argument('[path]', 'file, or directory to check recursively', '/')
+    .option('--files', 'also list healthy files')
+    .option('--blocks', 'list all partitions and blocks')
+    .option('--locations', 'list the peers that hold each partition')
   return on(
     command,
     ['shoal fs fsck', 'shoal fs fsck /data --files --blocks --locations'],
@@ -28,9 +28,9 @@ function fsck(): Command {
 function verify(): Command {
   const command = new Command('verify')
     .description(
-      'Have the holders read their copies again and compare them with the hashes in the log; bad ones are mended. Ends with 0 only when every copy was read and good.',
+      'Verify the checksums of all replicas. The peers read their replicas and repair bad ones. Exits with 0 only if every replica was read and is good.',
     )
-    .argument('<path...>', 'files, or directories with all below')
+    .argument('<path...>', 'files, or directories to verify recursively')
   return on(
     command,
     ['shoal fs verify /books/moby-dick.txt', 'shoal fs verify /data'],

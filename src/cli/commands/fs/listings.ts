@@ -9,14 +9,14 @@ export function listingCommands(): Command[] {
 
 function ls(): Command {
   const command = withHumanSizes(new Command('ls').description('List directories.'))
-    .argument('[path...]', 'in the mesh (default: /)')
-    .option('-R, --recursive', 'and all below them')
-    .option('-d, --directory', 'directories themselves, not what is in them')
-    .option('-t, --time', 'the latest first')
-    .option('-S, --size', 'the largest first')
-    .option('-r, --reverse', 'the other way round')
+    .argument('[path...]', 'mesh paths (default: /)')
+    .option('-R, --recursive', 'list recursively')
+    .option('-d, --directory', 'list directories themselves, not their contents')
+    .option('-t, --time', 'sort by time, newest first')
+    .option('-S, --size', 'sort by size, largest first')
+    .option('-r, --reverse', 'reverse the order')
     .option('-b, --bytes', 'sizes in bytes')
-    .option('-C, --paths-only', 'only the paths, one a line')
+    .option('-C, --paths-only', 'print only paths, one per line')
   const examples = ['shoal fs ls /books', 'shoal fs ls -R --json /', "shoal fs ls -t '/data/2026-*'"]
   return on(command, examples, async (args, options, settings) => {
     const { list } = await import('../../files/listing.ts')
@@ -26,9 +26,9 @@ function ls(): Command {
 
 function find(): Command {
   const command = new Command('find')
-    .description('Print the paths of what fits: all tests must hold.')
+    .description('Find files and directories. Prints the paths that pass all tests.')
     .usage('[path...] [-name PATTERN] [-iname PATTERN] [-type f|d] [-size [+-]N[ckMGT]] [-newer PATH]')
-    .argument('[words...]', 'where to look (default: /), then tests')
+    .argument('[words...]', 'start paths (default: /), then tests')
     .allowUnknownOption()
   const examples = ["shoal fs find /data -name '*.csv' -size +10M", 'shoal fs find / -type d']
   return on(command, examples, async (args, _options, settings) => {
@@ -39,11 +39,11 @@ function find(): Command {
 
 function stat(): Command {
   const command = new Command('stat')
-    .description('All about files and directories.')
-    .argument('<path...>', 'in the mesh')
+    .description('Show the metadata of files and directories.')
+    .argument('<path...>', 'mesh paths')
     .option(
       '--format <format>',
-      'a line: %n name, %N path, %F type, %b bytes, %o partition size, %r copies, %y time, %Y in milliseconds, %a mode, %u owner, %g group',
+      'line format: %n name, %N path, %F type, %b bytes, %o partition size, %r replication factor, %y time, %Y in milliseconds, %a mode, %u owner, %g group',
     )
   const examples = ['shoal fs stat /books/moby-dick.txt', "shoal fs stat --format '%b %n' '/books/*'"]
   return on(command, examples, async (args, options, settings) => {
@@ -53,9 +53,9 @@ function stat(): Command {
 }
 
 function du(): Command {
-  const command = withHumanSizes(new Command('du').description('Sum up what is in directories.'))
-    .argument('[path...]', 'in the mesh (default: /)')
-    .option('-s, --summary', 'only the sum of each')
+  const command = withHumanSizes(new Command('du').description('Show disk usage.'))
+    .argument('[path...]', 'mesh paths (default: /)')
+    .option('-s, --summary', 'print only the total of each path')
     .option('-b, --bytes', 'sizes in bytes')
   return on(command, ['shoal fs du /books', "shoal fs du -s '/data/*'"], async (args, options, settings) => {
     const { showUsage } = await import('../../files/listing.ts')
@@ -65,12 +65,12 @@ function du(): Command {
 
 function count(): Command {
   const command = withHumanSizes(
-    new Command('count').description('Count directories (itself among them), files and bytes.'),
-    'sizes like 1.5 MiB',
+    new Command('count').description('Count directories, files and bytes. A directory counts itself.'),
+    'human-readable sizes, such as 1.5 MiB',
   )
-    .argument('<path...>', 'in the mesh')
-    .option('-q, --quota', 'limits of names and bytes too, and what is left of them')
-    .option('-v, --header', 'name the columns')
+    .argument('<path...>', 'mesh paths')
+    .option('-q, --quota', 'also show name and space quotas, and what remains of them')
+    .option('-v, --header', 'print a header line')
   return on(command, ['shoal fs count -v /data'], async (args, options, settings) => {
     const { countEntries } = await import('../../files/listing.ts')
     await countEntries(args, options, settings)
@@ -79,8 +79,8 @@ function count(): Command {
 
 function locate(): Command {
   const command = new Command('locate')
-    .description('Show the partitions of a file, and which peers hold each.')
-    .argument('<path>', 'in the mesh')
+    .description('Show the partitions of a file and their locations.')
+    .argument('<path>', 'mesh path')
   return on(command, ['shoal fs locate /books/moby-dick.txt'], async (args, _options, settings) => {
     const { showPlaces } = await import('../../files/listing.ts')
     await showPlaces(args[0]!, settings)
@@ -89,13 +89,15 @@ function locate(): Command {
 
 function test(): Command {
   const command = new Command('test')
-    .description('Say yes (exit code 0) or no (1), for scripts; 3 when it cannot be found out.')
-    .argument('<path>', 'in the mesh')
-    .option('-e, --exists', 'it exists (the default)')
-    .option('-d, --directory', 'it is a directory')
-    .option('-f, --file', 'it is a file')
-    .option('-s, --not-empty', 'it is not empty')
-    .option('-z, --empty', 'it is an empty file')
+    .description(
+      'Test a path, for scripts. Exits with 0 for true, 1 for false, and 3 if the answer is unknown.',
+    )
+    .argument('<path>', 'mesh path')
+    .option('-e, --exists', 'the path exists (the default)')
+    .option('-d, --directory', 'the path is a directory')
+    .option('-f, --file', 'the path is a file')
+    .option('-s, --not-empty', 'the path is not empty')
+    .option('-z, --empty', 'the path is an empty file')
   const examples = ['shoal fs test -f /data/flights.csv && echo there']
   return on(command, examples, async (args, options, settings) => {
     const names: TestName[] = ['exists', 'directory', 'file', 'notEmpty', 'empty']

@@ -5,16 +5,18 @@ import { on } from './action.ts'
 /** cat, text, head, tail, checksum. */
 export function readingCommands(): Command[] {
   const cat = new Command('cat')
-    .description('Print files as they are.')
-    .argument('<path...>', 'in the mesh; - is standard input')
+    .description('Print files.')
+    .argument('<path...>', 'mesh paths, or - for standard input')
   const text = new Command('text')
-    .description('Print files, unpacked when they are gzip or zstd, whatever their names, and in UTF-8.')
-    .argument('<path...>', 'in the mesh; - is standard input')
-    .option('--encoding <name>', 'of text that is not UTF-8, such as windows-1252', encodingOf)
+    .description(
+      'Print files as UTF-8 text, decompressed. Detects gzip and zstd by content, not by file name.',
+    )
+    .argument('<path...>', 'mesh paths, or - for standard input')
+    .option('--encoding <name>', 'source encoding, such as windows-1252', encodingOf)
   const checksum = new Command('checksum')
-    .description('SHA-256 of the content of files, as sha256sum has it; how they are cut does not matter.')
-    .argument('<path...>', 'in the mesh')
-    .option('-q, --quiet', 'no progress')
+    .description('Print SHA-256 checksums. They match sha256sum, whatever the partitioning.')
+    .argument('<path...>', 'mesh paths')
+    .option('-q, --quiet', 'do not show progress')
   return [
     on(cat, ['shoal fs cat /books/moby-dick.txt | grep -c whale'], async (args, _options, settings) => {
       const { printFiles } = await import('../../files/reading.ts')
@@ -39,7 +41,7 @@ export function readingCommands(): Command[] {
     on(
       withAmount(new Command('tail').description('Print the last lines (or bytes) of files.')).option(
         '-f, --follow',
-        'and what is appended from then on, until Ctrl-C',
+        'print appended data until Ctrl-C',
       ),
       ['shoal fs tail -n 5 /books/moby-dick.txt', 'shoal fs tail -f /log'],
       async (args, options, settings) => {
@@ -60,9 +62,9 @@ export function readingCommands(): Command[] {
 
 function withAmount(command: Command): Command {
   return command
-    .argument('<path...>', 'in the mesh')
-    .option('-n, --lines <n>', 'how many lines (default: 10)', wholeNumber('--lines', 0, 10_000_000))
-    .option('-c, --bytes <n>', 'how many bytes', wholeNumber('--bytes', 0, Number.MAX_SAFE_INTEGER))
+    .argument('<path...>', 'mesh paths')
+    .option('-n, --lines <n>', 'number of lines (default: 10)', wholeNumber('--lines', 0, 10_000_000))
+    .option('-c, --bytes <n>', 'number of bytes', wholeNumber('--bytes', 0, Number.MAX_SAFE_INTEGER))
 }
 
 function encodingOf(name: string): string {

@@ -19,25 +19,29 @@ async function prepareStreams(): Promise<void> {
 
 function put(): Command {
   const command = new Command('put')
-    .description('Store local files and folders, or standard input (-). Each file becomes visible whole.')
+    .description('Upload local files, directories or standard input. Each file becomes visible atomically.')
     .usage('[options] <local...> <path>')
-    .argument('<local...>', 'files, folders, or - for standard input; then where in the mesh')
-    .option('--overwrite', 'replace files that are there')
-    .option('--parents', 'make missing directories')
-    .option('--resume', 'keep what is stored when interrupted, and go on from there the next time')
+    .argument('<local...>', 'files, directories, or - for standard input; then the mesh path')
+    .option('--overwrite', 'replace existing files')
+    .option('--parents', 'create missing directories')
+    .option('--resume', 'keep an interrupted upload, and continue it on the next run')
     .option(
       '--parallel <n>',
-      'files under way at a time (default: 64, large ones 4)',
+      'concurrent files (default: 64, large ones 4)',
       wholeNumber('--parallel', 1, 256),
     )
     .option(
       '--partition-bytes <n>',
-      'size to cut at (default: 33554432)',
+      'partition size in bytes (default: 33554432)',
       wholeNumber('--partition-bytes', 1, 2 ** 30),
     )
-    .option('--format <format>', 'where to cut: lines, csv (not within quotes) or binary', formatOf)
-    .option('--replication <n>', 'copies (default: 3)', wholeNumber('--replication', 1, 16))
-    .option('-q, --quiet', 'no progress')
+    .option(
+      '--format <format>',
+      'where partitions may split: lines, csv (not within quotes) or binary',
+      formatOf,
+    )
+    .option('--replication <n>', 'replication factor (default: 3)', wholeNumber('--replication', 1, 16))
+    .option('-q, --quiet', 'do not show progress')
   const examples = [
     'shoal fs put flights.csv /data/flights.csv --parents --format csv',
     'shoal fs put 2025/ 2026/ /data',
@@ -54,12 +58,10 @@ function put(): Command {
 
 function append(): Command {
   const command = new Command('append')
-    .description(
-      'Add local files, or standard input (-), to a file of the mesh; what is added is seen at once or not at all.',
-    )
+    .description('Append local files or standard input to a file. The append is atomic.')
     .usage('[options] <local...> <path>')
     .argument('<local...>', 'files, or - for standard input; then a file in the mesh')
-    .option('-q, --quiet', 'no progress')
+    .option('-q, --quiet', 'do not show progress')
   return on(
     command,
     ['shoal fs append today.log /log', 'date | shoal fs append - /log'],
@@ -75,13 +77,13 @@ function append(): Command {
 
 function get(): Command {
   const command = new Command('get')
-    .description('Copy files and directories of the mesh here, or a file to standard output (-).')
+    .description('Download files and directories. With - as the target, write a file to standard output.')
     .usage('[options] <path...> [local]')
-    .argument('<path...>', 'in the mesh (begins with /); then a local file, folder, or - (default: here)')
+    .argument('<path...>', 'mesh paths; then a local file, directory, or - (default: the working directory)')
     .option('--overwrite', 'replace local files')
-    .option('--resume', 'keep what came when interrupted, and go on from there the next time')
-    .option('--parallel <n>', 'files under way at a time (default: 8)', wholeNumber('--parallel', 1, 256))
-    .option('-q, --quiet', 'no progress')
+    .option('--resume', 'keep an interrupted download, and continue it on the next run')
+    .option('--parallel <n>', 'concurrent files (default: 8)', wholeNumber('--parallel', 1, 256))
+    .option('-q, --quiet', 'do not show progress')
   const examples = [
     'shoal fs get /data/flights.csv',
     'shoal fs get /data/flights.csv - | wc -l',
@@ -98,12 +100,12 @@ function get(): Command {
 
 function getmerge(): Command {
   const command = new Command('getmerge')
-    .description('Join files, or those in a directory by name, into one local file.')
+    .description('Concatenate files into one local file. Files in a directory are taken in name order.')
     .usage('[options] <path...> <local>')
     .argument('<path...>', 'directories or files in the mesh; then a local file, or -')
     .option('--newline', 'end each file with a newline')
     .option('--overwrite', 'replace the local file')
-    .option('-q, --quiet', 'no progress')
+    .option('-q, --quiet', 'do not show progress')
   return on(command, ['shoal fs getmerge /results results.txt'], async (args, options, settings) => {
     needTarget(args, '<local>')
     const { sources, target } = splitTarget(args)
@@ -115,12 +117,12 @@ function getmerge(): Command {
 
 function cp(): Command {
   const command = new Command('cp')
-    .description('Copy files and directories inside the mesh.')
+    .description('Copy files and directories within the mesh.')
     .usage('[options] <from...> <to>')
-    .argument('<from...>', 'in the mesh; then where to; into it when it is a directory')
-    .option('--overwrite', 'replace files that are there')
-    .option('--parents', 'make missing directories')
-    .option('-q, --quiet', 'no progress')
+    .argument('<from...>', 'source paths, then the target file or directory')
+    .option('--overwrite', 'replace existing files')
+    .option('--parents', 'create missing directories')
+    .option('-q, --quiet', 'do not show progress')
   return on(command, ["shoal fs cp '/data/*.csv' /backup"], async (args, options, settings) => {
     needTarget(args, '<to>')
     const { sources, target } = splitTarget(args)
