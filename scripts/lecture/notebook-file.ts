@@ -42,7 +42,7 @@ export type Notebook = z.infer<typeof notebook>
 const PRIVATE: readonly (readonly [RegExp, string])[] = [
   [/\/(?:ip[46]|dns[46]?)\/[^\s"\\]+/g, '…'],
   [/\(process \d+\)/g, '(process …)'],
-  [/(?<=asked for by )\w+/g, '…'],
+  [/(?<=submitted by )\w+/g, '…'],
   [/\b12D3Koo\w+/g, '…'],
   [/(?<=\/\.checkpoints\/)[\w-]+/g, '…'],
   [/\b[\da-f]{12}(?=\/\d)/g, '…'],

@@ -213,7 +213,7 @@ describe('care', () => {
     expect(await json('trash')).toMatchObject([{ path: `${bin}/a` }])
     await ok('undelete', `${bin}/a`)
     expect(await ok('cat', `${bin}/a`)).toBe('a')
-    expect(await ok('rm', '--skip-trash', `${bin}/b`)).toMatch(/for good/)
+    expect(await ok('rm', '--skip-trash', `${bin}/b`)).toMatch(/permanently/)
     expect((await run('undelete', `${bin}/b`)).stderr).toMatch(/^error NOT_FOUND/)
     await ok('rm', `${bin}/c`)
     await ok('expunge')

@@ -67,7 +67,7 @@ test('status and report tell of every peer what it says of itself, and how many 
 
   const { stdout } = await run('status')
   expect(stdout).toMatch(/^5 voters \(.*\): ready; 2 may be lost$/m)
-  expect(stdout).toMatch(/^copies: all there$/m)
+  expect(stdout).toMatch(/^replicas: all there$/m)
   const report = await run('report', '--peer', 'p4')
   for (const name of NAMES)
     expect(report.stdout).toMatch(new RegExp(`^${name}: up, (leader|voter|learner)$`, 'm'))
@@ -89,7 +89,7 @@ test('fsck of a healthy mesh ends with 0 and names where everything is when aske
   expect({ code, verdict, files }).toEqual({ code: 0, verdict: 'healthy', files: [] })
   expect(sums).toMatchObject({ files: FILES, partitions: FILES, bad: 0 })
   const { stdout } = await run('fs', 'fsck', '/data/0', '--files', '--blocks', '--locations')
-  expect(stdout).toMatch(/^\/data\/0: healthy, .*\n {2}partition 0: 3 of 3 copies; good at p\d, p\d, p\d; /)
+  expect(stdout).toMatch(/^\/data\/0: healthy, .*\n {2}partition 0: 3 of 3 replicas; good at p\d, p\d, p\d; /)
   expect(await run('fs', 'fsck', '/nothing')).toMatchObject({ code: 1, stdout: '' })
 })
 
@@ -108,10 +108,10 @@ test('verify names the corrupt copy and its peer, has it mended, and finds all g
 
   const again = await run('fs', 'verify', '/data/0', '/data/1')
   expect(again).toMatchObject({ code: 0 })
-  expect(again.stdout).toBe('all 6 copies are good: 2 files in 2 partitions\n')
+  expect(again.stdout).toBe('all 6 replicas are good: 2 files in 2 partitions\n')
   const report = await run('report')
   const [, ofPeer] = report.stdout.split(new RegExp(`^${name}: `, 'm'))
-  expect(/bad copies .*/.exec(ofPeer!)?.[0]).toMatch(/0 corrupt, 0 gone; (\d+) found and \1 mended/)
+  expect(/bad replicas .*/.exec(ofPeer!)?.[0]).toMatch(/0 corrupt, 0 missing; (\d+) found and \1 repaired/)
 })
 
 test('with all holders of a file dead, the others are read and written as before; its error and fsck name the dead, and with them back all is healthy', async () => {
@@ -165,11 +165,11 @@ test('with all holders of a file dead, the others are read and written as before
   )
   const text = await run('fs', 'fsck', moved, ...via)
   expect(text.stdout).toMatch(/^\/moved-\w+: 1 partition MISSING/)
-  for (const name of dead) expect(text.stdout).toMatch(new RegExp(`0 of 3 copies; .*${name}.* are not here`))
+  for (const name of dead) expect(text.stdout).toMatch(new RegExp(`0 of 3 replicas; .*${name}.* are down`))
 
   const shown = (await run('status', ...via)).stdout
   expect(shown).toMatch(/^5 voters .*: p\d, p\d are not reachable; no more may be lost$/m)
-  expect(shown).toMatch(/^copies: \d+ partitions? with no living copy \(shoal fs fsck \/ names them\)/m)
+  expect(shown).toMatch(/^replicas: \d+ partitions? missing \(shoal fs fsck \/ lists them\)/m)
 
   // With all of them back everything is as it was.
   await mesh.up()

@@ -108,7 +108,7 @@ test(
     await expectCaughtUp(mesh, peer, '/tuesday')
     expect(await lifeOf(mesh, peer)).toMatchObject({ forgot: false, damages: [] })
     await waitFor('all replicas', async () =>
-      (await mesh.run('fs', 'verify', '/')).stdout.includes('all 6 copies'),
+      (await mesh.run('fs', 'verify', '/')).stdout.includes('all 6 replicas'),
     )
     mesh.kill(await withRole(mesh, 'leader'))
     await write(mesh, peer, '/wednesday')

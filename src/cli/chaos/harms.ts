@@ -67,7 +67,7 @@ async function killOneWorker(peers: readonly RunningPeer[], parts: HarmParts): P
   const pids = new Set((await runningPeers(parts.directory)).map(({ pid }) => pid))
   const ended = peers.filter(({ pid }) => !pids.has(pid)).map(({ name }) => name)
   if (ended.length === 0) return done
-  const reason = `${ended.join(', ')} ended when a worker was killed`
+  const reason = `${ended.join(', ')} exited when a worker was killed`
   throw new ShoalError('INTERNAL', { reason }, reason)
 }
 
@@ -90,7 +90,7 @@ async function pause(peers: readonly RunningPeer[], parts: HarmParts): Promise<s
   } finally {
     process.kill(pid, 'SIGCONT')
   }
-  return `had ${name} stand still for ${ms} ms`
+  return `paused ${name} for ${ms} ms`
 }
 
 async function cut(peers: readonly RunningPeer[], parts: HarmParts): Promise<string> {
@@ -120,7 +120,7 @@ async function fill(peers: readonly RunningPeer[], parts: HarmParts): Promise<st
   } finally {
     await mesh.close()
   }
-  return `had the disk of ${peer.name} be full for ${ms} ms`
+  return `filled the disk of ${peer.name} for ${ms} ms`
 }
 
 /** Flips a byte in one copy of a new file, and reads the file through the peer that has this copy. */
@@ -139,7 +139,7 @@ async function corrupt(peers: readonly RunningPeer[], parts: HarmParts): Promise
     const ids = await idsOf(parts)
     const holders = peers.filter(({ name }) => place?.holders.some(holder => holder === ids.get(name)))
     if (place === undefined || holders.length < 2)
-      return 'nothing: a copy is only corrupted where there is another'
+      return 'nothing: a replica is corrupted only if there is another one'
     victim = holders[0]!
     await flip(blockDataPath(directory.dataDirectory(victim.name), asBlockId(place.blockId)), random)
   } finally {
@@ -183,8 +183,8 @@ async function ordered(order: Promise<void>): Promise<void> {
     if (!hasCode(error, 'UNKNOWN_MESSAGE')) throw error
     throw new ShoalError(
       'CONFIG_INVALID',
-      { option: '--actions', reason: 'the peers do not obey' },
-      'cut and fill need peers that obey: start them with `shoal up --allow-chaos` (after `shoal down`), or leave these two out',
+      { option: '--actions', reason: 'the peers do not allow fault injection' },
+      'cut and fill need peers that allow fault injection: start them with `shoal up --allow-chaos` (after `shoal down`), or leave these two out',
       { cause: error },
     )
   }

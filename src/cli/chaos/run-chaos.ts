@@ -175,7 +175,7 @@ async function play({ directory, names, seed, options, signal }: Play): Promise<
 function report(verdict: Verdict): void {
   const { kept, seed, rounds, operations, acknowledged, lost, wrongBytes, linearizable, healMsMax } = verdict
   for (const problem of verdict.problems) print(problem)
-  const word = kept ? colors.green('kept its promises') : colors.red('BROKE A PROMISE')
+  const word = kept ? colors.green('kept its guarantees') : colors.red('VIOLATED A GUARANTEE')
   print(
     `The mesh ${word}: ${counted(rounds, 'round')}, ${operations} operations, ${acknowledged} changes acknowledged; ` +
       `${lost.length} lost, ${wrongBytes} reads of wrong bytes, ${linearizable}; ` +
@@ -188,7 +188,7 @@ function inside(dir: string): MeshDirectory {
 }
 
 function notLocal(): ShoalError {
-  const reason = 'it does harm to the processes of the local mesh only'
+  const reason = 'it injects faults into the processes of the local mesh only'
   return new ShoalError(
     'CONFIG_INVALID',
     { option: '--peer', reason },
@@ -199,18 +199,18 @@ function notLocal(): ShoalError {
 /** Asks whether to harm this mesh. @throws CANCELLED unless the answer is yes, CONFIG_INVALID without a terminal */
 async function confirm(directory: MeshDirectory, peers: readonly RunningPeer[]): Promise<void> {
   if (process.stdin.isTTY !== true) {
-    const reason = 'there is nobody to ask'
+    const reason = 'there is no terminal'
     throw new ShoalError(
       'CONFIG_INVALID',
       { option: '--yes', reason },
-      `shoal chaos does harm to the mesh in ${directory.path} and asks before: ${reason}, so say --yes`,
+      `shoal chaos injects faults into the mesh in ${directory.path} and asks first: ${reason}, so pass --yes`,
     )
   }
   const prompt = createInterface({ input: process.stdin, output: process.stderr })
   try {
     const names = peers.map(({ name }) => name).join(', ')
     const answer = await prompt.question(
-      `This does harm to ${names} in ${directory.path}, and leaves files in /chaos. Go on? [y/N] `,
+      `This injects faults into ${names} in ${directory.path}, and leaves files in /chaos. Go on? [y/N] `,
     )
     if (!/^y(es)?$/i.test(answer.trim())) {
       throw new ShoalError('CANCELLED', { what: 'shoal chaos' }, 'nothing was done')

@@ -36,7 +36,7 @@ export async function appendFiles(
       // The mesh only learns that the bytes stopped; why is known here.
       throw failure.error ?? error
     })
-    const unknown = 'whether the bytes arrived is told by `shoal fs stat`'
+    const unknown = '`shoal fs stat` shows whether the bytes arrived'
     const added = await advised(adding, {
       NOT_FOUND: 'make it with `shoal fs put` or `shoal fs touch`',
       CONNECTION_LOST: unknown,

@@ -41,7 +41,7 @@ export async function quota(
     const of = (limit: number | undefined, show: (value: number) => string): string =>
       limit === undefined ? 'no limit' : `of ${show(limit)}`
     print(`${status.path}: ${names.used} names, ${of(names.limit, String)}`)
-    print(`${status.path}: ${humanBytes(bytes.used)} with all copies, ${of(bytes.limit, humanBytes)}`)
+    print(`${status.path}: ${humanBytes(bytes.used)} with all replicas, ${of(bytes.limit, humanBytes)}`)
   })
 }
 
@@ -104,7 +104,7 @@ export async function setCopies(
       files += (await mesh.fs.setReplication(path, copies, { recursive, signal })).files
     }
     if (settings.json) printJson({ files, replication: copies })
-    else print(`${counted(files, 'file')} wanted in ${copies === 1 ? '1 copy' : `${copies} copies`} now`)
+    else print(`replication factor set to ${copies} for ${counted(files, 'file')}`)
   })
 }
 
@@ -205,6 +205,6 @@ export async function showDisks(options: { bytes?: boolean }, settings: Settings
     )
     const right = ['SIZE', 'USED', 'FREE', 'USE', 'COPIES OF PARTITIONS']
     print(table([{ title: 'PEER' }, ...right.map(title => ({ title, align: 'right' as const }))], rows))
-    print(`files: ${size(usage.sizeBytes)}, ${size(usage.storedBytes)} with all copies`)
+    print(`files: ${size(usage.sizeBytes)}, ${size(usage.storedBytes)} with all replicas`)
   })
 }

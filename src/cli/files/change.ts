@@ -70,7 +70,7 @@ export async function remove(
           })
           all.push({ path, files, directories, sizeBytes, ...(trash !== undefined && { trash }) })
           if (settings.json) continue
-          const kept = trash === undefined ? ' for good' : '; `shoal fs undelete` brings it back'
+          const kept = trash === undefined ? ' permanently' : '; `shoal fs undelete` brings it back'
           if (directories > 0) {
             const folders = directories === 1 ? '1 directory' : `${directories} directories`
             print(`removed ${folders} with ${counted(files, 'file')}, ${humanBytes(sizeBytes)}${kept}`)

@@ -173,24 +173,24 @@ function troubles({ missing, underReplicated, short, corrupt, inDoubt = 0 }: Che
   const { red, yellow, green } = colors
   const said: string[] = []
   if (missing > 0) said.push(red(`${counted(missing, 'partition')} MISSING`))
-  if (underReplicated > 0) said.push(yellow(`${counted(underReplicated, 'partition')} with too few copies`))
-  if (short > 0) said.push(yellow(`${counted(short, 'partition')} in fewer copies for want of peers`))
-  if (corrupt > 0) said.push(red(copies(corrupt, 'corrupt')))
-  if (inDoubt > 0) said.push(yellow(`${copies(inDoubt)} in doubt`))
+  if (underReplicated > 0) said.push(yellow(`${counted(underReplicated, 'partition')} under-replicated`))
+  if (short > 0) said.push(yellow(`${counted(short, 'partition')} limited by too few peers`))
+  if (corrupt > 0) said.push(red(counted(corrupt, 'corrupt replica')))
+  if (inDoubt > 0) said.push(yellow(`${counted(inDoubt, 'replica')} in doubt`))
   return said.length === 0 ? [green('healthy')] : said
 }
 
 function describeBlock(block: CheckedBlock, options: FsckOptions): string {
   const { index, blockId, bytes, wanted, holders } = block
   const good = namesOf(block, 'good')
-  const texts = [`partition ${index}: ${good.length} of ${copies(wanted)}`]
+  const texts = [`partition ${index}: ${good.length} of ${counted(wanted, 'replica')}`]
   // Only these peers can bring the partition back when no good copy is left.
   const dead = namesOf(block, 'dead')
   if (dead.length > 0) {
     const isMissing = good.length === 0
     texts.push(
       (isMissing ? colors.red : colors.yellow)(
-        `${dead.join(', ')} ${dead.length === 1 ? 'is' : 'are'} not here${isMissing ? ': it comes back with any of them' : ''}`,
+        `${dead.join(', ')} ${dead.length === 1 ? 'is' : 'are'} down${isMissing ? ': it comes back with any of them' : ''}`,
       ),
     )
   }
@@ -199,8 +199,8 @@ function describeBlock(block: CheckedBlock, options: FsckOptions): string {
   const corrupt = namesOf(block, 'corrupt')
   if (corrupt.length > 0) texts.push(colors.red(`corrupt at ${corrupt.join(', ')}`))
   const lost = namesOf(block, 'missing')
-  if (lost.length > 0) texts.push(colors.yellow(`gone from the disk of ${lost.join(', ')}`))
-  if (holders.length === 0) texts.push(colors.red('nobody is known to hold it'))
+  if (lost.length > 0) texts.push(colors.yellow(`missing from the disk of ${lost.join(', ')}`))
+  if (holders.length === 0) texts.push(colors.red('no peer is known to hold it'))
   if (options.locations === true && good.length > 0) texts.push(`good at ${good.join(', ')}`)
   if (options.blocks === true) texts.push(`${humanBytes(bytes)}, block ${blockId}`)
   return texts.join('; ')
@@ -215,14 +215,10 @@ function isWell(block: CheckedBlock): boolean {
   return good >= block.wanted && namesOf(block, 'corrupt').length === 0
 }
 
-function copies(count: number, how = ''): string {
-  return `${count} ${how}${how === '' ? '' : ' '}${count === 1 ? 'copy' : 'copies'}`
-}
-
 const SAID: Record<Verdict, string> = {
-  healthy: 'every partition has as many good copies as wanted',
-  degraded: 'everything can be read, but not everything has as many good copies as wanted',
-  damaged: 'some partitions have no living copy: their files cannot be read whole now',
+  healthy: 'every partition is fully replicated',
+  degraded: 'everything can be read, but not every partition is fully replicated',
+  damaged: 'some partitions have no live replica: their files cannot be read whole now',
 }
 
 export function describeSums(path: string, sums: FsckSums, unheard: readonly string[]): string {
@@ -231,24 +227,22 @@ export function describeSums(path: string, sums: FsckSums, unheard: readonly str
   const color = { healthy: green, degraded: yellow, damaged: red }[verdict]
   const { files, bad, partitions, sizeBytes, underReplicated, missing, short, corrupt, inDoubt } = sums
   const counts: [string, number][] = [
-    ['without a living copy', missing],
-    ['with too few copies', underReplicated],
-    ['in fewer copies for want of peers', short],
+    ['missing', missing],
+    ['under-replicated', underReplicated],
+    ['limited by too few peers', short],
   ]
   const lines = [
     `${path}: ${bold(color(verdict.toUpperCase()))}: ${files === 0 ? 'there are no files' : SAID[verdict]}`,
     `  ${counted(files, 'file')} in ${counted(partitions, 'partition')}, ${humanBytes(sizeBytes)}`,
     ...counts.map(([what, count]) => `  ${count} ${what}`),
-    `  ${copies(corrupt, 'corrupt')}`,
+    `  ${counted(corrupt, 'corrupt replica')}`,
   ]
   if (bad > EXPLAINED_MAX)
     lines.push(
-      `  partitions are named of the first ${EXPLAINED_MAX} of ${bad} bad files, or of all with --blocks`,
+      `  partitions are listed for the first ${EXPLAINED_MAX} of ${bad} bad files; --blocks lists all`,
     )
-  if (inDoubt > 0) lines.push(yellow(`  ${copies(inDoubt)} in doubt`))
+  if (inDoubt > 0) lines.push(yellow(`  ${counted(inDoubt, 'replica')} in doubt`))
   if (unheard.length > 0)
-    lines.push(
-      yellow(`  ${unheard.join(', ')} did not say how their copies are: busy, or dead since a moment`),
-    )
+    lines.push(yellow(`  ${unheard.join(', ')} did not report on their replicas: busy, or just failed`))
   return lines.join('\n')
 }

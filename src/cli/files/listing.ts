@@ -135,13 +135,13 @@ function described(entry: FileEntry): string {
     ['modified', humanTime(entry.modifiedMs)],
   ]
   const { mode, owner, group } = entry
-  if (mode !== undefined) rows.push(['mode', `${octal(mode)} (noted, not enforced)`])
+  if (mode !== undefined) rows.push(['mode', `${octal(mode)} (recorded, not enforced)`])
   if (owner !== undefined || group !== undefined) rows.push(['owner', `${owner ?? ''}:${group ?? ''}`])
   if (entry.type === 'directory') rows.push(['entries', String(entry.children ?? 0)])
   else {
     rows.push(
       ['size', `${humanBytes(entry.sizeBytes)} (${entry.sizeBytes} bytes)`],
-      ['partitions', `${entry.partitions ?? 0}, cut as ${entry.format ?? 'lines'}`],
+      ['partitions', `${entry.partitions ?? 0}, split as ${entry.format ?? 'lines'}`],
       ['copies', `${entry.replication ?? 0} wanted; \`shoal fs locate\` shows who holds them`],
       ['file id', entry.fileId ?? ''],
     )
@@ -272,7 +272,7 @@ export async function showPlaces(path: string, settings: Settings): Promise<void
     else {
       print(
         table(
-          [right('PARTITION'), right('OFFSET'), right('SIZE'), { title: 'COPIES' }, { title: 'HOLDERS' }],
+          [right('PARTITION'), right('OFFSET'), right('SIZE'), { title: 'REPLICAS' }, { title: 'HOLDERS' }],
           rows,
         ),
       )

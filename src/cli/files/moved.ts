@@ -76,6 +76,6 @@ export function noteDegraded({ degraded = 0, fullDisks = [] }: Degraded, setting
   const why =
     fullDisks.length === 0
       ? 'too few peers answered'
-      : `no room on the ${fullDisks.length === 1 ? 'disk' : 'disks'} of ${fullDisks.join(', ')}`
-  note(`${counted(degraded, 'partition')} with fewer copies than wanted for now: ${why}`)
+      : `no space on the ${fullDisks.length === 1 ? 'disk' : 'disks'} of ${fullDisks.join(', ')}`
+  note(`${counted(degraded, 'partition')} under-replicated for now: ${why}`)
 }

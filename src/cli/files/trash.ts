@@ -50,6 +50,6 @@ export async function expunge(options: { olderThan?: number }, settings: Setting
   await attached(settings, async (mesh, signal) => {
     const gone = await mesh.fs.expunge({ signal, ageMs: (options.olderThan ?? 0) * 60_000 })
     if (settings.json) printJson(gone)
-    else print(`${counted(gone.entries, 'removal')} with ${counted(gone.files, 'file')} gone for good`)
+    else print(`${counted(gone.entries, 'removal')} with ${counted(gone.files, 'file')} deleted permanently`)
   })
 }

@@ -110,29 +110,29 @@ export function count(
 }
 
 const NOW: Record<Replica['now'], string> = {
-  good: 'mended: it was fetched again from another holder',
-  reported: 'put aside: repair makes another copy',
-  bad: 'kept, for no better copy could be had; it is tried again',
+  good: 'repaired from another replica',
+  reported: 'discarded: the partition will be re-replicated',
+  bad: 'left in place, as no good replica was available; repair will be retried',
   unneeded: 'no longer needed there',
   unknown: '',
 }
 
 export function describeBad({ path, index, name, found, now, reason }: BadReplica): string {
   const { red, yellow } = colors
-  const what = `${path}, partition ${index}: the copy at ${name}`
-  if (found === 'unknown') return yellow(`${what} could not be verified: ${reason ?? 'it did not say why'}`)
-  const was = found === 'corrupt' ? 'is CORRUPT' : 'is GONE from its disk'
+  const what = `${path}, partition ${index}: the replica at ${name}`
+  if (found === 'unknown') return yellow(`${what} could not be verified: ${reason ?? 'no reason given'}`)
+  const was = found === 'corrupt' ? 'is CORRUPT' : 'is MISSING from its disk'
   return `${(now === 'bad' ? red : yellow)(`${what} ${now === 'good' ? was.replace('is', 'was') : was}`)}; ${NOW[now]}`
 }
 
 export function describeVerified(sums: VerifySums): string {
   const { files, partitions, good, corrupt, missing, unknown, mended } = sums
-  const copies = good + corrupt + missing + unknown
+  const replicas = good + corrupt + missing + unknown
   const of = `${counted(files, 'file')} in ${counted(partitions, 'partition')}`
-  if (good === copies)
-    return `${colors.green(copies === 1 ? 'the copy is good' : `all ${copies} copies are good`)}: ${of}`
-  const parts = [`${good} good`, `${corrupt} corrupt`, `${missing} gone`]
-  if (corrupt + missing > 0) parts.push(`${mended} of them mended`)
+  if (good === replicas)
+    return `${colors.green(replicas === 1 ? 'the replica is good' : `all ${replicas} replicas are good`)}: ${of}`
+  const parts = [`${good} good`, `${corrupt} corrupt`, `${missing} missing`]
+  if (corrupt + missing > 0) parts.push(`${mended} of them repaired`)
   if (unknown > 0) parts.push(`${unknown} not verified`)
-  return `${copies} ${copies === 1 ? 'copy' : 'copies'} of ${of}: ${parts.join(', ')}`
+  return `${counted(replicas, 'replica')} of ${of}: ${parts.join(', ')}`
 }

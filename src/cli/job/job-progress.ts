@@ -62,7 +62,7 @@ export function describeProgress(
   const parts = [`${done} of ${counted(tasks, 'task')}`]
   if (stages.length > 1) parts.push(`stage ${Math.min(ended + 1, stages.length)} of ${stages.length}`)
   if (running > 0) parts.push(`${running} running on ${counted(executors, 'peer')}`)
-  if (retried > 0) parts.push(`${retried} again`)
+  if (retried > 0) parts.push(`${retried} retried`)
   parts.push(humanMs(elapsedMs))
   return { part: tasks === 0 ? 0 : done / tasks, words: parts.join(', ') }
 }

@@ -50,7 +50,7 @@ function header(view: JobView, { nameOf, nowMs }: ReportOptions): string {
   const what = [name, name === action || action === '' ? '' : `(${action})`].filter(part => part !== '')
   if (what.length > 0) lines.push(`  ${what.join(' ')}`)
   if (startedMs !== undefined)
-    lines.push(`  began ${humanTime(startedMs)}, asked for by ${nameOf(requester)}`)
+    lines.push(`  began ${humanTime(startedMs)}, submitted by ${nameOf(requester)}`)
   if (leaders.length > 0) {
     const line = leaders.map(({ peer, term }) => `${nameOf(peer)} (term ${term})`).join(', then ')
     lines.push(`  led by ${line}`)
@@ -88,7 +88,7 @@ function stageTable(view: JobView, { nowMs }: ReportOptions): string {
       { title: 'STAGE', align: 'right' },
       { title: 'STATE' },
       { title: 'DONE', align: 'right' },
-      { title: 'AGAIN', align: 'right' },
+      { title: 'RETRIED', align: 'right' },
       { title: 'FAILED', align: 'right' },
       { title: 'READ', align: 'right' },
       { title: 'ROWS IN', align: 'right' },
@@ -187,7 +187,7 @@ function failureList(view: JobView, nameOf: (peer: string) => string): string {
   })
   const earlier = view.failed - view.failures.length
   if (earlier > 0) rows.unshift(`  … and ${grouped(earlier)} before`)
-  return titled('went wrong', rows)
+  return titled('failed attempts', rows)
 }
 
 /** One event as a line for people. */
@@ -216,7 +216,7 @@ function whatOf(event: JobEvent, nameOf: (peer: string) => string): string {
     case 'task-ended':
       return `${taskOf(event)} at ${nameOf(event.peer)} ${event.outcome}${event.code === undefined ? '' : ` (${event.code}: ${firstLine(event.message ?? '')})`}`
     case 'speculated':
-      return `${taskOf(event)} begins a second time, at ${nameOf(event.peer)}, after ${humanMs(event.ranMs)} at ${nameOf(event.besides)}`
+      return `${taskOf(event)} begins a speculative attempt at ${nameOf(event.peer)}, after ${humanMs(event.ranMs)} at ${nameOf(event.besides)}`
     case 'fetch-failed':
       return `${taskOf(event)} could not get map output ${event.map} from ${nameOf(event.from)} (${event.code})`
     case 'result-lost':
@@ -230,7 +230,7 @@ function whatOf(event: JobEvent, nameOf: (peer: string) => string): string {
     case 'task-output':
       return `${taskOf(event)} wrote ${counted(event.lines, 'line')}${event.suppressed === 0 ? '' : `, and ${grouped(event.suppressed)} that were too many`}`
     case 'events-dropped':
-      return `${grouped(event.events)} events of single tasks are not kept`
+      return `${grouped(event.events)} events of single tasks are dropped`
     case 'submitted':
     case 'settled':
     case 'leader-changed':
@@ -246,7 +246,7 @@ function missingLines(view: JobView, { silent, nameOf }: ReportOptions): string[
     lines.push(`  ${silent.map(nameOf).join(', ')} did not answer, and may have led this job for a while`)
   for (const { term, after, before } of view.gaps)
     lines.push(`  of term ${term}, events ${after + 1} to ${before - 1} are missing`)
-  if (view.dropped > 0) lines.push(`  ${grouped(view.dropped)} events of single tasks were not kept`)
+  if (view.dropped > 0) lines.push(`  ${grouped(view.dropped)} events of single tasks were dropped`)
   return lines
 }
 

@@ -92,7 +92,7 @@ function tell(returned: unknown, file: string, options: RunOptions, settings: Se
 async function stopAll(meshes: ReadonlyMap<{ close(): Promise<void> }, RunningJobs>): Promise<void> {
   for (const [mesh, jobs] of meshes) {
     const trouble = await jobs.cancelAll('interrupted at the terminal')
-    if (trouble !== undefined) note(errorColors.dim(`the leader could not be told: ${trouble}`))
+    if (trouble !== undefined) note(errorColors.dim(`the leader could not be notified: ${trouble}`))
     await mesh.close()
   }
 }

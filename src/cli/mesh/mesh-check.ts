@@ -25,7 +25,7 @@ export async function showCheck(settings: Settings): Promise<void> {
 
 /**
  * Judges a mesh for scripts and monitors. `critical`: nothing can be changed, or some files cannot be read. `degraded`: all
- * works, and something is to be mended or to be looked at.
+ * works, and something is to be repaired or to be looked at.
  */
 export function checkOf(report: MeshReport): Check {
   const { members, leader, voters, files } = report.status
@@ -40,7 +40,7 @@ export function checkOf(report: MeshReport): Check {
     if (!isWell || member.quarantined) degraded.push(`${member.name} is ${health(member)}`)
   }
   const trouble = filesTrouble(report)
-  if (trouble.length > 0) (files.missing > 0 ? critical : degraded).push(`copies: ${trouble.join('; ')}`)
+  if (trouble.length > 0) (files.missing > 0 ? critical : degraded).push(`replicas: ${trouble.join('; ')}`)
   degraded.push(...worries(report).filter(line => line !== ''))
   const state = critical.length > 0 ? 'critical' : degraded.length > 0 ? 'degraded' : 'well'
   return { state, reasons: [...critical, ...degraded] }

@@ -46,7 +46,7 @@ export async function drain(
     }
     if (begun.state === 'left') {
       say(
-        `${begun.name} is out of the mesh${begun.blocks > 0 ? '; what it held is being copied elsewhere' : ''}`,
+        `${begun.name} is out of the mesh${begun.blocks > 0 ? '; its partitions are being re-replicated' : ''}`,
         begun,
       )
       return
@@ -79,7 +79,7 @@ export async function drain(
         throw new ShoalError(
           'CANCELLED',
           { what: `the drain of ${progress.name}` },
-          `somebody called the drain of ${progress.name} off; it stays`,
+          `the drain of ${progress.name} was cancelled; it stays`,
         )
       }
       const text = `${progress.name}: ${describe(progress)}`
@@ -134,7 +134,7 @@ export async function weigh(peer: string, text: string, settings: Settings): Pro
 
 /** What to do when the mesh could not say, for all its patience, whether an order was carried out. */
 function repeatAdvice(command: string): Parameters<typeof advised>[1] {
-  const advice = `no leader said whether it was done; \`${command}\` may be given again, which changes nothing that is done`
+  const advice = `no leader confirmed it; it is safe to run \`${command}\` again`
   return { UNKNOWN_OUTCOME: advice, TIMEOUT: advice }
 }
 

@@ -19,11 +19,11 @@ export async function showDeathPlan(peer: string, settings: Settings): Promise<v
 
 export function describePlan(plan: DeathPlan): string {
   const { name, blocks, bytes, copies, copyBlocks, copyBytes, graceMs, copyMs, bytesPerSecond } = plan
-  const lines = [`${name} holds ${counted(blocks, 'block')}, ${humanBytes(bytes)}. If it died now:`, '']
-  if (copyBlocks === 0) lines.push('nothing could or would be copied')
+  const lines = [`${name} holds ${counted(blocks, 'block')}, ${humanBytes(bytes)}. If it failed now:`, '']
+  if (copyBlocks === 0) lines.push('nothing could or would be re-replicated')
   else {
     lines.push(
-      `after ${humanMs(graceMs)} of grace ${counted(copyBlocks, 'block')} (${humanBytes(copyBytes)}) would be copied, ` +
+      `after a grace period of ${humanMs(graceMs)}, ${counted(copyBlocks, 'block')} (${humanBytes(copyBytes)}) would be re-replicated, ` +
         `in about ${humanMs(copyMs)} at ${humanBytes(bytesPerSecond)}/s into each peer`,
       '',
       table(
@@ -41,7 +41,7 @@ export function describePlan(plan: DeathPlan): string {
     if (copies.length > SHOWN_MAX) lines.push(colors.dim(`… and ${copies.length - SHOWN_MAX} more pairs`))
   }
   if (plan.unplaced > 0)
-    lines.push('', colors.yellow(`${counted(plan.unplaced, 'copy')} would find no peer: too few are left`))
+    lines.push('', colors.yellow(`${counted(plan.unplaced, 'replica')} would find no peer: too few are left`))
   lines.push('', ...danger(plan))
   return lines.join('\n')
 }
@@ -54,11 +54,13 @@ function danger({ lost, lostBlocks, single, singleBlocks }: DeathPlan): string[]
       .map(({ path, blocks }) => `  ${path} (${counted(blocks, 'block')})`)
       .join('\n')
   if (lostBlocks > 0)
-    lines.push(colors.red(`${counted(lostBlocks, 'block')} would have no living copy:`), list(lost))
+    lines.push(colors.red(`${counted(lostBlocks, 'block')} would have no live replica:`), list(lost))
   if (singleBlocks > 0)
     lines.push(
-      colors.yellow(`${counted(singleBlocks, 'block')} would have one living copy, and be copied at once:`),
+      colors.yellow(
+        `${counted(singleBlocks, 'block')} would have one live replica, and be re-replicated at once:`,
+      ),
       list(single),
     )
-  return lines.length > 0 ? lines : ['every block would still have two living copies or more']
+  return lines.length > 0 ? lines : ['every block would still have two live replicas or more']
 }

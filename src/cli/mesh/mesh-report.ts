@@ -27,19 +27,16 @@ export function describePeers(report: MeshReport): string {
   const { files } = status
   const whole = facts([
     ['capacity', humanBytes(used + free)],
-    [
-      'used',
-      `${humanBytes(used)} (${share(used, used + free)}) by ${counted(sum('blocks'), 'copy')} of partitions`,
-    ],
+    ['used', `${humanBytes(used)} (${share(used, used + free)}) by ${counted(sum('blocks'), 'replica')}`],
     ['free', humanBytes(free)],
     ['files', `${files.files} in ${counted(files.blocks, 'partition')}, ${humanBytes(files.sizeBytes)}`],
     [
-      'too few copies',
-      `${counted(files.underReplicated - files.missing, 'partition')}; ${files.short} more for want of peers`,
+      'under-replicated',
+      `${counted(files.underReplicated - files.missing, 'partition')}; ${files.short} more limited by too few peers`,
     ],
-    ['one copy left', counted(files.lastCopies ?? 0, 'partition')],
-    ['no living copy', counted(files.missing, 'partition')],
-    ['corrupt', `${counted(sum('corrupt'), 'copy')}; ${sum('missing')} gone from disk`],
+    ['one replica left', counted(files.lastCopies ?? 0, 'partition')],
+    ['missing', counted(files.missing, 'partition')],
+    ['corrupt', `${counted(sum('corrupt'), 'replica')}; ${sum('missing')} missing from disk`],
     ['slots moving', String(files.slotsMoving)],
   ])
   const present = status.members
@@ -71,7 +68,7 @@ function describePeer(member: MemberStatus, vitals: PeerVitals | undefined): str
     ['capacity', humanBytes(usedBytes + freeBytes)],
     [
       'used',
-      `${humanBytes(usedBytes)} (${share(usedBytes, usedBytes + freeBytes)}) by ${counted(blocks, 'copy')}`,
+      `${humanBytes(usedBytes)} (${share(usedBytes, usedBytes + freeBytes)}) by ${counted(blocks, 'replica')}`,
     ],
     [
       'free',
@@ -80,8 +77,8 @@ function describePeer(member: MemberStatus, vitals: PeerVitals | undefined): str
     ],
     ['slots', `${slotsOwned}, by weight ${weight}`],
     [
-      'bad copies',
-      `${corrupt} corrupt, ${missing} gone; ${found} found and ${repaired} mended since its start`,
+      'bad replicas',
+      `${corrupt} corrupt, ${missing} missing; ${found} found and ${repaired} repaired since its start`,
     ],
     ['scrub', `${scrubDue} due${oldest}`],
     ['log', `entry ${vitals.appliedIndex}${vitals.space === 'ok' ? '' : `, disk: ${vitals.space}`}`],
@@ -94,18 +91,18 @@ function describePeer(member: MemberStatus, vitals: PeerVitals | undefined): str
       'shuffles',
       `${humanBytes(vitals.shuffles.fetchedBytes)} fetched from other peers, ${humanBytes(vitals.shuffles.wireBytes)} on the wire`,
     ],
-    ['kept', keptOf(vitals)],
-    ['spilled', `${humanBytes(vitals.spilledBytes)} to disk for want of memory, since its start`],
+    ['cached', cacheOf(vitals)],
+    ['spilled', `${humanBytes(vitals.spilledBytes)} to disk since its start`],
     ['process', `${pid}, shoal ${version}, up ${humanMs(upMs)}`],
   ])}`
 }
 
 function memoryOf({ rssBytes, rssPeakBytes, memoryBytes }: PeerVitals): string {
   const now = `${humanBytes(rssBytes)} with its workers; its own process at most ${humanBytes(rssPeakBytes)} so far`
-  return memoryBytes === undefined ? now : `${now}; told to take ${humanBytes(memoryBytes)} beside its base`
+  return memoryBytes === undefined ? now : `${now}; budget ${humanBytes(memoryBytes)} above idle`
 }
 
-function keptOf({ kept: { partitions, memoryBytes, diskBytes } }: PeerVitals): string {
+function cacheOf({ kept: { partitions, memoryBytes, diskBytes } }: PeerVitals): string {
   const places = `${humanBytes(memoryBytes)} in memory, ${humanBytes(diskBytes)} on disk`
   return `${counted(partitions, 'partition')} of cached datasets, ${places}`
 }
@@ -113,7 +110,7 @@ function keptOf({ kept: { partitions, memoryBytes, diskBytes } }: PeerVitals): s
 type Fact = [name: string, value: string]
 
 function facts(all: readonly Fact[]): string {
-  return all.map(([name, value]) => `  ${colors.dim(name.padEnd(14))} ${value}`).join('\n')
+  return all.map(([name, value]) => `  ${colors.dim(name.padEnd(16))} ${value}`).join('\n')
 }
 
 function share(part: number, whole: number): string {

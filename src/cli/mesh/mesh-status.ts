@@ -79,7 +79,7 @@ export function describeReport(report: MeshReport): string {
     '',
     ...describeFiles(report),
     ...localProcesses(report),
-    ...(page === undefined ? [] : [`page: ${page} (shoal open)`]),
+    ...(page === undefined ? [] : [`web UI: ${page} (shoal open)`]),
     ...worries(report),
     '',
     colors.dim(
@@ -126,7 +126,7 @@ function describeFiles({ status, peers }: MeshReport): string[] {
   const { green } = colors
   const lines = [
     `files: ${files.files} in ${counted(files.blocks, 'partition')}, ${humanBytes(files.sizeBytes)}; ` +
-      `${humanBytes(files.storedBytes)} with all copies`,
+      `${humanBytes(files.storedBytes)} with all replicas`,
   ]
   const parts = filesTrouble({ status, peers })
   if (parts.length === 0 && files.blocks === 0) parts.push('nothing is stored yet')
@@ -138,31 +138,31 @@ function describeFiles({ status, peers }: MeshReport): string[] {
     )
     parts.push(isCertain ? green('all there') : 'none is known to be lost, but not all peers answer')
   }
-  lines.push(`copies: ${parts.join('; ')}`)
-  if (files.slotsMoving > 0) lines.push(`slots: ${files.slotsMoving} on the move`)
+  lines.push(`replicas: ${parts.join('; ')}`)
+  if (files.slotsMoving > 0) lines.push(`slots: ${files.slotsMoving} moving`)
   const stores = peers.flatMap(({ vitals }) => (vitals === undefined ? [] : [vitals.store]))
   const { usedBytes: used, freeBytes: free } = wholeDisks(stores)
   if (stores.length > 0)
     lines.push(
-      `disks: ${humanBytes(used)} used by copies, ${humanBytes(free)} free of ${humanBytes(used + free)}`,
+      `disks: ${humanBytes(used)} used by replicas, ${humanBytes(free)} free of ${humanBytes(used + free)}`,
     )
   return lines
 }
 
-/** What is not as it should be with the copies of files. */
+/** What is not as it should be with the replicas of files. */
 export function filesTrouble({ status: { files }, peers }: MeshReport): string[] {
   const { red, yellow } = colors
   const parts: string[] = []
   if (files.missing > 0)
-    parts.push(red(`${counted(files.missing, 'partition')} with no living copy (shoal fs fsck / names them)`))
+    parts.push(red(`${counted(files.missing, 'partition')} missing (shoal fs fsck / lists them)`))
   const few = files.underReplicated - files.missing
-  if (few > 0) parts.push(yellow(`${counted(few, 'partition')} with too few copies, to be made again`))
+  if (few > 0) parts.push(yellow(`${counted(few, 'partition')} under-replicated, to be repaired`))
   if (files.short > 0)
     parts.push(
-      yellow(`${counted(files.short, 'partition')} in fewer copies than wanted, for want of living peers`),
+      yellow(`${counted(files.short, 'partition')} below the replication factor: too few live peers`),
     )
   if (files.lastCopies !== undefined && files.lastCopies > 0 && few > 0)
-    parts.push(red(`${files.lastCopies} with one copy left`))
+    parts.push(red(`${files.lastCopies} with one replica left`))
   return [...parts, ...copyWorries(peers).map(colored)]
 }
 

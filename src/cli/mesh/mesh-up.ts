@@ -300,7 +300,7 @@ async function ended(directory: MeshDirectory, names: readonly string[]): Promis
   throw new ShoalError(
     'UNREACHABLE',
     { peer: gone },
-    `peer ${gone} has ended; see its log, ${directory.logFile(gone)}`,
+    `peer ${gone} has exited; see its log, ${directory.logFile(gone)}`,
   )
 }
 
@@ -336,7 +336,7 @@ function report({ directory, page, names, missing, sick, status, tookMs, setting
   }
   if (status === undefined) {
     print(
-      `${counted(names.length, 'peer')} started: ${names.join(', ')}. \`shoal status\` tells when they agree.`,
+      `${counted(names.length, 'peer')} started: ${names.join(', ')}. \`shoal status\` shows when they agree.`,
     )
     return
   }
@@ -347,9 +347,9 @@ function report({ directory, page, names, missing, sick, status, tookMs, setting
   print(memberTable(status))
   const { cyan } = colors
   const browse =
-    page === undefined ? '' : `\n${cyan('shoal open')}                    see it in the browser, at ${page}`
+    page === undefined ? '' : `\n${cyan('shoal open')}                    open the web UI, at ${page}`
   print(`
-${cyan('shoal fs put FILE /file.txt')}   keep a file, in ${counted(Math.min(3, names.length), 'copy').replace('copys', 'copies')}
+${cyan('shoal fs put FILE /file.txt')}   store a file, with ${counted(Math.min(3, names.length), 'replica')}
 ${cyan('shoal repl')}                    compute on it
 ${cyan('shoal status')}                  see the mesh${browse}
 ${cyan('shoal down')}                    stop it; the data stays in ${directory.path}`)
@@ -366,7 +366,7 @@ async function stay(directory: MeshDirectory, signal: AbortSignal): Promise<void
     // Ctrl-C is the normal end, not a failure.
     await sleep(WATCH_MS, { signal }).catch(() => {})
     for (const { name } of watched.filter(peer => !isRunning(peer))) {
-      note(`peer ${name} has ended; \`shoal up\` in this folder starts it again`)
+      note(`peer ${name} has exited; \`shoal up\` in this folder starts it again`)
     }
     watched = await runningPeers(directory)
   }

@@ -21,7 +21,7 @@ export async function openPage(
     if (found?.vitals?.http !== undefined) return found.vitals.http
     const why =
       found === undefined
-        ? `no living peer is called ${wanted}; there are ${peers.map(({ name }) => name).join(', ')}`
+        ? `no live peer is called ${wanted}; there are ${peers.map(({ name }) => name).join(', ')}`
         : `${wanted} serves no HTTP: it was started with --no-http, or its port is taken (see its log)`
     throw new ShoalError('UNREACHABLE', { peer: wanted }, why)
   })

@@ -55,7 +55,7 @@ export async function jobText(
 export async function latestJob(mesh: MeshOperations, signal: AbortSignal): Promise<string> {
   const last = (await mesh.jobs({ signal })).at(-1)
   if (last !== undefined) return last.jobId
-  throw new ShoalError('JOB_UNKNOWN', { job: '' }, 'the mesh remembers no job yet')
+  throw new ShoalError('JOB_UNKNOWN', { job: '' }, 'the job history is empty')
 }
 
 async function followJob(

@@ -157,7 +157,7 @@ async function failureOf(name: string, logFile: string, logStart: number, how: s
     .join('\n')
   const end = tail === '' ? '' : `\nthe end of its log (${logFile}):\n${tail}`
   if (error === undefined) {
-    const reason = `peer ${name} ended at its start (${how})`
+    const reason = `peer ${name} exited at its start (${how})`
     return new ShoalError('INTERNAL', { reason: '' }, `${reason}${end}`)
   }
   const { code, details } = fromWire(error)

@@ -86,7 +86,7 @@ class PeerDoor {
   }
 
   async close(): Promise<void> {
-    this.#closing.abort(new ShoalError('CANCELLED', { what: 'the door of a peer that stops' }))
+    this.#closing.abort(new ShoalError('CANCELLED', { what: 'the HTTP server of a peer that stops' }))
     const door = await this.#opening?.catch(() => undefined)
     await door?.[Symbol.asyncDispose]()
   }

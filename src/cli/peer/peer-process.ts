@@ -111,7 +111,7 @@ export async function runPeer(options: PeerProcessOptions, settings: Settings): 
     introduce(peer, home, settings)
     void door?.open(peer, home.data, log, async http => {
       await register(peer, home, http)
-      if (!settings.json) print(`its page: ${http} (shoal open ${peer.name} opens it)`)
+      if (!settings.json) print(`web UI: ${http} (shoal open ${peer.name} opens it)`)
     })
     // Else Node writes the compiled program when the process ends, which takes peers that stop together many seconds.
     flushCompileCache()

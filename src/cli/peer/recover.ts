@@ -31,7 +31,7 @@ export async function recover(
   )
     throw wrong('give one of --inspect, --unsafe, --rejoin and --restored')
   if (unsafe === true && directories.length !== 1)
-    throw wrong('--unsafe takes one directory: the one with the longest log, which --inspect tells')
+    throw wrong('--unsafe takes one directory: the one with the longest log, which --inspect shows')
   const reports = await Promise.all(directories.map(inspectDirectory))
   if (inspect === true) {
     if (settings.json) printJson({ directories: reports, best: bestOf(reports)?.directory })
@@ -58,7 +58,7 @@ export async function recover(
   }
   print(`${report!.name} is the only voter of generation ${colors.bold(meshId)} now (before: ${was})`)
   print(
-    'Start it, look at `shoal status` for partitions without a copy, and bring other peers that are left over with',
+    'Start it, look at `shoal status` for missing partitions, and bring other peers that are left over with',
   )
   print(`  shoal recover --rejoin ${meshId} DIRECTORY`)
 }
@@ -77,7 +77,7 @@ async function restore(
   if (stuck !== undefined && !isMeant) {
     throw wrong(
       `by the log in ${stuck.directory}, no majority of the voters is left to catch up with, so nobody could lead. ` +
-        'Restore all peers from one backup and start them as they are. If the mesh has gained voters since the copy, add --yes',
+        'Restore all peers from one backup and start them as they are. If the mesh has gained voters since the backup, add --yes',
     )
   }
   const directories = reports.map(({ directory }) => directory)
@@ -122,12 +122,12 @@ function describe(reports: readonly DirectoryReport[]): string {
 
 async function confirm({ directory, name, voters, lastIndex, isDamaged }: DirectoryReport): Promise<void> {
   const { red, bold } = errorColors
-  note(red(bold('This gives up what the lost peers alone had acknowledged, for good.')))
+  note(red(bold('This gives up what the lost peers alone had acknowledged, permanently.')))
   note(
     `The log of ${name} in ${directory}, up to entry ${lastIndex}${isDamaged ? ', where it is damaged' : ''}, becomes the truth: files committed later are gone,`,
   )
   note(
-    `and so is every partition without a copy on a peer that is brought over. Of its ${voters.length} voters, only`,
+    `and so is every partition without a replica on a peer that is brought over. Of its ${voters.length} voters, only`,
   )
   note('go on if a majority can never come back: if they can, start them instead. Copy the directory first.')
   if (!process.stdin.isTTY) throw wrong('there is no terminal to ask at: --yes says that you mean it')

@@ -14,26 +14,26 @@ export interface OperatorCommand {
 /** Commands of the REPL that begin with a dot: what the command line shows, without leaving. */
 export const OPERATOR_COMMANDS: Readonly<Record<string, OperatorCommand>> = {
   status: {
-    help: 'Who is in the mesh, who leads it, how safe its files are',
+    help: 'Show the peers, the leader and the replication state',
     run: async (mesh, _argument, signal) => describeReport(await mesh.report({ signal })),
   },
   report: {
-    help: 'All about each peer',
+    help: 'Show disk, replicas and load of each peer',
     run: async (mesh, _argument, signal) => describePeers(await mesh.report({ signal })),
   },
   jobs: {
-    help: 'The jobs that the mesh remembers',
+    help: 'List running and recent jobs',
     run: async (mesh, _argument, signal) => await jobsText(mesh, signal),
   },
   job: {
-    help: 'What a job did: .job, .job 1f0c9a2b3d4e/7; without its id, the latest',
+    help: 'Show the history of a job: .job, .job 1f0c9a2b3d4e/7; without its id, the latest',
     run: async (mesh, argument, signal) => {
       const jobId = argument === '' ? await latestJob(mesh, signal) : argument
       return await jobText(mesh, jobId, true, signal)
     },
   },
   fsck: {
-    help: 'Whether files have all their copies: .fsck, .fsck /data',
+    help: 'Check the replication of files: .fsck, .fsck /data',
     run: async (mesh, argument, signal) => await fsckText(mesh, argument === '' ? '/' : argument, signal),
   },
 }

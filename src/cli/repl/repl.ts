@@ -125,7 +125,7 @@ class Session {
       action: () => start(signal => showTables(this.#mesh, signal)),
     })
     server.defineCommand('sql', {
-      help: `Answer a query: .sql select * from '/sales.csv'; alone, it takes lines up to a semicolon`,
+      help: `Run a query: .sql select * from '/sales.csv'; alone, it takes lines up to a semicolon`,
       action: text => {
         this.#expectQuery(server, text.trim() === '')
         if (this.#isQueryNext) server.displayPrompt()
@@ -301,7 +301,7 @@ class Session {
     this.#isCancelling = true
     const trouble = await this.#jobs.cancelAll('interrupted at the terminal')
     this.#isCancelling = false
-    if (trouble !== undefined) note(`the leader could not be told: ${trouble}`)
+    if (trouble !== undefined) note(`the leader could not be notified: ${trouble}`)
   }
 
   /** Reports errors of promises that nobody awaits. They must not end the session. */
@@ -356,5 +356,5 @@ async function keepHistory(server: REPLServer): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<Error | null>()
   server.setupHistory({ filePath, onHistoryFileLoaded: error => resolve(error) })
   const error = await promise
-  if (error !== null) note(`the history is not kept: ${error.message}`)
+  if (error !== null) note(`the history cannot be saved: ${error.message}`)
 }

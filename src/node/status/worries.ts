@@ -1,7 +1,7 @@
 import { byName } from '../../base/units.ts'
 import type { MeshReport, PeerVitals } from '../messages/report-messages.ts'
 
-/** One line about something that is wrong. Command line and page show the same ones. */
+/** One line about something that is wrong. Command line and web UI show the same ones. */
 export interface Worry {
   level: 'warn' | 'bad'
   text: string
@@ -18,7 +18,7 @@ export function peerWorries({ status, peers }: MeshReport): Worry[] {
       found.push(warn(`${name}: it is behind the log by ${behind} ${behind === 1 ? 'entry' : 'entries'}`))
     if (vitals !== undefined) found.push(...ofPeer(name, vitals))
     else if (status.members.some(member => member.peerId === peerId && member.liveness === 'alive'))
-      found.push(warn(`${name} did not say how it is`))
+      found.push(warn(`${name} did not report its state`))
   }
   return [
     ...found,
@@ -27,15 +27,17 @@ export function peerWorries({ status, peers }: MeshReport): Worry[] {
   ]
 }
 
-/** Copies that their holders found damaged, or did not find. */
+/** Replicas that their holders found damaged, or did not find. */
 export function copyWorries(peers: MeshReport['peers']): Worry[] {
   const sum = (key: 'corrupt' | 'missing'): number =>
     peers.reduce((total, { vitals }) => total + (vitals?.store[key] ?? 0), 0)
   const corrupt = sum('corrupt')
   const lost = sum('missing')
   const found: Worry[] = []
-  if (corrupt > 0) found.push(bad(`${corrupt} corrupt ${corrupt === 1 ? 'copy' : 'copies'}, being mended`))
-  if (lost > 0) found.push(warn(`${lost} ${lost === 1 ? 'copy' : 'copies'} gone from disk, being made again`))
+  if (corrupt > 0)
+    found.push(bad(`${corrupt} corrupt ${corrupt === 1 ? 'replica' : 'replicas'}, being repaired`))
+  if (lost > 0)
+    found.push(warn(`${lost} ${lost === 1 ? 'replica' : 'replicas'} missing from disk, being re-replicated`))
   return found
 }
 
@@ -54,14 +56,14 @@ function mixedVersions(peers: MeshReport['peers'], key: 'version' | 'duckdb', me
 function ofPeer(name: string, { space, forgot, damagedLog, damagedLogs, store }: PeerVitals): Worry[] {
   const lines: Worry[] = []
   if (store.failure !== undefined)
-    lines.push(bad(`${name}: the disk of its copies failed and is given up: ${store.failure}`))
+    lines.push(bad(`${name}: its data disk failed and is no longer used: ${store.failure}`))
   if (space === 'low') lines.push(warn(`${name}: its disk is nearly full`))
   if (space === 'reserve')
     lines.push(bad(`${name}: its disk is full: it writes only metadata, from its reserve`))
   if (space === 'full') lines.push(bad(`${name}: its disk is full: it is read-only`))
   if (forgot)
     lines.push(
-      bad(`${name}: it lost its log or runs on an earlier copy, and has no vote until it has caught up`),
+      bad(`${name}: it lost its log or was restored from a backup, and has no vote until it has caught up`),
     )
   if (damagedLog !== undefined) {
     const others = damagedLogs > 1 ? `, the newest of ${damagedLogs}` : ''

@@ -139,7 +139,7 @@ test('a job is described with its stages, peers, slowest tasks, failures, skew a
   expect(lines[0]).toBe('job abc/7 | running for 1.5 s')
   expect(lines).toContain('| led by p1 (term 1)')
   expect(lines).toContain(
-    'STAGE | STATE | DONE | AGAIN | FAILED | READ | ROWS IN | ROWS OUT | SHUFFLED | SPILLED | TASK MEDIAN / MAX | TOOK | RUNS',
+    'STAGE | STATE | DONE | RETRIED | FAILED | READ | ROWS IN | ROWS OUT | SHUFFLED | SPILLED | TASK MEDIAN / MAX | TOOK | RUNS',
   )
   expect(lines).toContain(
     '| 0 | done | 2/2 | 2 | 2 | 3.0 KiB | 42,000 | 7 | 100 B | 4.8 MiB | 480 ms / 480 ms | 1.0 s | textFile → map',
@@ -155,12 +155,12 @@ test('a job is described with its stages, peers, slowest tasks, failures, skew a
   expect(lines.some(line => line.startsWith('0.0 | p1 | 480 ms'))).toBe(true)
 })
 
-test('what is not known is said: events that are missing, and those that were not kept', () => {
+test('what is not known is said: events that are missing, and those that were dropped', () => {
   const some = [...EVENTS.slice(0, 2), ...EVENTS.slice(5)]
   const dropped = numbered([{ type: 'events-dropped', timeMs: 9, events: 1_200 }], 2)
   const text = plain(describeJob(viewJob('abc/7', [...some, ...dropped]), { ...OPTIONS, silent: [] }))
   expect(text).toContain('of term 1, events 2 to 4 are missing')
-  expect(text).toContain('1,200 events of single tasks were not kept')
+  expect(text).toContain('1,200 events of single tasks were dropped')
   expect(plain(describeJob(viewJob('abc/7', EVENTS), { ...OPTIONS, silent: [] }))).not.toContain('not known')
 })
 

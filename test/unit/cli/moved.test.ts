@@ -4,10 +4,10 @@ import { noteDegraded } from '../../../src/cli/files/moved.ts'
 afterEach(() => vi.restoreAllMocks())
 
 test.each([
-  [{ degraded: 2 }, '2 partitions with fewer copies than wanted for now: too few peers answered\n'],
+  [{ degraded: 2 }, '2 partitions under-replicated for now: too few peers answered\n'],
   [
     { degraded: 1, fullDisks: ['p2', 'p3'] },
-    '1 partition with fewer copies than wanted for now: no room on the disks of p2, p3\n',
+    '1 partition under-replicated for now: no space on the disks of p2, p3\n',
   ],
   [{}, ''],
 ])('of %j it says why copies are missing', (stored, said) => {

@@ -133,8 +133,8 @@ describe('shoal status', () => {
     expect(text).toMatch(/^p2 leads in term 4\n3 voters \(p1, p2, p10\): ready; 1 may be lost\n/)
     expect(text.match(/^p\d+(?= )/gm)).toEqual(['p2', 'p1', 'p2', 'p10'])
     expect(text).toMatch(/^p1 \* +voter +up +3\/4 +126 % +150 MiB +30\.0 MiB +90\.0 MiB +10\.0\.0\.1:4001$/m)
-    expect(text).toMatch(/^copies: all there$/m)
-    expect(text).toMatch(/^disks: 90\.0 MiB used by copies, 270 MiB free of 360 MiB$/m)
+    expect(text).toMatch(/^replicas: all there$/m)
+    expect(text).toMatch(/^disks: 90\.0 MiB used by replicas, 270 MiB free of 360 MiB$/m)
     expect(text).not.toContain('slots:')
   })
 
@@ -167,11 +167,13 @@ describe('shoal status', () => {
   test('counts what is missing, too few, in want of peers and corrupt each by itself', () => {
     const report = withFiles({ underReplicated: 3, missing: 1, short: 4, slotsMoving: 7 })
     const text = shown({ ...report, peers: withPeer(vitals({}, { corrupt: 1, missing: 2 })).peers })
-    expect(text).toContain('1 partition with no living copy (shoal fs fsck / names them)')
-    expect(text).toContain('2 partitions with too few copies, to be made again')
-    expect(text).toContain('4 partitions in fewer copies than wanted, for want of living peers')
-    expect(text).toContain('1 corrupt copy, being mended; 2 copies gone from disk, being made again')
-    expect(text).toMatch(/^slots: 7 on the move$/m)
+    expect(text).toContain('1 partition missing (shoal fs fsck / lists them)')
+    expect(text).toContain('2 partitions under-replicated, to be repaired')
+    expect(text).toContain('4 partitions below the replication factor: too few live peers')
+    expect(text).toContain(
+      '1 corrupt replica, being repaired; 2 replicas missing from disk, being re-replicated',
+    )
+    expect(text).toMatch(/^slots: 7 moving$/m)
     expect(text).not.toContain('all there')
   })
 
@@ -210,7 +212,7 @@ describe('shoal status', () => {
     [
       'lost its log',
       vitals({ forgot: true }),
-      'p1: it lost its log or runs on an earlier copy, and has no vote',
+      'p1: it lost its log or was restored from a backup, and has no vote',
     ],
     [
       'had damaged logs',
@@ -220,9 +222,9 @@ describe('shoal status', () => {
     [
       'has a failed disk',
       vitals({}, { failure: 'EIO' }),
-      'p1: the disk of its copies failed and is given up: EIO',
+      'p1: its data disk failed and is no longer used: EIO',
     ],
-    ['is silent', undefined, 'p1 did not say how it is'],
+    ['is silent', undefined, 'p1 did not report its state'],
   ])('a peer that %s is named', (_, mine, text) => {
     expect(shown(withPeer(mine))).toContain(text)
   })
@@ -277,8 +279,8 @@ test('shoal plan counts copies in English', () => {
     single: [],
     singleBlocks: 0,
   }
-  expect(describePlan({ ...plan, unplaced: 3 })).toContain('3 copies would find no peer')
-  expect(describePlan({ ...plan, unplaced: 1 })).toContain('1 copy would find no peer')
+  expect(describePlan({ ...plan, unplaced: 3 })).toContain('3 replicas would find no peer')
+  expect(describePlan({ ...plan, unplaced: 1 })).toContain('1 replica would find no peer')
 })
 
 test('shoal report tells all of each peer, of dead ones what is known, and leaves out who left', () => {
@@ -299,12 +301,12 @@ test('shoal report tells all of each peer, of dead ones what is known, and leave
       ],
     }),
   )
-  expect(text).toMatch(/^ {2}capacity +120 MiB\n {2}used +30\.0 MiB \(25\.0 %\) by 2 copies of partitions\n/m)
+  expect(text).toMatch(/^ {2}capacity +120 MiB\n {2}used +30\.0 MiB \(25\.0 %\) by 2 replicas\n/m)
   const [, first = '', second = ''] = text.split(/^(?=p\d: )/m)
   expect(first).toMatch(/^p1: up, voter\n/)
   expect(first).toMatch(/host +host-1, zone east\n/)
   expect(first).toMatch(/slots +12, by weight 2\n/)
-  expect(first).toMatch(/bad copies +1 corrupt, 0 gone; 5 found and 4 mended since its start\n/)
+  expect(first).toMatch(/bad replicas +1 corrupt, 0 missing; 5 found and 4 repaired since its start\n/)
   expect(first).toMatch(/scrub +2 due; the oldest was verified 1 d 1 h ago\n/)
   expect(second).toMatch(/^p2: down, learner\n {2}host/)
   expect(second).not.toContain('capacity')
@@ -331,14 +333,14 @@ describe('shoal fs fsck', () => {
     const blocks = [block(0, ['good', 'good', 'good']), block(1, ['dead', 'dead'])]
     expect(tell(file({ missing: 1, blocks }))).toBe(
       '/f: 1 partition MISSING, 2.0 KiB in 2 partitions, ×3\n' +
-        '  partition 1: 0 of 3 copies; p1, p2 are not here: it comes back with any of them',
+        '  partition 1: 0 of 3 replicas; p1, p2 are down: it comes back with any of them',
     )
   })
 
   test('names who has a corrupt copy, who lost one, and who has the good ones when asked', () => {
     const blocks = [block(0, ['corrupt', 'good', 'missing'])]
     const bad = file({ partitions: 1, underReplicated: 1, corrupt: 1, blocks })
-    expect(tell(bad)).toContain('  partition 0: 1 of 3 copies; corrupt at p1; gone from the disk of p3')
+    expect(tell(bad)).toContain('  partition 0: 1 of 3 replicas; corrupt at p1; missing from the disk of p3')
     expect(tell(bad, { locations: true })).toMatch(/; good at p2$/)
     expect(tell(bad, { blocks: true })).toMatch(/; 1\.0 KiB, block b-0$/)
   })
@@ -348,19 +350,19 @@ describe('shoal fs fsck', () => {
     told.holders[2]!.inDoubt = true
     const bad = file({ partitions: 1, underReplicated: 1, inDoubt: 1, blocks: [told] })
     expect(tell(bad)).toBe(
-      '/f: 1 partition with too few copies, 1 copy in doubt, 2.0 KiB in 1 partition, ×3\n' +
-        '  partition 0: 1 of 3 copies; p2 is not here; in doubt at p3: no answer from there',
+      '/f: 1 partition under-replicated, 1 replica in doubt, 2.0 KiB in 1 partition, ×3\n' +
+        '  partition 0: 1 of 3 replicas; p2 is down; in doubt at p3: no answer from there',
     )
     const sums = noSums()
     add(sums, bad)
-    expect(plain(describeSums('/', sums, ['p3']))).toContain('\n  1 copy in doubt\n  p3 did not say')
+    expect(plain(describeSums('/', sums, ['p3']))).toContain('\n  1 replica in doubt\n  p3 did not report')
   })
 
   test('shows partitions that are well when blocks are asked for', () => {
     const blocks = [block(0, ['good', 'good', 'good'])]
     expect(tell(file({ partitions: 1, blocks }), { blocks: true, locations: true })).toBe(
       '/f: healthy, 2.0 KiB in 1 partition, ×3\n' +
-        '  partition 0: 3 of 3 copies; good at p1, p2, p3; 1.0 KiB, block b-0',
+        '  partition 0: 3 of 3 replicas; good at p1, p2, p3; 1.0 KiB, block b-0',
     )
   })
 
@@ -380,7 +382,7 @@ describe('shoal fs fsck', () => {
   })
 
   test('says who was not heard', () => {
-    expect(plain(describeSums('/', noSums(), ['p4']))).toContain('p4 did not say how their copies are')
+    expect(plain(describeSums('/', noSums(), ['p4']))).toContain('p4 did not report on their replicas')
   })
 })
 
@@ -410,13 +412,13 @@ describe('shoal fs verify', () => {
     ]
     const bad = count(sums, '/f', { index: 3, blockId: asBlockId('b'), bytes: 10, replicas })
     expect(bad.map(each => plain(describeBad(each)))).toEqual([
-      '/f, partition 3: the copy at p2 was CORRUPT; mended: it was fetched again from another holder',
-      '/f, partition 3: the copy at p3 is GONE from its disk; put aside: repair makes another copy',
-      '/f, partition 3: the copy at p4 is CORRUPT; kept, for no better copy could be had; it is tried again',
-      '/f, partition 3: the copy at p5 could not be verified: it is dead',
+      '/f, partition 3: the replica at p2 was CORRUPT; repaired from another replica',
+      '/f, partition 3: the replica at p3 is MISSING from its disk; discarded: the partition will be re-replicated',
+      '/f, partition 3: the replica at p4 is CORRUPT; left in place, as no good replica was available; repair will be retried',
+      '/f, partition 3: the replica at p5 could not be verified: it is dead',
     ])
     expect(plain(describeVerified(sums))).toBe(
-      '5 copies of 1 file in 1 partition: 1 good, 2 corrupt, 1 gone, 1 of them mended, 1 not verified',
+      '5 replicas of 1 file in 1 partition: 1 good, 2 corrupt, 1 missing, 1 of them repaired, 1 not verified',
     )
   })
 
@@ -424,7 +426,7 @@ describe('shoal fs verify', () => {
     const sums = { ...none }
     const replicas = [replica(1, 'good', 'good'), replica(2, 'good', 'good')]
     expect(count(sums, '/f', { index: 0, blockId: asBlockId('b'), bytes: 10, replicas })).toEqual([])
-    expect(plain(describeVerified(sums))).toBe('all 2 copies are good: 1 file in 1 partition')
+    expect(plain(describeVerified(sums))).toBe('all 2 replicas are good: 1 file in 1 partition')
   })
 })
 
@@ -449,14 +451,14 @@ describe('shoal status --check', () => {
       'too few copies',
       withFiles({ underReplicated: 2 }),
       'degraded',
-      /^copies: 2 partitions with too few copies/m,
+      /^replicas: 2 partitions under-replicated/m,
     ],
     ['a full disk', withPeer(vitals({ space: 'full' })), 'degraded', /^p1: its disk is full/m],
     [
       'a file without a living copy',
       withFiles({ underReplicated: 1, missing: 1 }),
       'critical',
-      /no living copy/,
+      /partitions? missing/,
     ],
   ])('%s: %#', (_claim, report, state, reason) => {
     const check = checkOf(report)
@@ -478,7 +480,7 @@ test('a disk that peers share counts once, whoever asks', () => {
   }))
   const report = { ...REPORT, peers }
   // 30 MiB of copies at each of four peers, and 90 MiB free on each of three disks.
-  expect(shown(report)).toContain('disks: 120 MiB used by copies, 270 MiB free of 390 MiB')
+  expect(shown(report)).toContain('disks: 120 MiB used by replicas, 270 MiB free of 390 MiB')
   expect(plain(describePeers(report))).toMatch(/capacity +390 MiB/)
 })
 

@@ -65,7 +65,7 @@ test('a job shows tasks, stage, peers and what runs again', () => {
   }
   const line = jobLine('sum', progress as Parameters<typeof jobLine>[1], 1_200)
   expect(plain(line)).toBe(
-    'sum ━━━━━━━━━━━━╌╌╌╌╌╌╌╌╌╌╌╌ 4 of 8 tasks, stage 2 of 2, 2 running on 3 peers, 1 again, 1.2 s',
+    'sum ━━━━━━━━━━━━╌╌╌╌╌╌╌╌╌╌╌╌ 4 of 8 tasks, stage 2 of 2, 2 running on 3 peers, 1 retried, 1.2 s',
   )
 })
 
