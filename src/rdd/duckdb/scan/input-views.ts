@@ -134,7 +134,7 @@ export class InputViews {
           )
       }
       if (mayHaveMore === true) await this.#checkKeys(staging, names, columns)
-      const plain = await withPlainNumbers(
+      const plain = withPlainNumbers(
         staging,
         reading,
         columns.filter(({ name }) => !scan.constants.includes(name)),

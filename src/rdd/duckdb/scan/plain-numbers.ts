@@ -1,6 +1,6 @@
 import { closeSync, openSync, readSync } from 'node:fs'
+import { LRUCache } from 'lru-cache'
 import type { Column, Reading } from '../../plan/fragment.ts'
-import { Recent } from '../recent.ts'
 import { columnsOption, folded } from '../sql-text.ts'
 import type { Staging } from './staged-files.ts'
 
@@ -21,14 +21,14 @@ const COLUMNS_MAX = 256
 const CHUNK_BYTES = 64 * 1024
 const NEWLINE = 0x0a
 
-const verdicts = new Recent<boolean>(10_000)
+const verdicts = new LRUCache<string, boolean>({ max: 10_000 })
 
 /** The reading without checks of the used columns of numbers, or undefined if the range needs them. */
-export async function withPlainNumbers(
+export function withPlainNumbers(
   staging: Staging,
   reading: Reading,
   used: readonly Column[],
-): Promise<Reading | undefined> {
+): Reading | undefined {
   const { names, quoting, checks = [], headLines = 0, footerLines, options } = reading
   if (quoting === undefined || !/^[,;|\t]$/.test(quoting.delimiter) || names.length > COLUMNS_MAX)
     return undefined
@@ -45,9 +45,9 @@ export async function withPlainNumbers(
   const { file, range, path } = staging
   const skipped = range.start === 0 ? headLines : 0
   const key = JSON.stringify([file.fileId, file.blocks.at(-1), range, skipped, footerLines, options, record])
-  const isPlain = async (): Promise<boolean> =>
-    allMatch(path, record, skipped, numbers.length * BYTES_PER_NUMBER_MAX)
-  if (!(await verdicts.of(key, isPlain))) return undefined
+  const isPlain = verdicts.get(key) ?? allMatch(path, record, skipped, numbers.length * BYTES_PER_NUMBER_MAX)
+  verdicts.set(key, isPlain)
+  if (!isPlain) return undefined
   const isChecked = new Set(checks.map(({ column }) => column))
   const read = names.map(name => ({
     name,

@@ -2,6 +2,7 @@ import { hash } from 'node:crypto'
 import { appendFileSync, linkSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { pipe } from 'it-pipe'
+import { LRUCache } from 'lru-cache'
 import { isReadWhole, textBytes, utf8MarkBytes } from '../../../base/text-bytes.ts'
 import { sizeOf } from '../../plan/file-layout.ts'
 import type { Scan, ScannedFile } from '../../plan/fragment.ts'
@@ -12,7 +13,6 @@ import type { FragmentHost } from '../fragment-host.ts'
 import { OddRows } from './odd-rows.ts'
 import { ParquetCopy } from '../parquet/parquet-copy.ts'
 import { ParquetFooter, type ByteSource, type Extent } from '../parquet/parquet-footer.ts'
-import { Recent } from '../recent.ts'
 
 /**
  * Brings ranges of stored files into DuckDB's directory. A block of this peer that DuckDB can read as it is gets a hard link
@@ -22,9 +22,12 @@ import { Recent } from '../recent.ts'
 /** Checksums of a linked block that has not changed are verified again after so long. */
 const VERIFIED_MS = 600_000
 /** Whether a block may be read in place, by block file and period. */
-const verdicts = new Recent<boolean>(10_000)
+const verdicts = new LRUCache<string, boolean>({ max: 10_000 })
 /** By their column chunks, of some 200 bytes each. */
-const footers = new Recent<ParquetFooter>(100_000)
+const footers = new LRUCache<string, ParquetFooter>({
+  maxSize: 100_000,
+  sizeCalculation: ({ groups }) => groups.reduce((sum, { chunks }) => sum + chunks.length, 1),
+})
 /** Extents with less between them are read as one: checksums cover 64 KiB each anyway. */
 const GAP_BYTES = 64 * 1024
 /** Nobody knows how long a packed text is, so the disk is looked at each time that so much is written. */
@@ -82,12 +85,11 @@ function bytesOf(extents: readonly Extent[]): number {
   return extents.reduce((sum, { start, end }) => sum + end - start, 0)
 }
 
-function footerOf(source: ByteSource, { file }: Staging): Promise<ParquetFooter> {
-  return footers.of(
-    JSON.stringify(file.blocks.at(-1)),
-    () => ParquetFooter.read(source),
-    ({ groups }) => groups.reduce((sum, { chunks }) => sum + chunks.length, 1),
-  )
+async function footerOf(source: ByteSource, { file }: Staging): Promise<ParquetFooter> {
+  const key = JSON.stringify(file.blocks.at(-1))
+  const footer = footers.get(key) ?? (await ParquetFooter.read(source))
+  footers.set(key, footer)
+  return footer
 }
 
 /** Text arrives unpacked, in UTF-8, and with one kind of line end. */
@@ -171,7 +173,11 @@ async function linked(
     const key = [block.blockId, ino, mtimeMs, test?.name, Math.floor(performance.now() / VERIFIED_MS)].join(
       ' ',
     )
-    if (size === block.bytes && (await verdicts.of(key, verify))) return true
+    if (size === block.bytes) {
+      const isUsable = verdicts.get(key) ?? (await verify())
+      verdicts.set(key, isUsable)
+      if (isUsable) return true
+    }
   } catch {
     // The block is not here or is damaged, or the disk has no hard links. The copy finds a good holder.
   }

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto'
+import { LRUCache } from 'lru-cache'
 import { badContent } from '../../../base/bad-content.ts'
 import type { AbortOptions } from '../../../base/deadline.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import type { Database } from '../../duckdb/database.ts'
-import { Recent } from '../../duckdb/recent.ts'
 import { sqlInvalid, sqlRefused } from '../../duckdb/sql-errors.ts'
 import { folded } from '../../duckdb/sql-text.ts'
 import { sizeOf } from '../../plan/file-layout.ts'
@@ -47,7 +47,7 @@ const ENDINGS = [
 const WARNINGS_MAX = 20
 
 /** By the versions of their files; weighed by pieces times columns. */
-const known = new Recent<StoredTable>(1_000_000)
+const known = new LRUCache<string, StoredTable>({ maxSize: 1_000_000 })
 
 /** Looks files up, and finds their columns unless it has seen these very files before. @throws NOT_FOUND, BAD_CONTENT, SQL_REFUSED */
 export async function storedTable(
@@ -82,9 +82,10 @@ export async function storedTable(
     .update(JSON.stringify([found, format, [...options]]))
     .digest('hex')
   // The text of a parameter does not tell its value.
-  const table = options.values().some(sql => sql.includes('getvariable'))
-    ? await look()
-    : await known.of(key, look, ({ pieces, columns }) => (pieces.length + files.length) * columns.length)
+  const isCacheable = !options.values().some(sql => sql.includes('getvariable'))
+  const table = known.get(key) ?? (await look())
+  if (isCacheable)
+    known.set(key, table, { size: (table.pieces.length + files.length) * table.columns.length + 1 })
   for (const warning of table.warnings.slice(0, WARNINGS_MAX)) warn(warning)
   return table
 }

@@ -1,6 +1,6 @@
+import { LRUCache } from 'lru-cache'
 import { hasCode, ShoalError } from '../../../base/errors.ts'
 import type { Database } from '../../duckdb/database.ts'
-import { Recent } from '../../duckdb/recent.ts'
 import { DuckError } from '../../duckdb/sql-errors.ts'
 import { identifier, literal } from '../../duckdb/sql-text.ts'
 import type { Column } from '../../plan/fragment.ts'
@@ -29,7 +29,7 @@ type Parsed =
   | { error: true; error_type: string; error_message: string; position?: string }
 
 /** By their text, of which so many characters are remembered. */
-const parsed = new Recent<Query | undefined>(200_000)
+const parsed = new LRUCache<string, Query>({ maxSize: 200_000, sizeCalculation: (_, sql) => sql.length + 1 })
 /** An error shows so many characters on each side of its place. */
 const SHOWN_CHARS = 60
 
@@ -45,13 +45,9 @@ export class Binder {
 
   /** Undefined for statements that DuckDB has no tree for. @throws SQL_INVALID */
   async parse(sql: string): Promise<Query | undefined> {
-    return copied(
-      await parsed.of(
-        sql,
-        () => this.#parse(sql),
-        () => sql.length,
-      ),
-    )
+    const query = parsed.get(sql) ?? (await this.#parse(sql))
+    parsed.set(sql, query)
+    return copied(query)
   }
 
   async #parse(sql: string): Promise<Query | undefined> {

@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto'
 import { buffer } from 'node:stream/consumers'
+import { LRUCache } from 'lru-cache'
 import { badContent } from '../../../base/bad-content.ts'
 import { OFFICE_HEAD_BYTES, spreadsheetOf } from '../../../base/office-files.ts'
 import { packingOf } from '../../../base/packings.ts'
 import { TABLE_OPTIONS } from '../../duckdb/scan/reader-flags.ts'
-import { Recent } from '../../duckdb/recent.ts'
 import { sizeOf, type FoundFile } from '../../plan/file-layout.ts'
 import type { Scan } from '../../plan/fragment.ts'
 import type { FileResolver } from '../../plan/job-runner.ts'
@@ -25,7 +25,7 @@ const LOCK_FILE = /[/:]~\$[^/]*$/
 const CACHED_FILES_MAX = 10_000
 
 /** Converted files last as long as the session, so each session has its own cache. */
-const caches = new WeakMap<FileResolver, Recent<Converted>>()
+const caches = new WeakMap<FileResolver, LRUCache<string, Converted>>()
 
 /**
  * Replaces workbooks with Parquet files of the session, so that peers need no reader for them. Other files stay as they are.
@@ -51,16 +51,16 @@ export async function withoutWorkbooks(
   }
   const own = await workbookOptions(options, context.database)
   checkSize(workbooks)
-  const cache = caches.get(context.resolver) ?? new Recent<Converted>(CACHED_FILES_MAX)
+  const cache = caches.get(context.resolver) ?? new LRUCache<string, Converted>({ maxSize: CACHED_FILES_MAX })
   caches.set(context.resolver, cache)
   const versions = workbooks.map(({ path, fileId, blocks }) => [path, fileId, blocks])
-  const { files, warnings } = await cache.of(
-    createHash('sha256')
-      .update(JSON.stringify([versions, own]))
-      .digest('hex'),
-    async () => new (await import('./conversion.ts')).Conversion(own, context).run(workbooks),
-    converted => converted.files.length,
-  )
+  const key = createHash('sha256')
+    .update(JSON.stringify([versions, own]))
+    .digest('hex')
+  const converted =
+    cache.get(key) ?? (await new (await import('./conversion.ts')).Conversion(own, context).run(workbooks))
+  const { files, warnings } = converted
+  cache.set(key, converted, { size: Math.max(1, files.length) })
   for (const warning of warnings) context.warn(warning)
   const passed = new Map([...options].filter(([name]) => TABLE_OPTIONS.includes(name)))
   return { found: files, format: 'parquet', options: passed }
