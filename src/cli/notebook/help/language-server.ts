@@ -2,25 +2,21 @@ import { spawn, type ChildProcessByStdio } from 'node:child_process'
 import { createRequire } from 'node:module'
 import { join, resolve } from 'node:path'
 import type { Readable, Writable } from 'node:stream'
+import type * as JsonRpc from 'vscode-jsonrpc/node'
 import { z } from 'zod'
 import { raceAbort } from '../../../base/deadline.ts'
 
 const manifest = z.object({ version: z.string() })
-const incoming = z.object({
-  id: z.union([z.int(), z.string()]).optional(),
-  method: z.string().optional(),
-  result: z.unknown().optional(),
-})
 
-/** TypeScript 7 has no API for JavaScript any more, but `tsc --lsp`. This is its process, and the protocol's framing. */
+/** TypeScript 7 has no API for JavaScript any more, but `tsc --lsp`. This is its process, and the connection to it. */
 export class LanguageServer implements Disposable {
   readonly #child: ChildProcessByStdio<Writable, Readable, null>
-  readonly #waiting = new Map<unknown, (result: unknown) => void>()
-  readonly #ended = new AbortController()
-  #received: Buffer = Buffer.alloc(0)
-  #lastId = 0
+  readonly #connection: JsonRpc.MessageConnection
+  #hasEnded = false
 
   private constructor(compiler: string) {
+    // Loaded here, because it takes 40 ms and many kernels never complete anything.
+    const rpc: typeof JsonRpc = createRequire(import.meta.url)('vscode-jsonrpc/node')
     // Jupyter may send an interrupt to the kernel's whole process group. The server ends when its input does.
     this.#child = spawn(process.execPath, [compiler, '--lsp', '--stdio'], {
       stdio: ['pipe', 'pipe', 'ignore'],
@@ -29,14 +25,15 @@ export class LanguageServer implements Disposable {
     })
     const end = (): void => this[Symbol.dispose]()
     this.#child.on('error', end).on('exit', end)
-    this.#child.stdin.on('error', end)
-    this.#child.stdout.on('data', (chunk: Buffer) => {
-      try {
-        this.#read(chunk)
-      } catch {
-        end()
-      }
-    })
+    const reader = new rpc.StreamMessageReader(this.#child.stdout)
+    // After a crash in the middle of a message, this timer would repeat forever.
+    reader.partialMessageTimeout = 0
+    this.#connection = rpc.createMessageConnection(reader, new rpc.StreamMessageWriter(this.#child.stdin))
+    this.#connection.onError(end)
+    this.#connection.onClose(end)
+    // The server has requests of its own, and waits for their answers.
+    this.#connection.onRequest(() => null)
+    this.#connection.listen()
   }
 
   /** Undefined where neither the notebook's folder nor Shoal has TypeScript 7. */
@@ -55,47 +52,23 @@ export class LanguageServer implements Disposable {
   }
 
   get hasEnded(): boolean {
-    return this.#ended.signal.aborted
+    return this.#hasEnded
   }
 
+  /** @throws when the server answers with an error or exits, or the signal's reason */
   async ask(method: string, params: object, signal: AbortSignal): Promise<unknown> {
-    const id = ++this.#lastId
-    const answer = new Promise(resolve => this.#waiting.set(id, resolve))
-    this.#write({ id, method, params })
-    try {
-      return await raceAbort(answer, AbortSignal.any([signal, this.#ended.signal]))
-    } finally {
-      this.#waiting.delete(id)
-    }
+    return raceAbort(this.#connection.sendRequest(method, params), signal)
   }
 
   notify(method: string, params: object): void {
-    this.#write({ method, params })
+    if (!this.#hasEnded) this.#connection.sendNotification(method, params).catch(() => this[Symbol.dispose]())
   }
 
   [Symbol.dispose](): void {
-    this.#ended.abort()
+    this.#hasEnded = true
+    // This rejects the pending requests.
+    this.#connection.dispose()
     this.#child.stdin.destroy()
     this.#child.kill()
-  }
-
-  #write(message: object): void {
-    const body = JSON.stringify({ jsonrpc: '2.0', ...message })
-    this.#child.stdin.write(`Content-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`)
-  }
-
-  #read(chunk: Buffer): void {
-    this.#received = Buffer.concat([this.#received, chunk])
-    for (;;) {
-      const start = this.#received.indexOf('\r\n\r\n') + 4
-      const end =
-        start + Number(/Content-Length: (\d+)/i.exec(this.#received.toString('latin1', 0, start))?.[1])
-      if (start < 4 || this.#received.length < end) return
-      const { id, method, result } = incoming.parse(JSON.parse(this.#received.toString('utf8', start, end)))
-      this.#received = this.#received.subarray(end)
-      if (method === undefined) this.#waiting.get(id)?.(result)
-      // The server has requests of its own, and waits for their answers.
-      else if (id !== undefined) this.#write({ id, result: null })
-    }
   }
 }
