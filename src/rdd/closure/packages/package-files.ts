@@ -84,7 +84,9 @@ export function findPackage(
 }
 
 /**
- * Finds the file that `name/subpath` stands for, as Node resolves it. @param subpath '.' or './…'
+ * Finds the file that `name/subpath` stands for, as Node resolves it. The package `resolve.exports` does not: it ranks
+ * patterns by their length, and gives up at a nested condition without a match.
+ * @param subpath '.' or './…'
  * @returns undefined when the package does not export the subpath
  */
 export function entryFile(
@@ -137,7 +139,7 @@ function exportMap(exports: unknown): Record<string, unknown> {
   return isBySubpath ? (exports as Record<string, unknown>) : { '.': exports }
 }
 
-/** Finds the pattern that fits a subpath. Of several the one with the longest beginning counts. */
+/** Finds the pattern that fits a subpath. As in Node, the longest prefix wins, and then the longest key. */
 function patternTarget(map: Record<string, unknown>, subpath: string, as: LoadedAs): string | undefined {
   let best: { key: string; star: string } | undefined
   for (const key of Object.keys(map)) {
@@ -146,7 +148,7 @@ function patternTarget(map: Record<string, unknown>, subpath: string, as: Loaded
     const [before, after] = [key.slice(0, at), key.slice(at + 1)]
     if (!subpath.startsWith(before) || !subpath.endsWith(after)) continue
     if (subpath.length < before.length + after.length + 1) continue
-    if (best !== undefined && best.key.indexOf('*') >= at) continue
+    if (best !== undefined && (best.key.indexOf('*') - at || best.key.length - key.length) >= 0) continue
     best = { key, star: subpath.slice(before.length, subpath.length - after.length) }
   }
   return best && resolved(map[best.key], as, best.star, TARGET_DEPTH_MAX)
