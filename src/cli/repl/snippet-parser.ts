@@ -81,6 +81,7 @@ function parsed(text: string, file: string): Program {
       ecmaVersion: 'latest',
       sourceType: 'module',
       allowAwaitOutsideFunction: true,
+      ranges: true,
     })
   } catch (error) {
     const {

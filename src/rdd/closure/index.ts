@@ -17,4 +17,4 @@ export { packageMissing, Packages, usePackagesOf, type PackageNeed } from './pac
 export { statelessFunction } from './syntax/stateless.ts'
 export { onlyKeys, tokeniserOf, type Tokeniser } from './syntax/tokeniser.ts'
 export { linkClosures } from './capture/link-closures.ts'
-export { childrenOf } from './syntax/declarations.ts'
+export { childrenOf } from './syntax/simple-syntax.ts'

@@ -1,7 +1,7 @@
 import type { AnyNode, CallExpression } from 'acorn'
 import { generateFunction } from '../../codec/generated-function.ts'
 import type { FunctionNode } from '../closure-graph.ts'
-import { childrenOf } from '../syntax/declarations.ts'
+import { childrenOf } from '../syntax/simple-syntax.ts'
 import { functionNode } from '../syntax/function-source.ts'
 import { sliceNumber, splitFields, splitNumbers } from './line-parsing.ts'
 

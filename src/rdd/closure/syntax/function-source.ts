@@ -5,8 +5,11 @@ import {
   type AnyNode,
   type ArrowFunctionExpression,
   type Class,
+  type ClassExpression,
+  type Expression,
   type FunctionExpression,
   type Options,
+  type Property,
 } from 'acorn'
 import { closureLimits } from '../config.ts'
 import { freeVariables, type FreeVariables } from './free-variables.ts'
@@ -49,6 +52,7 @@ const options: Options = {
   // Rebuilt functions are strict; as a module, import.meta parses and can be refused by name.
   sourceType: 'module',
   checkPrivateFields: false,
+  ranges: true,
 }
 
 const parsed = new Map<string, FunctionSource>()
@@ -70,7 +74,7 @@ export function functionNode(text: string): ArrowFunctionExpression | FunctionEx
   if (expression?.type === 'FunctionExpression' || expression?.type === 'ArrowFunctionExpression')
     return expression
   const method = parseMethod(text)
-  return method.type === 'Property' && method.value.type === 'FunctionExpression' ? method.value : undefined
+  return method.value.type === 'FunctionExpression' ? method.value : undefined
 }
 
 function analyse(text: string): FunctionSource {
@@ -100,10 +104,10 @@ const ordinary = {
 }
 
 /** Parses the text as one whole function or class expression; undefined when it must be a method. */
-function parseExpression(text: string): AnyNode | undefined {
-  let node: AnyNode
+function parseExpression(text: string): Expression | undefined {
+  let node: Expression
   try {
-    node = parseExpressionAt(text, 0, options) as AnyNode
+    node = parseExpressionAt(text, 0, options)
   } catch (error) {
     if (/^(async\s+)?function|^class|=>/.test(text) && !isMethod(text)) throw error
     return undefined
@@ -127,7 +131,7 @@ function isMethod(text: string): boolean {
 
 const METHOD_PREFIX = '({'
 
-function parseMethod(text: string): AnyNode {
+function parseMethod(text: string): Property {
   const node = parseExpressionAt(`${METHOD_PREFIX}${text}})`, 0, options)
   const property = node.type === 'ObjectExpression' ? node.properties[0] : undefined
   if (property?.type !== 'Property') throw new SyntaxError('not a function, class or method')
@@ -136,7 +140,6 @@ function parseMethod(text: string): AnyNode {
 
 function analyseMethod(text: string): FunctionSource {
   const property = parseMethod(text)
-  if (property.type !== 'Property') throw new SyntaxError('not a method')
   let shipped = text
   if (property.computed) {
     // The key was an expression of the place where the method stood; any name will do for the function alone.
@@ -157,14 +160,14 @@ function analyseMethod(text: string): FunctionSource {
 }
 
 /** Finds the free variables of a method, with offsets in the method's own text. */
-function methodVariables(property: AnyNode): FreeVariables {
-  const free = freeVariables(property)
+function methodVariables(property: Property): FreeVariables {
+  const free = freeVariables(property.value)
   for (const each of free.dynamicImports) each.start -= METHOD_PREFIX.length
   for (const { mentions } of free.uses.values()) for (const each of mentions) each.end -= METHOD_PREFIX.length
   return free
 }
 
-function analyseClass(text: string, node: Class): FunctionSource {
+function analyseClass(text: string, node: ClassExpression): FunctionSource {
   let shipped = text
   let privateInstances = false
   let privateStatics = false
@@ -205,7 +208,7 @@ function analyseClass(text: string, node: Class): FunctionSource {
     form: 'expression',
     type: 'class',
     named: node.id !== null && node.id !== undefined,
-    free: freeVariables(node as AnyNode),
+    free: freeVariables(node),
     superclass,
     anchor: own?.type === 'MethodDefinition' ? own.value.start : 0,
     privateInstances,

@@ -1,4 +1,4 @@
-import type { AnyNode } from 'acorn'
+import type { AnyNode, Identifier } from 'acorn'
 import { types } from 'node:util'
 import { memberName } from './simple-syntax.ts'
 import { isObject } from '../value-shape.ts'
@@ -16,7 +16,7 @@ const MUTATING = new Set(
 )
 
 /** Gives what this one node changes, by variable. */
-export function mutationsBy(node: AnyNode): [name: string, mutation: Mutation][] {
+export function mutationsBy(node: AnyNode): [variable: Identifier, mutation: Mutation][] {
   if (node.type === 'AssignmentExpression') return ofProperty(node.left)
   if (node.type === 'UpdateExpression' || (node.type === 'UnaryExpression' && node.operator === 'delete'))
     return ofProperty(node.argument)
@@ -29,14 +29,14 @@ export function mutationsBy(node: AnyNode): [name: string, mutation: Mutation][]
   return MUTATING.has(method) ? rooted(object, { path: [], method }) : []
 }
 
-function ofProperty(target: AnyNode): [string, Mutation][] {
+function ofProperty(target: AnyNode): [Identifier, Mutation][] {
   return target.type === 'MemberExpression' ? rooted(target.object, { path: [] }) : []
 }
 
-function rooted(node: AnyNode, mutation: Mutation): [string, Mutation][] {
-  const below = (object: AnyNode, key: string): [string, Mutation][] =>
+function rooted(node: AnyNode, mutation: Mutation): [Identifier, Mutation][] {
+  const below = (object: AnyNode, key: string): [Identifier, Mutation][] =>
     rooted(object, { ...mutation, path: [key || undefined, ...mutation.path] })
-  if (node.type === 'Identifier') return [[node.name, mutation]]
+  if (node.type === 'Identifier') return [[node, mutation]]
   if (node.type === 'MemberExpression') return below(node.object, memberName(node))
   const callee = node.type === 'CallExpression' ? node.callee : undefined
   return callee?.type === 'MemberExpression' && memberName(callee) === 'get' ? below(callee.object, '') : []

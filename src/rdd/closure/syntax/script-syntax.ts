@@ -1,5 +1,6 @@
 import { parse, type AnyNode, type CallExpression, type Identifier, type Literal, type Program } from 'acorn'
-import { boundNames, childrenOf, declareLexical, declarePattern, declareVars } from './declarations.ts'
+import { scopesOf, type Scopes, type Variable } from './scopes.ts'
+import { childrenOf } from './simple-syntax.ts'
 import { inspectScript, type InspectedLocation } from '../function-inspector.ts'
 
 /** Where a free variable of a function is declared. */
@@ -28,11 +29,13 @@ const parsed = new Map<string, ScriptSyntax | undefined>()
 /** The syntax tree of a whole script of the user's, which says what the inspector's copies of scopes do not. */
 export class ScriptSyntax {
   readonly #program: Program
+  readonly #scopes: Scopes
   readonly #lineStarts: number[]
   readonly #startLine: number
 
   private constructor(program: Program, lineStarts: number[], startLine: number) {
     this.#program = program
+    this.#scopes = scopesOf(program)
     this.#lineStarts = lineStarts
     this.#startLine = startLine
   }
@@ -67,7 +70,7 @@ export class ScriptSyntax {
     }
     const at = Math.max(
       0,
-      around.findLastIndex(node => declaredBy(node).has(name)),
+      around.findLastIndex(node => this.#declared(name, node) !== undefined),
     )
     const parent = around.at(-1)
     return {
@@ -76,7 +79,7 @@ export class ScriptSyntax {
       site,
       isMadeOnce: !around.slice(at + 1).some(({ type }) => REPEATING.test(type)),
       isArgument: parent?.type === 'CallExpression' && parent.callee !== site,
-      madeBy: callBehind(around[at] ?? this.#program, name),
+      madeBy: callBehind(this.#declared(name, around[at] ?? this.#program)),
     }
   }
 
@@ -94,19 +97,34 @@ export class ScriptSyntax {
 
   /** The name of the module's own variable that it exports under this name. */
   localOf(exported: string): string | undefined {
+    const definitions = this.#declared(exported, this.#program)?.defs ?? []
     for (const statement of this.#program.body) {
       if (statement.type !== 'ExportNamedDeclaration' || statement.source) continue
-      if (declaredBy({ ...this.#program, body: [statement] }).has(exported)) return exported
+      if (definitions.some(({ name }) => statement.start <= name.start && name.end <= statement.end))
+        return exported
       const found = statement.specifiers.find(each => nameOf(each.exported) === exported)
       if (found !== undefined && this.importOf(nameOf(found.local)) === undefined) return nameOf(found.local)
     }
     return undefined
   }
+
+  /** Finds a variable in the scopes that this very node opens. */
+  #declared(name: string, node: AnyNode): Variable | undefined {
+    return this.#scopes
+      .acquireAll(node)
+      ?.findLast(({ set }) => set.has(name))
+      ?.set.get(name)
+  }
 }
 
 function programOf(source: string, sourceType: 'module' | 'script'): Program | undefined {
   try {
-    return parse(source, { ecmaVersion: 'latest', sourceType, allowReturnOutsideFunction: true })
+    return parse(source, {
+      ecmaVersion: 'latest',
+      sourceType,
+      allowReturnOutsideFunction: true,
+      ranges: true,
+    })
   } catch {
     return undefined
   }
@@ -116,27 +134,10 @@ function nameOf(name: Identifier | Literal): string {
   return name.type === 'Identifier' ? name.name : String(name.value)
 }
 
-function callBehind(scope: AnyNode, name: string): CallExpression | undefined {
-  const constants = statementsOf(scope).flatMap(each =>
-    each.type === 'VariableDeclaration' && each.kind === 'const' ? each.declarations : [],
-  )
-  let value: AnyNode | null | undefined = constants.find(({ id }) => boundNames(id).includes(name))?.init
+function callBehind(variable: Variable | undefined): CallExpression | undefined {
+  const declarator = variable?.defs.find(({ kind }) => kind === 'const')?.node
+  let value: AnyNode | null | undefined =
+    declarator?.type === 'VariableDeclarator' ? declarator.init : undefined
   while (value?.type === 'MemberExpression') value = value.object
   return value?.type === 'CallExpression' ? value : undefined
-}
-
-function statementsOf(scope: AnyNode): AnyNode[] {
-  const children = scope.type === 'SwitchStatement' ? scope.cases.flatMap(childrenOf) : childrenOf(scope)
-  return children.map(child =>
-    child.type === 'ExportNamedDeclaration' ? (child.declaration ?? child) : child,
-  )
-}
-
-function declaredBy(node: AnyNode): Set<string> {
-  const names = new Set<string>()
-  declareLexical(statementsOf(node), names)
-  if (node.type === 'CatchClause' && node.param) declarePattern(node.param, names)
-  if ('params' in node) for (const parameter of node.params) declarePattern(parameter, names)
-  if ('params' in node || node.type === 'Program' || node.type === 'StaticBlock') declareVars(node, names)
-  return names
 }

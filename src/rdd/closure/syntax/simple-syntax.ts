@@ -39,3 +39,11 @@ export function simpleArrow(
   const [names, result] = [namesOf(parameter), resultOf(node)]
   return names && result && { parameter, names, result }
 }
+
+export function childrenOf(node: AnyNode): AnyNode[] {
+  return Object.values(node).flat().filter(isNode)
+}
+
+function isNode(value: unknown): value is AnyNode {
+  return typeof value === 'object' && value !== null && 'type' in value && typeof value.type === 'string'
+}
