@@ -76,7 +76,7 @@ const FLOORS: Record<string, Record<string, string>[]> = {
   'src/rdd/dataset': [{ actions: '*' }],
   'src/rdd/duckdb': [{ scan: '*' }, { parquet: 'parquet-copy parquet-footer' }],
   'src/rdd/closure': [
-    { capture: 'capture class-instances link-closures plain-data', revive: 'revive parsing-calls' },
+    { capture: 'capture capture-origins link-closures plain-data', revive: 'revive parsing-calls' },
     { syntax: '*' },
     { packages: '*' },
   ],

@@ -5,7 +5,7 @@ export {
   type CaptureOptions,
   type TracedClosure,
 } from './capture/capture.ts'
-export { instancesCanTravel } from './capture/class-instances.ts'
+export { checkSerializableClass } from './capture/capture-origins.ts'
 export { freeVariables, type VariableUse } from './syntax/free-variables.ts'
 export { encodeClosure } from './closure-codec.ts'
 export type { CapturedClosure, CapturedState, ClosureLinks } from './closure-graph.ts'

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import {
   capture,
   encodeClosure,
-  instancesCanTravel,
+  checkSerializableClass,
   type CaptureOptions,
   type PackageNeed,
 } from '../closure/index.ts'
@@ -28,7 +28,7 @@ export class ClassRegistry {
   /** @throws CLOSURE_REFUSED when its instances cannot be made again from their fields, or it cannot be captured */
   add(type: Function, options: CaptureOptions): void {
     if (this.ids.has(type)) return
-    instancesCanTravel(type)
+    checkSerializableClass(type)
     const captured = capture(type, { ...options, operator: 'registerClass', classes: this.ids })
     const closure = encodeClosure(captured)
     const hash = createHash('sha256').update(closure).digest('hex').slice(0, ID_DIGITS)
