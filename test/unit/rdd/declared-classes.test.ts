@@ -157,6 +157,6 @@ describe('declared classes', () => {
         message: expect.stringMatching(/registerClass\(\): .*Point have #private state/),
       }),
     )
-    expect(() => mesh.registerClass(Bag)).toThrow(/state inside the engine, being a kind of Map/)
+    expect(() => mesh.registerClass(Bag)).toThrow(/native state, inherited from Map/)
   })
 })

@@ -164,7 +164,7 @@ export class FunctionCapturer {
     } else if (/^\.{0,2}\/|^\.{1,2}$|^#/.test(specifier)) {
       this.#refuse(
         `it calls import('${specifier}'), which names a file beside this one; ` +
-          'import it at the top of the file, and what the function uses of it travels along',
+          'import it at the top of the file, and what the function uses of it is serialized with the closure',
       )
     } else if (!/^(node|data):/.test(specifier) && process.getBuiltinModule(specifier) === undefined) {
       const name =
@@ -204,7 +204,7 @@ export class FunctionCapturer {
     if (use.typeofOnly || isStandardGlobal(name)) return undefined
     return this.#refuse(
       use.early
-        ? 'it is used only while the class is defined, so the engine kept no trace of it; use it in a method, too'
+        ? 'it is used only while the class is defined, so V8 has discarded it; use it in a method, too'
         : 'no variable of that name can be seen from the function; declare or import it',
     )
   }

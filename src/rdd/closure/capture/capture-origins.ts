@@ -81,7 +81,7 @@ export class CaptureOrigins {
     for (const [name, { enumerable }] of Object.entries(Object.getOwnPropertyDescriptors(value))) {
       if (enumerable === true) continue
       this.#trail.refuse(
-        `it was made by the package "${from}", which keeps something hidden in it (${name}) that cannot be copied; ` +
+        `it was made by the package "${from}", which has a hidden property in it (${name}) that cannot be copied; ` +
           'make it inside the function, as in mapPartitions()',
       )
     }
@@ -115,7 +115,7 @@ export class CaptureOrigins {
     const owner = folders.at(-1)?.name
     if (owner === undefined) return undefined
     this.#trail.refuse(
-      `it is a function of the package "${owner}" that is none of its exports, so no other peer can find it; ` +
+      `it is a function of the package "${owner}" that the package does not export, so no other peer can find it; ` +
         'make it inside the function from what the package exports, or use what it computes',
     )
   }
@@ -130,7 +130,7 @@ export class CaptureOrigins {
     } catch (error) {
       if (/^(async\s*)?\*?\s*#/.test(text)) this.#trail.refuse(obstacleReasons.private)
       return this.#trail.refuse(
-        `the text of ${fn.name || 'the function'} is no strict JavaScript: ${String(error)}`,
+        `the text of ${fn.name || 'the function'} is not valid in strict mode: ${String(error)}`,
         error,
       )
     }
@@ -157,7 +157,7 @@ function isNodeScript(url: string): boolean {
 export function checkSerializableClass(type: Function): void {
   const site = { operator: 'registerClass', location: functionLocation(type) }
   const prototype: unknown = type.prototype
-  if (typeof prototype !== 'object' || prototype === null) throw refusal(site, '', 'it is no class')
+  if (typeof prototype !== 'object' || prototype === null) throw refusal(site, '', 'it is not a class')
   for (
     let at: unknown = type;
     typeof at === 'function' && at !== Function.prototype;
@@ -165,7 +165,7 @@ export function checkSerializableClass(type: Function): void {
   ) {
     const text = textOf(at)
     if (isNativeText(text)) {
-      const reason = `instances of ${type.name} have state inside the engine, being a kind of ${at.name}; use an ordinary class with a field for it`
+      const reason = `instances of ${type.name} have native state, inherited from ${at.name}; use an ordinary class with a field for it`
       throw refusal(site, '', reason)
     }
     if (text.startsWith('class') && functionSource(text).privateInstances) {

@@ -91,7 +91,7 @@ export class CaptureTrail {
         : `${joinPath(steps.slice(0, 8))} … ${joinPath(steps.slice(-3))}`
     while (this.#step?.parent !== undefined) this.#step = this.#step.parent
     this.refuse(
-      `it leads to more than ${this.#maxNodes} objects, the longest way being ${shown} (${steps.length} steps); ` +
+      `it leads to more than ${this.#maxNodes} objects, the longest path being ${shown} (${steps.length} steps); ` +
         'capture only what the function needs, or broadcast() it',
     )
   }

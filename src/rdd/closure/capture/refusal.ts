@@ -12,7 +12,7 @@ export interface CaptureSite {
 }
 
 /**
- * "job.ts:12: filter(): cannot ship captured variable "client.socket": it is a Socket; open it inside the function".
+ * "job.ts:12: filter(): cannot serialize captured variable "client.socket": it is a Socket; open it inside the function".
  * @param variable path from the function to what cannot travel; '' for the function itself.
  */
 export function refusal(
@@ -24,7 +24,8 @@ export function refusal(
   const at = site.location
   const where = at === undefined ? '' : `${path.basename(at.file)}:${at.line}: `
   const operator = site.operator === undefined ? '' : `${site.operator}(): `
-  const what = variable === '' ? 'cannot ship the function' : `cannot ship captured variable "${variable}"`
+  const what =
+    variable === '' ? 'cannot serialize the function' : `cannot serialize captured variable "${variable}"`
   return new ShoalError(
     'CLOSURE_REFUSED',
     { variable, reason, ...(at === undefined ? {} : { file: at.file, line: at.line }) },

@@ -202,9 +202,9 @@ describe('what comes from packages travels by name', () => {
 
 describe('what cannot be named is refused where the operator is called', () => {
   const cases: [name: string, variable: string, reason: RegExp][] = [
-    ['refusesHidden', 'shy', /package "modern", which keeps something hidden in it \(hidden\)/],
+    ['refusesHidden', 'shy', /package "modern", which has a hidden property in it \(hidden\)/],
     ['refusesVault', 'vault', /instance of Vault, whose #private state/],
-    ['refusesClosure', 'addThree', /function of the package "modern" that is none of its exports/],
+    ['refusesClosure', 'addThree', /function of the package "modern" that the package does not export/],
     ['refusesPrivate', 'secret', /make it inside the function/],
     ['refusesRelative', '', /import\('\.\/other\.mjs'\).*import it at the top of the file/],
   ]
@@ -213,7 +213,7 @@ describe('what cannot be named is refused where the operator is called', () => {
       expect.objectContaining({
         code: 'CLOSURE_REFUSED',
         details: expect.objectContaining({ variable, reason: expect.stringMatching(reason) }),
-        message: expect.stringMatching(/^job\.mjs:\d+: map\(\): cannot ship/),
+        message: expect.stringMatching(/^job\.mjs:\d+: map\(\): cannot serialize/),
       }),
     )
   })

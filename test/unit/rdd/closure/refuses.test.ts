@@ -22,7 +22,7 @@ function refusalOf(fn: Function, options: CaptureOptions = {}): { variable: stri
     expect({ file, line }).toEqual({ file: location?.file, line: location?.line })
     const where = location === undefined ? '' : `${location.file.split('/').at(-1)}:${location.line}: `
     const what = variable === '' ? 'the function' : `captured variable "${variable}"`
-    expect(error.message).toBe(`${where}filter(): cannot ship ${what}: ${reason}`)
+    expect(error.message).toBe(`${where}filter(): cannot serialize ${what}: ${reason}`)
     return { variable, reason }
   }
   throw new Error('not refused')
@@ -34,7 +34,7 @@ test('the message names file, line, operator, variable, reason and what to do', 
   const fn = (x: number): boolean => client.socket.bytesRead > x
   const line = lineOf('const fn = (x: number): boolean => client.socket')
   expect(() => capture(fn, { operator: 'filter' })).toThrow(
-    `refuses.test.ts:${line}: filter(): cannot ship captured variable "client.socket": it is a Socket, ` +
+    `refuses.test.ts:${line}: filter(): cannot serialize captured variable "client.socket": it is a Socket, ` +
       'which lives only in this process; make it inside the function, or capture the plain values you need from it',
   )
 })
@@ -157,7 +157,7 @@ test('refuses what the text of the function cannot do elsewhere', () => {
     ],
     [vm.runInThisContext('x => eval("x")') as Function, /calls eval\(\)/],
     [() => import.meta.url, /import\.meta/],
-    [vm.runInThisContext('(function (a, a) { return a })') as Function, /no strict JavaScript/],
+    [vm.runInThisContext('(function (a, a) { return a })') as Function, /not valid in strict mode/],
   ]
   for (const [fn, reason] of obstacles)
     expect(refusalOf(fn)).toMatchObject({ variable: '', reason: expect.stringMatching(reason) })
@@ -183,7 +183,7 @@ test('a name that only a computed key of a class uses is refused: no closure kee
   }
   expect(refusalOf(() => Keyed)).toMatchObject({
     variable: 'Keyed > key',
-    reason: expect.stringMatching(/no trace/),
+    reason: expect.stringMatching(/V8 has discarded it/),
   })
 })
 
@@ -223,7 +223,7 @@ test('a graph of more than 1000 nodes is refused with its longest path', () => {
   const found = refusalOf(() => head)
   expect(found.variable).toBe('head')
   expect(found.reason).toMatch(
-    /leads to more than 1000 objects, the longest way being head\.next\.next.* … \.next\.next\.next \(10\d\d steps\)/,
+    /leads to more than 1000 objects, the longest path being head\.next\.next.* … \.next\.next\.next \(10\d\d steps\)/,
   )
 })
 
