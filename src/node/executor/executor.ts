@@ -35,7 +35,7 @@ import { inChunks } from './shuffle/chunks.ts'
 import type { ExecutorJob } from './executor-job.ts'
 import { ExecutorJobs } from './executor-jobs.ts'
 import type { ExecutorOptions, ExecutorPorts } from './executor-options.ts'
-import { KeptPartitions } from './cache/kept-partitions.ts'
+import { CacheManager } from './cache/cache-manager.ts'
 import { OutcomeSettler } from './results/outcome-settler.ts'
 import { OutputStore } from './shuffle/output-store.ts'
 import { ResultHandOver, type ResultOwner } from './results/result-hand-over.ts'
@@ -60,7 +60,7 @@ export class Executor {
   readonly #ports: ExecutorPorts
   readonly #options: ExecutorOptions
   readonly #store: OutputStore
-  readonly #kept: KeptPartitions
+  readonly #kept: CacheManager
   readonly #pool: WorkerPool
   readonly #parts: TaskParts
   readonly #settler: OutcomeSettler
@@ -91,7 +91,7 @@ export class Executor {
       peer: ports.transport.self,
       onBehind: isBehind => this.#pool.hold(isBehind),
     })
-    this.#kept = new KeptPartitions(
+    this.#kept = new CacheManager(
       {
         transport: ports.transport,
         copyTargets: key => ports.copyTargets(key),

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { asPeerId, silentLogger, type PeerId } from '../../../../src/base/index.ts'
 import { copyTargets } from '../../../../src/node/executor/cache/copy-targets.ts'
 import { framed, KeptFiles, readKeptFile, unframed } from '../../../../src/node/executor/worker/kept-files.ts'
-import { KeptPartitions } from '../../../../src/node/executor/cache/kept-partitions.ts'
+import { CacheManager } from '../../../../src/node/executor/cache/cache-manager.ts'
 import { StorageLevel, keptLevel, type KeptContent, type KeptLevel } from '../../../../src/rdd/index.ts'
 import { MemoryNetwork } from '../../../support/memory-transport.ts'
 import { waitFor } from '../../../support/wait-for.ts'
@@ -102,8 +102,8 @@ describe('copies', () => {
     told.length = 0
   })
 
-  async function peer(name: string, memoryBytes: number, diskBytes = 10_000): Promise<KeptPartitions> {
-    const kept = new KeptPartitions(
+  async function peer(name: string, memoryBytes: number, diskBytes = 10_000): Promise<CacheManager> {
+    const kept = new CacheManager(
       {
         transport: network.join(name),
         copyTargets: () => [asPeerId('b'), asPeerId('c')],
@@ -118,7 +118,7 @@ describe('copies', () => {
     return kept
   }
 
-  async function keep(kept: KeptPartitions, level: KeptLevel): Promise<void> {
+  async function keep(kept: CacheManager, level: KeptLevel): Promise<void> {
     const owner = {}
     const key = { fingerprint: 'f', partition: 3 }
     await kept.cache.room(owner, 'memory', key, 30)

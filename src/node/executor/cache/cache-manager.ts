@@ -19,7 +19,7 @@ import { EXECUTOR } from '../../config.ts'
 import { framed, KeptFiles, unframed } from '../worker/kept-files.ts'
 import { bytesIn, cacheKey, PartitionCache, type CachedPartition } from '../worker/partition-cache.ts'
 
-export interface KeptPartitionsParts {
+export interface CacheManagerParts {
   transport: Transport
   /** Peers for further copies, best first: on other hosts, as far as there are any. */
   copyTargets(key: string): PeerId[]
@@ -31,7 +31,7 @@ export interface KeptPartitionsParts {
   log: Logger
 }
 
-export interface KeptPartitionsOptions {
+export interface CacheManagerOptions {
   directory: string
   memoryBytes: number
   diskBytes: number
@@ -42,16 +42,16 @@ export interface KeptPartitionsOptions {
  * What this peer keeps of cached RDDs, towards its workers, other peers (who read from it and keep copies) and the leader (who
  * wants to know what is where).
  */
-export class KeptPartitions {
+export class CacheManager {
   readonly cache: PartitionCache
   readonly files: KeptFiles
-  readonly #parts: KeptPartitionsParts
+  readonly #parts: CacheManagerParts
   /** Not yet told to the leader: the last word on each partition. */
   #changes = new Map<string, KeptChange>()
   /** By job: copies on their way to other peers, before which its tasks have not ended. */
   readonly #copying = new Map<string, Set<Promise<void>>>()
 
-  constructor(parts: KeptPartitionsParts, options: KeptPartitionsOptions) {
+  constructor(parts: CacheManagerParts, options: CacheManagerOptions) {
     this.#parts = parts
     this.files = new KeptFiles({
       directory: options.directory,
