@@ -88,7 +88,7 @@ const FLOORS: Record<string, Record<string, string>[]> = {
       status: 'members-view peer-reporter peer-status worries',
     },
     {
-      executor: 'executor cache/copy-targets results/part-storage',
+      executor: 'executor cache/replica-targets results/part-storage',
       jobs:
         'leader/job-leader leader/job-service leader/deferred-replies requester/job-client events/* ' +
         'detached/detached-client detached/detached-ports detached/detached-service',

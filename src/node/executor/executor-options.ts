@@ -19,7 +19,7 @@ export interface ExecutorPorts {
   /** Stores a part file of a saved dataset, durably but not visible before the whole is committed. */
   putPart(part: PartTarget, source: AsyncIterable<Uint8Array>): Promise<StoredPart>
   /** Peers for further copies of a kept partition, best first. */
-  copyTargets(key: string): PeerId[]
+  replicaTargets(key: string): PeerId[]
   deliver: Deliver
   /** While this peer leads: small results go with the answer that their requester waits for. */
   withAnswer: WithAnswer

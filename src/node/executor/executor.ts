@@ -94,7 +94,7 @@ export class Executor {
     this.#kept = new CacheManager(
       {
         transport: ports.transport,
-        copyTargets: key => ports.copyTargets(key),
+        replicaTargets: key => ports.replicaTargets(key),
         share: entry => this.#pool.shareCached(entry),
         unshare: key => this.#pool.unshareCached(key),
         tell: () => this.#tellKept(),

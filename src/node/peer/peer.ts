@@ -31,7 +31,7 @@ import { handlePlacementOrders } from '../leader/placement-orders.ts'
 import { diskId } from '../disk/disk-id.ts'
 import { DataDirectory } from '../disk/data-directory.ts'
 import { answerWhy } from '../log/election-view.ts'
-import { copyTargets } from '../executor/cache/copy-targets.ts'
+import { replicaTargets } from '../executor/cache/replica-targets.ts'
 import { isFar } from './far-peers.ts'
 import { callToJoin } from './join-calls.ts'
 import { Executor } from '../executor/executor.ts'
@@ -225,7 +225,7 @@ class RunningPeer implements Peer {
         isFar: peer => isFar(meshLog.state.members.member(this.id), meshLog.state.members.member(peer)),
         readBlock: (blockId, range, holders, signal) => this.#readBlock(blockId, range, holders, signal),
         putPart: (part, source) => storePart(this.#files, part, source),
-        copyTargets: key => copyTargets(this.id, this.#members.copyTargets(), key),
+        replicaTargets: key => replicaTargets(this.id, this.#members.replicaTargets(), key),
         deliver: this.#relay.deliver,
         withAnswer: ready => answers.take(ready),
         peers: () => this.#members.living(),

@@ -1,7 +1,7 @@
 import type { PeerId } from '../../base/index.ts'
 import type { RepairMember } from '../../dht/index.ts'
 import type { LivePeer, MemberRecord, MembershipDriver } from '../../gossip/index.ts'
-import type { CopyTarget } from '../executor/cache/copy-targets.ts'
+import type { ReplicaTarget } from '../executor/cache/replica-targets.ts'
 import type { MeshLog } from '../log/mesh-log.ts'
 
 /** The members as this peer sees them. The log says who is a member, gossip who lives and who is steady. */
@@ -39,7 +39,7 @@ export class MembersView {
   }
 
   /** Members that may keep copies of another peer's cached partitions. */
-  copyTargets(): CopyTarget[] {
+  replicaTargets(): ReplicaTarget[] {
     return this.#up()
       .filter(({ peerId, draining }) => !draining && this.isAlive(peerId))
       .map(({ peerId, labels: { host } }) => ({ peerId, host }))

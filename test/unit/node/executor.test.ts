@@ -54,7 +54,7 @@ async function startExecutor(pool: { workers: number; oldSpaceMb: number }): Pro
         throw new Error('no blocks here')
       },
       putPart: () => Promise.reject(new Error('no files here')),
-      copyTargets: () => [],
+      replicaTargets: () => [],
       deliver: () => Promise.reject(new Error('the requester is away')),
       withAnswer: () => false,
       peers: () => [],

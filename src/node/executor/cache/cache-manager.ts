@@ -22,7 +22,7 @@ import { bytesIn, cacheKey, PartitionCache, type CachedPartition } from '../work
 export interface CacheManagerParts {
   transport: Transport
   /** Peers for further copies, best first: on other hosts, as far as there are any. */
-  copyTargets(key: string): PeerId[]
+  replicaTargets(key: string): PeerId[]
   /** Every worker is told what is kept where, and what no more. */
   share(entry: CachedPartition): void
   unshare(key: KeptKey): void
@@ -209,7 +209,7 @@ export class CacheManager {
     const { fingerprint, partition, version, session, level, sizeBytes } = entry
     const head = { fingerprint, partition, version, session, level, sizeBytes }
     let left = copies
-    for (const peer of this.#parts.copyTargets(cacheKey(entry))) {
+    for (const peer of this.#parts.replicaTargets(cacheKey(entry))) {
       if (left === 0) return
       try {
         const body = this.#frames(entry)

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { asPeerId, silentLogger, type PeerId } from '../../../../src/base/index.ts'
-import { copyTargets } from '../../../../src/node/executor/cache/copy-targets.ts'
+import { replicaTargets } from '../../../../src/node/executor/cache/replica-targets.ts'
 import { framed, KeptFiles, readKeptFile, unframed } from '../../../../src/node/executor/worker/kept-files.ts'
 import { CacheManager } from '../../../../src/node/executor/cache/cache-manager.ts'
 import { StorageLevel, keptLevel, type KeptContent, type KeptLevel } from '../../../../src/rdd/index.ts'
@@ -106,7 +106,7 @@ describe('copies', () => {
     const kept = new CacheManager(
       {
         transport: network.join(name),
-        copyTargets: () => [asPeerId('b'), asPeerId('c')],
+        replicaTargets: () => [asPeerId('b'), asPeerId('c')],
         share: () => {},
         unshare: () => {},
         tell: async () => void told.push(...kept.takeChanges().map(change => `${name} ${change.partition}`)),
@@ -185,7 +185,7 @@ test('copies go to other hosts first, and are spread over the peers there', () =
     .concat(far.map(peerId => ({ peerId, host: `host of ${peerId}` })))
   const firsts = new Set<PeerId>()
   for (let partition = 0; partition < 40; partition++) {
-    const targets = copyTargets(self, living, `f ${partition}`)
+    const targets = replicaTargets(self, living, `f ${partition}`)
     expect(targets).toHaveLength(4)
     expect(targets.at(-1)).toBe(near)
     firsts.add(targets[0]!)

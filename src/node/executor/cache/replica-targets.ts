@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import type { PeerId } from '../../../base/index.ts'
 
-export interface CopyTarget {
+export interface ReplicaTarget {
   peerId: PeerId
   host: string
 }
@@ -10,9 +10,9 @@ export interface CopyTarget {
  * Peers for the further copies of a kept partition, best first: those on other hosts than this one, among equals in an order that
  * differs from partition to partition, so that copies are spread.
  */
-export function copyTargets(self: PeerId, living: readonly CopyTarget[], key: string): PeerId[] {
+export function replicaTargets(self: PeerId, living: readonly ReplicaTarget[], key: string): PeerId[] {
   const host = living.find(({ peerId }) => peerId === self)?.host
-  const rank = (peer: CopyTarget): string => {
+  const rank = (peer: ReplicaTarget): string => {
     const order = createHash('sha256').update(`${key} ${peer.peerId}`).digest('hex')
     return `${peer.host === host ? 1 : 0} ${order}`
   }
