@@ -11,7 +11,7 @@ import {
 } from './bucket-stream.ts'
 import { inChunks } from './chunks.ts'
 import type { OutputStore, StoredBucket } from './output-store.ts'
-import { packed, unpacked } from './packed-body.ts'
+import { compress, decompress } from './compression.ts'
 import { wholeBatches } from '../worker/whole-batches.ts'
 
 const NOTHING = new Uint8Array()
@@ -54,7 +54,7 @@ export class ShuffleExchange {
     for (const map of head.maps) bytes += this.#store.bucket(head.shuffle, map, head.reduce)?.sizeBytes ?? 0
     return bytes < PACK_BYTES_MIN
       ? { head: { packed: false }, body }
-      : { head: { packed: true }, body: packed(body) }
+      : { head: { packed: true }, body: compress(body) }
   }
 
   async *#served(head: BucketRequest): AsyncGenerator<Uint8Array> {
@@ -136,7 +136,7 @@ export class ShuffleExchange {
     const request = { shuffle, reduce, maps, ...(this.#isFar(peer) && { mayPack: true }) }
     const { head, body } = await this.#transport.call(peer, fetchBuckets, request, { signal })
     const wire = counted(body, bytes => (this.#wireBytes += bytes))
-    const plain = head.packed ? unpacked(wire) : wire
+    const plain = head.packed ? decompress(wire) : wire
     yield* readBuckets(counted(plain, bytes => (this.#fetchedBytes += bytes)))
   }
 }

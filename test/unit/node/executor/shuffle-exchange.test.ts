@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { OutputStore } from '../../../../src/node/executor/shuffle/output-store.ts'
-import { packed } from '../../../../src/node/executor/shuffle/packed-body.ts'
+import { compress } from '../../../../src/node/executor/shuffle/compression.ts'
 import { ShuffleExchange } from '../../../../src/node/executor/shuffle/shuffle-exchange.ts'
 import { isFar, type Place } from '../../../../src/node/peer/far-peers.ts'
 import { encodeRows, fetchBuckets } from '../../../../src/rdd/index.ts'
@@ -166,7 +166,7 @@ test('trouble of the source reaches the reader of a compressed body as it is', a
     yield BUCKET
     throw new RangeError('the disk is gone')
   }
-  await expect(gather(packed(failing()))).rejects.toThrow('the disk is gone')
+  await expect(gather(compress(failing()))).rejects.toThrow('the disk is gone')
 })
 
 async function* chunks(bytes: Uint8Array): AsyncGenerator<Uint8Array> {

@@ -7,7 +7,7 @@ import { ShoalError } from '../../../base/index.ts'
  * gigabits does, and columns of the row codec become two to four times smaller. On one host the bytes would only be
  * copied anyway.
  */
-export async function* packed(
+export async function* compress(
   chunks: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   // With a checksum: damage that still decodes would be other rows.
@@ -16,7 +16,7 @@ export async function* packed(
 }
 
 /** @throws BAD_MESSAGE for what is no such stream, or ends early */
-export async function* unpacked(
+export async function* decompress(
   chunks: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   yield* through(chunks, createZstdDecompress(), error => {
