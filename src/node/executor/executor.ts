@@ -38,7 +38,7 @@ import type { ExecutorOptions, ExecutorPorts } from './executor-options.ts'
 import { CacheManager } from './cache/cache-manager.ts'
 import { OutcomeSettler } from './results/outcome-settler.ts'
 import { OutputStore } from './shuffle/output-store.ts'
-import { ResultHandOver, type ResultOwner } from './results/result-hand-over.ts'
+import { ResultSender, type ResultOwner } from './results/result-sender.ts'
 import { shortened } from './results/shorten-error.ts'
 import { ShuffleExchange } from './shuffle/shuffle-exchange.ts'
 import { TakenTasks } from './taken-tasks.ts'
@@ -65,7 +65,7 @@ export class Executor {
   readonly #parts: TaskParts
   readonly #settler: OutcomeSettler
   readonly #shuffles: ShuffleExchange
-  readonly #results: ResultHandOver
+  readonly #results: ResultSender
   readonly #reports: TaskReports
   readonly #broadcasts: Broadcasts
   readonly #updates: AccumulatorSender
@@ -108,7 +108,7 @@ export class Executor {
       },
     )
     this.#shuffles = new ShuffleExchange(ports.transport, this.#store, peer => ports.isFar(peer))
-    this.#results = new ResultHandOver({
+    this.#results = new ResultSender({
       self: ports.transport.self,
       store: this.#store,
       deliver: ports.deliver,

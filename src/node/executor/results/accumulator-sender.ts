@@ -1,7 +1,7 @@
 import { ShoalError, sleep, toWire, type Logger } from '../../../base/index.ts'
 import { ACCUMULATOR, accumulatorUpdates, attemptKey, type TaskId } from '../../../rdd/index.ts'
 import type { Deliver } from '../../access/mesh-access.ts'
-import type { ResultOwner } from './result-hand-over.ts'
+import type { ResultOwner } from './result-sender.ts'
 
 export interface AccumulatorSenderParts {
   deliver: Deliver

@@ -4,7 +4,7 @@ import { encodeRows, type EndedOutcome, type TaskId, type TaskOutcome } from '..
 import type { AccumulatorSender } from './accumulator-sender.ts'
 import type { ExecutorJob } from '../executor-job.ts'
 import type { OutputStore } from '../shuffle/output-store.ts'
-import type { ResultHandOver } from './result-hand-over.ts'
+import type { ResultSender } from './result-sender.ts'
 import type { TaskParts } from './task-parts.ts'
 import type { PoolOutcome } from '../pool/worker-pool.ts'
 import { keptFileOf } from '../worker/worker-protocol.ts'
@@ -17,7 +17,7 @@ export interface OutcomeSettlerPorts {
   peer: { id: PeerId; name: string }
   store: OutputStore
   parts: TaskParts
-  results: ResultHandOver
+  results: ResultSender
   updates: AccumulatorSender
   /** Tells the leader what this peer keeps of cached RDDs. */
   tellKept(): Promise<void>
@@ -80,7 +80,7 @@ export class OutcomeSettler {
         const sizeBytes = made.bytes.byteLength
         const accepted =
           job.save?.kept !== undefined ||
-          (await this.#ports.results.handOver(job, jobId, id, { ...made, sizeBytes }, job.computing > 0))
+          (await this.#ports.results.send(job, jobId, id, { ...made, sizeBytes }, job.computing > 0))
         return { type: 'result', checksum, sizeBytes, rows, accepted, metrics }
       }
       case 'result-file': {
@@ -94,7 +94,7 @@ export class OutcomeSettler {
           ...sealed,
           ...(updateBytes === undefined ? {} : { updateBytes }),
         }
-        const accepted = await this.#ports.results.handOver(job, jobId, id, made, job.computing > 0)
+        const accepted = await this.#ports.results.send(job, jobId, id, made, job.computing > 0)
         return { type: 'result', ...sealed, rows, accepted, metrics }
       }
       case 'failed': {

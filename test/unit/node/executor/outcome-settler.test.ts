@@ -3,7 +3,7 @@ import { asPeerId, silentLogger } from '../../../../src/base/index.ts'
 import { AccumulatorSender } from '../../../../src/node/executor/results/accumulator-sender.ts'
 import { OutcomeSettler } from '../../../../src/node/executor/results/outcome-settler.ts'
 import { OutputStore } from '../../../../src/node/executor/shuffle/output-store.ts'
-import { ResultHandOver } from '../../../../src/node/executor/results/result-hand-over.ts'
+import { ResultSender } from '../../../../src/node/executor/results/result-sender.ts'
 import { TaskParts } from '../../../../src/node/executor/results/task-parts.ts'
 import { noMetrics } from '../../../../src/rdd/plan/task.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
@@ -22,7 +22,7 @@ test('a map output that goes to disk at once is reported with its size', async (
     peer: { id: self, name: 'p1' },
     store,
     parts: new TaskParts({ saveOf: () => undefined, putPart: unwanted }),
-    results: new ResultHandOver({
+    results: new ResultSender({
       ...common,
       self,
       store,

@@ -6,7 +6,7 @@ import { inChunks } from '../shuffle/chunks.ts'
 import type { OutputStore } from '../shuffle/output-store.ts'
 import { ResultOffers, type WithAnswer } from './result-offers.ts'
 
-/** What the hand-over must know of the job; its requester may move while results wait. */
+/** What the sender must know of the job; its requester may move while results wait. */
 export interface ResultOwner {
   session: string
   requester: Requester
@@ -21,7 +21,7 @@ interface Made {
   updateBytes?: number
 }
 
-export interface ResultHandOverParts {
+export interface ResultSenderParts {
   self: PeerId
   store: OutputStore
   deliver: Deliver
@@ -36,15 +36,15 @@ export interface ResultHandOverParts {
 }
 
 /** Gets results to their requester: small ones at once, large ones sealed here until they are pulled. */
-export class ResultHandOver {
-  readonly #parts: ResultHandOverParts
+export class ResultSender {
+  readonly #parts: ResultSenderParts
   readonly #offers: ResultOffers
   /** Those that wait to be offered again, each with what ends its wait. */
   readonly #waiting = new Map<() => void, ResultOwner>()
   /** Results that went with an answer, by the job that they are of; each for `unheardMs`. */
   readonly #unheard = new Map<ResultOwner, (() => void)[]>()
 
-  constructor(parts: ResultHandOverParts) {
+  constructor(parts: ResultSenderParts) {
     this.#parts = parts
     this.#offers = new ResultOffers(parts.self, parts.deliver, parts.withAnswer)
   }
@@ -53,7 +53,7 @@ export class ResultHandOver {
    * True when the requester has it and nothing need be kept.
    * @param more other tasks of the job are computed here right now
    */
-  async handOver(owner: ResultOwner, jobId: string, id: TaskId, made: Made, more: boolean): Promise<boolean> {
+  async send(owner: ResultOwner, jobId: string, id: TaskId, made: Made, more: boolean): Promise<boolean> {
     const { store, log } = this.#parts
     const { bytes, checksum } = made
     const small = bytes !== undefined && bytes.byteLength <= JOBS.inlineResultBytes
