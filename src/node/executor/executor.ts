@@ -36,7 +36,7 @@ import type { ExecutorJob } from './executor-job.ts'
 import { ExecutorJobs } from './executor-jobs.ts'
 import type { ExecutorOptions, ExecutorPorts } from './executor-options.ts'
 import { CacheManager } from './cache/cache-manager.ts'
-import { OutcomeSettler } from './results/outcome-settler.ts'
+import { OutcomeHandler } from './results/outcome-handler.ts'
 import { OutputStore } from './shuffle/output-store.ts'
 import { ResultSender, type ResultOwner } from './results/result-sender.ts'
 import { shortened } from './results/shorten-error.ts'
@@ -63,7 +63,7 @@ export class Executor {
   readonly #kept: CacheManager
   readonly #pool: WorkerPool
   readonly #parts: TaskParts
-  readonly #settler: OutcomeSettler
+  readonly #outcomes: OutcomeHandler
   readonly #shuffles: ShuffleExchange
   readonly #results: ResultSender
   readonly #reports: TaskReports
@@ -149,7 +149,7 @@ export class Executor {
       saveOf: jobId => this.#jobs.get(jobId)?.save,
       putPart: (part, source) => ports.putPart(part, source),
     })
-    this.#settler = new OutcomeSettler({
+    this.#outcomes = new OutcomeHandler({
       peer: { id: transport.self, name: options.name },
       store: this.#store,
       parts: this.#parts,
@@ -349,7 +349,7 @@ export class Executor {
 
   /** Written to disk for want of memory since the start. */
   get spilledBytes(): number {
-    return this.#settler.spilledBytes + this.#store.spilledBytes
+    return this.#outcomes.spilledBytes + this.#store.spilledBytes
   }
 
   #inventory(): Inventory {
@@ -414,7 +414,7 @@ export class Executor {
       // Before its end is known: who waits for the job has seen all of it by then.
       await this.#output.flush(jobId)
       await this.#kept.copied(jobId)
-      ended = await this.#settler.settle(job, task, output, outcome)
+      ended = await this.#outcomes.handle(job, task, output, outcome)
     } catch (error) {
       ended = { type: 'failed', error: toWire(error) }
     }
@@ -458,7 +458,7 @@ export class Executor {
         const { jobId, input } = task
         this.#ports.log.warn({ jobId, id: input.id, error: outcome.error, next }, 'the task runs again')
         place = next
-        await this.#settler.letGo(attempt)
+        await this.#outcomes.discard(attempt)
       }
     } finally {
       job.computing -= 1

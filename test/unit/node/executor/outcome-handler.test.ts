@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { asPeerId, silentLogger } from '../../../../src/base/index.ts'
 import { AccumulatorSender } from '../../../../src/node/executor/results/accumulator-sender.ts'
-import { OutcomeSettler } from '../../../../src/node/executor/results/outcome-settler.ts'
+import { OutcomeHandler } from '../../../../src/node/executor/results/outcome-handler.ts'
 import { OutputStore } from '../../../../src/node/executor/shuffle/output-store.ts'
 import { ResultSender } from '../../../../src/node/executor/results/result-sender.ts'
 import { TaskParts } from '../../../../src/node/executor/results/task-parts.ts'
@@ -13,12 +13,12 @@ const unwanted = (): never => {
 }
 
 test('a map output that goes to disk at once is reported with its size', async () => {
-  await using folder = await tempFolder('settler')
+  await using folder = await tempFolder('handler')
   const store = new OutputStore({ directory: `${folder.path}/outputs`, memoryBytesMax: 0, peer: 'p' })
   await store.open()
   const self = asPeerId('p')
   const common = { deliver: unwanted, wanted: () => true, signal: new AbortController().signal }
-  const settler = new OutcomeSettler({
+  const handler = new OutcomeHandler({
     peer: { id: self, name: 'p1' },
     store,
     parts: new TaskParts({ saveOf: () => undefined, putPart: unwanted }),
@@ -47,7 +47,7 @@ test('a map output that goes to disk at once is reported with its size', async (
   const task = { jobId: 's/1', input: { id, root: 0, sink, shuffles: [], holders: {} } }
   const bytes = new Uint8Array(1_000)
   const made = { type: 'map-output', bytes, offsets: [0, 1_000], checksum: 7, metrics: noMetrics() } as const
-  const settled = await settler.settle(job, task, 's/f', { ...made, offsets: [...made.offsets] })
+  const settled = await handler.handle(job, task, 's/f', { ...made, offsets: [...made.offsets] })
   expect(settled).toMatchObject({ type: 'map-output', sizeBytes: 1_000 })
   expect(bytes.byteLength, 'its memory is free').toBe(0)
   await store.close()

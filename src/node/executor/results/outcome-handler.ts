@@ -12,7 +12,7 @@ import type { RunningTask } from '../pool/task-host.ts'
 
 type ResultOutcome = Extract<TaskOutcome, { type: 'result' }>
 
-export interface OutcomeSettlerPorts {
+export interface OutcomeHandlerPorts {
   /** For errors that people read. */
   peer: { id: PeerId; name: string }
   store: OutputStore
@@ -24,11 +24,11 @@ export interface OutcomeSettlerPorts {
 }
 
 /** What becomes of what tasks made: outputs are sealed, results handed over, and what failed leaves nothing behind. */
-export class OutcomeSettler {
-  readonly #ports: OutcomeSettlerPorts
+export class OutcomeHandler {
+  readonly #ports: OutcomeHandlerPorts
   #spilledBytes = 0
 
-  constructor(ports: OutcomeSettlerPorts) {
+  constructor(ports: OutcomeHandlerPorts) {
     this.#ports = ports
   }
 
@@ -38,7 +38,7 @@ export class OutcomeSettler {
   }
 
   /** Seals or delivers what the task made. */
-  async settle(
+  async handle(
     job: ExecutorJob,
     task: RunningTask,
     output: string | undefined,
@@ -107,13 +107,13 @@ export class OutcomeSettler {
       case 'returned':
         return outcome
       case 'worker-died':
-        await this.letGo(task)
+        await this.discard(task)
         return { type: 'worker-died', error: this.#located(outcome.error, task.shownAs ?? id) }
     }
   }
 
   /** Of what its thread had not finished when it died. */
-  async letGo(task: RunningTask): Promise<void> {
+  async discard(task: RunningTask): Promise<void> {
     await this.#ports.parts.abandon(task)
     await this.#ports.store.discard(keptFileOf(task))
   }
