@@ -1,6 +1,6 @@
 import { invariant, type WireError } from '../../../base/index.ts'
 import type { KeptKey, TaskInput } from '../../../rdd/index.ts'
-import { KeptReaders } from './kept-readers.ts'
+import { CacheAffinity } from './cache-affinity.ts'
 import type { Place } from './task-host.ts'
 
 /** What the pool knows of a task; it is told apart from others by identity. */
@@ -86,7 +86,7 @@ export class PoolMachine<Task extends PoolTask> {
   #fresh: Task[] = []
   /** Tasks that want all memory. */
   #alone: Task[] = []
-  readonly #readers = new KeptReaders()
+  readonly #affinity = new CacheAffinity()
   #isHeld = false
   #isClosed = false
   #effects: PoolEffect<Task>[] = []
@@ -152,8 +152,8 @@ export class PoolMachine<Task extends PoolTask> {
         this.#isHeld = event.isHeld
         break
       case 'kept':
-        if (event.isGone) this.#readers.forget(event.key)
-        else this.#readers.keep(event.key)
+        if (event.isGone) this.#affinity.forget(event.key)
+        else this.#affinity.keep(event.key)
         break
       case 'closed':
         this.#isClosed = true
@@ -225,7 +225,7 @@ export class PoolMachine<Task extends PoolTask> {
    */
   #onExited(worker: Worker<Task>, begun: number, error: WireError): void {
     this.#workers.splice(this.#workers.indexOf(worker), 1)
-    this.#readers.forgetWorker(worker.number)
+    this.#affinity.forgetWorker(worker.number)
     const hadBegun = begun > worker.ended
     const lost = worker.hand.splice(0, Math.max(worker.isFresh ? 1 : 0, begun - worker.ended))
     for (const { task } of lost) this.#effects.push({ type: 'died', task, hadBegun, error })
@@ -334,7 +334,7 @@ export class PoolMachine<Task extends PoolTask> {
     worker.hand = tasks.map(task => ({ task, graceMs: undefined, isRecalled: false }))
     worker.ended = 0
     worker.state = 'open'
-    for (const { task } of tasks) this.#readers.note(task.input, worker.number)
+    for (const { task } of tasks) this.#affinity.note(task.input, worker.number)
     this.#effects.push({ type: 'run', worker: worker.number, tasks })
   }
 
@@ -362,7 +362,7 @@ export class PoolMachine<Task extends PoolTask> {
       const idle = this.#workers.filter(isIdle)
       const ready = idle.filter(({ phase }) => phase === 'ready')
       const worker =
-        ready.find(({ number }) => this.#readers.suits(input, number)) ??
+        ready.find(({ number }) => this.#affinity.suits(input, number)) ??
         ready[0] ??
         idle[0] ??
         (this.#workers.length < this.#workersMax ? this.#start(false) : undefined)
@@ -375,11 +375,11 @@ export class PoolMachine<Task extends PoolTask> {
   #takeFor(worker: number): [Task, ...Task[]] {
     const { jobId } = this.#queue[0]!.task
     const at = this.#queue.findIndex(
-      ({ task }) => task.jobId === jobId && this.#readers.suits(task.input, worker),
+      ({ task }) => task.jobId === jobId && this.#affinity.suits(task.input, worker),
     )
     if (at >= 0) return [this.#queue.splice(at, 1)[0]!]
     const others = this.#queue.findIndex(
-      ({ task }) => task.jobId !== jobId || this.#readers.knows(task.input),
+      ({ task }) => task.jobId !== jobId || this.#affinity.knows(task.input),
     )
     const alike = others < 0 ? this.#queue.length : others
     const share = Math.ceil(alike / this.#workersMax)

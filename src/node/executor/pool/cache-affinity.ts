@@ -3,7 +3,7 @@ import { keptBlockId, type KeptKey, type TaskInput } from '../../../rdd/index.ts
 type Reads = Pick<TaskInput, 'holders'>
 
 /** Which worker has read a kept partition last: it may have its rows decoded still. */
-export class KeptReaders {
+export class CacheAffinity {
   /** By partition that this peer keeps, the number of the worker. */
   readonly #readers = new Map<string, number | undefined>()
 
