@@ -88,7 +88,7 @@ const FLOORS: Record<string, Record<string, string>[]> = {
       status: 'members-view peer-reporter peer-status worries',
     },
     {
-      executor: 'executor cache/replica-targets results/part-storage',
+      executor: 'executor cache/replica-targets results/part-files',
       jobs:
         'leader/job-leader leader/job-service leader/deferred-replies requester/job-client events/* ' +
         'detached/detached-client detached/detached-ports detached/detached-service',
@@ -110,7 +110,7 @@ const FLOORS: Record<string, Record<string, string>[]> = {
   ],
   'src/node/executor': [
     { results: '*' },
-    { pool: 'task-host task-tally worker-pool worker-processes worker-services worker-threads' },
+    { pool: 'task-host worker-pool worker-processes worker-services worker-threads' },
     { cache: '*', shuffle: '*' },
     {
       worker:

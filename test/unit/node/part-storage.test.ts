@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { asFileId, ShoalError } from '../../../src/base/index.ts'
-import { storePart } from '../../../src/node/executor/results/part-storage.ts'
+import { storePart } from '../../../src/node/executor/results/part-files.ts'
 
 const ID = asFileId('0'.repeat(32))
 

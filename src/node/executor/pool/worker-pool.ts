@@ -4,7 +4,6 @@ import type { SharedBroadcast } from '../../broadcast/index.ts'
 import { EXECUTOR } from '../../config.ts'
 import { PoolMachine, type PoolEffect, type PoolEvent } from './pool.machine.ts'
 import type { Place, RunningTask, TaskHost, TaskHosts, WorkerUsage } from './task-host.ts'
-import { TaskTally } from './task-tally.ts'
 import type { CachedPartition } from '../worker/partition-cache.ts'
 
 /** How a task ended, that its worker died under it, or that it was called back before a worker began it. */
@@ -297,4 +296,29 @@ function timeout({ input: { id }, timeoutMs = 0 }: RunningTask): WireError {
       `partition ${partition} of stage ${stage} took longer than the ${timeoutMs} ms that a task of this job may`,
     ),
   )
+}
+
+/** Sums of what the workers of a peer have done since it started. */
+export class TaskTally {
+  /** Attempts, by how they ended. */
+  readonly outcomes = { done: 0, failed: 0, cancelled: 0, 'fetch-failed': 0, 'worker-died': 0 }
+  /** These are of the attempts that ended well. */
+  durationMs = 0
+  rowsRead = 0
+  rowsWritten = 0
+  shuffleWrittenBytes = 0
+  /** Workers that have ended, for whatever reason. */
+  workerExits = 0
+
+  add(outcome: TaskOutcome | { type: 'worker-died' | 'returned' }): void {
+    if ('metrics' in outcome) {
+      const { durationMs, recordsRead, recordsWritten = 0, bytesWritten } = outcome.metrics
+      this.outcomes.done += 1
+      this.durationMs += durationMs
+      this.rowsRead += recordsRead
+      this.rowsWritten += recordsWritten
+      if ('offsets' in outcome) this.shuffleWrittenBytes += bytesWritten
+    } else if (outcome.type === 'failed' && outcome.error.code === 'CANCELLED') this.outcomes.cancelled += 1
+    else if (outcome.type !== 'returned') this.outcomes[outcome.type] += 1
+  }
 }

@@ -1,11 +1,11 @@
 import type { ChildProcess } from 'node:child_process'
 import { freemem } from 'node:os'
-import { FailedStart } from './failed-start.ts'
 import { LinkedWorker } from './linked-worker.ts'
 import { ProcessLink } from './process-link.ts'
 import type { TaskHost, TaskHostEvents, TaskHosts, WorkerUsage } from './task-host.ts'
 import { residentBytes } from '../worker/resident-bytes.ts'
 import { MemoryGrants } from '../worker/memory-grants.ts'
+import type { WorkerLink, WorkerLinkEvents } from './worker-link.ts'
 import { WorkerMemoryMachine } from './worker-memory.machine.ts'
 import { killProcess, startWorkerProcess } from './worker-process.ts'
 import type { WorkerThreadsOptions } from './worker-threads.ts'
@@ -245,4 +245,37 @@ export class WorkerProcesses implements TaskHosts {
       events.onRetiring()
     }
   }
+}
+
+/** In place of a worker that the system did not start: it ends after a pause, so that the next one has a better chance. */
+export class FailedStart implements WorkerLink {
+  readonly filePrefix = 'no-process-'
+  readonly #end: () => void
+  readonly #gone: Promise<void>
+
+  constructor(reason: string, pauseMs: number, events: WorkerLinkEvents) {
+    const gone = Promise.withResolvers<void>()
+    this.#gone = gone.promise
+    const timer = setTimeout(gone.resolve, pauseMs)
+    this.#end = () => {
+      clearTimeout(timer)
+      gone.resolve()
+    }
+    void this.#gone.then(() => events.onExit({ begun: 0, untoldLines: 0, cause: { type: 'crash', reason } }))
+  }
+
+  async kill(): Promise<void> {
+    this.#end()
+    await this.#gone
+  }
+
+  post(): void {}
+
+  closeHand(): void {}
+
+  stopTask(): void {}
+
+  watch(): void {}
+
+  keptAt(): undefined {}
 }

@@ -1,5 +1,5 @@
 import { attemptKey, partName } from '../../../rdd/index.ts'
-import type { ExecutorJob } from '../executor-job.ts'
+import type { ExecutorJob } from '../executor-jobs.ts'
 import { PartFiles, type PartTarget, type StoredPart } from './part-files.ts'
 import type { RunningTask } from '../pool/task-host.ts'
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { silentLogger } from '../../../../src/base/index.ts'
-import { FailedStart } from '../../../../src/node/executor/pool/failed-start.ts'
+import { FailedStart } from '../../../../src/node/executor/pool/worker-processes.ts'
 import { LinkedWorker } from '../../../../src/node/executor/pool/linked-worker.ts'
 import type { TaskHosts } from '../../../../src/node/executor/pool/task-host.ts'
 import { WorkerPool } from '../../../../src/node/executor/pool/worker-pool.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { workerDeath, type DeadProcess } from '../../../../src/node/executor/pool/worker-death.ts'
+import { workerDeath, type DeadProcess } from '../../../../src/node/executor/pool/process-link.ts'
 
 const HEAP = { type: 'memory', limitBytes: 64 }
 
