@@ -1,0 +1,147 @@
+import { pack, ShoalError, type Handler, type MessageType, type PeerId, type Transport } from '../../base/index.ts'
+import {
+  acceptResult,
+  cancelTasks,
+  checkPackages,
+  dropCached,
+  fetchBuckets,
+  fetchResult,
+  forgetBroadcast,
+  forgetJob,
+  forgetSession,
+  inventory,
+  moveRequester,
+  recallTasks,
+  runTasks,
+  type Inventory,
+  type Packages,
+} from '../../rdd/index.ts'
+import type { Broadcasts } from '../broadcast/index.ts'
+import { MESH_VERSION } from '../log/mesh-version.machine.ts'
+import type { CacheManager } from './cache/cache-manager.ts'
+import type { ExecutorJobs } from './executor-jobs.ts'
+import type { WorkerPool } from './pool/worker-pool.ts'
+import type { ResultSender } from './results/result-sender.ts'
+import type { TaskOutputSender } from './results/task-output-sender.ts'
+import { inChunks } from './shuffle/chunks.ts'
+import type { OutputStore } from './shuffle/output-store.ts'
+import type { ShuffleExchange } from './shuffle/shuffle-exchange.ts'
+import type { TaskAttempts } from './task-attempts.ts'
+
+interface ExecutorEndpointParts {
+  attempts: TaskAttempts
+  broadcasts: Broadcasts
+  cached: CacheManager
+  jobs: ExecutorJobs
+  output: TaskOutputSender
+  packages: Packages
+  pool: WorkerPool
+  results: ResultSender
+  shuffles: ShuffleExchange
+  store: OutputStore
+  /** The requester has a result that was stored here. */
+  onTaken(jobId: string, partition: number): Promise<void>
+}
+
+/** The executor's message handlers. Messages of a deposed leader are rejected with STALE_LEADER. */
+export class ExecutorEndpoint {
+  readonly #transport: Transport
+  readonly #parts: ExecutorEndpointParts
+  #term = 0
+
+  constructor(transport: Transport, parts: ExecutorEndpointParts) {
+    this.#transport = transport
+    this.#parts = parts
+  }
+
+  /** The highest term seen. */
+  get term(): number {
+    return this.#term
+  }
+
+  listen({ name, workers }: { name: string; workers: number }): void {
+    const { attempts, broadcasts, cached, jobs, packages, pool, results, shuffles, store } = this.#parts
+    this.#command(runTasks, (head, from) => attempts.launch(head, from))
+    this.#command(cancelTasks, ({ jobId, ids }) => attempts.cancel(jobId, ids))
+    this.#command(recallTasks, ({ jobId, ids }) => attempts.recall(jobId, ids))
+    this.#command(moveRequester, ({ jobId, requester }) => {
+      const moved = jobs.moveRequester(jobId, requester)
+      if (moved !== undefined) results.requesterMoved(moved)
+    })
+    this.#command(forgetJob, ({ jobIds }) => this.#forgetJobs(jobIds))
+    this.#command(forgetSession, async ({ session }) => {
+      // Its jobs too: nobody else reports one that ended during a change of leader.
+      await this.#forgetJobs(jobs.ofSession(session))
+      await store.dropSession(session)
+      pool.forgetBroadcasts(await broadcasts.dropSession(session))
+      cached.cache.dropSession(session)
+    })
+    this.#command(forgetBroadcast, async ({ id, generation, destroyed }) => {
+      await broadcasts.forget(id, generation, destroyed)
+      pool.forgetBroadcasts([id])
+    })
+    this.#command(dropCached, async head => {
+      for (const fingerprint of head.fingerprints) cached.cache.dropFingerprint(fingerprint)
+      if (head.shuffles !== undefined) await store.dropShuffles(head.shuffles)
+    })
+    this.#fromLeader(inventory, async () => ({
+      head: { workers, meshVersion: MESH_VERSION },
+      body: inChunks(pack(this.#inventory())),
+    }))
+    this.#transport.handle(checkPackages, ({ head }) => {
+      return { name, directory: packages.directory, ...packages.check(head.packages) }
+    })
+    this.#transport.handle(fetchBuckets, async ({ head }) => shuffles.serve(head))
+    this.#transport.handle(fetchResult, ({ head }) => results.serve(head))
+    this.#transport.handle(acceptResult, async ({ head }) => {
+      await this.#parts.onTaken(head.jobId, head.partition)
+      return {}
+    })
+  }
+
+  #fromLeader<Request extends { term: number }, Reply>(type: MessageType<Request, Reply>, handler: Handler<Request, Reply>): void {
+    this.#transport.handle(type, incoming => {
+      const { term } = incoming.head
+      if (term < this.#term) {
+        const text = `a command of term ${term} came after one of term ${this.#term}`
+        throw new ShoalError('STALE_LEADER', { term, seen: this.#term }, text)
+      }
+      this.#term = term
+      return handler(incoming)
+    })
+  }
+
+  /** A message of the leader with an empty reply. */
+  #command<Request extends { term: number }>(
+    type: MessageType<Request, object>,
+    run: (head: Request, from: PeerId) => Promise<void> | void,
+  ): void {
+    this.#fromLeader(type, async ({ head, from }) => {
+      await run(head, from)
+      return {}
+    })
+  }
+
+  async #forgetJobs(jobIds: readonly string[]): Promise<void> {
+    const { attempts, jobs, output, pool, store } = this.#parts
+    for (const jobId of jobIds) {
+      jobs.forget(jobId)
+      attempts.cancel(jobId)
+      output.forgetJob(jobId)
+      pool.forgetJob(jobId)
+      await store.dropJob(jobId)
+    }
+  }
+
+  #inventory(): Inventory {
+    const { attempts, broadcasts, cached, jobs, store } = this.#parts
+    const kept = cached.list()
+    const sessions = new Set([
+      ...store.sessions(),
+      ...broadcasts.store.sessions(),
+      ...jobs.sessions(),
+      ...kept.map(({ session }) => session),
+    ])
+    return { sessions: [...sessions], kept, running: attempts.awaited, outputs: store.list() }
+  }
+}

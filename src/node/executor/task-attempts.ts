@@ -1,0 +1,149 @@
+import type { z } from 'zod'
+import { ShoalError, toWire, type Logger, type PeerId } from '../../base/index.ts'
+import { attemptKey, unpackLocations, type EndedOutcome, type runTasks, type TaskId } from '../../rdd/index.ts'
+import type { Broadcasts } from '../broadcast/index.ts'
+import { EXECUTOR } from '../config.ts'
+import type { CacheManager } from './cache/cache-manager.ts'
+import type { ExecutorJob, ExecutorJobs } from './executor-jobs.ts'
+import type { RunningTask } from './pool/task-host.ts'
+import type { PoolOutcome, WorkerPool } from './pool/worker-pool.ts'
+import type { OutcomeHandler } from './results/outcome-handler.ts'
+import type { TaskOutputSender } from './results/task-output-sender.ts'
+import { shortened, type TaskReports } from './results/task-reports.ts'
+import { decideRetry, FIRST_TRY } from './task-retry.ts'
+
+interface TaskAttemptsParts {
+  jobs: ExecutorJobs
+  broadcasts: Broadcasts
+  pool: WorkerPool
+  cached: CacheManager
+  output: TaskOutputSender
+  outcomes: OutcomeHandler
+  reports: TaskReports
+  log: Logger
+}
+
+/** The life of task attempts on this executor, from the leader's command to the report of their outcome. */
+export class TaskAttempts {
+  readonly #parts: TaskAttemptsParts
+  /** Accepted and not ended. An attempt is `started` once the plan of its job is here. */
+  readonly #active = new Map<string, { jobId: string; id: TaskId; started: boolean; cancelled: boolean }>()
+
+  constructor(parts: TaskAttemptsParts) {
+    this.#parts = parts
+  }
+
+  get size(): number {
+    return this.#active.size
+  }
+
+  /** Without the cancelled: their failure is not reported, so a leader would wait for it forever. */
+  get awaited(): { jobId: string; id: TaskId }[] {
+    return [...this.#active.values()].flatMap(({ jobId, id, cancelled }) => (cancelled ? [] : { jobId, id }))
+  }
+
+  /** Starts the attempts that are not active already. */
+  async launch(head: z.infer<typeof runTasks.request>, from: PeerId): Promise<void> {
+    const shuffles = head.shuffles.map(unpackLocations)
+    const job = this.#parts.jobs.take(from, head)
+    const { jobId, stage } = head
+    // Active before the plan arrives, so that they can be cancelled and are in the inventory meanwhile.
+    const tasks = head.tasks.filter(({ id }) => !this.#active.has(keyOf(jobId, id)))
+    for (const { id } of tasks) this.#active.set(keyOf(jobId, id), { jobId, id, started: false, cancelled: false })
+    let plan: Uint8Array
+    try {
+      plan = await job.plan
+    } catch (error) {
+      for (const { id } of tasks) this.#active.delete(keyOf(jobId, id))
+      throw error
+    }
+    for (const { id, holders, returned } of tasks) {
+      const attempt = this.#active.get(keyOf(jobId, id))
+      if (attempt === undefined) continue
+      attempt.started = true
+      const task: RunningTask = { jobId, input: { id, root: stage.root, sink: stage.sink, shuffles, holders } }
+      if (head.timeoutMs !== undefined) task.timeoutMs = head.timeoutMs
+      if (returned !== undefined) task.shownAs = { ...id, attempt: id.attempt - returned }
+      void this.#run(job, task, plan, head.output)
+    }
+  }
+
+  /** Waiting attempts never start; running ones stop within a slice or lose their worker. @param ids default: all */
+  cancel(jobId: string, ids?: readonly TaskId[]): void {
+    const matches = matcher(jobId, ids)
+    for (const [key, attempt] of this.#active) {
+      if (!matches(attempt.jobId, attempt.id)) continue
+      attempt.cancelled = true
+      if (!attempt.started) this.#active.delete(key)
+    }
+    this.#parts.pool.cancel(task => matches(task.jobId, task.input.id), EXECUTOR.cancelGraceMs)
+  }
+
+  /** Work stealing: attempts that no worker has begun go back to the leader. */
+  recall(jobId: string, ids: readonly TaskId[]): void {
+    const matches = matcher(jobId, ids)
+    this.#parts.pool.recall(task => matches(task.jobId, task.input.id))
+  }
+
+  async #run(job: ExecutorJob, task: RunningTask, plan: Uint8Array, shuffle?: string): Promise<void> {
+    const { broadcasts, output, cached, outcomes, reports, pool } = this.#parts
+    const { jobId, input } = task
+    let ended: EndedOutcome
+    try {
+      const values = await broadcasts.ready(job.broadcasts, job.session, () => job.requester)
+      const outcome: PoolOutcome = this.#isCancelled(task)
+        ? { type: 'failed', error: toWire(new ShoalError('CANCELLED', { what: `a task of ${jobId}` })) }
+        : await this.#compute(job, task, plan, values)
+      // First, so that the requester has seen all printed lines when the job ends.
+      await output.flush(jobId)
+      await cached.copied(jobId)
+      ended = await outcomes.handle(job, task, shuffle, outcome)
+    } catch (error) {
+      ended = { type: 'failed', error: toWire(error) }
+    }
+    // User code may throw megabytes, which would not fit into a report.
+    if ('error' in ended) ended = { ...ended, error: shortened(ended.error) }
+    const cancelled = this.#isCancelled(task)
+    this.#active.delete(keyOf(jobId, input.id))
+    // The output of a cancelled attempt that succeeded anyway may still be useful.
+    if (cancelled && ended.type !== 'map-output' && ended.type !== 'result') return
+    reports.add({ jobId, id: input.id, outcome: ended }, cached.takeChanges(), pool.queued)
+  }
+
+  async #compute(
+    job: ExecutorJob,
+    ...[task, plan, broadcasts]: Parameters<WorkerPool['run']>
+  ): Promise<PoolOutcome> {
+    const { pool, outcomes, log } = this.#parts
+    const { id } = task.input
+    job.computing += 1
+    try {
+      // A new object for each try, because cache space is granted to the object.
+      for (let run = task, state = FIRST_TRY; ; run = { ...task }) {
+        const outcome = await pool.run(run, plan, broadcasts, state.place)
+        if (outcome.type !== 'worker-died' || this.#isCancelled(task)) return outcome
+        const decision = decideRetry(state, outcome, id)
+        if ('error' in decision) return { ...outcome, error: decision.error }
+        state = decision.retry
+        if (!outcome.hadBegun) continue
+        log.warn({ jobId: task.jobId, id, error: outcome.error, next: state.place }, 'the task runs again')
+        await outcomes.discard(run)
+      }
+    } finally {
+      job.computing -= 1
+    }
+  }
+
+  #isCancelled({ jobId, input }: RunningTask): boolean {
+    return this.#active.get(keyOf(jobId, input.id))?.cancelled === true
+  }
+}
+
+function keyOf(jobId: string, id: TaskId): string {
+  return `${jobId} ${attemptKey(id)}`
+}
+
+function matcher(jobId: string, ids?: readonly TaskId[]): (jobId: string, id: TaskId) => boolean {
+  const keys = ids && new Set(ids.map(attemptKey))
+  return (other, id) => other === jobId && (keys?.has(attemptKey(id)) ?? true)
+}

@@ -1,0 +1,88 @@
+import type { Packages } from '../../rdd/index.ts'
+import { PEER } from '../config.ts'
+import type { CacheManager } from './cache/cache-manager.ts'
+import type { ExecutorJobs } from './executor-jobs.ts'
+import type { ExecutorOptions, ExecutorPorts } from './executor-options.ts'
+import type { TaskHosts } from './pool/task-host.ts'
+import { WorkerProcesses } from './pool/worker-processes.ts'
+import type { WorkerServices } from './pool/worker-services.ts'
+import { WorkerThreads } from './pool/worker-threads.ts'
+import type { TaskOutputSender } from './results/task-output-sender.ts'
+import type { TaskParts } from './results/task-parts.ts'
+import type { ShuffleExchange } from './shuffle/shuffle-exchange.ts'
+
+/** Printed in the program's output above an error that came after its attempt had ended. */
+const STRAY_NOTE = 'nobody awaited what failed here, and its task was over:'
+/** Lines printed of such an error; the rest are stack frames. */
+const STRAY_LINES_MAX = 10
+
+interface WorkerParts {
+  cached: CacheManager
+  jobs: ExecutorJobs
+  output: TaskOutputSender
+  packages: Packages
+  parts: TaskParts
+  shuffles: ShuffleExchange
+}
+
+/** Worker processes or threads, with their settings and the services that their tasks call. */
+export function setUpWorkers(ports: ExecutorPorts, options: ExecutorOptions, parts: WorkerParts): TaskHosts {
+  const { workers, oldSpaceMb, aloneOldSpaceMb, broadcastBytes, tasksBytes } = options
+  const settings = {
+    dataDirectory: options.dataDirectory,
+    self: ports.transport.self,
+    memoryLimitBytes: options.taskBytes,
+    workers,
+    tasksBytes,
+    spillDirectory: options.outputDirectory,
+    keptDirectory: parts.cached.files.directory,
+    diskReserveBytes: options.diskReserveBytes,
+    packages: parts.packages.directory,
+  }
+  const services = workerServices(ports, parts)
+  const common = { workers, oldSpaceMb, aloneOldSpaceMb, broadcastBytes, settings, services }
+  if (options.tasks !== 'processes') return new WorkerThreads({ ...common, memoryBytes: tasksBytes })
+  return new WorkerProcesses({
+    ...common,
+    memoryBytes: tasksBytes,
+    copiedBytes: options.cacheBytes,
+    totalBytes: options.totalBytes,
+    memoryReserveBytes: PEER.memoryReserveBytes,
+  })
+}
+
+function workerServices(ports: ExecutorPorts, { cached, jobs, output, parts, shuffles }: WorkerParts): WorkerServices {
+  const { cache } = cached
+  return {
+    readBlock: (blockId, start, end, holders, signal, onRemote) =>
+      ports.readBlock(blockId, { start, end, onRemote }, holders, signal),
+    fetchBuckets: (locations, reduce, signal) => shuffles.fetch(locations, reduce, signal),
+    keptRoom: (task, place, key, bytes) => cache.room(task, place, key, bytes),
+    keepPartition: (task, content) => {
+      const job = jobs.get(task.jobId)
+      // Nobody would ever drop the partition of a job that was forgotten meanwhile.
+      if (job === undefined) cached.refuse(content)
+      else cached.keep(task, { id: task.jobId, session: job.session }, content)
+    },
+    usedPartition: (key, damaged) => (damaged ? cache.dropDamaged(key) : cache.touch(key)),
+    fetchKept: (key, holders, signal) => cached.fetch(key, holders, signal),
+    taskOver: task => cache.release(task),
+    writeOutput: (task, bytes) => parts.write(task, bytes),
+    onPrinted: (task, lines) => {
+      const job = jobs.get(task.jobId)
+      if (job !== undefined) output.add(job, task.jobId, task.shownAs ?? task.input.id, lines)
+    },
+    onStray: (attempt, text) => {
+      const job = attempt && jobs.get(attempt.jobId)
+      if (attempt === undefined || job === undefined) {
+        ports.log.warn({ from: 'task', jobId: attempt?.jobId }, text)
+        return
+      }
+      const lines = [STRAY_NOTE, ...text.split('\n')].slice(0, STRAY_LINES_MAX)
+      const errors = lines.map(text => ({ level: 'error' as const, text }))
+      output.add(job, attempt.jobId, attempt.id, errors)
+    },
+    onConsole: text => ports.log.info({ from: 'task' }, text.trimEnd()),
+    onWorkerEnd: prefix => cached.threadEnded(prefix),
+  }
+}
