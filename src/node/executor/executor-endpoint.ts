@@ -1,4 +1,11 @@
-import { pack, ShoalError, type Handler, type MessageType, type PeerId, type Transport } from '../../base/index.ts'
+import {
+  pack,
+  ShoalError,
+  type Handler,
+  type MessageType,
+  type PeerId,
+  type Transport,
+} from '../../base/index.ts'
 import {
   acceptResult,
   cancelTasks,
@@ -99,7 +106,10 @@ export class ExecutorEndpoint {
     })
   }
 
-  #fromLeader<Request extends { term: number }, Reply>(type: MessageType<Request, Reply>, handler: Handler<Request, Reply>): void {
+  #fromLeader<Request extends { term: number }, Reply>(
+    type: MessageType<Request, Reply>,
+    handler: Handler<Request, Reply>,
+  ): void {
     this.#transport.handle(type, incoming => {
       const { term } = incoming.head
       if (term < this.#term) {

@@ -102,7 +102,18 @@ export class Executor {
     const pool = (this.#pool = new WorkerPool({ workers, hosts, cached: () => cached.cache.entries(), log }))
     this.#attempts = new TaskAttempts({ jobs, broadcasts, pool, cached, output, outcomes, reports, log })
     this.#endpoint = new ExecutorEndpoint(transport, {
-      attempts: this.#attempts, broadcasts, cached, jobs, output, packages, pool, results, shuffles, store, onTaken })
+      attempts: this.#attempts,
+      broadcasts,
+      cached,
+      jobs,
+      output,
+      packages,
+      pool,
+      results,
+      shuffles,
+      store,
+      onTaken,
+    })
   }
 
   async start(): Promise<void> {

@@ -1,6 +1,12 @@
 import type { z } from 'zod'
 import { ShoalError, toWire, type Logger, type PeerId } from '../../base/index.ts'
-import { attemptKey, unpackLocations, type EndedOutcome, type runTasks, type TaskId } from '../../rdd/index.ts'
+import {
+  attemptKey,
+  unpackLocations,
+  type EndedOutcome,
+  type runTasks,
+  type TaskId,
+} from '../../rdd/index.ts'
 import type { Broadcasts } from '../broadcast/index.ts'
 import { EXECUTOR } from '../config.ts'
 import type { CacheManager } from './cache/cache-manager.ts'
@@ -49,7 +55,8 @@ export class TaskAttempts {
     const { jobId, stage } = head
     // Active before the plan arrives, so that they can be cancelled and are in the inventory meanwhile.
     const tasks = head.tasks.filter(({ id }) => !this.#active.has(keyOf(jobId, id)))
-    for (const { id } of tasks) this.#active.set(keyOf(jobId, id), { jobId, id, started: false, cancelled: false })
+    for (const { id } of tasks)
+      this.#active.set(keyOf(jobId, id), { jobId, id, started: false, cancelled: false })
     let plan: Uint8Array
     try {
       plan = await job.plan
@@ -61,7 +68,10 @@ export class TaskAttempts {
       const attempt = this.#active.get(keyOf(jobId, id))
       if (attempt === undefined) continue
       attempt.started = true
-      const task: RunningTask = { jobId, input: { id, root: stage.root, sink: stage.sink, shuffles, holders } }
+      const task: RunningTask = {
+        jobId,
+        input: { id, root: stage.root, sink: stage.sink, shuffles, holders },
+      }
       if (head.timeoutMs !== undefined) task.timeoutMs = head.timeoutMs
       if (returned !== undefined) task.shownAs = { ...id, attempt: id.attempt - returned }
       void this.#run(job, task, plan, head.output)

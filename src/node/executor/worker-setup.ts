@@ -51,7 +51,10 @@ export function setUpWorkers(ports: ExecutorPorts, options: ExecutorOptions, par
   })
 }
 
-function workerServices(ports: ExecutorPorts, { cached, jobs, output, parts, shuffles }: WorkerParts): WorkerServices {
+function workerServices(
+  ports: ExecutorPorts,
+  { cached, jobs, output, parts, shuffles }: WorkerParts,
+): WorkerServices {
   const { cache } = cached
   return {
     readBlock: (blockId, start, end, holders, signal, onRemote) =>

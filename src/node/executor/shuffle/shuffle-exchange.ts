@@ -1,3 +1,4 @@
+import { pipe } from 'it-pipe'
 import { ShoalError, type PeerId, type Transport } from '../../../base/index.ts'
 import { fetchBuckets, type ShuffleLocations } from '../../../rdd/index.ts'
 import {
@@ -16,7 +17,7 @@ import { wholeBatches } from '../worker/whole-batches.ts'
 
 const NOTHING = new Uint8Array()
 /** What is smaller than a few packets is not compressed. */
-const PACK_BYTES_MIN = 8 * 1024
+const COMPRESS_BYTES_MIN = 8 * 1024
 
 interface BucketRequest {
   shuffle: string
@@ -52,7 +53,7 @@ export class ShuffleExchange {
     if (head.mayPack !== true) return { head: { packed: false }, body }
     let bytes = 0
     for (const map of head.maps) bytes += this.#store.bucket(head.shuffle, map, head.reduce)?.sizeBytes ?? 0
-    return bytes < PACK_BYTES_MIN
+    return bytes < COMPRESS_BYTES_MIN
       ? { head: { packed: false }, body }
       : { head: { packed: true }, body: compress(body) }
   }
@@ -100,13 +101,12 @@ export class ShuffleExchange {
         continue
       }
       let read = 0
-      async function* counted(): AsyncGenerator<Uint8Array> {
-        for await (const piece of pieces) {
-          read += piece.byteLength
-          yield piece
-        }
-      }
-      for await (const bytes of wholeBatches(counted())) yield { map, bytes, isLast: false }
+      const batches = pipe(
+        pieces,
+        counting(bytes => (read += bytes)),
+        wholeBatches,
+      )
+      for await (const bytes of batches) yield { map, bytes, isLast: false }
       if (read !== sizeBytes) throw fetchFailed(shuffle, map, this.#transport.self, undefined)
       yield { map, bytes: NOTHING, isLast: true }
     }
@@ -135,18 +135,24 @@ export class ShuffleExchange {
   ): AsyncGenerator<BucketPiece> {
     const request = { shuffle, reduce, maps, ...(this.#isFar(peer) && { mayPack: true }) }
     const { head, body } = await this.#transport.call(peer, fetchBuckets, request, { signal })
-    const wire = counted(body, bytes => (this.#wireBytes += bytes))
-    const plain = head.packed ? decompress(wire) : wire
-    yield* readBuckets(counted(plain, bytes => (this.#fetchedBytes += bytes)))
+    yield* pipe(
+      body,
+      counting(bytes => (this.#wireBytes += bytes)),
+      chunks => (head.packed ? decompress(chunks) : chunks),
+      counting(bytes => (this.#fetchedBytes += bytes)),
+      readBuckets,
+    )
   }
 }
 
-async function* counted(
-  chunks: AsyncIterable<Uint8Array>,
+/** A stage that passes chunks on and reports their sizes. */
+function counting(
   count: (bytes: number) => void,
-): AsyncGenerator<Uint8Array> {
-  for await (const chunk of chunks) {
-    count(chunk.byteLength)
-    yield chunk
+): (chunks: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array> {
+  return async function* (chunks) {
+    for await (const chunk of chunks) {
+      count(chunk.byteLength)
+      yield chunk
+    }
   }
 }

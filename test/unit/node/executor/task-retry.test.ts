@@ -9,8 +9,18 @@ const oom: WireError = { code: 'TASK_OOM', message: 'out of memory', details: {}
 const poison = { code: 'TASK_POISON', details: { stage: 2, partition: 5 }, cause: crash }
 
 test.each([
-  ['a first crash is retried in a fresh worker', 'any', crash, { retry: { place: 'fresh', failedStarts: 1 } }],
-  ['a task that is out of memory is retried alone', 'any', oom, { retry: { place: 'alone', failedStarts: 1 } }],
+  [
+    'a first crash is retried in a fresh worker',
+    'any',
+    crash,
+    { retry: { place: 'fresh', failedStarts: 1 } },
+  ],
+  [
+    'a task that is out of memory is retried alone',
+    'any',
+    oom,
+    { retry: { place: 'alone', failedStarts: 1 } },
+  ],
   ['out of memory in a fresh worker is retried alone too', 'fresh', oom, { retry: { place: 'alone' } }],
   ['out of memory while alone is final', 'alone', oom, { error: oom }],
   ['a crash of a fresh worker is blamed on the task', 'fresh', crash, { error: poison }],
