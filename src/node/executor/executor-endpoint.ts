@@ -21,30 +21,21 @@ import {
   recallTasks,
   runTasks,
   type Inventory,
-  type Packages,
 } from '../../rdd/index.ts'
 import type { Broadcasts } from '../broadcast/index.ts'
 import { MESH_VERSION } from '../log/mesh-version.machine.ts'
-import type { CacheManager } from './cache/cache-manager.ts'
-import type { ExecutorJobs } from './executor-jobs.ts'
 import type { WorkerPool } from './pool/worker-pool.ts'
 import type { ResultSender } from './results/result-sender.ts'
-import type { TaskOutputSender } from './results/task-output-sender.ts'
 import { inChunks } from './shuffle/chunks.ts'
 import type { OutputStore } from './shuffle/output-store.ts'
-import type { ShuffleExchange } from './shuffle/shuffle-exchange.ts'
 import type { TaskAttempts } from './task-attempts.ts'
+import type { WorkerParts } from './worker-setup.ts'
 
-interface ExecutorEndpointParts {
+interface ExecutorEndpointParts extends WorkerParts {
   attempts: TaskAttempts
   broadcasts: Broadcasts
-  cached: CacheManager
-  jobs: ExecutorJobs
-  output: TaskOutputSender
-  packages: Packages
   pool: WorkerPool
   results: ResultSender
-  shuffles: ShuffleExchange
   store: OutputStore
   /** The requester has a result that was stored here. */
   onTaken(jobId: string, partition: number): Promise<void>

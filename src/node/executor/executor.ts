@@ -98,22 +98,13 @@ export class Executor {
       log,
     })
 
-    const hosts = setUpWorkers(ports, options, { cached, jobs, output, packages, parts, shuffles })
+    const workerParts = { cached, jobs, output, packages, parts, shuffles }
+    const hosts = setUpWorkers(ports, options, workerParts)
     const pool = (this.#pool = new WorkerPool({ workers, hosts, cached: () => cached.cache.entries(), log }))
-    this.#attempts = new TaskAttempts({ jobs, broadcasts, pool, cached, output, outcomes, reports, log })
-    this.#endpoint = new ExecutorEndpoint(transport, {
-      attempts: this.#attempts,
-      broadcasts,
-      cached,
-      jobs,
-      output,
-      packages,
-      pool,
-      results,
-      shuffles,
-      store,
-      onTaken,
-    })
+    const attempts = new TaskAttempts({ jobs, broadcasts, pool, cached, output, outcomes, reports, log })
+    this.#attempts = attempts
+    const endpointParts = { ...workerParts, attempts, broadcasts, pool, results, store, onTaken }
+    this.#endpoint = new ExecutorEndpoint(transport, endpointParts)
   }
 
   async start(): Promise<void> {

@@ -16,7 +16,7 @@ const STRAY_NOTE = 'nobody awaited what failed here, and its task was over:'
 /** Lines printed of such an error; the rest are stack frames. */
 const STRAY_LINES_MAX = 10
 
-interface WorkerParts {
+export interface WorkerParts {
   cached: CacheManager
   jobs: ExecutorJobs
   output: TaskOutputSender

@@ -48,28 +48,24 @@ export class OutcomeHandler {
     const { id } = task.input
     if ('metrics' in outcome) this.#spilledBytes += outcome.metrics.spilledBytes
     switch (outcome.type) {
-      case 'map-output': {
-        const { bytes, offsets, checksum, metrics } = outcome
-        if (output === undefined)
-          throw new ShoalError('PLAN_INVALID', { reason: 'a map task without an output name' })
-        await this.#tellUpdates(job, { jobId, shuffle: output, id }, outcome.updates)
-        const sealed = { jobId, session: job.session, id, shuffle: output, offsets, checksum }
-        const sizeBytes = bytes.byteLength
-        await this.#ports.store.sealMapOutput(sealed, bytes)
-        return { type: 'map-output', shuffle: output, checksum, sizeBytes, metrics }
-      }
+      case 'map-output':
       case 'map-file': {
-        const { file, sizeBytes, offsets, checksum, metrics } = outcome
+        const { offsets, checksum, metrics, updates } = outcome
         if (output === undefined)
           throw new ShoalError('PLAN_INVALID', { reason: 'a map task without an output name' })
         try {
-          await this.#tellUpdates(job, { jobId, shuffle: output, id }, outcome.updates)
+          if (updates !== undefined)
+            await this.#ports.updates.send(job, { jobId, shuffle: output, id }, updates)
         } catch (error) {
-          await this.#ports.store.discard(keptFileOf(task))
+          if (outcome.type === 'map-file') await this.#ports.store.discard(keptFileOf(task))
           throw error
         }
         const sealed = { jobId, session: job.session, id, shuffle: output, offsets, checksum }
-        await this.#ports.store.sealMapFile(sealed, { file, sizeBytes })
+        // Before sealing, which may free the bytes.
+        const sizeBytes = outcome.type === 'map-file' ? outcome.sizeBytes : outcome.bytes.byteLength
+        if (outcome.type === 'map-file')
+          await this.#ports.store.sealMapFile(sealed, { file: outcome.file, sizeBytes })
+        else await this.#ports.store.sealMapOutput(sealed, outcome.bytes)
         return { type: 'map-output', shuffle: output, checksum, sizeBytes, metrics }
       }
       case 'result': {
@@ -116,14 +112,6 @@ export class OutcomeHandler {
   async discard(task: RunningTask): Promise<void> {
     await this.#ports.parts.abandon(task)
     await this.#ports.store.discard(keptFileOf(task))
-  }
-
-  async #tellUpdates(
-    job: ExecutorJob,
-    task: { jobId: string; shuffle: string; id: TaskId },
-    updates: Uint8Array | undefined,
-  ): Promise<void> {
-    if (updates !== undefined) await this.#ports.updates.send(job, task, updates)
   }
 
   /** The part file is stored durably; the one row of the result says where. */
