@@ -1,6 +1,6 @@
 import type { ChildProcess } from 'node:child_process'
 import { freemem } from 'node:os'
-import { LinkedWorker } from './linked-worker.ts'
+import { WorkerHandle } from './worker-handle.ts'
 import { ProcessLink } from './process-link.ts'
 import type { TaskHost, TaskHostEvents, TaskHosts, WorkerUsage } from './task-host.ts'
 import { residentBytes } from '../worker/resident-bytes.ts'
@@ -92,7 +92,7 @@ export class WorkerProcesses implements TaskHosts {
     const { settings, workers, copiedBytes, oldSpaceMb, aloneOldSpaceMb, broadcastBytes, services } =
       this.#options
     const heapMb = isLarge ? aloneOldSpaceMb : oldSpaceMb
-    const host = new LinkedWorker({
+    const host = new WorkerHandle({
       start: linkEvents => {
         let child: ChildProcess
         try {

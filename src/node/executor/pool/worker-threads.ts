@@ -1,6 +1,6 @@
 import type { TaskHost, TaskHosts, WorkerUsage } from './task-host.ts'
 import { MemoryGrants } from '../worker/memory-grants.ts'
-import { LinkedWorker } from './linked-worker.ts'
+import { WorkerHandle } from './worker-handle.ts'
 import { ThreadLink } from './thread-link.ts'
 import type { WorkerSettings } from '../worker/worker-protocol.ts'
 import type { WorkerServices } from './worker-services.ts'
@@ -36,7 +36,7 @@ export class WorkerThreads implements TaskHosts {
       settings: { ...settings, memoryBytes, memoryCells: this.#grants.cells, worker },
       oldSpaceMb: isLarge ? aloneOldSpaceMb : oldSpaceMb,
     }
-    return new LinkedWorker({
+    return new WorkerHandle({
       start: linkEvents => new ThreadLink(link, linkEvents),
       broadcastBytes,
       services,

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { silentLogger } from '../../../../src/base/index.ts'
 import { FailedStart } from '../../../../src/node/executor/pool/worker-processes.ts'
-import { LinkedWorker } from '../../../../src/node/executor/pool/linked-worker.ts'
+import { WorkerHandle } from '../../../../src/node/executor/pool/worker-handle.ts'
 import type { TaskHosts } from '../../../../src/node/executor/pool/task-host.ts'
 import { WorkerPool } from '../../../../src/node/executor/pool/worker-pool.ts'
 import { planOf, servicesOf } from '../../../support/task-threads.ts'
@@ -10,7 +10,7 @@ test('where no worker starts a task says why, and counts as one that never began
   const hosts: TaskHosts = {
     usage: { residentBytes: 0, processorMs: 0 },
     start: ({ events }) =>
-      new LinkedWorker({
+      new WorkerHandle({
         start: linkEvents => new FailedStart('no processes left', 5, linkEvents),
         broadcastBytes: 0,
         services: servicesOf(),

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { TaskHand } from '../../../../src/node/executor/pool/linked-worker.ts'
+import { TaskHand } from '../../../../src/node/executor/pool/worker-handle.ts'
 
 test('a closed hand has the tasks that had begun, and no other', () => {
   const hand = new TaskHand(1, ['a', 'b', 'c', 'd'])

@@ -11,7 +11,7 @@ import type { WorkerServices } from './worker-services.ts'
 
 const MIB = 2 ** 20
 
-export interface LinkedWorkerOptions {
+export interface WorkerHandleOptions {
   /** Starts the worker. */
   start: (events: WorkerLinkEvents) => WorkerLink
   /** Encoded bytes of broadcasts that stay in the worker between tasks. */
@@ -21,7 +21,7 @@ export interface LinkedWorkerOptions {
 }
 
 /** The peer's side of a worker, be it a thread or a process: it knows what the worker has, and serves the task that runs. */
-export class LinkedWorker implements TaskHost {
+export class WorkerHandle implements TaskHost {
   readonly #services: WorkerServices
   readonly #events: TaskHostEvents
   readonly #broadcasts: WorkerBroadcasts
@@ -34,7 +34,7 @@ export class LinkedWorker implements TaskHost {
   #isReady = false
   #dead = false
 
-  constructor({ start, broadcastBytes, services, events }: LinkedWorkerOptions) {
+  constructor({ start, broadcastBytes, services, events }: WorkerHandleOptions) {
     this.#services = services
     this.#events = events
     this.#broadcasts = new WorkerBroadcasts(broadcastBytes)
