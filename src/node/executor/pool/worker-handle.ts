@@ -1,6 +1,6 @@
 import { ShoalError, toWire, type WireError } from '../../../base/index.ts'
 import type { KeptKey, TaskOutcome } from '../../../rdd/index.ts'
-import { ServedTask } from './served-task.ts'
+import { TaskRequestHandler } from './task-request-handler.ts'
 import type { HandedTasks, RunningTask, TaskHost, TaskHostEvents } from './task-host.ts'
 import type { CachedPartition } from '../worker/partition-cache.ts'
 import { handAfter } from '../worker/worker-cells.ts'
@@ -30,7 +30,7 @@ export class WorkerHandle implements TaskHost {
   readonly #plans = new Set<string>()
   #hand = new TaskHand<RunningTask>(0, [])
   /** The first of the hand that has not ended. */
-  #current: ServedTask | undefined
+  #current: TaskRequestHandler | undefined
   #isReady = false
   #dead = false
 
@@ -100,7 +100,9 @@ export class WorkerHandle implements TaskHost {
   #next(): void {
     const task = this.#hand.current
     this.#current =
-      task === undefined ? undefined : new ServedTask(task, this.#services, message => this.#post(message))
+      task === undefined
+        ? undefined
+        : new TaskRequestHandler(task, this.#services, message => this.#post(message))
     this.#link.watch(task !== undefined)
   }
 

@@ -9,7 +9,7 @@ import type { WorkerServices } from './worker-services.ts'
 const TASK_ENDED = new ShoalError('CANCELLED', { what: 'streams of an ended task' })
 
 /** The peer's side of a task that a worker runs: it answers what the task asks for, until the task is over. */
-export class ServedTask {
+export class TaskRequestHandler {
   readonly task: RunningTask
   readonly #services: WorkerServices
   readonly #post: (message: ToWorker) => void
