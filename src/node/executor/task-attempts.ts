@@ -136,7 +136,7 @@ export class TaskAttempts {
         if ('error' in decision) return { ...outcome, error: decision.error }
         state = decision.retry
         if (!outcome.hadBegun) continue
-        log.warn({ jobId: task.jobId, id, error: outcome.error, next: state.place }, 'the task runs again')
+        log.warn({ jobId: task.jobId, id, error: outcome.error, next: state.place }, 'retrying the task')
         await outcomes.discard(run)
       }
     } finally {

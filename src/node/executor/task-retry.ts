@@ -33,7 +33,7 @@ export function decideRetry(
 /** The peer is added later, as for every task error. */
 function poison({ stage, partition }: TaskId, cause: WireError): WireError {
   const message =
-    `partition ${partition} of stage ${stage} ended two workers, the second of which had run nothing else ` +
-    `(${cause.message}); it is not tried again`
+    `partition ${partition} of stage ${stage} crashed two workers, the second of which had run nothing else ` +
+    `(${cause.message}); it is not retried`
   return { code: 'TASK_POISON', message, details: { stage, partition, peers: [] }, cause }
 }

@@ -12,7 +12,7 @@ import type { TaskParts } from './results/task-parts.ts'
 import type { ShuffleExchange } from './shuffle/shuffle-exchange.ts'
 
 /** Printed in the program's output above an error that came after its attempt had ended. */
-const STRAY_NOTE = 'nobody awaited what failed here, and its task was over:'
+const STRAY_NOTE = 'unhandled error after its task had finished:'
 /** Lines printed of such an error; the rest are stack frames. */
 const STRAY_LINES_MAX = 10
 

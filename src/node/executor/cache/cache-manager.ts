@@ -181,7 +181,10 @@ export class CacheManager {
         if (reply.head.found) return reply.body
       } catch (error) {
         signal.throwIfAborted()
-        log.debug({ holder, what: keptBlockId(key), error: toWire(error) }, 'a kept partition was not had')
+        log.debug(
+          { holder, what: keptBlockId(key), error: toWire(error) },
+          'could not fetch a cached partition',
+        )
       }
     }
     return undefined
@@ -216,10 +219,10 @@ export class CacheManager {
         const options = { timeoutMs: EXECUTOR.copyTimeoutMs, body }
         if ((await transport.call(peer, copyKept, head, options)).head.kept) left--
       } catch (error) {
-        log.debug({ peer, error: toWire(error) }, 'a peer did not take a copy of a kept partition')
+        log.debug({ peer, error: toWire(error) }, 'a peer did not accept a replica of a cached partition')
       }
     }
-    if (left > 0) log.warn({ partition, missing: left }, 'a kept partition has fewer copies than it should')
+    if (left > 0) log.warn({ partition, missing: left }, 'a cached partition is under-replicated')
   }
 
   /** A copy from another peer; undefined when there is no room for it. */

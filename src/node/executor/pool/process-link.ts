@@ -209,12 +209,12 @@ export function workerDeath(dead: DeadProcess): WorkerEnd['cause'] {
   if (failure !== undefined) return crash(`it could not start: ${failure.message}`)
   if (verdict !== undefined && 'heldBytes' in verdict) return { type: 'memory', ...verdict }
   if (verdict !== undefined || exitCode === LINE_LOST_CODE)
-    return crash('a function closed descriptor 3, or wrote to it, which is the way to the peer')
+    return crash('a function closed or wrote to file descriptor 3, the pipe from the worker to its peer')
   if (TOO_LARGE.test(lastWords)) return crash('V8 cannot make an array, map or text as large as it asked for')
   if (HEAP_FULL.test(lastWords)) return { type: 'memory', limitBytes: heapBytes }
   // Nobody but the system ends a worker so, when memory is short.
   if (signal === 'SIGKILL') return { type: 'memory', limitBytes: heapBytes }
-  return crash(`its process ${signal === null ? `exited with code ${exitCode}` : `was ended by ${signal}`}`)
+  return crash(`its process ${signal === null ? `exited with code ${exitCode}` : `was killed by ${signal}`}`)
 }
 
 function crash(reason: string): WorkerEnd['cause'] {

@@ -155,7 +155,7 @@ export class WorkerHandle implements TaskHost {
     // No task has held anything before that.
     const isEarly = !this.#isReady && end.cause.type === 'memory'
     const cause: WorkerEnd['cause'] = isEarly
-      ? { type: 'crash', reason: 'it was ended before it was ready' }
+      ? { type: 'crash', reason: 'it was killed before it was ready' }
       : end.cause
     this.#events.onExit(begun, causeOfDeath(cause, current?.task))
   }
@@ -174,7 +174,7 @@ function causeOfDeath(cause: WorkerEnd['cause'], task: RunningTask | undefined):
     return toWire(new ShoalError('TASK_OOM', details, `${held}; more partitions make smaller tasks`))
   }
   const { reason } = cause
-  return toWire(new ShoalError('INTERNAL', { reason }, `the worker ended under the task: ${reason}`))
+  return toWire(new ShoalError('INTERNAL', { reason }, `the worker exited while running the task: ${reason}`))
 }
 
 /** The tasks that a worker was given at once, to run one after the other, as its peer knows of them. */

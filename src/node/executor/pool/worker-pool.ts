@@ -244,7 +244,7 @@ export class WorkerPool {
           this.#seats.delete(worker)
           this.tally.workerExits += 1
           const level = this.#machine.running(worker) === undefined ? 'debug' : 'warn'
-          if (!this.#isClosed) this.#log[level]({ workers: this.#seats.size, error }, 'a worker ended')
+          if (!this.#isClosed) this.#log[level]({ workers: this.#seats.size, error }, 'a worker exited')
           this.#step({ type: 'exited', worker, begun, error })
         },
       },

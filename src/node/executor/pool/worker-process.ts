@@ -30,7 +30,7 @@ export function startWorkerProcess(oldSpaceMb: number): ChildProcess {
   child.on('error', () => {})
   // The reason comes later, as an event; nobody can wait for it here.
   if (child.pid === undefined)
-    throw new Error('the system starts no process: it has too many, or too little memory')
+    throw new Error('the system cannot start a process: too many processes, or too little memory')
   // What its tasks have started goes with it, however it ended.
   child.once('exit', () => killGroup(child.pid))
   child.unref()

@@ -45,7 +45,7 @@ export class AccumulatorSender {
           const what = `accumulators of job ${jobId}, which is over`
           throw new ShoalError('CANCELLED', { what }, undefined, { cause: error })
         }
-        log.debug({ jobId, error: toWire(error) }, 'the requester could not be told of accumulators')
+        log.debug({ jobId, error: toWire(error) }, 'could not send accumulator updates to the requester')
         await sleep(waitMs, { signal }).catch(() => {})
         waitMs = Math.min(2 * waitMs, ACCUMULATOR.againMaxMs)
         // From the beginning: another process may answer for the requester now.

@@ -71,7 +71,7 @@ export class ResultSender {
       }
       if (isTaken === undefined) this.#offerOnceMore(owner, jobId, id, { ...made, bytes: undefined })
     } catch (error) {
-      log.debug({ jobId, error: toWire(error) }, 'the requester could not be told of a result')
+      log.debug({ jobId, error: toWire(error) }, 'could not send a result to the requester')
       void this.#offerAgain(owner, jobId, id, made)
     }
     return false

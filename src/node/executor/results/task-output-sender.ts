@@ -69,7 +69,7 @@ export class TaskOutputSender {
         })
         tries = 0
       } catch (error) {
-        log.debug({ jobId, error: toWire(error) }, 'the requester could not be told what its tasks print')
+        log.debug({ jobId, error: toWire(error) }, 'could not send task output to the requester')
         queue.printed.unshift(...printed)
         tries += 1
         if (tries >= SEND_TRIES_MAX) leaveOut(queue)

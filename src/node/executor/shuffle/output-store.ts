@@ -5,7 +5,7 @@ import type { TaskId } from '../../../rdd/index.ts'
 import { spillFailure } from '../../disk/spill-failure.ts'
 import type { FilePart } from '../worker/file-part.ts'
 
-/** One sealed output: a map task's buckets, or a result that is too large to travel with the report. */
+/** One sealed output: a map task's buckets, or a result that is too large to send with the report. */
 interface Sealed {
   jobId: string
   session: string

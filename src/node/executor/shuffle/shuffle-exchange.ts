@@ -65,7 +65,7 @@ export class ShuffleExchange {
         throw new ShoalError(
           'TOO_LARGE',
           details,
-          `bucket ${map} of shuffle ${head.shuffle} is too large to travel: use more partitions`,
+          `bucket ${map} of shuffle ${head.shuffle} is too large to send: use more partitions`,
         )
       }
       yield bucketHeader(map, sizeBytes)

@@ -223,7 +223,7 @@ export class PartitionCache {
         return
       }
     } catch (error) {
-      this.#parts.log.warn({ error: toWire(error) }, 'a kept partition could not be moved to disk')
+      this.#parts.log.warn({ error: toWire(error) }, 'could not move a cached partition to disk')
     }
     if (entry.level.pinned !== true && this.#entries.get(key) === entry) this.#drop(key, entry)
   }
@@ -248,10 +248,10 @@ export class PartitionCache {
       for (const mine of this.#grants.values()) for (const grant of mine.values()) bytes += grant[place]
       return bytes
     }
-    invariant(sum('memory') === this.#used.memory, 'the memory of kept partitions is counted wrong')
-    invariant(sum('disk') === this.#used.disk, 'the disk of kept partitions is counted wrong')
-    invariant(this.#used.memory <= this.#parts.memoryBytesMax, 'more is kept in memory than may be')
-    invariant(this.#used.disk <= this.#parts.diskBytesMax, 'more is kept on disk than may be')
+    invariant(sum('memory') === this.#used.memory, 'the memory of cached partitions is counted wrong')
+    invariant(sum('disk') === this.#used.disk, 'the disk of cached partitions is counted wrong')
+    invariant(this.#used.memory <= this.#parts.memoryBytesMax, 'the cache exceeds its memory limit')
+    invariant(this.#used.disk <= this.#parts.diskBytesMax, 'the cache exceeds its disk limit')
   }
 }
 

@@ -42,7 +42,7 @@ export class StrayErrors {
     process.on('uncaughtException', error => this.#onError(error, true))
     process.on('unhandledRejection', reason => this.#onError(reason, false))
     process.exit = (code?: string | number | null): never => {
-      throw new Error(`a function called process.exit(${code ?? ''}): a task cannot end its worker`)
+      throw new Error(`a function called process.exit(${code ?? ''}): a task must not exit its worker`)
     }
   }
 

@@ -16,7 +16,7 @@ test.each<[string, Partial<DeadProcess>, unknown]>([
     { signal: 'SIGTRAP', lastWords: '# Fatal JavaScript invalid size error 150000000' },
     { reason: expect.stringContaining('V8 cannot make') },
   ],
-  ['a crash', { signal: 'SIGSEGV' }, { reason: 'its process was ended by SIGSEGV' }],
+  ['a crash', { signal: 'SIGSEGV' }, { reason: 'its process was killed by SIGSEGV' }],
   ['no message', { verdict: { broken: '?' } }, { reason: expect.stringContaining('descriptor 3') }],
   ['no start', { failure: new Error('spawn EAGAIN') }, { reason: 'it could not start: spawn EAGAIN' }],
 ])('%s is told by its cause', (_, known, cause) => {
