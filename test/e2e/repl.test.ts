@@ -162,6 +162,31 @@ test('input from a pipe runs to its end; an error in it is the exit code', async
   expect(wrong.stderr).toMatch(/^error: ReferenceError: nope is not defined/)
 })
 
+test('Python that fails gets a hint with the TypeScript form; other input gets none', async () => {
+  const cases: [line: string, hint?: string][] = [
+    ['mesh.range(3).map(lambda x: x + 1)', '`x => x + 1`'],
+    ['def f():', '`function f(x)'],
+    ['from pyspark.sql import SparkSession', '`mesh` is already connected'],
+    ['from operator import add', "`import { name } from 'module'`"],
+    ['sc.textFile("/a")', 'mesh.textFile('],
+    ['spark.sql("select 1")', 'mesh.sql('],
+    ['const yes = True', '`true`'],
+    ['await mesh.range(3).map(x => None).collect()', '`null`'],
+    ['"lambda x: x" = = 2'],
+    ['const options = { lambda: 1,, }'],
+    ['const sc = mesh; sc.nope()'],
+  ]
+  const input = cases.map(([line]) => `${line}\n`).join('')
+  const { code, stderr } = await shoal(['repl'], { cwd, input })
+  expect(code).toBe(1)
+  const errors = stderr.split(/^(?=error)/m)
+  expect(errors).toHaveLength(cases.length)
+  for (const [index, [line, hint]] of cases.entries()) {
+    const shown = /^This looks like Python.*\n.*docs\/from-spark\.md/m.exec(errors[index]!)?.[0]
+    expect(shown, line).toEqual(hint === undefined ? undefined : expect.stringContaining(hint))
+  }
+})
+
 test("the user's names win over Node's, imports are checked, and edited modules are reloaded", async () => {
   await writeFile(join(cwd, 'package.json'), '{ "type": "commonjs" }')
   const input = SESSION_STEPS.map(([line, shown]) =>

@@ -17,6 +17,7 @@ import { counted } from '../terminal/units.ts'
 import { complete, type Completions } from './completion.ts'
 import { Evaluator, INTERRUPTED, prepare, type Prepared } from './evaluator.ts'
 import { OPERATOR_COMMANDS } from './operator-commands.ts'
+import { pythonHint } from './python-hint.ts'
 import { IncompleteSnippet } from './snippet-parser.ts'
 import { hookModules } from './snippet-runtime.ts'
 import { isQueryEnded, showQuery, showTables } from './sql-commands.ts'
@@ -177,7 +178,7 @@ class Session {
     } else {
       const prepared = this.#prepare(source)
       if (prepared === 'incomplete') return false
-      const value = prepared === undefined ? undefined : await this.#evaluate(prepared)
+      const value = prepared === undefined ? undefined : await this.#evaluate(prepared, source)
       if (value !== undefined) print(shown(value))
     }
     return true
@@ -221,7 +222,7 @@ class Session {
     // Called at once, because node:repl opens the next line before anything else happens.
     if (prepared === 'incomplete') done(new repl.Recoverable(new SyntaxError(prepared)))
     else if (prepared === undefined) done(null)
-    else void this.#carryOut(() => this.#evaluate(prepared), done)
+    else void this.#carryOut(() => this.#evaluate(prepared, source), done)
   }
 
   #answerQuery(server: REPLServer, lines: string, done: Done): void {
@@ -246,7 +247,7 @@ class Session {
       return prepared
     } catch (error) {
       if (error instanceof IncompleteSnippet) return 'incomplete'
-      this.#report(error)
+      this.#report(error, source)
       return undefined
     }
   }
@@ -255,7 +256,7 @@ class Session {
    * Runs a line, and reports errors instead of throwing them.
    * @returns undefined when there is nothing more to show
    */
-  async #evaluate(prepared: Prepared): Promise<unknown> {
+  async #evaluate(prepared: Prepared, source: string): Promise<unknown> {
     try {
       const value = await this.#evaluator.run(prepared)
       if (value === INTERRUPTED) note('interrupted')
@@ -263,16 +264,18 @@ class Session {
       else if (value === this.#mesh) note(MESH_HELP)
       else return value
     } catch (error) {
-      this.#report(error)
+      this.#report(error, source)
     }
     return undefined
   }
 
-  #report(error: unknown): void {
+  #report(error: unknown, source = ''): void {
     this.#hasFailed = true
     this.#bar[Symbol.dispose]()
     if (hasCode(error, 'JOB_CANCELLED') && this.#isInteractive) note(`interrupted: ${error.message}`)
     else note(describeError(error, this.#settings))
+    const hint = pythonHint(source, error)
+    if (hint !== undefined) note(hint)
   }
 
   /** Ctrl-C interrupts the running line. With nothing running it clears the input, as usual. */
