@@ -28,7 +28,7 @@ export function describeJob(view: JobView, options: ReportOptions): string {
   if (view.notes.length > 0)
     parts.push(
       titled(
-        'beside',
+        'other events',
         view.notes.map(note => `  ${noteLine(note, view, nameOf)}`),
       ),
     )

@@ -84,7 +84,7 @@ function followers({ followers: fed, lastIndex }: ElectionView, nameOf: (peer: s
       `${humanMs(silentMs)} ago`,
     ])
   return table(
-    ['FED', 'ROLE', 'STATE', 'HAS', 'BEHIND', 'HEARD'].map(title => ({ title })),
+    ['FOLLOWER', 'ROLE', 'STATE', 'MATCH', 'BEHIND', 'HEARD'].map(title => ({ title })),
     rows,
   )
 }
