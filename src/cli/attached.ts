@@ -3,8 +3,8 @@ import type { ControlConnectOptions, MeshOperations } from '../node/control.ts'
 import type { Mesh } from '../node/index.ts'
 import { interruptible } from './terminal/interrupt.ts'
 import type { Settings } from './settings.ts'
-import { staleNote } from './stale-note.ts'
 import { note } from './terminal/terminal.ts'
+import { humanMs } from './terminal/units.ts'
 
 /** Attaches to the mesh, does the work, and detaches. Ctrl-C aborts the signal. */
 export async function attached<T>(
@@ -50,6 +50,15 @@ async function letGoAfter<M extends AsyncDisposable, T>(
       await mesh[Symbol.asyncDispose]()
     }
   })
+}
+
+/** Says how old a stale answer may be. */
+export function staleNote({ index, ageMs }: AsOf): string {
+  const heard =
+    ageMs === undefined
+      ? 'which has not caught up with a leader since it began'
+      : `which last heard a leader with a majority ${humanMs(ageMs)} ago`
+  return `read as of log entry ${index} of this peer, ${heard}; there may be newer`
 }
 
 /** The age of an answer. It is unknown when the peer has heard no leader since it started. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { staleNote } from '../../../src/cli/stale-note.ts'
+import { staleNote } from '../../../src/cli/attached.ts'
 
 test('a note on stale answers says which entry they know of and for how long nothing newer was heard', () => {
   expect(staleNote({ index: 812, ageMs: 2_300 })).toMatch(/log entry 812\b.*2\.3 ?s ago/)
