@@ -8,7 +8,7 @@ export function leaderCommand(): CommandType {
   return shared(command, 'shoal leader', 'shoal leader --why').action(
     async ({ why }: { why?: boolean }, self: CommandType) => {
       if (why === true) {
-        const { showWhy } = await import('../mesh/leader-why.ts')
+        const { showWhy } = await import('../mesh/election-report.ts')
         await showWhy(settingsOf(self))
         return
       }

@@ -8,7 +8,7 @@ export function openCommand(): CommandType {
     .option('--print', 'print the URL, including the access token')
   return shared(command, 'shoal open', 'shoal open p2', 'shoal open --print').action(
     async (peer: string | undefined, options: { print?: true }, self: CommandType) => {
-      const { openPage } = await import('../mesh/open-page.ts')
+      const { openPage } = await import('../mesh/web-access.ts')
       await openPage(peer, options, settingsOf(self))
     },
   )
@@ -33,7 +33,7 @@ export function tokenCommand(): CommandType {
   ).action(async (options: { hadoop?: string; address?: string[] }, self: CommandType) => {
     if (options.address !== undefined && options.hadoop === undefined)
       self.error('error: --address needs --hadoop')
-    const { showToken } = await import('../mesh/open-page.ts')
+    const { showToken } = await import('../mesh/web-access.ts')
     await showToken(options, settingsOf(self))
   })
 }

@@ -18,7 +18,7 @@ import {
 } from '../../node/index.ts'
 import { Interrupted, EXIT_INTERRUPTED } from '../terminal/interrupt.ts'
 import { openPeerLog } from '../log/peer-log.ts'
-import { prepareDoor, type DoorSettings } from './peer-door.ts'
+import { prepareDoor, type DoorSettings } from './http-server.ts'
 import type { Settings } from '../settings.ts'
 import { print } from '../terminal/terminal.ts'
 
