@@ -9,8 +9,8 @@ export function keyCommand(): Command {
     .option('--without <peer>', 'skip a peer that is down or must not get the new key (repeatable)', several)
   shared(rotate, 'shoal key rotate', 'shoal key rotate --without p4').action(
     async ({ without = [] }: { without?: string[] }, self: Command) => {
-      const { replaceKey } = await import('../mesh/rotate-mesh-key.ts')
-      await replaceKey(without, settingsOf(self))
+      const { rotateMeshKey } = await import('../mesh/rotate-mesh-key.ts')
+      await rotateMeshKey(without, settingsOf(self))
     },
   )
   return new Command('key')

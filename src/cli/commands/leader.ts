@@ -8,8 +8,8 @@ export function leaderCommand(): CommandType {
   return shared(command, 'shoal leader', 'shoal leader --why').action(
     async ({ why }: { why?: boolean }, self: CommandType) => {
       if (why === true) {
-        const { showWhy } = await import('../mesh/election-report.ts')
-        await showWhy(settingsOf(self))
+        const { showElection } = await import('../mesh/election-report.ts')
+        await showElection(settingsOf(self))
         return
       }
       const { showLeader } = await import('../mesh/mesh-status.ts')

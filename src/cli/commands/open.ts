@@ -8,8 +8,8 @@ export function openCommand(): CommandType {
     .option('--print', 'print the URL, including the access token')
   return shared(command, 'shoal open', 'shoal open p2', 'shoal open --print').action(
     async (peer: string | undefined, options: { print?: true }, self: CommandType) => {
-      const { openPage } = await import('../mesh/web-access.ts')
-      await openPage(peer, options, settingsOf(self))
+      const { openWebUi } = await import('../mesh/web-access.ts')
+      await openWebUi(peer, options, settingsOf(self))
     },
   )
 }

@@ -6,7 +6,7 @@ import { colors, print, printJson } from '../terminal/terminal.ts'
 import { counted, humanMs, humanTime } from '../terminal/units.ts'
 
 /** `shoal leader --why`: answers without a leader, too. */
-export async function showWhy(settings: Settings): Promise<void> {
+export async function showElection(settings: Settings): Promise<void> {
   await attached(settings, async (mesh, signal) => {
     const why = await mesh.leaderWhy({ signal })
     if (settings.json) {
@@ -14,28 +14,28 @@ export async function showWhy(settings: Settings): Promise<void> {
       return
     }
     const { members } = await mesh.status({ signal })
-    print(describeWhy(why, new Map(members.map(({ peerId, name }) => [peerId, name]))))
+    print(describeElection(why, new Map(members.map(({ peerId, name }) => [peerId, name]))))
   })
 }
 
-export function describeWhy({ here, leader }: LeaderWhy, names: ReadonlyMap<string, string>): string {
+export function describeElection({ here, leader }: LeaderWhy, names: ReadonlyMap<string, string>): string {
   const nameOf = (peer: string): string => names.get(peer) ?? peer.slice(-6)
-  const story = leader ?? here
-  const leads = story.role === 'leader'
+  const view = leader ?? here
+  const leads = view.role === 'leader'
   const lines: string[] = []
   const who = here.leader === undefined ? colors.red('nobody') : colors.bold(nameOf(here.leader))
-  const ready = leads && !story.ready ? ', but has not committed an entry of its own yet' : ''
+  const ready = leads && !view.ready ? ', but has not committed an entry of its own yet' : ''
   lines.push(`${who} leads in term ${here.term}${ready}`)
   if (!leads && here.leader !== undefined && here.leader !== here.peerId)
     lines.push(colors.yellow(`${nameOf(here.leader)} does not answer: this is what ${here.name} knows`))
   lines.push(
-    `voters: ${story.voters.map(nameOf).join(', ')}${story.votersCommitted ? '' : ' (not committed yet)'}`,
+    `voters: ${view.voters.map(nameOf).join(', ')}${view.votersCommitted ? '' : ' (not committed yet)'}`,
   )
-  lines.push(...votes(story, nameOf))
+  lines.push(...votes(view, nameOf))
   lines.push(
-    `log of ${story.name}: committed ${story.commitIndex}, applied ${story.appliedIndex}, last ${story.lastIndex}, snapshot at ${story.snapshotIndex}`,
+    `log of ${view.name}: committed ${view.commitIndex}, applied ${view.appliedIndex}, last ${view.lastIndex}, snapshot at ${view.snapshotIndex}`,
   )
-  if (story.followers.length > 0) lines.push('', followers(story, nameOf))
+  if (view.followers.length > 0) lines.push('', followers(view, nameOf))
   lines.push('', `what ${here.name} saw:`)
   for (const { atMs, term, leader: led, role, reason } of here.changes) {
     const whom = led === undefined ? 'nobody leads' : `${nameOf(led)} leads`
@@ -47,8 +47,8 @@ export function describeWhy({ here, leader }: LeaderWhy, names: ReadonlyMap<stri
 }
 
 /** Who voted for the leader, or what this peer did in the election. */
-function votes(story: ElectionView, nameOf: (peer: string) => string): string[] {
-  const { candidacy, votedFor, heardLeaderAgoMs, role, term, name } = story
+function votes(view: ElectionView, nameOf: (peer: string) => string): string[] {
+  const { candidacy, votedFor, heardLeaderAgoMs, role, term, name } = view
   if (role === 'leader' && candidacy?.term === term) {
     const refused =
       candidacy.refused.length === 0 ? '' : `; against: ${candidacy.refused.map(nameOf).join(', ')}`

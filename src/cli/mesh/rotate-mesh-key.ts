@@ -10,7 +10,10 @@ const STEPS_DONE = {
 }
 
 /** `shoal key rotate` */
-export async function replaceKey(without: readonly string[], { peer, key, json }: Settings): Promise<void> {
+export async function rotateMeshKey(
+  without: readonly string[],
+  { peer, key, json }: Settings,
+): Promise<void> {
   const tell = json ? () => {} : note
   const rotation = await interruptible(async signal => {
     signal.addEventListener('abort', () =>

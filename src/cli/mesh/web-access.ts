@@ -8,7 +8,7 @@ import type { Settings } from '../settings.ts'
 import { note, print, printJson } from '../terminal/terminal.ts'
 
 /** `shoal open`. @throws UNREACHABLE when there is no such peer, or it serves no HTTP */
-export async function openPage(
+export async function openWebUi(
   peer: string | undefined,
   { print: isPrinted = false }: { print?: boolean },
   settings: Settings,
@@ -29,13 +29,13 @@ export async function openPage(
   else await browse(url, meshKey, isPrinted)
 }
 
-/** Opens an address of a door in the browser, or prints it with the token where there is none. */
+/** Opens a URL of the web UI in the browser, or prints it with the token where there is none. */
 export async function browse(url: string, meshKey: Uint8Array, isPrinted = false): Promise<void> {
   const address = (token: string): string => `${url}?token=${token}`
   if (isPrinted || !hasBrowser()) print(address(doorToken(meshKey)))
   else {
     const { default: open } = await import('open')
-    // Others can see what a program was started with, so it gets nothing that opens the door twice.
+    // Others can see what a program was started with, so it gets only a single-use ticket.
     const browser = await open(address(doorTicket(meshKey, Date.now())))
     browser.on('error', () => note(`no browser could be started; open ${address(doorToken(meshKey))}`))
     print(`${url} opens in the browser`)
@@ -55,8 +55,8 @@ export async function showToken(
     return
   }
   const { peers } = await attached(settings, (mesh, signal) => mesh.report({ signal }))
-  const doors = peers.flatMap(({ vitals }) => vitals?.http?.split('/')[2] ?? [])
-  const addresses = [...doors, ...address]
+  const servers = peers.flatMap(({ vitals }) => vitals?.http?.split('/')[2] ?? [])
+  const addresses = [...servers, ...address]
   await writeHadoopToken(file, token, addresses)
   if (settings.json) printJson({ file: resolve(file), addresses })
   else

@@ -7,7 +7,7 @@ import type { Door, DoorOptions } from '../../web/door.ts'
 import { parseHttpAddress } from '../../web/http-address.ts'
 
 /** How a peer serves HTTP, as the command line says it. */
-export interface DoorSettings {
+export interface HttpSettings {
   /** Address, port or both; false: it does not. @default loopback, at the first free port from 4040 on */
   http?: string | false
   /** Readers need no token. */
@@ -23,10 +23,10 @@ export interface DoorSettings {
 const PORT_FILE = 'http-port'
 
 /**
- * Reads what a door needs, before the peer starts: who made a mistake hears of it at once.
+ * Reads the HTTP settings before the peer starts, so that a mistake is reported at once.
  * @returns undefined when there is to be none. @throws CONFIG_INVALID, LOCAL_FILE
  */
-export async function prepareDoor(settings: DoorSettings): Promise<PeerDoor | undefined> {
+export async function prepareHttpServer(settings: HttpSettings): Promise<PeerHttpServer | undefined> {
   const { http, httpOpen: open, httpHost: hosts = [], httpCert, httpKey } = settings
   if (http === false) return undefined
   const at = http === undefined ? {} : parseHttpAddress(http)
@@ -34,7 +34,7 @@ export async function prepareDoor(settings: DoorSettings): Promise<PeerDoor | un
     const reason = '--http-cert and --http-key belong together'
     throw new ShoalError('CONFIG_INVALID', { option: '--http-cert', reason }, reason)
   }
-  return new PeerDoor({
+  return new PeerHttpServer({
     at,
     hosts,
     ...(open === undefined ? {} : { open }),
@@ -45,7 +45,7 @@ export async function prepareDoor(settings: DoorSettings): Promise<PeerDoor | un
 }
 
 /** The HTTP server beside a peer. */
-class PeerDoor {
+class PeerHttpServer {
   readonly #options: Pick<DoorOptions, 'at' | 'open' | 'tls'> & { hosts: readonly string[] }
   readonly #closing = new AbortController()
   #opening: Promise<Door> | undefined
@@ -54,13 +54,13 @@ class PeerDoor {
     this.#options = options
   }
 
-  /** Never rejects: a peer serves its mesh also without a door. */
+  /** Never rejects: a peer serves its mesh even without HTTP. */
   async open(peer: Peer, data: string, log: Logger, onOpen: (url: string) => Promise<void>): Promise<void> {
     this.#opening = this.#open(peer, data, log)
     try {
-      const door = await this.#opening
-      peer.tellHttp(door.url)
-      await onOpen(door.url)
+      const server = await this.#opening
+      peer.tellHttp(server.url)
+      await onOpen(server.url)
     } catch (error) {
       if (!this.#closing.signal.aborted) log.error({ error: toWire(error) }, 'this peer does not serve HTTP')
     }
@@ -71,7 +71,7 @@ class PeerDoor {
     const { openDoor } = await import('../../web/door.ts')
     const file = join(data, PORT_FILE)
     const last = Number(await readFile(file, 'utf8').catch(() => ''))
-    const door = await openDoor({
+    const server = await openDoor({
       ...this.#options,
       hosts: [...this.#options.hosts, ...peer.addresses().map(hostOf)],
       mesh: peer.mesh,
@@ -81,14 +81,14 @@ class PeerDoor {
       log: log.child({ part: 'http' }),
       signal: this.#closing.signal,
     })
-    await writeFile(file, `${door.port}\n`)
-    return door
+    await writeFile(file, `${server.port}\n`)
+    return server
   }
 
   async close(): Promise<void> {
     this.#closing.abort(new ShoalError('CANCELLED', { what: 'the HTTP server of a peer that stops' }))
-    const door = await this.#opening?.catch(() => undefined)
-    await door?.[Symbol.asyncDispose]()
+    const server = await this.#opening?.catch(() => undefined)
+    await server?.[Symbol.asyncDispose]()
   }
 }
 

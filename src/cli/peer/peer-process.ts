@@ -18,11 +18,11 @@ import {
 } from '../../node/index.ts'
 import { Interrupted, EXIT_INTERRUPTED } from '../terminal/interrupt.ts'
 import { openPeerLog } from '../log/peer-log.ts'
-import { prepareDoor, type DoorSettings } from './http-server.ts'
+import { prepareHttpServer, type HttpSettings } from './http-server.ts'
 import type { Settings } from '../settings.ts'
 import { print } from '../terminal/terminal.ts'
 
-export interface PeerProcessOptions extends DoorSettings {
+export interface PeerProcessOptions extends HttpSettings {
   data?: string
   join?: string[]
   meshKey?: string
@@ -75,7 +75,7 @@ export async function runPeer(options: PeerProcessOptions, settings: Settings): 
   // For whoever rotates the file. Without one it means that the terminal was closed.
   process.on('SIGHUP', signal => (file === undefined ? onSignal(signal) : file.reopen()))
 
-  const door = await prepareDoor(options)
+  const server = await prepareHttpServer(options)
   const join = await seedsOf(options, home)
   const meshKey = await keyOf(options, home)
   const { allowChaos, name, listen, announce, host, zone, weight, copyRate } = options
@@ -109,7 +109,7 @@ export async function runPeer(options: PeerProcessOptions, settings: Settings): 
   try {
     await register(peer, home)
     introduce(peer, home, settings)
-    void door?.open(peer, home.data, log, async http => {
+    void server?.open(peer, home.data, log, async http => {
       await register(peer, home, http)
       if (!settings.json) print(`web UI: ${http} (shoal open ${peer.name} opens it)`)
     })
@@ -117,7 +117,7 @@ export async function runPeer(options: PeerProcessOptions, settings: Settings): 
     flushCompileCache()
     await Promise.race([aborted(stop.signal), peer.drained, peer.failed.then(error => Promise.reject(error))])
   } finally {
-    await door?.close()
+    await server?.close()
     await home.local?.unregister(home.name)
     await Promise.race([peer.stop(), late()])
     log.info({}, 'stopped')
