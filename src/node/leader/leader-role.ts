@@ -63,7 +63,8 @@ export class LeaderRole {
     // A peer that has just lost the lead may answer too: the log has the last word on the version.
     parts.transport.handle(meshVersion, () => this.#versions.raise())
     meshLog.onApplied(({ part }) => {
-      if (part === 'mesh') parts.jobs.leading?.reviewExecutors()
+      // The mesh version may have risen, and an outdated executor must get no more tasks.
+      if (part === 'mesh') void parts.jobs.leading?.executors.askNew()
     })
   }
 

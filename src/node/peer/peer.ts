@@ -321,7 +321,7 @@ class RunningPeer implements Peer {
         .map(member => member.peerId),
     )
     this.#transport.onConnection((peer, change) => {
-      if (change === 'closed') this.#jobs.leading?.suspect(peer)
+      if (change === 'closed') this.#jobs.leading?.executors.suspect(peer)
     })
     this.#membership.onChange(change => {
       if (change === 'quarantined' || change === 'released') this.#onMembersChanged()

@@ -199,9 +199,9 @@ test.each(['before', 'after'])(
     if (when === 'after') meshVersion = 2
     leader = leaderOf(network.join('second'), ['a', 'b'])
     leader.start()
-    await leader.begun
+    await leader.executors.readyFor(PLAN)
     meshVersion = 2
-    if (when === 'before') leader.reviewExecutors()
+    if (when === 'before') void leader.executors.askNew()
     submit()
     await vi.waitFor(() => expect(upgraded.handed).toEqual([0]), PATIENCE)
     expect(outdated.handed).toEqual([])
@@ -237,7 +237,7 @@ test('the exchanges of a query go ten minutes after the last job that needed the
   })
   leader = leaderOf(network.join('next'), ['a'])
   leader.start()
-  await leader.begun
+  await leader.executors.readyFor(PLAN)
   const requester = { client: 'client', relay: 'relay', epoch: 0 }
   void leader.submit(
     { jobId: 's/1', name: 'job', session: 's', planHash: 'h', requester, accepted: [] },

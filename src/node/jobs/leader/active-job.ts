@@ -1,14 +1,21 @@
-import type { JobSpec, Plan, Requester } from '../../../rdd/index.ts'
+import { ShoalError, type Clock, type Logger, type Transport } from '../../../base/index.ts'
+import {
+  decodePlan,
+  partsDirectory,
+  type JobChange,
+  type JobRecord,
+  type JobSpec,
+  type Plan,
+  type Requester,
+} from '../../../rdd/index.ts'
+import type { Deliver } from '../../access/mesh-access.ts'
+import type { DetachedDriver } from '../detached/detached-driver.ts'
 import type { EarlierProgress, RepeatedWork } from '../repeated-work.ts'
-import type { AttachedListener } from './job-listener.ts'
+import { AttachedListener, detachedListener, type JobListener } from './job-listener.ts'
+import { jobSpec, type InputPlaces, type JobIdentity } from './job-spec.ts'
 
-export interface Submission {
-  jobId: string
-  name: string
-  session: string
+export interface Submission extends JobIdentity {
   planHash: string
-  requester: Requester
-  accepted: number[]
   /** Earlier small jobs that the requester has closed. */
   over?: string[]
   earlier?: EarlierProgress
@@ -16,18 +23,92 @@ export interface Submission {
 
 /** What the leader knows of a job, beside the scheduler's state. */
 export interface ActiveJob {
-  name: string
   planBytes: Uint8Array
   planHash: string
-  session: string
+  /** Follows the client when it attaches to another peer, unlike `spec.requester`. */
   requester: Requester
-  /** Set for a detached job, whose results are part files in this directory. */
-  kept?: { directory: string; suffix: string }
+  /** Overrides where result tasks write: the part files of a detached job go to its own directory. */
+  saveTo?: { path: string; kept: { suffix: string } }
   plan: Plan
   spec: JobSpec
   /** Executors that have the plan. */
   sentTo: Set<string>
-  news: AttachedListener
+  listener: JobListener
   /** Set for a job that was taken over. */
   repeated?: RepeatedWork
+}
+
+export interface ActiveJobsPorts extends Pick<InputPlaces, 'holdersOf'> {
+  transport: Transport
+  term: number
+  deliver: Deliver
+  clock: Clock
+  log: Logger
+}
+
+/** The jobs that the scheduler has. Each gets its listener, attached or detached, when it is added. */
+export class ActiveJobs {
+  readonly #ports: ActiveJobsPorts & InputPlaces & { record(change: JobChange): void }
+  readonly #jobs = new Map<string, ActiveJob>()
+
+  constructor(ports: ActiveJobsPorts & InputPlaces & { record(change: JobChange): void }) {
+    this.#ports = ports
+  }
+
+  addAttached(submission: Submission, planBytes: Uint8Array): ActiveJob {
+    const { jobId } = submission
+    const isActive = (): boolean => this.get(jobId) === job
+    const listener = new AttachedListener({ ...this.#ports, jobId, isActive, requester: () => job.requester })
+    const job: ActiveJob = this.#add(submission, planBytes, listener)
+    return job
+  }
+
+  /** This peer is the requester of a detached job. `done` are the partitions whose part files are durable. */
+  addDetached(
+    record: JobRecord,
+    plan: Uint8Array,
+    done: readonly number[],
+    driver: DetachedDriver,
+  ): ActiveJob {
+    const { jobId, name, planHash, detached } = record
+    const { self } = this.#ports.transport
+    const requester = { client: self, relay: self, epoch: 0 }
+    const submission = { jobId, name, session: sessionOf(jobId), planHash, requester, accepted: [...done] }
+    const job = this.#add(submission, plan, detachedListener(driver, jobId))
+    job.saveTo = { path: partsDirectory(jobId), kept: { suffix: detached?.suffix ?? '' } }
+    return job
+  }
+
+  #add(submission: Submission, planBytes: Uint8Array, listener: JobListener): ActiveJob {
+    const { jobId, planHash, requester } = submission
+    const plan = decodePlan(planBytes)
+    const spec = jobSpec(submission, plan, this.#ports)
+    const job = { planBytes, planHash, requester, plan, spec, sentTo: new Set<string>(), listener }
+    this.#ports.cache.jobStarted(job, this.#ports.clock.nowMs())
+    this.#jobs.set(jobId, job)
+    return job
+  }
+
+  get(jobId: string): ActiveJob | undefined {
+    return this.#jobs.get(jobId)
+  }
+
+  delete(jobId: string): void {
+    this.#jobs.delete(jobId)
+  }
+
+  [Symbol.iterator](): Iterator<ActiveJob> {
+    return this.#jobs.values()
+  }
+
+  planOf(jobId: string, planHash: string): Uint8Array {
+    const job = this.#jobs.get(jobId)
+    if (job === undefined || job.planHash !== planHash) throw new ShoalError('JOB_UNKNOWN', { job: jobId })
+    return job.planBytes
+  }
+}
+
+/** Job ids are `<session>/<number>`. */
+export function sessionOf(jobId: string): string {
+  return jobId.slice(0, jobId.lastIndexOf('/'))
 }

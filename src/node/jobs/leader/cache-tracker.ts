@@ -1,53 +1,92 @@
-import type { KeptChange, KeptReport } from '../../../rdd/index.ts'
+import type { JobSpec, KeptChange, KeptReport, Plan } from '../../../rdd/index.ts'
 
-interface Copy {
+interface PlannedJob {
+  plan: Plan
+  spec: JobSpec
+}
+
+interface Replica {
   session: string
   memoryBytes: number
   diskBytes: number
 }
 
-/** What the peers keep of one RDD, and which session's it is. */
+/** The cached partitions of one RDD, and the session that owns them. */
 export interface KeptListing extends KeptReport {
   session: string
   label: string
 }
 
 /**
- * Which executors keep which cached partitions, as they reported. The scheduler uses it to place tasks; results do
- * not depend on it.
+ * Tracks which executors have cached which partitions, and when each SQL exchange was last used. The scheduler places
+ * tasks by it; results do not depend on it.
  */
 export class CacheTracker {
   /** Fingerprint → partition → peer. */
-  readonly #copies = new Map<string, Map<number, Map<string, Copy>>>()
+  readonly #replicas = new Map<string, Map<number, Map<string, Replica>>>()
   /** Fingerprint → the RDD as its user knows it. */
   readonly #labels = new Map<string, string>()
+  /**
+   * Shuffle key → time of last use, least recently used first. Other map outputs last as long as their session, but
+   * every query makes new exchanges, and a notebook that is open all day would fill the disks with them.
+   */
+  readonly #exchanges = new Map<string, number>()
 
-  /** Remembers the name of an RDD, for lists of what is kept. */
+  /** Records the labels of the job's cached RDDs, and the use of its exchanges. */
+  jobStarted(job: PlannedJob, nowMs: number): void {
+    for (const { cached, fingerprint, label, name } of job.plan.nodes) {
+      if (cached) this.describe(fingerprint, name === undefined ? label : `${name} (${label})`)
+    }
+    this.#useExchanges(job, nowMs)
+  }
+
+  /** Removes and returns the shuffle keys of idle exchanges, as many as fit in one message. */
+  takeIdleExchanges(running: Iterable<PlannedJob>, nowMs: number): string[] {
+    for (const job of running) this.#useExchanges(job, nowMs)
+    const idle: string[] = []
+    for (const [key, usedMs] of this.#exchanges) {
+      if (nowMs - usedMs < EXCHANGE_IDLE_MS || idle.length === IDLE_EXCHANGES_MAX) break
+      idle.push(key)
+      this.#exchanges.delete(key)
+    }
+    return idle
+  }
+
+  #useExchanges({ plan, spec }: PlannedJob, nowMs: number): void {
+    for (const { root, sink } of spec.stages) {
+      if (sink.kind !== 'shuffle' || plan.nodes[root]?.op !== 'fragment') continue
+      const { key } = spec.shuffles[sink.node]!
+      this.#exchanges.delete(key)
+      this.#exchanges.set(key, nowMs)
+    }
+  }
+
+  /** Sets the label under which `list` shows an RDD. */
   describe(fingerprint: string, label: string): void {
     if (this.#labels.size >= LABELS_MAX && !this.#labels.has(fingerprint)) this.#dropIdleLabels()
     this.#labels.set(fingerprint, label)
   }
 
-  change(peer: string, { fingerprint, partition, isGone, ...copy }: KeptChange): void {
+  change(peer: string, { fingerprint, partition, isGone, ...replica }: KeptChange): void {
     if (isGone) {
       this.#remove(fingerprint, partition, peer)
       return
     }
-    let partitions = this.#copies.get(fingerprint)
-    if (partitions === undefined) this.#copies.set(fingerprint, (partitions = new Map()))
+    let partitions = this.#replicas.get(fingerprint)
+    if (partitions === undefined) this.#replicas.set(fingerprint, (partitions = new Map()))
     let peers = partitions.get(partition)
     if (peers === undefined) partitions.set(partition, (peers = new Map()))
-    peers.set(peer, copy)
+    peers.set(peer, replica)
   }
 
   peers(fingerprint: string, partition: number): string[] {
-    return [...(this.#copies.get(fingerprint)?.get(partition)?.keys() ?? [])]
+    return [...(this.#replicas.get(fingerprint)?.get(partition)?.keys() ?? [])]
   }
 
-  /** @param fingerprints of the RDDs to list. @default all of which a partition is kept */
-  list(fingerprints: readonly string[] = [...this.#copies.keys()]): KeptListing[] {
+  /** @param fingerprints of the RDDs to list. @default all that have a cached partition */
+  list(fingerprints: readonly string[] = [...this.#replicas.keys()]): KeptListing[] {
     return fingerprints.flatMap(fingerprint => {
-      const partitions = this.#copies.get(fingerprint)
+      const partitions = this.#replicas.get(fingerprint)
       if (partitions === undefined) return []
       const label = this.#labels.get(fingerprint) ?? ''
       const listing = {
@@ -72,42 +111,46 @@ export class CacheTracker {
   }
 
   dropFingerprint(fingerprint: string): void {
-    this.#copies.delete(fingerprint)
+    this.#replicas.delete(fingerprint)
     this.#labels.delete(fingerprint)
   }
 
   dropSession(session: string): void {
-    this.#dropWhere(copy => copy.session === session)
+    this.#dropWhere(replica => replica.session === session)
   }
 
   dropPeer(peer: string): void {
     this.#dropWhere((_copy, at) => at === peer)
   }
 
-  #dropWhere(matches: (copy: Copy, peer: string) => boolean): void {
-    for (const [fingerprint, partitions] of this.#copies) {
+  #dropWhere(matches: (replica: Replica, peer: string) => boolean): void {
+    for (const [fingerprint, partitions] of this.#replicas) {
       for (const [partition, peers] of partitions) {
-        for (const [peer, copy] of peers) if (matches(copy, peer)) this.#remove(fingerprint, partition, peer)
+        for (const [peer, replica] of peers)
+          if (matches(replica, peer)) this.#remove(fingerprint, partition, peer)
       }
     }
   }
 
   #remove(fingerprint: string, partition: number, peer: string): void {
-    const partitions = this.#copies.get(fingerprint)
+    const partitions = this.#replicas.get(fingerprint)
     const peers = partitions?.get(partition)
     if (partitions === undefined || peers?.delete(peer) !== true) return
     if (peers.size === 0) partitions.delete(partition)
     if (partitions.size > 0) return
-    this.#copies.delete(fingerprint)
+    this.#replicas.delete(fingerprint)
     this.#labels.delete(fingerprint)
   }
 
-  /** Forgets names of RDDs of which no peer keeps a partition. */
+  /** Drops the labels of RDDs that have no cached partition. */
   #dropIdleLabels(): void {
     for (const fingerprint of this.#labels.keys())
-      if (!this.#copies.has(fingerprint)) this.#labels.delete(fingerprint)
+      if (!this.#replicas.has(fingerprint)) this.#labels.delete(fingerprint)
   }
 }
 
-/** Above this many names, those of RDDs that nobody keeps are forgotten. */
+/** Above this many labels, those of RDDs without cached partitions are dropped. */
 const LABELS_MAX = 1_000
+/** Long enough to look at a result and then save it. After that, the query runs again. */
+const EXCHANGE_IDLE_MS = 600_000
+const IDLE_EXCHANGES_MAX = 100

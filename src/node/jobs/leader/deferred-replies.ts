@@ -21,10 +21,10 @@ export class DeferredReplies {
   /** Job → held answer. Each ends when the scheduler spreads the job, or before. */
   readonly #held = new Map<string, Held>()
 
-  /** Resolves with the results so far when they are complete, or when `letGo` is called. */
+  /** Resolves with the results so far when they are complete, or when `release` is called. */
   hold(jobId: string, wanted: Iterable<number>): Promise<ReadyResults['results']> {
     // The plan came a second time while its first answer is held.
-    this.letGo(jobId)
+    this.release(jobId)
     const { promise, resolve } = Promise.withResolvers<ReadyResults['results']>()
     this.#held.set(jobId, { results: [], bytes: 0, wanted: new Set(wanted), send: resolve })
     return promise
@@ -39,23 +39,23 @@ export class DeferredReplies {
     if (held === undefined) return false
     const bytes = results.reduce((sum, { inline }) => sum + (inline?.byteLength ?? Infinity), held.bytes)
     if (bytes > JOB_LEADER.answerBytesMax || held.results.length + results.length > JOBS.offersMax) {
-      this.letGo(jobId)
+      this.release(jobId)
       return false
     }
     held.bytes = bytes
     held.results.push(...results)
     for (const { id } of results) held.wanted.delete(id.partition)
-    if (held.wanted.size === 0) this.letGo(jobId)
+    if (held.wanted.size === 0) this.release(jobId)
     return true
   }
 
-  letGo(jobId: string): void {
+  release(jobId: string): void {
     const held = this.#held.get(jobId)
     this.#held.delete(jobId)
     held?.send(held.results)
   }
 
-  letAllGo(): void {
-    for (const jobId of this.#held.keys()) this.letGo(jobId)
+  releaseAll(): void {
+    for (const jobId of this.#held.keys()) this.release(jobId)
   }
 }

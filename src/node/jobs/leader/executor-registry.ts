@@ -10,7 +10,7 @@ import {
   type PeerId,
   type Transport,
 } from '../../../base/index.ts'
-import { inventory, inventoryBody, type Inventory } from '../../../rdd/index.ts'
+import { decodePlan, inventory, inventoryBody, type Inventory } from '../../../rdd/index.ts'
 import { JOB_LEADER } from '../../config.ts'
 
 export interface ExecutorRegistryPorts {
@@ -32,6 +32,7 @@ export class ExecutorRegistry {
   readonly #executors = new Map<string, number>()
   readonly #asking = new Set<string>()
   readonly #begun = Promise.withResolvers<void>()
+  /** True when each executor that was asked at the start of the term has replied or timed out. */
   #hasHeard = false
   readonly #heard = Promise.withResolvers<void>()
   #isStopped = false
@@ -59,21 +60,16 @@ export class ExecutorRegistry {
     this.#heard.resolve()
   }
 
-  /** Resolves when all executors have answered, or after `inventoryWaitMs`. */
-  get begun(): Promise<void> {
-    return this.#begun.promise
-  }
-
   /**
-   * True when each executor that was asked at the beginning of the term has answered, or had `inventoryTimeoutMs`.
+   * Resolves when the scheduler may take the plan: when all executors have sent their inventory, or after
+   * `inventoryWaitMs`. Before that, it would launch tasks that already ran under an earlier leader. A plan with cached
+   * partitions waits up to `inventoryTimeoutMs`: otherwise those on a slow executor would be recomputed, and those of
+   * a local checkpoint would count as lost.
    */
-  get hasHeard(): boolean {
-    return this.#hasHeard
-  }
-
-  /** Resolves when `hasHeard` is true. */
-  get heard(): Promise<void> {
-    return this.#heard.promise
+  async readyFor(planBytes: Uint8Array): Promise<void> {
+    await this.#begun.promise
+    if (this.#hasHeard) return
+    if (decodePlan(planBytes).nodes.some(({ cached }) => cached)) await this.#heard.promise
   }
 
   has(peer: string): boolean {
@@ -88,13 +84,20 @@ export class ExecutorRegistry {
   async askNew(): Promise<void> {
     const live = new Set<string>(this.#ports.livePeers())
     for (const [peer, version] of this.#executors)
-      if (!live.has(peer) || version < this.#ports.meshVersion()) this.strike(asPeerId(peer))
+      if (!live.has(peer) || version < this.#ports.meshVersion()) this.remove(asPeerId(peer))
     const unknown = [...live].filter(peer => !this.#executors.has(peer))
     await Promise.all(unknown.map(peer => this.#ask(asPeerId(peer))))
   }
 
+  /** The connection to an executor has closed. Its tasks go to others, unless it replies now. */
+  suspect(peer: PeerId): void {
+    if (!this.has(peer)) return
+    this.remove(peer)
+    void this.askNew()
+  }
+
   /** Drops an executor that may be gone. The next `askNew` asks it again. */
-  strike(peer: PeerId): void {
+  remove(peer: PeerId): void {
     this.#executors.delete(peer)
     this.#ports.onGone(peer)
   }
@@ -115,7 +118,7 @@ export class ExecutorRegistry {
       this.#executors.set(peer, meshVersion)
       this.#ports.onJoined(peer, head.workers, has)
     } catch (error) {
-      log.debug({ peer, error: toWire(error) }, 'an executor did not say what it has')
+      log.debug({ peer, error: toWire(error) }, 'an executor did not send its inventory')
     } finally {
       this.#asking.delete(peer)
     }

@@ -1,95 +1,67 @@
-import type { z } from 'zod'
-import { asPeerId, hasCode, ShoalError, toWire, type PeerId, type Transport } from '../../../base/index.ts'
+import { asPeerId, ShoalError, type Clock, type PeerId } from '../../../base/index.ts'
 import {
   cancelTasks,
-  decodePlan,
   dropCached,
-  forgetBroadcast,
   forgetSession,
-  isOrdinary,
-  JobTracer,
   moveRequester,
   NAME_MAX,
-  partsDirectory,
-  plannedStages,
   REASON_MAX,
   recallTasks,
-  runTasks,
   Scheduler,
+  type Inventory,
   type JobChange,
   type JobEvent,
-  type JobRecord,
   type JobProgress,
   type KeptChange,
   type PackageNeed,
-  type Requester,
   type SchedulerEffect,
-  type dropBroadcast,
   type SchedulerEvent,
-  type Inventory,
-  type InheritedWork,
 } from '../../../rdd/index.ts'
 import { JOB_LEADER } from '../../config.ts'
-import type { Deliver } from '../../access/mesh-access.ts'
-import { AwakeClock } from './awake-clock.ts'
-import { CacheTracker, type KeptListing } from './cache-tracker.ts'
 import { DetachedDriver, type DetachedPorts } from '../detached/detached-driver.ts'
-import { SchedulerBackend } from './scheduler-backend.ts'
-import { ExecutorRegistry } from './executor-registry.ts'
+import { ActiveJobs, sessionOf, type ActiveJobsPorts, type Submission } from './active-job.ts'
+import { CacheTracker } from './cache-tracker.ts'
 import type { DeferredReplies, ReadyResults } from './deferred-replies.ts'
-import { IdleExchanges } from './idle-exchanges.ts'
+import { ExecutorRegistry, type ExecutorRegistryPorts } from './executor-registry.ts'
+import { JobEvents, type JobEventsPorts } from './job-events.ts'
 import { JobRecorder, type JobRecorderPorts } from './job-recorder.ts'
-import { jobSpec } from './job-spec.ts'
-import type { ActiveJob, Submission } from './active-job.ts'
 import { checkExecutors } from './package-check.ts'
-import { RepeatedWork, type EarlierProgress } from '../repeated-work.ts'
-import { AttachedListener } from './job-listener.ts'
-import { runRequest } from './run-request.ts'
+import { SchedulerBackend } from './scheduler-backend.ts'
 
-export interface JobLeaderPorts extends JobRecorderPorts {
-  transport: Transport
-  term: number
-  /** Holders of a block, best first. */
-  holdersOf(blockId: string): string[]
-  /** Peers that may run tasks, this one among them. */
-  livePeers(): PeerId[]
-  /** The version that the mesh uses. */
-  meshVersion(): number
-  /** The leader that this peer followed last, and when it last heard of it, by the wall clock. */
-  former?: { peer: PeerId; heardMs: number } | undefined
-  deliver: Deliver
+export interface JobLeaderPorts
+  extends
+    JobRecorderPorts,
+    ActiveJobsPorts,
+    JobEventsPorts,
+    Omit<ExecutorRegistryPorts, 'onJoined' | 'onGone'> {
   answers: DeferredReplies
-  /** Stores the events of jobs on this peer's disk. */
-  events: { append(events: readonly JobEvent[]): void; letGo(): void }
   /** Undefined: this leader takes no detached jobs. */
   detached?: DetachedPorts
 }
 
+type TaskReport = Omit<Extract<SchedulerEvent, { type: 'task-ended' }>, 'type' | 'peer'>
+
 /**
- * Leads jobs for one term: gives the scheduler machine its events and performs its effects in order.
- * When the term ends, all of this is dropped. The next leader builds its own state from what executors list
- * (`ExecutorRegistry`) and from the plans that requesters send again.
+ * Drives the scheduler for one term: gives it events and performs its effects in order. Nothing outlives the term. The
+ * next leader builds its state from the inventories of executors and from the plans that requesters send again.
  */
 export class JobLeader {
   readonly term: number
+  readonly jobs: ActiveJobs
+  readonly cache = new CacheTracker()
+  readonly executors: ExecutorRegistry
+  readonly backend: SchedulerBackend
+  readonly detached: DetachedDriver | undefined
   readonly #ports: JobLeaderPorts
   readonly #scheduler: Scheduler
-  readonly #tracer: JobTracer
-  /** Jobs that their requester has closed, while the tracer waits for the reports of their last tasks. */
-  readonly #ending = new Map<string, { news: AttachedListener; resolve: () => void }>()
-  readonly #jobs = new Map<string, ActiveJob>()
-  /** Jobs that ran when this term began, until their plans come or they end. */
-  readonly #unled: Set<string>
-  readonly #executors: ExecutorRegistry
-  readonly #orders: SchedulerBackend
-  readonly #listing: JobRecorder
-  readonly #cachedAt = new CacheTracker()
-  readonly #exchanges = new IdleExchanges()
-  readonly detached: DetachedDriver | undefined
-  /** Runs until the next batch of log entries and of orders to executors leaves. */
-  #gathering: NodeJS.Timeout | undefined
-  readonly #clock: AwakeClock
-  #timer: NodeJS.Timeout | undefined
+  /** Jobs that were running when this term began, until their plans arrive or they end. */
+  readonly #orphans: Set<string>
+  readonly #events: JobEvents
+  readonly #recorder: JobRecorder
+  readonly #clock: Clock
+  /** Runs until the next batch of log entries and of commands to executors is sent. */
+  #batchTimer: NodeJS.Timeout | undefined
+  #tickTimer: NodeJS.Timeout | undefined
   #waking: { timer: NodeJS.Timeout; dueMs: number } | undefined
   #stopped = false
 
@@ -97,345 +69,189 @@ export class JobLeader {
     this.#ports = ports
     this.term = ports.term
     this.#scheduler = new Scheduler({ term: ports.term, self: ports.transport.self })
-    this.#tracer = new JobTracer({ term: ports.term })
-    this.#clock = new AwakeClock(ports.clock)
-    this.#unled = new Set(ports.listedAsRunning())
-    this.#listing = new JobRecorder(ports)
-    this.#orders = new SchedulerBackend(ports)
-    this.#executors = new ExecutorRegistry({
-      transport: ports.transport,
-      term: ports.term,
-      livePeers: () => ports.livePeers(),
-      meshVersion: () => ports.meshVersion(),
+    this.#clock = withoutPauses(ports.clock)
+    this.#orphans = new Set(ports.listedAsRunning())
+    this.#recorder = new JobRecorder(ports)
+    this.executors = new ExecutorRegistry({
+      ...ports,
       onJoined: (peer, workers, has) => this.#onExecutorJoined(peer, workers, has),
       onGone: peer => this.#onExecutorGone(peer),
-      log: ports.log,
     })
-    this.detached = ports.detached === undefined ? undefined : this.#keeper(ports.detached)
+    const { executors, cache } = this
+    this.jobs = new ActiveJobs({ ...ports, cache, record: change => this.#record(change) })
+    this.#events = new JobEvents({ ...ports, executors, jobs: this.jobs, scheduler: this.#scheduler })
+    this.backend = new SchedulerBackend({ ...ports, executors, cache, step: events => this.#stepAll(events) })
+    this.detached = ports.detached && this.#detachedDriver(ports.detached)
   }
 
-  #keeper(ports: DetachedPorts): DetachedDriver {
-    return new DetachedDriver(ports, {
-      takeUp: (job, planBytes, done) => this.#takeUp(job, planBytes, done),
-      accept: (jobId, partitions) =>
-        this.#step({ type: 'result-accepted', jobId, partitions: [...partitions] }),
-      letGo: jobId => this.#step({ type: 'job-closed', jobId }),
-      renew: jobIds => {
-        const nothing = { type: 'lease-renewed', begun: 1 } as const
-        this.#stepAll(jobIds.map(jobId => ({ ...nothing, session: sessionOf(jobId), jobs: [jobId] })))
+  #detachedDriver(ports: DetachedPorts): DetachedDriver {
+    const driver: DetachedDriver = new DetachedDriver(ports, {
+      takeUp: (record, planBytes, done) => {
+        const job = this.jobs.addDetached(record, planBytes, done, driver)
+        this.#events.announce(job, done.length > 0 || record.startedMs < (this.#ports.former?.heardMs ?? 0))
+        this.step({ type: 'job-submitted', job: job.spec })
       },
+      accept: (jobId, partitions) =>
+        this.step({ type: 'result-accepted', jobId, partitions: [...partitions] }),
+      letGo: jobId => this.step({ type: 'job-closed', jobId }),
+      renew: jobIds =>
+        this.#stepAll(
+          jobIds.map(id => ({ type: 'lease-renewed', session: sessionOf(id), jobs: [id], begun: 1 })),
+        ),
     })
+    return driver
   }
 
-  /** Asks all executors for their inventory, and merges answers as they come. */
   start(): void {
-    this.#executors.start(() => this.detached?.look())
-    this.#timer = setInterval(() => this.#tick(), JOB_LEADER.tickMs)
-    this.#timer.unref()
-  }
-
-  /**
-   * Resolves when all executors have answered, or their time is over. A job that is submitted before that would be
-   * given tasks that another executor runs, or has finished, under an earlier leader.
-   */
-  get begun(): Promise<void> {
-    return this.#executors.begun
-  }
-
-  /**
-   * Resolves when the scheduler may take the plan. A plan with kept partitions waits for the inventory of every
-   * executor, at most `inventoryTimeoutMs`: else partitions that a slow executor keeps would be computed again, and
-   * those of a local checkpoint would count as lost.
-   */
-  async readyFor(planBytes: Uint8Array): Promise<void> {
-    await this.begun
-    if (this.#executors.hasHeard) return
-    if (decodePlan(planBytes).nodes.some(({ cached }) => cached)) await this.#executors.heard
+    this.executors.start(() => this.detached?.look())
+    this.#tickTimer = setInterval(() => this.#tick(), JOB_LEADER.tickMs).unref()
   }
 
   stop(): void {
     this.#flush()
     this.#stopped = true
     this.detached?.stop()
-    this.#ports.answers.letAllGo()
-    this.#executors.stop()
-    clearInterval(this.#timer)
+    this.#ports.answers.releaseAll()
+    this.executors.stop()
+    clearInterval(this.#tickTimer)
     clearTimeout(this.#waking?.timer)
-    const nowMs = this.#clock.nowMs()
-    this.#tellOf(this.#tracer.finish({ nowMs, epochMs: Date.now() }))
-    this.#ports.events.letGo()
+    this.#events.stop(this.#clock.nowMs())
   }
 
-  /**
-   * Asks the executors for the packages that the job's closures name. Called before the job is submitted; does
-   * nothing for known jobs.
-   * @returns warnings, as text, of versions that differ but are compatible
-   * @throws PACKAGE_MISSING when an executor lacks a package
-   */
+  /** As `checkExecutors`, before a job is submitted. Does nothing for known jobs. */
   async checkPackages({ jobId, packages }: { jobId: string; packages?: PackageNeed[] }): Promise<string[]> {
-    if (packages === undefined || this.#jobs.has(jobId)) return []
-    return await checkExecutors(Array.from(this.#executors, asPeerId), packages, this.#ports)
+    if (packages === undefined || this.jobs.get(jobId) !== undefined) return []
+    return await checkExecutors(Array.from(this.executors, asPeerId), packages, this.#ports)
   }
 
   /**
-   * Takes a job on, or the plan of a known job again.
-   * @returns results that are there already: all of them when a small job is over at once, else none
+   * Submits a job whose client waits for it, or the plan of a known job again.
+   * @returns all results of a small job that finishes at once, else none
    */
   async submit(submission: Submission, planBytes: Uint8Array): Promise<ReadyResults['results']> {
-    const { jobId, over = [] } = submission
-    for (const other of over) this.#onOver(other)
-    const { requester, planHash } = submission
-    const known = this.#jobs.get(jobId)
-    const job = known ?? this.#newJob(submission, planBytes)
-    const hasMoved = requester.epoch > (known?.requester.epoch ?? 0)
-    // A late plan may come through a peer that the client has left since. Its epoch is lower, and the requester stays
-    // where it is.
-    if (requester.epoch > job.requester.epoch) job.requester = requester
-    const spec = { ...job.spec, requester: job.requester, accepted: submission.accepted }
-    this.#jobs.set(jobId, job)
-    if (hasMoved) for (const peer of this.#executors) this.#tellMoved(peer, jobId, requester)
+    const { jobId, requester, planHash, accepted, earlier, over = [] } = submission
+    for (const other of over) this.#onClosed(other)
+    const known = this.jobs.get(jobId)
+    const job = known ?? this.jobs.addAttached(submission, planBytes)
+    // A late plan may come through a peer that the client has left since. Its epoch is lower, and moves nothing.
+    if (requester.epoch > (known?.requester.epoch ?? 0)) {
+      job.requester = requester
+      this.backend.send(moveRequester, { term: this.term, jobId, requester })
+    }
     if (known === undefined) {
       const name = submission.name.slice(0, NAME_MAX)
       const { client, relay } = requester
-      const { accepted, earlier } = submission
-      this.#announce(job, this.#unled.delete(jobId) || accepted.length > 0 || earlier !== undefined, earlier)
+      this.#events.announce(
+        job,
+        this.#orphans.delete(jobId) || accepted.length > 0 || earlier !== undefined,
+        earlier,
+      )
       this.#record({ type: 'job-start', jobId, name, requester: client, relay, planHash, agoMs: 0 })
     }
-    this.#step({ type: 'job-submitted', job: spec })
-    // The requester sends broadcasts only after this answer, so a job that needs some cannot be held.
+    this.step({ type: 'job-submitted', job: { ...job.spec, requester: job.requester, accepted } })
+    // The requester sends broadcasts only after this reply, so it cannot be deferred for a job that needs some.
     if (!this.#scheduler.isNear(jobId) || job.plan.broadcasts !== undefined) return []
-    const accepted = new Set(submission.accepted)
-    const wanted = spec.stages.at(-1)!.partitions.filter(partition => !accepted.has(partition))
+    const received = new Set(accepted)
+    const wanted = job.spec.stages.at(-1)!.partitions.filter(partition => !received.has(partition))
     return await this.#ports.answers.hold(jobId, wanted)
   }
 
-  #announce(job: ActiveJob, resumed: boolean, earlier?: EarlierProgress): void {
-    const { name, plan, spec, requester } = job
-    const { former, transport } = this.#ports
-    const inherited = (): InheritedWork => {
-      const work = this.#scheduler.inherited(spec.jobId)
-      if (earlier !== undefined) job.repeated = new RepeatedWork(earlier, work)
-      return work
-    }
-    this.#tracer.announce({
-      jobId: spec.jobId,
-      name: name.slice(0, NAME_MAX),
-      leader: transport.self,
-      requester: requester.client,
-      action: plan.action.kind,
-      resumed,
-      stages: plannedStages(plan, spec),
-      ...(resumed && { inherited }),
-      ...(resumed &&
-        former !== undefined && { former: { ...former, isDead: !this.#executors.has(former.peer) } }),
-    })
-  }
-
-  /**
-   * Tells an executor which peer the requester is attached to now. Else its results would wait at the peer that is
-   * gone.
-   */
-  #tellMoved(peer: string, jobId: string, requester: Requester): void {
-    this.#orders.tell(peer, moveRequester, { term: this.term, jobId, requester })
-  }
-
-  /** Goes on with a detached job from its stored plan. `done` are the partitions whose part files are durable. */
-  #takeUp(record: JobRecord, planBytes: Uint8Array, done: readonly number[]): void {
-    const { jobId, name, planHash, detached } = record
-    const self = this.#ports.transport.self
-    const session = sessionOf(jobId)
-    const requester = { client: self, relay: self, epoch: 0 }
-    const submission = { jobId, name, session, planHash, requester, accepted: [...done] }
-    const job = this.#newJob(submission, planBytes)
-    job.kept = { directory: partsDirectory(jobId), suffix: detached?.suffix ?? '' }
-    this.#jobs.set(jobId, job)
-    this.#announce(job, done.length > 0 || record.startedMs < (this.#ports.former?.heardMs ?? 0))
-    this.#step({ type: 'job-submitted', job: job.spec })
-  }
-
-  /** Resolves, for a detached job, when the log has its end. @throws JOB_UNKNOWN */
+  /** Resolves, for a detached job, when its end is in the log. @throws JOB_UNKNOWN */
   cancel(jobId: string, reason: string): void | Promise<void> {
-    if (this.detached?.isOurs(jobId) === true) return this.#cancelDetached(this.detached, jobId, reason)
+    const cancel = (): void => this.step({ type: 'job-cancelled', jobId, reason })
+    if (this.detached?.isOurs(jobId) === true) return this.detached.cancel(jobId, reason).then(cancel)
     const known = this.#scheduler.hasJob(jobId)
-    this.#step({ type: 'job-cancelled', jobId, reason })
+    cancel()
     if (known) return
-    this.#endUntold(jobId, { status: 'cancelled', reason: reason.slice(0, REASON_MAX) })
+    this.#endUnknown(jobId, { status: 'cancelled', reason: reason.slice(0, REASON_MAX) })
     throw new ShoalError('JOB_UNKNOWN', { job: jobId }, `no job ${jobId} is running`)
   }
 
-  async #cancelDetached(keeper: DetachedDriver, jobId: string, reason: string): Promise<void> {
-    await keeper.cancel(jobId, reason)
-    this.#step({ type: 'job-cancelled', jobId, reason })
-  }
-
-  /**
-   * The requester needs no more results.
-   * @returns events that it has not been sent. They come after the reports of the last tasks, which may come after
-   * their results.
-   */
+  /** The requester needs no more results. @returns the events that it has not been sent */
   async close(jobId: string): Promise<JobEvent[]> {
-    const news = this.#jobs.get(jobId)?.news
-    this.#onOver(jobId)
-    if (news === undefined) return []
-    if (this.#tracer.isEnding(jobId)) {
-      const ended = Promise.withResolvers<void>()
-      this.#ending.set(jobId, { news, resolve: ended.resolve })
-      await ended.promise
-    }
-    return news.rest()
+    const job = this.jobs.get(jobId)
+    this.#onClosed(jobId)
+    return job === undefined ? [] : await this.#events.lastEvents(job)
   }
 
-  #onOver(jobId: string): void {
-    if (!this.#scheduler.hasJob(jobId)) this.#endUntold(jobId, { status: 'done' })
-    this.#step({ type: 'job-closed', jobId })
+  #onClosed(jobId: string): void {
+    if (!this.#scheduler.hasJob(jobId)) this.#endUnknown(jobId, { status: 'done' })
+    this.step({ type: 'job-closed', jobId })
   }
 
-  /** Lists a job as ended that this leader never led, and has executors drop what they keep for it. */
-  #endUntold(jobId: string, end: { status: 'done' | 'cancelled'; reason?: string }): void {
+  /** Records the end of a job that the scheduler does not have, and has executors drop its data. */
+  #endUnknown(jobId: string, end: { status: 'done' | 'cancelled'; reason?: string }): void {
     this.#record({ type: 'job-end', jobId, ...end })
-    if (this.#unled.delete(jobId)) this.#tellOf([this.#tracer.endedUnled(jobId, end.status, Date.now())])
-    for (const peer of this.#executors) this.#forget(peer, jobId)
+    if (this.#orphans.delete(jobId)) this.#events.orphanEnded(jobId, end.status)
+    this.#forget(this.executors, jobId)
   }
 
   /** Renews the lease of a session. @returns those of its jobs that this leader does not know */
   renew(session: string, jobs: string[], begun: number): string[] {
-    this.#step({ type: 'lease-renewed', session, jobs, begun })
+    this.step({ type: 'lease-renewed', session, jobs, begun })
     return jobs.filter(jobId => !this.#scheduler.hasJob(jobId))
-  }
-
-  dropBroadcast(drop: z.infer<typeof dropBroadcast.request>): void {
-    for (const peer of this.#executors) this.#orders.tell(peer, forgetBroadcast, { term: this.term, ...drop })
   }
 
   knowsSession(session: string): boolean {
     return this.#scheduler.hasSession(session)
   }
 
-  unpersist(fingerprints: string[]): void {
-    for (const fingerprint of fingerprints) this.#cachedAt.dropFingerprint(fingerprint)
-    for (const peer of this.#executors) this.#orders.tell(peer, dropCached, { term: this.term, fingerprints })
+  list(): { jobId: string; name: string; progress: JobProgress }[] {
+    return this.#scheduler.jobs()
   }
 
-  planOf(jobId: string, planHash: string): Uint8Array {
-    const job = this.#jobs.get(jobId)
-    if (job === undefined || job.planHash !== planHash) throw new ShoalError('JOB_UNKNOWN', { job: jobId })
-    return job.planBytes
-  }
-
-  tasksEnded(
-    peer: PeerId,
-    tasks: readonly Omit<Extract<SchedulerEvent, { type: 'task-ended' }>, 'type' | 'peer'>[],
-    kept: readonly KeptChange[],
-  ): void {
-    this.keptPartitions(peer, kept)
-    // The attempt may have failed only because the answer of its commit was lost. Then its part file is durable, and
-    // counts.
+  tasksEnded(peer: PeerId, tasks: readonly TaskReport[], cached: readonly KeptChange[]): void {
+    this.cacheChanged(peer, cached)
+    // An attempt may have failed only because the reply to its commit was lost. Then its part file is durable, and counts.
     const failed = tasks.filter(({ outcome }) => outcome.type === 'failed' || outcome.type === 'worker-died')
     if (failed.length > 0) this.detached?.countParts(failed.map(({ jobId }) => jobId))
     this.#stepAll(tasks.map(task => ({ type: 'task-ended', peer, ...task })))
   }
 
-  keptPartitions(peer: PeerId, kept: readonly KeptChange[]): void {
-    for (const change of kept) this.#cachedAt.change(peer, change)
-    // An executor may receive a copy after it was told to forget the session. The scheduler then has it forget the
-    // session again.
-    const sessions = new Set(kept.flatMap(({ isGone, session }) => (isGone ? [] : [session])))
-    for (const session of sessions) this.#step({ type: 'session-found', session })
-  }
-
-  keptListing(fingerprints?: readonly string[]): KeptListing[] {
-    return this.#cachedAt.list(fingerprints)
-  }
-
-  resultTaken(jobId: string, partition: number): void {
-    this.#step({ type: 'result-accepted', jobId, partitions: [partition] })
-  }
-
-  resultLost(jobId: string, partition: number, executor: string): void {
-    this.#step({ type: 'result-lost', jobId, partition, peer: executor })
-  }
-
-  /** The connection to an executor has closed. If the executor does not answer now either, its tasks go to others. */
-  suspect(peer: PeerId): void {
-    if (!this.#executors.has(peer)) return
-    this.#executors.strike(peer)
-    void this.#executors.askNew()
-  }
-
-  /** The version of the mesh has risen. An outdated executor that joined just before must get no more tasks. */
-  reviewExecutors(): void {
-    void this.#executors.askNew()
-  }
-
-  list(): { jobId: string; name: string; progress: JobProgress }[] {
-    return this.#scheduler.jobs()
-  }
-
-  #newJob(submission: Submission, planBytes: Uint8Array): ActiveJob {
-    const { jobId, name, planHash, session, requester } = submission
-    const { deliver, log } = this.#ports
-    const plan = decodePlan(planBytes)
-    const spec = jobSpec(submission, plan, {
-      cachedAt: this.#cachedAt,
-      holdersOf: blockId => this.#ports.holdersOf(blockId),
-    })
-    for (const { cached, fingerprint, label, name: given } of plan.nodes) {
-      if (cached) this.#cachedAt.describe(fingerprint, given === undefined ? label : `${given} (${label})`)
-    }
-    const news = new AttachedListener({
-      jobId,
-      term: this.term,
-      requester: () => job.requester,
-      isLed: () => this.#jobs.get(jobId) === job,
-      deliver,
-      log,
-    })
-    const sentTo = new Set<string>()
-    const job: ActiveJob = { name, planBytes, planHash, session, requester, plan, spec, sentTo, news }
-    this.#exchanges.neededBy(job, this.#ports.clock.nowMs())
-    return job
+  cacheChanged(peer: PeerId, changes: readonly KeptChange[]): void {
+    for (const change of changes) this.cache.change(peer, change)
+    // An executor may receive a replica after it forgot the session. The scheduler then has it forget the session again.
+    const sessions = new Set(changes.flatMap(({ isGone, session }) => (isGone ? [] : [session])))
+    for (const session of sessions) this.step({ type: 'session-found', session })
   }
 
   #tick(): void {
-    void this.#executors.askNew()
+    void this.executors.askNew()
     this.detached?.tick(this.#clock.nowMs())
-    this.#step({ type: 'tick' })
-    this.#dropIdleExchanges(this.#ports.clock.nowMs())
-    // When a requester died together with an earlier leader, nobody else ends its jobs in the list.
-    const isLed = (jobId: string): boolean => this.#scheduler.hasJob(jobId)
-    for (const jobId of this.#listing.unclaimed(isLed, this.#clock.nowMs()))
-      this.#endUntold(jobId, { status: 'cancelled', reason: 'its requester is gone' })
+    this.step({ type: 'tick' })
+    const shuffles = this.cache.takeIdleExchanges(this.jobs, this.#ports.clock.nowMs())
+    if (shuffles.length > 0) {
+      this.step({ type: 'shuffles-dropped', shuffles })
+      this.backend.send(dropCached, { term: this.term, fingerprints: [], shuffles })
+    }
+    // When a requester crashed together with an earlier leader, nobody else records the end of its jobs.
+    for (const jobId of this.#recorder.unclaimed(id => this.#scheduler.hasJob(id), this.#clock.nowMs()))
+      this.#endUnknown(jobId, { status: 'cancelled', reason: 'its requester is gone' })
   }
 
-  #dropIdleExchanges(nowMs: number): void {
-    for (const job of this.#jobs.values()) this.#exchanges.neededBy(job, nowMs)
-    const shuffles = this.#exchanges.take(nowMs)
-    if (shuffles.length === 0) return
-    this.#step({ type: 'shuffles-dropped', shuffles })
-    for (const peer of this.#executors)
-      this.#orders.tell(peer, dropCached, { term: this.term, fingerprints: [], shuffles })
-  }
-
-  #onExecutorJoined(peer: PeerId, workers: number, has: Inventory): void {
-    const { sessions, kept, running, outputs } = has
-    for (const change of kept) this.#cachedAt.change(peer, change)
-    this.#step({ type: 'executor-joined', peer, workers })
-    this.#step({ type: 'inventory-received', peer, running, outputs })
-    for (const [jobId, { requester }] of this.#jobs) {
-      if (requester.epoch > 0) this.#tellMoved(peer, jobId, requester)
+  #onExecutorJoined(peer: PeerId, workers: number, { sessions, kept, running, outputs }: Inventory): void {
+    for (const change of kept) this.cache.change(peer, change)
+    this.step({ type: 'executor-joined', peer, workers })
+    this.step({ type: 'inventory-received', peer, running, outputs })
+    // Otherwise its results would wait for a peer that the requester has left.
+    for (const {
+      spec: { jobId },
+      requester,
+    } of this.jobs) {
+      if (requester.epoch > 0) this.backend.send(moveRequester, { term: this.term, jobId, requester }, [peer])
     }
     // The scheduler ends sessions whose lease nobody renews, also those that only an executor remembers.
-    for (const session of sessions) this.#step({ type: 'session-found', session })
+    for (const session of sessions) this.step({ type: 'session-found', session })
   }
 
   #onExecutorGone(peer: PeerId): void {
-    this.#cachedAt.dropPeer(peer)
+    this.cache.dropPeer(peer)
     // Part files that it finished but did not report are durable, and need not be computed again.
     this.detached?.countParts()
-    this.#step({ type: 'executor-gone', peer })
+    this.step({ type: 'executor-gone', peer })
   }
 
-  #step(event: SchedulerEvent): void {
+  step(event: SchedulerEvent): void {
     this.#stepAll([event])
   }
 
@@ -443,170 +259,100 @@ export class JobLeader {
     if (this.#stopped) return
     const nowMs = this.#clock.nowMs()
     const effects = this.#scheduler.stepAll(events, nowMs)
-    const said = this.#tracer.trace(events, effects, { nowMs, epochMs: Date.now() })
-    if (said.length > 0) this.#tellOf(said)
+    this.#events.trace(events, effects, nowMs)
     for (const effect of effects) this.#perform(effect)
   }
 
-  /** Stores events, and sends them to the requester, except those of single tasks that went well. */
-  #tellOf(said: readonly JobEvent[]): void {
-    this.#ports.events.append(said)
-    for (const event of said) {
-      if (event.type === 'task-started') continue
-      if (event.type === 'task-ended' && isOrdinary(event.outcome)) continue
-      const ending = this.#ending.get(event.jobId)
-      const news = ending?.news ?? this.#jobs.get(event.jobId)?.news
-      news?.add(withoutTasks(event))
-      if (ending === undefined || event.type !== 'job-ended') continue
-      this.#ending.delete(event.jobId)
-      ending.resolve()
+  #perform(effect: SchedulerEffect): void {
+    const { term, backend } = this
+    switch (effect.type) {
+      case 'run-tasks': {
+        const job = this.jobs.get(effect.jobId)
+        if (job !== undefined) void backend.launchTasks(job, effect)
+        break
+      }
+      case 'cancel-tasks':
+        backend.send(cancelTasks, { term, jobId: effect.jobId, ids: effect.ids }, [effect.peer])
+        break
+      case 'recall-tasks':
+        backend.send(recallTasks, { term, jobId: effect.jobId, ids: effect.ids }, [effect.peer])
+        break
+      case 'wake':
+        this.#wakeAfter(effect.afterMs)
+        break
+      case 'progress':
+      case 'job-done':
+      case 'job-failed':
+        this.#events.notify(effect)
+        break
+      case 'spread':
+        this.#ports.answers.release(effect.jobId)
+        break
+      case 'forget-job':
+        this.jobs.delete(effect.jobId)
+        this.#ports.answers.release(effect.jobId)
+        this.#forget(effect.peers, effect.jobId)
+        break
+      case 'forget-session':
+        this.cache.dropSession(effect.session)
+        backend.send(forgetSession, { term, session: effect.session }, effect.peers)
+        break
+      case 'nondeterministic':
+        // Only traced.
+        break
     }
   }
 
-  /** Who is woken too soon asks again, so the earliest timer will do. */
+  /** A scheduler that is woken too early asks again, so the earliest timer is enough. */
   #wakeAfter(waitMs: number): void {
     const dueMs = this.#ports.clock.nowMs() + waitMs
     if (this.#waking !== undefined && this.#waking.dueMs <= dueMs) return
     clearTimeout(this.#waking?.timer)
     const timer = setTimeout(() => {
       this.#waking = undefined
-      this.#step({ type: 'woken' })
+      this.step({ type: 'woken' })
     }, waitMs)
     this.#waking = { timer, dueMs }
   }
 
-  #perform(effect: SchedulerEffect): void {
-    switch (effect.type) {
-      case 'run-tasks':
-        void this.#runTasks(effect)
-        break
-      case 'cancel-tasks':
-        this.#orders.tell(effect.peer, cancelTasks, { term: this.term, jobId: effect.jobId, ids: effect.ids })
-        break
-      case 'recall-tasks':
-        this.#orders.tell(effect.peer, recallTasks, { term: this.term, jobId: effect.jobId, ids: effect.ids })
-        break
-      case 'wake':
-        this.#wakeAfter(effect.afterMs)
-        break
-      case 'progress': {
-        const event = this.#tracer.progress(effect, Date.now())
-        const job = this.#jobs.get(effect.jobId)
-        if (event !== undefined && job !== undefined && job.kept === undefined) job.news.progress(event)
-        break
-      }
-      case 'job-done':
-        this.#finish(effect.jobId, effect.progress)
-        break
-      case 'job-failed':
-        this.#failed(effect.jobId, effect.error)
-        break
-      case 'spread':
-        this.#ports.answers.letGo(effect.jobId)
-        break
-      case 'forget-job':
-        this.#jobs.delete(effect.jobId)
-        this.#ports.answers.letGo(effect.jobId)
-        for (const peer of effect.peers) this.#forget(peer, effect.jobId)
-        break
-      case 'nondeterministic':
-        // The tracer has told it as an event. There is nothing else to do.
-        break
-      case 'forget-session':
-        this.#cachedAt.dropSession(effect.session)
-        for (const peer of effect.peers)
-          this.#orders.tell(peer, forgetSession, { term: this.term, session: effect.session })
-        break
-    }
-  }
-
-  async #runTasks(effect: Extract<SchedulerEffect, { type: 'run-tasks' }>): Promise<void> {
-    const job = this.#jobs.get(effect.jobId)
-    if (job === undefined) return
-    const { peer } = effect
-    this.#orders.flushBefore(peer, effect.jobId)
-    job.repeated?.handedOut(effect.stage.id, effect.tasks.length)
-    const isFirst = !job.sentTo.has(peer)
-    job.sentTo.add(peer)
-    try {
-      const request = runRequest(job, effect, { term: this.term, cachedAt: this.#cachedAt, isFirst })
-      const options = { timeoutMs: JOB_LEADER.runTimeoutMs }
-      await this.#ports.transport.call(asPeerId(peer), runTasks, request, options)
-    } catch (error) {
-      const { jobId } = effect
-      this.#ports.log.warn({ peer, jobId, error: toWire(error) }, 'tasks could not be handed over')
-      if (hasCode(error, 'PACKAGE_MISSING')) {
-        // The executor joined after the job began, so nobody had asked it for packages.
-        const outcome = { type: 'failed' as const, error: toWire(error) }
-        this.#stepAll(effect.tasks.map(({ id }) => ({ type: 'task-ended', peer, jobId, id, outcome })))
-        return
-      }
-      if (hasCode(error, 'TOO_LARGE')) {
-        // The message is too large for every executor.
-        this.#step({ type: 'job-cancelled', jobId, reason: error.message })
-        return
-      }
-      job.sentTo.delete(peer)
-      this.#executors.strike(asPeerId(peer))
-    }
-  }
-
-  #finish(jobId: string, progress: JobProgress): void {
-    const job = this.#jobs.get(jobId)
-    if (job === undefined) return
-    const tasks = progress.stages.reduce((sum, stage) => sum + stage.tasks, 0)
-    if (job.kept !== undefined) {
-      this.detached?.completed(jobId, { tasks, retried: progress.retried })
-      return
-    }
-    const retried = progress.retried + (job.repeated?.retried ?? 0)
-    this.#record({ type: 'job-end', jobId, status: 'done', tasks, retried })
-    if (!job.news.isAwaited) return
-    job.news.done(this.#tracer.progress({ type: 'progress', jobId, progress }, Date.now()))
-  }
-
-  #failed(jobId: string, error: ReturnType<typeof toWire>): void {
-    const job = this.#jobs.get(jobId)
-    if (job === undefined) return
-    if (job.kept !== undefined) {
-      this.detached?.failed(jobId, error)
-      return
-    }
-    const status = error.code === 'JOB_CANCELLED' ? 'cancelled' : 'failed'
-    this.#record({ type: 'job-end', jobId, status, reason: error.message.slice(0, REASON_MAX) })
-    job.news.failed(error)
-  }
-
   #record(change: JobChange): void {
-    this.#listing.add(change)
-    this.#gather()
+    this.#recorder.add(change)
+    this.#flushSoon()
   }
 
-  #forget(peer: string, jobId: string): void {
-    this.#orders.forget(peer, jobId)
-    this.#gather()
+  #forget(peers: Iterable<string>, jobId: string): void {
+    for (const peer of peers) {
+      this.backend.forget(peer, jobId)
+      this.#flushSoon()
+    }
   }
 
-  #gather(): void {
-    this.#gathering ??= setTimeout(() => this.#flush(), JOB_LEADER.gatherMs)
+  #flushSoon(): void {
+    this.#batchTimer ??= setTimeout(() => this.#flush(), JOB_LEADER.gatherMs)
   }
 
   #flush(): void {
-    clearTimeout(this.#gathering)
-    this.#gathering = undefined
-    this.#orders.flush()
-    void this.#listing.write()
+    clearTimeout(this.#batchTimer)
+    this.#batchTimer = undefined
+    this.backend.flush()
+    void this.#recorder.write()
   }
 }
 
-/** The list of what a new leader found may be too long for a message. */
-function withoutTasks(event: JobEvent): JobEvent {
-  if (event.type !== 'job-started') return event
-  const { found: _, ...rest } = event
-  return rest
-}
-
-/** Job ids are `<session>/<number>`. */
-function sessionOf(jobId: string): string {
-  return jobId.slice(0, jobId.lastIndexOf('/'))
+/**
+ * Leaves out the time in which this process was paused, because requesters could not renew their leases then. It is
+ * read at every tick. The first read after a pause subtracts the pause, so the clock never goes back.
+ */
+function withoutPauses(clock: Clock): Clock {
+  let readMs = clock.nowMs()
+  let pausedMs = 0
+  return {
+    nowMs() {
+      const nowMs = clock.nowMs()
+      const lateMs = nowMs - readMs - JOB_LEADER.tickMs
+      readMs = nowMs
+      if (lateMs > JOB_LEADER.stallMs) pausedMs += lateMs
+      return nowMs - pausedMs
+    },
+  }
 }

@@ -1,24 +1,48 @@
 import type { z } from 'zod'
 import { toWire, type Logger, type WireError } from '../../../base/index.ts'
-import { JOB_EVENTS, jobUpdate, type JobEvent, type Requester } from '../../../rdd/index.ts'
+import {
+  JOB_EVENTS,
+  jobUpdate,
+  REASON_MAX,
+  type JobChange,
+  type JobEvent,
+  type Requester,
+} from '../../../rdd/index.ts'
 import type { Deliver } from '../../access/mesh-access.ts'
+import type { DetachedDriver } from '../detached/detached-driver.ts'
+
+/** Receives the events, the progress and the end of one job. */
+export interface JobListener {
+  event?(event: JobEvent): void
+  progress?(progress: JobEvent): void
+  done(totals: { tasks: number; retried: number }, lastProgress: JobEvent | undefined): void
+  failed(error: WireError): void
+  /** Takes the events that have not been sent, for the reply to the client that closes the job. */
+  unsent?(): JobEvent[]
+}
+
+/** Only the end of a detached job has a receiver. Clients read its events from the event log. */
+export function detachedListener(driver: DetachedDriver, jobId: string): JobListener {
+  return { done: totals => driver.completed(jobId, totals), failed: error => driver.failed(jobId, error) }
+}
 
 export interface AttachedListenerPorts {
   jobId: string
   term: number
-  /** Asked anew for each message, as the requester may attach to another peer. */
+  /** Called for each message, as the requester may attach to another peer. */
   requester(): Requester
   /** True while this leader has the job. */
-  isLed(): boolean
+  isActive(): boolean
+  record(change: JobChange): void
   deliver: Deliver
   log: Logger
 }
 
-/** Sends the requester of one job its events, its progress and its end. */
-export class AttachedListener {
+/** Sends events, progress and the end of a job to the client that waits for it, and records the end in the log. */
+export class AttachedListener implements JobListener {
   readonly #ports: AttachedListenerPorts
   /** True when the requester has been sent progress. Then it is sent the last progress, too. */
-  #hasSaid = false
+  #hasSent = false
   #isSending = false
   /** Events for the next message. Above `pushedMax` the oldest are dropped. */
   #events: JobEvent[] = []
@@ -29,7 +53,7 @@ export class AttachedListener {
     this.#ports = ports
   }
 
-  add(event: JobEvent): void {
+  event(event: JobEvent): void {
     this.#events.push(event)
     if (this.#events.length >= JOB_EVENTS.pushedMax) this.#events.shift()
   }
@@ -42,8 +66,8 @@ export class AttachedListener {
 
   async #sendProgress(): Promise<void> {
     this.#isSending = true
-    this.#hasSaid = true
-    while (this.#next !== undefined && this.#ports.isLed()) {
+    this.#hasSent = true
+    while (this.#next !== undefined && this.#ports.isActive()) {
       const events = [...this.#take(), this.#next]
       this.#next = undefined
       await this.#send({ state: 'running', events }).catch(() => {})
@@ -51,42 +75,46 @@ export class AttachedListener {
     this.#isSending = false
   }
 
-  /** True when the requester should be sent the end of its job: it has seen progress, or there are events for it. */
-  get isAwaited(): boolean {
+  /** The requester needs the end of its job only if it has seen progress, or if there is skew to report. */
+  get #isAwaited(): boolean {
     return (
-      this.#hasSaid || this.#events.some(event => event.type === 'stage-ended' && event.skew !== undefined)
+      this.#hasSent || this.#events.some(event => event.type === 'stage-ended' && event.skew !== undefined)
     )
   }
 
-  done(last: JobEvent | undefined): void {
-    this.#hasSaid = true
+  done(totals: { tasks: number; retried: number }, last: JobEvent | undefined): void {
+    this.#ports.record({ type: 'job-end', jobId: this.#ports.jobId, status: 'done', ...totals })
+    if (!this.#isAwaited) return
+    this.#hasSent = true
     this.#sendEnd({ state: 'done', events: [...this.#take(), ...(last === undefined ? [] : [last])] })
   }
 
   failed(error: WireError): void {
+    const status = error.code === 'JOB_CANCELLED' ? 'cancelled' : 'failed'
+    const reason = error.message.slice(0, REASON_MAX)
+    this.#ports.record({ type: 'job-end', jobId: this.#ports.jobId, status, reason })
     this.#sendEnd({ state: 'failed', error, events: this.#take() })
   }
 
-  /** Takes the events that have not been sent, for the answer to the requester that closes the job. */
-  rest(): JobEvent[] {
-    return this.isAwaited ? this.#take() : []
+  unsent(): JobEvent[] {
+    return this.#isAwaited ? this.#take() : []
   }
 
   #take(): JobEvent[] {
     return this.#events.splice(0)
   }
 
-  #sendEnd(news: News): void {
-    this.#send(news).catch((error: unknown) => {
-      this.#ports.log.debug({ error: toWire(error) }, 'the requester could not be told how its job ended')
+  #sendEnd(update: Update): void {
+    this.#send(update).catch((error: unknown) => {
+      this.#ports.log.debug({ error: toWire(error) }, 'could not send the end of a job to its requester')
     })
   }
 
-  async #send(news: News): Promise<void> {
+  async #send(update: Update): Promise<void> {
     const { jobId, term, deliver } = this.#ports
     const requester = this.#ports.requester()
-    await deliver(requester, jobUpdate, { jobId, epoch: requester.epoch, term, ...news })
+    await deliver(requester, jobUpdate, { jobId, epoch: requester.epoch, term, ...update })
   }
 }
 
-type News = Pick<z.infer<typeof jobUpdate.request>, 'state' | 'events' | 'error'>
+type Update = Pick<z.infer<typeof jobUpdate.request>, 'state' | 'events' | 'error'>

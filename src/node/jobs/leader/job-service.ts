@@ -12,8 +12,10 @@ import {
   cancelJob,
   closeJob,
   dropBroadcast,
+  dropCached,
   detachJob,
   fetchPlan,
+  forgetBroadcast,
   JOBS,
   listKept,
   NAME_MAX,
@@ -65,7 +67,7 @@ export class JobService {
           reason: 'the plan that arrived is not the plan that was sent',
         })
       }
-      await this.#required().readyFor(plan)
+      await this.#required().executors.readyFor(plan)
       const warnings = await this.#required().checkPackages(head)
       const leader = this.#required()
       const results = await leader.submit(head, plan)
@@ -94,38 +96,41 @@ export class JobService {
       const events = await this.#required().close(head.jobId)
       return events.length === 0 ? {} : { events }
     })
-    transport.handle(resultLost, ({ head }) => {
-      this.#required().resultLost(head.jobId, head.partition, head.executor)
+    transport.handle(resultLost, ({ head: { jobId, partition, executor } }) => {
+      this.#required().step({ type: 'result-lost', jobId, partition, peer: executor })
       return {}
     })
     transport.handle(renewLease, ({ head: { session, jobs, begun } }) => ({
       unknown: this.#required().renew(session, jobs, begun),
     }))
     transport.handle(dropBroadcast, ({ head }) => {
-      this.#required().dropBroadcast(head)
+      const { backend, term } = this.#required()
+      backend.send(forgetBroadcast, { term, ...head })
       return {}
     })
-    transport.handle(unpersist, ({ head }) => {
-      this.#required().unpersist(head.fingerprints)
+    transport.handle(unpersist, ({ head: { fingerprints } }) => {
+      const { backend, cache, term } = this.#required()
+      for (const fingerprint of fingerprints) cache.dropFingerprint(fingerprint)
+      backend.send(dropCached, { term, fingerprints })
       return {}
     })
     transport.handle(listKept, ({ head }) => ({
-      kept: this.#required().keptListing(head.fingerprints),
+      kept: this.#required().cache.list(head.fingerprints),
     }))
     transport.handle(fetchPlan, ({ head }) => ({
       head: {},
-      body: bodyOf(this.#required().planOf(head.jobId, head.planHash)),
+      body: bodyOf(this.#required().jobs.planOf(head.jobId, head.planHash)),
     }))
     transport.handle(tasksEnded, ({ from, head: { term, tasks, kept } }) => {
       this.#required(term).tasksEnded(from, tasks, kept)
       return {}
     })
     transport.handle(partitionsKept, ({ from, head }) => {
-      this.#required(head.term).keptPartitions(from, head.kept)
+      this.#required(head.term).cacheChanged(from, head.kept)
       return {}
     })
-    transport.handle(resultTaken, ({ head }) => {
-      this.#required(head.term).resultTaken(head.jobId, head.partition)
+    transport.handle(resultTaken, ({ head: { term, jobId, partition } }) => {
+      this.#required(term).step({ type: 'result-accepted', jobId, partitions: [partition] })
       return {}
     })
   }

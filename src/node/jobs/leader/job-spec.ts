@@ -1,15 +1,16 @@
 import { partitionInputs, planStages, runOnceStages, type JobSpec, type Plan } from '../../../rdd/index.ts'
 import type { CacheTracker } from './cache-tracker.ts'
-import type { Submission } from './active-job.ts'
+
+export type JobIdentity = Pick<JobSpec, 'jobId' | 'name' | 'session' | 'requester' | 'accepted'>
 
 export interface InputPlaces {
-  cachedAt: CacheTracker
+  cache: CacheTracker
   /** Peers that have the block, the best one first. */
   holdersOf(blockId: string): string[]
 }
 
 /** Makes what the scheduler needs of a job: its stages, and for each task the peers near its input. */
-export function jobSpec(submission: Submission, plan: Plan, places: InputPlaces): JobSpec {
+export function jobSpec(submission: JobIdentity, plan: Plan, places: InputPlaces): JobSpec {
   const { jobId, name, session, requester, accepted } = submission
   const stages = planStages(plan)
   const shuffles: JobSpec['shuffles'] = {}
@@ -26,7 +27,7 @@ export function jobSpec(submission: Submission, plan: Plan, places: InputPlaces)
     const holdersHere: Record<number, Record<string, string[]>> = (holders[stage.id] = {})
     for (const partition of stage.partitions) {
       const inputs = partitionInputs(plan, stage.root, partition)
-      const best = inputs.cached.flatMap(key => places.cachedAt.peers(key.fingerprint, key.partition))
+      const best = inputs.cached.flatMap(key => places.cache.peers(key.fingerprint, key.partition))
       if (best.length > 0) keptHere[partition] = [...best]
       for (const blockId of inputs.blocks) {
         const peers = places.holdersOf(blockId)

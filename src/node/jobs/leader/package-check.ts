@@ -25,7 +25,7 @@ export async function checkExecutors(
         const timeoutMs = JOB_LEADER.packagesTimeoutMs
         return { peer, said: (await transport.call(peer, checkPackages, request, { timeoutMs })).head }
       } catch (error) {
-        log.debug({ peer, error: toWire(error) }, 'an executor did not say which packages it has')
+        log.debug({ peer, error: toWire(error) }, 'an executor did not report its packages')
         return undefined
       }
     }),

@@ -4,7 +4,6 @@ import {
   keptBlockId,
   packLocations,
   partitionInputs,
-  type Action,
   type runTasks,
   type SchedulerEffect,
 } from '../../../rdd/index.ts'
@@ -21,7 +20,7 @@ type RunTasks = Extract<SchedulerEffect, { type: 'run-tasks' }>
 export function runRequest(
   job: ActiveJob,
   effect: RunTasks,
-  { term, cachedAt, isFirst }: { term: number; cachedAt: CacheTracker; isFirst: boolean },
+  { term, cache, isFirst }: { term: number; cache: CacheTracker; isFirst: boolean },
 ): RunRequest {
   const { stage } = effect
   const { plan, planBytes } = job
@@ -29,33 +28,29 @@ export function runRequest(
   return {
     term,
     jobId: effect.jobId,
-    session: job.session,
+    session: job.spec.session,
     planHash: job.planHash,
     requester: job.requester,
     // Only the leader needs the list of all partitions of the stage.
     stage: { ...stage, partitions: [] },
     shuffles: effect.shuffles.map(packLocations),
-    tasks: withKept(job, effect, cachedAt),
+    tasks: withKept(job, effect, cache),
     ...(isFirst && planBytes.byteLength <= JOBS.inlinePlanBytes ? { plan: planBytes } : {}),
     ...(plan.packages === undefined ? {} : { packages: plan.packages }),
     ...(plan.broadcasts === undefined ? {} : { broadcasts: plan.broadcasts }),
-    ...(stage.sink.kind === 'result' ? saved(plan.action, job.kept) : {}),
+    ...(stage.sink.kind === 'result' ? saved(job) : {}),
     ...(output === undefined ? {} : { output }),
     ...(plan.taskTimeoutMs === undefined ? {} : { timeoutMs: plan.taskTimeoutMs }),
   }
 }
 
 /** Adds the peers that keep cached inputs now, which may be more than when the job was submitted. */
-function withKept(
-  { plan }: ActiveJob,
-  { stage, tasks }: RunTasks,
-  cachedAt: CacheTracker,
-): RunTasks['tasks'] {
+function withKept({ plan }: ActiveJob, { stage, tasks }: RunTasks, cache: CacheTracker): RunTasks['tasks'] {
   if (!plan.nodes.some(({ cached }) => cached)) return tasks
   return tasks.map(task => {
     const now = { ...task.holders }
     for (const key of partitionInputs(plan, stage.root, task.id.partition).cached) {
-      const peers = cachedAt.peers(key.fingerprint, key.partition)
+      const peers = cache.peers(key.fingerprint, key.partition)
       if (peers.length > 0) now[keptBlockId(key)] = peers
     }
     return { ...task, holders: now }
@@ -63,11 +58,10 @@ function withKept(
 }
 
 /** Tells result tasks where and in which format to write their part files. */
-function saved(action: Action, kept: ActiveJob['kept']): Pick<RunRequest, 'save'> {
+function saved({ plan: { action }, saveTo }: ActiveJob): Pick<RunRequest, 'save'> {
   const format =
     action.kind === 'saveText' ? 'lines' : action.kind === 'saveBytes' ? action.format : undefined
   if (format === undefined || (action.kind !== 'saveText' && action.kind !== 'saveBytes')) return {}
   const copies = action.replication === undefined ? {} : { replication: action.replication }
-  if (kept === undefined) return { save: { path: action.path, format, ...copies } }
-  return { save: { path: kept.directory, format, ...copies, kept: { suffix: kept.suffix } } }
+  return { save: { path: action.path, format, ...copies, ...saveTo } }
 }

@@ -1,45 +1,90 @@
-import { asPeerId, toWire, type Logger, type MessageType, type Transport } from '../../../base/index.ts'
-import { forgetJob } from '../../../rdd/index.ts'
+import {
+  asPeerId,
+  hasCode,
+  toWire,
+  type Logger,
+  type MessageType,
+  type Transport,
+} from '../../../base/index.ts'
+import { forgetJob, runTasks, type SchedulerEffect, type SchedulerEvent } from '../../../rdd/index.ts'
+import { JOB_LEADER } from '../../config.ts'
+import type { ActiveJob } from './active-job.ts'
+import type { CacheTracker } from './cache-tracker.ts'
+import type { ExecutorRegistry } from './executor-registry.ts'
+import { runRequest } from './run-request.ts'
 
-/** Sends executors the orders that need no answer. Orders to forget jobs go in batches. */
+export interface SchedulerBackendPorts {
+  transport: Transport
+  term: number
+  executors: ExecutorRegistry
+  cache: CacheTracker
+  step(events: readonly SchedulerEvent[]): void
+  log: Logger
+}
+
+/** Sends tasks and commands to executors. Commands to forget jobs go in batches. */
 export class SchedulerBackend {
-  readonly #ports: { transport: Transport; term: number; log: Logger }
+  readonly #ports: SchedulerBackendPorts
   /** Executor → jobs that it is to forget with the next batch. */
   readonly #toForget = new Map<string, Set<string>>()
 
-  constructor(ports: { transport: Transport; term: number; log: Logger }) {
+  constructor(ports: SchedulerBackendPorts) {
     this.#ports = ports
   }
 
-  tell<Request>(peer: string, type: MessageType<Request, object>, head: Request): void {
+  async launchTasks(job: ActiveJob, effect: Extract<SchedulerEffect, { type: 'run-tasks' }>): Promise<void> {
+    const { transport, term, cache, log } = this.#ports
+    const { peer, jobId } = effect
+    // A command to forget this job would end the new tasks if it arrived after them.
+    if (this.#toForget.get(peer)?.has(jobId) === true) this.#flushTo(peer)
+    job.repeated?.handedOut(effect.stage.id, effect.tasks.length)
+    const isFirst = !job.sentTo.has(peer)
+    job.sentTo.add(peer)
+    try {
+      const request = runRequest(job, effect, { term, cache, isFirst })
+      await transport.call(asPeerId(peer), runTasks, request, { timeoutMs: JOB_LEADER.runTimeoutMs })
+    } catch (error) {
+      log.warn({ peer, jobId, error: toWire(error) }, 'could not send tasks to an executor')
+      if (hasCode(error, 'PACKAGE_MISSING')) {
+        // The executor joined after the job began, so its packages were not checked.
+        const outcome = { type: 'failed' as const, error: toWire(error) }
+        this.#ports.step(effect.tasks.map(({ id }) => ({ type: 'task-ended', peer, jobId, id, outcome })))
+      } else if (hasCode(error, 'TOO_LARGE')) {
+        // The message is too large for every executor.
+        this.#ports.step([{ type: 'job-cancelled', jobId, reason: error.message }])
+      } else {
+        job.sentTo.delete(peer)
+        this.#ports.executors.remove(asPeerId(peer))
+      }
+    }
+  }
+
+  /** Sends a command without waiting for its reply. @param peers @default all executors */
+  send<Request>(
+    type: MessageType<Request, object>,
+    head: Request,
+    peers: Iterable<string> = this.#ports.executors,
+  ): void {
     const { transport, log } = this.#ports
-    transport.call(asPeerId(peer), type, head).catch((error: unknown) => {
-      log.debug({ peer, type: type.name, error: toWire(error) }, 'an executor could not be told')
-    })
+    for (const peer of peers) {
+      transport.call(asPeerId(peer), type, head).catch((error: unknown) => {
+        log.debug({ peer, type: type.name, error: toWire(error) }, 'could not send a command to an executor')
+      })
+    }
   }
 
   /** Has the executor forget the job with the next `flush`. */
   forget(peer: string, jobId: string): void {
-    const known = this.#toForget.get(peer)
-    if (known === undefined) this.#toForget.set(peer, new Set([jobId]))
-    else known.add(jobId)
+    this.#toForget.set(peer, (this.#toForget.get(peer) ?? new Set<string>()).add(jobId))
   }
 
   flush(): void {
-    for (const peer of this.#toForget.keys()) this.#tellToForget(peer)
+    for (const peer of this.#toForget.keys()) this.#flushTo(peer)
   }
 
-  /**
-   * Sends the executor's batch now if this job is in it. Called before the executor gets tasks of the job: if the
-   * order came later, it would end them.
-   */
-  flushBefore(peer: string, jobId: string): void {
-    if (this.#toForget.get(peer)?.has(jobId) === true) this.#tellToForget(peer)
-  }
-
-  #tellToForget(peer: string): void {
+  #flushTo(peer: string): void {
     const jobIds = this.#toForget.get(peer)
     if (!this.#toForget.delete(peer) || jobIds === undefined) return
-    this.tell(peer, forgetJob, { term: this.#ports.term, jobIds: [...jobIds] })
+    this.send(forgetJob, { term: this.#ports.term, jobIds: [...jobIds] }, [peer])
   }
 }

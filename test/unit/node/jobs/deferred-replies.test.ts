@@ -27,7 +27,7 @@ test('one that is let go takes what there is, and later results go by themselves
   const answers = new DeferredReplies()
   const answer = answers.hold('s/1', [1, 2])
   answers.take(ready(1, SMALL))
-  answers.letGo('s/1')
+  answers.release('s/1')
   expect(await partitionsOf(answer)).toEqual([1])
   expect(answers.take(ready(2, SMALL))).toBe(false)
 })

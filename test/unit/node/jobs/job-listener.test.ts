@@ -1,7 +1,7 @@
 import { beforeEach, expect, test, vi } from 'vitest'
 import { silentLogger } from '../../../../src/base/index.ts'
 import { AttachedListener } from '../../../../src/node/jobs/leader/job-listener.ts'
-import { jobUpdate, type JobEvent } from '../../../../src/rdd/index.ts'
+import { jobUpdate, type JobChange, type JobEvent } from '../../../../src/rdd/index.ts'
 
 const base = { v: 1, jobId: 's/1', term: 1, seq: 0, timeMs: 0 } as const
 
@@ -10,13 +10,15 @@ function progress(started: number): JobEvent {
 }
 
 const REATTACHED: JobEvent = { ...base, type: 'reattached', name: 'there' }
+const TOTALS = { tasks: 3, retried: 1 }
 
 /** `relay: state`, then what it says, of each message that has left. */
 let sent: unknown[][]
 let onTheirWay: (() => void)[]
+let recorded: JobChange[]
 let relay: string
-let isLed: boolean
-let news: AttachedListener
+let isActive: boolean
+let listener: AttachedListener
 
 function arrive(): void {
   for (const resolve of onTheirWay.splice(0)) resolve()
@@ -24,14 +26,16 @@ function arrive(): void {
 
 beforeEach(() => {
   sent = []
+  recorded = []
   onTheirWay = []
   relay = 'a'
-  isLed = true
-  news = new AttachedListener({
+  isActive = true
+  listener = new AttachedListener({
     jobId: 's/1',
     term: 1,
     requester: () => ({ client: 'c', relay, epoch: 0 }),
-    isLed: () => isLed,
+    isActive: () => isActive,
+    record: change => recorded.push(change),
     deliver: async (to, type, head) => {
       const { state, events = [] } = jobUpdate.request.parse(head)
       sent.push([`${to.relay}: ${state}`, ...events])
@@ -43,10 +47,10 @@ beforeEach(() => {
 })
 
 test('one message about progress is on its way at a time; then the latest goes, to where the requester is by then', async () => {
-  news.progress(progress(1))
-  news.progress(progress(2))
-  news.add(REATTACHED)
-  news.progress(progress(3))
+  listener.progress(progress(1))
+  listener.progress(progress(2))
+  listener.event(REATTACHED)
+  listener.progress(progress(3))
   expect(sent).toEqual([['a: running', progress(1)]])
   relay = 'b'
   arrive()
@@ -55,10 +59,10 @@ test('one message about progress is on its way at a time; then the latest goes, 
 })
 
 test('no progress follows the end of a job', async () => {
-  news.progress(progress(1))
-  news.progress(progress(2))
-  isLed = false
-  news.done(progress(3))
+  listener.progress(progress(1))
+  listener.progress(progress(2))
+  isActive = false
+  listener.done(TOTALS, progress(3))
   arrive()
   await new Promise(resolve => setImmediate(resolve))
   expect(sent).toEqual([
@@ -68,9 +72,11 @@ test('no progress follows the end of a job', async () => {
 })
 
 test('who has seen no progress is told of the end only if a stage was skewed', () => {
-  news.add(REATTACHED)
-  expect(news.isAwaited).toBe(false)
-  expect(news.rest()).toEqual([])
+  listener.event(REATTACHED)
+  listener.done(TOTALS, progress(3))
+  expect(sent).toEqual([])
+  expect(recorded).toEqual([{ type: 'job-end', jobId: 's/1', status: 'done', ...TOTALS }])
+  expect(listener.unsent()).toEqual([])
   const skew = [{ partition: 0, of: 'records', value: 9, median: 1, times: 9, largestGroup: 9 } as const]
   const ended: JobEvent = {
     ...base,
@@ -81,7 +87,6 @@ test('who has seen no progress is told of the end only if a stage was skewed', (
     finished: 1,
     skew,
   }
-  news.add(ended)
-  expect(news.isAwaited).toBe(true)
-  expect(news.rest()).toEqual([REATTACHED, ended])
+  listener.event(ended)
+  expect(listener.unsent()).toEqual([REATTACHED, ended])
 })

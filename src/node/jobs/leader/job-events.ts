@@ -1,0 +1,130 @@
+import type { PeerId, Transport } from '../../../base/index.ts'
+import {
+  isOrdinary,
+  JobTracer,
+  NAME_MAX,
+  plannedStages,
+  type InheritedWork,
+  type JobEvent,
+  type Scheduler,
+  type SchedulerEffect,
+  type SchedulerEvent,
+} from '../../../rdd/index.ts'
+import { RepeatedWork, type EarlierProgress } from '../repeated-work.ts'
+import type { ActiveJob, ActiveJobs } from './active-job.ts'
+import type { ExecutorRegistry } from './executor-registry.ts'
+import type { JobListener } from './job-listener.ts'
+
+export interface JobEventsPorts {
+  transport: Transport
+  term: number
+  /** The leader that this peer followed last, and when it last heard from it, by the wall clock. */
+  former?: { peer: PeerId; heardMs: number } | undefined
+  /** Stores the events of jobs on this peer's disk. */
+  events: { append(events: readonly JobEvent[]): void; letGo(): void }
+}
+
+interface JobEventsParts extends JobEventsPorts {
+  jobs: ActiveJobs
+  scheduler: Pick<Scheduler, 'inherited'>
+  executors: Pick<ExecutorRegistry, 'has'>
+}
+
+/** Turns the steps of the scheduler into job events, stores them, and delivers them to the listener of each job. */
+export class JobEvents {
+  readonly #parts: JobEventsParts
+  readonly #tracer: JobTracer
+  /** Jobs that their requester has closed, while the tracer waits for the reports of their last tasks. */
+  readonly #ending = new Map<string, { listener: JobListener; resolve: () => void }>()
+
+  constructor(parts: JobEventsParts) {
+    this.#parts = parts
+    this.#tracer = new JobTracer({ term: parts.term })
+  }
+
+  /** Call right before the scheduler gets the job. @param resumed true when it began under an earlier leader */
+  announce(job: ActiveJob, resumed: boolean, earlier?: EarlierProgress): void {
+    const { plan, spec, requester } = job
+    const { former, transport, scheduler, executors } = this.#parts
+    const inherited = (): InheritedWork => {
+      const work = scheduler.inherited(spec.jobId)
+      if (earlier !== undefined) job.repeated = new RepeatedWork(earlier, work)
+      return work
+    }
+    this.#tracer.announce({
+      jobId: spec.jobId,
+      name: spec.name.slice(0, NAME_MAX),
+      leader: transport.self,
+      requester: requester.client,
+      action: plan.action.kind,
+      resumed,
+      stages: plannedStages(plan, spec),
+      ...(resumed && { inherited }),
+      ...(resumed && former !== undefined && { former: { ...former, isDead: !executors.has(former.peer) } }),
+    })
+  }
+
+  /** Call after each step of the scheduler, before its effects are performed. */
+  trace(events: readonly SchedulerEvent[], effects: readonly SchedulerEffect[], nowMs: number): void {
+    const traced = this.#tracer.trace(events, effects, { nowMs, epochMs: Date.now() })
+    if (traced.length > 0) this.#post(traced)
+  }
+
+  notify(effect: Extract<SchedulerEffect, { type: 'progress' | 'job-done' | 'job-failed' }>): void {
+    const { jobId } = effect
+    const job = this.#parts.jobs.get(jobId)
+    if (job === undefined) return
+    if (effect.type === 'job-failed') {
+      job.listener.failed(effect.error)
+      return
+    }
+    const { progress } = effect
+    const event = this.#tracer.progress({ type: 'progress', jobId, progress }, Date.now())
+    if (effect.type === 'job-done') {
+      const tasks = progress.stages.reduce((sum, stage) => sum + stage.tasks, 0)
+      job.listener.done({ tasks, retried: progress.retried + (job.repeated?.retried ?? 0) }, event)
+    } else if (event !== undefined) job.listener.progress?.(event)
+  }
+
+  /** Posts the end of a job of an earlier term whose plan never reached this leader. */
+  orphanEnded(jobId: string, status: 'done' | 'cancelled'): void {
+    this.#post([this.#tracer.endedUnled(jobId, status, Date.now())])
+  }
+
+  /** The unsent events of a closed job. Waits for the reports of its last tasks, which may follow their results. */
+  async lastEvents({ spec: { jobId }, listener }: ActiveJob): Promise<JobEvent[]> {
+    if (this.#tracer.isEnding(jobId)) {
+      const { promise, resolve } = Promise.withResolvers<void>()
+      this.#ending.set(jobId, { listener, resolve })
+      await promise
+    }
+    return listener.unsent?.() ?? []
+  }
+
+  stop(nowMs: number): void {
+    this.#post(this.#tracer.finish({ nowMs, epochMs: Date.now() }))
+    this.#parts.events.letGo()
+  }
+
+  /** Stores all events. Listeners do not get those of single tasks that went well. */
+  #post(events: readonly JobEvent[]): void {
+    this.#parts.events.append(events)
+    for (const event of events) {
+      if (event.type === 'task-started') continue
+      if (event.type === 'task-ended' && isOrdinary(event.outcome)) continue
+      const ending = this.#ending.get(event.jobId)
+      const receiver = ending ?? this.#parts.jobs.get(event.jobId)
+      receiver?.listener.event?.(withoutTasks(event))
+      if (ending === undefined || event.type !== 'job-ended') continue
+      this.#ending.delete(event.jobId)
+      ending.resolve()
+    }
+  }
+}
+
+/** The list of what a new leader found may be too long for a message. */
+function withoutTasks(event: JobEvent): JobEvent {
+  if (event.type !== 'job-started') return event
+  const { found: _, ...rest } = event
+  return rest
+}
