@@ -1,8 +1,9 @@
-import { asBlockId, systemClock, type Logger, type Transport } from '../../base/index.ts'
+import { asBlockId, collect, systemClock, toWire, type Logger, type Transport } from '../../base/index.ts'
 import type { FileService, RepairDriver } from '../../dht/index.ts'
 import type { MembershipDriver } from '../../gossip/index.ts'
+import { JOBS, type JobsResult } from '../../rdd/index.ts'
 import type { EventLog } from '../jobs/events/event-log.ts'
-import { detachedPorts } from '../jobs/detached/detached-ports.ts'
+import type { DetachedPorts } from '../jobs/detached/detached-driver.ts'
 import type { DeferredReplies } from '../jobs/leader/deferred-replies.ts'
 import { JobLeader, type JobLeaderPorts } from '../jobs/leader/job-leader.ts'
 import type { JobService } from '../jobs/leader/job-service.ts'
@@ -91,7 +92,7 @@ export class LeaderRole {
             .flatMap(({ jobId, status, detached }) =>
               status === 'running' && detached === undefined ? [jobId] : [],
             ),
-        detached: detachedPorts({ meshLog, files, log: log.child({ part: 'detached' }) }),
+        detached: detachedPorts(meshLog, files, log.child({ part: 'detached' })),
         deliver,
         answers,
         events,
@@ -138,5 +139,35 @@ export class LeaderRole {
   #holdersOf(blockId: string): string[] {
     const block = this.#parts.meshLog.state.namespace.blockOf(asBlockId(blockId))
     return (block?.holders ?? []).filter(peer => this.#parts.members.isAlive(peer))
+  }
+}
+
+/** Connects the driver of detached jobs with the log and the files of this peer. */
+function detachedPorts(meshLog: MeshLog, files: FileService, log: Logger): DetachedPorts {
+  const { state } = meshLog
+  return {
+    jobs: () => state.jobs.list(),
+    exists: path => state.namespace.exists(path),
+    list: path => (state.namespace.exists(path) ? state.namespace.list(path) : undefined),
+    read: async (path, { signal }) => {
+      const { body } = await files.open(path, { signal })
+      return await collect(body, JOBS.planBytesMax)
+    },
+    record: async (command, options) => (await meshLog.proposeJob(command, options)) as JobsResult,
+    commitOutput: async ({ marker, ...output }, options) => {
+      const result = await meshLog.proposeDht(
+        { type: 'commit-output', ...output, parts: [], marker },
+        options,
+      )
+      return result.ok ? undefined : result.error
+    },
+    remove: async (path, options) => {
+      const result = await meshLog.proposeDht({ type: 'rm', path, recursive: true }, options)
+      if (!result.ok)
+        log.debug({ path, error: toWire(result.error) }, 'could not remove a directory of a detached job')
+    },
+    mayAge: () => state.version.allows('rdd', 'age-results'),
+    epochMs: () => Date.now(),
+    log,
   }
 }

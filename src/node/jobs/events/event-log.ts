@@ -3,8 +3,8 @@ import { appendFile, mkdir, readdir, readFile, rename, rm, stat, writeFile } fro
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { zstdCompress, zstdDecompress } from 'node:zlib'
-import { toWire, type Logger } from '../../../base/index.ts'
-import type { JobEvent } from '../../../rdd/index.ts'
+import { bodyOf, toWire, type Logger, type Transport } from '../../../base/index.ts'
+import { JOB_EVENTS, jobEvents, type JobEvent } from '../../../rdd/index.ts'
 import { EVENT_LOG } from '../../config.ts'
 
 /** Names an event of a job. Readers ask for the events after it. */
@@ -365,4 +365,27 @@ function cut(lines: readonly string[], bytesMax: number): { text: string; more: 
     text += `${line}\n`
   }
   return { text, more: false }
+}
+
+/** Answers requests for events of jobs that this peer leads or has led. */
+export function answerEvents(parts: {
+  transport: Transport
+  events: EventLog
+  /** The term in which this peer leads; undefined when it does not. */
+  leads: () => number | undefined
+}): void {
+  const { transport, events, leads } = parts
+  transport.handle(jobEvents, async ({ head, signal }) => {
+    const { jobId, after, waitMs = 0 } = head
+    const read = (): Promise<{ text: string; more: boolean }> =>
+      events.read(jobId, after, JOB_EVENTS.replyBytesMax)
+    let found = await read()
+    if (found.text === '' && waitMs > 0 && leads() !== undefined) {
+      await events.changed(jobId, after, { waitMs, signal })
+      found = await read()
+    }
+    const term = leads()
+    const reply = { more: found.more, ...(term === undefined ? {} : { leads: term }) }
+    return { head: reply, body: bodyOf(Buffer.from(found.text)) }
+  })
 }
