@@ -92,7 +92,7 @@ test.runIf(isFull)(
       async () => (await stateOf(holder!.id))?.liveness === 'stopped',
     )
     await waitFor('the log to name it as down', async () => (await stateOf(holder!.id))?.state === 'down')
-    await expect(mesh.drain(holder!.name)).rejects.toThrow(/no living peer has a copy of .*\/sole/)
+    await expect(mesh.drain(holder!.name)).rejects.toThrow(/no live peer has a replica of .*\/sole/)
     await mesh.fs.rm('/sole', { skipTrash: true })
     await mesh.forget(holder!.name)
     expect(await stateOf(holder!.id)).toMatchObject({ state: 'left' })

@@ -51,7 +51,7 @@ export class DrainWatch implements Disposable {
       const { done } = await drainProgress(this.#ports, self, deadline)
       if (!done || !isDraining()) return
       this[Symbol.dispose]()
-      log.info({}, 'everything of this peer is elsewhere: it leaves')
+      log.info({}, 'the drain is complete: this peer leaves the mesh')
       this.#ports.onDrained()
     } catch (error) {
       if (!this.#stop.signal.aborted) log.debug({ error: toWire(error) }, 'the drain waits')

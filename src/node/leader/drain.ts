@@ -35,7 +35,7 @@ export function memberCalled(
   const reason =
     found === undefined
       ? `no member is called ${nameOrId}; there are ${names}`
-      : `several members are called ${nameOrId}: say which by its peer id (shoal status --json)`
+      : `several members are called ${nameOrId}: specify one by its peer id (shoal status --json)`
   throw new ShoalError('CONFIG_INVALID', { option: 'peer', reason }, reason)
 }
 
@@ -48,8 +48,8 @@ export function checkDrain(records: readonly MemberRecord[], member: MemberRecor
   const reason =
     left === 0
       ? 'no other peer is left to take its data'
-      : `only ${left} other ${left === 1 ? 'peer takes' : 'peers take'} data, for ${REPLICATION} copies of each block: ` +
-        `files would stay degraded. Start more peers first, or go on with fewer copies (--degraded)`
+      : `only ${left} other ${left === 1 ? 'peer takes' : 'peers take'} data, and the replication factor is ${REPLICATION}: ` +
+        `files would stay under-replicated. Start more peers first, or continue with fewer replicas (--degraded)`
   throw new ShoalError(
     'DRAIN_REFUSED',
     { peer: member.name, reason, takers: left },

@@ -84,13 +84,13 @@ async function forgetDead(
   const refuse = (reason: string): ShoalError =>
     new ShoalError('DRAIN_REFUSED', { peer: name, reason }, `${name} cannot be forgotten: ${reason}`)
   if (parts.files.isAlive(peerId))
-    throw refuse(`it lives. \`shoal drain ${name}\` moves everything off it first`)
+    throw refuse(`it is still alive. Use \`shoal drain ${name}\` to move its data off first`)
   const { lost, lostBlocks } = await deathPlan(parts, peerId, signal)
   if (lostBlocks > 0) {
     const files = lost.slice(0, NAMED_MAX).map(({ path }) => path)
     const more = lost.length > NAMED_MAX ? ', …' : ''
     throw refuse(
-      `no living peer has a copy of ${lostBlocks} ${lostBlocks === 1 ? 'partition' : 'partitions'} that it holds (${files.join(', ')}${more}). ` +
+      `no live peer has a replica of ${lostBlocks} ${lostBlocks === 1 ? 'partition' : 'partitions'} that it holds (${files.join(', ')}${more}). ` +
         'Start it again, or remove these files first',
     )
   }

@@ -205,6 +205,6 @@ function failureOf({ jobId, status, reason = status, code }: Standing): ShoalErr
 }
 
 function gone(jobId: string): ShoalError<'RESULT_GONE'> {
-  const text = `the result of ${jobId} is gone: it was taken before, or its time is over; run the job again`
+  const text = `the result of ${jobId} is gone: it was already fetched, or it has expired; run the job again`
   return new ShoalError('RESULT_GONE', { job: jobId }, text)
 }

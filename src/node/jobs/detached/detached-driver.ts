@@ -278,7 +278,7 @@ export class DetachedDriver {
     if (signal.aborted || !this.#isRunning(jobId)) return
     this.#taken.add(jobId)
     const done = this.#partsOf(jobId)
-    this.#ports.log.info({ jobId, name: job.name, parts: done.length }, 'a detached job is taken up')
+    this.#ports.log.info({ jobId, name: job.name, parts: done.length }, 'scheduling a detached job')
     try {
       this.#scheduling.takeUp(job, plan, done)
     } catch (error) {

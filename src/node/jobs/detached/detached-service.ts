@@ -46,7 +46,7 @@ export function answerDetached(parts: {
     if (waitMs > 0) await ended(jobId, waitMs, signal)
     const job = state.jobs.get(jobId)
     if (job?.detached === undefined) {
-      const text = `${jobId} is no detached job that the mesh remembers`
+      const text = `${jobId} is not a known detached job`
       throw new ShoalError('JOB_UNKNOWN', { job: jobId }, text)
     }
     const { name, status, startedMs, endedMs, reason, code, keptUntilMs, detached } = job

@@ -401,7 +401,7 @@ export class JobClient implements JobRunner {
     await new Promise<void>(resolve => {
       setImmediate(resolve)
     })
-    using deadline = withDeadline('telling the leader that jobs are over', JOB_CLIENT.closeTimeoutMs)
+    using deadline = withDeadline('reporting closed jobs to the leader', JOB_CLIENT.closeTimeoutMs)
     await raceAbort(this.#closings.flush(), deadline).catch(() => undefined)
   }
 }

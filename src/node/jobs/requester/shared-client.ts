@@ -91,7 +91,7 @@ export class SharedClient {
     this.#access
       .callLeader(dropBroadcast, { id, generation, destroyed: isDestroyed })
       .catch((error: unknown) => {
-        this.#log.debug({ error: toWire(error) }, 'copies of a broadcast stay until their session ends')
+        this.#log.debug({ error: toWire(error) }, 'replicas of a broadcast stay until their session ends')
       })
   }
 
