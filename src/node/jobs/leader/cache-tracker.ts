@@ -12,7 +12,7 @@ interface Replica {
 }
 
 /** The cached partitions of one RDD, and the session that owns them. */
-export interface KeptListing extends KeptReport {
+export interface CachedRdd extends KeptReport {
   session: string
   label: string
 }
@@ -84,7 +84,7 @@ export class CacheTracker {
   }
 
   /** @param fingerprints of the RDDs to list. @default all that have a cached partition */
-  list(fingerprints: readonly string[] = [...this.#replicas.keys()]): KeptListing[] {
+  list(fingerprints: readonly string[] = [...this.#replicas.keys()]): CachedRdd[] {
     return fingerprints.flatMap(fingerprint => {
       const partitions = this.#replicas.get(fingerprint)
       if (partitions === undefined) return []
