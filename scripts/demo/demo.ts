@@ -83,7 +83,7 @@ async function demo(screen: Screen, local: DemoMesh, keep: boolean, signal: Abor
   if (keep) {
     local.kept = true
     const [{ addresses } = { addresses: [] }] = alive.filter(({ name }) => name === attachedTo)
-    screen.say(`The mesh is kept, three of its peers run: ${local.folder}`)
+    screen.say(`The mesh stays up, three of its peers run: ${local.folder}`)
     screen.say(`npm run repl -- --peer ${addresses[0] ?? ''} --key ${local.keyFile}`)
     screen.say(`npm run mesh -- --dir ${local.folder}        starts the other two again`)
     screen.say(`npm run shoal -- down --dir ${local.folder}   stops them all`)

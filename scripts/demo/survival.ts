@@ -45,10 +45,10 @@ export async function surviveKills(screen: Screen, parts: KillParts & { inputs: 
   const [again, tasks] = [job.startedAgain(), job.tasks].map(count => whole.format(count))
   screen.say(`${again} of ${tasks} tasks had to run again: what the two had finished, begun or waiting.`)
   const { files } = await mesh.status({ signal })
-  screen.check('of every partition of every file at least one copy lives', files.missing, 0)
+  screen.check('every partition of every file has a live replica', files.missing, 0)
   screen.say(
     colors.dim(
-      `${files.underReplicated} partitions have fewer than three copies now. Did the two not come back within 30 s, the others\n` +
+      `${files.underReplicated} partitions have fewer than three replicas now. Did the two not come back within 30 s, the others\n` +
         'would make new ones.',
     ),
   )

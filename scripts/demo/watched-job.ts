@@ -30,7 +30,7 @@ export async function watchedJob(
   const attachedTo = members.find(({ role }) => role !== 'leader')!.name
   const mesh = await local.connect(signal, attachedTo)
   await mesh.fs.put(BOOK, book, { parents: true, partitionBytes: PARTITION_BYTES, signal })
-  screen.scene('The page', 'Every peer serves it. "How it works" tells the next job step by step.')
+  screen.scene('The web UI', 'Every peer serves it. "How it works" explains the next job step by step.')
   await onDoor(await doorOf(mesh, attachedTo, signal))
 
   screen.scene(

@@ -111,8 +111,8 @@ function durationOf({ state, startedMs, durationMs }: StageView, nowMs: number):
 }
 
 function stateOf({ state, kept, tasks }: StageView): string {
-  if (state === 'skipped') return colors.dim('skipped: was there')
-  if (state === 'enough') return 'had enough'
+  if (state === 'skipped') return colors.dim('skipped')
+  if (state === 'enough') return 'stopped early'
   const from = kept === 0 ? '' : kept === tasks ? ', cached' : `, ${kept} cached`
   return `${state}${from}`
 }
