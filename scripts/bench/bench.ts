@@ -17,8 +17,7 @@ import { memory, type MemoryOptions } from './memory.ts'
 import { placement } from './placement.ts'
 import { namespace } from './namespace.ts'
 import { notebook } from './notebook.ts'
-import { OTHER_ENGINES } from './peers/other-engine.ts'
-import { cores, growth, peers, type PeersOptions } from './peers/peers.ts'
+import { cores, growth, peers, RIVALS, type PeersOptions } from './peers/peers.ts'
 import { JOB_NAMES } from './peers/workloads.ts'
 import { restore } from './failures/restore.ts'
 import { scans } from './sql/scans.ts'
@@ -77,8 +76,8 @@ const program = new Command('npm run bench --')
   .option('--part <factor>', 'of the data of these jobs', numberFrom('--part', 0.01, 100), 1)
   .addOption(
     new Option('--engines <names...>', 'that peers compares with; node always runs')
-      .choices(['node', ...OTHER_ENGINES])
-      .default(OTHER_ENGINES),
+      .choices(['node', ...RIVALS])
+      .default(RIVALS),
   )
 try {
   program.parse()

@@ -1,10 +1,11 @@
-import { readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { crc32 } from 'node:zlib'
 import { cpuSeconds } from '../bench-mesh.ts'
 import type { Order } from './workloads.ts'
 
 /** No job takes so long on a machine that works. */
 export const JOB_TIMEOUT_MS = 600_000
+const READ_ATTEMPTS = 10
 
 export interface Cost {
   processorSeconds: number
@@ -15,12 +16,20 @@ export interface Turn extends Cost {
   answer: number[]
 }
 
-/** An engine whose processes stay from job to job, so that all are equally warm. */
+/** An engine whose processes stay from run to run. */
 export interface Engine extends AsyncDisposable {
   readonly name: string
-  /** It starts anew for each job instead, so a round to warm it up is of no use. */
-  readonly isCold?: boolean
   run(order: Order): Promise<Turn>
+}
+
+/** An engine that can be started anew. */
+export interface Contender {
+  name: string
+  start(): Promise<Engine>
+  /** @default all */
+  jobs?: readonly string[]
+  /** It takes too long to start for more than one first run of each job. */
+  startsOnce?: boolean
 }
 
 /** Measures a job: this process, the given ones, and all that those have started. */
@@ -33,12 +42,24 @@ export async function measured(pids: readonly number[], job: () => Promise<numbe
   return { answer, wallSeconds, processorSeconds: spent() - before }
 }
 
+/** Of a process and its descendants. One that has exited counts in its parent, once that has waited for it. */
 function treeSeconds(pid: number): number {
-  const children = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ').filter(Boolean)
-  return children.reduce(
-    (sum, child) => sum + treeSeconds(Number(child)),
-    cpuSeconds(pid, { withChildren: true }),
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return treeOf(pid).reduce((sum, each) => sum + cpuSeconds(each, { withChildren: true }), 0)
+    } catch (error) {
+      // A thread or process has exited meanwhile, so its time may have moved to one that was read before.
+      if (attempt === READ_ATTEMPTS) throw error
+    }
+  }
+}
+
+/** Parents come before their children. Linux lists children by thread, and a JVM starts them from any thread. */
+function treeOf(pid: number): number[] {
+  const children = readdirSync(`/proc/${pid}/task`).flatMap(thread =>
+    readFileSync(`/proc/${pid}/task/${thread}/children`, 'utf8').split(' ').filter(Boolean),
   )
+  return [pid, ...children.flatMap(child => treeOf(Number(child)))]
 }
 
 /** The answer of a sort: the checksum of its part files, one after the other. */

@@ -1,18 +1,20 @@
-"""The jobs in DuckDB, Polars or PySpark: `python engines.py ENGINE THREADS`.
+"""The jobs in DuckDB, Polars, Spark SQL or Spark's RDD API: `python engines.py ENGINE THREADS`.
 
 The process prints the engine's version. Then it reads an order from each line of its input, and prints a line with
-the answer. Each engine computes in its own operators, and no row passes through Python.
+the answer. Only the RDD API passes rows through Python. The other engines compute in their own operators.
 """
 
 import json
 import math
 import os
+import re
+import shutil
 import sys
+from operator import add, mul
 
 ITERATIONS, DIMENSIONS, RATE, KEY_CHARACTERS = 10, 10, 0.1, 10
 FEATURES = [f"x{i}" for i in range(DIMENSIONS)]
 CENTRES = [[math.sin((c + 1) * (i + 1)) / 2 for i in range(DIMENSIONS)] for c in range(8)]
-WORD = "[a-z']+"
 
 
 def descend(size, gradient_at):
@@ -31,15 +33,47 @@ def cluster(means_at):
     return [x for centre in centres for x in centre]
 
 
-class Sql:
+def start_spark(threads):
+    os.environ["SPARK_LOCAL_IP"] = "127.0.0.1"
+    os.environ["PYSPARK_PYTHON"] = sys.executable
+    # Spark starts the daemon with `python -m`, which looks in the working directory, a temporary one.
+    shutil.copy(os.path.join(os.path.dirname(__file__), "reaping_daemon.py"), ".")
+    from pyspark.sql import SparkSession
+
+    settings = {
+        "spark.driver.memory": "4g",
+        "spark.log.level": "ERROR",
+        "spark.python.daemon.module": "reaping_daemon",
+        "spark.sql.shuffle.partitions": threads,
+        "spark.ui.enabled": False,
+        "spark.ui.showConsoleProgress": False,
+    }
+    return SparkSession.builder.master(f"local[{threads}]").config(map=settings).getOrCreate()
+
+
+class WordCounts:
+    """An engine's `count_words` finds `pattern` in the lower-case line, or splits the line at spaces without one."""
+
+    def words(self, inputs, **_):
+        return self.count_words(inputs[0], "[a-z']+")
+
+    def words_split(self, inputs, **_):
+        return self.count_words(inputs[0], None)
+
+    def words_unrecognised(self, inputs, **_):
+        return self.count_words(inputs[0], "[a-z]+(?:'[a-z]+)?")
+
+
+class Sql(WordCounts):
     """The queries that DuckDB and Spark share."""
 
     def row(self, query):
         return self.rows(query)[0]
 
-    def words(self, inputs, **_):
-        self.lines(inputs[0])
-        counts = f"select word, count(*) % 1000 n from (select {self.WORDS} word from lines) group by word"
+    def count_words(self, path, pattern):
+        self.lines(path)
+        words = self.MATCHES.format(pattern) if pattern else self.SPLIT
+        counts = f"select word, count(*) % 1000 n from (select {words} word from lines) group by word"
         return self.row(f"select sum(length(word) * n * n) from ({counts})")
 
     def sums(self, inputs, **_):
@@ -99,7 +133,8 @@ class Sql:
 
 
 class DuckDb(Sql):
-    WORDS = f"unnest(regexp_extract_all(lower(value), $${WORD}$$))"
+    MATCHES = "unnest(regexp_extract_all(lower(value), $${}$$))"
+    SPLIT = "unnest(string_split(value, ' '))"
 
     def __init__(self, threads):
         import duckdb
@@ -125,21 +160,12 @@ class DuckDb(Sql):
         self.db.sql(query).write_csv(f"{output}/part-0", header=False)
 
 
-class Spark(Sql):
-    WORDS = f'explode(regexp_extract_all(lower(value), "{WORD}", 0))'
+class SparkSql(Sql):
+    MATCHES = 'explode(regexp_extract_all(lower(value), "{}", 0))'
+    SPLIT = "explode(split(value, ' '))"
 
     def __init__(self, threads):
-        os.environ["SPARK_LOCAL_IP"] = "127.0.0.1"
-        from pyspark.sql import SparkSession
-
-        settings = {
-            "spark.driver.memory": "4g",
-            "spark.log.level": "ERROR",
-            "spark.sql.shuffle.partitions": threads,
-            "spark.ui.enabled": False,
-            "spark.ui.showConsoleProgress": False,
-        }
-        self.spark = SparkSession.builder.master(f"local[{threads}]").config(map=settings).getOrCreate()
+        self.spark = start_spark(threads)
         self.version = self.spark.version
 
     def csv(self, name, path, columns):
@@ -159,7 +185,90 @@ class Spark(Sql):
         self.spark.sql(query).write.text(output)
 
 
-class Polars:
+def pair(line):
+    key, value = line.split(",")
+    return key, int(value)
+
+
+def numbers(line):
+    return list(map(float, line.split(",")))
+
+
+class SparkRdd(WordCounts):
+    """Spark's counterparts of Shoal's operators, with functions in plain Python."""
+
+    def __init__(self, threads):
+        self.sc = start_spark(threads).sparkContext
+        self.version = self.sc.version
+
+    def count_words(self, path, pattern):
+        find = pattern and re.compile(pattern).findall
+        tokeniser = (lambda line: find(line.lower())) if find else (lambda line: line.split(" "))
+        counts = self.sc.textFile(path).flatMap(tokeniser).map(lambda word: (word, 1)).reduceByKey(add)
+        return [counts.map(lambda row: len(row[0]) * (row[1] % 1000) ** 2).sum()]
+
+    def sums(self, inputs, **_):
+        return [self.sc.textFile(inputs[0]).map(pair).reduceByKey(add).map(lambda row: row[1] % 1000).sum()]
+
+    def join(self, inputs, **_):
+        left, right = (self.sc.textFile(path).map(pair) for path in inputs)
+        return [left.join(right).map(lambda row: row[1][0] * row[1][1] % 1000).sum()]
+
+    def sort(self, inputs, output, **_):
+        self.sc.textFile(inputs[0]).sortBy(lambda line: line[:KEY_CHARACTERS]).saveAsTextFile(output)
+        return []
+
+    def squares(self, size, **_):
+        # In doubles, as in the other engines: above 2 ** 53 they are all even.
+        return [self.sc.range(size).map(lambda x: float(x) * x).filter(lambda x: x % 2 == 1).sum()]
+
+    def ranks(self, inputs, **_):
+        links = self.sc.textFile(inputs[0]).map(lambda line: tuple(map(int, line.split(","))))
+        links = links.groupByKey().mapValues(list).cache()
+        # Without this, each join would add the partitions of its two sides.
+        count = links.getNumPartitions()
+        ranks = links.mapValues(lambda _: 1.0)
+        for _ in range(ITERATIONS):
+            shares = links.join(ranks, count).values().flatMap(lambda row: [(to, row[1] / len(row[0])) for to in row[0]])
+            ranks = shares.reduceByKey(add, count).mapValues(lambda share: 0.15 + 0.85 * share)
+        digest = ranks.map(lambda row: row[0] * row[1]).sum()
+        links.unpersist()
+        return [digest]
+
+    def logistic(self, inputs, size, **_):
+        points = self.sc.textFile(inputs[0]).map(numbers).map(lambda row: (row[0], row[1:])).cache()
+
+        def gradient_at(weights):
+            def step(total, point):
+                y, x = point
+                scale = (1 / (1 + math.exp(-y * sum(map(mul, weights, x)))) - 1) * y
+                return [t + scale * value for t, value in zip(total, x)]
+
+            return points.aggregate([0.0] * DIMENSIONS, step, lambda a, b: list(map(add, a, b)))
+
+        weights = descend(size, gradient_at)
+        points.unpersist()
+        return weights
+
+    def k_means(self, inputs, **_):
+        points = self.sc.textFile(inputs[0]).map(lambda line: tuple(numbers(line)[1:])).cache()
+
+        def means_at(centres):
+            centres = list(map(tuple, centres))
+
+            def assign(x):
+                distances = [math.dist(x, centre) for centre in centres]
+                return distances.index(min(distances)), (1, *x)
+
+            sums = points.map(assign).reduceByKey(lambda a, b: list(map(add, a, b))).collect()
+            return [(c, *(total / count for total in totals)) for c, (count, *totals) in sums]
+
+        centres = cluster(means_at)
+        points.unpersist()
+        return centres
+
+
+class Polars(WordCounts):
     def __init__(self, threads):
         # Polars reads this when it is imported.
         os.environ["POLARS_MAX_THREADS"] = str(threads)
@@ -174,9 +283,10 @@ class Polars:
     def total(self, frame, term):
         return frame.select(term.sum()).collect(engine="streaming").row(0)
 
-    def words(self, inputs, **_):
+    def count_words(self, path, pattern):
         word = pl.col("word")
-        lists = self.csv(inputs[0], word=pl.String).select(word.str.to_lowercase().str.extract_all(WORD))
+        words = word.str.to_lowercase().str.extract_all(pattern) if pattern else word.str.split(" ")
+        lists = self.csv(path, word=pl.String).select(words)
         counts = lists.explode("word").group_by("word").len()
         return self.total(counts, word.str.len_bytes() * (pl.col("len").cast(pl.Int64) % 1000) ** 2)
 
@@ -232,7 +342,8 @@ class Polars:
         return cluster(means_at)
 
 
-engine = {"duckdb": DuckDb, "polars": Polars, "pyspark": Spark}[sys.argv[1]](int(sys.argv[2]))
+ENGINES = {"duckdb": DuckDb, "polars": Polars, "spark-sql": SparkSql, "spark-rdd": SparkRdd}
+engine = ENGINES[sys.argv[1]](int(sys.argv[2]))
 print(json.dumps(engine.version), flush=True)
 for line in sys.stdin:
     order = json.loads(line)

@@ -13,6 +13,7 @@ import {
   KEY_CHARACTERS,
   RATE,
   RECORD_BYTES,
+  TOKENISERS,
   type JobName,
   type Order,
 } from './workloads.ts'
@@ -27,18 +28,9 @@ async function* linesOf(path: string): AsyncGenerator<string[], void, undefined>
 }
 
 const JOBS: Record<JobName, (order: Order) => Promise<number[]> | number[]> = {
-  async words({ inputs }) {
-    const counts = new Map<string, number>()
-    for await (const lines of linesOf(inputs[0]!)) {
-      for (const line of lines) {
-        for (const word of line.toLowerCase().match(/[a-z']+/g) ?? [])
-          counts.set(word, (counts.get(word) ?? 0) + 1)
-      }
-    }
-    let digest = 0
-    for (const [word, count] of counts) digest += word.length * (count % 1_000) ** 2
-    return [digest]
-  },
+  words: order => wordCount(order, TOKENISERS.words),
+  'words-split': order => wordCount(order, TOKENISERS['words-split']),
+  'words-unrecognised': order => wordCount(order, TOKENISERS['words-unrecognised']),
 
   async sums({ inputs }) {
     const sums = new Map<string, number>()
@@ -141,6 +133,18 @@ const JOBS: Record<JobName, (order: Order) => Promise<number[]> | number[]> = {
     }
     return centres.flat()
   },
+}
+
+async function wordCount({ inputs }: Order, tokeniser: (line: string) => string[]): Promise<number[]> {
+  const counts = new Map<string, number>()
+  for await (const lines of linesOf(inputs[0]!)) {
+    for (const line of lines) {
+      for (const word of tokeniser(line)) counts.set(word, (counts.get(word) ?? 0) + 1)
+    }
+  }
+  let digest = 0
+  for (const [word, count] of counts) digest += word.length * (count % 1_000) ** 2
+  return [digest]
 }
 
 /** Sorts numbers of 64 bits, with six letters of a key above the record's index, and then compares the ties. */

@@ -6,28 +6,48 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { z } from 'zod'
-import { isInstalled } from '../installed.ts'
-import { checksumOf, JOB_TIMEOUT_MS, measured, type Engine } from './engine.ts'
+import { checksumOf, JOB_TIMEOUT_MS, measured, type Contender, type Engine } from './engine.ts'
+import { NODE } from './report.ts'
 
-export const OTHER_ENGINES = ['duckdb', 'polars', 'pyspark']
+/** `id` is the name in `--engines` and in engines.py. */
+export const PYTHON_ENGINES = [
+  { id: 'duckdb', name: 'DuckDB', module: 'duckdb' },
+  { id: 'polars', name: 'Polars', module: 'polars' },
+  { id: 'spark-sql', name: 'Spark SQL', module: 'pyspark' },
+  { id: 'spark-rdd', name: 'PySpark RDD', module: 'pyspark' },
+] as const
 const PYTHON = process.env['SHOAL_BENCH_PYTHON'] ?? 'python3'
+const PROBE_TIMEOUT_MS = 30_000
 
-export function startNode(): Promise<Engine> {
-  return start('node', process.execPath, [join(import.meta.dirname, 'node-jobs.ts')])
+export const plainNode: Contender = {
+  name: NODE,
+  start: () => start(NODE, process.execPath, [join(import.meta.dirname, 'node-jobs.ts')]),
 }
 
-/** Undefined when the engine is not installed. */
-export async function startOther(name: string, threads: number): Promise<Engine | undefined> {
-  const probe = `import importlib.util as u; exit(u.find_spec('${name}') is None)`
-  if (spawnSync(PYTHON, ['-c', probe]).status !== 0) {
-    console.log(`  ${PYTHON} has no ${name}: not compared (SHOAL_BENCH_PYTHON names another Python)`)
-    return undefined
-  }
-  if (name === 'pyspark' && !isInstalled('java')) return undefined
-  return await start(name, PYTHON, [join(import.meta.dirname, 'engines.py'), name, String(threads)])
+/** Those of the chosen engines that are installed. */
+export function pythonEngines(ids: readonly string[], threads: number): Contender[] {
+  return PYTHON_ENGINES.filter(({ id }) => ids.includes(id)).flatMap(({ id, name, module }) => {
+    const isSpark = module === 'pyspark'
+    if (!succeeds(PYTHON, '-c', `import importlib.util as u; exit(u.find_spec('${module}') is None)`)) {
+      console.log(
+        `  ${name} is not compared: ${PYTHON} has no ${module} (SHOAL_BENCH_PYTHON names another Python)`,
+      )
+      return []
+    }
+    if (isSpark && !succeeds('java', '-version')) {
+      console.log(`  ${name} is not compared: java is not installed`)
+      return []
+    }
+    const args = [join(import.meta.dirname, 'engines.py'), id, String(threads)]
+    return [{ name, start: () => start(name, PYTHON, args), startsOnce: isSpark }]
+  })
 }
 
-/** Starts a process that says its version, and then answers each order with a line. */
+function succeeds(program: string, ...args: string[]): boolean {
+  return spawnSync(program, args, { timeout: PROBE_TIMEOUT_MS }).status === 0
+}
+
+/** Starts a process that prints its version, and then answers each order with a line. */
 async function start(name: string, program: string, args: string[]): Promise<Engine> {
   const folder = await mkdtempDisposable(join(tmpdir(), 'shoal-bench-engine-'))
   const child = spawn(program, args, { cwd: folder.path, stdio: ['pipe', 'pipe', 'inherit'] })
@@ -39,9 +59,9 @@ async function start(name: string, program: string, args: string[]): Promise<Eng
     if (line.done === true) throw new Error(`${name} has ended without an answer`)
     return JSON.parse(line.value)
   }
-  console.log(`  ${name} ${String(await next())}`)
+  const version = String(await next())
   return {
-    name,
+    name: `${name} ${version}`,
     async run(order) {
       await using outputs = await mkdtempDisposable(join(folder.path, 'job-'))
       const output = join(outputs.path, order.output)

@@ -1,10 +1,14 @@
-import assert from 'node:assert/strict'
 import { median, type Figures } from '../figures.ts'
-import type { Cost, Engine, Turn } from './engine.ts'
-import { startNode, startOther } from './other-engine.ts'
-import { RELEASE, releasedShoal } from './released-engine.ts'
+import type { Contender, Cost, Engine } from './engine.ts'
+import { plainNode, PYTHON_ENGINES, pythonEngines } from './other-engine.ts'
+import { RELEASE_NAME, releasedShoal } from './released-engine.ts'
+import { NODE, report, SHOAL, table, type Result } from './report.ts'
 import { PEERS, startShoal } from './shoal-engine.ts'
-import { WORKLOADS, writeInputs, type JobName, type Order } from './workloads.ts'
+import { Trial } from './trial.ts'
+import { WORKLOADS, type JobName } from './workloads.ts'
+
+/** What `peers` can compare with, beside plain Node. */
+export const RIVALS = [...PYTHON_ENGINES.map(({ id }) => id), 'release']
 
 export interface PeersOptions {
   jobs: JobName[]
@@ -14,8 +18,6 @@ export interface PeersOptions {
   rounds: number
 }
 
-/** Sums of fractions in another order differ in their last digits. */
-const TOLERANCE = 1e-8
 /** The largest data of `growth` is that of `peers`. */
 const GROWTH = [0.1, 0.3, 1]
 const WORKERS = [1, 2, 4]
@@ -25,42 +27,82 @@ const NOISE = 1.15
 /** A first run may cost so many times that of the release. */
 const FIRST_RUN_MAX = 1.2
 
+/** A run with more processor time is not repeated: such runs would take most of the benchmark's time. */
+const LONG_RUN_SECONDS = 15
+
+/** Runs each job in plain Node, in Shoal, in its last release, and in the other engines that are installed. */
 export async function peers(figures: Figures, options: PeersOptions): Promise<void> {
-  await warmRuns(figures, options)
-  await firstRuns(figures, options)
+  await using release = options.engines.includes('release') ? await releasedShoal() : undefined
+  const all: Contender[] = [
+    plainNode,
+    { name: SHOAL, start: () => startShoal(1) },
+    ...pythonEngines(options.engines, PEERS),
+    ...(release === undefined ? [] : [release]),
+  ]
+  const results: Result[] = []
+  for (const job of options.jobs) {
+    const { title, target } = WORKLOADS[job]
+    console.log(`  ${title}`)
+    using trial = await Trial.prepare(job, options.part)
+    const contenders = all.filter(({ jobs }) => jobs?.includes(job) ?? true)
+    const costs = await firstAndWarm(contenders, trial, options.rounds)
+    results.push({ title, rows: trial.order.size, costs })
+    const [shoal, node, before] = [costs.get(SHOAL)!, costs.get(NODE)!, costs.get(RELEASE_NAME)]
+    if (target !== undefined)
+      compare(figures, `${job}, warm run against ${NODE}`, shoal.warm, node.warm, target)
+    if (before !== undefined)
+      compare(figures, `${job}, first run against ${RELEASE_NAME}`, shoal.first, before.first, FIRST_RUN_MAX)
+  }
+  console.log(`\n${report(results)}`)
 }
 
-/** Runs each job as the first of a new mesh, in the last release and in this checkout. */
-async function firstRuns(figures: Figures, options: PeersOptions): Promise<void> {
-  await using release = await releasedShoal()
-  const engines = [release.start, startShoal].map((start, i): Engine => ({
-    name: i === 0 ? RELEASE.version : 'shoal',
-    isCold: true,
-    async run(order) {
-      await using engine = await start(1)
-      return await engine.run(order)
-    },
-    async [Symbol.asyncDispose]() {},
-  }))
-  const columns = engines.map(({ name }) => `${name}, first run`)
-  const jobs = options.jobs.filter(job => release.jobs.includes(job))
-  for (const [job, [before, now]] of await table(jobs, columns, each => contest(engines, each, options)))
-    compare(figures, `${job}, first run against ${RELEASE.version}`, now!, before!, FIRST_RUN_MAX)
-}
-
-/** Runs each job in plain Node, in Shoal, and in the other engines that are installed. */
-async function warmRuns(figures: Figures, options: PeersOptions): Promise<void> {
+/** A first run is the first job of a new engine, without its start. Warm runs follow the last of them. Engines take turns. */
+async function firstAndWarm(
+  contenders: readonly Contender[],
+  trial: Trial,
+  rounds: number,
+): Promise<Result['costs']> {
   await using running = new AsyncDisposableStack()
-  const engines = [running.use(await startNode()), running.use(await startShoal(1))]
-  for (const name of options.engines.filter(each => each !== 'node')) {
-    const engine = running.use(await startOther(name, PEERS))
-    if (engine !== undefined) engines.push(engine)
+  const entries = contenders.map((contender): Entry => ({ contender, first: [], warm: [] }))
+  for (let round = 1; round <= rounds; round++) {
+    for (const entry of entries.filter(({ engine }) => engine === undefined)) {
+      await using started = new AsyncDisposableStack()
+      const engine = started.use(await entry.contender.start())
+      entry.first.push(await trial.run(engine))
+      if (round < rounds && !entry.contender.startsOnce && !entry.first.some(isLong)) continue
+      entry.engine = engine
+      running.use(started.move())
+    }
   }
-  const names = engines.map(({ name }) => name)
-  const results = await table(options.jobs, names, job => contest(engines, job, options))
-  for (const [job, [node, shoal]] of results) {
-    compare(figures, `${job}, against plain Node`, shoal!, node!, WORKLOADS[job].target)
+  for (let round = 1; round <= rounds; round++) {
+    for (const { engine, warm } of entries) if (!warm.some(isLong)) warm.push(await trial.run(engine!))
   }
+  for (const { engine, first, warm } of entries)
+    console.log(
+      `    ${engine!.name}: first ${first.map(seconds).join(', ')}; warm ${warm.map(seconds).join(', ')}`,
+    )
+  return new Map(
+    entries.map(({ contender, first, warm }) => [
+      contender.name,
+      { first: medianOf(first), warm: medianOf(warm) },
+    ]),
+  )
+}
+
+interface Entry {
+  contender: Contender
+  /** The one that stays for the warm runs. */
+  engine?: Engine
+  first: Cost[]
+  warm: Cost[]
+}
+
+function isLong({ processorSeconds }: Cost): boolean {
+  return processorSeconds > LONG_RUN_SECONDS
+}
+
+function seconds({ processorSeconds, wallSeconds }: Cost): string {
+  return `${processorSeconds.toFixed(2)} s (elapsed ${wallSeconds.toFixed(2)} s)`
 }
 
 /** Runs each job over 1, 3 and 10 times the data. Costs are those of a tenth of the largest. */
@@ -99,71 +141,36 @@ async function series(
   columns: readonly string[],
   costsOf: (job: JobName) => Promise<Cost[]>,
 ): Promise<void> {
-  for (const [job, costs] of await table(jobs, columns, costsOf)) {
+  const rows: string[][] = []
+  for (const job of jobs) {
+    const costs = await costsOf(job)
     compare(figures, `${job}, ${columns.at(-1)} against ${columns[0]}`, costs.at(-1)!, costs[0]!, NOISE)
+    const ratios = costs.map(({ processorSeconds }) => processorSeconds / costs[0]!.processorSeconds)
+    rows.push([WORKLOADS[job].title, ...ratios.map(ratio => ratio.toFixed(2))])
   }
+  console.log(`\nProcessor time, where the first column has 1.\n\n${table(['job', ...columns], rows)}`)
 }
 
-/** Has the engines take turns, and compares every answer with the first. Gives the median cost of each. */
+/** The median cost of each engine's warm runs. They take turns. */
 async function contest(
   engines: readonly Engine[],
   job: JobName,
   { part, rounds }: PeersOptions,
   partitions?: number,
 ): Promise<Cost[]> {
-  using files = new DisposableStack()
-  const size = Math.ceil(WORKLOADS[job].size * part)
-  const order: Order = {
-    job,
-    size,
-    inputs: await writeInputs(job, size, files),
-    output: '/sorted',
-    partitions,
+  using trial = await Trial.prepare(job, part, partitions)
+  const costs = engines.map((): Cost[] => [])
+  for (let round = 0; round <= rounds; round++) {
+    for (const [i, engine] of engines.entries()) costs[i]!.push(await trial.run(engine))
   }
-  const turns = engines.map((): Turn[] => [])
-  let expected: number[] | undefined
-  for (let round = engines.every(({ isCold }) => isCold) ? 1 : 0; round < rounds + 1; round++) {
-    for (const [i, engine] of engines.entries()) {
-      const turn = await engine.run(order)
-      expected ??= turn.answer
-      assert.ok(
-        agrees(turn.answer, expected),
-        `${job}: ${engine.name} says ${turn.answer.join()}, not ${expected.join()}`,
-      )
-      if (round > 0) turns[i]!.push(turn)
-    }
-  }
-  return turns.map(each => ({
-    processorSeconds: median(each.map(turn => turn.processorSeconds)),
-    wallSeconds: median(each.map(turn => turn.wallSeconds)),
-  }))
+  return costs.map(each => medianOf(each.slice(1)))
 }
 
-function agrees(answer: readonly number[], expected: readonly number[]): boolean {
-  const isNear = (number: number, i: number): boolean =>
-    Number.isSafeInteger(number) ? answer[i] === number : Math.abs(answer[i]! / number - 1) < TOLERANCE
-  return answer.length === expected.length && expected.every(isNear)
-}
-
-/** Prints a table in Markdown, each row when it is measured. */
-async function table(
-  jobs: readonly JobName[],
-  columns: readonly string[],
-  costsOf: (job: JobName) => Promise<Cost[]>,
-): Promise<Map<JobName, Cost[]>> {
-  console.log('\nProcessor time where the first column has 1 (seconds of processor / seconds on the clock)\n')
-  console.log(`| job | ${columns.join(' | ')} |\n|${' --- |'.repeat(columns.length + 1)}`)
-  const rows = new Map<JobName, Cost[]>()
-  for (const job of jobs) {
-    const costs = await costsOf(job)
-    const cells = costs.map(
-      ({ processorSeconds: spent, wallSeconds: took }) =>
-        `${(spent / costs[0]!.processorSeconds).toFixed(2)} (${spent.toFixed(2)} / ${took.toFixed(2)})`,
-    )
-    console.log(`| ${job} | ${cells.join(' | ')} |`)
-    rows.set(job, costs)
+function medianOf(costs: readonly Cost[]): Cost {
+  return {
+    processorSeconds: median(costs.map(cost => cost.processorSeconds)),
+    wallSeconds: median(costs.map(cost => cost.wallSeconds)),
   }
-  return rows
 }
 
 function compare(figures: Figures, name: string, cost: Cost, base: Cost, atMost: number): void {

@@ -2,6 +2,7 @@ import { createReadStream } from 'node:fs'
 import { attach } from '../../../src/node/index.ts'
 import { BenchMesh } from '../bench-mesh.ts'
 import { checksumOf, measured, type Engine } from './engine.ts'
+import { SHOAL } from './report.ts'
 import { SHOAL_JOBS } from './shoal-jobs.ts'
 
 export const PEERS = 2
@@ -15,7 +16,7 @@ export async function startShoal(workers: number): Promise<Engine> {
   /** The path in the mesh of each local file. */
   const stored = new Map<string, string>()
   return {
-    name: 'shoal',
+    name: SHOAL,
     async run(order) {
       for (const path of order.inputs) {
         if (stored.has(path)) continue

@@ -6,21 +6,18 @@ import {
   ITERATIONS,
   KEY_CHARACTERS,
   RATE,
+  TOKENISERS,
   type JobName,
   type Order,
 } from './workloads.ts'
 
+type Job = (mesh: Mesh, order: Order) => Promise<number[]>
+
 /** The jobs as a user writes them. */
-export const SHOAL_JOBS: Record<JobName, (mesh: Mesh, order: Order) => Promise<number[]>> = {
-  words: async (mesh, { inputs, partitions }) => [
-    await mesh
-      .textFile(inputs, partitions)
-      .flatMap(line => line.toLowerCase().match(/[a-z']+/g) ?? [])
-      .map((word): [string, number] => [word, 1])
-      .reduceByKey((a, b) => a + b)
-      .map(([word, count]) => word.length * (count % 1_000) ** 2)
-      .sum(),
-  ],
+export const SHOAL_JOBS: Record<JobName, Job> = {
+  words: wordCount(TOKENISERS.words),
+  'words-split': wordCount(TOKENISERS['words-split']),
+  'words-unrecognised': wordCount(TOKENISERS['words-unrecognised']),
 
   sums: async (mesh, { inputs, partitions }) => [
     await mesh
@@ -120,6 +117,18 @@ export const SHOAL_JOBS: Record<JobName, (mesh: Mesh, order: Order) => Promise<n
     points.unpersist()
     return centres.flat()
   },
+}
+
+function wordCount(tokeniser: (line: string) => string[]): Job {
+  return async (mesh, { inputs, partitions }) => [
+    await mesh
+      .textFile(inputs, partitions)
+      .flatMap(tokeniser)
+      .map((word): [string, number] => [word, 1])
+      .reduceByKey((a, b) => a + b)
+      .map(([word, count]) => word.length * (count % 1_000) ** 2)
+      .sum(),
+  ]
 }
 
 function pair(line: string): [string, number] {

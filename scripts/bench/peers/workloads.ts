@@ -1,6 +1,17 @@
 import { BenchRows, sequence } from '../support/bench-rows.ts'
 
-export const JOB_NAMES = ['words', 'sums', 'join', 'sort', 'squares', 'ranks', 'logistic', 'k-means'] as const
+export const JOB_NAMES = [
+  'words',
+  'words-split',
+  'words-unrecognised',
+  'sums',
+  'join',
+  'sort',
+  'squares',
+  'ranks',
+  'logistic',
+  'k-means',
+] as const
 export type JobName = (typeof JOB_NAMES)[number]
 
 /** What an engine is asked to compute. */
@@ -30,23 +41,35 @@ export const RECORD_BYTES = 100
 type Line = (i: number, random: () => number) => string
 
 interface Workload {
+  title: string
   /** Of its order, at full size. */
   size: number
   /** The processor time that Shoal aims at, where plain Node spends 1. */
-  target: number
+  target?: number
   /** Makes the lines of each input. */
   inputs(size: number): Line[]
 }
 
+const TEXT = { size: 2.5e6, inputs: (): Line[] => [sentences()] }
+
 export const WORKLOADS: Record<JobName, Workload> = {
-  words: { size: 2.5e6, target: 0.35, inputs: () => [sentences()] },
-  sums: { size: 1e6, target: 0.8, inputs: size => [pairs(size / 10, 2)] },
-  join: { size: 1e6, target: 0.5, inputs: size => [pairs(size, 3), pairs(size, 4)] },
-  sort: { size: 2e6, target: 1.5, inputs: () => [record] },
-  squares: { size: 1e8, target: 1.2, inputs: () => [] },
-  ranks: { size: 1e6, target: 3, inputs: size => [links(size / 10)] },
-  logistic: { size: 1e6, target: 0.9, inputs: () => [point] },
-  'k-means': { size: 1e6, target: 0.9, inputs: () => [point] },
+  words: { title: 'word count, recognised regex', target: 0.35, ...TEXT },
+  'words-split': { title: "word count, `split(' ')`", ...TEXT },
+  'words-unrecognised': { title: 'word count, unrecognised regex', ...TEXT },
+  sums: { title: 'sums by key', size: 1e6, target: 0.8, inputs: size => [pairs(size / 10, 2)] },
+  join: { title: 'join', size: 1e6, target: 0.5, inputs: size => [pairs(size, 3), pairs(size, 4)] },
+  sort: { title: 'sort', size: 2e6, target: 1.5, inputs: () => [record] },
+  squares: { title: 'odd squares', size: 1e8, target: 1.2, inputs: () => [] },
+  ranks: { title: 'PageRank', size: 1e6, target: 3, inputs: size => [links(size / 10)] },
+  logistic: { title: 'logistic regression', size: 1e6, target: 0.9, inputs: () => [point] },
+  'k-means': { title: 'k-means', size: 1e6, inputs: () => [point] },
+}
+
+/** How each word count cuts a line. Shoal's engine recognises the first two, and cuts the text without calling them. */
+export const TOKENISERS = {
+  words: (line: string): string[] => line.toLowerCase().match(/[a-z']+/g) ?? [],
+  'words-split': (line: string): string[] => line.split(' '),
+  'words-unrecognised': (line: string): string[] => line.toLowerCase().match(/[a-z]+(?:'[a-z]+)?/g) ?? [],
 }
 
 /** Writes the inputs of a job, the same on every run. They last as long as `files`. */

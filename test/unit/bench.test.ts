@@ -1,0 +1,39 @@
+import { expect, test } from 'vitest'
+import { NODE, report, SHOAL, type Result } from '../../scripts/bench/peers/report.ts'
+import { TOKENISERS } from '../../scripts/bench/peers/workloads.ts'
+import { capture, encodeClosure, tokeniserOf } from '../../src/rdd/closure/index.ts'
+
+test('the engine recognises the tokenisers of two word counts, and not that of the third', () => {
+  const recognised = Object.entries(TOKENISERS)
+    .filter(([, tokeniser]) => tokeniserOf(encodeClosure(capture(tokeniser))) !== undefined)
+    .map(([job]) => job)
+  expect(recognised).toEqual(['words', 'words-split'])
+})
+
+test('the report has wins and losses against each rival, over the jobs that the rival has', () => {
+  const result = (title: string, seconds: Record<string, [number, number]>): Result => ({
+    title,
+    rows: 1_000,
+    costs: new Map(
+      Object.entries(seconds).map(([name, [first, warm]]) => [
+        name,
+        {
+          first: { processorSeconds: first, wallSeconds: 1 },
+          warm: { processorSeconds: warm, wallSeconds: 1 },
+        },
+      ]),
+    ),
+  })
+  const lines = report([
+    result('a', { [NODE]: [1, 0.5], [SHOAL]: [12, 2] }),
+    result('b', { [NODE]: [4, 4], [SHOAL]: [2, 1], old: [1, 2] }),
+  ]).split('\n')
+  expect(lines.filter(line => line.startsWith('|') && !line.includes('---'))).toEqual([
+    '| rival | first run | warm run |',
+    '| plain Node | 0.50 (b) to 12 (a); faster in 1 of 2 | 0.25 (b) to 4.0 (a); faster in 1 of 2 |',
+    '| old | 2.0 (b) to 2.0 (b); faster in 0 of 1 | 0.50 (b) to 0.50 (b); faster in 1 of 1 |',
+    '| job | rows | plain Node | Shoal | old |',
+    '| a | 1,000 | 1.0 s / 0.50 s | 12 / 4.0 | – |',
+    '| b | 1,000 | 4.0 s / 4.0 s | 0.50 / 0.25 | 0.25 / 0.50 |',
+  ])
+})
