@@ -119,7 +119,9 @@ class Sql(WordCounts):
         self.keep("points", f"select {', '.join(FEATURES)} from a")
 
         def distance(centre):
-            return " + ".join(f"({x} - {at:.17e}) * ({x} - {at:.17e})" for x, at in zip(FEATURES, centre))
+            # Without the point's own squared length, which is the same for all centres. Spark compiles less this way.
+            terms = (f"{-2 * at:.17e} * {x}" for x, at in zip(FEATURES, centre))
+            return " + ".join([f"{sum(at * at for at in centre):.17e}", *terms])
 
         def means_at(centres):
             names = [f"d{c}" for c in range(len(centres))]

@@ -62,7 +62,7 @@ export const WORKLOADS: Record<JobName, Workload> = {
   squares: { title: 'odd squares', size: 1e8, target: 1.2, inputs: () => [] },
   ranks: { title: 'PageRank', size: 1e6, target: 3, inputs: size => [links(size / 10)] },
   logistic: { title: 'logistic regression', size: 1e6, target: 0.9, inputs: () => [point] },
-  'k-means': { title: 'k-means', size: 1e6, inputs: () => [point] },
+  'k-means': { title: 'k-means', size: 3e5, inputs: () => [point] },
 }
 
 /** How each word count cuts a line. Shoal's engine recognises the first two, and cuts the text without calling them. */
