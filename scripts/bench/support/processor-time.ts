@@ -1,7 +1,7 @@
 import { cpuSeconds, withWorkers, type BenchMesh } from '../bench-mesh.ts'
 import { median, type Figures } from '../figures.ts'
 
-/** Resolves to how long its turn took, in ms; to 0 when it is not installed. */
+/** Resolves to how long its turn took, in ms. */
 type Contender = (round: number) => Promise<number>
 
 /**
@@ -27,7 +27,7 @@ export class ProcessorTime {
         const before = this.#seconds(name)
         const tookMs = await contender(round)
         const spent = this.#seconds(name) - before
-        if (round > 0 && tookMs > 0) this.#spent.set(name, [...(this.#spent.get(name) ?? []), spent])
+        if (round > 0) this.#spent.set(name, [...(this.#spent.get(name) ?? []), spent])
         return tookMs
       },
     ])
