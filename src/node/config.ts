@@ -23,11 +23,11 @@ export const EXECUTOR = {
    */
   keptTimeoutMs: 1_000,
   /**
-   * How long another peer may take to begin sending a kept partition. Then the next one is asked, or the partition is
+   * How long another peer may take to begin sending a cached partition. Then the next one is asked, or the partition is
    * computed.
    */
   keptFetchTimeoutMs: 5_000,
-  /** How long sending a copy of a kept partition may take: some hundred megabytes over a slow network. */
+  /** How long sending a replica of a cached partition may take: some hundred megabytes over a slow network. */
   copyTimeoutMs: 60_000,
   /** How long a result waits for others of its job that are computed beside it, so that one message offers all… */
   offerGatherMs: 25,
