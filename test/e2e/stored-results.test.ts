@@ -62,7 +62,8 @@ test('a stored result goes with its name, or with its connection', async () => {
   await mesh.sql('from a join b using (id)').count()
   expect(await storedResults(observer)).toHaveLength(2)
   mesh.unregisterTable('a')
-  await expect.poll(() => storedResults(observer)).toHaveLength(1)
+  // The pause between forced collections grows with the heap, which other test files share.
+  await expect.poll(() => storedResults(observer), { timeout: 180_000 }).toHaveLength(1)
   await mesh.close()
   expect(await storedResults(observer)).toEqual([])
   expect((await observer.fs.trash()).filter(({ path }) => path.startsWith('/.sessions'))).toEqual([])

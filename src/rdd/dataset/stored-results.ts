@@ -23,7 +23,7 @@ const unreachable = new FinalizationRegistry<{ files: WeakRef<FileResolver>; pat
   },
 )
 let storedCount = 0
-let collectDelayMs = COLLECT_AFTER_MS
+let noCollectionBeforeMs = 0
 let nextCollection: NodeJS.Timeout | undefined
 
 /** Computes a lineage once. @returns one with the same partitions, which reads them from files */
@@ -62,10 +62,15 @@ export async function storeResult(
 /** Soon removes the stored results that nothing can read any more. */
 export function freeUnreachableResults(): void {
   if (storedCount === 0) return
-  nextCollection ??= setTimeout(() => {
-    nextCollection = undefined
-    const startedMs = performance.now()
-    collectGarbage('all')
-    collectDelayMs = Math.max(COLLECT_AFTER_MS, COLLECT_SHARE * (performance.now() - startedMs))
-  }, collectDelayMs).unref()
+  const delayMs = Math.max(COLLECT_AFTER_MS, noCollectionBeforeMs - performance.now())
+  nextCollection ??= setTimeout(collect, delayMs).unref()
+}
+
+function collect(): void {
+  nextCollection = undefined
+  // Processor time, because a busy machine would multiply the pause before the next collection.
+  const before = process.threadCpuUsage()
+  collectGarbage('all')
+  const { user, system } = process.threadCpuUsage(before)
+  noCollectionBeforeMs = performance.now() + (COLLECT_SHARE * (user + system)) / 1_000
 }

@@ -155,5 +155,6 @@ test('a loop that replaces a table by a query over it holds only the last result
     mesh.registerTable('t', mesh.sql('select id, r + random() as r from t'))
     await mesh.sql('from t').count()
   }
-  await expect.poll(() => storedIn(mesh)).toEqual(['result-4'])
-})
+  // The pause between forced collections grows with the heap, which other test files share.
+  await expect.poll(() => storedIn(mesh), { timeout: 180_000 }).toEqual(['result-4'])
+}, 240_000)
