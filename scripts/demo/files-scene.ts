@@ -43,7 +43,7 @@ export async function storeFiles(
       humanMs(performance.now() - startMs),
     ])
   }
-  const titles = ['FILE', 'SIZE', 'PARTITIONS', 'COPIES', 'DURABLE AFTER']
+  const titles = ['FILE', 'SIZE', 'PARTITIONS', 'REPLICAS', 'DURABLE AFTER']
   screen.say(
     table(
       titles.map((title, i) => ({ title, align: i === 0 ? 'left' : 'right' })),

@@ -203,7 +203,7 @@ export async function showDisks(options: { bytes?: boolean }, settings: Settings
             String(disk.blocks),
           ],
     )
-    const right = ['SIZE', 'USED', 'FREE', 'USE', 'COPIES OF PARTITIONS']
+    const right = ['SIZE', 'USED', 'FREE', 'USE', 'REPLICAS']
     print(table([{ title: 'PEER' }, ...right.map(title => ({ title, align: 'right' as const }))], rows))
     print(`files: ${size(usage.sizeBytes)}, ${size(usage.storedBytes)} with all replicas`)
   })

@@ -81,7 +81,7 @@ export function entryTable(
     ]
   })
   return table(
-    [right('SIZE'), right('PARTITIONS'), right('COPIES'), { title: 'MODIFIED' }, { title: 'NAME' }],
+    [right('SIZE'), right('PARTITIONS'), right('REPLICAS'), { title: 'MODIFIED' }, { title: 'NAME' }],
     rows,
   )
 }
@@ -142,7 +142,7 @@ function described(entry: FileEntry): string {
     rows.push(
       ['size', `${humanBytes(entry.sizeBytes)} (${entry.sizeBytes} bytes)`],
       ['partitions', `${entry.partitions ?? 0}, split as ${entry.format ?? 'lines'}`],
-      ['copies', `${entry.replication ?? 0} wanted; \`shoal fs locate\` shows who holds them`],
+      ['replicas', `${entry.replication ?? 0} wanted; \`shoal fs locate\` shows who holds them`],
       ['file id', entry.fileId ?? ''],
     )
   }
@@ -204,7 +204,7 @@ export async function showUsage(
         path,
       ]),
     )
-    const titles = ['SIZE', 'WITH COPIES', 'FILES', 'DIRECTORIES', 'PARTITIONS']
+    const titles = ['SIZE', 'WITH REPLICAS', 'FILES', 'DIRECTORIES', 'PARTITIONS']
     print(table([...titles.map(right), { title: 'PATH' }], rows))
   })
 }

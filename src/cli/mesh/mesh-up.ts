@@ -14,29 +14,23 @@ import {
   writeMeshKey,
   type LocalPeer,
   type PeerStatus,
-  type TaskPlace,
 } from '../../node/control.ts'
 import { hostAndPort, parseHttpAddress } from '../../web/http-address.ts'
 import { EXIT_FAILED } from '../terminal/error-report.ts'
 import { interruptible } from '../terminal/interrupt.ts'
-import { crowding, runningPeers, startPeer, stopPeers } from '../peer/local-peers.ts'
+import { crowding, runningPeers, startPeer, stopPeers, type StartOptions } from '../peer/local-peers.ts'
 import { memberTable } from './mesh-status.ts'
 import type { Settings } from '../settings.ts'
 import { StatusLine } from '../terminal/status-line.ts'
 import { colors, note, print, printJson } from '../terminal/terminal.ts'
 import { counted, humanMs } from '../terminal/units.ts'
 
-export interface UpOptions {
+/** What `up` passes on to each peer that it starts. */
+type PeerFlags = Pick<StartOptions, 'tasks' | 'memory' | 'cacheMemory' | 'cacheDisk' | 'packages' | 'http'>
+
+export interface UpOptions extends PeerFlags {
   peers?: number
   workers?: number
-  tasks?: TaskPlace
-  /** Bytes. */
-  memory?: number
-  cacheMemory?: number
-  cacheDisk?: number
-  packages?: string
-  /** Address to serve HTTP at; false: none. */
-  http?: string | false
   dir?: string
   foreground?: boolean
   allowChaos?: boolean
@@ -156,18 +150,12 @@ async function makeKey(directory: MeshDirectory, present: readonly string[]): Pr
   await writeMeshKey(directory.path, newMeshKey())
 }
 
-interface StartParts {
+interface StartParts extends PeerFlags {
   names: readonly string[]
   missing: readonly string[]
   /** True when the peer has data of the mesh. */
   isMember: (name: string) => boolean
   workersOf: (name: string) => number
-  tasks?: TaskPlace
-  memory?: number
-  cacheMemory?: number
-  cacheDisk?: number
-  packages?: string
-  http?: string | false
   allowChaos: boolean
   line: StatusLine
   signal: AbortSignal
