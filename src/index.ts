@@ -22,6 +22,7 @@ export type {
   DetachedStatus,
   LocalOptions,
   Pair,
+  RuntimeEnvOptions,
   SqlOptions,
   Stats,
   StorageLevelName,

@@ -8,7 +8,6 @@ import { join } from 'node:path'
 import { LinkTable } from './link-table.ts'
 import { TcpProxy } from './tcp-proxy.ts'
 import { attach, readMeshKey, type Mesh, type PeerStatus } from '../../src/node/index.ts'
-import type { TaskOutput } from '../../src/rdd/index.ts'
 import type { Namespaces } from './namespaces.ts'
 import { PeerProcess, type PeerPlace } from './peer-process.ts'
 import type { PeerSettings } from './peer-settings.ts'
@@ -168,11 +167,7 @@ export class LocalCluster implements AsyncDisposable {
 
   /** @param options `waitMs: 0`: a client that passes on what its peer says, instead of asking again quietly. */
   async connectWith(
-    options: {
-      waitMs?: number
-      onTaskOutput?: (output: TaskOutput) => void
-      onWarning?: (text: string) => void
-    },
+    options: Partial<Parameters<typeof attach>[0]>,
     ...chosen: readonly (PeerProcess | undefined)[]
   ): Promise<Mesh> {
     const named = chosen.filter(peer => peer !== undefined)

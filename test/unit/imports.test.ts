@@ -90,11 +90,12 @@ const FLOORS: Record<string, Record<string, string>[]> = {
     {
       executor: 'executor cache/replica-targets results/part-files',
       jobs:
-        'leader/job-leader leader/job-service leader/deferred-replies requester/job-client events/* ' +
+        'leader/job-leader leader/job-service leader/deferred-replies requester/job-client requester/program-environment events/* ' +
         'detached/detached-client detached/detached-driver detached/detached-service',
     },
     {
       broadcast: 'index messages',
+      packages: '*',
       log: 'mesh-log mesh-version.machine leader-caller election-view output-commits store-failure',
     },
     { access: '*', disk: '*', files: '*', messages: '*' },
@@ -106,7 +107,8 @@ const FLOORS: Record<string, Record<string, string>[]> = {
   ],
   'src/node/jobs': [
     { leader: 'job-leader job-service deferred-replies' },
-    { detached: '*', events: '*', requester: 'job-client' },
+    { detached: '*', events: '*' },
+    { requester: 'job-client program-environment' },
   ],
   'src/node/executor': [
     { results: '*' },

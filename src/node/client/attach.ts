@@ -1,4 +1,5 @@
 import { silentLogger } from '../../base/index.ts'
+import { checkedRuntimeEnv } from '../../rdd/client.ts'
 import { openAccess, type ClientOptions } from './client-access.ts'
 import { Mesh, type MeshOptions } from './mesh.ts'
 
@@ -6,6 +7,8 @@ export interface AttachOptions extends ClientOptions, MeshOptions {}
 
 /** Attaches to a mesh as a client, with all that a program does with one. @throws UNREACHABLE, NOT_ADMITTED */
 export async function attach(options: AttachOptions): Promise<Mesh> {
+  // Before there is a connection that would stay open.
+  checkedRuntimeEnv(options.runtimeEnv)
   const { access, close } = await openAccess(options)
   const mesh = new Mesh(access, options.log ?? silentLogger, { ...options, onClose: close })
   mesh.start()

@@ -1,4 +1,4 @@
-import { checkOptions, directCaller, type OptionNames } from '../../rdd/client.ts'
+import { checkOptions, directCaller, RUNTIME_ENV_OPTIONS, type OptionNames } from '../../rdd/client.ts'
 import { attach, type AttachOptions } from './attach.ts'
 import { findMesh, type MeshPlace } from './find-mesh.ts'
 import type { Mesh } from './mesh.ts'
@@ -15,6 +15,7 @@ const CONNECT_OPTIONS = {
   defaultPartitions: true,
   speculation: true,
   globals: true,
+  runtimeEnv: RUNTIME_ENV_OPTIONS,
   log: true,
   signal: true,
   onWaiting: true,

@@ -1,11 +1,13 @@
 import { toWire, withDeadline, type Logger } from '../../base/index.ts'
 import {
+  checkedRuntimeEnv,
   checkOptionsOf,
   DatasetContext,
   DETACHED_JOB_OPTIONS,
   emitWarning,
   type DetachedJob,
   type JobEvent,
+  type RuntimeEnvOptions,
   type TaskOutput,
 } from '../../rdd/client.ts'
 import { JOB_CLIENT } from '../config.ts'
@@ -13,6 +15,8 @@ import type { FileSystem } from '../files/file-system.ts'
 import { SessionFiles, type LocalProgress } from '../files/session-files.ts'
 import { DetachedClient } from '../jobs/detached/detached-client.ts'
 import { JobClient } from '../jobs/requester/job-client.ts'
+import { ProgramEnvironment } from '../jobs/requester/program-environment.ts'
+import { BundleUploader } from '../packages/bundle-uploader.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { ClosableAccess } from '../access/closable-access.ts'
 import { MeshControl, type ControlOptions, type MeshOperations } from './mesh-control.ts'
@@ -26,6 +30,8 @@ export interface MeshOptions extends ControlOptions {
   defaultPartitions?: number
   /** The default of the actions' option `speculation`: false turns second attempts at slow tasks off. @default true */
   speculation?: boolean
+  /** Environment variables, further packages and files for tasks. */
+  runtimeEnv?: RuntimeEnvOptions
   /** Called as a local file (`file:` path) goes into the mesh, with how much of it is there. */
   onLocalFile?: (progress: LocalProgress) => void
   /** Called with warnings about captured functions, unknown options and undecodable text. @default process.emitWarning */
@@ -56,24 +62,27 @@ export class Mesh extends DatasetContext implements MeshOperations, AsyncDisposa
   constructor(given: MeshAccess, log: Logger, options: MeshOptions & { onClose?: () => Promise<void> } = {}) {
     const closable = new ClosableAccess(patient(given, options))
     const { access } = closable
-    const { onTaskOutput } = options
-    const client = new JobClient(access, log, onTaskOutput === undefined ? {} : { onTaskOutput })
-    const { onStale } = options
+    const { onStale, onTaskOutput } = options
     const control = new MeshControl(access, onStale === undefined ? {} : { onStale })
     const { fs } = control
     const { onLocalFile, defaultPartitions, speculation, globals, onClose, onWarning = emitWarning } = options
+    const runtimeEnv = checkedRuntimeEnv(options.runtimeEnv)
+    const bundles = new BundleUploader(fs, { ...runtimeEnv, onProgress: onLocalFile, onWarning })
+    const environment = new ProgramEnvironment(bundles, runtimeEnv.envVars)
+    const client = new JobClient(access, log, { onTaskOutput, environment })
     const sessionFiles = new SessionFiles(fs, {
       session: client.session,
       onStored: () => client.holdSession(),
       onProgress: onLocalFile,
     })
-    const detached = new DetachedClient(access, fs)
+    const detached = new DetachedClient(access, fs, environment)
     super({
       runner: client,
       files: new MeshFiles(fs, access, client.session, sessionFiles),
       detacher: detached,
       workers: meshWorkers(control),
       onWarning,
+      runtimeEnv,
       ...(defaultPartitions === undefined ? {} : { defaultPartitions }),
       ...(speculation === undefined ? {} : { speculation }),
       ...(globals === undefined ? {} : { globals }),

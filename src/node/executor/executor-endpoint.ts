@@ -70,6 +70,7 @@ export class ExecutorEndpoint {
     this.#command(forgetSession, async ({ session }) => {
       // Its jobs too: nobody else reports one that ended during a change of leader.
       await this.#forgetJobs(jobs.ofSession(session))
+      pool.endProgram(session)
       await store.dropSession(session)
       pool.forgetBroadcasts(await broadcasts.dropSession(session))
       cached.cache.dropSession(session)

@@ -10,6 +10,8 @@ import {
   type Requester,
   type runTasks,
 } from '../../rdd/index.ts'
+import type { BundleCache } from '../packages/bundle-cache.ts'
+import { JobEnvironment } from './job-environment.ts'
 
 /** A job as an executor has it that was given tasks of it. */
 export interface ExecutorJob {
@@ -19,6 +21,7 @@ export interface ExecutorJob {
   /** Where its result tasks write part files, if they do. */
   save: z.infer<typeof runTasks.request>['save'] | undefined
   plan: Promise<Uint8Array>
+  environment: JobEnvironment
   /** Tasks that are at a worker or wait for one. */
   computing: number
 }
@@ -26,6 +29,7 @@ export interface ExecutorJob {
 export interface ExecutorJobsPorts {
   transport: Transport
   packages: Packages
+  bundles: BundleCache
   /** For errors that people read. */
   name: string
 }
@@ -73,6 +77,7 @@ export class ExecutorJobs {
   }
 
   forget(jobId: string): void {
+    this.#jobs.get(jobId)?.environment[Symbol.dispose]()
     this.#jobs.delete(jobId)
   }
 
@@ -80,8 +85,9 @@ export class ExecutorJobs {
     const { jobId, planHash, session, requester, save, broadcasts = [] } = head
     this.#requirePackages(head.packages)
     const plan = head.plan === undefined ? this.#fetchPlan(from, jobId, planHash) : Promise.resolve(head.plan)
-    plan.catch(() => this.#jobs.delete(jobId))
-    const job = { session, requester, broadcasts, save, plan, computing: 0 }
+    plan.catch(() => this.forget(jobId))
+    const environment = new JobEnvironment(head.runtimeEnv, this.#ports.bundles)
+    const job = { session, requester, broadcasts, save, plan, environment, computing: 0 }
     this.#jobs.set(jobId, job)
     return job
   }

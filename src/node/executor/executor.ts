@@ -3,6 +3,7 @@ import { ShoalError } from '../../base/index.ts'
 import { copiesDirectoryIn, expireCopies, Packages, partitionsKept, resultTaken } from '../../rdd/index.ts'
 import { Broadcasts } from '../broadcast/index.ts'
 import { EXECUTOR } from '../config.ts'
+import { BundleCache } from '../packages/bundle-cache.ts'
 import { CacheManager } from './cache/cache-manager.ts'
 import { ExecutorEndpoint } from './executor-endpoint.ts'
 import { ExecutorJobs } from './executor-jobs.ts'
@@ -43,7 +44,7 @@ export class Executor {
     const { signal } = this.#closing
     const peer = { id: self, name }
     const packages = new Packages(options.packages)
-    const jobs = new ExecutorJobs({ transport, packages, name })
+    const jobs = new ExecutorJobs({ transport, packages, bundles: new BundleCache(), name })
     const wanted = (jobId: string, job: ResultOwner): boolean => jobs.get(jobId) === job
     const onTaken = this.#onTaken.bind(this)
     const tellKept = this.#reportCacheChanges.bind(this)

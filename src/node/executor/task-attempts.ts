@@ -100,6 +100,7 @@ export class TaskAttempts {
     const { jobId, input } = task
     let ended: EndedOutcome
     try {
+      task.environment = await job.environment.ready()
       const values = await broadcasts.ready(job.broadcasts, job.session, () => job.requester)
       const outcome: PoolOutcome = this.#isCancelled(task)
         ? { type: 'failed', error: toWire(new ShoalError('CANCELLED', { what: `a task of ${jobId}` })) }

@@ -12,6 +12,7 @@ import type { TextFileOptions } from '../lineage/sources.ts'
 import { ClassRegistry } from '../plan/class-registry.ts'
 import type { Detacher } from '../plan/detached-job.ts'
 import type { FileResolver, JobRunner } from '../plan/job-runner.ts'
+import { checkedRuntimeEnv, type RuntimeEnvOptions } from '../plan/runtime-env.ts'
 import type { Accumulator, AccumulatorParam } from '../shared/accumulator.ts'
 import type { Broadcast } from '../shared/broadcast.ts'
 import { isParam, noAccumulator, SharedVariables } from '../shared/shared-variables.ts'
@@ -51,6 +52,8 @@ export interface DatasetOptions {
   maxClosureBytes?: number
   /** Global object to look up free names of functions in: a REPL's context. */
   globals?: object
+  /** Environment variables, further packages and files for tasks. */
+  runtimeEnv?: RuntimeEnvOptions
   /** Told of warnings about captured functions, unknown options and undecodable text. @default process.emitWarning */
   onWarning?: (text: string) => void
 }
@@ -97,6 +100,7 @@ export class DatasetContext {
       classes,
       capture: {
         classes: classes.ids,
+        runtimeEnv: checkedRuntimeEnv(options.runtimeEnv),
         ...(maxClosureBytes !== undefined && { maxBytes: maxClosureBytes }),
         ...(globals !== undefined && { globals }),
       },

@@ -11,6 +11,8 @@ import type { JobRunner, KeptReport, OutputPart, PartialResult, RunOptions } fro
 import { LocalFiles } from './local-files.ts'
 import { MemoryKept } from './memory-kept.ts'
 import { MemorySpill } from './memory-spill.ts'
+import { setVariables } from './task-variables.ts'
+import { checkedRuntimeEnv, RUNTIME_ENV_OPTIONS, type RuntimeEnvOptions } from '../plan/runtime-env.ts'
 import type { NodeId, Plan } from '../plan/plan.ts'
 import { decodePlan, encodePlan } from '../messages/plan-codec.ts'
 import { partialOf } from '../plan/partial-of.ts'
@@ -21,6 +23,7 @@ import type { ShuffleLocations, Stage, TaskOutcome, TaskPorts } from '../plan/ta
 
 export interface LocalRunnerOptions {
   files?: LocalFiles
+  runtimeEnv?: RuntimeEnvOptions
   /** Bytes a task may hold in tables and buffers before TASK_MEMORY. @default 256 MiB */
   memoryLimitBytes?: number
 }
@@ -44,6 +47,7 @@ export class LocalRunner implements JobRunner {
   readonly #engine = new TaskRunner()
   readonly #files: LocalFiles
   readonly #memoryLimitBytes: number
+  readonly #envVars: Readonly<Record<string, string>>
   readonly #spill = new MemorySpill()
   readonly #kept = new MemoryKept()
   /** Decoded once, as a worker does. */
@@ -61,6 +65,7 @@ export class LocalRunner implements JobRunner {
 
   constructor(options: LocalRunnerOptions = {}) {
     this.#files = options.files ?? new LocalFiles()
+    this.#envVars = checkedRuntimeEnv(options.runtimeEnv).envVars
     this.#memoryLimitBytes = options.memoryLimitBytes ?? MEMORY_LIMIT_BYTES
   }
 
@@ -152,6 +157,7 @@ export class LocalRunner implements JobRunner {
     const id = { stage: stage.id, partition, attempt: 0, term: 0 }
     const written: Uint8Array[] = []
     const ports = this.#ports(outputs, written, options)
+    using _variables = setVariables(this.#envVars)
     const ended = await this.#engine.runTask(job, plan, { id, root, sink, shuffles, holders: {} }, ports)
     const outcome =
       ended.type === 'map-file'
@@ -245,7 +251,7 @@ export class LocalDatasets extends DatasetContext implements AsyncDisposable {
   constructor(options: LocalOptions = {}) {
     const { files: contents, memoryLimitBytes, workers: given, ...rest } = options
     const files = new LocalFiles(contents)
-    const runner = new LocalRunner({ files, ...(memoryLimitBytes !== undefined && { memoryLimitBytes }) })
+    const runner = new LocalRunner({ ...options, files })
     const taskBytes = memoryLimitBytes ?? MEMORY_LIMIT_BYTES
     super({
       ...rest,
@@ -286,6 +292,7 @@ const LOCAL_OPTIONS = {
   maxClosureBytes: true,
   speculation: true,
   globals: true,
+  runtimeEnv: RUNTIME_ENV_OPTIONS,
   onWarning: true,
   detacher: true,
   workers: true,

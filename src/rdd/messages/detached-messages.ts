@@ -17,6 +17,7 @@ export const detachJob = message({
     planHash: z.string().max(NAME_MAX),
     requester,
     detached: detachedTerms,
+    variablesKey: z.string().max(NAME_MAX).exactOptional(),
   }),
   reply: nothing,
 })

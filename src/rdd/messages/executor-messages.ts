@@ -12,7 +12,7 @@ import {
   stage,
 } from './message-fields.ts'
 import { SUFFIX_MAX } from './operator-messages.ts'
-import { packageNeeds } from './plan-codec.ts'
+import { packageNeeds, runtimeEnv } from './plan-codec.ts'
 import { broadcastRef } from './shared-messages.ts'
 import { taskId } from '../plan/task-id.ts'
 
@@ -46,6 +46,7 @@ export const runTasks = message({
     output: z.string().exactOptional(),
     /** Packages that the plan's closures name, checked before the first task of the job. */
     packages: packageNeeds.exactOptional(),
+    runtimeEnv: runtimeEnv.exactOptional(),
     stage,
     /** That the plan refers to: tasks begin when their peer has them. */
     broadcasts: z.array(broadcastRef).exactOptional(),

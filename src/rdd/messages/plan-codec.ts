@@ -17,6 +17,7 @@ import type {
   TextSplit,
 } from '../plan/plan.ts'
 import { closureRefs, parentIds } from '../plan/plan-graph.ts'
+import type { RuntimeEnv } from '../plan/runtime-env.ts'
 
 /** Plans as bytes: how they travel, how they are stored, and what their hash is taken over. */
 
@@ -158,8 +159,18 @@ const action: z.ZodType<Action> = z.discriminatedUnion('kind', [
 
 /** Also in messages: what the executors of a job are asked for. */
 export const packageNeeds = z
-  .array(z.object({ name: text, version: text.exactOptional() }))
+  .array(z.object({ name: text, version: text.exactOptional(), root: text.exactOptional() }))
   .max(JOBS.packagesMax)
+
+export const bundle = z.object({ hash: text.regex(/^[0-9a-f]{64}$/), path: text })
+
+export const runtimeEnv: z.ZodType<RuntimeEnv> = z.object({
+  timeZone: text,
+  variables: z.record(text, text).exactOptional(),
+  encryptedVariables: bytes.exactOptional(),
+  bundle: bundle.exactOptional(),
+  program: text.exactOptional(),
+})
 
 const plan: z.ZodType<Plan> = z.object({
   version: z.literal([1, 2]),
@@ -170,6 +181,8 @@ const plan: z.ZodType<Plan> = z.object({
     .max(JOBS.classesMax)
     .exactOptional(),
   packages: packageNeeds.exactOptional(),
+  modules: z.object({ files: z.array(text), bytes }).exactOptional(),
+  runtimeEnv: runtimeEnv.exactOptional(),
   action,
   only: z.array(count).exactOptional(),
   taskTimeoutMs: z.number().int().min(1).max(JOBS.taskTimeoutMaxMs).exactOptional(),

@@ -3,6 +3,7 @@ import type { BroadcastRef } from '../shared/broadcast.ts'
 import type { DeclaredClass } from './class-registry.ts'
 import type { ClosureLinks, PackageNeed } from '../closure/index.ts'
 import type { Fragment } from './fragment.ts'
+import type { ProgramModules, RuntimeEnv } from './runtime-env.ts'
 import type { KeptLevel } from './storage-level.ts'
 import type { FileRange, StoredBlock, StoredFile } from './stored-file.ts'
 
@@ -187,6 +188,9 @@ export interface Plan {
   classes?: DeclaredClass[]
   /** Packages that closures name: every executor has them before its first task. Absent when there are none. */
   packages?: PackageNeed[]
+  modules?: ProgramModules
+  /** Added by the client of a mesh. Absent in plans of version 1, whose tasks have the environment of their peer. */
+  runtimeEnv?: RuntimeEnv
   action: Action
   /** Partitions of the last node to compute, ascending; all when absent. */
   only?: number[]

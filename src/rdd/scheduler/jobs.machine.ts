@@ -28,6 +28,8 @@ export interface JobRecord {
   retried?: number
   /** It needs no client. */
   detached?: DetachedTerms
+  /** Decrypts the environment variables in its stored plan. Never listed. */
+  variablesKey?: string
   /** Of a detached job that is done: until then, in log time, its result waits to be taken. `age-results` postpones it. */
   keptUntilMs?: number
 }
@@ -64,7 +66,9 @@ export interface GatheredChanges {
 /** Accepts a detached job, whose plan is stored by now. The same again changes nothing. */
 export interface DetachJob {
   type: 'detach'
-  job: Pick<JobRecord, 'jobId' | 'name' | 'requester' | 'relay' | 'planHash'> & { detached: DetachedTerms }
+  job: Pick<JobRecord, 'jobId' | 'name' | 'requester' | 'relay' | 'planHash' | 'variablesKey'> & {
+    detached: DetachedTerms
+  }
 }
 
 /**

@@ -1,13 +1,21 @@
 import { invariant, type WireError } from '../../../base/index.ts'
 import type { KeptKey, TaskInput } from '../../../rdd/index.ts'
+import { WORKERS_PER_SLOT } from '../worker/memory-grants.ts'
 import { CacheAffinity } from './cache-affinity.ts'
 import type { Place } from './task-host.ts'
 
 /** What the pool knows of a task; it is told apart from others by identity. */
 export interface PoolTask {
-  task: { jobId: string; input: Pick<TaskInput, 'holders'> }
+  task: { jobId: string; input: Pick<TaskInput, 'holders'>; environment?: Environment | undefined }
   place: Place
 }
+
+interface Environment {
+  key: string
+  program?: string | undefined
+}
+
+const PEER_ENVIRONMENT: Environment = { key: '' }
 
 export type PoolEvent<Task> =
   /** A task that waits for a worker; `turn-ended` hands it out. */
@@ -32,6 +40,7 @@ export type PoolEvent<Task> =
   | { type: 'held'; isHeld: boolean }
   /** This peer keeps the partition from now on, or no longer. */
   | { type: 'kept'; key: KeptKey; isGone: boolean }
+  | { type: 'program-ended'; program: string }
   | { type: 'closed' }
 
 export type PoolEffect<Task> =
@@ -59,6 +68,10 @@ interface Worker<Task> {
   number: number
   phase: 'starting' | 'ready' | 'retiring' | 'ending'
   isLarge: boolean
+  /** That of its first task, and so of all its tasks. */
+  environment: Environment | undefined
+  /** Orders workers by when they were last given tasks. */
+  lastUse: number
   /** No task has ended here yet. */
   isFresh: boolean
   /** What it was given and has not ended; the first one runs, or will next. */
@@ -75,7 +88,8 @@ interface Worker<Task> {
 /**
  * Decides which worker of a peer runs which tasks. A worker gets several tasks at once (a hand), for telling it of each by
  * itself costs more than a tiny task does. Some tasks take a thousand times as long as others, so a worker that has nothing
- * to do gets what another one has not begun.
+ * to do gets what another one has not begun. A worker serves one runtime environment. Idle workers of other environments
+ * stay beside the running ones, so that two programs which take turns do not restart them.
  */
 export class PoolMachine<Task extends PoolTask> {
   readonly #workersMax: number
@@ -87,6 +101,7 @@ export class PoolMachine<Task extends PoolTask> {
   /** Tasks that want all memory. */
   #alone: Task[] = []
   readonly #affinity = new CacheAffinity()
+  #uses = 0
   #isHeld = false
   #isClosed = false
   #effects: PoolEffect<Task>[] = []
@@ -154,6 +169,10 @@ export class PoolMachine<Task extends PoolTask> {
       case 'kept':
         if (event.isGone) this.#affinity.forget(event.key)
         else this.#affinity.keep(event.key)
+        break
+      case 'program-ended':
+        for (const worker of this.#workers)
+          if (worker.environment?.program === event.program && isStaying(worker)) worker.phase = 'retiring'
         break
       case 'closed':
         this.#isClosed = true
@@ -320,6 +339,8 @@ export class PoolMachine<Task extends PoolTask> {
       number,
       phase: 'starting',
       isLarge,
+      environment: undefined,
+      lastUse: 0,
       isFresh: true,
       hand: [],
       ended: 0,
@@ -332,22 +353,43 @@ export class PoolMachine<Task extends PoolTask> {
 
   #give(worker: Worker<Task>, tasks: readonly [Task, ...Task[]]): void {
     worker.hand = tasks.map(task => ({ task, graceMs: undefined, isRecalled: false }))
+    worker.environment ??= tasks[0].task.environment ?? PEER_ENVIRONMENT
+    worker.lastUse = ++this.#uses
     worker.ended = 0
     worker.state = 'open'
     for (const { task } of tasks) this.#affinity.note(task.input, worker.number)
     this.#effects.push({ type: 'run', worker: worker.number, tasks })
   }
 
+  get #hasFreeSlot(): boolean {
+    return this.#workers.filter(isBusy).length < this.#workersMax
+  }
+
+  /** The workers that could be given the task now. */
+  #idleFor(task: Task): Worker<Task>[] {
+    return this.#hasFreeSlot ? this.#workers.filter(worker => isIdle(worker) && serves(worker, task)) : []
+  }
+
+  /** Starts a worker for the task if there may be one more, or else ends the least recently used of another environment. */
+  #startFor(task: Task): Worker<Task> | undefined {
+    const [serving, others] = parted(this.#workers, worker => serves(worker, task))
+    if (!this.#hasFreeSlot || serving.length >= this.#workersMax) return undefined
+    if (this.#workers.length < WORKERS_PER_SLOT * this.#workersMax) return this.#start(false)
+    const [oldest] = others.filter(isIdle).sort((a, b) => a.lastUse - b.lastUse)
+    if (oldest !== undefined && this.#workers.every(({ phase }) => phase !== 'ending')) this.#kill(oldest)
+    return undefined
+  }
+
   #handOutFresh(): void {
-    while (this.#fresh.length > 0) {
-      const unused = this.#workers.find(worker => isIdle(worker) && worker.isFresh)
-      const worker = unused ?? (this.#workers.length < this.#workersMax ? this.#start(false) : undefined)
+    for (let next = this.#fresh[0]; next !== undefined; next = this.#fresh[0]) {
+      const worker = this.#idleFor(next).find(({ isFresh }) => isFresh) ?? this.#startFor(next)
       if (worker === undefined) break
       this.#give(worker, [this.#fresh.shift()!])
     }
     // Each of those that are left waits for a worker that goes.
-    const staying = this.#workers.filter(isStaying)
-    const lacking = this.#fresh.length - (this.#workers.length - staying.length)
+    const serving = this.#workers.filter(worker => this.#fresh.some(task => serves(worker, task)))
+    const staying = serving.filter(isStaying)
+    const lacking = this.#fresh.length - (serving.length - staying.length)
     if (lacking <= 0) return
     for (const worker of staying.sort((a, b) => a.hand.length - b.hand.length).slice(0, lacking)) {
       if (isIdle(worker)) this.#kill(worker)
@@ -357,15 +399,15 @@ export class PoolMachine<Task extends PoolTask> {
   }
 
   #handOut(): void {
-    while (this.#queue.length > 0) {
-      const { input } = this.#queue[0]!.task
-      const idle = this.#workers.filter(isIdle)
+    for (let next = this.#queue[0]; next !== undefined; next = this.#queue[0]) {
+      const { input } = next.task
+      const idle = this.#idleFor(next)
       const ready = idle.filter(({ phase }) => phase === 'ready')
       const worker =
         ready.find(({ number }) => this.#affinity.suits(input, number)) ??
         ready[0] ??
         idle[0] ??
-        (this.#workers.length < this.#workersMax ? this.#start(false) : undefined)
+        this.#startFor(next)
       if (worker === undefined) return
       this.#give(worker, this.#takeFor(worker.number))
     }
@@ -389,18 +431,32 @@ export class PoolMachine<Task extends PoolTask> {
 
   /** A worker that could begin at once gets what the fullest other one has not begun. */
   #share(): void {
-    const isOneFree = this.#workers.some(worker => isIdle(worker) && worker.phase === 'ready')
     // One at a time: what comes back may be enough for all.
-    if (!isOneFree || this.#workers.some(({ state }) => state === 'asked')) return
-    let fullest: Worker<Task> | undefined
-    for (const worker of this.#workers) {
-      if (waitingAt(worker) > (fullest === undefined ? 0 : waitingAt(fullest))) fullest = worker
-    }
+    if (!this.#hasFreeSlot || this.#workers.some(({ state }) => state === 'asked')) return
+    const fullest = this.#workers
+      .filter(worker => waitingAt(worker) > 0)
+      .sort((a, b) => waitingAt(b) - waitingAt(a))
+      .find(({ hand }) => this.#couldBegin(hand[0]?.task))
     if (fullest !== undefined) this.#askBack(fullest)
   }
 
+  #couldBegin(task: Task | undefined): boolean {
+    return task !== undefined && this.#idleFor(task).some(({ phase }) => phase === 'ready')
+  }
+
   assertInvariants(): void {
-    invariant(this.#workers.length <= this.#workersMax, 'there are no more workers than there may be')
+    invariant(
+      this.#workers.length <= WORKERS_PER_SLOT * this.#workersMax,
+      'there are no more workers than there may be',
+    )
+    invariant(
+      this.#workers.filter(isBusy).length <= this.#workersMax,
+      'no more workers run than there are slots',
+    )
+    invariant(
+      this.#workers.every(worker => worker.hand.every(({ task }) => serves(worker, task))),
+      'a worker serves one environment',
+    )
     const hands = this.#workers.flatMap(({ hand }) => hand.map(taskOf))
     const all = [...this.#queue, ...this.#fresh, ...this.#alone, ...hands]
     invariant(new Set(all).size === all.length, 'each task is in one place')
@@ -413,9 +469,12 @@ export class PoolMachine<Task extends PoolTask> {
       )
     }
     if (this.#isHeld || this.#isClosed || isLarge || this.#alone.length > 0) return
-    if (!this.#workers.some(worker => isIdle(worker) && worker.phase === 'ready')) return
     const isAsked = this.#workers.some(({ state }) => state === 'asked')
-    invariant(isAsked || this.waiting === this.#fresh.length, 'no worker is idle while tasks wait')
+    const waiting = [
+      this.#queue[0],
+      ...this.#workers.filter(worker => waitingAt(worker) > 0).map(({ hand }) => hand[0]?.task),
+    ]
+    invariant(isAsked || !waiting.some(task => this.#couldBegin(task)), 'no worker is idle while tasks wait')
   }
 }
 
@@ -423,8 +482,16 @@ function isStaying({ phase }: Worker<unknown>): boolean {
   return phase === 'ready' || phase === 'starting'
 }
 
+function isBusy({ hand, state }: Worker<unknown>): boolean {
+  return hand.length > 0 || state === 'asked'
+}
+
 function isIdle(worker: Worker<unknown>): boolean {
-  return worker.hand.length === 0 && worker.state !== 'asked' && isStaying(worker)
+  return !isBusy(worker) && isStaying(worker)
+}
+
+function serves({ environment }: Worker<unknown>, { task }: PoolTask): boolean {
+  return environment === undefined || environment.key === (task.environment ?? PEER_ENVIRONMENT).key
 }
 
 /** How many tasks of its hand another worker could begin sooner. */

@@ -2,11 +2,14 @@ import type { WireError } from '../../../base/index.ts'
 import type { KeptKey, TaskId, TaskInput, TaskOutcome } from '../../../rdd/index.ts'
 import type { SharedBroadcast } from '../../broadcast/index.ts'
 import type { CachedPartition } from '../worker/partition-cache.ts'
+import type { WorkerEnvironment } from '../worker/worker-protocol.ts'
 
 /** A task as the peer runs it; one that runs again is another object. */
 export interface RunningTask {
   jobId: string
   input: TaskInput
+  /** @default the peer's own */
+  environment?: WorkerEnvironment | undefined
   /** As people are told of it: attempts that never began do not count. */
   shownAs?: TaskId
   /** From when a worker takes it; then it is ended. @default no limit */

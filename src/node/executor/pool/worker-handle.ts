@@ -4,7 +4,7 @@ import { TaskRequestHandler } from './task-request-handler.ts'
 import type { HandedTasks, RunningTask, TaskHost, TaskHostEvents } from './task-host.ts'
 import type { CachedPartition } from '../worker/partition-cache.ts'
 import { handAfter } from '../worker/worker-cells.ts'
-import type { FromWorker, ToWorker } from '../worker/worker-protocol.ts'
+import type { FromWorker, ToWorker, WorkerEnvironment } from '../worker/worker-protocol.ts'
 import { WorkerBroadcasts } from './worker-broadcasts.ts'
 import type { WorkerEnd, WorkerLink, WorkerLinkEvents } from './worker-link.ts'
 import type { WorkerServices } from './worker-services.ts'
@@ -31,6 +31,7 @@ export class WorkerHandle implements TaskHost {
   #hand = new TaskHand<RunningTask>(0, [])
   /** The first of the hand that has not ended. */
   #current: TaskRequestHandler | undefined
+  #environment: WorkerEnvironment | undefined
   #isReady = false
   #dead = false
 
@@ -46,12 +47,20 @@ export class WorkerHandle implements TaskHost {
     })
   }
 
+  /** True when it holds state of one program, such as a loaded model. */
+  get isPrivate(): boolean {
+    return this.#environment?.program !== undefined
+  }
+
   run({ tasks, plan, broadcasts }: HandedTasks): void {
+    const { jobId, environment } = tasks[0]!
+    if (this.#environment === undefined && environment !== undefined)
+      this.#post({ type: 'environment', environment })
+    this.#environment ??= environment
     const { send, drop } = this.#broadcasts.prepare(broadcasts)
     if (drop.length > 0) this.#post({ type: 'forget-broadcasts', ids: drop })
     for (const { id, bytes } of send) this.#post({ type: 'broadcast', id, bytes })
     this.#hand = new TaskHand(handAfter(this.#hand.number), tasks)
-    const { jobId } = tasks[0]!
     const known = this.#plans.has(jobId)
     this.#plans.add(jobId)
     const inputs = tasks.map(({ input }) => input)

@@ -1,4 +1,5 @@
 import { invariant } from '../../../base/index.ts'
+import { WORKERS_PER_SLOT } from '../worker/memory-grants.ts'
 
 export interface WorkerMemoryOptions {
   /** What the peer and its workers may have together, beyond what they take when idle. */
@@ -87,6 +88,9 @@ export class WorkerMemoryMachine {
   }
 
   assertInvariants(): void {
-    invariant(this.#workers.size <= this.#options.workers, 'no more workers are watched than there may be')
+    invariant(
+      this.#workers.size <= WORKERS_PER_SLOT * this.#options.workers,
+      'no more workers are watched than there may be',
+    )
   }
 }

@@ -31,8 +31,8 @@ interface Pooled {
 
 interface Seat {
   readonly host: TaskHost
-  /** The number that people are shown: the lowest that was free when the worker started. */
-  readonly lane: number
+  /** The number that people are shown. No two workers that run have the same. */
+  lane: number
   isReady: boolean
   /** Ends the task that runs when its time is over. */
   limit: { task: Pooled; timer: NodeJS.Timeout } | undefined
@@ -46,6 +46,7 @@ export class WorkerPool {
   readonly tally = new TaskTally()
   readonly #machine: PoolMachine<Pooled>
   readonly #hosts: TaskHosts
+  readonly #workers: number
   readonly #log: Logger
   /** What a new worker is told before its first task. */
   readonly #cached: () => CachedPartition[]
@@ -60,6 +61,7 @@ export class WorkerPool {
     const { workers, hosts, cached, log } = options
     this.#machine = new PoolMachine({ workers, handMax: EXECUTOR.handMax })
     this.#hosts = hosts
+    this.#workers = workers
     this.#cached = cached
     this.#log = log
   }
@@ -131,6 +133,11 @@ export class WorkerPool {
     for (const { host } of this.#seats.values()) host.forgetJob(jobId)
   }
 
+  /** Ends the workers that hold state of this session's program. */
+  endProgram(program: string): void {
+    this.#step({ type: 'program-ended', program })
+  }
+
   forgetBroadcasts(ids: readonly string[]): void {
     for (const { host } of this.#seats.values()) host.forgetBroadcasts(ids)
   }
@@ -179,6 +186,7 @@ export class WorkerPool {
       case 'run': {
         const [{ plan, broadcasts }] = effect.tasks
         const tasks = effect.tasks.map(({ task }) => task)
+        this.#chooseLane(effect.worker)
         this.#seat(effect.worker).host.run({ tasks, plan, broadcasts })
         this.#limit(effect.worker)
         break
@@ -207,10 +215,17 @@ export class WorkerPool {
     return seat
   }
 
+  #chooseLane(worker: number): void {
+    const seat = this.#seat(worker)
+    const others = [...this.#seats].filter(
+      ([other]) => other !== worker && this.#machine.running(other) !== undefined,
+    )
+    const taken = new Set(others.map(([, { lane }]) => lane))
+    if (seat.lane < this.#workers && !taken.has(seat.lane)) return
+    for (seat.lane = 0; taken.has(seat.lane);) seat.lane += 1
+  }
+
   #start(worker: number, isLarge: boolean): void {
-    const taken = new Set(Array.from(this.#seats.values(), seat => seat.lane))
-    let lane = 0
-    while (taken.has(lane)) lane += 1
     const host = this.#hosts.start({
       worker,
       isLarge,
@@ -222,6 +237,7 @@ export class WorkerPool {
         },
         onEnded: outcome => {
           const ended = this.#machine.running(worker)
+          const { lane } = this.#seat(worker)
           this.#step({ type: 'ended', worker })
           this.#limit(worker)
           if (ended === undefined) return
@@ -249,7 +265,7 @@ export class WorkerPool {
         },
       },
     })
-    this.#seats.set(worker, { host, lane, isReady: false, limit: undefined })
+    this.#seats.set(worker, { host, lane: worker, isReady: false, limit: undefined })
     for (const entry of this.#cached()) host.shareCached(entry)
   }
 

@@ -41,6 +41,7 @@ export interface WorkerProcessesOptions extends WorkerThreadsOptions {
 interface Working {
   link: ProcessLink
   events: TaskHostEvents
+  isPrivate(): boolean
   residentBytes: number
   processorMs: number
   /** Undefined while it has a task. */
@@ -92,7 +93,7 @@ export class WorkerProcesses implements TaskHosts {
     const { settings, workers, copiedBytes, oldSpaceMb, aloneOldSpaceMb, broadcastBytes, services } =
       this.#options
     const heapMb = isLarge ? aloneOldSpaceMb : oldSpaceMb
-    const host = new WorkerHandle({
+    const host: WorkerHandle = new WorkerHandle({
       start: linkEvents => {
         let child: ChildProcess
         try {
@@ -122,6 +123,7 @@ export class WorkerProcesses implements TaskHosts {
         this.#working.set(worker, {
           link,
           events,
+          isPrivate: () => host.isPrivate,
           residentBytes: 0,
           processorMs: 0,
           idleSinceMs: performance.now(),
@@ -238,7 +240,10 @@ export class WorkerProcesses implements TaskHosts {
     const isOld = (sinceMs: number | undefined): boolean => sinceMs !== undefined && nowMs - sinceMs > IDLE_MS
     if (isOld(this.#spare?.sinceMs)) this.#endSpare()
     let left = this.#working.size
-    for (const [worker, { events, idleSinceMs }] of this.#working) {
+    for (const [worker, working] of this.#working) {
+      const { events, idleSinceMs } = working
+      // It ends with its program, or when memory is short.
+      if (working.isPrivate()) continue
       if (idleSinceMs === undefined || nowMs - idleSinceMs < LEFT_AFTER_MS) continue
       if (this.#memory.heldBytes(worker) <= LEFT_BYTES_MAX && (left === 1 || !isOld(idleSinceMs))) continue
       left -= 1

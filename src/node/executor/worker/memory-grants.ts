@@ -1,6 +1,9 @@
 /** Memory is granted in pages of this. */
 export const PAGE_BYTES = 1 << 20
 
+/** For each task that may run at once, a peer has up to so many workers. The idle ones serve other runtime environments. */
+export const WORKERS_PER_SLOT = 2
+
 /**
  * The one account of what all tasks of a peer hold together: a cell for each worker in shared memory, with the pages that
  * it has. A worker asks without waiting, by adding to its own cell and looking at the sum; two that ask for the last page
@@ -17,7 +20,7 @@ export class MemoryGrants {
   }
 
   static of(workers: number, bytesMax: number): MemoryGrants {
-    return new MemoryGrants(new Int32Array(new SharedArrayBuffer(4 * workers)), bytesMax)
+    return new MemoryGrants(new Int32Array(new SharedArrayBuffer(4 * WORKERS_PER_SLOT * workers)), bytesMax)
   }
 
   get bytesMax(): number {
@@ -48,13 +51,17 @@ export class MemoryGrants {
   }
 
   get #share(): number {
-    return Math.floor(this.#pagesMax / (2 * this.cells.length))
+    return Math.floor(this.#pagesMax / (2 * this.#slots))
   }
 
-  /** @param least Counted for a worker that has less. */
+  get #slots(): number {
+    return this.cells.length / WORKERS_PER_SLOT
+  }
+
+  /** @param least Counted for a slot that has less. Idle workers have nothing. */
   #pages(least: number): number {
-    let pages = 0
-    for (let i = 0; i < this.cells.length; i++) pages += Math.max(least, Atomics.load(this.cells, i))
+    let pages = least * this.#slots
+    for (let i = 0; i < this.cells.length; i++) pages += Math.max(0, Atomics.load(this.cells, i) - least)
     return pages
   }
 }

@@ -18,6 +18,7 @@ import {
   type TaskOutcome,
   type TaskPorts,
 } from '../../../rdd/worker.ts'
+import { enterEnvironment, returnHome, warnOfEnvironment } from './environment.ts'
 import { readKeptFile } from './kept-files.ts'
 import { readFilePart, type FilePart } from './file-part.ts'
 import { KeptHere } from './kept-here.ts'
@@ -50,7 +51,6 @@ const spills = new SpillFiles({
   peer: settings.self,
 })
 const NOTHING = new Uint8Array()
-const HOME = workingDirectory()
 const runner = new TaskRunner()
 /** Bytes until the first task runs, for the tasks that they came with may be taken back before. */
 const plans = new Map<string, { bytes: Uint8Array } | { plan: Plan }>()
@@ -270,6 +270,7 @@ async function run(jobId: string, input: TaskInput): Promise<void> {
   try {
     const plan = await planOf(jobId)
     taskConsole.begin()
+    if (plan.closures.length > 0) warnOfEnvironment()
     const outcome = inFile(await compute(jobId, plan, input))
     if (outcome.type !== 'failed') await output.drained()
     taskConsole.end()
@@ -279,25 +280,7 @@ async function run(jobId: string, input: TaskInput): Promise<void> {
     post({ type: 'ended', outcome: { type: 'failed', error: toWire(error) } })
   } finally {
     inbox.closeAll()
-    // Only the main thread of a process may go elsewhere, and the next task is to begin at home.
-    if (isMainThread && HOME !== undefined && workingDirectory() !== HOME) goHome(HOME)
-  }
-}
-
-/** Undefined when it has been removed. */
-function workingDirectory(): string | undefined {
-  try {
-    return process.cwd()
-  } catch {
-    return undefined
-  }
-}
-
-function goHome(home: string): void {
-  try {
-    process.chdir(home)
-  } catch {
-    // It has been removed. Tasks that need no directory run all the same.
+    returnHome()
   }
 }
 
@@ -341,6 +324,10 @@ port.listen(message => {
   switch (message.type) {
     case 'run':
       void runAll(message)
+      break
+    case 'environment':
+      enterEnvironment(message.environment)
+      usePackagesOf(settings.packages, message.environment.root)
       break
     case 'forget-job':
       plans.delete(message.jobId)

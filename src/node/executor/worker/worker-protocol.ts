@@ -74,6 +74,18 @@ export interface ProcessSettings extends WorkerSettings {
 /** Where a kept partition is read: the same memory, or the same file, for all workers of the peer; or at the peer. */
 export type KeptAt = { chunks: readonly Uint8Array[] } | { file: string; fileBytes: number } | 'peer'
 
+/** What a worker takes on before its first task, for the rest of its life. */
+export interface WorkerEnvironment {
+  /** Equal for tasks that may share a worker. */
+  key: string
+  variables: Record<string, string>
+  /** The session whose end is the end of the worker. */
+  program: string | undefined
+  /** Of the unpacked bundle. */
+  root?: string
+  cwd?: string
+}
+
 /** The first message to a process. */
 export interface FirstMessage {
   type: 'settings'
@@ -89,6 +101,7 @@ export type ToWorker =
       inputs: readonly TaskInput[]
       hand: number
     }
+  | { type: 'environment'; environment: WorkerEnvironment }
   | { type: 'forget-job'; jobId: string }
   | { type: 'cached'; key: KeptKey; at: KeptAt }
   /** The answer to a `room`. */

@@ -26,6 +26,8 @@ import { DETACHED_CLIENT } from '../../config.ts'
 import type { FileSystem } from '../../files/file-system.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
 import { persistently } from '../../access/persistently.ts'
+import { encryptVariables } from '../encrypted-variables.ts'
+import type { ProgramEnvironment } from '../requester/program-environment.ts'
 import { VersionGate } from '../version-gate.ts'
 
 type Standing = Awaited<ReturnType<DetachedClient['standing']>>
@@ -37,9 +39,11 @@ type Standing = Awaited<ReturnType<DetachedClient['standing']>>
 export class DetachedClient implements Detacher {
   readonly #access: MeshAccess
   readonly #files: FileSystem
+  readonly #environment: ProgramEnvironment
   readonly #gate: VersionGate
 
-  constructor(access: MeshAccess, files: FileSystem) {
+  constructor(access: MeshAccess, files: FileSystem, environment: ProgramEnvironment) {
+    this.#environment = environment
     this.#access = access
     this.#files = files
     this.#gate = new VersionGate(access)
@@ -56,10 +60,18 @@ export class DetachedClient implements Detacher {
   ): Promise<DetachedJob<R>> {
     const { signal, name } = options
     await persistently(() => this.#gate.admit(plan.version, { signal }), { signal, triesMax })
-    const jobId = `${randomBytes(SESSION_BYTES).toString('hex')}/1`
+    const session = randomBytes(SESSION_BYTES).toString('hex')
+    const jobId = `${session}/1`
+    const { runtimeEnv, ...key } = encryptVariables(await this.#environment.of(plan, session, options))
+    if (runtimeEnv.bundle !== undefined)
+      runtimeEnv.bundle = await this.#environment.bundles.pin(
+        runtimeEnv.bundle,
+        detachedDirectory(jobId),
+        options,
+      )
     const nodes: PlanNode[] = []
     for (const node of plan.nodes) nodes.push(await this.#withOwnFiles(node, jobId, nodes.length, options))
-    const bytes = encodePlan({ ...plan, nodes })
+    const bytes = encodePlan({ ...plan, nodes, runtimeEnv })
     const planHash = createHash('sha256').update(bytes).digest('hex')
     await this.#files.mkdir(partsDirectory(jobId), { parents: true, signal })
     const path = `${detachedDirectory(jobId)}/plan`
@@ -67,7 +79,7 @@ export class DetachedClient implements Detacher {
       () => this.#files.put(path, oneChunk(bytes), { format: 'binary', overwrite: true, signal }),
       { signal, triesMax, orAfter: 'UNKNOWN_OUTCOME' },
     )
-    const head = { jobId, name, planHash, requester: this.#access.requester(), detached: terms }
+    const head = { jobId, name, planHash, requester: this.#access.requester(), detached: terms, ...key }
     await persistently(() => this.#access.callLeader(detachJob, head, { signal }), { signal, triesMax })
     return this.job<R>(jobId)
   }

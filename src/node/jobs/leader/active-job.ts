@@ -10,12 +10,14 @@ import {
 } from '../../../rdd/index.ts'
 import type { Deliver } from '../../access/mesh-access.ts'
 import type { DetachedDriver } from '../detached/detached-driver.ts'
+import { decryptVariables } from '../encrypted-variables.ts'
 import type { EarlierProgress, RepeatedWork } from '../repeated-work.ts'
 import { AttachedListener, detachedListener, type JobListener } from './job-listener.ts'
 import { jobSpec, type InputPlaces, type JobIdentity } from './job-spec.ts'
 
 export interface Submission extends JobIdentity {
   planHash: string
+  variablesKey?: string | undefined
   /** Earlier small jobs that the requester has closed. */
   over?: string[]
   earlier?: EarlierProgress
@@ -70,11 +72,11 @@ export class ActiveJobs {
     done: readonly number[],
     driver: DetachedDriver,
   ): ActiveJob {
-    const { jobId, name, planHash, detached } = record
+    const { jobId, name, planHash, detached, variablesKey } = record
     const { self } = this.#ports.transport
     const requester = { client: self, relay: self, epoch: 0 }
     const submission = { jobId, name, session: sessionOf(jobId), planHash, requester, accepted: [...done] }
-    const job = this.#add(submission, plan, detachedListener(driver, jobId))
+    const job = this.#add({ ...submission, variablesKey }, plan, detachedListener(driver, jobId))
     job.saveTo = { path: partsDirectory(jobId), kept: { suffix: detached?.suffix ?? '' } }
     return job
   }
@@ -82,6 +84,7 @@ export class ActiveJobs {
   #add(submission: Submission, planBytes: Uint8Array, listener: JobListener): ActiveJob {
     const { jobId, planHash, requester } = submission
     const plan = decodePlan(planBytes)
+    plan.runtimeEnv &&= decryptVariables(plan.runtimeEnv, submission.variablesKey)
     const spec = jobSpec(submission, plan, this.#ports)
     const job = { planBytes, planHash, requester, plan, spec, sentTo: new Set<string>(), listener }
     this.#ports.cache.jobStarted(job, this.#ports.clock.nowMs())

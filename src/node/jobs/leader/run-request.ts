@@ -37,6 +37,7 @@ export function runRequest(
     tasks: withKept(job, effect, cache),
     ...(isFirst && planBytes.byteLength <= JOBS.inlinePlanBytes ? { plan: planBytes } : {}),
     ...(plan.packages === undefined ? {} : { packages: plan.packages }),
+    ...(plan.runtimeEnv === undefined ? {} : { runtimeEnv: plan.runtimeEnv }),
     ...(plan.broadcasts === undefined ? {} : { broadcasts: plan.broadcasts }),
     ...(stage.sink.kind === 'result' ? saved(job) : {}),
     ...(output === undefined ? {} : { output }),

@@ -46,6 +46,7 @@ import { JOB_CLIENT } from '../../config.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
 import { JobCloser } from './job-closer.ts'
 import { OutputClient } from './output-client.ts'
+import type { ProgramEnvironment } from './program-environment.ts'
 import { earlierProgress } from '../repeated-work.ts'
 import { ResultQueue } from './result-queue.ts'
 import { SharedClient } from './shared-client.ts'
@@ -84,6 +85,7 @@ export class JobClient implements JobRunner {
   readonly #gate: VersionGate
   readonly #shared: SharedClient
   readonly #output: OutputClient
+  readonly #environment: ProgramEnvironment | undefined
   readonly #log: Logger
   readonly #jobs = new Map<string, OpenJob>()
   readonly #listeners = new Set<(event: JobEvent) => void>()
@@ -98,10 +100,14 @@ export class JobClient implements JobRunner {
   constructor(
     access: MeshAccess,
     log: Logger,
-    options: { onTaskOutput?: (output: TaskOutput) => void } = {},
+    options: {
+      onTaskOutput?: ((output: TaskOutput) => void) | undefined
+      environment?: ProgramEnvironment
+    } = {},
   ) {
     this.#access = access
     this.#gate = new VersionGate(access)
+    this.#environment = options.environment
     this.#log = log
     this.#closings = new JobCloser(access, log, events => void this.#emitAll(events))
     this.#shared = new SharedClient(access, this.session, log)
@@ -151,7 +157,8 @@ export class JobClient implements JobRunner {
   }
 
   async *run(plan: Plan, options: RunOptions): AsyncGenerator<PartialResult> {
-    const bytes = encodePlan(plan)
+    const runtimeEnv = this.#environment && (await this.#environment.of(plan, this.session, options))
+    const bytes = encodePlan({ ...plan, ...(runtimeEnv && { runtimeEnv }) })
     const last = plan.nodes.at(-1)!
     const partitions = plan.only ?? Array.from({ length: last.partitions }, (_, partition) => partition)
     const job: OpenJob = {

@@ -38,6 +38,8 @@ export interface CaptureOptions {
   classes?: ReadonlyMap<Function, string>
   /** The global object that has the free names, when the function's own global cannot be found (a REPL's context). */
   globals?: object
+  /** What the program has chosen for its tasks. */
+  runtimeEnv?: { envVars: Readonly<Record<string, string>>; modules: 'auto' | 'import' }
 }
 
 /**

@@ -9,6 +9,8 @@ export interface PackageNeed {
   name: string
   /** The version of the package where the closure was captured; undefined when the package is not there. */
   version?: string
+  /** The real path of its folder in the program. Such a package travels; one without must be installed on the peers. */
+  root?: string
 }
 
 /** A package that a peer lacks, or has in a version that will not do. */
@@ -28,13 +30,16 @@ export interface PackageCheck {
 /** The packages that a peer can name: those that Node would find from one directory. */
 export class Packages {
   readonly directory: string
+  /** Below it, the packages and files that travelled lie at the absolute paths that they have in the program. */
+  readonly bundleRoot: string | undefined
 
   /**
    * @param directory Packages are found in its `node_modules`, and in those of the directories above. @default the
    *   working directory
    */
-  constructor(directory = '.') {
+  constructor(directory = '.', bundleRoot?: string) {
     this.directory = resolve(directory)
+    this.bundleRoot = bundleRoot
   }
 
   check(needs: readonly PackageNeed[]): PackageCheck {
@@ -114,8 +119,8 @@ export function packagesHere(): Packages {
 }
 
 /** Sets where this thread looks for packages. @param directory instead of the working directory */
-export function usePackagesOf(directory: string): void {
-  here = new Packages(directory)
+export function usePackagesOf(directory: string, bundleRoot?: string): void {
+  here = new Packages(directory, bundleRoot)
 }
 
 /**

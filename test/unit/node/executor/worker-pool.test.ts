@@ -32,6 +32,8 @@ class Scene {
   readonly workers: SimulatedWorkers
   readonly pool: WorkerPool
   readonly #ends = new Map<RunningTask, TaskEnd>()
+  /** Each job has a runtime environment of its own. */
+  hasEnvironments = false
   #isLossy = false
 
   constructor(workers: number, answerAtOnce: boolean) {
@@ -51,6 +53,8 @@ class Scene {
         jobId: `s/${job}`,
         input: { id, root: 0, sink: { kind: 'result' }, shuffles: [], holders: {} },
       }
+      if (this.hasEnvironments && job > 0)
+        task.environment = { key: `${job}`, variables: {}, program: `${job}` }
       const place = kind === 'fresh' || kind === 'alone' ? kind : 'any'
       const outcomes: PoolOutcome[] = []
       if (kind === 'stopped' || kind === 'killed') this.#ends.set(task, kind)
@@ -135,7 +139,7 @@ test('whatever happens, each task ends once, and no worker is idle while tasks w
     {
       weight: 4,
       arbitrary: fc.tuple(
-        fc.constantFrom('cancel', 'recall', 'lose', 'retire', 'hold', 'free', 'wait'),
+        fc.constantFrom('cancel', 'recall', 'lose', 'retire', 'hold', 'free', 'wait', 'end'),
         at,
         job,
       ),
@@ -147,9 +151,11 @@ test('whatever happens, each task ends once, and no worker is idle while tasks w
       fc.integer({ min: 1, max: 16 }),
       fc.boolean(),
       fc.boolean(),
+      fc.boolean(),
       actions,
-      async (workers, answerAtOnce, isAnswerFirst, actions) => {
+      async (workers, answerAtOnce, isAnswerFirst, hasEnvironments, actions) => {
         const scene = new Scene(workers, answerAtOnce)
+        scene.hasEnvironments = hasEnvironments
         for (const [what, first, second] of actions) {
           const { present } = scene.workers
           const worker = present[first % present.length]
@@ -164,6 +170,7 @@ test('whatever happens, each task ends once, and no worker is idle while tasks w
           else if (what === 'recall') scene.recall(second)
           else if (what === 'lose') scene.lose(first)
           else if (what === 'retire') worker?.retire()
+          else if (what === 'end') scene.pool.endProgram(`${second}`)
           else if (what === 'wait') vi.advanceTimersByTime(GRACE_MS)
           else scene.pool.hold(what === 'hold')
           await turn()
@@ -188,6 +195,6 @@ test('whatever happens, each task ends once, and no worker is idle while tasks w
         expect(scene.pool.queued).toBe(0)
       },
     ),
-    { numRuns: 100 },
+    { numRuns: 150 },
   )
 })

@@ -1,0 +1,48 @@
+import { createHash } from 'node:crypto'
+import { ShoalError } from '../../base/index.ts'
+import { processTimeZone, type RuntimeEnv } from '../../rdd/index.ts'
+import type { BundleCache } from '../packages/bundle-cache.ts'
+import type { WorkerEnvironment } from './worker/worker-protocol.ts'
+
+/** The runtime environment of a job on this peer. It holds the job's bundle until it is disposed of. */
+export class JobEnvironment implements Disposable {
+  readonly #runtimeEnv: RuntimeEnv | undefined
+  readonly #bundles: BundleCache
+  #over: AbortController | undefined
+  #ready: Promise<WorkerEnvironment | undefined> | undefined
+
+  constructor(runtimeEnv: RuntimeEnv | undefined, bundles: BundleCache) {
+    this.#runtimeEnv = runtimeEnv
+    this.#bundles = bundles
+  }
+
+  /** Undefined where it is the peer's own. After a failure, the next task tries again. */
+  ready(): Promise<WorkerEnvironment | undefined> {
+    return (this.#ready ??= this.#prepare().catch((error: unknown) => {
+      this.#ready = undefined
+      throw error
+    }))
+  }
+
+  async #prepare(): Promise<WorkerEnvironment | undefined> {
+    if (this.#runtimeEnv === undefined) return undefined
+    const { timeZone, bundle, program } = this.#runtimeEnv
+    const variables = {
+      ...(timeZone !== processTimeZone() && { TZ: timeZone }),
+      ...this.#runtimeEnv.variables,
+    }
+    if (bundle === undefined && program === undefined && Object.keys(variables).length === 0) return undefined
+    const key = createHash('sha256')
+      .update(JSON.stringify([variables, bundle?.hash, program]))
+      .digest('hex')
+    const unpacked =
+      bundle && (await this.#bundles.acquire(bundle, (this.#over ??= new AbortController()).signal))
+    return { key, variables, program, ...unpacked }
+  }
+
+  [Symbol.dispose](): void {
+    if (this.#runtimeEnv?.bundle === undefined) return
+    this.#over ??= new AbortController()
+    this.#over.abort(new ShoalError('CANCELLED', { what: 'a job that is over' }))
+  }
+}

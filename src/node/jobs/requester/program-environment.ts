@@ -1,0 +1,42 @@
+import type { AbortOptions } from '../../../base/index.ts'
+import { processTimeZone, type Plan, type RuntimeEnv } from '../../../rdd/client.ts'
+import type { BundleUploader } from '../../packages/bundle-uploader.ts'
+
+/** Gives the plans of one program their runtime environment. */
+export class ProgramEnvironment {
+  readonly bundles: BundleUploader
+  readonly #variables: Record<string, string>
+  /** Stays set, so that the program's jobs with packages go on sharing their workers. */
+  #leavesState = false
+
+  constructor(bundles: BundleUploader, variables: Readonly<Record<string, string>>) {
+    this.bundles = bundles
+    this.#variables = variables
+  }
+
+  /** Uploads the packages and files that the plan needs. */
+  async of(plan: Plan, session: string, { signal }: AbortOptions): Promise<RuntimeEnv> {
+    const timeZone = processTimeZone()
+    const leavesState = plan.modules !== undefined || hasSetup(plan)
+    this.#leavesState ||= leavesState
+    const bundle = await this.bundles.bundleFor(plan, { signal })
+    return {
+      timeZone,
+      ...(Object.keys(this.#variables).length > 0 && { variables: this.#variables }),
+      ...(bundle !== undefined && { bundle }),
+      ...((leavesState || (this.#leavesState && bundle !== undefined)) && { program: session }),
+    }
+  }
+}
+
+function hasSetup({ nodes }: Plan): boolean {
+  return nodes
+    .flatMap(node => (node.op === 'steps' ? node.steps : []))
+    .some(
+      step =>
+        step.op === 'stream' &&
+        step.fn.kind === 'builtin' &&
+        step.fn.name === 'mapBatches' &&
+        step.fn.fns?.length === 2,
+    )
+}

@@ -1,0 +1,90 @@
+import { ShoalError } from '../../base/errors.ts'
+import type { OptionNames } from '../known-options.ts'
+
+/** What the tasks of a program need beside their closures. */
+export interface RuntimeEnvOptions {
+  /** Environment variables of its tasks. No others travel, and these appear in no log, event or page. */
+  envVars?: Readonly<Record<string, string>>
+  /** Installed packages that no import leads to, such as a plug-in that is named by a string. */
+  packages?: readonly string[]
+  /** Files and glob patterns, relative to the working directory. Tasks find them under the same relative paths. */
+  files?: readonly string[]
+  /** `import`: workers run each module of the program that imports a package which a function uses. @default 'auto' */
+  modules?: 'auto' | 'import'
+}
+
+export const RUNTIME_ENV_OPTIONS = {
+  envVars: true,
+  packages: true,
+  files: true,
+  modules: true,
+} satisfies OptionNames<RuntimeEnvOptions>
+
+/** The packages and files of a program, as a manifest in the mesh. */
+export interface Bundle {
+  /** SHA-256 of the manifest, in hex. */
+  hash: string
+  path: string
+}
+
+/** The environment of a job's tasks. A worker serves one environment in its life. */
+export interface RuntimeEnv {
+  timeZone: string
+  variables?: Record<string, string>
+  /** In place of `variables` in the stored plan of a detached job. The key is in the job's record. */
+  encryptedVariables?: Uint8Array
+  bundle?: Bundle
+  /** The session, if its tasks leave state in workers: own modules, or the result of a `setup`. */
+  program?: string
+}
+
+/** The program's own modules that workers run before their tasks. */
+export interface ProgramModules {
+  /** Absolute paths of the data files that these modules or the closures read. They travel in the bundle. */
+  files: string[]
+  bytes: Uint8Array
+}
+
+/** Names and values together. They are sent with each batch of tasks. */
+const VARIABLES_BYTES_MAX = 128 * 1024
+
+/** Checks the option, and copies it so that later changes have no effect. @throws CONFIG_INVALID, which quotes no value */
+export function checkedRuntimeEnv(given: RuntimeEnvOptions = {}): Required<RuntimeEnvOptions> {
+  const { envVars = {}, packages = [], files = [], modules = 'auto' } = given
+  if (typeof envVars !== 'object' || envVars === null || Array.isArray(envVars))
+    throw refused('envVars', 'must be an object of names and values, such as { TOKEN: process.env.TOKEN }')
+  let bytes = 0
+  for (const [name, value] of Object.entries(envVars)) {
+    if (!/^[^=\0]+$/.test(name)) throw refused('envVars', 'has a name that is empty or contains "=" or NUL')
+    if (value === undefined) throw refused(`envVars.${name}`, 'is undefined: set it, or leave it out')
+    if (typeof value !== 'string' || value.includes('\0'))
+      throw refused(`envVars.${name}`, 'must be a string without NUL')
+    bytes += Buffer.byteLength(name + value)
+  }
+  if (bytes > VARIABLES_BYTES_MAX)
+    throw refused(
+      'envVars',
+      `has ${bytes} bytes, and the limit is ${VARIABLES_BYTES_MAX}; use runtimeEnv.files`,
+    )
+  for (const [option, list] of Object.entries({ packages, files })) {
+    if (!Array.isArray(list) || list.some(item => typeof item !== 'string' || item === ''))
+      throw refused(option, 'must be an array of strings')
+  }
+  if (modules !== 'auto' && modules !== 'import') throw refused('modules', "must be 'auto' or 'import'")
+  return { envVars: { ...envVars }, packages: [...packages], files: [...files], modules }
+}
+
+function refused(name: string, reason: string): ShoalError {
+  const option = `runtimeEnv.${name}`
+  return new ShoalError('CONFIG_INVALID', { option, reason }, `${option} ${reason}`)
+}
+
+let systemZone: string | undefined
+
+/** The time zone of this process, as a value for `TZ`. */
+export function processTimeZone(): string {
+  const { TZ } = process.env
+  // A path means nothing on another machine.
+  if (TZ !== undefined && !/^:?\//.test(TZ)) return TZ === '' ? 'UTC' : TZ
+  return (systemZone ??= new Intl.DateTimeFormat().resolvedOptions().timeZone ?? 'UTC')
+}
