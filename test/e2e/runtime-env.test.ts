@@ -2,6 +2,7 @@ import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, expect, test, vi } from 'vitest'
+import { shoal } from '../support/cli-process.ts'
 import { useCluster } from '../support/use-cluster.ts'
 
 const cluster = useCluster(1, { workers: 1 })
@@ -27,6 +28,19 @@ test('programs do not see the variables of each other, and two that take turns k
   expect([await seenBy(a), await seenBy(b)]).toEqual(first)
   const together = await Promise.all([plain, a, b].map(seenBy))
   expect(together.map(({ rate }) => rate)).toEqual(['unset', '19', '7'])
+})
+
+test('SHOAL_ENV_VARS names variables for commands', async () => {
+  const [peer] = cluster().running()
+  const place = { SHOAL_PEER: peer.addresses[0], SHOAL_KEY: join(peer.dataDirectory, 'mesh.key') }
+  const repl = env =>
+    shoal(['repl'], {
+      cwd: cluster().directory,
+      env: { ...place, SHOAL_ENV_VARS: 'RATE', ...env },
+      input: 'await mesh.range(1).map(() => `rate ${process.env.RATE}`).collect()',
+    })
+  expect((await repl({ RATE: '19' })).stdout).toContain('rate 19')
+  expect((await repl({})).stderr).toContain('it names RATE, which is not set')
 })
 
 test('tasks run in the time zone of the program', async () => {

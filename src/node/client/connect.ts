@@ -1,4 +1,12 @@
-import { checkOptions, directCaller, RUNTIME_ENV_OPTIONS, type OptionNames } from '../../rdd/client.ts'
+import { ShoalError } from '../../base/index.ts'
+import {
+  checkedRuntimeEnv,
+  checkOptions,
+  directCaller,
+  RUNTIME_ENV_OPTIONS,
+  type OptionNames,
+  type RuntimeEnvOptions,
+} from '../../rdd/client.ts'
 import { attach, type AttachOptions } from './attach.ts'
 import { findMesh, type MeshPlace } from './find-mesh.ts'
 import type { Mesh } from './mesh.ts'
@@ -32,5 +40,27 @@ const CONNECT_OPTIONS = {
 export async function connect(options: ConnectOptions = {}): Promise<Mesh> {
   const given = { ...options }
   checkOptions('connect', directCaller(connect), options, CONNECT_OPTIONS, given.onWarning)
-  return await attach({ ...given, ...(await findMesh(given)) })
+  return await attach({
+    ...given,
+    runtimeEnv: withNamedVariables(given.runtimeEnv),
+    ...(await findMesh(given)),
+  })
+}
+
+/** `SHOAL_ENV_VARS=A,B` names variables for the REPL, notebooks and `shoal run`, which call `connect()` for the user. */
+function withNamedVariables(runtimeEnv: RuntimeEnvOptions | undefined): RuntimeEnvOptions {
+  const checked = checkedRuntimeEnv(runtimeEnv)
+  const envVars = { ...checked.envVars }
+  for (const name of process.env['SHOAL_ENV_VARS']?.match(/[^\s,]+/g) ?? []) {
+    const value = envVars[name] ?? process.env[name]
+    const reason = `it names ${name}, which is not set`
+    if (value === undefined)
+      throw new ShoalError(
+        'CONFIG_INVALID',
+        { option: 'SHOAL_ENV_VARS', reason },
+        `SHOAL_ENV_VARS: ${reason}`,
+      )
+    envVars[name] = value
+  }
+  return { ...checked, envVars }
 }

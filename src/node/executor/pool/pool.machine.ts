@@ -16,6 +16,8 @@ interface Environment {
 }
 
 const PEER_ENVIRONMENT: Environment = { key: '' }
+/** So many hands may overtake a task for which a worker must be replaced. That takes half a second, or loads a model again. */
+const OVERTAKES_MAX = 32
 
 export type PoolEvent<Task> =
   /** A task that waits for a worker; `turn-ended` hands it out. */
@@ -102,6 +104,8 @@ export class PoolMachine<Task extends PoolTask> {
   #alone: Task[] = []
   readonly #affinity = new CacheAffinity()
   #uses = 0
+  /** Since the last worker was started. */
+  #overtakes = 0
   #isHeld = false
   #isClosed = false
   #effects: PoolEffect<Task>[] = []
@@ -333,6 +337,7 @@ export class PoolMachine<Task extends PoolTask> {
   }
 
   #start(isLarge: boolean): Worker<Task> {
+    this.#overtakes = 0
     let number = 0
     while (this.#workers.some(worker => worker.number === number)) number++
     const worker: Worker<Task> = {
@@ -398,8 +403,22 @@ export class PoolMachine<Task extends PoolTask> {
     }
   }
 
+  /** The first task, after one that has an idle worker has moved ahead of one that would replace a worker. */
+  #nextInQueue(): Task | undefined {
+    const [first] = this.#queue
+    const isFull = this.#workers.length === WORKERS_PER_SLOT * this.#workersMax
+    if (first === undefined || !isFull || !this.#hasFreeSlot || this.#overtakes === OVERTAKES_MAX)
+      return first
+    const idle = this.#workers.filter(isIdle)
+    const served = this.#queue.find(task => idle.some(worker => serves(worker, task)))
+    if (served === undefined || served === first) return first
+    this.#overtakes += 1
+    this.#queue = [served, ...this.#queue.filter(task => task !== served)]
+    return served
+  }
+
   #handOut(): void {
-    for (let next = this.#queue[0]; next !== undefined; next = this.#queue[0]) {
+    for (let next = this.#nextInQueue(); next !== undefined; next = this.#nextInQueue()) {
       const { input } = next.task
       const idle = this.#idleFor(next)
       const ready = idle.filter(({ phase }) => phase === 'ready')
