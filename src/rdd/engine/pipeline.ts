@@ -11,7 +11,14 @@ import { ExternalSort } from './sort/external-sort.ts'
 import { compileLoop, type Loop } from './codegen/fused-loop.ts'
 import type { FusedStep, SinkCode, UserFunction } from './loop-spec.ts'
 import { RowIterator } from './blocks/row-iterator.ts'
-import { streamedBlocks, unlessCancelled, type StreamFunction } from './stream-step.ts'
+import { isAsyncIterable, isIterable } from './blocks/iterables.ts'
+import {
+  awaitedBlocks,
+  streamedBlocks,
+  unlessCancelled,
+  type StreamContext,
+  type StreamFunction,
+} from './stream-step.ts'
 import { failedWith } from './failed-element.ts'
 import { isPromise } from '../values/awaited.ts'
 import { rowsSink, yieldSink, type RowsState, type YieldState } from './sinks/sinks.ts'
@@ -32,10 +39,7 @@ type Head =
   | (Extract<ResolvedStep, { op: 'mapPartitions' | 'stream' }> & { loop: YieldLoop })
 
 /** What a pipeline needs of the task that runs it. */
-export interface PipelineContext {
-  partition: number
-  /** Throws when the attempt should stop; called once per slice. */
-  checkCancelled(): void
+export interface PipelineContext extends StreamContext {
   /** Counts elements that the pipeline has taken from its source. */
   countRead(elements: number): void
   /** A loop over text threw at `block.failedAt`. */
@@ -123,16 +127,36 @@ export class Pipeline<State, Result = number> {
             input,
             context.partition,
           )
-          const output = isPromise(returned) ? await unlessCancelled(returned, context) : returned
-          current = { kind: 'blocks', blocks: returnedBlocks(output, head.operator, input) }
+          current = await returnedSource(returned, head.operator, context, input)
         } catch (error) {
-          if (input.current !== undefined) failedWith(error, input.current.element)
+          failedAt(input, error)
           throw error
         }
       }
     }
     return current
   }
+}
+
+/**
+ * The elements of what a function over a partition has returned: an iterable, an async iterable, or a promise of either.
+ * @param input What the function reads, for errors.
+ */
+export async function returnedSource(
+  returned: unknown,
+  operator: string,
+  context: PipelineContext,
+  input?: RowIterator,
+): Promise<BlockSource> {
+  const output = isPromise(returned) ? await unlessCancelled(returned, context) : returned
+  if (isIterable(output) || !isAsyncIterable(output))
+    return { kind: 'blocks', blocks: returnedBlocks(output, operator, input), made: true }
+  const blocks = awaitedBlocks(output, context, error => failedAt(input, error))
+  return { kind: 'stream', blocks, memory: context.holding(operator), made: true }
+}
+
+function failedAt(input: RowIterator | undefined, error: unknown): void {
+  if (input?.current !== undefined) failedWith(error, input.current.element)
 }
 
 /** A pipeline into `yieldSink`. */

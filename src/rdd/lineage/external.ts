@@ -1,28 +1,67 @@
 import { ASYNC_CALLS } from '../config.ts'
-import { invalid } from './arguments.ts'
+import { checkFunction, invalid } from './arguments.ts'
 import { steps } from './builders.ts'
 import { builtin, type Lineage, type UserFunction } from './lineage.ts'
 import { operatorFn, type Operand } from './operand.ts'
 
 /** Operators that wait for something outside: asynchronous functions and external commands. */
 
-export interface AsyncOptions {
+interface RetryOptions {
+  /** How often a call that throws is repeated, with exponential backoff. @default 0 */
+  retries?: number
+}
+
+export interface AsyncOptions extends RetryOptions {
   /** Calls under way at once in each partition. @default 16 */
   concurrency?: number
 }
+
+export interface BatchOptions<Resource = unknown> extends RetryOptions {
+  /** Rows in each call. The last batch of a partition may have fewer. @default 64 */
+  batchSize?: number
+  /** Loads what all calls need, such as a model. It runs once for each worker and program, and may be async. */
+  setup?: () => Resource
+}
+
+/** Rows: enough to amortize a call of a model or a service, and within the limits of most. */
+const BATCH_SIZE = 64
 
 /** @param operator The name of a builtin, too. */
 export function callAsync(
   parent: Operand,
   operator: 'mapAsync' | 'flatMapAsync' | 'forEachAsync',
   fn: UserFunction,
-  { concurrency = ASYNC_CALLS.atOnce }: AsyncOptions,
+  { concurrency = ASYNC_CALLS.atOnce, retries = 0 }: AsyncOptions,
 ): Lineage {
   const each = operatorFn(parent, fn, operator)
-  if (!Number.isSafeInteger(concurrency) || concurrency < 1) {
-    throw invalid(`${operator}(): the concurrency must be a whole number from 1 on, not ${concurrency}`)
+  checkCount(operator, 'the concurrency', concurrency, 1)
+  checkCount(operator, 'retries', retries, 0)
+  return steps(parent.lineage, operator, [
+    { op: 'stream', fn: builtin(operator, [each], [concurrency, retries]) },
+  ])
+}
+
+export function mapBatches(
+  parent: Operand,
+  fn: UserFunction,
+  { batchSize = BATCH_SIZE, setup, retries = 0 }: BatchOptions,
+): Lineage {
+  const operator = 'mapBatches'
+  const fns = [operatorFn(parent, fn, operator)]
+  if (setup !== undefined) {
+    checkFunction(setup, operator, ' as its setup')
+    fns.push(operatorFn(parent, setup, operator))
   }
-  return steps(parent.lineage, operator, [{ op: 'stream', fn: builtin(operator, [each], [concurrency]) }])
+  checkCount(operator, 'batchSize', batchSize, 1)
+  checkCount(operator, 'retries', retries, 0)
+  return steps(parent.lineage, operator, [
+    { op: 'stream', fn: builtin(operator, fns, [{ batchSize, retries }]) },
+  ])
+}
+
+function checkCount(operator: string, name: string, count: number, least: number): void {
+  if (!Number.isSafeInteger(count) || count < least)
+    throw invalid(`${operator}(): ${name} must be a whole number from ${least} on, not ${count}`)
 }
 
 export function pipe(

@@ -7,6 +7,7 @@ const SIDE_EFFECTS: ReadonlySet<string> = new Set([
   'mapAsync',
   'flatMapAsync',
   'forEachAsync',
+  'mapBatches',
   'pipe',
   'forPartition',
   'doForEach',

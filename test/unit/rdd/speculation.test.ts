@@ -49,6 +49,7 @@ describe('stages with side effects get no speculative attempts', () => {
     ['detached forEachPartition', rdd => rdd.detached().forEachPartition(() => {}), [false]],
     ['mapAsync before a shuffle', rdd => rdd.mapAsync(String).distinct().count(), [false, true]],
     ['flatMapAsync behind one', rdd => rdd.distinct().flatMapAsync(String).count(), [true, false]],
+    ['mapBatches', rdd => rdd.mapBatches(rows => rows).count(), [false]],
     ['pipe in a union', rdd => rdd.union(rdd.pipe('cat')).coalesce(1).count(), [false]],
     ['mapAsync behind a cache', rdd => rdd.mapAsync(String).cache().saveAsTextFile('/out'), [false]],
   ])('%s', async (_name, action, stages) => {

@@ -23,7 +23,7 @@ export type BlockSource =
    * The blocks are made by functions of the user that wait. `memory` is charged when the engine must gather all
    * blocks first.
    */
-  | { kind: 'stream'; blocks: AsyncIterable<Block>; memory: MemoryHolding }
+  | { kind: 'stream'; blocks: AsyncIterable<Block>; memory: MemoryHolding; made?: true }
   | {
       kind: 'chunks'
       chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>
@@ -117,10 +117,12 @@ function* chunksOf(
 
 /** The estimate measures one row in so many. */
 const MEASURE_EVERY = 16
+/** A block and its array, which count where each row has its own. */
+const BLOCK_BYTES = 176
 
 function rowsEstimate({ a, end }: Block): number {
-  let bytes = 0
-  for (let i = 0; i < end; i += MEASURE_EVERY) bytes += MEASURE_EVERY * estimateBytes(a[i])
+  let bytes = BLOCK_BYTES
+  for (let i = 0; i < end; i += MEASURE_EVERY) bytes += Math.min(MEASURE_EVERY, end - i) * estimateBytes(a[i])
   return bytes
 }
 

@@ -13,3 +13,7 @@ export function isIterable(value: unknown): value is Iterable<unknown> {
   if (typeof value === 'string') return true
   return typeof value === 'object' && value !== null && Symbol.iterator in value
 }
+
+export function isAsyncIterable(value: unknown): value is AsyncIterable<unknown> {
+  return typeof value === 'object' && value !== null && Symbol.asyncIterator in value
+}

@@ -1,12 +1,21 @@
-import { isIterable } from '../blocks/iterables.ts'
+import { isPromise } from '../../values/awaited.ts'
+import { isAsyncIterable, isIterable } from '../blocks/iterables.ts'
 import { failedWith } from '../failed-element.ts'
 import { pipe, type PipeOptions } from './pipe.ts'
+import { withRetries } from './retries.ts'
+import { resultOfSetup } from './setup-cache.ts'
 import type { BuiltinMaker } from './shared-builtins.ts'
 import type { Chunks, StreamFunction } from '../stream-step.ts'
 
 /** Builtins of `stream` steps: they take a whole partition as it comes, and may wait. */
 
 type AsyncFunction = (element: unknown) => unknown
+type BatchFunction = (rows: unknown[], resource: unknown) => unknown
+
+interface BatchSettings {
+  batchSize: number
+  retries: number
+}
 
 /**
  * At most so many results are handed on at once. The first go alone, so that a `take` behind them waits for little.
@@ -14,23 +23,105 @@ type AsyncFunction = (element: unknown) => unknown
 const CHUNK_MAX = 256
 
 export const STREAM_BUILTINS: Record<string, BuiltinMaker> = {
-  mapAsync: (fn: AsyncFunction, concurrency: number): StreamFunction => {
-    const one = async (element: unknown): Promise<Elements> => ({ ready: [await fn(element)], element })
-    return (chunks, _partition, signal) => flattened(inOrder(chunks, one, concurrency, signal))
-  },
-  flatMapAsync: (fn: AsyncFunction, concurrency: number): StreamFunction => {
-    const begun = async (element: unknown): Promise<Elements> => readAhead(await fn(element), element)
-    return (chunks, _partition, signal) => flattened(inOrder(chunks, begun, concurrency, signal))
-  },
-  /** Calls the function with each element, and gives nothing on. */
-  forEachAsync: (fn: AsyncFunction, concurrency: number): StreamFunction =>
-    async function* (chunks, _partition, signal) {
-      for await (const _ of inOrder(chunks, fn, concurrency, signal)) yield []
+  mapAsync:
+    (fn: AsyncFunction, concurrency: number, retries = 0): StreamFunction =>
+    (chunks, _partition, signal) => {
+      const call = retried(fn, retries, signal)
+      const one = async (element: unknown): Promise<Elements> => ({ ready: [await call(element)], element })
+      return flattened(inOrder(chunks, one, concurrency, signal))
     },
+  flatMapAsync:
+    (fn: AsyncFunction, concurrency: number, retries = 0): StreamFunction =>
+    (chunks, _partition, signal) => {
+      const call = retriedToEnd(fn, retries, signal)
+      const begun = async (element: unknown): Promise<Elements> => readAhead(await call(element), element)
+      return flattened(inOrder(chunks, begun, concurrency, signal))
+    },
+  /** Calls the function with each element, and gives nothing on. */
+  forEachAsync: (fn: AsyncFunction, concurrency: number, retries = 0): StreamFunction =>
+    async function* (chunks, _partition, signal) {
+      for await (const _ of inOrder(chunks, retried(fn, retries, signal), concurrency, signal)) yield []
+    },
+  /** The settings follow the functions, of which the setup may be absent. */
+  mapBatches: (
+    fn: BatchFunction,
+    second: BatchSettings | (() => unknown),
+    third: BatchSettings,
+  ): StreamFunction =>
+    typeof second === 'function' ? mapBatches(fn, second, third) : mapBatches(fn, undefined, second),
   pipe:
     (options: PipeOptions): StreamFunction =>
     (chunks, _partition, signal) =>
       pipe(options, chunks, signal),
+}
+
+/** The results of a batch pass the next operators before the next call, which may reuse their buffers. */
+function mapBatches(
+  fn: BatchFunction,
+  setup: (() => unknown) | undefined,
+  { batchSize, retries }: BatchSettings,
+): StreamFunction {
+  return async function* (chunks, _partition, signal, task) {
+    let resource: Promise<unknown> | undefined
+    for await (const rows of batchesOf(chunks, batchSize)) {
+      const loaded = setup && (await (resource ??= withRetries(() => resultOfSetup(setup), retries, signal)))
+      if (signal.aborted) return
+      task.checkCancelled()
+      // Each try gets an array of its own, which it may empty or sort.
+      const call = retriedToEnd(() => fn(rows.slice(), loaded), retries, signal)
+      try {
+        const results = await call(rows)
+        if (Array.isArray(results)) yield await settled(results)
+        else if (isLazy(results)) for await (const result of results) yield [result]
+        else throw notIterable('mapBatches', results)
+      } catch (error) {
+        failedWith(error, rows)
+        throw error
+      }
+    }
+  }
+}
+
+/** `rows.map(async row => …)` gives promises, whose failure is that of the batch. */
+function settled(results: unknown[]): unknown[] | Promise<unknown[]> {
+  return results.some(isPromise) ? Promise.all(results) : results
+}
+
+async function* batchesOf(chunks: Chunks, size: number): AsyncGenerator<unknown[], void, undefined> {
+  let rows: unknown[] = []
+  for await (const elements of chunks) {
+    for (const element of elements) {
+      if (rows.push(element) < size) continue
+      yield rows
+      rows = []
+    }
+  }
+  if (rows.length > 0) yield rows
+}
+
+function retried(fn: AsyncFunction, retries: number, signal: AbortSignal): AsyncFunction {
+  return retries === 0 ? fn : element => withRetries(() => fn(element), retries, signal)
+}
+
+/** For functions that return iterables. A generator may fail halfway, so nothing of it is handed on before it has ended. */
+function retriedToEnd(fn: AsyncFunction, retries: number, signal: AbortSignal): AsyncFunction {
+  const gathered = async (element: unknown): Promise<unknown> => {
+    const results = await fn(element)
+    if (Array.isArray(results)) return await settled(results)
+    if (!isLazy(results)) return results
+    const all: unknown[] = []
+    for await (const result of results) {
+      signal.throwIfAborted()
+      all.push(result)
+    }
+    return all
+  }
+  return retries === 0 ? fn : retried(gathered, retries, signal)
+}
+
+/** Strings are left out: nobody means their characters as the results of a batch. */
+function isLazy(value: unknown): value is Iterable<unknown> | AsyncIterable<unknown> {
+  return typeof value === 'object' && (isIterable(value) || isAsyncIterable(value))
 }
 
 /**
@@ -114,9 +205,12 @@ async function* flattened(
 
 function iteratorOf(value: unknown): Iterator<unknown> | AsyncIterator<unknown> {
   if (isIterable(value)) return value[Symbol.iterator]()
-  if (typeof value === 'object' && value !== null && Symbol.asyncIterator in value)
-    return (value as AsyncIterable<unknown>)[Symbol.asyncIterator]()
-  throw new TypeError(
-    `the function of flatMapAsync gave ${value === null ? 'null' : typeof value}; it must give an iterable or an async iterable`,
+  if (isAsyncIterable(value)) return value[Symbol.asyncIterator]()
+  throw notIterable('flatMapAsync', value)
+}
+
+function notIterable(operator: string, value: unknown): TypeError {
+  return new TypeError(
+    `the function of ${operator} gave ${value === null ? 'null' : typeof value}; it must give an iterable or an async iterable, such as an array`,
   )
 }
