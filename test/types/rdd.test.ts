@@ -264,6 +264,20 @@ describe('types of RDDs', () => {
         yield word.length
       }),
     ).toEqualTypeOf<RDD<number>>()
+    expectTypeOf(words.mapBatches(rows => rows.map(word => [word, 1]))).toEqualTypeOf<RDD<[string, number]>>()
+    expectTypeOf(words.mapBatches(rows => rows.map(async word => word.length))).toEqualTypeOf<RDD<number>>()
+    expectTypeOf(
+      words.mapBatches(async (rows, model) => rows.map(word => model.has(word)), {
+        setup: async () => new Set(['a']),
+      }),
+    ).toEqualTypeOf<RDD<boolean>>()
+    // @ts-expect-error without a setup there is no model
+    words.mapBatches((rows, model: Set<string>) => rows.filter(word => model.has(word)))
+    expectTypeOf(
+      words.mapPartitions(async function* (all) {
+        for (const word of all) yield [word, 1]
+      }),
+    ).toEqualTypeOf<RDD<[string, number]>>()
     expectTypeOf(words.countAsync()).toExtend<Promise<number>>()
     words.countAsync().cancel('changed my mind')
     expectTypeOf(counts.reduceByKeyLocally((a, b) => a + b)).resolves.toEqualTypeOf<Map<string, number>>()

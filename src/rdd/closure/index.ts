@@ -7,7 +7,7 @@ export {
 } from './capture/capture.ts'
 export { checkSerializableClass } from './capture/capture-origins.ts'
 export { freeVariables, type VariableUse } from './syntax/free-variables.ts'
-export { encodeClosure } from './closure-codec.ts'
+export { decodeClosure, encodeClosure } from './closure-codec.ts'
 export type { CapturedClosure, CapturedState, ClosureLinks } from './closure-graph.ts'
 export { isPlainData } from './capture/plain-data.ts'
 export { withoutHelperNames } from './revive/parsing-calls.ts'

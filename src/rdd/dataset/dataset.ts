@@ -37,7 +37,7 @@ export type PromisedKey<P> = 0 extends 1 & P ? never : P
 export type NotAwaited<P, R> = [P] extends [never] ? R : never
 
 /** What a function over a partition may give. */
-export type Rows<U> = Iterable<U> | PromiseLike<Iterable<U>>
+export type Rows<U> = Iterable<U> | AsyncIterable<U> | PromiseLike<Iterable<U> | AsyncIterable<U>>
 
 /** What the functions of mapPartitions get: an iterator, with its helpers (`map`, `filter`, `take`, …). */
 export type Elements<T> = IteratorObject<T, undefined, unknown>

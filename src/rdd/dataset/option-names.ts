@@ -5,7 +5,7 @@ import type { CsvSaveOptions } from '../engine/formats/csv/csv-text.ts'
 import type { ParquetSaveOptions } from '../engine/formats/parquet-bytes.ts'
 import type { ParquetOptions } from '../engine/formats/parquet-reader.ts'
 import { OR_A_NUMBER, type OptionNames } from '../known-options.ts'
-import type { AsyncOptions } from '../lineage/external.ts'
+import type { AsyncOptions, BatchOptions } from '../lineage/external.ts'
 import type { PackedOptions } from '../lineage/saved-lineage.ts'
 import type { TextFileOptions } from '../lineage/sources.ts'
 import type { DetachOptions, ResultOptions } from '../plan/detached-job.ts'
@@ -19,7 +19,7 @@ import type { OutputOptions } from './saving.ts'
 const ABORT = { signal: true } satisfies OptionNames<AbortOptions>
 const JOB = { ...ABORT, name: true, taskTimeoutMs: true, speculation: true } as const
 const ACTION = { ...JOB, tags: true } satisfies OptionNames<ActionOptions>
-const ASYNC = { concurrency: true } satisfies OptionNames<AsyncOptions>
+const ASYNC = { concurrency: true, retries: true } satisfies OptionNames<AsyncOptions>
 const OUTPUT = { overwrite: true, replication: true } satisfies OptionNames<OutputOptions>
 const PACKED = { ...OUTPUT, codec: true } satisfies OptionNames<OutputOptions & PackedOptions>
 const CSV_TEXT = {
@@ -106,6 +106,7 @@ export const CONTEXT_OPTIONS = {
 export const RDD_OPTIONS = {
   mapAsync: [1, ASYNC],
   flatMapAsync: [1, ASYNC],
+  mapBatches: [1, { batchSize: true, setup: true, retries: true } satisfies OptionNames<BatchOptions>],
   collect: [0, ACTION],
   toLocalIterator: [0, ACTION],
   count: [0, ACTION],

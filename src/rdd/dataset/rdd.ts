@@ -94,7 +94,7 @@ export class RDD<T> implements AsyncIterable<T> {
     return this.#derived(elements.filter(this.#dataset, fn))
   }
 
-  /** `fn` may return any iterable; functions over whole partitions a promise of one, too. */
+  /** `fn` may return any iterable; functions over whole partitions also an async one, or a promise of either. */
   flatMap<U extends Row>(fn: (element: T) => Iterable<U>, preservesPartitioning = false): RDD<U> {
     return this.#derived(elements.flatMap(this.#dataset, fn, preservesPartitioning))
   }
@@ -141,6 +141,17 @@ export class RDD<T> implements AsyncIterable<T> {
     options: external.AsyncOptions = {},
   ): RDD<U> {
     return this.#derived(external.callAsync(this.#dataset, 'flatMapAsync', fn, options))
+  }
+
+  /**
+   * Calls `fn` with arrays of consecutive rows, one call at a time in each partition. It may return any number of results.
+   * Its second argument is the result of `setup`, which runs once for each worker and program.
+   */
+  mapBatches<U extends Row, Resource = undefined>(
+    fn: (rows: T[], resource: NoInfer<Awaited<Resource>>) => Rows<U | PromiseLike<U>>,
+    options: external.BatchOptions<Resource> = {},
+  ): RDD<U> {
+    return this.#derived(external.mapBatches(this.#dataset, fn, options))
   }
 
   /**

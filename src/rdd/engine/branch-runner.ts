@@ -9,7 +9,6 @@ import { keptBlockId } from '../plan/task.ts'
 import {
   keptBlocks,
   pairDecoder,
-  returnedBlocks,
   rowBlocks,
   rowDecoder,
   type BlockSource,
@@ -33,7 +32,7 @@ import { cogrouping, foldingOf, type Folding } from './tables/folding.ts'
 import { fragmentSource } from './sources/fragment-source.ts'
 import type { SinkCode } from './loop-spec.ts'
 import { PartitionWriter } from './cache/partition-writer.ts'
-import { Pipeline, type PullPipeline, type ResolvedStep, type SinkHooks } from './pipeline.ts'
+import { Pipeline, returnedSource, type PullPipeline, type ResolvedStep, type SinkHooks } from './pipeline.ts'
 import type { ResultRows } from './result-rows.ts'
 import { RepeatedRows } from './cache/repeated-rows.ts'
 import { RowIterator } from './blocks/row-iterator.ts'
@@ -41,9 +40,8 @@ import { encoderSink, yieldSink, type EncoderState } from './sinks/sinks.ts'
 import type { StageFunctions } from './stage-functions.ts'
 import { cogroupSink, type GroupState } from './sinks/table-sinks.ts'
 import { SpillingTable } from './tables/spilling-table.ts'
-import { streamedBlocks, unlessCancelled, type StreamFunction } from './stream-step.ts'
+import { streamedBlocks, type StreamFunction } from './stream-step.ts'
 import type { TaskContext } from './task-context.ts'
-import { isPromise } from '../values/awaited.ts'
 import { sortedPairs, sortsPairs, sortTexts, takesValues } from './text/text-branch.ts'
 import { textSource } from './sources/text-source.ts'
 
@@ -377,10 +375,7 @@ export class BranchRunner {
       sides: readonly RowIterator[],
       partition: unknown,
     ) => unknown
-    const returned = fn(iterators, partition)
-    const output = isPromise(returned) ? await unlessCancelled(returned, this.#task) : returned
-    const blocks = returnedBlocks(output, operatorName(node))
-    return { kind: 'blocks', blocks, made: true }
+    return await returnedSource(fn(iterators, partition), operatorName(node), this.#task)
   }
 
   /**

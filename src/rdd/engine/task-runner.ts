@@ -3,6 +3,7 @@ import { reviveClosure, type ReviveContext } from '../closure/index.ts'
 import { declareClass, isDeclared, writeForOlderReaders } from '../codec/index.ts'
 import type { Plan } from '../plan/plan.ts'
 import type { TaskInput, TaskOutcome, TaskPorts } from '../plan/task.ts'
+import { SetupCache, type JobSetups } from './builtins/setup-cache.ts'
 import { ENGINE } from './config.ts'
 import { specimens } from './specimens.ts'
 import { StageCode } from './codegen/stage-code.ts'
@@ -17,7 +18,7 @@ export interface TaskRunnerOptions {
   revive?: (closure: Uint8Array, context: ReviveContext) => Function
 }
 
-type Job = Omit<JobCode, 'plan'> & { shared: TaskShared }
+type Job = Omit<JobCode, 'plan'> & { shared: TaskShared; setups: JobSetups | undefined }
 
 /** Numbers the runners of a thread, so that no two of them give a loop the same text. */
 let runners = 0
@@ -31,6 +32,7 @@ export class TaskRunner {
   static readonly specimens = specimens()
   readonly #revive: (closure: Uint8Array, context: ReviveContext) => Function
   readonly #jobs = new Map<string, Job>()
+  readonly #setups = new SetupCache()
   readonly #number = runners++
 
   constructor(options: TaskRunnerOptions = {}) {
@@ -48,6 +50,7 @@ export class TaskRunner {
     const { shared } = job
     const functions = new StageFunctions({ ...job, plan }, `${this.#number}:${jobKey}:${input.id.stage}`)
     shared.begin(ports)
+    using _running = job.setups?.beginTask()
     writeForOlderReaders(plan.version === 1)
     const context = new TaskContext(plan, input, {
       ports,
@@ -66,18 +69,26 @@ export class TaskRunner {
 
   /** Drops what was compiled for the job. */
   endJob(jobKey: string): void {
+    this.#jobs.get(jobKey)?.setups?.end()
     this.#jobs.delete(jobKey)
+  }
+
+  /** Disposes of what outlives jobs. */
+  close(): void {
+    this.#setups.close()
   }
 
   #jobOf(jobKey: string, plan: Plan): Job {
     let job = this.#jobs.get(jobKey)
     if (job === undefined) {
       const shared = new TaskShared(plan)
+      const setups = this.#setups.ofJob(plan, shared, this.#revive)
       job = {
         code: new StageCode(ENGINE.pipelinesMax),
         states: new Map(),
         shared,
-        revive: (closure, context) => this.#revive(closure, { ...context, shared }),
+        setups,
+        revive: setups?.revive ?? ((closure, context) => this.#revive(closure, { ...context, shared })),
       }
       for (const { id, closure } of plan.classes ?? []) {
         if (!isDeclared(id)) declareClass(id, job.revive(closure, {}))

@@ -34,7 +34,7 @@ const PRECISION_MAX = 18
 const TAKE_PROMISES: ReadonlySet<string> = new Set(
   (
     'map mapValues mapAsync flatMapAsync mapPartitions mapPartitionsWithIndex zipPartitions ' +
-    'forEach forEachAsync forEachPartition runJob'
+    'mapBatches forEach forEachAsync forEachPartition runJob'
   ).split(' '),
 )
 

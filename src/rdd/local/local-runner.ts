@@ -125,12 +125,13 @@ export class LocalRunner implements JobRunner {
     this.#kept.forget(fingerprints)
   }
 
-  /** Drops all shuffles, cached partitions and decoded broadcasts. */
+  /** Drops all shuffles, cached partitions, decoded broadcasts and results of setups. */
   release(): void {
     this.forget(this.#kept.fingerprints())
     this.#shuffles.clear()
     this.#shuffleBytes = 0
     this.#broadcasts.clear()
+    this.#engine.close()
   }
 
   async kept(fingerprints: readonly string[]): Promise<KeptReport[]> {

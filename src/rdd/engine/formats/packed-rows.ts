@@ -63,7 +63,7 @@ export function shareSummary(partitions: number): (summaries: Iterable<RowsSeen>
 
 /** Writes packed batches that follow the summary of all partitions. */
 export function writePacked(writerOf: (seen: RowsSeen) => StreamFunction): StreamFunction {
-  return async function* (chunks, partition, signal) {
+  return async function* (chunks, ...rest) {
     const elements = flattened(chunks as AsyncIterable<Iterable<Packed>>)
     const { value: seen } = await elements.next()
     if (seen === undefined || seen instanceof Uint8Array)
@@ -71,7 +71,7 @@ export function writePacked(writerOf: (seen: RowsSeen) => StreamFunction): Strea
     async function* rows(): AsyncGenerator<unknown[]> {
       for await (const packed of elements) yield unpackRows(packed)
     }
-    yield* writerOf(seen)(rows(), partition, signal)
+    yield* writerOf(seen)(rows(), ...rest)
   }
 }
 
