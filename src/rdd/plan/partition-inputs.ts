@@ -1,11 +1,12 @@
 import { narrowInputs } from './plan-graph.ts'
 import { blocksRead } from './file-layout.ts'
 import { ofPart } from './fragment.ts'
-import type { NodeId, Plan } from './plan.ts'
+import type { NodeId, Plan, StoredFile } from './plan.ts'
+import { isRemoteBlock } from './remote-access.ts'
 import { piecesOf } from './text-splits.ts'
 
 export interface PartitionInputs {
-  /** Ids of the file blocks that are read, in order. */
+  /** Ids of the blocks of the mesh that are read, in order. */
   blocks: string[]
   /** The blocks were put together for a peer that holds them, so the task belongs where most of them are. */
   isShare?: true
@@ -40,5 +41,21 @@ export function partitionInputs(plan: Plan, root: NodeId, partition: number): Pa
     for (const input of narrowInputs(plan, id, index)) walk(input.node, input.partition)
   }
   walk(root, partition)
+  inputs.blocks = inputs.blocks.filter(blockId => !isRemoteBlock(blockId))
   return inputs
+}
+
+/** At least one block of each file that a plan reads. */
+export function* blocksOfPlan({ nodes }: Plan): Generator<{ path: string; blockId: string }, void> {
+  const firstBlocks = (files: readonly StoredFile[]): { path: string; blockId: string }[] =>
+    files.flatMap(({ path, blocks: [first] }) =>
+      first === undefined ? [] : { path, blockId: first.blockId },
+    )
+  for (const node of nodes) {
+    if (node.op === 'textFile')
+      for (const { path = node.path, blockId } of node.splits.flatMap(piecesOf)) yield { path, blockId }
+    if (node.op === 'files') yield* firstBlocks(node.files)
+    for (const { source } of node.op === 'fragment' ? node.fragment.inputs : [])
+      if (source.kind === 'files') yield* firstBlocks(source.scan.files)
+  }
 }

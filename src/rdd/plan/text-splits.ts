@@ -19,12 +19,17 @@ const SPLIT_SLOP = 1.25
 /**
  * At least `minPartitions` splits where the bytes allow, and not many more: those of a block are equally large, and blocks are never joined.
  * An empty block is one split.
+ * @param splitBytesMax Divides larger blocks further.
  */
-export function textSplits(blocks: readonly TextBlock[], minPartitions: number): TextSplit[] {
+export function textSplits(
+  blocks: readonly TextBlock[],
+  minPartitions: number,
+  splitBytesMax = Infinity,
+): TextSplit[] {
   const counts = splitCounts(blocks, minPartitions)
   return blocks.flatMap(({ bytes, packed, ...place }, at) => {
     if (packed !== undefined) return [{ ...place, start: 0, end: bytes, blockBytes: bytes, packed }]
-    const count = counts[at]!
+    const count = Math.max(counts[at]!, Math.ceil(bytes / splitBytesMax))
     const cut = (i: number): number => Math.floor((i * bytes) / count)
     return Array.from({ length: count }, (_, i) => {
       return { ...place, start: cut(i), end: cut(i + 1), blockBytes: bytes }

@@ -1,6 +1,8 @@
+import { hasCode, ShoalError } from '../../base/errors.ts'
 import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { folded } from '../duckdb/sql-text.ts'
 import type { Column } from '../plan/fragment.ts'
+import { shownPath, withShownPaths } from '../plan/remote-access.ts'
 import { storedTable, type NamedFiles, type TableLookup } from './sources/stored-table.ts'
 import type { Relation } from './steps/relation.ts'
 import type { Occasion } from './steps/step-runner.ts'
@@ -30,7 +32,8 @@ export class NamedTables {
   }
 
   /** What a table is called that has no alias: a file by its name up to the first dot, as in DuckDB. */
-  aliasOf(name: string, { readers }: Statement): string {
+  aliasOf(given: string, { readers }: Statement): string {
+    const name = shownPath(given)
     if (this.#names.has(folded(name)) || /[*?[{]/.test(name)) return name
     return readers.get(name)?.name ?? /([^/:.]+)[^/:]*\/?$/.exec(name)?.[1] ?? name
   }
@@ -39,6 +42,11 @@ export class NamedTables {
   async find(name: string, statement: Statement, lookup: TableLookup): Promise<TableSource> {
     const registered = this.#names.get(folded(name))
     if (typeof registered === 'object') return registered
+    // The tasks of such a query get the user's text, and their errors would quote it.
+    if (statement.tree === undefined && shownPath(name) !== name)
+      throw sqlInvalid(
+        `this PIVOT cannot name a URL with a query directly: write read_csv('${shownPath(name)}?…'), or use another reader`,
+      )
     const key = registered ?? name
     if (!this.#found.has(key)) {
       const relation = await storedTable(
@@ -67,4 +75,15 @@ export class NamedTables {
       `there is no table ${name}${known}. Write a path in quotes, as in FROM '/sales/*.csv', or give the name with registerTable()`,
     )
   }
+}
+
+/** The errors of a query with a signed URL do not quote its lines, which may begin in the middle of the signature. */
+export function withoutUrlSecrets(error: unknown, text: string): unknown {
+  if (!hasCode(error, 'SQL_INVALID') || withShownPaths(text) === text) return error
+  const message = withShownPaths(error.message.replace(/\n(line +\d+): .*\n *\^$/, ' ($1)'))
+  return new ShoalError(
+    'SQL_INVALID',
+    { ...error.details, reason: withShownPaths(error.details.reason) },
+    message,
+  )
 }

@@ -45,7 +45,8 @@ export function guessedTables(sql: string, isKnown: (name: string) => boolean): 
   const names = tokens.filter(({ kind, value }, index) => {
     const before = tokens[index - 1]
     if (kind !== 'text') return isKnown(value)
-    if (isSign(before, ',')) return /^(?:\/|file:).*\.(?:parquet|csv|jsonl?|xlsx)$/.test(value)
+    if (isSign(before, ','))
+      return /^(?:\/|file:|s3a?:\/\/|https?:\/\/).*\.(?:parquet|csv|jsonl?|xlsx)$/.test(value)
     return before?.kind === 'word' && BEFORE_TABLE.has(before.value) && /[/.]/.test(value)
   })
   return [...new Map(names.map(({ value }) => [folded(value), value])).values()]

@@ -1,0 +1,85 @@
+import type { AbortOptions } from '../../base/deadline.ts'
+import type { FoundFile } from '../plan/file-layout.ts'
+import type { FileResolver, ResolveOptions } from '../plan/job-runner.ts'
+import type { Plan, StoredFile, TextSplit } from '../plan/plan.ts'
+import { isRemotePath } from '../plan/remote-access.ts'
+import type { RemoteFinder } from './remote-finder.ts'
+
+/** Adds `s3://` and `https://` paths to a resolver. The code for them is loaded with the first one. */
+export class RemoteFiles implements FileResolver {
+  readonly keep: FileResolver['keep'] = (...given) => this.#inner.keep(...given)
+  readonly newResultPath: FileResolver['newResultPath'] = () => this.#inner.newResultPath()
+  readonly discard: FileResolver['discard'] = path => this.#inner.discard(path)
+  readonly checkOutput: FileResolver['checkOutput'] = (...given) => this.#inner.checkOutput(...given)
+  readonly commitOutput: FileResolver['commitOutput'] = (...given) => this.#inner.commitOutput(...given)
+  readonly holdOutput: NonNullable<FileResolver['holdOutput']> = (...given) =>
+    this.#inner.holdOutput?.(...given) ?? new DisposableStack()
+  readonly #inner: FileResolver
+  #finder: RemoteFinder | undefined
+
+  constructor(inner: FileResolver) {
+    this.#inner = inner
+  }
+
+  async resolveText(
+    paths: readonly string[],
+    minPartitions: number,
+    options: AbortOptions & { isWhole?: boolean } = {},
+  ): Promise<TextSplit[]> {
+    return await this.#byKind(
+      paths,
+      some => this.#inner.resolveText(some, minPartitions, options),
+      (finder, some) => finder.text(some, minPartitions, options.isWhole === true, options),
+    )
+  }
+
+  async resolveFiles(paths: readonly string[], options: ResolveOptions = {}): Promise<FoundFile[]> {
+    return await this.#byKind(
+      paths,
+      some => this.#inner.resolveFiles(some, options),
+      (finder, some) => finder.files(some, options),
+    )
+  }
+
+  async namesIn(directory: string, limit: number, options: AbortOptions = {}): Promise<string[]> {
+    return (
+      (await (isRemotePath(directory) ? this.#finder : this.#inner)?.namesIn?.(directory, limit, options)) ??
+      []
+    )
+  }
+
+  readStored(
+    file: StoredFile,
+    start: number,
+    end: number,
+    options: AbortOptions = {},
+  ): AsyncIterable<Uint8Array> {
+    return this.#finder?.has(file) === true
+      ? this.#finder.read(file, start, end, options)
+      : this.#inner.readStored(file, start, end, options)
+  }
+
+  /** Adds what the tasks of a plan need to read its remote objects. @param isStored For a detached job: no secrets. */
+  async withAccess(plan: Plan, isStored: boolean, options: AbortOptions): Promise<Plan> {
+    return (await this.#finder?.withAccess(plan, isStored, options)) ?? plan
+  }
+
+  /** Resolves each run of paths of one kind together, and keeps their order. */
+  async #byKind<T>(
+    paths: readonly string[],
+    inner: (paths: readonly string[]) => Promise<T[]>,
+    remote: (finder: RemoteFinder, paths: readonly string[]) => Promise<T[]>,
+  ): Promise<T[]> {
+    if (!paths.some(isRemotePath)) return await inner(paths)
+    const { RemoteFinder } = await import('./remote-finder.ts')
+    const finder = (this.#finder ??= new RemoteFinder(this.#inner))
+    const runs: string[][] = []
+    for (const [index, path] of paths.entries()) {
+      if (index === 0 || isRemotePath(path) !== isRemotePath(paths[index - 1]!)) runs.push([])
+      runs.at(-1)!.push(path)
+    }
+    const found: T[][] = []
+    for (const run of runs) found.push(await (run.some(isRemotePath) ? remote(finder, run) : inner(run)))
+    return found.flat()
+  }
+}

@@ -1,0 +1,208 @@
+import { gzipSync, zstdCompressSync } from 'node:zlib'
+import { describe, expect, test } from 'vitest'
+import { createLocal } from '../../../../src/rdd/local/local-runner.ts'
+import {
+  hasS3,
+  PROGRAM_KEYS,
+  setAwsVariables,
+  useS3,
+  withLimits,
+  type Seen,
+} from '../../../support/use-s3.ts'
+
+const LINES = Array.from({ length: 3000 }, (_, n) => `${n},${'é'.repeat(n % 17)}x`)
+const TEXT = LINES.join('\n')
+
+const isRead = ({ range }: Seen): boolean => range !== undefined
+
+async function parquetOf(rows: number): Promise<Uint8Array> {
+  await using local = createLocal()
+  await local
+    .range(0, rows, 1, 1)
+    .map(n => ({ n, text: `row ${n * 7919}` }))
+    .saveAsParquet('/out', { rowGroupRows: 500, codec: 'UNCOMPRESSED' })
+  return local.files.read('/out/part-00000.parquet')
+}
+
+describe.runIf(hasS3)('S3', () => {
+  const s3 = useS3()
+
+  describe('sources', () => {
+    test('directories, patterns and hidden names mean what they mean in the mesh', async () => {
+      const keys = [
+        'd/a.txt',
+        'd/a/b.txt',
+        'd/b c+ü&%.csv',
+        'd/_SUCCESS',
+        'd/.tmp/x.txt',
+        'd/z/y/w.txt',
+        'dd/*.txt',
+      ]
+      const bucket = await s3.bucket({
+        ...Object.fromEntries(keys.map(key => [key, key])),
+        d: '',
+        'd/z/': '',
+        'e/': '',
+      })
+      await using mesh = createLocal({ files: { '/m.txt': 'mesh' } })
+      const read = (path: string): Promise<string[]> => mesh.textFile(`${bucket}/${path}`).collect()
+      const all = ['d/a/b.txt', 'd/a.txt', 'd/b c+ü&%.csv', 'd/z/y/w.txt']
+      expect(await read('d')).toEqual(all)
+      expect(await read('d/*')).toEqual(all)
+      expect(await read('')).toEqual([...all, 'dd/*.txt'])
+      expect(await read('d/**/*.txt')).toEqual(['d/a/b.txt', 'd/a.txt', 'd/z/y/w.txt'])
+      expect(await read('?/[a-c]/b.txt')).toEqual(['d/a/b.txt'])
+      expect(await read('{dd,d/z,none}')).toEqual(['d/z/y/w.txt', 'dd/*.txt'])
+      expect(await read('d/_*')).toEqual(['d/_SUCCESS'])
+      expect(await read('dd/\\*.txt')).toEqual(['dd/*.txt'])
+      expect(await read('e')).toEqual([])
+      expect(await read(`d/a.txt,/m.txt,${bucket.replace('s3', 's3a')}/dd/`)).toEqual([
+        'd/a.txt',
+        'mesh',
+        'dd/*.txt',
+      ])
+      expect(await mesh.wholeTextFiles(`${bucket}/d/b*`).collect()).toEqual([
+        [`${bucket}/d/b c+ü&%.csv`, 'd/b c+ü&%.csv'],
+      ])
+      await expect(read('d/none')).rejects.toThrow(`${bucket}/d/none does not exist`)
+      await expect(read('d/*.json')).rejects.toThrow('nothing matches')
+      await expect(mesh.textFile('s3://no-bucket/a').count()).rejects.toThrow('the bucket does not exist')
+    })
+
+    test('a listing has all its pages', async () => {
+      using _limits = withLimits({ listedPerPage: 2 })
+      const names = ['a', 'b', 'c', 'd', 'e']
+      const bucket = await s3.bucket(Object.fromEntries(names.map(name => [`in/${name}/x`, name])))
+      await using mesh = createLocal()
+      expect(await mesh.textFile(`${bucket}/in/`).collect()).toEqual(names)
+      expect(s3.seen.filter(({ url }) => url.includes('continuation-token'))).toHaveLength(2)
+      expect(await mesh.textFile(`${bucket}/in/*/x`).collect()).toEqual(names)
+      using _few = withLimits({ objectsMax: 3 })
+      await expect(mesh.textFile(`${bucket}/in/`).count()).rejects.toThrow('more than 3 objects')
+    })
+
+    test('large text is read by ranges, and compressed text whole', async () => {
+      using _limits = withLimits({ blockBytes: 16_000, probeBytes: 16, chunkBytes: 1000 })
+      const csv = `n,text\n${TEXT}`
+      const bucket = await s3.bucket({
+        'a.txt': TEXT,
+        'csv/year=2025/a.csv': csv,
+        'csv/year=2026/b.csv.gz': gzipSync(csv, { level: 0 }),
+        'a.jsonl': LINES.map((_, n) => `{"n":${n},"pad":"padding"}\n`).join(''),
+        'no-ending': zstdCompressSync(TEXT),
+        empty: '',
+      })
+      await using mesh = createLocal()
+      const text = mesh.textFile(`${bucket}/a.txt`)
+      expect(await text.getNumPartitions()).toBe(Math.ceil(Buffer.byteLength(TEXT) / 16_000))
+      expect(await text.collect()).toEqual(LINES)
+      expect(await mesh.textFile(`${bucket}/{no-ending,empty}`, 4).collect()).toEqual(LINES)
+      const records = mesh.csv(`${bucket}/csv`, { header: true, folderColumns: true })
+      expect(await records.getNumPartitions()).toBe(6)
+      expect((await records.collect()).map(({ n, text, year }) => `${year} ${n},${text}`)).toEqual(
+        [2025, 2026].flatMap(year => LINES.map(line => `${year} ${line}`)),
+      )
+      const sum = (2999 * 3000) / 2
+      expect(
+        await mesh
+          .jsonLines<{ n: number }>(`${bucket}/a.jsonl`)
+          .map(({ n }) => n)
+          .sum(),
+      ).toBe(sum)
+      expect(Buffer.concat(await mesh.binaryFiles(`${bucket}/a.txt`).values().collect()).toString()).toBe(
+        TEXT,
+      )
+      expect(
+        await mesh
+          .sql(`select year, sum(n)::int as sum from '${bucket}/csv' group by 1 order by 1`)
+          .collect(),
+      ).toEqual([
+        { year: 2025n, sum },
+        { year: 2026n, sum },
+      ])
+      expect(await mesh.sql(`select sum(a.n)::int as sum from '${bucket}/a.jsonl'`).collect()).toEqual([
+        { sum },
+      ])
+    })
+
+    test('Parquet is read by row groups, and a new version is read anew', async () => {
+      using _limits = withLimits({ blockBytes: 16_000 })
+      const bucket = await s3.bucket({ 't/a.parquet': await parquetOf(3000), 't/_delta_log/0.json': '{}' })
+      const warnings: string[] = []
+      await using mesh = createLocal({ onWarning: text => warnings.push(text) })
+      const rows = mesh.parquet<{ n: number }>(`${bucket}/t`)
+      expect(await rows.getNumPartitions()).toBeGreaterThan(2)
+      expect(await rows.map(({ n }) => n).collect()).toEqual([...LINES.keys()])
+      expect(warnings).toEqual([expect.stringContaining(`${bucket}/t is a Delta Lake table`)])
+      const query = `select count(text)::int as rows from '${bucket}/t/*.parquet'`
+      expect(await mesh.sql(query).collect()).toEqual([{ rows: 3000 }])
+      await s3.put(`${bucket}/t/a.parquet`, await parquetOf(10))
+      expect(await mesh.sql(query).collect()).toEqual([{ rows: 10 }])
+      await expect(rows.count()).rejects.toThrow(`${bucket}/t/a.parquet was changed`)
+    })
+
+    test('an object that changes during a job is named', async () => {
+      const bucket = await s3.bucket({ 'a.txt': TEXT })
+      await using mesh = createLocal()
+      s3.fault = async request => {
+        if (isRead(request) && !request.range?.startsWith('bytes=0-'))
+          await s3.put(`${bucket}/a.txt`, TEXT.toUpperCase())
+        return undefined
+      }
+      await expect(mesh.textFile(`${bucket}/a.txt`).count()).rejects.toMatchObject({
+        code: 'NOT_FOUND',
+        details: { path: `${bucket}/a.txt`, replaced: true },
+      })
+    })
+
+    test('throttled requests and broken bodies are repeated, from the first missing byte', async () => {
+      using _limits = withLimits({ retryMs: 1 })
+      const bucket = await s3.bucket({ 'in/a.txt': TEXT })
+      await using mesh = createLocal()
+      const faults = ['throttle', 'break', 'lose', 'break', undefined] as const
+      let requests = 0
+      s3.fault = () => faults[requests++ % faults.length]
+      expect(await mesh.textFile(`${bucket}/in/`, 1).collect()).toEqual(LINES)
+      expect(s3.seen.at(-1)?.range).toMatch(/^bytes=[1-9]/)
+    })
+
+    test('a server that keeps failing is no bad content', async () => {
+      using _limits = withLimits({ retryMs: 0 })
+      const bucket = await s3.bucket({ 'a.gz': gzipSync(TEXT) })
+      await using mesh = createLocal()
+      s3.fault = request => (isRead(request) ? 'throttle' : undefined)
+      await expect(mesh.textFile(`${bucket}/a.gz`, 1).count()).rejects.toMatchObject({
+        code: 'REMOTE_FILE',
+        message: expect.stringMatching(/a\.gz: S3 answered 503 SlowDown.*10 attempts/),
+      })
+    })
+
+    test('a job that waits for the server can be cancelled', async () => {
+      const bucket = await s3.bucket({ 'a.txt': TEXT })
+      await using mesh = createLocal()
+      s3.fault = request => (isRead(request) ? new Promise(() => void mesh.cancelAllJobs()) : undefined)
+      await expect(mesh.textFile(`${bucket}/a.txt`, 1).count()).rejects.toMatchObject({ code: 'CANCELLED' })
+    })
+
+    test('errors show no credentials, and say when there are none', async () => {
+      const bucket = await s3.bucket()
+      await s3.direct.putObject({ Bucket: bucket.slice(5), Key: 'public', Body: 'open', ACL: 'public-read' })
+      await using mesh = createLocal()
+      const failure = (path: string): Promise<string> => mesh.textFile(path).count().then(String, String)
+      expect(await failure('s3://ID:se/cret@bucket/a')).toMatch(
+        /^ShoalError: "s3:\/\/bucket\/a" is no valid path: credentials/,
+      )
+      s3.fault = () => 'deny'
+      expect(await failure(`${bucket}/a`)).toBe(
+        `ShoalError: ${bucket}/a/: S3 answered 403 AccessDenied: Not for …`,
+      )
+      setAwsVariables(
+        Object.fromEntries(Object.entries(s3.variables).filter(([name]) => !(name in PROGRAM_KEYS))),
+      )
+      expect(await failure(`${bucket}/a`)).toContain('no AWS credentials were found')
+      s3.fault = () => undefined
+      expect(await mesh.textFile(`${bucket}/public`).collect()).toEqual(['open'])
+      expect(s3.seen.at(-1)?.signer).toBeUndefined()
+    })
+  })
+})
