@@ -13,6 +13,7 @@ const FILES = [
   'src/rdd/shared/shared-config.ts',
   'src/rdd/closure/config.ts',
   'src/rdd/engine/config.ts',
+  'src/rdd/remote/config.ts',
   'src/node/config.ts',
   'src/node/net/config.ts',
   'src/web/config.ts',

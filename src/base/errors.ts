@@ -56,6 +56,7 @@ export interface ErrorDetails {
   BLOCK_UNAVAILABLE: { path: string; block: number; tried: string[] }
   CORRUPT_REPLICA: { block: string; peer: string }
   LOCAL_FILE: { path: string; reason: string }
+  REMOTE_FILE: { path: string; reason: string }
   BAD_CONTENT: { path: string; reason: string }
   // Jobs
   CLOSURE_REFUSED: { variable: string; reason: string; file?: string; line?: number }
@@ -127,6 +128,15 @@ export class ShoalError<Code extends ErrorCode = ErrorCode> extends Error {
     this.code = code
     this.details = details
   }
+}
+
+export function invalidPath(path: string, reason: string): ShoalError<'INVALID_PATH'> {
+  const shown = path.length > 200 ? `${path.slice(0, 200)}…` : path
+  return new ShoalError(
+    'INVALID_PATH',
+    { path: shown, reason },
+    `${JSON.stringify(shown)} is no valid path: ${reason}`,
+  )
 }
 
 export function hasCode<Code extends ErrorCode>(error: unknown, code: Code): error is ShoalError<Code> {

@@ -1,4 +1,4 @@
-import { ShoalError } from '../base/index.ts'
+import { invalidPath } from '../base/index.ts'
 
 /** Bytes of one name, as on most file systems, so that what is here can be copied there. */
 export const NAME_BYTES_MAX = 255
@@ -47,14 +47,7 @@ export function pathBytes(path: string): number {
   return path === '/' ? 0 : utf8Bytes(path)
 }
 
-export function invalidPath(path: string, reason: string): ShoalError<'INVALID_PATH'> {
-  const shown = path.length > 200 ? `${path.slice(0, 200)}…` : path
-  return new ShoalError(
-    'INVALID_PATH',
-    { path: shown, reason },
-    `${JSON.stringify(shown)} is no valid path: ${reason}`,
-  )
-}
+export { invalidPath }
 
 /** Length in UTF-8 of a well-formed string. */
 export function utf8Bytes(text: string): number {

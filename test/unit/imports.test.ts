@@ -51,7 +51,7 @@ const FLOORS: Record<string, Record<string, string>[]> = {
       output: '*',
       scheduler: 'scheduler.machine scheduler-types jobs.machine',
     },
-    { duckdb: '*' },
+    { duckdb: '*', remote: '*' },
     { plan: '*' },
     { shared: '*' },
     { closure: 'index' },

@@ -1,6 +1,6 @@
 import { ShoalError } from '../../base/errors.ts'
 import type { FileEntry } from '../../dht/index.ts'
-import { nameMatcher } from '../../node/files/glob.ts'
+import { nameMatcher } from '../../base/glob.ts'
 
 export type Test = (entry: FileEntry) => boolean
 

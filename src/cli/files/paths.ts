@@ -2,7 +2,7 @@ import { posix } from 'node:path'
 import { hasCode } from '../../base/errors.ts'
 import type { FileEntry } from '../../dht/index.ts'
 import type { MeshOperations } from '../../node/control.ts'
-import { isPattern, unescaped } from '../../node/files/glob.ts'
+import { isPattern, unescaped } from '../../base/glob.ts'
 import type { Settings } from '../settings.ts'
 
 /** Allows stale answers with `--stale` and `--no-wait`. */

@@ -23,7 +23,7 @@ import {
   type TextSplit,
 } from '../../rdd/client.ts'
 import { PEER } from '../config.ts'
-import { hiddenFrom, isHidden, isPattern, unescaped } from '../files/glob.ts'
+import { hiddenFrom, isHidden, isPattern, unescaped } from '../../base/glob.ts'
 import { isLocalPath } from '../files/local-paths.ts'
 import { inParallel } from '../files/parallel.ts'
 import type { SessionFiles, StoredLocal } from '../files/session-files.ts'

@@ -1,7 +1,7 @@
 import { glob, readdir, stat } from 'node:fs/promises'
 import { join, resolve, sep } from 'node:path'
 import { ShoalError } from '../../base/index.ts'
-import { hiddenFrom, isHidden, isPattern, unescaped } from './glob.ts'
+import { hiddenFrom, isHidden, isPattern, unescaped } from '../../base/glob.ts'
 import { localFailure } from './local-file.ts'
 
 /** One version of a file of this machine. */

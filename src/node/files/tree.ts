@@ -1,6 +1,6 @@
 import { hasCode, ShoalError } from '../../base/index.ts'
 import { pathNames, type FileClient, type FileEntry, type ReadOptions } from '../../dht/client.ts'
-import { isPattern, nameMatcher, spellings, unescaped } from './glob.ts'
+import { isPattern, nameMatcher, spellings, unescaped } from '../../base/glob.ts'
 
 type Reader = Pick<FileClient, 'ls' | 'stat'>
 

@@ -13,6 +13,7 @@ import { ClassRegistry } from '../plan/class-registry.ts'
 import type { Detacher } from '../plan/detached-job.ts'
 import type { FileResolver, JobRunner } from '../plan/job-runner.ts'
 import { checkedRuntimeEnv, type RuntimeEnvOptions } from '../plan/runtime-env.ts'
+import { RemoteFiles } from '../remote/remote-files.ts'
 import type { Accumulator, AccumulatorParam } from '../shared/accumulator.ts'
 import type { Broadcast } from '../shared/broadcast.ts'
 import { isParam, noAccumulator, SharedVariables } from '../shared/shared-variables.ts'
@@ -89,10 +90,11 @@ export class DatasetContext {
     })
     runner.share?.(this.#variables)
     const classes = new ClassRegistry()
+    const remoteFiles = new RemoteFiles(files)
     this.#environment = {
       context: this,
-      runner: new JobGroups(runner, this.#variables, speculation),
-      files,
+      runner: new JobGroups(runner, this.#variables, speculation, remoteFiles),
+      files: remoteFiles,
       detacher,
       persisted: new Map(),
       checkpoints: new Set(),

@@ -3,6 +3,7 @@ import type { AbortOptions } from '../../base/deadline.ts'
 import type { JobLabels, JobRunner, KeptReport, PartialResult, RunOptions } from '../plan/job-runner.ts'
 import type { Plan } from '../plan/plan.ts'
 import { resultPartitions } from '../lineage/requester.ts'
+import type { RemoteFiles } from '../remote/remote-files.ts'
 import type { SharedVariables } from '../shared/shared-variables.ts'
 
 /** A plan and the labels of its job. The labels stay here: nobody else needs them. */
@@ -22,10 +23,12 @@ export class JobGroups implements JobRunner {
   readonly #running = new Map<AbortController, JobLabels>()
   readonly #tags = new Set<string>()
   readonly #speculation: boolean
+  readonly #files: RemoteFiles
   #group: { id: string; description?: string } | undefined
 
   /** @param speculation For actions that do not have the option. */
-  constructor(runner: JobRunner, variables: SharedVariables, speculation: boolean) {
+  constructor(runner: JobRunner, variables: SharedVariables, speculation: boolean, files: RemoteFiles) {
+    this.#files = files
     this.#speculation = speculation
     this.#runner = runner
     this.#variables = variables
@@ -61,7 +64,8 @@ export class JobGroups implements JobRunner {
     this.#running.set(stop, labels)
     const updates = this.#variables.resultUpdates(resultPartitions(plan))
     try {
-      for await (const partial of this.#runner.run(withSpeculation(plan, labels), {
+      const granted = await this.#files.withAccess(plan, false, { signal })
+      for await (const partial of this.#runner.run(withSpeculation(granted, labels), {
         ...rest,
         signal,
         ...(name !== undefined && { name }),

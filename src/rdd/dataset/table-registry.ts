@@ -8,6 +8,7 @@ import { steps } from '../lineage/builders.ts'
 import { freeze } from '../lineage/freeze.ts'
 import { builtin } from '../lineage/lineage.ts'
 import { runsUserCode } from '../lineage/user-code.ts'
+import { shownPath } from '../plan/remote-access.ts'
 import type { ComputedSource, DeclaredColumns, Occasion, QueryOptions, Workers } from '../sql/index.ts'
 import type { Dataset } from './dataset.ts'
 import type { DatasetEnvironment } from './environment.ts'
@@ -52,7 +53,8 @@ export class TableRegistry {
 
   register(name: string, content: TableContent): void {
     const source = this.#sourceOf('registerTable', name, content)
-    const shown = typeof content === 'string' ? content : content instanceof Table ? 'a query' : 'a dataset'
+    const shown =
+      typeof content === 'string' ? shownPath(content) : content instanceof Table ? 'a query' : 'a dataset'
     this.#release(name)
     this.#registered.set(folded(name), { name, shown, source })
   }

@@ -49,11 +49,13 @@ export class TaskRunner {
     }
     const { shared } = job
     const functions = new StageFunctions({ ...job, plan }, `${this.#number}:${jobKey}:${input.id.stage}`)
+    using remote =
+      plan.remote && (await import('../remote/remote-blocks.ts')).withRemoteBlocks(ports, plan.remote)
     shared.begin(ports)
     using _running = job.setups?.beginTask()
     writeForOlderReaders(plan.version === 1)
     const context = new TaskContext(plan, input, {
-      ports,
+      ports: remote ?? ports,
       notices: shared.notices,
       warnings: shared.warnings,
     })

@@ -13,6 +13,7 @@ import type {
   Step,
   TextSplit,
 } from '../plan/plan.ts'
+import { shownPath } from '../plan/remote-access.ts'
 import { invalid } from './arguments.ts'
 import { assemblePlan } from './assemble-plan.ts'
 import { frozenNode, type Draft, type FrozenNode, type Snapshot } from './frozen-node.ts'
@@ -177,7 +178,7 @@ class Freezer {
         return frozenNode(
           {
             op: 'textFile',
-            path: paths.join(','),
+            path: paths.map(shownPath).join(','),
             splits,
             partitions: splits.length,
             ...(encoding !== undefined && { encoding }),
@@ -201,7 +202,7 @@ class Freezer {
         const files = marks.files.map(({ path, fileId, blocks }) => ({ path, fileId, blocks }))
         const read = this.#functions.take(marks.read ?? lineage.read, lineage.label)
         const partitioner = this.#given(lineage.partitioner, parts.length, lineage.label)
-        const path = paths.join(',')
+        const path = paths.map(shownPath).join(',')
         return frozenNode(
           { op: 'files', path, files, parts, read, partitions: parts.length, ...partitioner },
           [],

@@ -157,10 +157,12 @@ function files(label: string, path: Paths, layout: FileLayout, read: LineageFn):
   return { op: 'files', ...origin(label), paths: pathList(label, path), layout, read }
 }
 
-/** A list with commas is several paths; those in braces and behind a backslash are not between two of them. */
+/** A list with commas is several paths; those in braces, in web addresses and behind a backslash are not between two of them. */
 function pathList(operator: string, path: Paths): string[] {
   const paths =
-    typeof path === 'string' ? (path.match(/(?:\\[^]|\{(?:\\[^]|[^}\\])*\}|[^,\\])+/g) ?? []) : [...path]
+    typeof path === 'string'
+      ? (path.match(/https?:\/\/(?:[^,]|,(?!\w+:\/\/))*|(?:\\[^]|\{(?:\\[^]|[^}\\])*\}|[^,\\])+/g) ?? [])
+      : [...path]
   if (paths.length === 0) throw invalid(`${operator}() needs at least one path`)
   return paths
 }

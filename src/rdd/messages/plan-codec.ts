@@ -172,6 +172,13 @@ export const runtimeEnv: z.ZodType<RuntimeEnv> = z.object({
   program: text.exactOptional(),
 })
 
+const s3Keys = z.object({ accessKeyId: text, secretAccessKey: text, sessionToken: text.exactOptional() })
+const s3Access = z.object({
+  endpoint: text.exactOptional(),
+  region: text,
+  credentials: s3Keys.or(z.literal('anonymous')).exactOptional(),
+})
+
 const plan: z.ZodType<Plan> = z.object({
   version: z.literal([1, 2]),
   nodes: z.array(node).min(1),
@@ -183,6 +190,7 @@ const plan: z.ZodType<Plan> = z.object({
   packages: packageNeeds.exactOptional(),
   modules: z.object({ files: z.array(text), bytes }).exactOptional(),
   runtimeEnv: runtimeEnv.exactOptional(),
+  remote: z.object({ s3: s3Access.exactOptional(), urls: z.record(text, text) }).exactOptional(),
   action,
   only: z.array(count).exactOptional(),
   taskTimeoutMs: z.number().int().min(1).max(JOBS.taskTimeoutMaxMs).exactOptional(),

@@ -4,6 +4,7 @@ import type { DeclaredClass } from './class-registry.ts'
 import type { ClosureLinks, PackageNeed } from '../closure/index.ts'
 import type { Fragment } from './fragment.ts'
 import type { ProgramModules, RuntimeEnv } from './runtime-env.ts'
+import type { RemoteAccess } from './remote-access.ts'
 import type { KeptLevel } from './storage-level.ts'
 import type { FileRange, StoredBlock, StoredFile } from './stored-file.ts'
 
@@ -191,6 +192,8 @@ export interface Plan {
   modules?: ProgramModules
   /** Added by the client of a mesh. Absent in plans of version 1, whose tasks have the environment of their peer. */
   runtimeEnv?: RuntimeEnv
+  /** Present when it reads objects in S3 or on web servers. It has secrets unless the job is detached. */
+  remote?: RemoteAccess
   action: Action
   /** Partitions of the last node to compute, ascending; all when absent. */
   only?: number[]

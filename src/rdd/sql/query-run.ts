@@ -5,7 +5,7 @@ import { DuckError, sqlInvalid } from '../duckdb/sql-errors.ts'
 import { folded, withUniqueNames } from '../duckdb/sql-text.ts'
 import type { FreezeEnvironment } from '../lineage/freeze.ts'
 import type { Column, QuerySettings } from '../plan/fragment.ts'
-import type { NamedTables, TableSource } from './named-tables.ts'
+import { withoutUrlSecrets, type NamedTables, type TableSource } from './named-tables.ts'
 import { NeededColumns } from './rules/needed-columns.ts'
 import { planQuery, planSmall } from './rules/planner.ts'
 import { Catalog } from './rules/planning.ts'
@@ -60,8 +60,7 @@ export async function withBound<T>(
     const statement = await readStatement(spec.text, spec.parameters, binder)
     return await use(await new QueryRun(spec, statement, binder, occasion).bind())
   } catch (error) {
-    if (!(error instanceof DuckError)) throw error
-    throw sqlInvalid(error.reason)
+    throw withoutUrlSecrets(error instanceof DuckError ? sqlInvalid(error.reason) : error, spec.text)
   } finally {
     stop.abort()
   }

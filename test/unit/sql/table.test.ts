@@ -91,7 +91,7 @@ test.each([
   ],
   ['select 1; select 2', {}, 'SQL_REFUSED', /one query/],
   [`copy (select 1) to 'out.csv'`, {}, 'SQL_REFUSED', /not COPY.*saveAsParquet/],
-  [`from 's3://bucket.invalid/a.csv'`, {}, 'SQL_REFUSED', /\| shoal fs put -/],
+  [`from 'gs://bucket.invalid/a.csv'`, {}, 'SQL_REFUSED', /\| shoal fs put -/],
   [`from read_text('/pets/a.csv')`, {}, 'SQL_REFUSED', /read_text/],
   [`pivot duckdb_settings() on name`, {}, 'SQL_REFUSED', /duckdb_settings/],
   [`from '/dogs/*.csv'`, {}, 'NOT_FOUND', /dogs/],

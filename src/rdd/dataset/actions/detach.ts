@@ -101,7 +101,8 @@ async function handOver<R>(
   const plan = await freeze(lineage, action, environment, { signal, labels, taskTimeoutMs, withValues: true })
   needNoClient(plan)
   const terms = { partitions: plan.nodes.at(-1)!.partitions, suffix: sink.suffix, output }
-  const job = await detacher.detach<R>(withSpeculation(plan, labels), terms, {
+  const granted = await environment.files.withAccess(plan, true, { signal })
+  const job = await detacher.detach<R>(withSpeculation(granted, labels), terms, {
     signal,
     name: name ?? sink.name,
   })

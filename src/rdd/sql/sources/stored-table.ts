@@ -9,6 +9,7 @@ import { folded } from '../../duckdb/sql-text.ts'
 import { sizeOf } from '../../plan/file-layout.ts'
 import type { Scan } from '../../plan/fragment.ts'
 import type { FileResolver } from '../../plan/job-runner.ts'
+import { isRemotePath, shownPath } from '../../plan/remote-access.ts'
 import { warnOfTableFormats } from '../../plan/table-formats.ts'
 import type { StoredTable } from '../steps/relation.ts'
 import { withoutWorkbooks } from '../workbook/workbook-files.ts'
@@ -54,12 +55,13 @@ export async function storedTable(
   { paths, ...named }: NamedFiles,
   { resolver, database, signal, warn }: TableLookup,
 ): Promise<StoredTable> {
-  for (const path of paths) refuseRemote(path)
-  const expected = named.format ?? formatByName(paths[0] ?? '')
+  for (const path of paths) refuseScheme(path)
+  const expected = named.format ?? formatByName(shownPath(paths[0] ?? ''))
   const cut = expected === 'csv' ? 'csv' : expected === 'json' ? 'lines' : 'binary'
   const listed = await resolver.resolveFiles(paths, { signal, cut })
+  const shown = paths.map(shownPath)
   if (listed.length === 0)
-    throw new ShoalError('NOT_FOUND', { path: paths.join(',') }, `there is no file in ${paths.join(', ')}`)
+    throw new ShoalError('NOT_FOUND', { path: shown.join(',') }, `there is no file in ${shown.join(', ')}`)
   const { found, format, options } = await withoutWorkbooks(listed, named, {
     resolver,
     database,
@@ -142,15 +144,11 @@ function formatByName(path: string): Scan['format'] | undefined {
   return ENDINGS.find(([, ending]) => ending.test(path))?.[0]
 }
 
-function refuseRemote(path: string): void {
+function refuseScheme(path: string): void {
   const scheme = /^([a-z][a-z\d+]*):\/\//i.exec(path)?.[1]?.toLowerCase()
-  if (scheme === undefined || scheme === 'file') return
-  const fetch = scheme.startsWith('s3')
-    ? 'aws s3 cp ADDRESS -'
-    : scheme === 'gs'
-      ? 'gcloud storage cat ADDRESS'
-      : 'curl -fL ADDRESS'
+  if (scheme === undefined || scheme === 'file' || isRemotePath(path)) return
+  const fetch = scheme === 'gs' ? 'gcloud storage cat ADDRESS' : 'curl -fL ADDRESS'
   throw sqlRefused(
-    `a query reads the mesh, not ${scheme}:// addresses: store the file first, with \`${fetch} | shoal fs put - /PATH\``,
+    `a query reads the mesh, s3:// and https://, not ${scheme}:// addresses: store the file first, with \`${fetch} | shoal fs put - /PATH\``,
   )
 }

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { isPattern, nameMatcher, spellings, unescaped } from '../../../../src/node/files/glob.ts'
+import { isPattern, nameMatcher, spellings, unescaped } from '../../../../src/base/glob.ts'
 
 /** The same meaning, by the obvious translation. */
 function asExpression(pattern: string): RegExp {
