@@ -1,4 +1,6 @@
+import { isAbsolute } from 'node:path'
 import { ShoalError } from '../../base/index.ts'
+import { isForOlderReaders } from '../codec/index.ts'
 import { ByteReader, ByteWriter } from './byte-stream.ts'
 import type {
   Capture,
@@ -22,8 +24,10 @@ import { packageName } from './packages/package-files.ts'
  *
  * Version 2 adds views, hidden properties and accessors, and ends with links. What needs none of these is written as
  * version 1, because the ids of declared classes in stored rows are hashes of these bytes.
+ *
+ * Version 3 ends with the places that packages have in the program.
  */
-const VERSION = 2
+const VERSION = 3
 
 const PROPERTY = { stringKey: 1, hidden: 2, accessor: 4 } as const
 
@@ -62,16 +66,49 @@ type ValueTag = (typeof VALUE_TAGS)[number]
 
 type ClosureGraph = Pick<CapturedClosure, 'root' | 'nodes' | 'links'>
 
-export function encodeClosure(closure: ClosureGraph): Uint8Array {
+export function encodeClosure(closure: ClosureGraph, { withPlaces = !isForOlderReaders() } = {}): Uint8Array {
   const writer = new ByteWriter()
   const variables = closure.links?.variables ?? []
-  const version = variables.length > 0 || closure.nodes.some(needsVersion2) ? VERSION : 1
+  const places = withPlaces ? placesOf(closure.nodes) : []
+  const version = places.length > 0 ? 3 : variables.length > 0 || closure.nodes.some(needsVersion2) ? 2 : 1
   writer.byte(version)
   writer.count(closure.nodes.length)
   writeValue(writer, closure.root)
   for (const node of closure.nodes) writeNode(writer, node)
   if (version > 1) writer.list(variables, link => link.forEach(count => writer.count(count)))
+  if (version > 2)
+    writer.list(places, ([id, root, name]) => {
+      writer.count(id)
+      writer.string(root)
+      writer.string(name)
+    })
   return writer.bytes()
+}
+
+/** @param name Of a package's node, the file below the root; of a function, the package that it imports. */
+type Place = [node: number, root: string, name: string]
+
+function placesOf(nodes: readonly Node[]): Place[] {
+  const places: Place[] = []
+  for (const [id, node] of nodes.entries()) {
+    if (node.kind === 'package' && node.place) places.push([id, node.place.root, node.place.file])
+    if (node.kind === 'function') for (const [name, root] of node.roots ?? []) places.push([id, root, name])
+  }
+  return places
+}
+
+function readPlace(reader: ByteReader, nodes: readonly Node[]): void {
+  const [node, root, name] = [nodes[reader.count()], reader.string(), reader.string()]
+  checkPlace(root, name)
+  if (node?.kind === 'package') node.place = { root, file: name }
+  else if (node?.kind === 'function') (node.roots ??= new Map()).set(name, root)
+  else throw new RangeError('a place of no package')
+}
+
+/** Both are joined to the root of a bundle, and must stay below it. */
+function checkPlace(root: string, file: string): void {
+  if (!isAbsolute(root) || `${root}/${file}`.split(/[\\/]/).includes('..'))
+    throw new RangeError(`a package in ${root}/${file}`)
 }
 
 function needsVersion2(node: Node): boolean {
@@ -93,6 +130,7 @@ export function decodeClosure(bytes: Uint8Array): ClosureGraph {
     for (let i = 0; i < count; i++) nodes.push(readNode(reader, count))
     const link = (): ClosureLinks['variables'][number] => [reader.count(), reader.count(), reader.count()]
     const variables = version > 1 ? reader.list(link) : []
+    if (version > 2) reader.list(() => readPlace(reader, nodes))
     reader.end()
     return variables.length === 0 ? { root, nodes } : { root, nodes, links: { objects: [], variables } }
   } catch (error) {

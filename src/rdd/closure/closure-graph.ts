@@ -130,6 +130,8 @@ export interface FunctionNode {
   properties: Property[]
   /** What was added to, or put in the place of, the function's prototype object. */
   prototype: { kind: 'extended'; parts: ObjectParts } | { kind: 'replaced'; value: Value } | undefined
+  /** The program's folder of each package that the text names in an `import()`. */
+  roots?: Map<string, string>
   /** Where the text starts in the user's file. */
   location: SourceLocation | undefined
 }

@@ -12,8 +12,14 @@ export type { CapturedClosure, CapturedState, ClosureLinks } from './closure-gra
 export { isPlainData } from './capture/plain-data.ts'
 export { withoutHelperNames } from './revive/parsing-calls.ts'
 export { reviveClosure, reviveValue, type ReviveContext } from './revive/revive.ts'
-export { SharedHandle, type SharedPort, type ShippedHandle } from './shared-handle.ts'
-export { packageMissing, Packages, usePackagesOf, type PackageNeed } from './packages/packages.ts'
+export { packagesInBytes, SharedHandle, type SharedPort, type ShippedHandle } from './shared-handle.ts'
+export {
+  distinctNeeds,
+  packageMissing,
+  Packages,
+  usePackagesOf,
+  type PackageNeed,
+} from './packages/packages.ts'
 export { statelessFunction } from './syntax/stateless.ts'
 export { onlyKeys, tokeniserOf, type Tokeniser } from './syntax/tokeniser.ts'
 export { linkClosures } from './capture/link-closures.ts'

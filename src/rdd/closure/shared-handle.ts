@@ -1,3 +1,8 @@
+import type { PackageNeed } from './packages/packages.ts'
+
+/** The packages that an encoded value of a shared variable names. A closure that holds these bytes needs them, too. */
+export const packagesInBytes = new WeakMap<object, readonly PackageNeed[]>()
+
 /** What a closure has in place of a shared variable: its name, and what a task must know of it beforehand. */
 export interface ShippedHandle {
   what: 'broadcast' | 'accumulator'
@@ -13,6 +18,11 @@ export abstract class SharedHandle {
   abstract readonly id: string
   /** Gives what a closure has in place of the variable. @throws where the variable cannot be used any more */
   abstract shipped(): ShippedHandle
+
+  /** Those that its value names. */
+  get packages(): readonly PackageNeed[] {
+    return []
+  }
 }
 
 /** The executing task's end of shared variables. */

@@ -1,4 +1,4 @@
-import type { ClosureLinks, PackageNeed } from '../closure/index.ts'
+import { distinctNeeds, type ClosureLinks } from '../closure/index.ts'
 import type { ClassRegistry } from '../plan/class-registry.ts'
 import { closureRefs } from '../plan/plan-graph.ts'
 import type { Action, ClosureRef, Plan, PlanNode } from '../plan/plan.ts'
@@ -43,7 +43,7 @@ export function assemblePlan(
     ids.set(fingerprint, nodes.push(node) - 1)
   }
   const numbered = closures.numbered(action, [action])
-  const needed = byName([...closures.used].flatMap(closure => closure.packages).concat(packages))
+  const needed = distinctNeeds([...closures.used].flatMap(closure => closure.packages).concat(packages))
   const plan: Plan = {
     version: 2,
     nodes,
@@ -125,14 +125,6 @@ class PlanClosures {
     this.#keys.set(group, keys.set(key, number))
     return number
   }
-}
-
-/** One need for each package, sorted so that equal plans are equal bytes. */
-function byName(needs: readonly PackageNeed[]): PackageNeed[] {
-  const packages = new Map<string, PackageNeed>()
-  for (const need of needs)
-    if (need.version !== undefined || !packages.has(need.name)) packages.set(need.name, need)
-  return [...packages.values()].sort((a, b) => (a.name < b.name ? -1 : 1))
 }
 
 function sharedBy(

@@ -31,7 +31,11 @@ export class ClassRegistry {
     checkSerializableClass(type)
     const captured = capture(type, { ...options, operator: 'registerClass', classes: this.ids })
     const closure = encodeClosure(captured)
-    const hash = createHash('sha256').update(closure).digest('hex').slice(0, ID_DIGITS)
+    // Stored rows have ids, which must not change with the folders of packages.
+    const hash = createHash('sha256')
+      .update(encodeClosure(captured, { withPlaces: false }))
+      .digest('hex')
+      .slice(0, ID_DIGITS)
     const id = `${type.name}#${hash}`
     this.packages.push(...captured.packages)
     this.classes.push({ id, closure })

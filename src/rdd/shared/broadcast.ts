@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { ShoalError } from '../../base/errors.ts'
-import { SharedHandle, type ShippedHandle } from '../closure/index.ts'
+import { packagesInBytes, SharedHandle, type PackageNeed, type ShippedHandle } from '../closure/index.ts'
 import { BROADCAST } from './shared-config.ts'
 
 /** A broadcast as plans name it. */
@@ -84,6 +84,10 @@ export class Broadcast<T> extends SharedHandle {
   override shipped(): ShippedHandle {
     this.#source()
     return { what: 'broadcast', of: undefined }
+  }
+
+  override get packages(): readonly PackageNeed[] {
+    return packagesInBytes.get(this.#source().bytes) ?? []
   }
 
   get ref(): BroadcastRef {

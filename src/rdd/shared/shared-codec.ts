@@ -4,7 +4,9 @@ import {
   captureValue,
   encodeClosure,
   isPlainData,
+  packagesInBytes,
   reviveValue,
+  type CapturedClosure,
   type CaptureOptions,
 } from '../closure/index.ts'
 
@@ -26,13 +28,15 @@ export interface ValueOptions extends Pick<CaptureOptions, 'globals' | 'classes'
 /** @throws VALUE_REFUSED for what is larger than `maxBytes` or refers to another shared variable, CLOSURE_REFUSED for what cannot travel */
 export function encodeValue(value: unknown, options: ValueOptions): Uint8Array {
   const plain = plainBytes(value)
-  const bytes = plain ?? graphBytes(value, options)
+  const graph = plain === undefined ? graphOf(value, options) : undefined
+  const bytes = plain ?? encodeClosure(graph!)
   if (bytes.byteLength > options.maxBytes) {
     throw refused(options, `it takes ${bytes.byteLength} bytes, and ${options.maxBytes} are the most`)
   }
   const whole = new Uint8Array(bytes.byteLength + 1)
   whole[0] = plain === undefined ? GRAPH : PLAIN
   whole.set(bytes, 1)
+  if (graph !== undefined) packagesInBytes.set(whole, graph.packages)
   return whole
 }
 
@@ -55,12 +59,12 @@ function plainBytes(value: unknown): Uint8Array | undefined {
   }
 }
 
-function graphBytes(value: unknown, options: ValueOptions): Uint8Array {
+function graphOf(value: unknown, options: ValueOptions): CapturedClosure {
   const captured = captureValue(value, { ...options, maxNodes: Infinity })
   if (captured.shared.length > 0) {
     throw refused(options, 'it refers to another broadcast or accumulator; capture both in the function')
   }
-  return encodeClosure(captured)
+  return captured
 }
 
 function refused({ operator }: { operator: string }, reason: string): ShoalError<'VALUE_REFUSED'> {

@@ -11,7 +11,8 @@ import type { FunctionSource } from '../syntax/function-source.ts'
 import type { CaptureTrace } from './link-closures.ts'
 import { changesCopy } from '../syntax/mutations.ts'
 import { addedKeys, deletedMember } from './own-properties.ts'
-import { findPackage, packageName } from '../packages/package-files.ts'
+import { packageName } from '../packages/package-files.ts'
+import { capturedName, importNeed, needOf, type PackageNeed } from '../packages/packages.ts'
 import { obstacleReasons } from './refusal.ts'
 import { replacedMembers } from '../replaced-globals.ts'
 import { SharedHandle } from '../shared-handle.ts'
@@ -36,8 +37,7 @@ let functionsSeen = 0
 
 /** Takes the functions and classes of one capture: their text, their variables and their properties. */
 export class FunctionCapturer {
-  /** The version of each package that they need, by its name. */
-  readonly packages = new Map<string, string | undefined>()
+  readonly packages: PackageNeed[] = []
   readonly #graph: CaptureGraph
   readonly #trail: CaptureTrail
   readonly #origins: CaptureOrigins
@@ -78,8 +78,9 @@ export class FunctionCapturer {
     const packaged = this.#origins.packaged(fn, url)
     if (packaged !== undefined) {
       this.#trail.charge(packaged.package.length + packaged.path.join('.').length)
-      this.#need(packaged.package, packaged.version)
-      return { kind: 'package', ...packaged }
+      const name = capturedName(packaged, fn)
+      this.packages.push(needOf(name))
+      return { kind: 'package', ...name }
     }
     const source = this.#origins.parse(fn, text)
     const place = location === undefined || url === '' ? undefined : sourceLocation(location, source)
@@ -91,7 +92,8 @@ export class FunctionCapturer {
     const { obstacle, uses } = source.free
     if (obstacle !== undefined) this.#refuse(obstacleReasons[obstacle])
     this.#trail.charge(source.text.length + (this.#trail.place?.file.length ?? 0))
-    for (const { specifier } of source.free.dynamicImports) this.#import(specifier)
+    const roots = new Map<string, string>()
+    for (const { specifier } of source.free.dynamicImports) this.#import(specifier, roots)
     const deleted = deletedMember(fn, source)
     if (deleted !== undefined)
       this.#refuse(`its member ${deleted} was deleted, and its text would bring that back`)
@@ -150,6 +152,7 @@ export class FunctionCapturer {
       captures,
       properties,
       prototype,
+      ...(roots.size > 0 && { roots }),
       location: undefined,
     }
   }
@@ -158,7 +161,7 @@ export class FunctionCapturer {
    * Checks what an `import()` in the text names. The executing peer finds packages; a file of the user's own exists
    * only here.
    */
-  #import(specifier: string | undefined): void {
+  #import(specifier: string | undefined, roots: Map<string, string>): void {
     if (specifier === undefined || /^(\/|file:)/.test(specifier)) {
       this.#trail.warn('import() of a name that is computed, or of a path, is resolved on the executing peer')
     } else if (/^\.{0,2}\/|^\.{1,2}$|^#/.test(specifier)) {
@@ -171,12 +174,10 @@ export class FunctionCapturer {
         packageName(specifier) ?? this.#refuse(`it calls import('${specifier}'), which names no package`)
       const file = this.#trail.place?.file
       const directory = file === undefined || !isAbsolute(file) ? process.cwd() : dirname(file)
-      this.#need(name, findPackage(name, directory)?.manifest.version)
+      const need = importNeed(name, directory)
+      this.packages.push(need)
+      if (need.root !== undefined) roots.set(name, need.root)
     }
-  }
-
-  #need(name: string, version: string | undefined): void {
-    if (version !== undefined || !this.packages.has(name)) this.packages.set(name, version)
   }
 
   #superclass(fn: Function, { superclass }: FunctionSource, captures: Capture[]): void {

@@ -23,8 +23,8 @@ import {
   namedKeys,
   ownKeys,
 } from './own-properties.ts'
-import type { PackageNeed } from '../packages/packages.ts'
-import { SharedHandle } from '../shared-handle.ts'
+import { distinctNeeds } from '../packages/packages.ts'
+import { packagesInBytes, SharedHandle } from '../shared-handle.ts'
 import { isObject, isRow, ownConstructor, pathStep, shortly, symbolValue, viewName } from '../value-shape.ts'
 
 export interface CaptureOptions {
@@ -132,9 +132,7 @@ class Capturer {
     }
     this.#trail.warnOfSize()
     const { warnings, sizeBytes } = this.#trail
-    const packages = Array.from(this.#functions.packages, ([name, version]): PackageNeed =>
-      version === undefined ? { name } : { name, version },
-    )
+    const packages = distinctNeeds(this.#functions.packages)
     return {
       root,
       nodes: this.#nodes,
@@ -185,6 +183,7 @@ class Capturer {
     const known = this.#ids.get(handle)
     if (known !== undefined) return { kind: 'node', id: known }
     this.#shared.add(handle)
+    this.#functions.packages.push(...handle.packages)
     return this.#node(handle, () => {
       const { what, of } = handle.shipped()
       return { kind: 'shared', what, id: handle.id, of: this.#value(of) }
@@ -252,6 +251,7 @@ class Capturer {
 
   #bytes(value: ArrayBufferView | ArrayBufferLike): Node {
     const isView = ArrayBuffer.isView(value)
+    this.#functions.packages.push(...(packagesInBytes.get(value) ?? []))
     if (isView && types.isSharedArrayBuffer(value.buffer)) {
       this.#refuse('it is shared memory; peers share none; copy it into an ordinary array first')
     }

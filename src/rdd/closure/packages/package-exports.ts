@@ -1,7 +1,15 @@
 import { createRequire } from 'node:module'
+import { relative } from 'node:path'
 import { types } from 'node:util'
 import { isLoaded } from '../function-inspector.ts'
-import { entryFile, entrySubpaths, readManifest, subpathOf, type LoadedAs } from './package-files.ts'
+import {
+  entryFile,
+  entrySubpaths,
+  readManifest,
+  realPath,
+  subpathOf,
+  type LoadedAs,
+} from './package-files.ts'
 
 /** How a value is found in a package on any peer. */
 export interface PackageName {
@@ -13,6 +21,8 @@ export interface PackageName {
   as: LoadedAs
   /** The names that lead from the module's exports to the value; none for `module.exports` itself. */
   path: string[]
+  /** Where the program has the module: the real folder of the package, and the file below it. Absent in 0.2.0. */
+  place?: { root: string; file: string }
 }
 
 type Index = Map<object, string[]>
@@ -60,7 +70,8 @@ function search(value: object, file: string, name: string, root: string): Packag
   for (const entry of [...loaded, ...others]) {
     const path = indexOf(entry).get(value)
     if (path === undefined) continue
-    return { package: name, version: manifest.version, ...entries.get(entry)!, path }
+    const place = { root: realPath(root), file: relative(root, entry) }
+    return { package: name, version: manifest.version, ...entries.get(entry)!, path, place }
   }
   return undefined
 }

@@ -1,8 +1,16 @@
-import { resolve } from 'node:path'
+import { join, resolve, sep } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { ShoalError } from '../../../base/index.ts'
 import { moduleExports, type PackageName } from './package-exports.ts'
-import { entryFile, findPackage, packageName } from './package-files.ts'
+import {
+  entryFile,
+  findPackage,
+  packageName,
+  packagesOf,
+  readManifest,
+  realPath,
+  type Manifest,
+} from './package-files.ts'
 
 /** A package that closures name. */
 export interface PackageNeed {
@@ -27,7 +35,11 @@ export interface PackageCheck {
   warnings: string[]
 }
 
-/** The packages that a peer can name: those that Node would find from one directory. */
+/** The packages and values that this thread has captured. Local tasks use these, whichever loader brought them. */
+const capturedRoots = new Set<string>()
+const capturedValues = new Map<string, unknown>()
+
+/** The packages that a peer can name: those of the bundle, and those that Node would find from one directory. */
 export class Packages {
   readonly directory: string
   /** Below it, the packages and files that travelled lie at the absolute paths that they have in the program. */
@@ -45,8 +57,8 @@ export class Packages {
   check(needs: readonly PackageNeed[]): PackageCheck {
     const missing: PackageLack[] = []
     const warnings: string[] = []
-    for (const { name, version } of needs) {
-      const have = findPackage(name, this.directory)?.manifest.version
+    for (const { name, version, root } of needs) {
+      const have = (this.#own(root) ?? findPackage(name, this.directory))?.manifest.version
       const wanted = version === undefined ? {} : { wanted: version }
       if (have === undefined) missing.push({ name, ...wanted })
       else if (version === undefined || have === version) continue
@@ -58,9 +70,10 @@ export class Packages {
   }
 
   /** Gives the value that a name stands for in this process. @throws PACKAGE_MISSING */
-  named({ package: name, version, subpath, as, path }: PackageName): unknown {
-    const found = findPackage(name, this.directory)
-    if (found === undefined) throw packageMissing({ name, wanted: version }, this.directory)
+  named(named: PackageName): unknown {
+    const { package: name, version, subpath, path } = named
+    if (named.place !== undefined && capturedValues.has(keyOf(named))) return capturedValues.get(keyOf(named))
+    const { file, ...found } = this.locate(named)
     const what = `${name}${subpath.slice(1)}`
     const lacks = (cause?: unknown): ShoalError =>
       new ShoalError(
@@ -70,7 +83,6 @@ export class Packages {
           `which version ${version} has: install that`,
         cause === undefined ? undefined : { cause },
       )
-    const file = entryFile(found.root, found.manifest, subpath, as)
     if (file === undefined) throw lacks()
     let value: unknown
     try {
@@ -86,11 +98,32 @@ export class Packages {
     return value
   }
 
+  /** Finds the package of a name, and its module. @throws PACKAGE_MISSING */
+  locate({ package: name, version, subpath, as, place }: PackageName): Found & { file: string | undefined } {
+    const own = this.#own(place?.root)
+    if (own !== undefined && place !== undefined) return { ...own, file: join(own.root, place.file) }
+    const found = findPackage(name, this.directory)
+    if (found === undefined) throw packageMissing({ name, wanted: version }, this.directory)
+    return { ...found, file: entryFile(found.root, found.manifest, subpath, as) }
+  }
+
+  /** The program's very package: in the bundle, or in its place if this thread is the program. */
+  #own(programRoot: string | undefined): Found | undefined {
+    if (programRoot === undefined) return undefined
+    const bundled = this.bundleRoot === undefined ? [] : [join(this.bundleRoot, programRoot)]
+    for (const root of capturedRoots.has(programRoot) ? [...bundled, programRoot] : bundled) {
+      const manifest = readManifest(root)
+      if (manifest !== undefined) return { root, manifest }
+    }
+    return undefined
+  }
+
   /**
    * Does what `import(specifier)` of a closure asks for: loads a package, a module of Node, or an absolute path. A
    * closure has no file that a path could be relative to.
+   * @param roots The program's folders of the packages that the text names.
    */
-  async import(specifier: string): Promise<unknown> {
+  async import(specifier: string, roots?: ReadonlyMap<string, string>): Promise<unknown> {
     if (/^(node|data):/.test(specifier) || process.getBuiltinModule(specifier) !== undefined) {
       return await import(specifier)
     }
@@ -104,11 +137,61 @@ export class Packages {
         `import(${JSON.stringify(specifier)}) names a file of the requester; import it at the top of the program and capture what it exports`,
       )
     }
-    const found = findPackage(name, this.directory)
+    const found = this.#own(roots?.get(name)) ?? findPackage(name, this.directory)
     const file = found && entryFile(found.root, found.manifest, `.${specifier.slice(name.length)}`, 'import')
     if (file === undefined) throw packageMissing({ name }, this.directory)
     return await import(pathToFileURL(file).href)
   }
+}
+
+interface Found {
+  root: string
+  manifest: Manifest
+}
+
+function keyOf({ place, path }: PackageName): string {
+  return JSON.stringify([place?.root, place?.file, path])
+}
+
+/** Notes a value that this thread captures, and gives its name as the program knows it: a worker leaves out its bundle. */
+export function capturedName(name: PackageName, value: unknown): PackageName {
+  if (name.place === undefined) return name
+  const { bundleRoot } = packagesHere()
+  const prefix = bundleRoot === undefined ? '' : realPath(bundleRoot)
+  const { root, file } = name.place
+  const named = {
+    ...name,
+    place: { root: root.startsWith(prefix + sep) ? root.slice(prefix.length) : root, file },
+  }
+  capturedRoots.add(root)
+  capturedValues.set(keyOf(named), value)
+  return named
+}
+
+export function needOf({ package: name, version, place }: PackageName): PackageNeed {
+  return { name, version, ...(place && { root: place.root }) }
+}
+
+/** What `import(name)` needs in a directory. A workspace is no folder that travels, so it gets no root. */
+export function importNeed(name: string, directory: string): PackageNeed {
+  const found = findPackage(name, directory)
+  if (found === undefined) return { name }
+  const { version } = found.manifest
+  const root = realPath(found.root)
+  if (packagesOf(join(root, 'package.json')).length === 0) return { name, version }
+  capturedRoots.add(root)
+  return { name, version, root }
+}
+
+/** One need for each folder, sorted so that equal plans are equal bytes. */
+export function distinctNeeds(needs: Iterable<PackageNeed>): PackageNeed[] {
+  const distinct = new Map<string, PackageNeed>()
+  for (const need of needs) {
+    const key = need.root ?? need.name
+    if (!distinct.has(key) || (need.version !== undefined && need.root === undefined)) distinct.set(key, need)
+  }
+  const order = ({ name, root = '' }: PackageNeed): string => `${name} ${root}`
+  return [...distinct.values()].sort((a, b) => (order(a) < order(b) ? -1 : 1))
 }
 
 let here: Packages | undefined

@@ -61,7 +61,7 @@ export function buildFunction(
   const { source, importer } = withImporter(node)
   if (importer !== undefined) {
     declarations += `const ${importer}=${given}[${held.length}];`
-    held.push((specifier: unknown) => packagesHere().import(String(specifier)))
+    held.push((specifier: unknown) => packagesHere().import(String(specifier), node.roots))
   }
   const prefix = `(${given}=>{"use strict";${declarations}`
   const setters = assigned.map(({ name }) => `,${given}=>{${name}=${given}}`).join('')

@@ -1,5 +1,8 @@
+import { cpSync, realpathSync } from 'node:fs'
+import { join } from 'node:path'
 import vm from 'node:vm'
 import { afterAll, describe, expect, test } from 'vitest'
+import { createLocal } from '../../../../src/index.ts'
 import { capture, encodeClosure, Packages, reviveClosure } from '../../../../src/rdd/closure/index.ts'
 import { PackageFolder } from '../../../support/package-folder.ts'
 import { RemotePeer } from './fixtures/in-worker.ts'
@@ -137,6 +140,10 @@ function job(name: string): (...args: unknown[]) => unknown {
   return found
 }
 
+function need(name: string, version: string): object {
+  return { name, version, root: realpathSync(join(folder.directory, 'node_modules', name)) }
+}
+
 describe('what comes from packages travels by name', () => {
   const cases: [name: string, args: unknown[], value: unknown][] = [
     ['named', [4], 8],
@@ -173,10 +180,10 @@ describe('what comes from packages travels by name', () => {
   })
 
   test('the captured closure says which packages it needs, with their versions here', () => {
-    expect(capture(job('named')).packages).toEqual([{ name: 'modern', version: '2.3.4' }])
-    expect(capture(job('getter')).packages).toEqual([{ name: '@scope/compiled', version: '0.4.1' }])
-    expect(capture(job('dynamic')).packages).toEqual([{ name: 'modern', version: '2.3.4' }])
-    expect(capture(job('through')).packages).toEqual([{ name: 'modern', version: '2.3.4' }])
+    expect(capture(job('named')).packages).toEqual([need('modern', '2.3.4')])
+    expect(capture(job('getter')).packages).toEqual([need('@scope/compiled', '0.4.1')])
+    expect(capture(job('dynamic')).packages).toEqual([need('modern', '2.3.4')])
+    expect(capture(job('through')).packages).toEqual([need('modern', '2.3.4')])
     expect(capture(() => 1).packages).toEqual([])
   })
 
@@ -188,7 +195,7 @@ describe('what comes from packages travels by name', () => {
     )
     const fn = vm.runInContext('x => helper(x) + new modern.Point(3, 4).length', context) as Function
     const captured = capture(fn, { globals: context })
-    expect(captured.packages).toEqual([{ name: 'modern', version: '2.3.4' }])
+    expect(captured.packages).toEqual([need('modern', '2.3.4')])
     expect(await remote.revive(encodeClosure(captured), 1)).toBe(9)
   })
 
@@ -197,6 +204,44 @@ describe('what comes from packages travels by name', () => {
     expect(await remote.call(job('computed'), 'modern/math')).toEqual(['cube', 'twice'])
     expect(await remote.call(job('computed'), 'node:path')).toContain('join')
     await expect(remote.call(job('computed'), './job.mjs')).rejects.toThrow(/names a file of the requester/)
+  })
+})
+
+describe('packages that travel', () => {
+  test.each([
+    ['named', 8],
+    ['dynamic', 64],
+  ])('a worker finds them below its bundle root: %s', async (name, value) => {
+    using bundle = new PackageFolder()
+    const root = join(realpathSync(folder.directory), 'node_modules/modern')
+    cpSync(root, join(bundle.directory, root), { recursive: true })
+    await using worker = new RemotePeer(bare.directory, bundle.directory)
+    expect(await worker.call(job(name), 4)).toBe(value)
+  })
+
+  test('those of broadcast values and of zeros of accumulators count', async () => {
+    await using mesh = createLocal()
+    const shared = mesh.broadcast({ double: job('direct') })
+    const total = mesh.accumulator({ zero: { double: job('direct') }, add: sum => sum, merge: sum => sum })
+    expect(capture(() => shared.value).packages).toEqual([need('modern', '2.3.4')])
+    expect(capture(() => total.add(1)).packages).toEqual([need('modern', '2.3.4')])
+    expect(
+      await mesh
+        .range(2)
+        .map(n => shared.value.double(n))
+        .collect(),
+    ).toEqual([0, 2])
+  })
+
+  test('two versions of one name are two needs', async () => {
+    folder.install(
+      '../old/node_modules/modern',
+      { version: '1.0.0' },
+      { 'index.js': 'exports.twice = x => x + x' },
+    )
+    const { old } = await folder.program<Jobs>('old/job.mjs', `export { twice as old } from 'modern'`)
+    const current = job('direct')
+    expect(capture(() => old(current(1))).packages.map(({ version }) => version)).toEqual(['2.3.4', '1.0.0'])
   })
 })
 
