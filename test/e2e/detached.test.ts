@@ -208,6 +208,8 @@ test('a failure, a cancellation and an output that is there are told to whoever 
   await (await words.detached().saveAsTextFile(own('/words'), { overwrite: true })).wait()
   expect(await textOf(mesh!.fs.get(own('/words/part-00001')))).toBe('b\n')
   await expect(mesh!.fs.stat(own('/broken'))).rejects.toMatchObject({ code: 'NOT_FOUND' })
+  // It would keep its parts for a day.
+  await broken.cancel()
   await waitFor('all workers to be free and all directories gone', async () => {
     const running = (await mesh!.jobs()).filter(({ status }) => status === 'running')
     const left = await mesh!.fs.ls('/.jobs')

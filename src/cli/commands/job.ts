@@ -11,7 +11,7 @@ export function jobCommand(): CommandType {
     .option('--follow', 'print events as they happen, until the job ends')
     .option('--timeline', 'draw a timeline of tasks by peer')
     .option('--events', 'print the raw job events as JSON lines (docs/job-events.md)')
-  command.addCommand(resultCommand()).addCommand(cancelCommand())
+  command.addCommand(resultCommand()).addCommand(resumeCommand()).addCommand(cancelCommand())
   return shared(command, 'shoal job 1f0c9a2b3d4e/7 --timeline', 'shoal job --follow').action(
     async (
       job: string | undefined,
@@ -24,6 +24,20 @@ export function jobCommand(): CommandType {
     ) => {
       const { showJob } = await import('../mesh/show-job.ts')
       await showJob(job, { follow, timeline, events }, settingsOf(self))
+    },
+  )
+}
+
+function resumeCommand(): CommandType {
+  const command = new Command('resume')
+    .description(
+      'Resume a failed detached save. Computes only the missing parts, and exits once the job runs again.',
+    )
+    .argument('<job>', 'job id from `shoal jobs`')
+  return shared(command, 'shoal job resume 1f0c9a2b3d4e/1').action(
+    async (job: string, _options: unknown, self: CommandType) => {
+      const { resumeJob } = await import('../job/resume-job.ts')
+      await resumeJob(job, settingsOf(self))
     },
   )
 }

@@ -17,9 +17,12 @@ export interface ReportOptions {
 }
 
 /** The text of `shoal job`, and of `.job` in the REPL. */
-export function describeJob(view: JobView, options: ReportOptions): string {
+export function describeJob(view: JobView & { advice?: string }, options: ReportOptions): string {
   const { nameOf } = options
-  const parts = [header(view, options), stageTable(view, options)]
+  const advice = view.advice === undefined ? '' : `\n  ${view.advice}`
+  const parts = [header(view, options) + advice]
+  // All events may be with a leader that is gone.
+  if (view.stages.length > 0) parts.push(stageTable(view, options))
   if (view.peers.length > 0) parts.push(peerTable(view, nameOf))
   if (view.slowest.length > 0) parts.push(slowestTable(view, nameOf))
   if (view.failures.length > 0) parts.push(failureList(view, nameOf))
@@ -52,8 +55,9 @@ function header(view: JobView, { nameOf, nowMs }: ReportOptions): string {
   if (startedMs !== undefined)
     lines.push(`  began ${humanTime(startedMs)}, submitted by ${nameOf(requester)}`)
   if (leaders.length > 0) {
-    const line = leaders.map(({ peer, term }) => `${nameOf(peer)} (term ${term})`).join(', then ')
-    lines.push(`  led by ${line}`)
+    // One leader may have led several runs.
+    const terms = new Set(leaders.map(({ peer, term }) => `${nameOf(peer)} (term ${term})`))
+    lines.push(`  led by ${[...terms].join(', then ')}`)
   }
   if (error !== undefined) lines.push(`  ${colors.red(error.code)}: ${error.message}`)
   if (view.outputLines + view.outputSuppressed > 0) {

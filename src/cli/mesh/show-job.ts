@@ -8,6 +8,7 @@ import {
   type MeshOperations,
 } from '../../node/control.ts'
 import { attached } from '../attached.ts'
+import { withFailedSave } from '../job/failed-save.ts'
 import { describeJob, noteLine } from '../job/job-report.ts'
 import type { Settings } from '../settings.ts'
 import { print, printJson } from '../terminal/terminal.ts'
@@ -35,7 +36,7 @@ export async function showJob(
     else if (options.events) for await (const event of mesh.jobEvents(id, { signal })) printLine(event)
     else if (settings.json) {
       const { events, silent } = await mesh.jobHistory(id, { signal })
-      printJson({ ...viewJob(id, events), silent })
+      printJson({ ...(await withFailedSave(mesh, viewJob(id, events), signal)), silent })
     } else print(await jobText(mesh, id, options.timeline, signal))
   })
 }
@@ -48,7 +49,8 @@ export async function jobText(
   signal: AbortSignal,
 ): Promise<string> {
   const [history, nameOf] = await Promise.all([mesh.jobHistory(jobId, { signal }), names(mesh, signal)])
-  return report(viewJob(jobId, history.events), nameOf, history.silent, withTimeline)
+  const view = await withFailedSave(mesh, viewJob(jobId, history.events), signal)
+  return report(view, nameOf, history.silent, withTimeline)
 }
 
 /** The id of the latest job. @throws JOB_UNKNOWN when the mesh remembers none */
@@ -73,7 +75,7 @@ async function followJob(
     else if (isForPeople(event)) print(noteLine(event, viewer.view(), nameOf))
   }
   if (options.events || settings.json) return
-  print(`\n${report(viewer.view(), nameOf, [], options.timeline)}`)
+  print(`\n${report(await withFailedSave(mesh, viewer.view(), signal), nameOf, [], options.timeline)}`)
 }
 
 /** False for events of single tasks that went well, which are too many to read. */

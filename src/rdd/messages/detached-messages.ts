@@ -22,6 +22,14 @@ export const detachJob = message({
   reply: nothing,
 })
 
+/** Begins the next run of a failed save, whose inputs the client has checked. Idempotent by the number of the failed run. */
+export const resumeJob = message({
+  name: 'rdd.job.resume',
+  from: 'everyone',
+  request: z.object({ jobId: z.string().max(NAME_MAX), run: count, startsOver: z.boolean() }),
+  reply: nothing,
+})
+
 /** The result of a detached job has been read whole: it may go. */
 export const takeResult = message({
   name: 'rdd.job.taken',
@@ -46,5 +54,6 @@ export const detachedStatus = message({
     keptUntilMs: z.number().exactOptional(),
     detached: detachedTerms,
     partsDone: count,
+    run: count.exactOptional(),
   }),
 })

@@ -25,6 +25,7 @@ const jobEnd = z.object({
   code: z.custom<ErrorCode>(value => typeof value === 'string' && value.length <= NAME_MAX).exactOptional(),
   tasks: count.exactOptional(),
   retried: count.exactOptional(),
+  run: count.exactOptional(),
 })
 
 const resultGone = z.object({
@@ -51,4 +52,18 @@ export const jobsCommand: z.ZodType<JobsCommand> = z.discriminatedUnion('type', 
     }),
   }),
   z.object({ type: z.literal('age-results') }),
+  z.object({
+    type: z.literal('resume'),
+    jobId: z.string().max(NAME_MAX),
+    run: count,
+    startsOver: z.boolean(),
+  }),
+  z.object({
+    type: z.literal('read-shuffles'),
+    jobId: z.string().max(NAME_MAX),
+    run: count,
+    term: count,
+    shuffles: z.array(z.object({ node: count, version: count })).max(JOBS.planPartitionsMax),
+    writesParts: z.boolean(),
+  }),
 ])

@@ -18,15 +18,22 @@ export const cancelJob = message({
   reply: z.object({}),
 })
 
+const ttlMs = z.number().int().min(1).max(DETACHED.ttlMaxMs)
+
 export const detachedTerms: z.ZodType<DetachedTerms> = z.object({
   partitions: z.number().int().nonnegative().max(JOBS.partitionsMax),
   suffix: z.string().max(SUFFIX_MAX),
   output: z.discriminatedUnion('kind', [
-    z.object({ kind: z.literal('files'), path: z.string().max(PATH_MAX), overwrite: z.boolean() }),
+    z.object({
+      kind: z.literal('files'),
+      path: z.string().max(PATH_MAX),
+      overwrite: z.boolean(),
+      ttlMs: ttlMs.exactOptional(),
+    }),
     z.object({
       kind: z.literal('result'),
       fold: z.enum(['rows', 'row', 'sum', 'none']),
-      ttlMs: z.number().int().min(1).max(DETACHED.ttlMaxMs),
+      ttlMs,
     }),
   ]),
 })

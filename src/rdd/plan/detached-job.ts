@@ -1,4 +1,5 @@
 import type { AbortOptions } from '../../base/deadline.ts'
+import { humanTime } from '../../base/units.ts'
 import type { Plan, PlanNode } from './plan.ts'
 
 /** Jobs that need no client: what is agreed about them, and what a program sees of them. */
@@ -15,8 +16,11 @@ export type DetachedFold =
   | 'none'
 
 export type DetachedOutput =
-  /** A mesh directory of part files, which appears whole at the end. */
-  | { kind: 'files'; path: string; overwrite: boolean }
+  /**
+   * A mesh directory of part files, which appears whole at the end. After a failure the finished parts stay for `ttlMs`; clients
+   * of 0.2.0 give none, and their jobs cannot be resumed.
+   */
+  | { kind: 'files'; path: string; overwrite: boolean; ttlMs?: number }
   /** Kept in the mesh until it is taken or its time is over. */
   | { kind: 'result'; fold: DetachedFold; ttlMs: number }
 
@@ -34,9 +38,28 @@ export function detachedDirectory(jobId: string): string {
   return `${DETACHED_ROOT}/${jobId.replace('/', '-')}`
 }
 
-/** In it: the parts, and nothing else. */
-export function partsDirectory(jobId: string): string {
-  return `${detachedDirectory(jobId)}/out`
+/** In it: the parts, and nothing else. @param partsRun the last run that started over, if any did */
+export function partsDirectory({
+  jobId,
+  partsRun,
+}: {
+  jobId: string
+  partsRun?: number | undefined
+}): string {
+  return `${detachedDirectory(jobId)}/out${partsRun === undefined ? '' : `-${partsRun}`}`
+}
+
+/**
+ * The id by which scheduler and executors know the current run of a job. Each run has its own session, so it shares no attempts,
+ * map outputs or workers with earlier ones.
+ */
+export function runIdOf({ jobId, run = 0 }: { jobId: string; run?: number | undefined }): string {
+  return run === 0 ? jobId : jobId.replace('/', `_${run}/`)
+}
+
+/** The job that a run belongs to. Other ids stay as they are. */
+export function jobIdOf(runId: string): string {
+  return runId.replace(/_\d+\/1$/, '/1')
 }
 
 export const DETACHED_ROOT = '/.jobs'
@@ -52,9 +75,26 @@ export function partName(partition: number, suffix: string): string {
 
 /** Which part of which detached job a file is; undefined for every other file. */
 export function detachedPartAt(path: string): { jobId: string; partition: number } | undefined {
-  const found = /^\/\.jobs\/([0-9a-z]+)-1\/out\/part-(\d{5,})(?:\.[^/]*)?$/.exec(path)
+  const found = /^\/\.jobs\/([0-9a-z]+)-1\/out(?:-\d+)?\/part-(\d{5,})(?:\.[^/]*)?$/.exec(path)
   if (found === null) return undefined
   return { jobId: `${found[1]}/1`, partition: Number(found[2]) }
+}
+
+/** The partitions that are finished, from a listing of the job's `partsDirectory`. */
+export function finishedParts(entries: readonly { path: string }[]): number[] {
+  return entries.flatMap(({ path }) => detachedPartAt(path)?.partition ?? [])
+}
+
+/** Tells people what is left of a failed save, and what they can do with it. */
+export function resumeAdvice(
+  jobId: string,
+  { done, of }: DetachedStatus['parts'],
+  keptUntilMs: number,
+): string {
+  return (
+    `${done} of ${of} parts are finished and stay until ${humanTime(keptUntilMs)}: ` +
+    `\`shoal job resume ${jobId}\` computes the rest, and \`shoal job cancel ${jobId}\` removes them`
+  )
 }
 
 /** How a detached job stands, as the mesh knows it. */
@@ -71,8 +111,10 @@ export interface DetachedStatus {
   parts: { done: number; of: number }
   /** Directory that the job writes, if that is what it does. */
   path?: string
-  /** The result waits until then. */
+  /** The result, or the finished parts of a failed save, stay until then. */
   keptUntilMs?: number
+  /** Of a failed save that can be resumed: how many parts are finished, until when they stay, and the command. */
+  advice?: string
 }
 
 export interface ResultOptions extends AbortOptions {
@@ -92,8 +134,14 @@ export interface DetachedJob<R> {
    * mesh, but not from this object. @throws as `wait`; RESULT_GONE when it was taken before or its time is over
    */
   result(options?: ResultOptions): Promise<R>
-  /** @throws JOB_UNKNOWN when it does not run */
+  /** Of a failed save, removes the finished parts. @throws JOB_UNKNOWN when it neither runs nor can be resumed */
   cancel(reason?: string, options?: AbortOptions): Promise<void>
+  /**
+   * Has the mesh compute the missing parts of a failed save, under the same id. Resolves when the job runs again, and does
+   * nothing if it runs already.
+   * @throws RESUME_REFUSED when an input has changed, the parts are gone, or the job is no failed save; JOB_UNKNOWN
+   */
+  resume(options?: AbortOptions): Promise<void>
 }
 
 export interface DetachOptions extends AbortOptions {
@@ -103,7 +151,7 @@ export interface DetachOptions extends AbortOptions {
   taskTimeoutMs?: number
   /** As for every action: false turns speculative attempts off. @default that of `connect()`, true */
   speculation?: boolean
-  /** How long a result waits to be taken. @default DETACHED.ttlMs, a day */
+  /** How long a result waits to be taken, or a failed save to be resumed. @default DETACHED.ttlMs, a day */
   ttlMs?: number
 }
 

@@ -2,6 +2,7 @@ import { invariant, ShoalError, toWire, type ErrorCode, type WireError } from '.
 import type { ApplyContext, SubMachine } from '../../base/submachine.ts'
 import { DETACHED, JOBS } from '../config.ts'
 import type { DetachedTerms } from '../plan/detached-job.ts'
+import { judgeReads, type ShuffleReads, type ShuffleRecord } from './shuffle-record.ts'
 
 /**
  * The part of the replicated state that knows of jobs. Attached ones are listed so that every peer can list them, not so that
@@ -30,8 +31,15 @@ export interface JobRecord {
   detached?: DetachedTerms
   /** Decrypts the environment variables in its stored plan. Never listed. */
   variablesKey?: string
-  /** Of a detached job that is done: until then, in log time, its result waits to be taken. `age-results` postpones it. */
+  /** Until then, in log time, a result waits to be taken, or a failed save to be resumed. `age-results` postpones it. */
   keptUntilMs?: number
+  /** Of a detached job: rises when it is resumed, or has to compute its shuffles anew. @default 0 */
+  run?: number
+  /** The last run that started over, in a directory of its own. */
+  partsRun?: number
+  resumedMs?: number
+  /** While it runs or can be resumed. */
+  shuffles?: ShuffleRecord
 }
 
 export type JobChange =
@@ -53,6 +61,8 @@ export type JobChange =
       code?: ErrorCode
       tasks?: number
       retried?: number
+      /** The run that is done or has failed. A cancellation is for any run. @default 0 */
+      run?: number
     }
   /** The result of a detached job was taken, or its time is over; of one whose time is not over without `taken`: nothing. */
   | { type: 'result-gone'; jobId: string; taken: boolean }
@@ -79,7 +89,26 @@ export interface AgeResults {
   type: 'age-results'
 }
 
-export type JobsCommand = GatheredChanges | DetachJob | AgeResults
+/** Begins the next run of a failed save. It changes nothing when that has begun already. */
+export interface ResumeJob {
+  type: 'resume'
+  jobId: string
+  /** The run that failed. */
+  run: number
+  /** Forgets the parts and the shuffles that they fit. Late attempts of earlier runs cannot reach the new directory. */
+  startsOver: boolean
+}
+
+/** Asks whether tasks of a detached job may read these shuffles. They may if it succeeds and the job's run is still the same. */
+export interface ReadShuffles extends ShuffleReads {
+  type: 'read-shuffles'
+  jobId: string
+  run: number
+  /** Of the leader that asks. */
+  term: number
+}
+
+export type JobsCommand = GatheredChanges | DetachJob | AgeResults | ResumeJob | ReadShuffles
 
 type Aged = Pick<ApplyContext, 'term' | 'timeMs'>
 
@@ -89,7 +118,7 @@ export type JobsResult = { ok: true } | { ok: false; error: WireError }
 const DETACHED_ID = /^[0-9a-z]{1,64}\/1$/
 
 /**
- * Reviewer's checklist: `#jobs` holds what runs, whose result is kept, and the last ended ones. Attached ones that run are bounded
+ * Reviewer's checklist: `#jobs` holds what runs, whose result or parts are kept, and the last ended ones. Attached ones that run are bounded
  * by their leases, detached ones that run or are kept by `DETACHED.jobsMax`, ended ones by `JOBS.historyMax`.
  */
 export class Jobs implements SubMachine<JobsCommand, JobsResult> {
@@ -99,6 +128,8 @@ export class Jobs implements SubMachine<JobsCommand, JobsResult> {
 
   apply(command: JobsCommand, context: ApplyContext): JobsResult {
     if (command.type === 'detach') return this.#detach(command.job, context)
+    if (command.type === 'resume') return this.#resume(command, context)
+    if (command.type === 'read-shuffles') return this.#readShuffles(command, context)
     if (command.type === 'age-results') this.#age(context)
     else for (const change of command.changes) this.#change(change, context)
     return { ok: true }
@@ -122,10 +153,45 @@ export class Jobs implements SubMachine<JobsCommand, JobsResult> {
       known !== undefined || !DETACHED_ID.test(job.jobId)
         ? badId(job.jobId)
         : this.#detachedCount() >= DETACHED.jobsMax
-          ? tooMany()
+          ? tooMany(this.list().filter(isResumable).length)
           : undefined
     if (refused !== undefined) return { ok: false, error: toWire(refused) }
     this.#jobs.set(job.jobId, { ...job, status: 'running', startedMs: timeMs })
+    return { ok: true }
+  }
+
+  #resume({ jobId, run, startsOver }: ResumeJob, { timeMs }: ApplyContext): JobsResult {
+    const job = this.#jobs.get(jobId)
+    if (job?.detached === undefined) return refusal(unknownJob(jobId))
+    if (job.status === 'running' || run < (job.run ?? 0)) return { ok: true }
+    const refused = whyNotResumable(job)
+    if (refused !== undefined) return refusal(refused)
+    const { endedMs: _ended, reason: _reason, code: _code, keptUntilMs: _kept, shuffles, ...rest } = job
+    const next = (job.run ?? 0) + 1
+    this.#jobs.set(jobId, {
+      ...rest,
+      status: 'running',
+      run: next,
+      resumedMs: timeMs,
+      ...(startsOver ? { partsRun: next } : shuffles?.is === 'writing' && { shuffles }),
+    })
+    return { ok: true }
+  }
+
+  #readShuffles(command: ReadShuffles, { term }: ApplyContext): JobsResult {
+    const { jobId, run } = command
+    const job = this.#jobs.get(jobId)
+    if (job?.detached === undefined || job.status !== 'running' || (job.run ?? 0) !== run)
+      return refusal(unknownJob(jobId))
+    if (command.term !== term)
+      return refusal(new ShoalError('STALE_LEADER', { term: command.term, seen: term }))
+    const verdict = judgeReads(job.shuffles, command, term)
+    if (verdict.type === 'refuse') return refusal(misfit(jobId, verdict.node))
+    if (verdict.type === 'admit') job.shuffles = verdict.record
+    else {
+      job.run = run + 1
+      delete job.shuffles
+    }
     return { ok: true }
   }
 
@@ -142,12 +208,15 @@ export class Jobs implements SubMachine<JobsCommand, JobsResult> {
       }
       case 'job-end': {
         const job = this.#jobs.get(command.jobId)
-        if (job === undefined || job.status !== 'running') break
-        const { type: _, jobId: _jobId, ...fields } = command
-        const { detached } = job
+        if (job === undefined) break
+        const { type: _, jobId: _jobId, run = 0, ...fields } = command
+        const isCancellation = command.status === 'cancelled'
+        if (isCancellation && isResumable(job)) this.#release(job)
+        if (job.status !== 'running' || (!isCancellation && run !== (job.run ?? 0))) break
         Object.assign(job, fields, { endedMs: context.timeMs })
-        if (command.status === 'done' && detached?.output.kind === 'result')
-          job.keptUntilMs = context.timeMs + detached.output.ttlMs
+        const keptMs = keptFor(job)
+        if (keptMs !== undefined) job.keptUntilMs = context.timeMs + keptMs
+        if (!isResumable(job)) delete job.shuffles
         this.#forgetOldest()
         break
       }
@@ -155,11 +224,16 @@ export class Jobs implements SubMachine<JobsCommand, JobsResult> {
         const job = this.#jobs.get(command.jobId)
         if (job?.keptUntilMs === undefined) break
         if (!command.taken && job.keptUntilMs > context.timeMs) break
-        delete job.keptUntilMs
-        this.#forgetOldest()
+        this.#release(job)
         break
       }
     }
+  }
+
+  #release(job: JobRecord): void {
+    delete job.keptUntilMs
+    delete job.shuffles
+    this.#forgetOldest()
   }
 
   list(): JobRecord[] {
@@ -189,9 +263,14 @@ export class Jobs implements SubMachine<JobsCommand, JobsResult> {
         `${job.jobId} has ended without an end`,
       )
       invariant(
-        job.keptUntilMs === undefined || (job.status === 'done' && job.detached?.output.kind === 'result'),
-        `${job.jobId} keeps a result that it cannot have`,
+        job.keptUntilMs === undefined || keptFor(job) !== undefined,
+        `${job.jobId} keeps a result or parts that it cannot have`,
       )
+      invariant(
+        job.shuffles === undefined || job.status === 'running' || isResumable(job),
+        `${job.jobId} remembers shuffles that nothing will read`,
+      )
+      invariant((job.partsRun ?? 0) <= (job.run ?? 0), `${job.jobId} has the parts of a later run`)
       if (!isHeld(job)) history += 1
     }
     invariant(history <= JOBS.historyMax, `${history} ended jobs are listed`)
@@ -205,13 +284,13 @@ export class Jobs implements SubMachine<JobsCommand, JobsResult> {
   }
 
   #forgetOldest(): void {
-    let ended = 0
-    for (const job of this.#jobs.values()) if (!isHeld(job)) ended += 1
-    for (const job of this.#jobs.values()) {
-      if (ended <= JOBS.historyMax) return
-      if (isHeld(job)) continue
-      this.#jobs.delete(job.jobId)
-      ended -= 1
+    const ended = this.list().filter(job => !isHeld(job))
+    while (ended.length > JOBS.historyMax) {
+      // A save may end days after it began, and whoever waits for it must still find it. Others go as on peers of 0.2.0.
+      const output = ended[0]?.detached?.output
+      const ends =
+        output?.kind === 'files' && output.ttlMs !== undefined ? ended.map(job => job.endedMs ?? 0) : [0]
+      for (const { jobId } of ended.splice(ends.indexOf(Math.min(...ends)), 1)) this.#jobs.delete(jobId)
     }
   }
 }
@@ -221,15 +300,69 @@ function isHeld({ status, keptUntilMs }: JobRecord): boolean {
   return status === 'running' || keptUntilMs !== undefined
 }
 
+/** How long a job that has ended like this keeps its directory. */
+function keptFor({ status, detached }: JobRecord): number | undefined {
+  return status === (detached?.output.kind === 'result' ? 'done' : 'failed')
+    ? detached?.output.ttlMs
+    : undefined
+}
+
+/** It is a failed save whose parts are still there. */
+export function isResumable({ status, keptUntilMs }: Pick<JobRecord, 'status' | 'keptUntilMs'>): boolean {
+  return status === 'failed' && keptUntilMs !== undefined
+}
+
+/** Of a job that has ended. */
+export function whyNotResumable(
+  job: Pick<JobRecord, 'jobId' | 'status' | 'keptUntilMs' | 'detached'>,
+): ShoalError | undefined {
+  if (isResumable(job)) return undefined
+  const { jobId, status, detached } = job
+  if (status === 'done') return resumeRefused(jobId, 'it is done')
+  const reason =
+    status === 'cancelled'
+      ? 'it was cancelled'
+      : detached?.output.kind !== 'files'
+        ? 'only saves keep their parts when they fail'
+        : detached.output.ttlMs === undefined
+          ? 'it was submitted by Shoal 0.2.0 or older'
+          : 'its parts have expired or were removed'
+  return resumeRefused(jobId, `${reason}; run the job again`)
+}
+
+export function resumeRefused(jobId: string, reason: string, path?: string): ShoalError {
+  const details = { job: jobId, reason, ...(path !== undefined && { path }) }
+  return new ShoalError('RESUME_REFUSED', details, `job ${jobId} cannot be resumed: ${reason}`)
+}
+
+function refusal(error: ShoalError): JobsResult {
+  return { ok: false, error: toWire(error) }
+}
+
+function unknownJob(jobId: string): ShoalError {
+  return new ShoalError('JOB_UNKNOWN', { job: jobId }, `${jobId} is not a known detached job`)
+}
+
+function misfit(jobId: string, node: number): ShoalError {
+  const text =
+    `a shuffle of job ${jobId} came out different when it was computed again, so it no longer fits the finished parts: ` +
+    'a closure before it uses time, chance or outside state; make it depend on its input alone, or checkpoint before the ' +
+    'shuffle, and run the job again'
+  return new ShoalError('TASK_NONDETERMINISTIC', { job: jobId, shuffle: String(node) }, text)
+}
+
 function badId(jobId: string): ShoalError {
   const reason = `${jobId} is no id of a new detached job`
   return new ShoalError('BAD_MESSAGE', { type: 'detach', reason }, reason)
 }
 
-function tooMany(): ShoalError {
+function tooMany(failed: number): ShoalError {
   const limit = DETACHED.jobsMax
   const text =
     `the mesh holds at most ${limit} detached jobs that run or whose results wait: ` +
-    'take results (shoal job result), or cancel jobs'
+    'take results (shoal job result), or cancel jobs' +
+    (failed === 0
+      ? ''
+      : `. ${failed} of them are failed saves that keep their parts: resume or cancel those (shoal jobs)`)
   return new ShoalError('BUSY', { what: 'detached jobs', limit }, text)
 }

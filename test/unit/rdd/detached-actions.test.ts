@@ -25,7 +25,7 @@ beforeEach(() => {
       ): Promise<DetachedJob<R>> => {
         await Promise.resolve()
         handed.push({ plan, terms, name })
-        return { jobId: 'a/1', status: refuse, wait: refuse, result: refuse, cancel: refuse }
+        return { jobId: 'a/1', status: refuse, wait: refuse, result: refuse, cancel: refuse, resume: refuse }
       },
     },
   })

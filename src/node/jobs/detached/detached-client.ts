@@ -1,23 +1,31 @@
 import { createHash, randomBytes } from 'node:crypto'
-import { fromWire, hasCode, ShoalError, type AbortOptions } from '../../../base/index.ts'
+import { collect, fromWire, hasCode, ShoalError, type AbortOptions } from '../../../base/index.ts'
 import {
   cancelJob,
+  decodePlan,
   decodeRows,
   detachedDirectory,
   detachedStatus,
   detachJob,
   encodePlan,
+  isResumable,
   JOBS,
   partName,
   partsDirectory,
   readsStoredResult,
+  RemoteFiles,
+  resumeAdvice,
+  resumeJob,
+  resumeRefused,
   takeResult,
   tellAtCaller,
+  whyNotResumable,
   type DetachedFold,
   type DetachedJob,
   type DetachedStatus,
   type DetachedTerms,
   type Detacher,
+  type FileResolver,
   type Plan,
   type PlanNode,
   type ResultOptions,
@@ -29,6 +37,7 @@ import { persistently } from '../../access/persistently.ts'
 import { encryptVariables } from '../encrypted-variables.ts'
 import type { ProgramEnvironment } from '../requester/program-environment.ts'
 import { VersionGate } from '../version-gate.ts'
+import { changedInput } from './changed-inputs.ts'
 
 type Standing = Awaited<ReturnType<DetachedClient['standing']>>
 
@@ -40,9 +49,16 @@ export class DetachedClient implements Detacher {
   readonly #access: MeshAccess
   readonly #files: FileSystem
   readonly #environment: ProgramEnvironment
+  readonly #resolver: FileResolver
   readonly #gate: VersionGate
 
-  constructor(access: MeshAccess, files: FileSystem, environment: ProgramEnvironment) {
+  constructor(
+    access: MeshAccess,
+    files: FileSystem,
+    environment: ProgramEnvironment,
+    resolver: FileResolver,
+  ) {
+    this.#resolver = resolver
     this.#environment = environment
     this.#access = access
     this.#files = files
@@ -73,7 +89,7 @@ export class DetachedClient implements Detacher {
     for (const node of plan.nodes) nodes.push(await this.#withOwnFiles(node, jobId, nodes.length, options))
     const bytes = encodePlan({ ...plan, nodes, runtimeEnv })
     const planHash = createHash('sha256').update(bytes).digest('hex')
-    await this.#files.mkdir(partsDirectory(jobId), { parents: true, signal })
+    await this.#files.mkdir(partsDirectory({ jobId }), { parents: true, signal })
     const path = `${detachedDirectory(jobId)}/plan`
     await persistently(
       () => this.#files.put(path, oneChunk(bytes), { format: 'binary', overwrite: true, signal }),
@@ -121,9 +137,42 @@ export class DetachedClient implements Detacher {
       cancel: async (reason = 'asked to', options = {}) => {
         await this.#access.callLeader(cancelJob, { jobId, reason }, options)
       },
+      resume: async (options = {}) => await this.#resume(jobId, options),
     }
     tellAtCaller(job)
     return job
+  }
+
+  async #resume(jobId: string, { signal }: AbortOptions): Promise<void> {
+    const standing = await this.standing(jobId, 0, { signal })
+    const { status, partsDone, run = 0 } = standing
+    if (status === 'running') return
+    const refusal = whyNotResumable(standing)
+    if (refusal !== undefined) throw refusal
+    const plan = await this.#storedPlan(jobId, { signal })
+    const changed = await changedInput(plan, new RemoteFiles(this.#resolver), { signal })
+    if (changed !== undefined) {
+      const { path, change } = changed
+      const reason = `its input has changed: ${path} was ${change}; run the job again`
+      throw resumeRefused(jobId, reason, path)
+    }
+    // Without parts, shuffles have nothing to fit.
+    const startsOver = partsDone === 0 && plan.nodes.some(({ op }) => op === 'shuffle')
+    if (startsOver)
+      await this.#files.mkdir(partsDirectory({ jobId, partsRun: run + 1 }), { parents: true, signal })
+    const ask = () => this.#access.callLeader(resumeJob, { jobId, run, startsOver }, { signal })
+    await persistently(ask, { signal, triesMax, orAfter: 'UNKNOWN_OUTCOME' })
+  }
+
+  async #storedPlan(jobId: string, options: AbortOptions): Promise<Plan> {
+    const path = `${detachedDirectory(jobId)}/plan`
+    try {
+      return decodePlan(await collect(this.#files.get(path, options), JOBS.planBytesMax))
+    } catch (error) {
+      throw hasCode(error, 'NOT_FOUND')
+        ? resumeRefused(jobId, `${path} was removed; run the job again`, path)
+        : error
+    }
   }
 
   async standing(jobId: string, waitMs: number, options: AbortOptions) {
@@ -151,7 +200,7 @@ export class DetachedClient implements Detacher {
     const rows: unknown[] = []
     try {
       for (let partition = 0; partition < partitions; partition++) {
-        const path = `${partsDirectory(jobId)}/${partName(partition, detached.suffix)}`
+        const path = `${partsDirectory({ jobId })}/${partName(partition, detached.suffix)}`
         const chunks: Uint8Array[] = []
         for await (const chunk of this.#files.get(path, options)) chunks.push(chunk)
         // The columns of numbers in a batch are views, which must begin at multiples of eight.
@@ -194,6 +243,7 @@ function folded(fold: DetachedFold, rows: unknown[]): unknown {
 function statusOf(standing: Standing): DetachedStatus {
   const { jobId, name, status, startedMs, endedMs, reason, keptUntilMs, detached, partsDone } = standing
   const { output, partitions } = detached
+  const advice = adviceOf(standing)
   return {
     jobId,
     name,
@@ -202,18 +252,28 @@ function statusOf(standing: Standing): DetachedStatus {
     ...(endedMs !== undefined && { endedMs }),
     ...(reason !== undefined && { reason }),
     ...(keptUntilMs !== undefined && { keptUntilMs }),
+    ...(advice !== undefined && { advice }),
     parts: { done: partsDone, of: partitions },
     ...(output.kind === 'files' && { path: output.path }),
   }
 }
 
-function failureOf({ jobId, status, reason = status, code }: Standing): ShoalError {
+function adviceOf(standing: Standing): string | undefined {
+  const { jobId, partsDone, detached, keptUntilMs = 0 } = standing
+  if (!isResumable(standing)) return undefined
+  return resumeAdvice(jobId, { done: partsDone, of: detached.partitions }, keptUntilMs)
+}
+
+function failureOf(standing: Standing): ShoalError {
+  const { jobId, status, reason = status, code } = standing
   if (status === 'cancelled' || code === undefined) {
     const text = `detached job ${jobId} was cancelled: ${reason}`
     return new ShoalError('JOB_CANCELLED', { job: jobId, reason }, text)
   }
+  const advice = adviceOf(standing)
+  const message = advice === undefined ? reason : `${reason}\n${advice}`
   // The log has only the code and the message of the error.
-  return fromWire({ code, message: reason, details: { job: jobId } })
+  return fromWire({ code, message, details: { job: jobId } })
 }
 
 function gone(jobId: string): ShoalError<'RESULT_GONE'> {

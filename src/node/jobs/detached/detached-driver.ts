@@ -15,16 +15,22 @@ import {
   DETACHED_ROOT,
   detachedDirectory,
   detachedPartAt,
+  finishedParts,
+  isResumable,
+  jobIdOf,
   partsDirectory,
   REASON_MAX,
+  runIdOf,
   type DetachJob,
   type JobChange,
   type JobRecord,
   type JobsCommand,
   type JobsResult,
+  type ResumeJob,
+  type ShuffleReads,
 } from '../../../rdd/index.ts'
 import { DETACHED_DRIVER } from '../../config.ts'
-import { reconcileDetached, type DetachedEffect } from './reconcile-detached.ts'
+import { endOf, reconcileDetached, type DetachedEffect } from './reconcile-detached.ts'
 
 /** What the keeper needs from its peer. */
 export interface DetachedPorts {
@@ -47,20 +53,21 @@ export interface DetachedPorts {
   ): Promise<WireError | undefined>
   /** Deletes a path without the trash. It is no error when nothing is there. */
   remove(path: string, options: AbortOptions): Promise<void>
-  /** False while some peers do not know `age-results`. */
-  mayAge(): boolean
+  /** False while some peers do not know this command. */
+  allows(type: JobsCommand['type']): boolean
   /** Log time, as well as this peer knows it. */
   epochMs(): number
   log: Logger
 }
 
-/** What the keeper has the leader of jobs do. */
+/** What the keeper has the leader of jobs do. The scheduler knows each run as a job of its own, by `runIdOf`. */
 export interface DetachedScheduling {
   takeUp(job: JobRecord, planBytes: Uint8Array, done: readonly number[]): void
-  accept(jobId: string, partitions: readonly number[]): void
-  letGo(jobId: string): void
+  accept(runId: string, partitions: readonly number[]): void
+  /** @param error absent when the job is done */
+  letGo(runId: string, error?: WireError): void
   /** Renews the leases of these jobs' sessions, which have no client. */
-  renew(jobIds: readonly string[]): void
+  renew(runIds: readonly string[]): void
 }
 
 type JobEnd = Extract<JobChange, { type: 'job-end' }>
@@ -73,13 +80,14 @@ type JobEnd = Extract<JobChange, { type: 'job-end' }>
 export class DetachedDriver {
   readonly #ports: DetachedPorts
   readonly #scheduling: DetachedScheduling
+  /** These three are by the id of the run. */
   readonly #taken = new Set<string>()
   readonly #complete = new Map<string, { tasks: number; retried: number }>()
   readonly #verdicts = new Map<string, JobEnd>()
   /** Duties under way, by the job or directory that they are for. */
-  readonly #busy = new Set<string>()
+  readonly #busy = new Map<string, Promise<void>>()
   /**
-   * Jobs of which parts became durable since the last tick. The tick after that counts them, whether or not an
+   * Runs of which parts became durable since the last tick. The tick after that counts them, whether or not an
    * executor reported them.
    */
   #landed = new Set<string>()
@@ -108,20 +116,52 @@ export class DetachedDriver {
     return result
   }
 
-  /** Resolves when the log has the end of the job. @returns false when no such detached job runs */
+  /** Resolves when the next run has begun, so that its history does not end with the failure. */
+  async resume(request: Omit<ResumeJob, 'type'>): Promise<JobsResult> {
+    const result = await this.#ports.record({ type: 'resume', ...request }, { signal: this.#stopped.signal })
+    this.look()
+    const job = this.#recordOf(request.jobId)
+    if (job !== undefined) await this.#busy.get(nameOf({ type: 'take-up', job }))
+    return result
+  }
+
+  /** Resolves when the log has it. @returns false when no such detached job runs or can be resumed */
   async cancel(jobId: string, reason: string): Promise<boolean> {
     if (!this.isOurs(jobId)) return false
-    const change: JobEnd = {
-      type: 'job-end',
-      jobId,
-      status: 'cancelled',
-      reason: reason.slice(0, REASON_MAX),
-    }
-    this.#verdicts.set(jobId, change)
-    await this.#ports.record({ type: 'jobs', changes: [change] }, { signal: this.#stopped.signal })
-    this.#verdicts.delete(jobId)
+    await this.#recordCancellation(jobId, reason, this.#stopped.signal)
     this.look()
     return true
+  }
+
+  async #recordCancellation(jobId: string, reason: string, signal: AbortSignal): Promise<void> {
+    const job = this.#recordOf(jobId)
+    if (job === undefined) return
+    const end = endOf(job, { status: 'cancelled', reason: reason.slice(0, REASON_MAX) })
+    if (job.status === 'running') this.#verdicts.set(runIdOf(job), end)
+    await this.#ports.record({ type: 'jobs', changes: [end] }, { signal })
+  }
+
+  /**
+   * Logs the versions of the shuffles that tasks are about to read, and fails the job if they do not fit its parts.
+   * @returns true when the tasks may be launched; otherwise the run is over
+   */
+  async admit(runId: string, term: number, reads: ShuffleReads): Promise<boolean> {
+    if (!this.#ports.allows('read-shuffles')) return true
+    const { signal: stopped } = this.#stopped
+    for (let job = this.#jobOf(runId); job !== undefined && !stopped.aborted; job = this.#jobOf(runId)) {
+      const command = { type: 'read-shuffles', jobId: job.jobId, run: job.run ?? 0, term, ...reads } as const
+      try {
+        using signal = withDeadline('logging the shuffles of a job', DETACHED_DRIVER.dutyTimeoutMs, stopped)
+        const result = await this.#ports.record(command, { signal })
+        if (!result.ok && result.error.code === 'TASK_NONDETERMINISTIC') this.failed(runId, result.error)
+        this.look()
+        return result.ok && this.#jobOf(runId) !== undefined
+      } catch (error) {
+        this.#ports.log.debug({ runId, error: toWire(error) }, 'the shuffles of a job will be logged again')
+        await sleep(DETACHED_DRIVER.againMs, { signal: stopped }).catch(() => {})
+      }
+    }
+    return false
   }
 
   /** The client has read the whole result. */
@@ -131,38 +171,43 @@ export class DetachedDriver {
     this.look()
   }
 
-  /** True when the job is detached and runs. */
+  /** True when the job is detached, and runs or can be resumed. */
   isOurs(jobId: string): boolean {
-    return this.#taken.has(jobId) || this.#isRunning(jobId)
+    const job = this.#recordOf(jobId)
+    return job !== undefined && (job.status === 'running' || isResumable(job))
   }
 
-  /** The scheduler has finished the job: all parts are durable. */
-  completed(jobId: string, figures: { tasks: number; retried: number }): void {
-    this.#complete.set(jobId, figures)
+  /** The scheduler has finished the run: all parts are durable. */
+  completed(runId: string, figures: { tasks: number; retried: number }): void {
+    if (!this.#taken.has(runId)) return
+    this.#complete.set(runId, figures)
     this.look()
   }
 
-  failed(jobId: string, error: WireError): void {
-    if (this.#verdicts.has(jobId) || !this.#isRunning(jobId)) return
-    const reason = error.message.slice(0, REASON_MAX)
-    const status = error.code === 'JOB_CANCELLED' ? 'cancelled' : 'failed'
-    this.#verdicts.set(jobId, { type: 'job-end', jobId, status, reason, code: error.code })
+  failed(runId: string, { code, message }: WireError): void {
+    const job = this.#jobOf(runId)
+    if (job === undefined || this.#verdicts.has(runId)) return
+    const reason = message.replaceAll(runId, job.jobId).slice(0, REASON_MAX)
+    const status = code === 'JOB_CANCELLED' ? 'cancelled' : 'failed'
+    this.#verdicts.set(runId, endOf(job, { status, reason, code }))
     this.look()
   }
 
   /** A file of the mesh became visible. It may be a part of a detached job. */
   onFile(path: string): void {
     const part = detachedPartAt(path)
-    if (part !== undefined && this.#taken.has(part.jobId)) this.#landed.add(part.jobId)
+    const job = part && this.#recordOf(part.jobId)
+    if (job !== undefined) this.#landed.add(runIdOf(job))
   }
 
   /**
    * Counts durable parts as done, whoever wrote them. Called before their tasks would run again, as their executor
    * may have died before its report.
    */
-  countParts(jobIds: Iterable<string> = this.#taken): void {
-    for (const jobId of jobIds) {
-      if (this.#taken.has(jobId)) this.#scheduling.accept(jobId, this.#partsOf(jobId))
+  countParts(runIds: Iterable<string> = this.#taken): void {
+    for (const runId of runIds) {
+      const job = this.#taken.has(runId) ? this.#jobOf(runId) : undefined
+      if (job !== undefined) this.#scheduling.accept(runId, this.#partsOf(job))
     }
   }
 
@@ -178,7 +223,7 @@ export class DetachedDriver {
     this.#landed = new Set()
     if (nowMs - this.#renewedMs >= DETACHED_DRIVER.renewEveryMs) {
       this.#renewedMs = nowMs
-      this.#scheduling.renew(this.#running().map(({ jobId }) => jobId))
+      this.#scheduling.renew(this.#running().map(runIdOf))
     }
     this.look()
   }
@@ -188,18 +233,18 @@ export class DetachedDriver {
     if (this.#stopped.signal.aborted) return
     const jobs = this.#ports.jobs().filter(({ detached }) => detached !== undefined)
     const directories = this.#ports.list(DETACHED_ROOT) ?? []
-    if (jobs.length === 0 && directories.length === 0) return
+    if (jobs.length === 0 && directories.length === 0 && this.#taken.size === 0) return
     const duties = reconcileDetached({
       nowMs: this.#ports.epochMs(),
       ledMs: this.#ledMs,
       sinceAgedMs: this.#agedMs === undefined ? undefined : this.#ledMs - this.#agedMs,
-      mayAge: this.#ports.mayAge(),
+      mayAge: this.#ports.allows('age-results'),
       jobs,
       taken: this.#taken,
       complete: this.#complete,
       verdicts: this.#verdicts,
       directories,
-      hasParts: jobId => this.#ports.exists(partsDirectory(jobId)),
+      hasParts: job => this.#ports.exists(partsDirectory(job)),
       orphanMs: DETACHED_DRIVER.orphanMs,
     })
     for (const duty of duties) void this.#begin(duty)
@@ -208,7 +253,8 @@ export class DetachedDriver {
   async #begin(duty: DetachedEffect): Promise<void> {
     const key = nameOf(duty)
     if (this.#busy.has(key)) return
-    this.#busy.add(key)
+    const tried = Promise.withResolvers<void>()
+    this.#busy.set(key, tried.promise)
     const { signal: stopped } = this.#stopped
     try {
       using signal = withDeadline(`${duty.type} of a detached job`, DETACHED_DRIVER.dutyTimeoutMs, stopped)
@@ -226,6 +272,7 @@ export class DetachedDriver {
       await sleep(DETACHED_DRIVER.againMs, { signal: stopped }).catch(() => {})
     } finally {
       this.#busy.delete(key)
+      tried.resolve()
     }
     this.look()
   }
@@ -240,13 +287,14 @@ export class DetachedDriver {
         break
       case 'end':
         await this.#ports.record({ type: 'jobs', changes: [duty.end] }, { signal })
-        this.#verdicts.delete(duty.end.jobId)
+        this.#verdicts.delete(runIdOf(duty.end))
         break
       case 'let-go':
-        this.#taken.delete(duty.jobId)
-        this.#complete.delete(duty.jobId)
-        this.#verdicts.delete(duty.jobId)
-        this.#scheduling.letGo(duty.jobId)
+        this.#letGo(duty.runId)
+        break
+      case 'release':
+        // A cancellation, unlike `result-gone`, also ends a run that has begun meanwhile.
+        await this.#recordCancellation(duty.jobId, 'its parts were removed', signal)
         break
       case 'age':
         await this.#ports.record({ type: 'age-results' }, { signal })
@@ -264,25 +312,35 @@ export class DetachedDriver {
     }
   }
 
+  #letGo(runId: string): void {
+    this.#complete.delete(runId)
+    this.#verdicts.delete(runId)
+    if (!this.#taken.delete(runId)) return
+    const job = this.#recordOf(jobIdOf(runId))
+    const { code = 'JOB_CANCELLED', reason: message = 'a new run takes its place' } = job ?? {}
+    this.#scheduling.letGo(runId, job?.status === 'done' ? undefined : { code, message, details: {} })
+  }
+
   async #takeUp(job: JobRecord, signal: AbortSignal): Promise<void> {
     const { jobId } = job
+    const runId = runIdOf(job)
     let plan: Uint8Array
     try {
       plan = await this.#ports.read(`${detachedDirectory(jobId)}/plan`, { signal })
     } catch (error) {
       if (!hasCode(error, 'NOT_FOUND')) throw error
-      this.failed(jobId, toWire(error))
+      this.failed(runId, toWire(error))
       return
     }
     // The job was cancelled meanwhile, or this peer leads no more.
-    if (signal.aborted || !this.#isRunning(jobId)) return
-    this.#taken.add(jobId)
-    const done = this.#partsOf(jobId)
+    if (signal.aborted || this.#jobOf(runId) === undefined) return
+    this.#taken.add(runId)
+    const done = this.#partsOf(job)
     this.#ports.log.info({ jobId, name: job.name, parts: done.length }, 'scheduling a detached job')
     try {
       this.#scheduling.takeUp(job, plan, done)
     } catch (error) {
-      this.failed(jobId, toWire(error))
+      this.failed(runId, toWire(error))
     }
   }
 
@@ -290,32 +348,36 @@ export class DetachedDriver {
   async #commit(duty: Extract<DetachedEffect, { type: 'commit' }>, signal: AbortSignal): Promise<void> {
     const { type: _, job, ...figures } = duty
     const { jobId, detached } = job
+    const runId = runIdOf(job)
+    const done = endOf(job, { status: 'done', ...figures })
     if (detached?.output.kind !== 'files') return
     const { path, overwrite } = detached.output
-    const gathered = { directory: partsDirectory(jobId), files: detached.partitions }
+    const gathered = { directory: partsDirectory(job), files: detached.partitions }
     const marker = asFileId(randomBytes(FILE_ID_BYTES).toString('hex'))
     const refusal = await this.#ports.commitOutput(
       { path, winner: jobId, gathered, overwrite, marker },
       { signal },
     )
-    if (refusal === undefined)
-      this.#verdicts.set(jobId, { type: 'job-end', jobId, status: 'done', ...figures })
-    else this.failed(jobId, refusal)
+    if (refusal === undefined) this.#verdicts.set(runId, done)
+    else this.failed(runId, refusal)
   }
 
   #running(): JobRecord[] {
     return this.#ports.jobs().filter(job => job.detached !== undefined && job.status === 'running')
   }
 
-  #isRunning(jobId: string): boolean {
-    return this.#running().some(job => job.jobId === jobId)
+  #recordOf(jobId: string): JobRecord | undefined {
+    return this.#ports.jobs().find(job => job.jobId === jobId && job.detached !== undefined)
   }
 
-  #partsOf(jobId: string): number[] {
-    return (this.#ports.list(partsDirectory(jobId)) ?? []).flatMap(({ path }) => {
-      const part = detachedPartAt(path)
-      return part === undefined ? [] : [part.partition]
-    })
+  /** Undefined when that run is over. */
+  #jobOf(runId: string): JobRecord | undefined {
+    const job = this.#recordOf(jobIdOf(runId))
+    return job?.status === 'running' && runIdOf(job) === runId ? job : undefined
+  }
+
+  #partsOf(job: JobRecord): number[] {
+    return finishedParts(this.#ports.list(partsDirectory(job)) ?? [])
   }
 }
 
@@ -325,10 +387,12 @@ function nameOf(duty: DetachedEffect): string {
   switch (duty.type) {
     case 'take-up':
     case 'commit':
-      return `${duty.type} ${duty.job.jobId}`
+      return `${duty.type} ${runIdOf(duty.job)}`
     case 'end':
       return `end ${duty.end.jobId}`
     case 'let-go':
+      return `let-go ${duty.runId}`
+    case 'release':
     case 'expire':
       return `${duty.type} ${duty.jobId}`
     case 'age':

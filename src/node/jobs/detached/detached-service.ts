@@ -1,5 +1,5 @@
 import { ShoalError, sleep, type Transport } from '../../../base/index.ts'
-import { detachedPartAt, detachedStatus, partsDirectory, type JobRecord } from '../../../rdd/index.ts'
+import { detachedStatus, finishedParts, partsDirectory, type JobRecord } from '../../../rdd/index.ts'
 import type { MeshLog } from '../../log/mesh-log.ts'
 
 /**
@@ -49,7 +49,7 @@ export function answerDetached(parts: {
       const text = `${jobId} is not a known detached job`
       throw new ShoalError('JOB_UNKNOWN', { job: jobId }, text)
     }
-    const { name, status, startedMs, endedMs, reason, code, keptUntilMs, detached } = job
+    const { name, status, startedMs, endedMs, reason, code, keptUntilMs, detached, run } = job
     return {
       jobId,
       name,
@@ -61,13 +61,14 @@ export function answerDetached(parts: {
       ...(reason !== undefined && { reason }),
       ...(code !== undefined && { code }),
       ...(keptUntilMs !== undefined && { keptUntilMs }),
+      ...(run !== undefined && { run }),
     }
   })
 
-  function partsDone({ jobId, status, detached }: JobRecord): number {
-    if (status === 'done') return detached?.partitions ?? 0
-    const directory = partsDirectory(jobId)
+  function partsDone(job: JobRecord): number {
+    if (job.status === 'done') return job.detached?.partitions ?? 0
+    const directory = partsDirectory(job)
     if (!state.namespace.exists(directory)) return 0
-    return state.namespace.list(directory).filter(({ path }) => detachedPartAt(path) !== undefined).length
+    return finishedParts(state.namespace.list(directory)).length
   }
 }

@@ -1,4 +1,11 @@
-import { DETACHED_ROOT, detachedDirectory, type JobChange, type JobRecord } from '../../../rdd/index.ts'
+import {
+  DETACHED_ROOT,
+  detachedDirectory,
+  isResumable,
+  runIdOf,
+  type JobChange,
+  type JobRecord,
+} from '../../../rdd/index.ts'
 import { DETACHED_DRIVER } from '../../config.ts'
 
 type JobEnd = Extract<JobChange, { type: 'job-end' }>
@@ -15,16 +22,16 @@ export interface DetachedView {
   mayAge: boolean
   /** The records of all detached jobs in the replicated state. */
   jobs: readonly JobRecord[]
-  /** Jobs whose plan the scheduler of this leader has. */
+  /** Runs whose plan the scheduler of this leader has. These three are by `runIdOf`. */
   taken: ReadonlySet<string>
   /** Those of them that have all parts, with the number of their tasks. */
   complete: ReadonlyMap<string, { tasks: number; retried: number }>
-  /** Ends of jobs that this leader has decided on, and that are not in the log yet. */
+  /** Ends of runs that this leader has decided on, and that are not in the log yet. */
   verdicts: ReadonlyMap<string, JobEnd>
   /** The directories below `/.jobs`. */
   directories: readonly { name: string; modifiedMs: number }[]
   /** True while the job's directory of parts exists. */
-  hasParts(jobId: string): boolean
+  hasParts(job: JobRecord): boolean
   /** How long a directory without a job may stay. Its client may be about to hand the job over. */
   orphanMs: number
 }
@@ -35,11 +42,13 @@ export type DetachedEffect =
   /** Make the output visible. An earlier leader may have done so already. */
   | { type: 'commit'; job: JobRecord; tasks?: number; retried?: number }
   | { type: 'end'; end: JobEnd }
-  /** Have the scheduler forget the job. */
-  | { type: 'let-go'; jobId: string }
+  /** Forget a run that is over. */
+  | { type: 'let-go'; runId: string }
+  /** The parts of a failed save are gone, so nothing is left to resume. */
+  | { type: 'release'; jobId: string }
   /** Log that the mesh has run until now. */
   | { type: 'age' }
-  /** Drop the result: nobody took it in time. */
+  /** Drop the result or the parts: nobody took or resumed them in time. */
   | { type: 'expire'; jobId: string }
   | { type: 'remove'; directory: string }
 
@@ -49,6 +58,9 @@ export type DetachedEffect =
  */
 export function reconcileDetached(view: DetachedView): DetachedEffect[] {
   const duties: DetachedEffect[] = []
+  const current = new Set(view.jobs.filter(({ status }) => status === 'running').map(runIdOf))
+  for (const runId of new Set([...view.taken, ...view.verdicts.keys()]))
+    if (!current.has(runId)) duties.push({ type: 'let-go', runId })
   const claimed = new Set<string>()
   const known = new Set<string>()
   for (const job of view.jobs) {
@@ -61,9 +73,9 @@ export function reconcileDetached(view: DetachedView): DetachedEffect[] {
       duties.push(...dutiesOf(job, view))
       continue
     }
-    if (view.taken.has(jobId)) duties.push({ type: 'let-go', jobId })
     if (keptUntilMs === undefined) continue
     claimed.add(directory)
+    if (isResumable(job) && !view.hasParts(job)) duties.push({ type: 'release', jobId })
     // Until this leader has aged the results, the deadline may include time in which the mesh was down.
     const isReliable = view.sinceAgedMs !== undefined || view.ledMs >= ttlOf(job)
     if (isReliable && keptUntilMs <= view.nowMs) duties.push({ type: 'expire', jobId })
@@ -78,9 +90,9 @@ export function reconcileDetached(view: DetachedView): DetachedEffect[] {
   return duties
 }
 
-/** 0 for a job without a result. */
+/** 0 for a job that keeps nothing after its end. */
 function ttlOf({ detached }: JobRecord): number {
-  return detached?.output.kind === 'result' ? detached.output.ttlMs : 0
+  return detached?.output.ttlMs ?? 0
 }
 
 /** Once in each term, if possible before the result exists. Then at intervals, because the next term counts only what was logged. */
@@ -92,21 +104,27 @@ function needsAging(job: JobRecord, { sinceAgedMs }: DetachedView): boolean {
 }
 
 function dutiesOf(job: JobRecord, view: DetachedView): DetachedEffect[] {
-  const { jobId, detached } = job
-  const verdict = view.verdicts.get(jobId)
+  const { detached } = job
+  const runId = runIdOf(job)
+  const verdict = view.verdicts.get(runId)
   if (verdict !== undefined) return [{ type: 'end', end: verdict }]
-  const figures = view.complete.get(jobId)
+  const figures = view.complete.get(runId)
   const saves = detached?.output.kind === 'files'
-  if (!view.hasParts(jobId)) {
+  if (!view.hasParts(job)) {
     // The parts become the output all at once. That they are gone means that an earlier leader made them the output,
     // and died before it said so.
     if (saves) return [{ type: 'commit', job, ...figures }]
     const reason = 'its parts were removed while it ran'
-    return [{ type: 'end', end: { type: 'job-end', jobId, status: 'failed', reason, code: 'NOT_FOUND' } }]
+    return [{ type: 'end', end: endOf(job, { status: 'failed', reason, code: 'NOT_FOUND' }) }]
   }
   if (figures !== undefined) {
     if (saves) return [{ type: 'commit', job, ...figures }]
-    return [{ type: 'end', end: { type: 'job-end', jobId, status: 'done', ...figures } }]
+    return [{ type: 'end', end: endOf(job, { status: 'done', ...figures }) }]
   }
-  return view.taken.has(jobId) ? [] : [{ type: 'take-up', job }]
+  return view.taken.has(runId) ? [] : [{ type: 'take-up', job }]
+}
+
+/** The end of the job's current run. That of a first run has no number, so peers of 0.2.0 can apply it. */
+export function endOf({ jobId, run }: JobRecord, fields: Omit<JobEnd, 'type' | 'jobId' | 'run'>): JobEnd {
+  return { type: 'job-end', jobId, ...fields, ...(run !== undefined && { run }) }
 }

@@ -2,6 +2,8 @@ import { ShoalError, type Clock, type Logger, type Transport } from '../../../ba
 import {
   decodePlan,
   partsDirectory,
+  runIdOf,
+  ShuffleGate,
   type JobChange,
   type JobRecord,
   type JobSpec,
@@ -38,6 +40,10 @@ export interface ActiveJob {
   listener: JobListener
   /** Set for a job that was taken over. */
   repeated?: RepeatedWork
+  /** Set for a detached job: its commands to executors pass through it. */
+  gate?: ShuffleGate
+  /** When a failed save was last resumed. */
+  resumedMs?: number | undefined
 }
 
 export interface ActiveJobsPorts extends Pick<InputPlaces, 'holdersOf'> {
@@ -72,12 +78,17 @@ export class ActiveJobs {
     done: readonly number[],
     driver: DetachedDriver,
   ): ActiveJob {
-    const { jobId, name, planHash, detached, variablesKey } = record
+    const { name, planHash, detached, variablesKey } = record
+    const jobId = runIdOf(record)
     const { self } = this.#ports.transport
     const requester = { client: self, relay: self, epoch: 0 }
     const submission = { jobId, name, session: sessionOf(jobId), planHash, requester, accepted: [...done] }
     const job = this.#add({ ...submission, variablesKey }, plan, detachedListener(driver, jobId))
-    job.saveTo = { path: partsDirectory(jobId), kept: { suffix: detached?.suffix ?? '' } }
+    job.saveTo = { path: partsDirectory(record), kept: { suffix: detached?.suffix ?? '' } }
+    job.gate = new ShuffleGate()
+    job.resumedMs = record.resumedMs
+    // Workers that hold state of the program end with the session of this run.
+    if (job.plan.runtimeEnv?.program !== undefined) job.plan.runtimeEnv.program = job.spec.session
     return job
   }
 

@@ -3,11 +3,13 @@ import {
   cancelTasks,
   dropCached,
   forgetSession,
+  jobIdOf,
   moveRequester,
   NAME_MAX,
   REASON_MAX,
   recallTasks,
   Scheduler,
+  type GateEvent,
   type Inventory,
   type JobChange,
   type JobEvent,
@@ -16,10 +18,12 @@ import {
   type PackageNeed,
   type SchedulerEffect,
   type SchedulerEvent,
+  type TaskCommand,
 } from '../../../rdd/index.ts'
 import { JOB_LEADER } from '../../config.ts'
 import { DetachedDriver, type DetachedPorts } from '../detached/detached-driver.ts'
-import { ActiveJobs, sessionOf, type ActiveJobsPorts, type Submission } from './active-job.ts'
+import { RunHistory } from '../detached/run-history.ts'
+import { ActiveJobs, sessionOf, type ActiveJob, type ActiveJobsPorts, type Submission } from './active-job.ts'
 import { CacheTracker } from './cache-tracker.ts'
 import type { DeferredReplies, ReadyResults } from './deferred-replies.ts'
 import { ExecutorRegistry, type ExecutorRegistryPorts } from './executor-registry.ts'
@@ -57,6 +61,7 @@ export class JobLeader {
   /** Jobs that were running when this term began, until their plans arrive or they end. */
   readonly #orphans: Set<string>
   readonly #events: JobEvents
+  readonly #history = new RunHistory()
   readonly #recorder: JobRecorder
   readonly #clock: Clock
   /** Runs until the next batch of log entries and of commands to executors is sent. */
@@ -79,7 +84,11 @@ export class JobLeader {
     })
     const { executors, cache } = this
     this.jobs = new ActiveJobs({ ...ports, cache, record: change => this.#record(change) })
-    this.#events = new JobEvents({ ...ports, executors, jobs: this.jobs, scheduler: this.#scheduler })
+    const events: JobEventsPorts['events'] = {
+      append: traced => ports.events.append(this.#history.joined(traced)),
+      letGo: () => ports.events.letGo(),
+    }
+    this.#events = new JobEvents({ ...ports, events, executors, jobs: this.jobs, scheduler: this.#scheduler })
     this.backend = new SchedulerBackend({ ...ports, executors, cache, step: events => this.#stepAll(events) })
     this.detached = ports.detached && this.#detachedDriver(ports.detached)
   }
@@ -88,12 +97,21 @@ export class JobLeader {
     const driver: DetachedDriver = new DetachedDriver(ports, {
       takeUp: (record, planBytes, done) => {
         const job = this.jobs.addDetached(record, planBytes, done, driver)
-        this.#events.announce(job, done.length > 0 || record.startedMs < (this.#ports.former?.heardMs ?? 0))
+        const { former, events } = this.#ports
+        this.#history.begin(record, ports.jobs())
+        events.keepApart?.(record.jobId)
+        const hasBegun =
+          done.length > 0 || record.run !== undefined || record.startedMs < (former?.heardMs ?? 0)
+        this.#events.announce(job, hasBegun)
         this.step({ type: 'job-submitted', job: job.spec })
       },
       accept: (jobId, partitions) =>
         this.step({ type: 'result-accepted', jobId, partitions: [...partitions] }),
-      letGo: jobId => this.step({ type: 'job-closed', jobId }),
+      letGo: (jobId, error) => {
+        if (ports.jobs().some(job => job.jobId === jobIdOf(jobId) && job.status === 'running'))
+          this.#history.supersede(jobId)
+        this.step(error === undefined ? { type: 'job-closed', jobId } : { type: 'job-aborted', jobId, error })
+      },
       renew: jobIds =>
         this.#stepAll(
           jobIds.map(id => ({ type: 'lease-renewed', session: sessionOf(id), jobs: [id], begun: 1 })),
@@ -158,10 +176,9 @@ export class JobLeader {
 
   /** Resolves, for a detached job, when its end is in the log. @throws JOB_UNKNOWN */
   cancel(jobId: string, reason: string): void | Promise<void> {
-    const cancel = (): void => this.step({ type: 'job-cancelled', jobId, reason })
-    if (this.detached?.isOurs(jobId) === true) return this.detached.cancel(jobId, reason).then(cancel)
+    if (this.detached?.isOurs(jobId) === true) return this.detached.cancel(jobId, reason).then(() => {})
     const known = this.#scheduler.hasJob(jobId)
-    cancel()
+    this.step({ type: 'job-cancelled', jobId, reason })
     if (known) return
     this.#endUnknown(jobId, { status: 'cancelled', reason: reason.slice(0, REASON_MAX) })
     throw new ShoalError('JOB_UNKNOWN', { job: jobId }, `no job ${jobId} is running`)
@@ -246,6 +263,7 @@ export class JobLeader {
 
   #onExecutorGone(peer: PeerId): void {
     this.cache.dropPeer(peer)
+    for (const job of this.jobs) this.#stepGate(job, { type: 'executor-gone', peer })
     // Part files that it finished but did not report are durable, and need not be computed again.
     this.detached?.countParts()
     this.step({ type: 'executor-gone', peer })
@@ -266,17 +284,14 @@ export class JobLeader {
   #perform(effect: SchedulerEffect): void {
     const { term, backend } = this
     switch (effect.type) {
-      case 'run-tasks': {
+      case 'run-tasks':
+      case 'cancel-tasks':
+      case 'recall-tasks': {
         const job = this.jobs.get(effect.jobId)
-        if (job !== undefined) void backend.launchTasks(job, effect)
+        if (job?.gate === undefined) this.#send(effect)
+        else this.#stepGate(job, effect)
         break
       }
-      case 'cancel-tasks':
-        backend.send(cancelTasks, { term, jobId: effect.jobId, ids: effect.ids }, [effect.peer])
-        break
-      case 'recall-tasks':
-        backend.send(recallTasks, { term, jobId: effect.jobId, ids: effect.ids }, [effect.peer])
-        break
       case 'wake':
         this.#wakeAfter(effect.afterMs)
         break
@@ -300,6 +315,29 @@ export class JobLeader {
       case 'nondeterministic':
         // Only traced.
         break
+    }
+  }
+
+  #stepGate(job: ActiveJob, event: GateEvent): void {
+    for (const effect of job.gate?.step(event) ?? []) {
+      if (effect.type !== 'ask-log') this.#send(effect)
+      else
+        void this.detached?.admit(job.spec.jobId, this.term, effect.reads).then(isAdmitted => {
+          const isActive = !this.#stopped && this.jobs.get(job.spec.jobId) === job
+          if (isAdmitted && isActive) this.#stepGate(job, { type: 'admitted' })
+        })
+    }
+  }
+
+  #send(command: TaskCommand): void {
+    const { term, backend } = this
+    const { jobId, peer } = command
+    if (command.type === 'run-tasks') {
+      const job = this.jobs.get(jobId)
+      if (job !== undefined) void backend.launchTasks(job, command)
+    } else {
+      const type = command.type === 'cancel-tasks' ? cancelTasks : recallTasks
+      backend.send(type, { term, jobId, ids: command.ids }, [peer])
     }
   }
 

@@ -68,8 +68,8 @@ class World {
 
   /** What a client does, without the plan if it is to be missing. */
   prepare(jobId: string, plan = true): void {
-    this.apply({ type: 'mkdir', path: partsDirectory(jobId), parents: true })
-    if (plan) this.put(partsDirectory(jobId).replace(/out$/, 'plan'))
+    this.apply({ type: 'mkdir', path: partsDirectory({ jobId }), parents: true })
+    if (plan) this.put(partsDirectory({ jobId }).replace(/out$/, 'plan'))
   }
 
   detach(jobId: string, output = FILES, partitions = 2): void {
@@ -82,7 +82,7 @@ class World {
   }
 
   finishPart(jobId: string, partition: number): void {
-    this.put(`${partsDirectory(jobId)}/${partName(partition, '')}`)
+    this.put(`${partsDirectory({ jobId })}/${partName(partition, '')}`)
   }
 
   /** Leads from here on. */
@@ -113,7 +113,7 @@ class World {
             return result.ok ? undefined : result.error
           }),
         remove: path => ask('remove', () => void this.apply({ type: 'rm', path, recursive: true })),
-        mayAge: () => this.mayAge,
+        allows: () => this.mayAge,
         epochMs: () => this.epochMs,
         log: silentLogger,
       },
@@ -159,7 +159,7 @@ describe('a detached job', () => {
     keeper.look()
     await vi.waitFor(() => expect(world.taken).toEqual([{ jobId: 'a/1', done: [1] }]), PATIENCE)
     world.finishPart('a/1', 0)
-    keeper.onFile(`${partsDirectory('a/1')}/part-00000`)
+    keeper.onFile(`${partsDirectory({ jobId: 'a/1' })}/part-00000`)
     keeper.onFile('/somewhere/part-00000')
     keeper.tick(0)
     // Whoever made it has a moment to report it, with its figures.
@@ -266,7 +266,7 @@ describe('a detached job', () => {
     await keeper.taken('a/1')
     const left = (): string[] => world.namespace.list('/.jobs').map(({ name }) => name)
     await vi.waitFor(() => expect(left()).toEqual(['b-1']), PATIENCE)
-    expect(world.namespace.list(partsDirectory('b/1'))).toHaveLength(2)
+    expect(world.namespace.list(partsDirectory({ jobId: 'b/1' }))).toHaveLength(2)
     world.epochMs += 5_000
     keeper.tick(500)
     await vi.waitFor(() => expect(left()).toEqual([]), PATIENCE)
@@ -303,7 +303,7 @@ test('a directory that no job claims goes in the end, and not while its client m
   keeper.look()
   world.epochMs += DETACHED_DRIVER.orphanMs - 1
   keeper.look()
-  expect(world.namespace.exists(partsDirectory('a/1'))).toBe(true)
+  expect(world.namespace.exists(partsDirectory({ jobId: 'a/1' }))).toBe(true)
   world.epochMs += 1
   keeper.tick(500)
   await vi.waitFor(() => expect(world.namespace.list('/.jobs')).toEqual([]), PATIENCE)

@@ -78,7 +78,7 @@ test('directories go when nobody needs them: at once after the end, late when no
   directories.push({ name: 'orphan-1', modifiedMs: 900 })
   const duties = reconcileDetached(view({ jobs, directories, taken: new Set(['runs/1', 'over/1']) }))
   expect(duties).toEqual([
-    { type: 'let-go', jobId: 'over/1' },
+    { type: 'let-go', runId: 'over/1' },
     { type: 'remove', directory: '/.jobs/over-1' },
     { type: 'remove', directory: '/.jobs/orphan-1' },
   ])
@@ -118,7 +118,7 @@ test('whatever the state: no directory that is needed is removed, and every runn
             jobs,
             taken: new Set(taken),
             complete: new Map(complete.map(jobId => [jobId, { tasks: 1, retried: 0 }])),
-            hasParts: jobId => parts.includes(jobId),
+            hasParts: ({ jobId }) => parts.includes(jobId),
             directories: ['a-1', 'b-1', 'c-1', 'd-1'].map(name => ({ name, modifiedMs: 950 })),
           }),
         )

@@ -1,0 +1,30 @@
+import { jobIdOf, runIdOf, type JobEvent, type JobRecord } from '../../../rdd/index.ts'
+
+/** Joins the events of all runs of a detached job into one history, under the job's id. One for each term. */
+export class RunHistory {
+  readonly #jobs = new Map<string, { runId: string; seq: number }>()
+
+  /** @param listed all records of the log; other jobs are forgotten */
+  begin(job: JobRecord, listed: readonly JobRecord[]): void {
+    const ids = new Set(listed.map(({ jobId }) => jobId))
+    for (const jobId of this.#jobs.keys()) if (!ids.has(jobId)) this.#jobs.delete(jobId)
+    this.#jobs.set(job.jobId, { runId: runIdOf(job), seq: this.#jobs.get(job.jobId)?.seq ?? 0 })
+  }
+
+  /** The job goes on in another run, so the end of this one is not its end. */
+  supersede(runId: string): void {
+    const job = this.#jobs.get(jobIdOf(runId))
+    if (job?.runId === runId) job.runId = ''
+  }
+
+  joined(events: readonly JobEvent[]): readonly JobEvent[] {
+    if (this.#jobs.size === 0) return events
+    return events.flatMap(event => {
+      const jobId = jobIdOf(event.jobId)
+      const job = this.#jobs.get(jobId)
+      if (job === undefined) return event
+      if (event.type === 'job-ended' && event.jobId !== job.runId) return []
+      return { ...event, jobId, seq: job.seq++ }
+    })
+  }
+}
