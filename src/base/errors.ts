@@ -95,6 +95,8 @@ export interface ErrorDetails {
   JOB_CANCELLED: { job: string; reason: string }
   /** Of a detached job: taken before, or its time is over. */
   RESULT_GONE: { job: string }
+  /** `path`: the input that has changed. */
+  RESUME_REFUSED: { job: string; reason: string; path?: string }
   ALREADY_COMMITTED: { path: string; winner: string }
   SYNTAX_ERROR: { file: string; line?: number; reason: string }
   COMMAND_FAILED: { command: string; reason: string }

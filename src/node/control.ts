@@ -9,7 +9,7 @@ import { patient } from './client/patient-access.ts'
 
 export { findMesh } from './client/find-mesh.ts'
 export { rotateKey } from './client/rotate-key.ts'
-export { isOrdinary, JobViewer, viewJob } from '../rdd/watch.ts'
+export { finishedParts, isOrdinary, JobViewer, partsDirectory, resumeAdvice, viewJob } from '../rdd/watch.ts'
 export type { JobEvent, JobView, Skew, Span, StageView } from '../rdd/watch.ts'
 export type { ElectionView, JobListing, LeaderWhy, PeerStatus } from './messages/log-messages.ts'
 export type { MeshOperations } from './client/mesh-control.ts'

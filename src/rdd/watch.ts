@@ -1,6 +1,7 @@
 /** What those need of this folder who look at jobs and have none: events, views made of them, and what is said of jobs. */
 export { tellAtCaller } from './call-site.ts'
 export { JOB_EVENTS } from './config.ts'
+export { finishedParts, partsDirectory, resumeAdvice } from './plan/detached-job.ts'
 export * from './story/job-event.ts'
 export * from './messages/job-event-messages.ts'
 export * from './story/job-view.ts'

@@ -49,7 +49,7 @@ const FLOORS: Record<string, Record<string, string>[]> = {
     {
       engine: 'index task-runner builtins cache/partition-writer builtins/* formats/*',
       output: '*',
-      scheduler: 'scheduler.machine scheduler-types jobs.machine',
+      scheduler: 'scheduler.machine scheduler-types jobs.machine shuffle-gate.machine shuffle-record',
     },
     { duckdb: '*', remote: '*' },
     { plan: '*' },

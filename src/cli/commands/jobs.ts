@@ -13,7 +13,9 @@ export function jobsCommand(): CommandType {
 
 export function cancelCommand(): CommandType {
   const command = new Command('cancel')
-    .description('Cancel a running job. Any client may have submitted it.')
+    .description(
+      'Cancel a running job. Any client may have submitted it. Of a failed detached save, removes the finished parts.',
+    )
     .argument('<job>', 'job id from `shoal jobs`')
     .option('--reason <text>', 'reason reported to clients that wait for the job')
   return shared(command, 'shoal cancel 1f0c9a2b3d4e/7').action(

@@ -100,7 +100,7 @@ function detachedNote(
   const { output } = detached
   const what =
     output.kind === 'files'
-      ? `detached, to ${output.path}`
+      ? `detached, to ${output.path}${keptUntilMs === undefined ? '' : ', can be resumed'}`
       : keptUntilMs === undefined
         ? 'detached'
         : `detached, its result waits ${humanMs(Math.max(0, keptUntilMs - nowMs))} longer`

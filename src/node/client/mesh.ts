@@ -75,10 +75,11 @@ export class Mesh extends DatasetContext implements MeshOperations, AsyncDisposa
       onStored: () => client.holdSession(),
       onProgress: onLocalFile,
     })
-    const detached = new DetachedClient(access, fs, environment)
+    const files = new MeshFiles(fs, access, client.session, sessionFiles)
+    const detached = new DetachedClient(access, fs, environment, files)
     super({
       runner: client,
-      files: new MeshFiles(fs, access, client.session, sessionFiles),
+      files,
       detacher: detached,
       workers: meshWorkers(control),
       onWarning,

@@ -166,7 +166,7 @@ function detachedPorts(meshLog: MeshLog, files: FileService, log: Logger): Detac
       if (!result.ok)
         log.debug({ path, error: toWire(result.error) }, 'could not remove a directory of a detached job')
     },
-    mayAge: () => state.version.allows('rdd', 'age-results'),
+    allows: type => state.version.allows('rdd', type),
     epochMs: () => Date.now(),
     log,
   }

@@ -9,7 +9,11 @@ import { invariant, ShoalError } from '../../base/index.ts'
 export const MESH_VERSION = 2
 
 /** The version that brought a kind of log entry: 'dht.set-quota'. Those that are not listed are as old as version 1. */
-const ENTRIES_SINCE: Readonly<Record<string, number>> = { 'rdd.age-results': 2 }
+const ENTRIES_SINCE: Readonly<Record<string, number>> = {
+  'rdd.age-results': 2,
+  'rdd.resume': 2,
+  'rdd.read-shuffles': 2,
+}
 
 const versionOf = (part: string, type: string): number => ENTRIES_SINCE[`${part}.${type}`] ?? 1
 

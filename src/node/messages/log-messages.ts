@@ -131,12 +131,15 @@ const jobRecord = z.object({
   startedMs: z.number(),
   endedMs: z.number().optional(),
   reason: z.string().optional(),
+  code: z.string().optional(),
   tasks: z.number().optional(),
   retried: z.number().optional(),
   /** Set for a detached job. */
   detached: detachedTerms.optional(),
-  /** How long the result waits to be taken, in ms since 1970. */
+  /** How long the result waits to be taken, or a failed save to be resumed, in ms since 1970. */
   keptUntilMs: z.number().optional(),
+  /** The last run of a resumed save that started over. */
+  partsRun: z.number().optional(),
 })
 
 const electionView = z.object({

@@ -20,6 +20,7 @@ import {
   listKept,
   renewLease,
   resultLost,
+  resumeJob,
   resultReady,
   submitJob,
   taskOutput,
@@ -49,6 +50,7 @@ const TO_LEADER = table(
   listKept,
   dropBroadcast,
   detachJob,
+  resumeJob,
   takeResult,
   meshVersion,
 )

@@ -31,7 +31,7 @@ export interface StatusParts {
 export function statusOf(parts: StatusParts): void {
   parts.transport.handle(peerStatus, async () => snapshot(parts, await parts.blocks()))
   parts.transport.handle(listJobs, () => ({
-    jobs: parts.meshLog.state.jobs.list().map(({ variablesKey: _, ...job }) => job),
+    jobs: parts.meshLog.state.jobs.list().map(({ variablesKey: _key, shuffles: _shuffles, ...job }) => job),
   }))
   parts.transport.handle(placedPartitions, ({ head }) => placementOf(parts.files, head.paths))
 }

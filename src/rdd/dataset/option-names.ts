@@ -196,4 +196,5 @@ export const DETACHED_JOB_OPTIONS = {
   wait: [0, ABORT],
   result: [0, { ...ABORT, keep: true } satisfies OptionNames<ResultOptions>],
   cancel: [1, ABORT],
+  resume: [0, ABORT],
 } as const

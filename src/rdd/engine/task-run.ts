@@ -1,3 +1,4 @@
+import { crc32 } from 'node:zlib'
 import { decodeRows } from '../codec/index.ts'
 import type { FunctionRef, NodeId } from '../plan/plan.ts'
 import type { SpillFile, TaskOutcome } from '../plan/task.ts'
@@ -200,7 +201,9 @@ export class TaskRun {
     } else {
       await this.#combined(branch, { name, sink: combine, recipe }, output, operator)
     }
-    const { content, sizeBytes, offsets, checksum } = output.finish()
+    const { content, sizeBytes, offsets, checksum: ofBytes } = output.finish()
+    // The same bytes may lie in other buckets next time. Peers of 0.2.0, which run plans of version 1, do not count that.
+    const checksum = this.#task.plan.version === 1 ? ofBytes : crc32(Float64Array.from(offsets), ofBytes)
     const metrics = this.#task.finishedMetrics(sizeBytes, output.rows)
     return 'bytes' in content
       ? { type: 'map-output', bytes: content.bytes, offsets, checksum, metrics }

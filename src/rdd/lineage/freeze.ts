@@ -178,7 +178,7 @@ class Freezer {
         return frozenNode(
           {
             op: 'textFile',
-            path: paths.map(shownPath).join(','),
+            ...joinedPaths(paths.map(shownPath)),
             splits,
             partitions: splits.length,
             ...(encoding !== undefined && { encoding }),
@@ -202,9 +202,16 @@ class Freezer {
         const files = marks.files.map(({ path, fileId, blocks }) => ({ path, fileId, blocks }))
         const read = this.#functions.take(marks.read ?? lineage.read, lineage.label)
         const partitioner = this.#given(lineage.partitioner, parts.length, lineage.label)
-        const path = paths.map(shownPath).join(',')
         return frozenNode(
-          { op: 'files', path, files, parts, read, partitions: parts.length, ...partitioner },
+          {
+            op: 'files',
+            ...joinedPaths(paths.map(shownPath)),
+            files,
+            parts,
+            read,
+            partitions: parts.length,
+            ...partitioner,
+          },
           [],
           lineage,
         )
@@ -414,6 +421,10 @@ function onGroupedValues(combine: Exclude<CombineSpec, { kind: 'none' }>): Funct
     case 'aggregate':
       return { kind: 'builtin', name: 'aggregateGrouped', fns: [combine.create, combine.mergeValue] }
   }
+}
+
+function joinedPaths(paths: readonly string[]): { path: string; paths?: string[] } {
+  return { path: paths.join(','), ...(paths.some(path => path.includes(',')) && { paths: [...paths] }) }
 }
 
 function splitBytes({ start, end }: TextSplit): number {

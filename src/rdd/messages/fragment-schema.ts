@@ -42,6 +42,7 @@ const scan: z.ZodType<Scan> = z.object({
   ),
   constants: texts,
   guessedWhole: texts,
+  paths: texts.exactOptional(),
 })
 
 const source: z.ZodType<InputSource> = z.discriminatedUnion('kind', [

@@ -92,6 +92,7 @@ const split: z.ZodType<TextSplit> = splitOfFile.extend({ more: z.array(splitOfFi
 const COPIES_MAX = 3
 
 const base = {
+  paths: z.array(text).exactOptional(),
   partitions: count,
   fingerprint: text,
   partitioner: partitioner.exactOptional(),

@@ -89,6 +89,8 @@ export interface Scan {
   format: 'parquet' | 'csv' | 'json'
   encoding: string
   files: ScannedFile[]
+  /** What the query named, so that a resumed job can list it again. Absent for workbooks, and in plans of 0.2.0. */
+  paths?: string[]
   readings: Reading[]
   /** Columns that have one value for each file: its path, or what its folders name. */
   constants: string[]

@@ -127,6 +127,8 @@ interface NodeBase {
   at?: string
   /** Name the user gave it with setName, for explain and progress. */
   name?: string
+  /** Of a source: the paths that its `path` joins with commas, where one of them contains a comma. */
+  paths?: string[]
 }
 
 export type PlanNode = NodeBase &

@@ -47,7 +47,10 @@ export class JobEndings {
   }
 
   cancel(jobId: string, reason: string): void {
-    const error = cancellation(jobId, reason)
+    this.abort(jobId, cancellation(jobId, reason))
+  }
+
+  abort(jobId: string, error: WireError): void {
     const job = this.#books.jobs.get(jobId)
     if (job === undefined) this.#remember(jobId, error)
     else this.fail(job, error)

@@ -82,6 +82,8 @@ export type SchedulerEvent =
   /** The requester is done with the job. */
   | { type: 'job-closed'; jobId: string }
   | { type: 'job-cancelled'; jobId: string; reason: string }
+  /** The log says that this run of a detached job is over. */
+  | { type: 'job-aborted'; jobId: string; error: WireError }
   /** As the requester saw it when it spoke: its open jobs, and how many it had begun. */
   | { type: 'lease-renewed'; session: string; jobs: string[]; begun: number }
   /** An executor keeps outputs of a session that this leader has not heard from: its lease starts afresh, in full. */

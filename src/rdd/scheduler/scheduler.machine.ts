@@ -117,6 +117,9 @@ export class Scheduler {
       case 'job-cancelled':
         this.#endings.cancel(event.jobId, event.reason)
         break
+      case 'job-aborted':
+        this.#endings.abort(event.jobId, event.error)
+        break
       case 'lease-renewed':
         sessions.renew(event.session, nowMs)
         this.#endings.renewed(event)

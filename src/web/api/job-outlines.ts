@@ -23,6 +23,8 @@ export class JobOutlines {
       .reverse()
       .sort((a, b) => Number(b.status === 'running') - Number(a.status === 'running'))
     for (const { jobId, status } of wanted.slice(0, PAGE.outlinesMax)) {
+      // It has been resumed.
+      if (status === 'running') this.#read.delete(jobId)
       const isKnown = this.#read.has(jobId) || this.#reading.has(jobId)
       // Jobs that run for hours must not take the last place.
       const places = PAGE.outlinesAtOnce - (status === 'running' ? 1 : 0)

@@ -22,6 +22,8 @@ interface OpenJob {
   isLed: boolean
   /** True when the job outlived a write. Then it gets a file of its own. */
   isLong: boolean
+  /** It may go on after its end, so all its events belong in a file of its own. */
+  isApart?: true
 }
 
 interface StoredFile {
@@ -88,11 +90,7 @@ export class EventLog implements AsyncDisposable {
   /** Adds events of one or more jobs, in order. Returns before they are written. */
   append(events: readonly JobEvent[]): void {
     for (const event of events) {
-      let job = this.#open.get(event.jobId)
-      if (job === undefined) {
-        job = { events: [], written: 0, ended: false, isLed: true, isLong: false }
-        this.#open.set(event.jobId, job)
-      }
+      const job = this.#opened(event.jobId)
       job.events.push(event)
       this.onAppend?.(event)
       job.isLed = true
@@ -101,6 +99,17 @@ export class EventLog implements AsyncDisposable {
     for (const jobId of this.#listeners.size === 0 ? [] : new Set(events.map(event => event.jobId)))
       for (const listener of this.#listeners.get(jobId) ?? []) listener()
     this.#writeSoon()
+  }
+
+  /** Call before the first event of a job that may be resumed. */
+  keepApart(jobId: string): void {
+    this.#opened(jobId).isApart = true
+  }
+
+  #opened(jobId: string): OpenJob {
+    const job = this.#open.get(jobId) ?? { events: [], written: 0, ended: false, isLed: true, isLong: false }
+    this.#open.set(jobId, job)
+    return job
   }
 
   #writeSoon(): void {
@@ -177,7 +186,7 @@ export class EventLog implements AsyncDisposable {
     await this.#writeShort()
     for (const [jobId, job] of this.#open) {
       const mayBeShort = job.written === 0 && job.isLed && job.events.length <= EVENT_LOG.shortEventsMax
-      if (mayBeShort && !this.#closing && (job.ended || !job.isLong)) {
+      if (mayBeShort && !job.isApart && !this.#closing && (job.ended || !job.isLong)) {
         job.isLong = true
         this.#writeSoon()
         continue
@@ -221,7 +230,7 @@ export class EventLog implements AsyncDisposable {
     }
     for (const [jobId, job] of this.#open) {
       const isShort = job.ended && job.written === 0 && job.events.length <= EVENT_LOG.shortEventsMax
-      if (!isShort || this.#files.has(fileName(jobId) + LINES)) continue
+      if (!isShort || job.isApart || this.#files.has(fileName(jobId) + LINES)) continue
       this.#open.delete(jobId)
       some.push(...job.events)
       if (some.length >= EVENT_LOG.writeEventsMax) await write()

@@ -21,7 +21,7 @@ export interface JobEventsPorts {
   /** The leader that this peer followed last, and when it last heard from it, by the wall clock. */
   former?: { peer: PeerId; heardMs: number } | undefined
   /** Stores the events of jobs on this peer's disk. */
-  events: { append(events: readonly JobEvent[]): void; letGo(): void }
+  events: { append(events: readonly JobEvent[]): void; keepApart?(jobId: string): void; letGo(): void }
 }
 
 interface JobEventsParts extends JobEventsPorts {
@@ -60,7 +60,11 @@ export class JobEvents {
       resumed,
       stages: plannedStages(plan, spec),
       ...(resumed && { inherited }),
-      ...(resumed && former !== undefined && { former: { ...former, isDead: !executors.has(former.peer) } }),
+      ...(resumed &&
+        former !== undefined &&
+        former.heardMs >= (job.resumedMs ?? 0) && {
+          former: { ...former, isDead: !executors.has(former.peer) },
+        }),
     })
   }
 

@@ -23,6 +23,7 @@ import {
   renewLease,
   resultLost,
   resultTaken,
+  resumeJob,
   submitJob,
   takeResult,
   tasksEnded,
@@ -85,6 +86,11 @@ export class JobService {
       const { client, relay } = requester
       const job = { ...head, name: head.name.slice(0, NAME_MAX), requester: client, relay }
       const result = await this.#detached().accept(job)
+      if (!result.ok) throw fromWire(result.error)
+      return {}
+    })
+    transport.handle(resumeJob, async ({ head }) => {
+      const result = await this.#detached().resume(head)
       if (!result.ok) throw fromWire(result.error)
       return {}
     })

@@ -54,7 +54,7 @@ export async function detachSaving(
   const { signal } = options
   const { name, inferred } = sink
   await checkOutput(dataset, path, name, { overwrite, signal })
-  const output = { kind: 'files', path, overwrite } as const
+  const output = { kind: 'files', path, overwrite, ttlMs: options.ttlMs } as const
   if (inferred === undefined) return handOver<void>(dataset, options, path, sink, output, replication)
   if (runsUserCode(dataset.lineage)) {
     // A cache would belong to this client, and make it wait for all rows.

@@ -89,7 +89,7 @@ export async function storedTable(
   if (isCacheable)
     known.set(key, table, { size: (table.pieces.length + files.length) * table.columns.length + 1 })
   for (const warning of table.warnings.slice(0, WARNINGS_MAX)) warn(warning)
-  return table
+  return found === listed ? { ...table, scan: { ...table.scan, paths: shown } } : table
 }
 
 async function tableOf(look: FileLook, named: Scan['format'] | undefined): Promise<StoredTable> {
