@@ -1,4 +1,4 @@
-import type { Logger } from '../base/index.ts'
+import type { Logger, Resources } from '../base/index.ts'
 import type { FileOptions, RepairDriverOptions } from '../dht/index.ts'
 import type { DiskSpaceOptions, MembershipOptions, RaftOptions, VotersOptions } from '../gossip/index.ts'
 
@@ -43,6 +43,8 @@ export interface PeerOptions {
   copyBytesPerSecond?: number
   /** Worker threads for tasks. @default cores of the machine; fewer where there is less than 128 MiB for each */
   workers?: number
+  /** Counted labels, such as `{ gpu: 1 }`, that tasks ask for with `withResources`. @default none */
+  resources?: Resources
   /**
    * Where tasks run. A process of its own is all that a task can harm. Threads are for many peers in one process, and where
    * Node may start no process. @default 'processes' on Linux, elsewhere 'threads'

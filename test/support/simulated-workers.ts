@@ -38,7 +38,7 @@ export class SimulatedWorker implements TaskHost {
     this.#events = events
   }
 
-  get #running(): RunningTask | undefined {
+  get running(): RunningTask | undefined {
     return this.#begun > this.#ended ? this.#tasks[this.#begun - 1] : undefined
   }
 
@@ -64,7 +64,7 @@ export class SimulatedWorker implements TaskHost {
 
   stop(task: RunningTask): void {
     this.#workers.calls += 1
-    if (!this.isDead && this.#running === task && this.#workers.endsWhen(task) !== 'killed') this.#end()
+    if (!this.isDead && this.running === task && this.#workers.endsWhen(task) !== 'killed') this.#end()
   }
 
   kill(): Promise<void> {
@@ -85,7 +85,7 @@ export class SimulatedWorker implements TaskHost {
       this.#said.push(() => this.#events.onReady())
       return true
     }
-    const running = this.#running
+    const { running } = this
     if (running !== undefined) {
       if (this.#workers.endsWhen(running) !== 'done') return false
       this.#end()
@@ -132,7 +132,7 @@ export class SimulatedWorker implements TaskHost {
     if (this.isDead) return
     this.isDead = true
     this.#answer = undefined
-    const running = this.#running
+    const { running } = this
     if (running !== undefined) this.#workers.diedUnder.add(running)
     this.#said.push(() => {
       this.isGone = true

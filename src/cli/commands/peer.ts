@@ -1,4 +1,5 @@
 import { Command, Option, type Command as CommandType } from 'commander'
+import { parseResources } from '../../base/resources.ts'
 import { PEER } from '../../node/config.ts'
 import { byteCount, settingsOf, several, shared, wholeNumber, numberFrom } from '../settings.ts'
 import { givenOptions } from '../option-sources.ts'
@@ -44,6 +45,11 @@ export function peerCommand(): CommandType {
       '--workers <n>',
       'number of task workers (default: one per core, fewer if memory is low)',
       wholeNumber('--workers', 1, 1024),
+    )
+    .option(
+      '--resources <labels>',
+      'counted labels that tasks ask for with withResources(), such as gpu=1,ssd=2 (repeatable)',
+      parseResources,
     )
     .addOption(
       new Option(

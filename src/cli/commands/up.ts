@@ -1,4 +1,5 @@
 import { Command, Option, type Command as CommandType } from 'commander'
+import { parseResources } from '../../base/resources.ts'
 import { PEER } from '../../node/config.ts'
 import { byteCount, settingsOf, shared, wholeNumber } from '../settings.ts'
 import type { UpOptions } from '../mesh/mesh-up.ts'
@@ -17,6 +18,11 @@ export function upCommand(): CommandType {
       '--workers <n>',
       'task workers per peer (default: the cores divided among the peers, fewer if memory is low)',
       wholeNumber('--workers', 1, 1024),
+    )
+    .option(
+      '--resources <labels>',
+      'counted labels of each peer, which tasks ask for with withResources(), such as gpu=1,ssd=2 (repeatable)',
+      parseResources,
     )
     .addOption(
       new Option(

@@ -1,4 +1,5 @@
 import { ShoalError } from '../../base/errors.ts'
+import { amountOf, resourcesText } from '../../base/resources.ts'
 import { byName } from '../../base/units.ts'
 import {
   copyWorries,
@@ -193,6 +194,7 @@ export function memberTable(
   { members, peerId }: Pick<PeerStatus, 'members' | 'peerId'>,
   vitals?: ReadonlyMap<string, PeerVitals>,
 ): string {
+  const hasResources = members.some(member => resourcesOf(member, vitals?.get(member.peerId)) !== '')
   const rows = members
     .toSorted((a, b) => byName(a.name, b.name))
     .map(member => [
@@ -200,6 +202,7 @@ export function memberTable(
       roleOf(member),
       health(member),
       ...(vitals === undefined ? [] : loads(vitals.get(member.peerId))),
+      ...(hasResources ? [resourcesOf(member, vitals?.get(member.peerId))] : []),
       // Short enough for a terminal, and enough to attach to or to join.
       shortAddress(member.addresses[0]),
     ])
@@ -212,10 +215,20 @@ export function memberTable(
       ...(vitals === undefined
         ? []
         : ['TASKS', 'CPU', 'MEMORY', 'USED', 'FREE'].map(title => ({ title, ...right }))),
+      ...(hasResources ? [{ title: 'RESOURCES' }] : []),
       { title: 'ADDRESS' },
     ],
     rows,
   )
+}
+
+/** `gpu=1/2` for one of two in use, as for tasks; `gpu=2` where the use is unknown. Empty without labels. */
+export function resourcesOf(member: MemberStatus, vitals: PeerVitals | undefined): string {
+  if (vitals === undefined) return resourcesText(member.resources ?? {})
+  const { resources = {}, resourcesInUse = {} } = vitals
+  return Object.entries(resources)
+    .map(([label, amount]) => `${label}=${amountOf(resourcesInUse, label)}/${amount}`)
+    .join(',')
 }
 
 /** `10.0.0.1:4001` of `/ip4/10.0.0.1/tcp/4001/p2p/…`: every option that takes an address takes it like this, too. */

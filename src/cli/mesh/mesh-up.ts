@@ -26,7 +26,10 @@ import { colors, note, print, printJson } from '../terminal/terminal.ts'
 import { counted, humanMs } from '../terminal/units.ts'
 
 /** What `up` passes on to each peer that it starts. */
-type PeerFlags = Pick<StartOptions, 'tasks' | 'memory' | 'cacheMemory' | 'cacheDisk' | 'packages' | 'http'>
+type PeerFlags = Pick<
+  StartOptions,
+  'resources' | 'tasks' | 'memory' | 'cacheMemory' | 'cacheDisk' | 'packages' | 'http'
+>
 
 export interface UpOptions extends PeerFlags {
   peers?: number
@@ -86,6 +89,7 @@ export async function up(options: UpOptions, settings: Settings): Promise<void> 
         missing,
         isMember,
         workersOf,
+        ...(options.resources === undefined ? {} : { resources: options.resources }),
         ...(options.tasks === undefined ? {} : { tasks: options.tasks }),
         ...(options.memory === undefined ? {} : { memory: options.memory }),
         ...(options.cacheMemory === undefined ? {} : { cacheMemory: options.cacheMemory }),
@@ -113,6 +117,11 @@ export async function up(options: UpOptions, settings: Settings): Promise<void> 
         tookMs,
         settings,
       })
+      if (options.resources !== undefined && running.length > 0)
+        note(
+          `--resources does not change the peers that already ran (${running.map(({ name }) => name).join(', ')}): ` +
+            'stop them with `shoal stop NAME` or `shoal down` first',
+        )
       if (options.peers !== undefined && options.peers < names.length)
         note(
           `this mesh has ${names.length} peers, not ${options.peers}, and all of them run: \`shoal drain NAME\` takes one out`,

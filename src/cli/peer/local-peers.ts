@@ -5,6 +5,7 @@ import { dirname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { sleep } from '../../base/deadline.ts'
 import { fromWire, ShoalError, type WireError } from '../../base/errors.ts'
+import { resourcesText, type Resources } from '../../base/resources.ts'
 import { rotate } from '../log/log-file.ts'
 import { fieldsOf, readableLine } from '../log/log-line.ts'
 import { keepStart } from './start-record.ts'
@@ -38,6 +39,8 @@ export interface RunningPeer extends ProcessRun {
 export interface StartOptions {
   name: string
   workers: number
+  /** @default none */
+  resources?: Resources
   /** Where its tasks run. @default as PeerOptions */
   tasks?: TaskPlace
   /** Bytes it may take. @default as the machine has */
@@ -88,6 +91,7 @@ export async function startPeer(directory: MeshDirectory, options: StartOptions)
     String(LOG_BYTES_MAX),
     ...join.flatMap(address => ['--join', address]),
   )
+  if (options.resources !== undefined) args.push('--resources', resourcesText(options.resources))
   if (options.tasks !== undefined) args.push('--tasks', options.tasks)
   if (options.memory !== undefined) args.push('--memory', String(options.memory))
   if (options.cacheMemory !== undefined) args.push('--cache-memory', String(options.cacheMemory))

@@ -4,6 +4,7 @@ import { flushCompileCache } from 'node:module'
 import { basename, dirname, join, resolve } from 'node:path'
 import { ShoalError } from '../../base/errors.ts'
 import { collectGarbage } from '../../base/garbage.ts'
+import type { Resources } from '../../base/resources.ts'
 import { tuneForStreams } from '../../node/garbage-collection.ts'
 import {
   createPeer,
@@ -35,6 +36,7 @@ export interface PeerProcessOptions extends HttpSettings {
   /** MiB per second. */
   copyRate?: number
   workers?: number
+  resources?: Resources
   tasks?: TaskPlace
   /** Bytes. */
   memory?: number
@@ -80,7 +82,7 @@ export async function runPeer(options: PeerProcessOptions, settings: Settings): 
   const meshKey = await keyOf(options, home)
   const { allowChaos, name, listen, announce, host, zone, weight, copyRate } = options
   const { workers, tasks, memory, packages } = options
-  const { cacheMemory, cacheDisk } = options
+  const { cacheMemory, cacheDisk, resources } = options
   await loadPeer()
   tuneForStreams(memory)
   // Only a full collection shrinks the young generation, which has grown to 32 MiB while the peer loaded.
@@ -100,6 +102,7 @@ export async function runPeer(options: PeerProcessOptions, settings: Settings): 
     ...(weight === undefined ? {} : { weight }),
     ...(copyRate === undefined ? {} : { copyBytesPerSecond: copyRate * 2 ** 20 }),
     ...(workers === undefined ? {} : { workers }),
+    ...(resources === undefined ? {} : { resources }),
     ...(tasks === undefined ? {} : { tasks }),
     ...(memory === undefined ? {} : { memoryBytes: memory }),
     ...(cacheMemory === undefined ? {} : { cacheBytes: cacheMemory }),

@@ -1,11 +1,14 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { z } from 'zod'
+import { resourcesSchema } from '../../base/resources-schema.ts'
 import type { MeshDirectory } from '../../node/control.ts'
 
 /** How a local peer was started last. `shoal start` does it in the same way. */
 const record = z.object({
   workers: z.number(),
+  resources: resourcesSchema.exactOptional(),
+  tasks: z.enum(['processes', 'threads']).exactOptional(),
   memory: z.number().exactOptional(),
   cacheMemory: z.number().exactOptional(),
   cacheDisk: z.number().exactOptional(),

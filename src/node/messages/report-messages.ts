@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { message } from '../../base/index.ts'
+import { resourcesSchema } from '../../base/resources-schema.ts'
 import { REPORT } from '../config.ts'
 import type { PeerStatus } from './log-messages.ts'
 
@@ -18,6 +19,9 @@ const peerVitals = z.object({
   /** Worker threads, and the tasks that were taken on for them. */
   workers: count,
   runningTasks: count,
+  /** Both are absent when it has no labels. A label that no task uses is not in `resourcesInUse`. */
+  resources: resourcesSchema.optional(),
+  resourcesInUse: resourcesSchema.optional(),
   /** Processor time of the process, in cores that were busy, over the last seconds. */
   cpuCores: z.number().nonnegative(),
   rssBytes: count,

@@ -22,6 +22,7 @@ export const PEER_OPTIONS = {
   weight: true,
   copyBytesPerSecond: true,
   workers: true,
+  resources: true,
   tasks: true,
   memoryBytes: true,
   cacheBytes: true,

@@ -38,6 +38,13 @@ export class MembersView {
     return steady.length > 0 ? steady : live
   }
 
+  /** Members that the log lists as up, without those that gossip has found dead or gone. */
+  expected(): MemberRecord[] {
+    return this.#up().filter(
+      ({ peerId }) => this.isAlive(peerId) || this.#membership.member(peerId) === undefined,
+    )
+  }
+
   /** Members that may keep copies of another peer's cached partitions. */
   replicaTargets(): ReplicaTarget[] {
     return this.#up()

@@ -1,4 +1,4 @@
-import { asPeerId } from '../../base/index.ts'
+import { asPeerId, hasLabels, type Resources } from '../../base/index.ts'
 import { duckdbVersion } from '../../rdd/client.ts'
 import { REPORT } from '../config.ts'
 import { MESH_VERSION } from '../log/mesh-version.machine.ts'
@@ -9,6 +9,7 @@ import { meshVitals, vitals, type PeerVitals, type ReportedPeer } from '../messa
 
 export interface ReporterParts extends StatusParts {
   runningTasks(): number
+  resourcesInUse(): Resources
   spilledBytes(): number
   shuffleTraffic(): PeerVitals['shuffles']
   /** The peer's memory budget; undefined when it was started without one. */
@@ -84,7 +85,7 @@ export class PeerReporter implements Disposable {
   }
 
   async #vitals(): Promise<PeerVitals> {
-    const { transport, meshLog, version, workers, memoryBytes, clock, startedMs } = this.#parts
+    const { transport, meshLog, version, workers, resources, memoryBytes, clock, startedMs } = this.#parts
     const { space, forgot, appliedIndex } = meshLog.log.status()
     const damages = meshLog.damagedLogs()
     const http = this.#parts.http()
@@ -108,6 +109,7 @@ export class PeerReporter implements Disposable {
       upMs: clock.nowMs() - startedMs,
       workers,
       runningTasks: this.#parts.runningTasks(),
+      ...(hasLabels(resources) && { resources, resourcesInUse: this.#parts.resourcesInUse() }),
       cpuCores: this.#cpu.cores(),
       rssBytes: process.memoryUsage.rss() + this.#parts.workerUsage().residentBytes,
       // The system counts in KiB.

@@ -1,4 +1,4 @@
-import type { Clock, Transport } from '../../base/index.ts'
+import { hasLabels, type Clock, type Resources, type Transport } from '../../base/index.ts'
 import type { FileServicePorts, ReplicaCounts, StoreHealth } from '../../dht/index.ts'
 import type { MemberRecord, MembershipDriver } from '../../gossip/index.ts'
 import { listJobs, peerStatus, type PeerStatus } from '../messages/log-messages.ts'
@@ -16,6 +16,7 @@ export interface StatusParts {
   meshId: string
   name: string
   workers: number
+  resources: Resources | undefined
   tasksBytes: number
   /** What they take beside this process. */
   workerUsage(): { residentBytes: number; processorMs: number }
@@ -43,7 +44,7 @@ export function copyCounts(files: StatusParts['files']): ReplicaCounts {
 }
 
 function snapshot(parts: StatusParts, storeHealth: StoreHealth): PeerStatus {
-  const { transport, meshLog, meshId, name, workers, version } = parts
+  const { transport, meshLog, meshId, name, workers, resources, version } = parts
   const log = meshLog.log.status()
   const { state } = meshLog
   const { files, directories, blocks, sizeBytes, storedBytes } = state.namespace.usage()
@@ -59,6 +60,7 @@ function snapshot(parts: StatusParts, storeHealth: StoreHealth): PeerStatus {
     version,
     upMs: parts.clock.nowMs() - parts.startedMs,
     workers,
+    ...(hasLabels(resources) && { resources }),
     tasksBytes: parts.tasksBytes,
     rssBytes: process.memoryUsage.rss() + parts.workerUsage().residentBytes,
     ...(log.leader === undefined ? {} : { leader: log.leader }),
@@ -91,7 +93,7 @@ export function memberStatus(
   log: { leader?: string | undefined; voters: string[] },
 ): PeerStatus['members'][number] {
   const { peerId, name, labels, addresses, state, draining, weight } = member
-  const { state: found, stopped } = membership.member(peerId) ?? {}
+  const { state: found, stopped, resources } = membership.member(peerId) ?? {}
   const seen = peerId === transport.self ? 'alive' : stopped === true ? 'stopped' : found
   const role = peerId === log.leader ? 'leader' : log.voters.includes(peerId) ? 'voter' : 'learner'
   const quarantined = membership.isQuarantined(peerId)
@@ -100,6 +102,7 @@ export function memberStatus(
     name,
     host: labels.host,
     ...(labels.zone === '' ? {} : { zone: labels.zone }),
+    ...(resources !== undefined && { resources }),
     addresses,
     state,
     liveness: seen ?? 'unknown',

@@ -225,6 +225,13 @@ class Freezer {
         const steps = lineage.steps.map(step => this.#functions.ofStep(step, lineage.label))
         return this.#steps(this.#nodeOf(lineage.parent), steps, lineage.keepsPartitioner, lineage)
       }
+      case 'resources': {
+        const parent = this.#nodeOf(lineage.parent)
+        const { partitions, partitioner } = parent.draft
+        const { resources } = lineage
+        const kept = partitioner === undefined ? {} : { partitioner }
+        return frozenNode({ op: 'steps', steps: [], resources, partitions, ...kept }, [parent], lineage)
+      }
       case 'union': {
         const parents = lineage.parents.map(parent => this.#nodeOf(parent))
         const [common, ...others] = parents.map(parent => parent.draft.partitioner)

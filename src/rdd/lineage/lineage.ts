@@ -1,4 +1,5 @@
 import type { AbortOptions } from '../../base/deadline.ts'
+import type { Resources } from '../../base/resources.ts'
 import type { TextReading } from '../../base/text-bytes.ts'
 import type { ClosureLinks, PackageNeed, TracedClosure } from '../closure/index.ts'
 import type { FileLayout, FoundFile } from '../plan/file-layout.ts'
@@ -127,6 +128,8 @@ export type Lineage = LineageBase &
     /** Partitions that executors keep under this fingerprint, and nothing to compute them from. */
     | { op: 'kept'; fingerprint: string; partitions: number; partitioner?: GivenPartitioner }
     | { op: 'steps'; parent: Lineage; steps: readonly LineageStep[]; keepsPartitioner: boolean }
+    /** The elements of the parent, in a stage whose tasks each need these resources. */
+    | { op: 'resources'; parent: Lineage; resources: Resources }
     | { op: 'union'; parents: readonly Lineage[] }
     /** Pairs brought together by key; narrow when the parent is already partitioned so. */
     | { op: 'combine'; parent: Lineage; by: Partitioning; combine: LineageCombine }
@@ -154,6 +157,7 @@ export function parentsOf(lineage: Lineage): readonly Lineage[] {
     case 'kept':
       return []
     case 'steps':
+    case 'resources':
     case 'combine':
     case 'coalesce':
     case 'prune':

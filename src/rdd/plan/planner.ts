@@ -1,6 +1,9 @@
+import { greatestResources, hasLabels, type Resources } from '../../base/resources.ts'
 import { narrowInputs } from './plan-graph.ts'
 import type { NodeId, Plan, PlanNode } from './plan.ts'
 import type { Stage } from './task.ts'
+
+type Needs = Pick<Stage, 'reads' | 'resources'>
 
 /**
  * Cuts a plan into stages at its shuffles. Pure and deterministic: every leader cuts the same plan the same way. A
@@ -12,21 +15,21 @@ export function planStages(plan: Plan): Stage[] {
   const partitions = plan.only ?? all(result.partitions)
   // From the result back: a shuffle is needed when a needed stage reads it. Ids of parents are smaller, so going down
   // meets every reader of a shuffle before the shuffle itself.
-  const resultReads = shufflesRead(plan, last, partitions)
-  const needed = new Map<NodeId, NodeId[]>()
-  const wanted = new Set(resultReads)
+  const resultNeeds = needsOf(plan, last, partitions)
+  const needed = new Map<NodeId, Needs>()
+  const wanted = new Set(resultNeeds.reads)
   for (let id = last; id >= 0; id--) {
     const node = plan.nodes[id]!
     if (node.op !== 'shuffle' || !wanted.has(id)) continue
-    const reads = shufflesRead(plan, node.parent, all(plan.nodes[node.parent]!.partitions))
-    needed.set(id, reads)
-    for (const read of reads) wanted.add(read)
+    const needs = needsOf(plan, node.parent, all(plan.nodes[node.parent]!.partitions))
+    needed.set(id, needs)
+    for (const read of needs.reads) wanted.add(read)
   }
   // Ascending ids: every stage comes after those it reads.
   const stages: Stage[] = []
   const stageOf = new Map<NodeId, number>()
   const parentsOf = (reads: readonly NodeId[]): number[] => reads.map(read => stageOf.get(read)!)
-  for (const [node, reads] of [...needed].sort(([a], [b]) => a - b)) {
+  for (const [node, needs] of [...needed].sort(([a], [b]) => a - b)) {
     const root = (plan.nodes[node] as PlanNode & { op: 'shuffle' }).parent
     const id = stages.length
     const everyPartition = all(plan.nodes[root]!.partitions)
@@ -36,8 +39,8 @@ export function planStages(plan: Plan): Stage[] {
       root,
       sink: { kind: 'shuffle', node },
       partitions: everyPartition,
-      parents: parentsOf(reads),
-      reads,
+      parents: parentsOf(needs.reads),
+      ...needs,
     })
   }
   stages.push({
@@ -45,15 +48,16 @@ export function planStages(plan: Plan): Stage[] {
     root: last,
     sink: { kind: 'result' },
     partitions: [...partitions],
-    parents: parentsOf(resultReads),
-    reads: resultReads,
+    parents: parentsOf(resultNeeds.reads),
+    ...resultNeeds,
   })
   return stages
 }
 
-/** Shuffle nodes that tasks for these partitions of `root` read, ascending, through narrow nodes only. */
-function shufflesRead(plan: Plan, root: NodeId, partitions: readonly number[]): NodeId[] {
+/** The shuffle nodes (ascending) and resources that tasks for these partitions of `root` need, through narrow nodes only. */
+function needsOf(plan: Plan, root: NodeId, partitions: readonly number[]): Needs {
   const reads: NodeId[] = []
+  let resources: Resources = {}
   const wanted = new Map<NodeId, Set<number>>([[root, new Set(partitions)]])
   const want = (id: NodeId, partition: number): void => {
     const known = wanted.get(id)
@@ -65,11 +69,13 @@ function shufflesRead(plan: Plan, root: NodeId, partitions: readonly number[]): 
     if (some === undefined || some.size === 0) continue
     const node = plan.nodes[id]!
     if (node.op === 'shuffle') reads.push(id)
+    if (node.op === 'steps' && node.resources !== undefined)
+      resources = greatestResources(resources, node.resources)
     for (const partition of some) {
       for (const input of narrowInputs(plan, id, partition)) want(input.node, input.partition)
     }
   }
-  return reads.reverse()
+  return { reads: reads.reverse(), ...(hasLabels(resources) && { resources }) }
 }
 
 function all(partitions: number): number[] {

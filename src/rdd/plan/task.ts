@@ -1,4 +1,5 @@
 import type { WireError } from '../../base/errors.ts'
+import type { Resources } from '../../base/resources.ts'
 import type { NodeId } from './plan.ts'
 import type { KeptLevel } from './storage-level.ts'
 
@@ -18,6 +19,8 @@ export interface Stage {
   parents: number[]
   /** Shuffle nodes that its tasks read. */
   reads: NodeId[]
+  /** What each task needs of its peer: of each label, the most that one of its nodes asks for. Absent when there is none. */
+  resources?: Resources
 }
 
 /** One attempt at one task. Attempts are numbered by the leader that starts them, so its term is part of the name. */

@@ -1,3 +1,5 @@
+import { invariant } from '../../base/errors.ts'
+import { resourcesFit, resourcesSum, resourcesWithout, type Resources } from '../../base/resources.ts'
 import type { Task } from './task-state.ts'
 import { attemptKey, type TaskId } from '../plan/task.ts'
 
@@ -6,10 +8,18 @@ const NOBODY: ReadonlySet<string> = new Set()
 export interface Given {
   jobId: string
   id: TaskId
+  resources?: Resources | undefined
+  /** It was found running, so it may exceed the resources. The executor then has it wait. */
+  isAdopted?: boolean
 }
 
 export interface ExecutorRoom {
+  /** For errors that people read. */
+  name: string
   workers: number
+  resources: Resources
+  /** What the attempts in `running` need together. */
+  claimed: Resources
   /** What it was given and has not reported as ended, in the order in which it was given. */
   running: Map<string, Given>
   /** When it last had nothing to do, or had done something. */
@@ -24,17 +34,21 @@ export interface ExecutorRoom {
 export class ExecutorRooms {
   readonly #rooms = new Map<string, ExecutorRoom>()
 
-  join(peer: string, workers: number, nowMs: number): void {
+  join(peer: string, has: Pick<ExecutorRoom, 'name' | 'workers' | 'resources'>, nowMs: number): void {
     const known = this.#rooms.get(peer)
-    if (known !== undefined) known.workers = workers
-    else this.#rooms.set(peer, { workers, running: new Map(), movedMs: nowMs, askMs: 0, pauseMs: 0 })
+    if (known !== undefined) Object.assign(known, has)
+    else
+      this.#rooms.set(peer, { ...has, claimed: {}, running: new Map(), movedMs: nowMs, askMs: 0, pauseMs: 0 })
   }
 
   /** The attempt is at the executor from now on. */
   give(peer: string, given: Given): void {
     const room = this.#rooms.get(peer)
     if (room === undefined) return
-    room.running.set(keyOf(given), given)
+    const key = keyOf(given)
+    if (given.resources !== undefined && !room.running.has(key))
+      room.claimed = resourcesSum(room.claimed, given.resources)
+    room.running.set(key, given)
     room.askMs = 0
     room.pauseMs = 0
   }
@@ -46,7 +60,12 @@ export class ExecutorRooms {
 
   /** The attempt is over, or is to be. */
   take(peer: string, given: Given): void {
-    this.#rooms.get(peer)?.running.delete(keyOf(given))
+    const room = this.#rooms.get(peer)
+    if (room === undefined) return
+    const key = keyOf(given)
+    const resources = room.running.get(key)?.resources
+    if (resources !== undefined) room.claimed = resourcesWithout(room.claimed, resources)
+    room.running.delete(key)
   }
 
   /** False when it was not there. */
@@ -80,7 +99,27 @@ export class ExecutorRooms {
     return this.#rooms.entries()
   }
 
-  /** Of the peers that may try the task, the one with the most room for each of its workers; undefined when none has any. */
+  /** Whether one of the executors has these resources free now, and room for a task. */
+  hasFree(resources: Resources | undefined, roomOf: (room: ExecutorRoom) => number = () => 1): boolean {
+    return (
+      resources === undefined ||
+      this.#rooms.values().some(room => isFree(room, resources) && roomOf(room) > 0)
+    )
+  }
+
+  /** How many executors have these resources, free or not. */
+  having(resources: Resources | undefined): number {
+    if (resources === undefined) return this.#rooms.size
+    return [...this.#rooms.keys()].filter(peer => this.suits(peer, resources)).length
+  }
+
+  /** It is an executor, and has these resources, free or not. */
+  suits(peer: string, resources: Resources | undefined): boolean {
+    const room = this.#rooms.get(peer)
+    return room !== undefined && (resources === undefined || resourcesFit(resources, room.resources))
+  }
+
+  /** Of the peers that may try the task now, the one with the most room for each of its workers; undefined when none has any. */
   roomiest(peers: Iterable<string>, task: Task, roomOf: (room: ExecutorRoom) => number): string | undefined {
     const failedOn = this.failedOn(task)
     let best: string | undefined
@@ -88,7 +127,7 @@ export class ExecutorRooms {
     let mostEach = 0
     for (const peer of peers) {
       const executor = this.#rooms.get(peer)
-      if (executor === undefined || failedOn.has(peer)) continue
+      if (executor === undefined || failedOn.has(peer) || !isFree(executor, task.resources)) continue
       const room = roomOf(executor)
       const each = room / executor.workers
       if (each > mostEach || (each === mostEach && room > most)) [best, most, mostEach] = [peer, room, each]
@@ -96,13 +135,38 @@ export class ExecutorRooms {
     return best
   }
 
-  /** Executors on which the task is not tried again; none when it has failed on all. */
+  /** Executors on which the task is not tried again; none when it has failed on all that have its resources. */
   failedOn(task: Task): ReadonlySet<string> {
     if (task.errors.length === 0 && task.workersKilled.length === 0) return NOBODY
     const failed = [...task.errors.map(({ peer }) => peer), ...task.workersKilled]
-    const here = new Set(failed.filter(peer => this.#rooms.has(peer)))
-    return here.size < this.#rooms.size ? here : NOBODY
+    const here = new Set(failed.filter(peer => this.suits(peer, task.resources)))
+    return here.size < this.having(task.resources) ? here : NOBODY
   }
+
+  assertInvariants(): void {
+    for (const [peer, { running, resources, claimed }] of this.#rooms) {
+      let all: Resources = {}
+      let handedOut: Resources = {}
+      for (const { resources: needed, isAdopted } of running.values()) {
+        if (needed === undefined) continue
+        all = resourcesSum(all, needed)
+        if (isAdopted !== true) handedOut = resourcesSum(handedOut, needed)
+      }
+      invariant(
+        resourcesFit(all, claimed) && resourcesFit(claimed, all),
+        `${peer} has claimed what its attempts need`,
+      )
+      invariant(
+        resourcesFit(handedOut, resources),
+        `${peer} was given no more tasks than its resources allow`,
+      )
+    }
+  }
+}
+
+/** Tasks wait for resources at the leader, so that they take no other task's place at an executor. */
+export function isFree({ resources, claimed }: ExecutorRoom, needed: Resources | undefined): boolean {
+  return needed === undefined || resourcesFit(needed, resources, claimed)
 }
 
 function keyOf({ jobId, id }: Given): string {

@@ -8,7 +8,7 @@ import { TaskBatches } from './task-batches.ts'
 interface Queue {
   job: JobState
   /** Looked at once: rooms only fill up meanwhile, so what had no place near will not get one. */
-  waiting: Iterator<Waiting>
+  waiting?: Iterator<Waiting>
   /** Those looked at that have no place near their input. */
   elsewhere: Waiting[]
   running: number
@@ -32,6 +32,7 @@ interface HandOutPorts extends SchedulerBooks {
 /** Gives waiting tasks of needed stages to executors with room, the job with the fewest running tasks first. */
 export class HandOut {
   readonly #ports: HandOutPorts
+  #resourceTurns = 0
 
   constructor(ports: HandOutPorts) {
     this.#ports = ports
@@ -45,9 +46,9 @@ export class HandOut {
     let waitingTotal = 0
     for (const job of jobs.values()) {
       if (job.finished) continue
-      const waiting = job.waitingAbout(outputs)
+      const waiting = job.waitingAbout(outputs, ({ resources }) => executors.hasFree(resources))
       if (waiting === 0) continue
-      const queue = { job, waiting: job.waiting(outputs), elsewhere: [], running: job.running }
+      const queue = { job, elsewhere: [], running: job.running }
       if (job.near === undefined) {
         waitingTotal += waiting
         queues.push(queue)
@@ -61,6 +62,8 @@ export class HandOut {
       effects.push(...this.#empty(near, { peers, roomOf, keptRoomOf: roomOf, nowMs }))
     }
     if (waitingTotal > 0) {
+      // With one GPU, no job that waits for it runs a task. They take turns.
+      queues.sort((a, b) => a.job.resourceTurn - b.job.resourceTurn)
       const depth = this.#queueDepth(queues, waitingTotal)
       const keptDepth = Math.max(depth, this.#keptDepth(queues))
       const round = { peers: executors.peers, roomOf: roomAt(depth), keptRoomOf: roomAt(keptDepth), nowMs }
@@ -88,6 +91,7 @@ export class HandOut {
         continue
       }
       batches.begin(queue.job, next, next.peer, round.nowMs)
+      if (next.task.resources !== undefined) queue.job.resourceTurn = ++this.#resourceTurns
       queue.running += 1
       room -= 1
     }
@@ -121,10 +125,14 @@ export class HandOut {
 
   /** A task with a place near its input if there is one, else any task with any place; those without wait. */
   #nextOf(
-    { job, waiting, elsewhere }: Queue,
+    queue: Queue,
     { peers, roomOf, keptRoomOf, nowMs }: Round,
   ): (Waiting & { peer: string }) | undefined {
-    const { executors, waitsForKept } = this.#ports
+    const { executors, outputs, waitsForKept } = this.#ports
+    const { job, elsewhere } = queue
+    const waiting = (queue.waiting ??= job.waiting(outputs, ({ resources }) =>
+      executors.hasFree(resources, roomOf),
+    ))
     while (elsewhere.length < SCHEDULER.lookAheadMax) {
       const { done, value: each } = waiting.next()
       if (done === true) break

@@ -12,6 +12,11 @@ export interface Waiting {
   task: Task
 }
 
+/** Whether tasks of the stage could begin now. */
+type IsOpen = (stage: Stage) => boolean
+
+const ALL_OPEN: IsOpen = () => true
+
 /** A job that runs where it is led. */
 export interface Near {
   sinceMs: number
@@ -35,6 +40,14 @@ export class JobState {
   reportedMs = 0
   /** While it runs at its leader alone; undefined once its tasks are spread. */
   near: Near | undefined
+  /** Some of its stages need resources. */
+  readonly needsResources: boolean
+  /** It has started no task, and starts none until it is known that all its stages can run. */
+  isHeld = false
+  /** Since when no executor has the resources for one of its stages. */
+  lackingSinceMs: number | undefined
+  /** Orders jobs by when they last got resources; 0 before. */
+  resourceTurn = 0
   readonly #stages: StageTasks[]
   readonly #result: StageTasks
   #running = 0
@@ -48,6 +61,7 @@ export class JobState {
 
   constructor(spec: JobSpec) {
     this.spec = spec
+    this.needsResources = spec.stages.some(({ resources }) => resources !== undefined)
     const story = new TaskStory()
     this.#stages = spec.stages.map(stage => {
       const shuffle = stage.sink.kind === 'result' ? undefined : spec.shuffles[stage.sink.node]!
@@ -228,11 +242,21 @@ export class JobState {
     this.changed = true
   }
 
-  /**
-   * Stages with tasks to start now: those that the action needs, transitively, whose inputs are all there. A stage whose
-   * outputs are all there is skipped with everything above it.
-   */
+  /** Stages that have yet to run, now or later. */
+  unfinishedStages(outputs: OutputRegistry): Stage[] {
+    return this.#needed(outputs, true).map(({ stage }) => stage)
+  }
+
+  /** Stages with tasks to start now. */
   #due(outputs: OutputRegistry): StageTasks[] {
+    return this.isHeld ? [] : this.#needed(outputs, false)
+  }
+
+  /**
+   * Stages that the action needs, transitively. A stage whose outputs are all there is skipped with everything above it.
+   * @param withLater Also those whose inputs are not all there.
+   */
+  #needed(outputs: OutputRegistry, withLater: boolean): StageTasks[] {
     const due: StageTasks[] = []
     const seen = new Set<number>()
     const need = (index: number): void => {
@@ -243,7 +267,7 @@ export class JobState {
         parent => !this.#isComplete(parent, outputs),
       )
       for (const parent of incomplete) need(parent)
-      if (incomplete.length === 0) due.push(this.#stages[index]!)
+      if (withLater || incomplete.length === 0) due.push(this.#stages[index]!)
     }
     need(this.#result.stage.id)
     return due
@@ -255,14 +279,21 @@ export class JobState {
   }
 
   /** About how many tasks wait: no fewer than there are. */
-  waitingAbout(outputs: OutputRegistry): number {
-    return this.#due(outputs).reduce((sum, tasks) => sum + tasks.waitingAbout(outputs), 0)
+  waitingAbout(outputs: OutputRegistry, isOpen = ALL_OPEN): number {
+    return this.#due(outputs).reduce(
+      (sum, tasks) => sum + (isOpen(tasks.stage) ? tasks.waitingAbout(outputs) : 0),
+      0,
+    )
   }
 
   /** Tasks to start now, in order. Those that are not begun meanwhile are met again the next time. */
-  *waiting(outputs: OutputRegistry): Generator<Waiting> {
-    for (const tasks of this.#due(outputs))
-      for (const task of tasks.waiting(outputs)) yield { stage: tasks.stage, task }
+  *waiting(outputs: OutputRegistry, isOpen = ALL_OPEN): Generator<Waiting> {
+    for (const tasks of this.#due(outputs)) {
+      for (const task of tasks.waiting(outputs)) {
+        if (!isOpen(tasks.stage)) break
+        yield { stage: tasks.stage, task }
+      }
+    }
   }
 
   /** The task's turn has passed, and has come to nothing: it waits once more. */
@@ -282,6 +313,7 @@ export class JobState {
   assertInvariants(outputs: OutputRegistry): void {
     const { jobId } = this.spec
     invariant(this.#needless.length === 0, `${jobId} has attempts at tasks that have their results`)
+    invariant(!this.isHeld || this.#started === 0, `${jobId} is held after it has started tasks`)
     let running = 0
     for (const { makesResults, tasks } of this.#stages) {
       for (const task of tasks.values()) {

@@ -15,7 +15,7 @@ export class NearJobs {
   begin(job: JobState, nowMs: number): SchedulerEffect[] {
     const { self, executors } = this.#books
     const here = self === undefined ? undefined : executors.get(self)
-    if (here === undefined || job.spec.fillsCache || !job.hasNoPlace) return []
+    if (here === undefined || job.spec.fillsCache || job.needsResources || !job.hasNoPlace) return []
     const isStuck = here.running.size >= here.workers && nowMs - here.movedMs >= SCHEDULER.nearMs
     if (isStuck) return []
     job.near = { sinceMs: nowMs, lookMs: nowMs + SCHEDULER.nearMs, ended: 0, seen: 0 }

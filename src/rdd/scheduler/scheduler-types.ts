@@ -1,4 +1,5 @@
 import type { WireError } from '../../base/errors.ts'
+import type { Resources } from '../../base/resources.ts'
 import type { NodeId } from '../plan/plan.ts'
 import type { ShuffleLocations, Stage, TaskId, TaskMetrics } from '../plan/task.ts'
 
@@ -62,7 +63,15 @@ export type EndedOutcome =
   | { type: 'returned' }
 
 export type SchedulerEvent =
-  | { type: 'executor-joined'; peer: string; workers: number }
+  | {
+      type: 'executor-joined'
+      peer: string
+      workers: number
+      name?: string | undefined
+      resources?: Resources | undefined
+    }
+  /** The names of the members that may be running but are no executors now. Their resources are unknown. */
+  | { type: 'executors-awaited'; names: readonly string[] }
   /** Its connection is closed and re-dialling refused, or membership says dead. */
   | { type: 'executor-gone'; peer: string }
   /** What a surviving executor has, asked for by a new leader. */
@@ -72,7 +81,8 @@ export type SchedulerEvent =
       running: { jobId: string; id: TaskId }[]
       outputs: SealedOutput[]
     }
-  | { type: 'job-submitted'; job: JobSpec }
+  /** `isResumed`: it began under an earlier leader. */
+  | { type: 'job-submitted'; job: JobSpec; isResumed?: boolean }
   | { type: 'task-ended'; peer: string; jobId: string; id: TaskId; outcome: EndedOutcome }
   | { type: 'result-accepted'; jobId: string; partitions: number[] }
   /** The requester could not fetch a result that is sealed at the peer. */

@@ -6,11 +6,12 @@ import { fatalError, type TaskFailure } from './fatal-error.ts'
 import { HandOut } from './hand-out.ts'
 import { JobEndings } from './job-endings.ts'
 import { JobState, type Waiting } from './job-state.ts'
+import { MissingResources } from './missing-resources.ts'
 import { NearJobs } from './near-jobs.ts'
 import { Orphans, type TaskEnded } from './orphans.ts'
 import { OutputRegistry } from './output-registry.ts'
 import type { SchedulerBooks } from './scheduler-books.ts'
-import type { InheritedWork, JobSpec, SchedulerEffect, SchedulerEvent } from './scheduler-types.ts'
+import type { InheritedWork, SchedulerEffect, SchedulerEvent } from './scheduler-types.ts'
 import { SessionLeases } from './session-leases.ts'
 import { speculate } from './speculate.ts'
 import type { Attempt, Task } from './task-state.ts'
@@ -40,6 +41,7 @@ export class Scheduler {
   readonly #orphans = new Orphans()
   readonly #endings: JobEndings
   readonly #changed: ChangedOutputs
+  readonly #missing: MissingResources
   readonly #near: NearJobs
   readonly #handOut: HandOut
   readonly #elsewhere: WaitingElsewhere
@@ -58,6 +60,7 @@ export class Scheduler {
     }
     this.#endings = new JobEndings(this.#books)
     this.#changed = new ChangedOutputs(this.#books, this.#endings)
+    this.#missing = new MissingResources(this.#books, this.#endings)
     this.#near = new NearJobs(this.#books)
     this.#elsewhere = new WaitingElsewhere(this.#books)
     this.#handOut = new HandOut({
@@ -74,6 +77,7 @@ export class Scheduler {
   stepAll(events: readonly SchedulerEvent[], nowMs: number): SchedulerEffect[] {
     this.#effects = []
     for (const event of events) this.#on(event, nowMs)
+    if (events.some(({ type }) => type !== 'task-ended')) this.#missing.check(nowMs)
     if (events.some(({ type }) => type === 'woken')) this.#effects.push(...this.#near.look(nowMs))
     this.#effects.push(...this.#handOut.handOut(nowMs))
     this.#effects.push(...this.#elsewhere.recall(nowMs))
@@ -86,8 +90,13 @@ export class Scheduler {
   #on(event: SchedulerEvent, nowMs: number): void {
     const { executors, sessions } = this.#books
     switch (event.type) {
-      case 'executor-joined':
-        executors.join(event.peer, event.workers, nowMs)
+      case 'executor-joined': {
+        const { peer, name = peer, workers, resources = {} } = event
+        executors.join(peer, { name, workers, resources }, nowMs)
+        break
+      }
+      case 'executors-awaited':
+        this.#missing.awaited = event.names
         break
       case 'executor-gone':
         this.#onExecutorGone(event.peer)
@@ -96,7 +105,7 @@ export class Scheduler {
         this.#onInventory(event, nowMs)
         break
       case 'job-submitted':
-        this.#onSubmitted(event.job, nowMs)
+        this.#onSubmitted(event, nowMs)
         break
       case 'task-ended':
         this.#onTaskEnded(event, nowMs)
@@ -226,11 +235,14 @@ export class Scheduler {
     if (job.finished || job.isDone(task, outputs)) this.cancelAttempts(job, [attempt])
     else {
       job.begin(task, attempt)
-      executors.give(peer, { jobId: job.spec.jobId, id })
+      executors.give(peer, { jobId: job.spec.jobId, id, resources: task.resources, isAdopted: true })
     }
   }
 
-  #onSubmitted(spec: JobSpec, nowMs: number): void {
+  #onSubmitted(
+    { job: spec, isResumed = false }: Extract<SchedulerEvent, { type: 'job-submitted' }>,
+    nowMs: number,
+  ): void {
     const { sessions, jobs } = this.#books
     const { jobId } = spec
     sessions.renew(spec.session, nowMs)
@@ -243,6 +255,7 @@ export class Scheduler {
     }
     if (this.#endings.refuse(jobId)) return
     const job = new JobState(spec)
+    job.isHeld = job.needsResources && !isResumed
     job.nearMs = nowMs
     job.reportedMs = nowMs
     jobs.set(jobId, job)
@@ -379,7 +392,7 @@ export class Scheduler {
     if (task.returned > 0 || nowMs - job.nearMs >= SCHEDULER.localityWaitMs) return false
     const { executors } = this.#books
     const failedOn = executors.failedOn(task)
-    return job.keptAt(task).some(peer => executors.has(peer) && !failedOn.has(peer))
+    return job.keptAt(task).some(peer => executors.suits(peer, task.resources) && !failedOn.has(peer))
   }
 
   #reportProgress(nowMs: number): void {
@@ -414,6 +427,7 @@ export class Scheduler {
           )
       }
     }
+    executors.assertInvariants()
     outputs.assertInvariants(new Set(executors.peers))
   }
 

@@ -30,7 +30,8 @@ export class StageTasks {
     this.stage = stage
     this.#shuffle = options.shuffle
     const { story } = options
-    this.#queue = stage.partitions.map(partition => new Task({ stage: stage.id, partition, story }))
+    const { id, resources } = stage
+    this.#queue = stage.partitions.map(partition => new Task({ stage: id, partition, story, resources }))
     this.tasks = new Map(this.#queue.map(task => [task.partition, task]))
   }
 

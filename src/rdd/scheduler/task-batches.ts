@@ -20,7 +20,7 @@ export class TaskBatches {
     const id: TaskId = { stage: stage.id, partition: task.partition, attempt: task.started, term }
     job.countStart(task)
     job.begin(task, { id, peer, startedMs: nowMs })
-    executors.give(peer, { jobId, id })
+    executors.give(peer, { jobId, id, resources: task.resources })
     const key = `${peer} ${jobId} ${stage.id}`
     let batch = this.#batches.get(key)
     if (batch === undefined) this.#batches.set(key, (batch = this.#newBatch(job, stage, peer)))

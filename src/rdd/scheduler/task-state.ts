@@ -1,4 +1,5 @@
 import { invariant, type WireError } from '../../base/errors.ts'
+import type { Resources } from '../../base/resources.ts'
 import type { TaskStory } from './task-story.ts'
 import { attemptKey, type TaskId } from '../plan/task.ts'
 
@@ -33,6 +34,8 @@ const NO_ATTEMPTS: ReadonlyMap<string, Attempt> = new Map()
 export class Task {
   readonly stage: number
   readonly partition: number
+  /** What each attempt needs of its peer. */
+  readonly resources: Resources | undefined
   readonly #story: TaskStory
   #state: TaskState = IDLE
   /** Its output was there once. */
@@ -47,7 +50,18 @@ export class Task {
   /** Map tasks whose input has changed: attempts with lower numbers, and those of earlier leaders, read what was there before. */
   staleBelow: number | undefined
 
-  constructor({ stage, partition, story }: { stage: number; partition: number; story: TaskStory }) {
+  constructor({
+    stage,
+    partition,
+    story,
+    resources,
+  }: {
+    stage: number
+    partition: number
+    story: TaskStory
+    resources?: Resources | undefined
+  }) {
+    this.resources = resources
     this.stage = stage
     this.partition = partition
     this.#story = story

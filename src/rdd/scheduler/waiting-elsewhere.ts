@@ -1,5 +1,6 @@
 import { SCHEDULER } from '../config.ts'
-import type { ExecutorRoom } from './executor-rooms.ts'
+import { isFree, type ExecutorRoom } from './executor-rooms.ts'
+import type { JobState } from './job-state.ts'
 import type { SchedulerBooks } from './scheduler-books.ts'
 import type { SchedulerEffect } from './scheduler-types.ts'
 import type { TaskId } from '../plan/task.ts'
@@ -8,7 +9,7 @@ import type { TaskId } from '../plan/task.ts'
 interface Wanting {
   idlePeers: readonly string[]
   idleWorkers: number
-  starvedJobs: number
+  starvedJobs: readonly JobState[]
 }
 
 /**
@@ -40,7 +41,7 @@ export class WaitingElsewhere {
     this.#sinceMs = nowMs
     const effects: SchedulerEffect[] = []
     let againMs = Infinity
-    let left = wanting.idleWorkers + wanting.starvedJobs
+    let left = wanting.idleWorkers + wanting.starvedJobs.length
     for (const [peer, room] of full) {
       if (left <= 0) break
       if (room.askMs <= nowMs) {
@@ -77,28 +78,37 @@ export class WaitingElsewhere {
       idlePeers.push(peer)
       idleWorkers += workers - running.size
     }
-    let starvedJobs = 0
-    for (const job of jobs.values())
-      if (!job.finished && job.running === 0 && job.waitingAbout(outputs) > 0) starvedJobs += 1
-    return idleWorkers + starvedJobs === 0 ? undefined : { idlePeers, idleWorkers, starvedJobs }
+    const starvedJobs: JobState[] = []
+    for (const job of jobs.values()) {
+      if (job.finished || job.running > 0) continue
+      // A worker is of no use to tasks that wait for resources.
+      if (job.waitingAbout(outputs, ({ resources }) => executors.hasFree(resources)) > 0)
+        starvedJobs.push(job)
+    }
+    return idleWorkers + starvedJobs.length === 0 ? undefined : { idlePeers, idleWorkers, starvedJobs }
   }
 
   /** By job: what the executor has been given that could run elsewhere. */
   #movable(
     peer: string,
-    { running }: ExecutorRoom,
+    room: ExecutorRoom,
     { idlePeers, starvedJobs }: Wanting,
     nowMs: number,
   ): Map<string, TaskId[]> {
-    const { executors, jobs } = this.#books
+    const { executors, jobs, outputs } = this.#books
+    const isWantedHere = starvedJobs.some(
+      job => job.waitingAbout(outputs, ({ resources }) => isFree(room, resources)) > 0,
+    )
     const idsOf = new Map<string, TaskId[]>()
-    for (const { jobId, id } of running.values()) {
+    for (const { jobId, id } of room.running.values()) {
       const job = jobs.get(jobId)
       const task = job?.task(id)
       if (job === undefined || task === undefined || job.near !== undefined) continue
       if (job.waitsAt(peer, task, nowMs)) continue
       const failedOn = executors.failedOn(task)
-      if (starvedJobs === 0 && idlePeers.every(idle => failedOn.has(idle))) continue
+      const couldBeginAt = (idle: string): boolean =>
+        !failedOn.has(idle) && isFree(executors.get(idle)!, task.resources)
+      if (!isWantedHere && !idlePeers.some(couldBeginAt)) continue
       const ids = idsOf.get(jobId)
       if (ids === undefined) idsOf.set(jobId, [id])
       else ids.push(id)

@@ -1,4 +1,4 @@
-import { invariant, type WireError } from '../../../base/index.ts'
+import { invariant, resourcesFit, resourcesSum, type Resources, type WireError } from '../../../base/index.ts'
 import type { KeptKey, TaskInput } from '../../../rdd/index.ts'
 import { WORKERS_PER_SLOT } from '../worker/memory-grants.ts'
 import { CacheAffinity } from './cache-affinity.ts'
@@ -6,7 +6,12 @@ import type { Place } from './task-host.ts'
 
 /** What the pool knows of a task; it is told apart from others by identity. */
 export interface PoolTask {
-  task: { jobId: string; input: Pick<TaskInput, 'holders'>; environment?: Environment | undefined }
+  task: {
+    jobId: string
+    input: Pick<TaskInput, 'holders'>
+    environment?: Environment | undefined
+    resources?: Resources
+  }
   place: Place
 }
 
@@ -72,6 +77,8 @@ interface Worker<Task> {
   isLarge: boolean
   /** That of its first task, and so of all its tasks. */
   environment: Environment | undefined
+  /** What its latest task needs. It holds that for as long as it is busy. All its tasks have the same labels. */
+  resources: Resources | undefined
   /** Orders workers by when they were last given tasks. */
   lastUse: number
   /** No task has ended here yet. */
@@ -92,11 +99,19 @@ interface Worker<Task> {
  * itself costs more than a tiny task does. Some tasks take a thousand times as long as others, so a worker that has nothing
  * to do gets what another one has not begun. A worker serves one runtime environment. Idle workers of other environments
  * stay beside the running ones, so that two programs which take turns do not restart them.
+ *
+ * Tasks that need resources have workers of their own, one kind for each set of labels. Such a worker is idle whenever its
+ * resources are free, so the next task finds it, with the model that it has loaded.
  */
 export class PoolMachine<Task extends PoolTask> {
   readonly #workersMax: number
   readonly #handMax: number
   readonly #workers: Worker<Task>[] = []
+  readonly #resources: Resources
+  /** Tasks that wait for resources. Those in the other lists have theirs. */
+  #blocked: Task[] = []
+  /** Tasks whose resources would be unused while they waited behind `#queue`. */
+  #urgent: Task[] = []
   #queue: Task[] = []
   /** Tasks that want a worker which has run nothing. */
   #fresh: Task[] = []
@@ -110,7 +125,8 @@ export class PoolMachine<Task extends PoolTask> {
   #isClosed = false
   #effects: PoolEffect<Task>[] = []
 
-  constructor({ workers, handMax }: { workers: number; handMax: number }) {
+  constructor({ workers, resources, handMax }: { workers: number; resources: Resources; handMax: number }) {
+    this.#resources = resources
     this.#workersMax = workers
     this.#handMax = handMax
   }
@@ -119,8 +135,20 @@ export class PoolMachine<Task extends PoolTask> {
   get waiting(): number {
     return this.#workers.reduce(
       (sum, worker) => sum + waitingAt(worker),
-      this.#queue.length + this.#fresh.length + this.#alone.length,
+      this.#urgent.length + this.#queue.length + this.#fresh.length + this.#alone.length,
     )
+  }
+
+  get resourcesInUse(): Resources {
+    return this.#claims().reduce(resourcesSum, {})
+  }
+
+  /** The resources of each task that has got its own. */
+  #claims(): Resources[] {
+    const waiting = [...this.#urgent, ...this.#queue, ...this.#fresh, ...this.#alone].map(({ task }) => task)
+    return [...this.#workers.filter(isBusy), ...waiting]
+      .map(({ resources }) => resources)
+      .filter(resources => resources !== undefined)
   }
 
   /** What the worker runs, or will next. */
@@ -207,14 +235,33 @@ export class PoolMachine<Task extends PoolTask> {
       this.#settle(tasks, 'cancelled')
       return
     }
-    for (const [place, queue] of [
-      ['any', this.#queue],
-      ['fresh', this.#fresh],
-      ['alone', this.#alone],
-    ] as const) {
-      const here = tasks.filter(task => task.place === place)
-      if (isFirst) queue.unshift(...here)
-      else queue.push(...here)
+    for (const task of isFirst ? tasks.toReversed() : tasks) {
+      const queue = needsResources(task) ? this.#blocked : this.#queueOf(task)
+      if (isFirst) queue.unshift(task)
+      else queue.push(task)
+    }
+  }
+
+  #queueOf({ place }: Task): Task[] {
+    return place === 'any' ? this.#queue : place === 'fresh' ? this.#fresh : this.#alone
+  }
+
+  /** Gives free resources to the tasks that wait for them. They go before other tasks in up to half of the slots. */
+  #unblock(): void {
+    if (this.#blocked.length === 0) return
+    const claims = this.#claims()
+    let used = claims.reduce(resourcesSum, {})
+    for (const next of this.#blocked.splice(0)) {
+      const { resources = {} } = next.task
+      if (!resourcesFit(resources, this.#resources, used)) {
+        this.#blocked.push(next)
+        continue
+      }
+      const isUrgent = next.place === 'any' && claims.length < this.#workersMax / 2
+      const queue = isUrgent ? this.#urgent : this.#queueOf(next)
+      queue.push(next)
+      claims.push(resources)
+      used = resourcesSum(used, resources)
     }
   }
 
@@ -281,10 +328,14 @@ export class PoolMachine<Task extends PoolTask> {
     const [alone, aloneLeft] = parted(this.#alone, matches)
     const [fresh, freshLeft] = parted(this.#fresh, matches)
     const [queued, queueLeft] = parted(this.#queue, matches)
+    const [urgent, urgentLeft] = parted(this.#urgent, matches)
+    const [blocked, blockedLeft] = parted(this.#blocked, matches)
+    this.#urgent = urgentLeft
+    this.#blocked = blockedLeft
     this.#alone = aloneLeft
     this.#fresh = freshLeft
     this.#queue = queueLeft
-    return [...alone, ...fresh, ...queued]
+    return [...alone, ...fresh, ...urgent, ...queued, ...blocked]
   }
 
   #askBack(worker: Worker<Task>): void {
@@ -301,6 +352,7 @@ export class PoolMachine<Task extends PoolTask> {
 
   #decide(): void {
     if (this.#isClosed) return
+    this.#unblock()
     for (const worker of this.#workers) if (worker.phase === 'retiring') this.#retire(worker)
     if (this.#isHeld) for (const worker of this.#workers) this.#askBack(worker)
     else if (this.#workers.some(({ isLarge }) => isLarge)) this.#endLarge()
@@ -308,6 +360,7 @@ export class PoolMachine<Task extends PoolTask> {
     else {
       this.#handOutFresh()
       this.#handOut()
+      this.#makeRoomForUrgent()
       this.#share()
     }
   }
@@ -330,6 +383,12 @@ export class PoolMachine<Task extends PoolTask> {
     if (this.#workers.length === 0) this.#give(this.#start(true), [this.#alone.shift()!])
   }
 
+  /** The first task that ends frees its slot. */
+  #makeRoomForUrgent(): void {
+    if (this.#urgent.length === 0 || this.#hasFreeSlot) return
+    for (const worker of this.#workers) if (worker.hand.length > 1) this.#askBack(worker)
+  }
+
   #kill(worker: Worker<Task>): void {
     if (worker.phase === 'ending') return
     worker.phase = 'ending'
@@ -345,6 +404,7 @@ export class PoolMachine<Task extends PoolTask> {
       phase: 'starting',
       isLarge,
       environment: undefined,
+      resources: undefined,
       lastUse: 0,
       isFresh: true,
       hand: [],
@@ -359,6 +419,7 @@ export class PoolMachine<Task extends PoolTask> {
   #give(worker: Worker<Task>, tasks: readonly [Task, ...Task[]]): void {
     worker.hand = tasks.map(task => ({ task, graceMs: undefined, isRecalled: false }))
     worker.environment ??= tasks[0].task.environment ?? PEER_ENVIRONMENT
+    worker.resources = tasks[0].task.resources
     worker.lastUse = ++this.#uses
     worker.ended = 0
     worker.state = 'open'
@@ -405,6 +466,7 @@ export class PoolMachine<Task extends PoolTask> {
 
   /** The first task, after one that has an idle worker has moved ahead of one that would replace a worker. */
   #nextInQueue(): Task | undefined {
+    if (this.#urgent.length > 0) return this.#urgent[0]
     const [first] = this.#queue
     const isFull = this.#workers.length === WORKERS_PER_SLOT * this.#workersMax
     if (first === undefined || !isFull || !this.#hasFreeSlot || this.#overtakes === OVERTAKES_MAX)
@@ -421,6 +483,7 @@ export class PoolMachine<Task extends PoolTask> {
     for (let next = this.#nextInQueue(); next !== undefined; next = this.#nextInQueue()) {
       const { input } = next.task
       const idle = this.#idleFor(next)
+      if (needsResources(next)) idle.sort((a, b) => b.lastUse - a.lastUse)
       const ready = idle.filter(({ phase }) => phase === 'ready')
       const worker =
         ready.find(({ number }) => this.#affinity.suits(input, number)) ??
@@ -428,20 +491,22 @@ export class PoolMachine<Task extends PoolTask> {
         idle[0] ??
         this.#startFor(next)
       if (worker === undefined) return
-      this.#give(worker, this.#takeFor(worker.number))
+      this.#give(
+        worker,
+        needsResources(next) ? [this.#urgent.shift() ?? this.#queue.shift()!] : this.#takeFor(worker.number),
+      )
     }
   }
 
   /** The next ones of one job; of those that read kept partitions one at a time, best what the worker has read before. */
   #takeFor(worker: number): [Task, ...Task[]] {
     const { jobId } = this.#queue[0]!.task
+    const isAlike = (other: Task): boolean => other.task.jobId === jobId && !needsResources(other)
     const at = this.#queue.findIndex(
-      ({ task }) => task.jobId === jobId && this.#affinity.suits(task.input, worker),
+      other => isAlike(other) && this.#affinity.suits(other.task.input, worker),
     )
     if (at >= 0) return [this.#queue.splice(at, 1)[0]!]
-    const others = this.#queue.findIndex(
-      ({ task }) => task.jobId !== jobId || this.#affinity.knows(task.input),
-    )
+    const others = this.#queue.findIndex(other => !isAlike(other) || this.#affinity.knows(other.task.input))
     const alike = others < 0 ? this.#queue.length : others
     const share = Math.ceil(alike / this.#workersMax)
     const [next, ...more] = this.#queue.splice(0, Math.max(1, Math.min(share, this.#handMax)))
@@ -474,10 +539,15 @@ export class PoolMachine<Task extends PoolTask> {
     )
     invariant(
       this.#workers.every(worker => worker.hand.every(({ task }) => serves(worker, task))),
-      'a worker serves one environment',
+      'a worker serves one environment and one set of labels',
+    )
+    invariant(resourcesFit(this.resourcesInUse, this.#resources), 'no more resources are used than there are')
+    invariant(
+      this.#workers.every(({ resources, hand }) => resources === undefined || hand.length <= 1),
+      'a worker has one task with resources at a time',
     )
     const hands = this.#workers.flatMap(({ hand }) => hand.map(taskOf))
-    const all = [...this.#queue, ...this.#fresh, ...this.#alone, ...hands]
+    const all = [...this.#blocked, ...this.#urgent, ...this.#queue, ...this.#fresh, ...this.#alone, ...hands]
     invariant(new Set(all).size === all.length, 'each task is in one place')
     const isLarge = this.#workers.some(({ isLarge }) => isLarge)
     invariant(!isLarge || this.#workers.length === 1, 'a worker with all memory has no others beside it')
@@ -489,8 +559,13 @@ export class PoolMachine<Task extends PoolTask> {
     }
     if (this.#isHeld || this.#isClosed || isLarge || this.#alone.length > 0) return
     const isAsked = this.#workers.some(({ state }) => state === 'asked')
+    const used = this.resourcesInUse
+    invariant(
+      this.#blocked.every(({ task }) => !resourcesFit(task.resources ?? {}, this.#resources, used)),
+      'no task waits for resources that are free',
+    )
     const waiting = [
-      this.#queue[0],
+      this.#urgent[0] ?? this.#queue[0],
       ...this.#workers.filter(worker => waitingAt(worker) > 0).map(({ hand }) => hand[0]?.task),
     ]
     invariant(isAsked || !waiting.some(task => this.#couldBegin(task)), 'no worker is idle while tasks wait')
@@ -509,8 +584,20 @@ function isIdle(worker: Worker<unknown>): boolean {
   return !isBusy(worker) && isStaying(worker)
 }
 
-function serves({ environment }: Worker<unknown>, { task }: PoolTask): boolean {
-  return environment === undefined || environment.key === (task.environment ?? PEER_ENVIRONMENT).key
+function serves({ environment, resources }: Worker<unknown>, { task }: PoolTask): boolean {
+  if (environment === undefined) return true
+  return (
+    environment.key === (task.environment ?? PEER_ENVIRONMENT).key &&
+    labelsOf(resources) === labelsOf(task.resources)
+  )
+}
+
+function labelsOf(resources: Resources | undefined): string {
+  return resources === undefined ? '' : Object.keys(resources).sort().join()
+}
+
+function needsResources({ task }: PoolTask): boolean {
+  return task.resources !== undefined
 }
 
 /** How many tasks of its hand another worker could begin sooner. */

@@ -1,4 +1,13 @@
-import { invariant, ShoalError, toWire, type Logger, type WireError } from '../../../base/index.ts'
+import {
+  invariant,
+  resourcesFit,
+  resourcesText,
+  ShoalError,
+  toWire,
+  type Logger,
+  type Resources,
+  type WireError,
+} from '../../../base/index.ts'
 import type { KeptKey, TaskOutcome } from '../../../rdd/index.ts'
 import type { SharedBroadcast } from '../../broadcast/index.ts'
 import { EXECUTOR } from '../../config.ts'
@@ -47,6 +56,7 @@ export class WorkerPool {
   readonly #machine: PoolMachine<Pooled>
   readonly #hosts: TaskHosts
   readonly #workers: number
+  readonly #resources: Resources
   readonly #log: Logger
   /** What a new worker is told before its first task. */
   readonly #cached: () => CachedPartition[]
@@ -57,17 +67,28 @@ export class WorkerPool {
   #isTurnDue = false
   #isClosed = false
 
-  constructor(options: { workers: number; hosts: TaskHosts; cached: () => CachedPartition[]; log: Logger }) {
-    const { workers, hosts, cached, log } = options
-    this.#machine = new PoolMachine({ workers, handMax: EXECUTOR.handMax })
+  constructor(options: {
+    workers: number
+    resources?: Resources
+    hosts: TaskHosts
+    cached: () => CachedPartition[]
+    log: Logger
+  }) {
+    const { workers, resources = {}, hosts, cached, log } = options
+    this.#machine = new PoolMachine({ workers, resources, handMax: EXECUTOR.handMax })
     this.#hosts = hosts
     this.#workers = workers
+    this.#resources = resources
     this.#cached = cached
     this.#log = log
   }
 
   get usage(): WorkerUsage {
     return this.#hosts.usage
+  }
+
+  get resourcesInUse(): Resources {
+    return this.#machine.resourcesInUse
   }
 
   /** Tasks that wait for a worker. */
@@ -84,6 +105,9 @@ export class WorkerPool {
     broadcasts: readonly SharedBroadcast[] = [],
     place: Place = 'any',
   ): Promise<PoolOutcome> {
+    // The leader may have sent it for an earlier process of this peer.
+    if (task.resources !== undefined && !resourcesFit(task.resources, this.#resources))
+      return Promise.resolve({ type: 'failed', error: lacking(task.input.id.stage, task.resources) })
     const done = Promise.withResolvers<PoolOutcome>()
     void done.promise.then(outcome => this.tally.add(outcome))
     const pooled = {
@@ -312,6 +336,11 @@ function timeout({ input: { id }, timeoutMs = 0 }: RunningTask): WireError {
       `partition ${partition} of stage ${stage} took longer than the ${timeoutMs} ms that a task of this job may`,
     ),
   )
+}
+
+function lacking(stage: number, needed: Resources): WireError {
+  const message = `each task of stage ${stage} needs ${resourcesText(needed)}, which its peer no longer has`
+  return toWire(new ShoalError('RESOURCE_MISSING', { stage, needed, peers: {} }, message))
 }
 
 /** Sums of what the workers of a peer have done since it started. */

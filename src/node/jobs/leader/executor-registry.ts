@@ -10,17 +10,27 @@ import {
   type PeerId,
   type Transport,
 } from '../../../base/index.ts'
-import { decodePlan, inventory, inventoryBody, type Inventory } from '../../../rdd/index.ts'
+import {
+  decodePlan,
+  inventory,
+  inventoryBody,
+  type Inventory,
+  type SchedulerEvent,
+} from '../../../rdd/index.ts'
 import { JOB_LEADER } from '../../config.ts'
+
+export type ExecutorJoined = Extract<SchedulerEvent, { type: 'executor-joined' }> & { peer: PeerId }
 
 export interface ExecutorRegistryPorts {
   transport: Transport
   term: number
   /** Peers that may run tasks, this one among them. */
   livePeers(): PeerId[]
+  /** Members that are not known to be down: the live peers, and those that may soon be. */
+  expectedPeers(): { peerId: PeerId; name: string }[]
   /** The version that the mesh uses. */
   meshVersion(): number
-  onJoined(peer: PeerId, workers: number, has: Inventory): void
+  onJoined(joined: ExecutorJoined, has: Inventory): void
   onGone(peer: PeerId): void
   log: Logger
 }
@@ -72,6 +82,12 @@ export class ExecutorRegistry {
     if (decodePlan(planBytes).nodes.some(({ cached }) => cached)) await this.#heard.promise
   }
 
+  /** Tells the scheduler of the members whose resources it does not know. */
+  awaited(): SchedulerEvent {
+    const names = this.#ports.expectedPeers().flatMap(({ peerId, name }) => (this.has(peerId) ? [] : [name]))
+    return { type: 'executors-awaited', names }
+  }
+
   has(peer: string): boolean {
     return this.#executors.has(peer)
   }
@@ -112,11 +128,12 @@ export class ExecutorRegistry {
       const { head, body } = await transport.call(peer, inventory, { term }, { timeoutMs, signal })
       const bytes = await raceAbort(collect(body, JOB_LEADER.inventoryBytesMax), signal)
       const has = inventoryBody.parse(unpack(bytes))
-      const { meshVersion = 1 } = head
+      const { workers, resources, meshVersion = 1 } = head
       // An outdated peer that comes back is a member until the log tells it to end. It could not read the plans.
       if (this.#isStopped || meshVersion < this.#ports.meshVersion()) return
       this.#executors.set(peer, meshVersion)
-      this.#ports.onJoined(peer, head.workers, has)
+      const name = this.#ports.expectedPeers().find(({ peerId }) => peerId === peer)?.name
+      this.#ports.onJoined({ type: 'executor-joined', peer, name, workers, resources }, has)
     } catch (error) {
       log.debug({ peer, error: toWire(error) }, 'an executor did not send its inventory')
     } finally {

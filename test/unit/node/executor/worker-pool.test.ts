@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import * as fc from 'fast-check'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { silentLogger } from '../../../../src/base/index.ts'
+import { resourcesFit, resourcesSum, silentLogger, type Resources } from '../../../../src/base/index.ts'
 import type { Place, RunningTask } from '../../../../src/node/executor/pool/task-host.ts'
 import { WorkerPool, type PoolOutcome } from '../../../../src/node/executor/pool/worker-pool.ts'
 import { SimulatedWorkers, type TaskEnd } from '../../../support/simulated-workers.ts'
@@ -15,6 +15,10 @@ afterEach(() => {
 })
 
 const GRACE_MS = 100
+
+const RESOURCES = { gpu: 2, ssd: 1 }
+/** What every other task of a job needs, and its last one. */
+const NEEDS: Record<number, Resources> = { 2: { gpu: 1 }, 3: { gpu: 2, ssd: 1 } }
 
 type Kind = TaskEnd | Place
 
@@ -41,7 +45,13 @@ class Scene {
       answerAtOnce,
       endsWhen: task => this.#ends.get(task) ?? 'done',
     })
-    this.pool = new WorkerPool({ workers, hosts: this.workers, cached: () => [], log: silentLogger })
+    this.pool = new WorkerPool({
+      workers,
+      resources: RESOURCES,
+      hosts: this.workers,
+      cached: () => [],
+      log: silentLogger,
+    })
   }
 
   /** @param last Of the last one; those before it end by themselves. */
@@ -55,6 +65,8 @@ class Scene {
       }
       if (this.hasEnvironments && job > 0)
         task.environment = { key: `${job}`, variables: {}, program: `${job}` }
+      const resources = NEEDS[job]
+      if (resources !== undefined && (count - i) % 2 === 0) task.resources = resources
       const place = kind === 'fresh' || kind === 'alone' ? kind : 'any'
       const outcomes: PoolOutcome[] = []
       if (kind === 'stopped' || kind === 'killed') this.#ends.set(task, kind)
@@ -92,6 +104,11 @@ class Scene {
 
   check(): void {
     this.pool.assertInvariants()
+    const needs = this.workers.present.flatMap(({ running }) => running?.resources ?? [])
+    assert(
+      resourcesFit(needs.reduce(resourcesSum, {}), RESOURCES),
+      'no more tasks run than the resources allow',
+    )
     for (const known of this.tasks) {
       const [outcome] = known.outcomes
       assert(known.outcomes.length <= 1, 'a task ends once')
@@ -197,4 +214,54 @@ test('whatever happens, each task ends once, and no worker is idle while tasks w
     ),
     { numRuns: 150 },
   )
+})
+
+test('tasks that need all of a label run in one worker of eight, and others pass those that wait', async () => {
+  const scene = new Scene(8, false)
+  const used = new Set<unknown>()
+  for (let batch = 0; batch < 10; batch++) {
+    scene.add(3, 9)
+    scene.add(0, 30)
+    for (let i = 0; i < 20; i++) {
+      await turn()
+      scene.round(i % 2 === 0)
+      for (const worker of scene.workers.present)
+        if (worker.running?.resources !== undefined) used.add(worker)
+    }
+  }
+  scene.check()
+  expect(used.size).toBe(1)
+  scene.add(3, 1, 'stopped')
+  scene.add(3, 1)
+  scene.add(0, 30)
+  for (let i = 0; i < 100; i++) {
+    await turn()
+    scene.round(true)
+  }
+  expect(scene.tasks.filter(({ outcomes }) => outcomes.length === 0).map(({ task }) => task.jobId)).toEqual([
+    's/3',
+    's/3',
+  ])
+})
+
+test('a task with resources takes the first slot that another task frees', async () => {
+  const scene = new Scene(1, false)
+  scene.add(0, 30)
+  for (let i = 0; i < 12; i++) {
+    if (i === 3) scene.add(2, 1)
+    await turn()
+    scene.round(true)
+  }
+  expect(scene.tasks.at(-1)!.outcomes).toHaveLength(1)
+})
+
+test('a task that needs more than the peer has fails, and does not wait for ever', async () => {
+  const { pool } = new Scene(1, false)
+  const id = { stage: 0, partition: 0, attempt: 0, term: 1 }
+  const task: RunningTask = {
+    jobId: 's/1',
+    input: { id, root: 0, sink: { kind: 'result' }, shuffles: [], holders: {} },
+    resources: { gpu: 3 },
+  }
+  expect(await pool.run(task, new Uint8Array())).toMatchObject({ error: { code: 'RESOURCE_MISSING' } })
 })

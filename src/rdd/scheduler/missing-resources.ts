@@ -1,0 +1,72 @@
+import { ShoalError, toWire, type WireError } from '../../base/errors.ts'
+import { hasLabels, resourcesText, type Resources } from '../../base/resources.ts'
+import { SCHEDULER } from '../config.ts'
+import type { JobEndings } from './job-endings.ts'
+import type { JobState } from './job-state.ts'
+import type { SchedulerBooks } from './scheduler-books.ts'
+
+/** Peers that an error lists. */
+const LISTED_MAX = 10
+
+/**
+ * Fails jobs that need resources which no executor has. A new job fails as soon as all members have been heard, and runs no
+ * task before. A job that has begun waits `resourceWaitMs` for such a peer to return.
+ */
+export class MissingResources {
+  /** Names of the members whose resources are unknown. */
+  awaited: readonly string[] = []
+  readonly #books: SchedulerBooks
+  readonly #endings: JobEndings
+
+  constructor(books: SchedulerBooks, endings: JobEndings) {
+    this.#books = books
+    this.#endings = endings
+  }
+
+  /** Call before tasks are handed out. */
+  check(nowMs: number): void {
+    for (const job of this.#books.jobs.values())
+      if (job.needsResources && !job.finished) this.#checkJob(job, nowMs)
+  }
+
+  #checkJob(job: JobState, nowMs: number): void {
+    const { executors, outputs } = this.#books
+    const stage = job
+      .unfinishedStages(outputs)
+      .find(({ resources }) => resources !== undefined && executors.having(resources) === 0)
+    if (stage?.resources === undefined) {
+      job.isHeld = false
+      job.lackingSinceMs = undefined
+      return
+    }
+    job.lackingSinceMs ??= nowMs
+    const hasWaited = nowMs - job.lackingSinceMs >= SCHEDULER.resourceWaitMs
+    if (hasWaited || (job.isHeld && this.awaited.length === 0))
+      this.#endings.fail(job, this.#error(stage.id, stage.resources, hasWaited))
+  }
+
+  #error(stage: number, needed: Resources, hasWaited: boolean): WireError {
+    const labelled = Array.from(this.#books.executors, ([, room]) => room).filter(room =>
+      hasLabels(room.resources),
+    )
+    const have = labelled.map(({ name, resources }) => `${name} has ${resourcesText(resources)}`)
+    const facts = [have.length === 0 ? 'no running peer has any label' : listed(have, '; ')]
+    if (this.awaited.length > 0) facts.push(`not answering or quarantined: ${listed(this.awaited, ', ')}`)
+    const lack = hasWaited
+      ? `no peer has had that for ${SCHEDULER.resourceWaitMs / 1_000} s`
+      : 'no peer has that'
+    const flag = resourcesText(needed)
+    const peers = Object.fromEntries(
+      labelled.slice(0, LISTED_MAX).map(({ name, resources }) => [name, resources]),
+    )
+    const message =
+      `each task of stage ${stage} needs ${flag}, and ${lack} (${facts.join('; ')}): ` +
+      `start a peer with --resources ${flag}, or change withResources()`
+    return toWire(new ShoalError('RESOURCE_MISSING', { stage, needed, peers }, message))
+  }
+}
+
+function listed(items: readonly string[], separator: string): string {
+  const more = items.length > LISTED_MAX ? ` and ${items.length - LISTED_MAX} more` : ''
+  return items.slice(0, LISTED_MAX).join(separator) + more
+}
