@@ -63,6 +63,12 @@ export interface ErrorDetails {
   VALUE_REFUSED: { value: string; reason: string }
   /** `have`: the version that is there instead of the one wanted. */
   PACKAGE_MISSING: { package: string; peer: string; wanted?: string; have?: string }
+  /** `needed`: by each task of the stage. `peers`: what the first peers with labels have, by name. */
+  RESOURCE_MISSING: {
+    stage: number
+    needed: Record<string, number>
+    peers: Record<string, Record<string, number>>
+  }
   PLAN_INVALID: { reason: string }
   EMPTY_RDD: { action: string }
   ZIP_LENGTHS: { left: number; right: number; partition?: number }

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { message } from '../base/index.ts'
 import type { MeshId, PeerId } from '../base/index.ts'
+import { resourcesSchema } from '../base/resources-schema.ts'
 import type { RaftMessage } from './raft/raft-types.ts'
 
 /** Wire types and limits of this folder. Every limit bounds what a remote may make a peer keep or compute. */
@@ -40,6 +41,8 @@ export const memberInfo = z.object({
   addresses: z.array(z.string().max(ADDRESS_MAX)).max(ADDRESSES_MAX),
   /** Where it stands, for spreading replicas and voters; an empty zone means none. */
   labels: z.object({ host: z.string().max(NAME_MAX), zone: z.string().max(NAME_MAX) }),
+  /** For status alone: peers of 0.2.0 drop it. The scheduler asks the executors. */
+  resources: resourcesSchema.exactOptional(),
 })
 export type MemberInfo = z.infer<typeof memberInfo>
 

@@ -5,6 +5,8 @@ export const SCHEDULER = {
   leaseMs: 15_000,
   /** What a new leader finds running or sealed waits so long for the requester to send the plan again. */
   orphanMs: 15_000,
+  /** A running job waits so long for a peer with the resources that it needs, which is enough for a restart. Then it fails. */
+  resourceWaitMs: 60_000,
   /** Failures by the user's code before the job fails (Spark's `spark.task.maxFailures`). */
   userFailuresMax: 4,
   /** Lost inputs, and outputs that could not be stored while leaders changed, per task before the job fails: an endless loop must end. */

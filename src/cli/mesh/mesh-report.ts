@@ -1,6 +1,15 @@
 import type { MeshReport, PeerStatus, PeerVitals } from '../../node/control.ts'
 import { attached } from '../attached.ts'
-import { byName, describeLeader, health, shortAddress, statusJson, vitalsOf, worries } from './mesh-status.ts'
+import {
+  byName,
+  describeLeader,
+  health,
+  resourcesOf,
+  shortAddress,
+  statusJson,
+  vitalsOf,
+  worries,
+} from './mesh-status.ts'
 import { wholeDisks } from '../disks.ts'
 import type { Settings } from '../settings.ts'
 import { colors, print, printJson } from '../terminal/terminal.ts'
@@ -59,6 +68,8 @@ function describePeer(member: MemberStatus, vitals: PeerVitals | undefined): str
     ['address', addresses.map(shortAddress).join(', ')],
     ['id', peerId],
   ]
+  const resources = resourcesOf(member, vitals)
+  if (resources !== '') known.push(['resources', vitals === undefined ? resources : `${resources} in use`])
   if (vitals === undefined) return `${head}\n${facts(known)}`
   const { store, slotsOwned, runningTasks, workers, cpuCores, version, upMs, pid } = vitals
   const { usedBytes, freeBytes, blocks, corrupt, missing, found, repaired, scrubDue, scrubOldestMs } = store

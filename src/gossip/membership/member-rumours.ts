@@ -87,8 +87,9 @@ export function estimatedBytes(update: MemberUpdate): number {
   let bytes = UPDATE_BYTES_MIN + update.peerId.length
   for (const accuser of update.accusers) bytes += accuser.length + 2
   if (update.info === undefined) return bytes
-  const { name, addresses, labels } = update.info
+  const { name, addresses, labels, resources = {} } = update.info
   bytes += 64 + name.length + labels.host.length + labels.zone.length
   for (const address of addresses) bytes += address.length + 3
+  for (const label in resources) bytes += label.length + 16
   return bytes
 }

@@ -4,6 +4,7 @@ import {
   type Handler,
   type MessageType,
   type PeerId,
+  type Resources,
   type Transport,
 } from '../../base/index.ts'
 import {
@@ -57,7 +58,7 @@ export class ExecutorEndpoint {
     return this.#term
   }
 
-  listen({ name, workers }: { name: string; workers: number }): void {
+  listen({ name, workers, resources = {} }: { name: string; workers: number; resources?: Resources }): void {
     const { attempts, broadcasts, cached, jobs, packages, pool, results, shuffles, store } = this.#parts
     this.#command(runTasks, (head, from) => attempts.launch(head, from))
     this.#command(cancelTasks, ({ jobId, ids }) => attempts.cancel(jobId, ids))
@@ -84,7 +85,7 @@ export class ExecutorEndpoint {
       if (head.shuffles !== undefined) await store.dropShuffles(head.shuffles)
     })
     this.#fromLeader(inventory, async () => ({
-      head: { workers, meshVersion: MESH_VERSION },
+      head: { workers, resources, meshVersion: MESH_VERSION },
       body: inChunks(pack(this.#inventory())),
     }))
     this.#transport.handle(checkPackages, ({ head }) => {

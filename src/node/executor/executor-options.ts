@@ -1,4 +1,4 @@
-import type { Logger, PeerId, Transport } from '../../base/index.ts'
+import type { Logger, PeerId, Resources, Transport } from '../../base/index.ts'
 import type { Deliver } from '../access/mesh-access.ts'
 import type { TaskPlace } from '../peer-options.ts'
 import type { PartTarget, StoredPart } from './results/part-files.ts'
@@ -33,6 +33,8 @@ export interface ExecutorOptions {
   name: string
   /** Workers. @default cores of the machine */
   workers: number
+  /** What its tasks may need. @default none */
+  resources?: Resources
   /** What workers are. */
   tasks: TaskPlace
   dataDirectory: string

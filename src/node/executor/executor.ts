@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { ShoalError } from '../../base/index.ts'
+import { ShoalError, type Resources } from '../../base/index.ts'
 import { copiesDirectoryIn, expireCopies, Packages, partitionsKept, resultTaken } from '../../rdd/index.ts'
 import { Broadcasts } from '../broadcast/index.ts'
 import { EXECUTOR } from '../config.ts'
@@ -40,7 +40,7 @@ export class Executor {
     this.#options = options
     const { transport, deliver, withAnswer, log } = ports
     const { self } = transport
-    const { name, workers } = options
+    const { name, workers, resources = {} } = options
     const { signal } = this.#closing
     const peer = { id: self, name }
     const packages = new Packages(options.packages)
@@ -101,7 +101,13 @@ export class Executor {
 
     const workerParts = { cached, jobs, output, packages, parts, shuffles }
     const hosts = setUpWorkers(ports, options, workerParts)
-    const pool = (this.#pool = new WorkerPool({ workers, hosts, cached: () => cached.cache.entries(), log }))
+    const pool = (this.#pool = new WorkerPool({
+      workers,
+      resources,
+      hosts,
+      cached: () => cached.cache.entries(),
+      log,
+    }))
     const attempts = new TaskAttempts({ jobs, broadcasts, pool, cached, output, outcomes, reports, log })
     this.#attempts = attempts
     const endpointParts = { ...workerParts, attempts, broadcasts, pool, results, store, onTaken }
@@ -126,6 +132,10 @@ export class Executor {
   /** What the workers use in addition to this process. */
   get workerUsage(): WorkerUsage {
     return this.#pool.usage
+  }
+
+  get resourcesInUse(): Resources {
+    return this.#pool.resourcesInUse
   }
 
   get tally(): Readonly<TaskTally> {

@@ -72,6 +72,7 @@ export class TaskAttempts {
         jobId,
         input: { id, root: stage.root, sink: stage.sink, shuffles, holders },
       }
+      if (stage.resources !== undefined) task.resources = stage.resources
       if (head.timeoutMs !== undefined) task.timeoutMs = head.timeoutMs
       if (returned !== undefined) task.shownAs = { ...id, attempt: id.attempt - returned }
       void this.#run(job, task, plan, head.output)
@@ -118,7 +119,9 @@ export class TaskAttempts {
     this.#active.delete(keyOf(jobId, input.id))
     // The output of a cancelled attempt that succeeded anyway may still be useful.
     if (cancelled && ended.type !== 'map-output' && ended.type !== 'result') return
-    reports.add({ jobId, id: input.id, outcome: ended }, cached.takeChanges(), pool.queued)
+    // Resources stay unused until the leader hears of the end, so that report does not wait for others.
+    const queued = task.resources === undefined ? pool.queued : 0
+    reports.add({ jobId, id: input.id, outcome: ended }, cached.takeChanges(), queued)
   }
 
   async #compute(

@@ -83,6 +83,7 @@ export class LeaderRole {
         term,
         holdersOf: blockId => this.#holdersOf(blockId),
         livePeers: () => this.#parts.members.executors(),
+        expectedPeers: () => this.#parts.members.expected(),
         meshVersion: () => meshLog.state.version.number,
         former: this.#former(term),
         record: command => meshLog.proposeJob(command),

@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { message } from '../../base/index.ts'
+import { resourcesSchema } from '../../base/resources-schema.ts'
 import { blockHealth } from '../../dht/client.ts'
 import { detachedTerms } from '../../rdd/watch.ts'
 
@@ -51,6 +52,8 @@ const memberStatus = z.object({
   /** The member's share of the data, relative to the others. */
   weight: z.number(),
   zone: z.string().optional(),
+  /** What it was last started with, as far as gossip knows. Absent when it has no labels. */
+  resources: resourcesSchema.optional(),
   role: z.enum(['leader', 'voter', 'learner']),
 })
 
@@ -67,6 +70,8 @@ export const peerStatus = message({
     version: z.string(),
     upMs: z.number(),
     workers: z.number(),
+    /** Absent when it has no labels. */
+    resources: resourcesSchema.optional(),
     /** The memory of all its tasks together. Peers before 0.3.0 do not report it. */
     tasksBytes: z.number().nonnegative().optional(),
     rssBytes: z.number(),

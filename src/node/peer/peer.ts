@@ -2,6 +2,8 @@ import { hostname } from 'node:os'
 import {
   asBlockId,
   asFileId,
+  hasLabels,
+  peerResources,
   raceAbort,
   ShoalError,
   silentLogger,
@@ -89,7 +91,8 @@ export interface Peer extends AsyncDisposable {
 }
 
 /** Starts a peer. `createPeer` describes the options. */
-export async function startPeer(options: PeerOptions): Promise<Peer> {
+export async function startPeer({ resources = {}, ...rest }: PeerOptions): Promise<Peer> {
+  const options = { ...rest, resources: peerResources(resources, 'resources') }
   const log = options.log ?? silentLogger
   await using stack = new AsyncDisposableStack()
   const directory = stack.use(await DataDirectory.open(options.dataDirectory))
@@ -181,6 +184,7 @@ class RunningPeer implements Peer {
   }) {
     const { options, directory, base, meshLog, store, known, events, log } = parts
     const { transport } = base
+    const resources = hasLabels(options.resources) && { resources: options.resources }
     this.#options = options
     this.#base = base
     this.#transport = transport
@@ -192,7 +196,7 @@ class RunningPeer implements Peer {
     this.meshId = base.meshId
     this.#membership = new MembershipDriver({
       transport,
-      info: { name: base.name, addresses: transport.addresses(), labels: this.#labels() },
+      info: { name: base.name, addresses: transport.addresses(), labels: this.#labels(), ...resources },
       ...(options.membership === undefined ? {} : { options: options.membership }),
       logger: log.child({ part: 'members' }),
     })
@@ -233,6 +237,7 @@ class RunningPeer implements Peer {
       {
         name: base.name,
         workers: this.#workers,
+        ...resources,
         tasks: options.tasks ?? defaultTaskPlace(),
         ...(options.packages === undefined ? {} : { packages: options.packages }),
         dataDirectory: directory.path,
@@ -343,6 +348,7 @@ class RunningPeer implements Peer {
       meshId: this.meshId,
       name: this.name,
       workers: this.#workers,
+      resources: this.#options.resources,
       tasksBytes: this.#tasksBytes,
       workerUsage: () => this.#executor.workerUsage,
       startedMs: this.#startedMs,
@@ -352,6 +358,7 @@ class RunningPeer implements Peer {
     this.#reporter = new PeerReporter({
       ...statusParts,
       runningTasks: () => this.#executor.runningTasks,
+      resourcesInUse: () => this.#executor.resourcesInUse,
       spilledBytes: () => this.#executor.spilledBytes,
       http: () => this.#http,
       shuffleTraffic: () => this.#executor.shuffleTraffic,

@@ -1,5 +1,6 @@
 import { inspect } from 'node:util'
 import type { AbortOptions } from '../../base/deadline.ts'
+import type { Resources } from '../../base/resources.ts'
 import type { CsvSaveOptions } from '../engine/formats/csv/csv-text.ts'
 import type { ParquetSaveOptions } from '../engine/formats/parquet-bytes.ts'
 import { tellAtCaller } from '../call-site.ts'
@@ -15,6 +16,7 @@ import * as partitions from '../lineage/partitions.ts'
 import * as sampling from '../lineage/sampling.ts'
 import { csvSink, jsonLinesSink, objectSink, parquetSink, textSink } from '../lineage/saved-lineage.ts'
 import * as sorting from '../lineage/sorting.ts'
+import { withResources } from '../lineage/with-resources.ts'
 import type { DetachOptions } from '../plan/detached-job.ts'
 import { StorageLevel, type StorageLevelName } from '../plan/storage-level.ts'
 import type { Bound } from '../values/histogram.ts'
@@ -168,6 +170,14 @@ export class RDD<T> implements AsyncIterable<T> {
     checkCode = true,
   ): RDD<string> {
     return this.#derived(external.pipe(this.#dataset, command, env, checkCode))
+  }
+
+  /**
+   * A new RDD with the same elements. Tasks of a stage that computes it run only on peers that have these labels
+   * (`shoal peer --resources gpu=1`), and only as many at once as the amounts allow.
+   */
+  withResources(resources: Resources): RDD<T> {
+    return this.#derived(withResources(this.#dataset, resources))
   }
 
   // Samples. The same seed gives the same sample, whatever peers draw it; without one it is drawn anew for each call.

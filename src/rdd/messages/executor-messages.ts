@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { resourcesSchema } from '../../base/resources-schema.ts'
 import { message } from '../../base/transport.ts'
 import { JOBS } from '../config.ts'
 import {
@@ -173,7 +174,11 @@ export const inventory = message({
   from: 'peers',
   request: z.object({ term: count }),
   /** `meshVersion`: the newest that the executor knows. Peers of 0.2.0 do not say so: they know 1. */
-  reply: z.object({ workers: count, meshVersion: count.exactOptional() }),
+  reply: z.object({
+    workers: count,
+    meshVersion: count.exactOptional(),
+    resources: resourcesSchema.exactOptional(),
+  }),
 })
 
 export const inventoryBody = z.object({

@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import type { ErrorCode, WireError } from '../../base/errors.ts'
+import { resourcesSchema } from '../../base/resources-schema.ts'
 import { JOB_EVENTS } from '../config.ts'
 import { taskId } from '../plan/task-id.ts'
 
@@ -30,6 +31,7 @@ export const stage = z.object({
   partitions: z.array(count),
   parents: z.array(count),
   reads: z.array(count),
+  resources: resourcesSchema.exactOptional(),
 })
 
 /** As `packLocations` makes it. */

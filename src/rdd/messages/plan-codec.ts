@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { ShoalError } from '../../base/errors.ts'
+import { resourcesSchema } from '../../base/resources-schema.ts'
 import { pack, unpack } from '../../base/wire.ts'
 import { JOBS } from '../config.ts'
 import { fileRange, fragment, storedBlock, storedFile } from './fragment-schema.ts'
@@ -129,7 +130,13 @@ const node: z.ZodType<PlanNode> = z.discriminatedUnion('op', [
     parts: z.array(z.array(fileRange)),
     read: functionRef,
   }),
-  z.object({ ...base, op: z.literal('steps'), parent: count, steps: z.array(step) }),
+  z.object({
+    ...base,
+    op: z.literal('steps'),
+    parent: count,
+    steps: z.array(step),
+    resources: resourcesSchema.exactOptional(),
+  }),
   z.object({ ...base, op: z.literal('union'), parents: z.array(count) }),
   z.object({ ...base, op: z.literal('shuffle'), parent: count, by: partitioner, combine }),
   z.object({ ...base, op: z.literal('cogroup'), parents: z.array(count).min(1) }),

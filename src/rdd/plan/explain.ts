@@ -1,3 +1,4 @@
+import { resourcesText } from '../../base/resources.ts'
 import { parentIds } from './plan-graph.ts'
 import { planStages } from './planner.ts'
 import type { NodeId, PartitionerSpec, Plan, PlanNode } from './plan.ts'
@@ -48,6 +49,7 @@ function explainStage(
   const { sink } = stage
   const after = stage.parents.length === 0 ? '' : `, after stage ${stage.parents.join(', ')}`
   const purpose = sink.kind === 'result' ? 'result' : `writes the shuffle of #${sink.node}`
+  const needs = stage.resources === undefined ? '' : `; each task needs ${resourcesText(stage.resources)}`
   const ids = members[stage.id]!
   const shared = ids.findLast(id => isShared(plan, members, id))
   const rows = ids.map((id): Row => {
@@ -69,7 +71,7 @@ function explainStage(
     }
   })
   return [
-    `stage ${stage.id}: ${counted(stage.partitions.length, 'task')}${after}; ${purpose}`,
+    `stage ${stage.id}: ${counted(stage.partitions.length, 'task')}${after}; ${purpose}${needs}`,
     ...tabulated(folded(plan, rows)),
   ]
 }
@@ -211,6 +213,7 @@ function isOwnShuffle(cogroup: PlanNode, { op, label, at }: PlanNode): boolean {
 }
 
 function describeSteps(plan: Plan, node: PlanNode & { op: 'steps' }): string {
+  if (node.resources !== undefined) return resourcesText(node.resources)
   if (node.steps.length === 0 && node.partitioner !== undefined) {
     return `no shuffle: partitioned by ${named(node.partitioner)} already`
   }

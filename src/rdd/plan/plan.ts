@@ -1,3 +1,4 @@
+import type { Resources } from '../../base/resources.ts'
 import type { TextReading } from '../../base/text-bytes.ts'
 import type { BroadcastRef } from '../shared/broadcast.ts'
 import type { DeclaredClass } from './class-registry.ts'
@@ -139,7 +140,8 @@ export type PlanNode = NodeBase &
     | ({ op: 'textFile'; path: string; splits: TextSplit[] } & TextReading)
     /** Partition p: what `read(FileInput, signal)` makes of each of the ranges of parts[p], an async iterable of arrays of rows. */
     | { op: 'files'; path: string; files: StoredFile[]; parts: FileRange[][]; read: FunctionRef }
-    | { op: 'steps'; parent: NodeId; steps: Step[] }
+    /** `resources`: what each task of a stage that computes this node needs of its peer. */
+    | { op: 'steps'; parent: NodeId; steps: Step[]; resources?: Resources }
     /** Partitions of the parents one after the other. */
     | { op: 'union'; parents: NodeId[] }
     /** The one wide node: pairs of `parent` redistributed by `by`; partition p yields [key, combined] rows. */

@@ -71,6 +71,7 @@ function leaderOf(transport: MemoryTransport, live: string[]): JobLeader {
     holdersOf: () => [],
     meshVersion: () => meshVersion,
     livePeers: () => live.map(asPeerId),
+    expectedPeers: () => live.map(name => ({ peerId: asPeerId(name), name })),
     record: command => record(command),
     listedAsRunning: () => running,
     answers: new DeferredReplies(),

@@ -42,6 +42,7 @@ function lead(): JobLeader {
     holdersOf: () => [],
     meshVersion: () => 1,
     livePeers: () => [],
+    expectedPeers: () => [],
     record: () => Promise.resolve(),
     listedAsRunning: () => [],
     answers: new DeferredReplies(),

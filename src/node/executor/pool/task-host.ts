@@ -1,4 +1,4 @@
-import type { WireError } from '../../../base/index.ts'
+import type { Resources, WireError } from '../../../base/index.ts'
 import type { KeptKey, TaskId, TaskInput, TaskOutcome } from '../../../rdd/index.ts'
 import type { SharedBroadcast } from '../../broadcast/index.ts'
 import type { CachedPartition } from '../worker/partition-cache.ts'
@@ -10,6 +10,8 @@ export interface RunningTask {
   input: TaskInput
   /** @default the peer's own */
   environment?: WorkerEnvironment | undefined
+  /** What it takes of the peer while it runs. @default nothing */
+  resources?: Resources
   /** As people are told of it: attempts that never began do not count. */
   shownAs?: TaskId
   /** From when a worker takes it; then it is ended. @default no limit */

@@ -8,12 +8,14 @@ import {
   NAME_MAX,
   REASON_MAX,
   recallTasks,
+  runIdOf,
   Scheduler,
   type GateEvent,
   type Inventory,
   type JobChange,
   type JobEvent,
   type JobProgress,
+  type JobSpec,
   type KeptChange,
   type PackageNeed,
   type SchedulerEffect,
@@ -26,7 +28,7 @@ import { RunHistory } from '../detached/run-history.ts'
 import { ActiveJobs, sessionOf, type ActiveJob, type ActiveJobsPorts, type Submission } from './active-job.ts'
 import { CacheTracker } from './cache-tracker.ts'
 import type { DeferredReplies, ReadyResults } from './deferred-replies.ts'
-import { ExecutorRegistry, type ExecutorRegistryPorts } from './executor-registry.ts'
+import { ExecutorRegistry, type ExecutorJoined, type ExecutorRegistryPorts } from './executor-registry.ts'
 import { JobEvents, type JobEventsPorts } from './job-events.ts'
 import { JobRecorder, type JobRecorderPorts } from './job-recorder.ts'
 import { checkExecutors } from './package-check.ts'
@@ -79,7 +81,7 @@ export class JobLeader {
     this.#recorder = new JobRecorder(ports)
     this.executors = new ExecutorRegistry({
       ...ports,
-      onJoined: (peer, workers, has) => this.#onExecutorJoined(peer, workers, has),
+      onJoined: (joined, has) => this.#onExecutorJoined(joined, has),
       onGone: peer => this.#onExecutorGone(peer),
     })
     const { executors, cache } = this
@@ -94,6 +96,7 @@ export class JobLeader {
   }
 
   #detachedDriver(ports: DetachedPorts): DetachedDriver {
+    const inherited = new Set(ports.jobs().flatMap(job => (job.status === 'running' ? [runIdOf(job)] : [])))
     const driver: DetachedDriver = new DetachedDriver(ports, {
       takeUp: (record, planBytes, done) => {
         const job = this.jobs.addDetached(record, planBytes, done, driver)
@@ -103,7 +106,7 @@ export class JobLeader {
         const hasBegun =
           done.length > 0 || record.run !== undefined || record.startedMs < (former?.heardMs ?? 0)
         this.#events.announce(job, hasBegun)
-        this.step({ type: 'job-submitted', job: job.spec })
+        this.#schedule(job.spec, inherited.delete(job.spec.jobId))
       },
       accept: (jobId, partitions) =>
         this.step({ type: 'result-accepted', jobId, partitions: [...partitions] }),
@@ -156,22 +159,27 @@ export class JobLeader {
       job.requester = requester
       this.backend.send(moveRequester, { term: this.term, jobId, requester })
     }
+    const isResumed = this.#orphans.delete(jobId) || accepted.length > 0 || earlier !== undefined
     if (known === undefined) {
       const name = submission.name.slice(0, NAME_MAX)
       const { client, relay } = requester
-      this.#events.announce(
-        job,
-        this.#orphans.delete(jobId) || accepted.length > 0 || earlier !== undefined,
-        earlier,
-      )
+      this.#events.announce(job, isResumed, earlier)
       this.#record({ type: 'job-start', jobId, name, requester: client, relay, planHash, agoMs: 0 })
     }
-    this.step({ type: 'job-submitted', job: { ...job.spec, requester: job.requester, accepted } })
+    this.#schedule({ ...job.spec, requester: job.requester, accepted }, isResumed)
     // The requester sends broadcasts only after this reply, so it cannot be deferred for a job that needs some.
     if (!this.#scheduler.isNear(jobId) || job.plan.broadcasts !== undefined) return []
     const received = new Set(accepted)
     const wanted = job.spec.stages.at(-1)!.partitions.filter(partition => !received.has(partition))
     return await this.#ports.answers.hold(jobId, wanted)
+  }
+
+  #schedule(job: JobSpec, isResumed: boolean): void {
+    const needsResources = job.stages.some(({ resources }) => resources !== undefined)
+    this.#stepAll([
+      ...(needsResources ? [this.executors.awaited()] : []),
+      { type: 'job-submitted', job, isResumed },
+    ])
   }
 
   /** Resolves, for a detached job, when its end is in the log. @throws JOB_UNKNOWN */
@@ -235,7 +243,7 @@ export class JobLeader {
   #tick(): void {
     void this.executors.askNew()
     this.detached?.tick(this.#clock.nowMs())
-    this.step({ type: 'tick' })
+    this.#stepAll([this.executors.awaited(), { type: 'tick' }])
     const shuffles = this.cache.takeIdleExchanges(this.jobs, this.#ports.clock.nowMs())
     if (shuffles.length > 0) {
       this.step({ type: 'shuffles-dropped', shuffles })
@@ -246,10 +254,11 @@ export class JobLeader {
       this.#endUnknown(jobId, { status: 'cancelled', reason: 'its requester is gone' })
   }
 
-  #onExecutorJoined(peer: PeerId, workers: number, { sessions, kept, running, outputs }: Inventory): void {
+  #onExecutorJoined(joined: ExecutorJoined, { sessions, kept, running, outputs }: Inventory): void {
+    const { peer } = joined
     for (const change of kept) this.cache.change(peer, change)
-    this.step({ type: 'executor-joined', peer, workers })
-    this.step({ type: 'inventory-received', peer, running, outputs })
+    // In one step, or it would be given tasks and resources that it already has.
+    this.#stepAll([joined, { type: 'inventory-received', peer, running, outputs }, this.executors.awaited()])
     // Otherwise its results would wait for a peer that the requester has left.
     for (const {
       spec: { jobId },
