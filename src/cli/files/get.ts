@@ -1,10 +1,11 @@
 import { posix } from 'node:path'
-import { ShoalError } from '../../base/errors.ts'
+import { invalidPath, ShoalError } from '../../base/errors.ts'
 import { TRASH_NAME } from '../../dht/client.ts'
 import type { FileEntry } from '../../dht/index.ts'
 import { downloadFile, downloadTree } from '../../node/files/download.ts'
 import { targetIn } from '../../node/files/local-file.ts'
 import type { MeshOperations } from '../../node/control.ts'
+import { isRemotePath, shownPath } from '../../rdd/plan/remote-access.ts'
 import { attached } from '../attached.ts'
 import { ByteProgress } from '../terminal/byte-progress.ts'
 import type { Settings } from '../settings.ts'
@@ -28,6 +29,14 @@ export async function getFiles(
   options: GetOptions,
   settings: Settings,
 ): Promise<void> {
+  if (local !== undefined && isRemotePath(local)) {
+    const { getToS3 } = await import('./get-to-s3.ts')
+    await getToS3(paths, local, options, settings)
+    return
+  }
+  const remote = paths.find(isRemotePath)
+  if (remote !== undefined)
+    throw invalidPath(shownPath(remote), 'get copies out of the mesh, and put copies into it')
   await attached(settings, async (mesh, signal) => {
     const entries = await expandAll(mesh, paths, signal, settings)
     const reading = { signal, ...consistency(settings) }

@@ -1,10 +1,10 @@
-import { basename } from 'node:path'
-import { ShoalError } from '../../base/errors.ts'
+import { invalidPath, ShoalError } from '../../base/errors.ts'
 import type { ClientPutOptions } from '../../dht/index.ts'
-import { readLocal } from '../../node/files/local-file.ts'
+import { readLocal, type LocalSource } from '../../node/files/local-file.ts'
 import { scanLocal, type LocalTree } from '../../node/files/local-tree.ts'
 import { uploadTrees } from '../../node/files/upload-tree.ts'
 import { uploadFile, type Uploaded } from '../../node/files/upload.ts'
+import { isRemotePath, shownPath } from '../../rdd/plan/remote-access.ts'
 import { attached } from '../attached.ts'
 import { ByteProgress } from '../terminal/byte-progress.ts'
 import { Interrupted } from '../terminal/interrupt.ts'
@@ -37,22 +37,50 @@ export async function putFiles(
       { option: '<local>', reason: '- stands alone' },
       '<local>: - (standard input) stands alone: it has no name to be stored under',
     )
+  if (isRemotePath(path))
+    throw invalidPath(shownPath(path), 'put copies into the mesh, and get copies out of it')
   if (locals[0] === '-') {
-    await putOne('-', path, options, settings)
+    await putOne(await readLocal('-'), undefined, path, options, settings)
     return
   }
-  const trees = await Promise.all(locals.map(local => scanLocal(local)))
-  if (trees.length === 1 && !trees[0]!.isFolder) await putOne(locals[0]!, path, options, settings)
-  else await putTrees(trees, path, options, settings)
+  using reading = new DisposableStack()
+  // A request that waits for its server would keep the process alive after a failure.
+  const { signal } = reading.adopt(new AbortController(), controller => controller.abort())
+  const trees = (await Promise.all(locals.map(local => treesOf(local, signal)))).flat()
+  const [only] = trees
+  if (trees.length === 1 && only?.isFolder === false) {
+    const { local, source } = only.files[0]!
+    await putOne(source ?? (await readLocal(local)), only.name, path, options, settings)
+  } else await putTrees(trees, path, options, settings)
 }
 
-async function putOne(local: string, path: string, options: PutOptions, settings: Settings): Promise<void> {
-  const source = await readLocal(local)
+async function treesOf(path: string, signal: AbortSignal): Promise<LocalTree[]> {
+  if (!isRemotePath(path)) return [await scanLocal(path)]
+  const { remoteTrees } = await import('../../rdd/remote/transfers.ts')
+  return (await remoteTrees(path, { signal })).map(tree => {
+    const files = tree.files.map(file => ({
+      ...file,
+      local: file.source.label,
+      sizeBytes: file.source.sizeBytes ?? 0,
+    }))
+    const sizeBytes = files.reduce((sum, file) => sum + file.sizeBytes, 0)
+    return { ...tree, files, folders: [], skipped: [], failed: [], sizeBytes }
+  })
+}
+
+/** @param name Undefined for standard input. */
+async function putOne(
+  source: LocalSource,
+  name: string | undefined,
+  path: string,
+  options: PutOptions,
+  settings: Settings,
+): Promise<void> {
   await attached(settings, async (mesh, signal) => {
     const startedMs = performance.now()
-    const target = local === '-' ? path : await targetPath(mesh, path, basename(local), signal)
+    const target = name === undefined ? path : await targetPath(mesh, path, name, signal)
     using progress = new ByteProgress({
-      label: local === '-' ? source.label : basename(local),
+      label: name ?? source.label,
       ...(source.sizeBytes !== undefined && { totalBytes: source.sizeBytes }),
       quiet: options.quiet === true,
     })

@@ -59,8 +59,7 @@ export function withRemoteBlocks(ports: TaskPorts, access: RemoteAccess): TaskPo
     ...ports,
     readBlock: (blockId, start, stopAt, holders) =>
       isRemoteBlock(blockId)
-        ? // A signal of its own, because Parquet reads more ranges at once than a signal takes listeners without a warning.
-          readRemote(blockId, { start, end: stopAt }, access, { signal: AbortSignal.any([stop.signal]) })
+        ? readRemote(blockId, { start, end: stopAt }, access, { signal: stop.signal })
         : ports.readBlock(blockId, start, stopAt, holders),
     [Symbol.dispose]: end,
   }

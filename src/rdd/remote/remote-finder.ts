@@ -102,9 +102,7 @@ export class RemoteFinder {
     options: AbortOptions,
   ): AsyncGenerator<Uint8Array, void> {
     if (isRemoteFile(file)) {
-      // A signal of its own: callers read more files at once than a signal takes listeners without a warning.
-      const signal = options.signal && AbortSignal.any([options.signal])
-      yield* readRemote(file.blocks[0]!.blockId, { start, end }, { urls: this.#urls }, { signal })
+      yield* readRemote(file.blocks[0]!.blockId, { start, end }, { urls: this.#urls }, options)
       return
     }
     let at = 0

@@ -56,6 +56,11 @@ export class Bucket {
     this.#options = { signal }
   }
 
+  /** The same bucket under another signal. */
+  under(options: AbortOptions): Bucket {
+    return new Bucket(this.#client, this.#root, this.#name, options)
+  }
+
   pathOf(key: string): string {
     return `${this.#root}/${key}`
   }

@@ -19,9 +19,14 @@ async function prepareStreams(): Promise<void> {
 
 function put(): Command {
   const command = new Command('put')
-    .description('Upload local files, directories or standard input. Each file becomes visible atomically.')
+    .description(
+      'Upload local files, directories, URLs or standard input. Each file becomes visible atomically.',
+    )
     .usage('[options] <local...> <path>')
-    .argument('<local...>', 'files, directories, or - for standard input; then the mesh path')
+    .argument(
+      '<local...>',
+      'files, directories, s3:// or https:// URLs, or - for standard input; then the mesh path',
+    )
     .option('--overwrite', 'replace existing files')
     .option('--parents', 'create missing directories')
     .option('--resume', 'keep an interrupted upload, and continue it on the next run')
@@ -45,6 +50,7 @@ function put(): Command {
   const examples = [
     'shoal fs put flights.csv /data/flights.csv --parents --format csv',
     'shoal fs put 2025/ 2026/ /data',
+    'shoal fs put s3://crawl/2026 /data',
     'zcat log.gz | shoal fs put - /log',
   ]
   return on(command, examples, async (args, options, settings) => {
@@ -79,7 +85,10 @@ function get(): Command {
   const command = new Command('get')
     .description('Download files and directories. With - as the target, write a file to standard output.')
     .usage('[options] <path...> [local]')
-    .argument('<path...>', 'mesh paths; then a local file, directory, or - (default: the working directory)')
+    .argument(
+      '<path...>',
+      'mesh paths; then a local file, directory, s3:// URL, or - (default: the working directory)',
+    )
     .option('--overwrite', 'replace local files')
     .option('--resume', 'keep an interrupted download, and continue it on the next run')
     .option('--parallel <n>', 'concurrent files (default: 8)', wholeNumber('--parallel', 1, 256))
@@ -88,6 +97,7 @@ function get(): Command {
     'shoal fs get /data/flights.csv',
     'shoal fs get /data/flights.csv - | wc -l',
     'shoal fs get /data copies/',
+    'shoal fs get /data s3://backup/',
   ]
   return on(command, examples, async (args, options, settings) => {
     const { getFiles } = await import('../../files/get.ts')

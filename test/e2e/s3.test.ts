@@ -1,0 +1,114 @@
+import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { buffer } from 'node:stream/consumers'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import type { Mesh } from '../../src/node/index.ts'
+import { shoal, type Ran } from '../support/cli-process.ts'
+import { LocalCluster } from '../support/local-cluster.ts'
+import { hasS3, PROGRAM_KEYS, serve, setAwsVariables, useS3, withLimits } from '../support/use-s3.ts'
+
+const PEER_KEYS = {
+  AWS_ACCESS_KEY_ID: 'PEERKEYID',
+  AWS_SECRET_ACCESS_KEY: 'peer-secret-51b0',
+  AWS_SESSION_TOKEN: undefined,
+}
+const NUMBERS = Array.from({ length: 2000 }, (_, n) => String(n))
+
+describe.runIf(hasS3)('S3 on a mesh', () => {
+  const s3 = useS3()
+  let cluster: LocalCluster
+  let mesh: Mesh
+
+  beforeAll(async () => {
+    setAwsVariables({ ...s3.variables, ...PEER_KEYS })
+    cluster = await LocalCluster.start(3)
+    setAwsVariables(s3.variables)
+    mesh = await cluster.connect()
+  })
+  afterAll(() => cluster[Symbol.asyncDispose]())
+
+  const signersOf = (isMeant: (request: (typeof s3.seen)[number]) => boolean): (string | undefined)[] => [
+    ...new Set(s3.seen.filter(isMeant).map(({ signer }) => signer)),
+  ]
+
+  const command = (...args: string[]): Promise<Ran> => {
+    const [peer] = cluster.running()
+    const options = ['--peer', peer!.addresses[0]!, '--key', join(peer!.dataDirectory, 'mesh.key')]
+    return shoal([...args, ...options], { cwd: cluster.directory, env: s3.variables })
+  }
+
+  test("tasks read with the program's credentials, and those of a detached job with their peer's", async () => {
+    using _limits = withLimits({ blockBytes: 3000 })
+    const bucket = await s3.bucket({ 'a.csv': NUMBERS.join('\n') })
+    const lines = mesh.textFile(`${bucket}/a.csv`)
+    expect(await lines.collect()).toEqual(NUMBERS)
+    expect(await mesh.sql(`select count(*)::int as n from '${bucket}/a.csv'`).collect()).toEqual([
+      { n: 2000 },
+    ])
+    expect(signersOf(() => true)).toEqual([PROGRAM_KEYS.AWS_ACCESS_KEY_ID])
+    s3.seen = []
+    expect(await (await lines.detached().count()).result({ keep: true })).toBe(2000)
+    expect(signersOf(() => true)).toEqual([PEER_KEYS.AWS_ACCESS_KEY_ID])
+  })
+
+  test('a download is read from the mesh, and a detached job refuses what it could not read', async () => {
+    await using server = await serve(({ url }, response) => {
+      if (url === '/whole') response.end('a\nb')
+      else response.writeHead(206, { etag: '"1"', 'content-range': 'bytes 0-0/1' }).end('c')
+    })
+    const whole = mesh.textFile(`${server.url}/whole`)
+    const signed = mesh.textFile(`${server.url}/signed?signature=url-secret`)
+    expect(await whole.union(signed).collect()).toEqual(['a', 'b', 'c'])
+    await expect(whole.detached().count()).rejects.toThrow('a copy that ends with this program')
+    await expect(signed.detached().count()).rejects.toThrow('/signed: the query or password')
+    expect(
+      await command(
+        'fs',
+        'put',
+        `${server.url}/whole`,
+        `${server.url}/signed?signature=url-secret`,
+        '/web',
+        '--parents',
+      ),
+    ).toMatchObject({ code: 0 })
+    expect(await mesh.textFile('/web').collect()).toEqual(['c', 'a', 'b'])
+  })
+
+  test('shoal fs put and get copy directories', async () => {
+    const large = Buffer.alloc(9 * 2 ** 20, 'shoal\n')
+    const bucket = await s3.bucket({ 'in/_SUCCESS': '', 'in/deep/large': large, 'in/deep/': '' })
+    expect(await command('fs', 'put', `${bucket}/in`, '/copy')).toMatchObject({ code: 0, stderr: '' })
+    expect(await buffer(mesh.fs.get('/copy/deep/large'))).toEqual(large)
+    expect(await command('fs', 'get', '/copy', `${bucket}/out/`)).toMatchObject({ code: 0, stderr: '' })
+    expect((await s3.keys(bucket)).filter(key => key.startsWith('out'))).toEqual([
+      'out/copy/_SUCCESS',
+      'out/copy/deep/large',
+    ])
+    expect(await s3.get(`${bucket}/out/copy/deep/large`)).toEqual(large)
+    const again = await command('fs', 'get', '/copy/_SUCCESS', `${bucket}/out/copy`)
+    expect(again.stderr).toContain(`${bucket}/out/copy/_SUCCESS exists already; replace it with --overwrite`)
+  })
+
+  test('no file of a peer has a secret', () => {
+    const files = readdirSync(cluster.directory, { recursive: true, withFileTypes: true }).filter(entry =>
+      entry.isFile(),
+    )
+    const secrets = [...Object.values(PROGRAM_KEYS), PEER_KEYS.AWS_SECRET_ACCESS_KEY, 'url-secret']
+    const holding = (text: string): string[] =>
+      files
+        .map(({ parentPath, name }) => join(parentPath, name))
+        .filter(path => contentOf(path).includes(text))
+    // The stored plan of a detached job is among them.
+    expect(holding(s3.variables['AWS_ENDPOINT_URL']!)).not.toEqual([])
+    expect(secrets.flatMap(holding)).toEqual([])
+  })
+})
+
+/** Peers delete files meanwhile. */
+function contentOf(path: string): Buffer {
+  try {
+    return readFileSync(path)
+  } catch {
+    return Buffer.alloc(0)
+  }
+}
