@@ -1,5 +1,6 @@
 import { extname } from 'node:path'
 import type { Mesh } from '../../node/index.ts'
+import { isS3Path } from '../../rdd/plan/remote-access.ts'
 import { attachedToCompute } from '../attached.ts'
 import { JobBar } from '../job/job-bar.ts'
 import type { Settings } from '../settings.ts'
@@ -63,7 +64,7 @@ export async function runSql(
 
 function formatOf({ format, out, overwrite }: SqlCommandOptions, json: boolean): Format {
   if (out !== undefined) {
-    if (!out.startsWith('/'))
+    if (!out.startsWith('/') && !isS3Path(out))
       throw misused(
         '--out',
         `it takes a path of the mesh, such as /report; for a local file, write --format csv > ${out}`,

@@ -2,7 +2,7 @@ import { lstat, readdir, stat } from 'node:fs/promises'
 import { basename, join, resolve } from 'node:path'
 import type { Stats } from 'node:fs'
 import type { ShoalError } from '../../base/index.ts'
-import { localFailure } from './local-file.ts'
+import { localFailure, type LocalSource } from './local-file.ts'
 
 /** One thing below a local folder; `relative` has slashes and begins with the folder's own name. */
 export interface LocalEntry {
@@ -14,7 +14,8 @@ export interface LocalTree {
   /** A folder, or a single file? */
   isFolder: boolean
   name: string
-  files: (LocalEntry & { sizeBytes: number })[]
+  /** `source`: of a file that is not on this machine. */
+  files: (LocalEntry & { sizeBytes: number; source?: LocalSource })[]
   /** Each before what is in it; the folder itself is the first. */
   folders: LocalEntry[]
   /** What has no bytes to store: links, sockets, pipes, devices. */

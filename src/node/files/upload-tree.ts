@@ -41,7 +41,7 @@ export async function uploadTrees(
   }
   for (const { local, error } of trees.flatMap(({ failed }) => failed)) fail(local, error)
   const into = await isInto(files, trees, target, put)
-  const jobs: { local: string; path: string; isLarge: boolean; isNested: boolean }[] = []
+  const jobs: (ReturnType<typeof jobOf> & { path: string; isNested: boolean })[] = []
   for (const tree of trees) {
     const root = into ? under(target, tree.name) : joinNames(pathNames(target))
     const pathOf = (entry: LocalEntry): string => under(root, entry.relative.slice(tree.name.length + 1))
@@ -56,11 +56,11 @@ export async function uploadTrees(
     }
   }
   const store = async (
-    { local, path, isNested }: (typeof jobs)[number],
+    { local, path, isNested, source: given }: (typeof jobs)[number],
     stop: AbortSignal,
   ): Promise<void> => {
     try {
-      const source = await readLocal(local)
+      const source = given ?? (await readLocal(local))
       const parents = isNested || into ? { parents: true } : {}
       const stored = await uploadFile(files, source, path, { ...put, ...parents, signal: stop })
       onFile?.(stored)
@@ -75,8 +75,8 @@ export async function uploadTrees(
   await inParallel(small, parallel, signal, store)
 }
 
-function jobOf({ local, sizeBytes }: LocalTree['files'][number]): { local: string; isLarge: boolean } {
-  return { local, isLarge: sizeBytes >= LARGE_BYTES }
+function jobOf(file: LocalTree['files'][number]): typeof file & { isLarge: boolean } {
+  return { ...file, isLarge: file.sizeBytes >= LARGE_BYTES }
 }
 
 async function isInto(
