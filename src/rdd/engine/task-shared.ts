@@ -32,6 +32,7 @@ export class TaskShared implements SharedPort {
   /** Of the attempt that runs. */
   readonly notices = new NoticeBook()
   readonly warnings = new TaskWarnings()
+  readonly #printed = new Set<string>()
   #ports: TaskPorts | undefined
 
   constructor({ values }: Pick<Plan, 'values'>) {
@@ -58,11 +59,19 @@ export class TaskShared implements SharedPort {
       else console.warn(describeNotices(notices))
     }
     const warnings = this.warnings.take()
-    if (!this.#hasRequester) for (const [, text] of warnings) console.warn(text)
+    if (!this.#hasRequester) this.#print(warnings)
     else if (warnings.length > 0) updates.push([WARNINGS_ID, warnings])
     const undeclared = takeUndeclared()
     if (undeclared.length > 0 && this.#hasRequester) updates.push([UNDECLARED_ID, undeclared])
     return updates.length === 0 ? undefined : encodeUpdates(updates)
+  }
+
+  /** Nobody merges the warnings of a detached job, so each worker prints a topic once. */
+  #print(warnings: readonly [topic: string, text: string][]): void {
+    for (const [topic, text] of warnings) {
+      if (!this.#printed.has(topic)) console.warn(text)
+      this.#printed.add(topic)
+    }
   }
 
   handle(what: ShippedHandle['what'], id: string, of: unknown): object {

@@ -2,6 +2,7 @@ import { csvLayout, type CsvLayout, type CsvSaveOptions } from '../engine/format
 import type { SaveCodec } from '../engine/formats/file-writers.ts'
 import type { RowFormat } from '../engine/formats/packed-rows.ts'
 import { parquetColumns, type ParquetSaveOptions } from '../engine/formats/parquet-bytes.ts'
+import { checkedColumns } from '../engine/formats/parquet-types.ts'
 import type { RowsSeen } from '../engine/formats/rows-seen.ts'
 import { builtin, type Lineage, type LineageAction, type LineageFn, type LineageStep } from './lineage.ts'
 import { combined, deferred, origin, steps, VALUES, zipped } from './builders.ts'
@@ -75,7 +76,7 @@ export function csvSink(options: PackedOptions & CsvSaveOptions = {}): Sink {
 export function parquetSink({ columns, codec, rowGroupRows }: ParquetSaveOptions = {}): Sink {
   const sink = (types: ParquetSaveOptions['columns'], writer = 'parquetBytes'): Sink => {
     const parquet: ParquetSaveOptions = {
-      ...(types !== undefined && { columns: { ...types } }),
+      ...(types !== undefined && { columns: checkedColumns(types) }),
       ...(codec !== undefined && { codec }),
       ...(rowGroupRows !== undefined && { rowGroupRows }),
     }

@@ -2,7 +2,8 @@ import { sqlInvalid } from '../duckdb/sql-errors.ts'
 import { identifier, literal, renamed, withUniqueNames } from '../duckdb/sql-text.ts'
 import type { CsvSaveOptions } from '../engine/formats/csv/csv-text.ts'
 import { escapeFormula, FORMULA_START, NEGATIVE_NUMBER } from '../engine/formats/formulas.ts'
-import type { ParquetSaveOptions, ParquetType } from '../engine/formats/parquet-bytes.ts'
+import type { ParquetSaveOptions } from '../engine/formats/parquet-bytes.ts'
+import { sqlTypeOf } from '../engine/formats/parquet-types.ts'
 import type { PackedOptions } from '../lineage/saved-lineage.ts'
 import type { Column } from '../plan/fragment.ts'
 import type { Step } from './steps/step.ts'
@@ -12,19 +13,6 @@ export type SavedFormat =
   | ({ format: 'parquet' } & ParquetSaveOptions)
   | ({ format: 'csv' } & CsvSaveOptions & PackedOptions)
   | ({ format: 'json' } & PackedOptions)
-
-export const SQL_TYPES: Record<ParquetType, string> = {
-  BOOLEAN: 'BOOLEAN',
-  INT32: 'INTEGER',
-  INT64: 'BIGINT',
-  FLOAT: 'FLOAT',
-  DOUBLE: 'DOUBLE',
-  BYTE_ARRAY: 'BLOB',
-  STRING: 'VARCHAR',
-  JSON: 'JSON',
-  TIMESTAMP: 'TIMESTAMP',
-  UUID: 'UUID',
-}
 
 /** The step with the columns that the file is to have, and the options of its COPY. */
 export function savedAs(step: Step, saved: SavedFormat): { step: Step; options: string[] } {
@@ -76,7 +64,10 @@ function columnsOf(all: Column[], saved: SavedFormat): Column[] {
   if (saved.format === 'json') return all
   if (saved.format === 'csv') return saved.columns?.map(find) ?? all
   if (saved.columns !== undefined)
-    return Object.entries(saved.columns).map(([name, type]) => ({ ...find(name), type: SQL_TYPES[type] }))
+    return Object.entries(saved.columns).map(([name, type]) => ({
+      ...find(name),
+      type: sqlTypeOf(name, type),
+    }))
   // DuckDB would write whole numbers of 128 bits, as all sums are, as DOUBLE.
   const exact = (type: string): string =>
     type.replaceAll(/"[^"]*"|'[^']*'|\bU?HUGEINT\b(?! )/g, found =>

@@ -12,14 +12,14 @@ import type { Column, QuerySettings } from '../plan/fragment.ts'
 import { NamedTables, type TableNames, type TableSource } from './named-tables.ts'
 import { withBound, type BoundQuery, type QuerySpec } from './query-run.ts'
 import { resultOf } from './rules/inner-queries.ts'
-import { savedAs, SQL_TYPES, type SavedFormat } from './saved-formats.ts'
+import { savedAs, type SavedFormat } from './saved-formats.ts'
 import { checkColumns, checkOptions, rowOptionsOf, type QueryOptions } from './sql-options.ts'
 import type { Exchange } from './steps/relation.ts'
 import { StepRunner, type Occasion } from './steps/step-runner.ts'
 import { allOf, fragmentOf, type SqlStep, type Step } from './steps/step.ts'
 import { TUNING } from './steps/tuning.ts'
 import { unlessUnproven } from './syntax/unproven.ts'
-import type { ParquetType } from '../engine/formats/parquet-bytes.ts'
+import { sqlTypeOf, type ParquetType } from '../engine/formats/parquet-types.ts'
 
 type Planned = Awaited<ReturnType<BoundQuery['plan']>>
 type Result = { relation: Exchange; steps: SqlStep[] }
@@ -221,7 +221,7 @@ export function datasetSource(
   partitions: number,
   context: DatasetSpec,
 ): ComputedSource {
-  const columns = Object.entries(types).map(([name, type]) => ({ name, type: SQL_TYPES[type] }))
+  const columns = Object.entries(types).map(([name, type]) => ({ name, type: sqlTypeOf(name, type) }))
   const filled = Array.from({ length: partitions }, (_, partition) => partition)
   const files: Exchange = {
     kind: 'exchange',

@@ -9,7 +9,7 @@ import { packedSummary, packRows, routePacked, shareSummary, unpackRows, writePa
 import { parquetBytes, parquetColumns, type ParquetSaveOptions } from './parquet-bytes.ts'
 import { lineText } from './plain-text.ts'
 import type { BuiltinMaker } from '../builtins/shared-builtins.ts'
-import type { Chunks, StreamFunction } from '../stream-step.ts'
+import type { Chunks, StreamContext, StreamFunction } from '../stream-step.ts'
 
 export type SaveCodec = 'gzip' | 'zstd'
 export type Bytes = AsyncIterable<Uint8Array>
@@ -40,12 +40,15 @@ function csvWriter(layout: CsvLayout, codec: SaveCodec | null): StreamFunction {
 }
 
 function parquetWriter(options: ParquetSaveOptions): StreamFunction {
-  return saved(chunks => parquetBytes(chunks, options), null)
+  return saved((chunks, task) => parquetBytes(chunks, options, task), null)
 }
 
-function saved(bytesOf: (chunks: Chunks) => Bytes, codec: SaveCodec | null): StreamFunction {
-  return async function* (chunks) {
-    const bytes = bytesOf(chunks)
+function saved(
+  bytesOf: (chunks: Chunks, task: StreamContext) => Bytes,
+  codec: SaveCodec | null,
+): StreamFunction {
+  return async function* (chunks, _partition, _signal, task) {
+    const bytes = bytesOf(chunks, task)
     for await (const chunk of codec === null ? bytes : compressed(bytes, codec)) yield [chunk]
   }
 }

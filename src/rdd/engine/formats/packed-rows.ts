@@ -1,7 +1,7 @@
 import { decodeRows, RowEncoder } from '../../codec/index.ts'
 import type { StreamFunction } from '../stream-step.ts'
 import { csvValue } from './csv/csv-text.ts'
-import { parquetValue } from './parquet-bytes.ts'
+import { hintAtTypedArrays, parquetValue } from './parquet-column.ts'
 import { isRecord, RowsLook, type RowsSeen } from './rows-seen.ts'
 
 /**
@@ -21,12 +21,13 @@ const BATCH_BYTES = 128 * 1024
  */
 export function packRows(format: RowFormat): StreamFunction {
   const plain = format === 'csv' ? csvRow : parquetRow
-  return async function* (chunks) {
+  return async function* (chunks, _partition, _signal, task) {
     const look = new RowsLook()
     const encoder = new RowEncoder()
     for await (const rows of chunks) {
       for (const row of rows) {
         look.add(row)
+        if (format === 'parquet') hintAtTypedArrays(row, task)
         encoder.append(plain(row))
         if (encoder.heldBytes >= BATCH_BYTES) yield [encoder.finish()]
       }
