@@ -25,6 +25,8 @@ import {
 } from '../../rdd/index.ts'
 import type { Broadcasts } from '../broadcast/index.ts'
 import { MESH_VERSION } from '../log/mesh-version.machine.ts'
+import type { BundleCache } from '../packages/bundle-cache.ts'
+import { installedNeeds } from './executor-jobs.ts'
 import type { WorkerPool } from './pool/worker-pool.ts'
 import type { ResultSender } from './results/result-sender.ts'
 import { inChunks } from './shuffle/chunks.ts'
@@ -35,6 +37,7 @@ import type { WorkerParts } from './worker-setup.ts'
 interface ExecutorEndpointParts extends WorkerParts {
   attempts: TaskAttempts
   broadcasts: Broadcasts
+  bundles: BundleCache
   pool: WorkerPool
   results: ResultSender
   store: OutputStore
@@ -59,7 +62,8 @@ export class ExecutorEndpoint {
   }
 
   listen({ name, workers, resources = {} }: { name: string; workers: number; resources?: Resources }): void {
-    const { attempts, broadcasts, cached, jobs, packages, pool, results, shuffles, store } = this.#parts
+    const { attempts, broadcasts, bundles, cached, jobs, packages, pool, results, shuffles, store } =
+      this.#parts
     this.#command(runTasks, (head, from) => attempts.launch(head, from))
     this.#command(cancelTasks, ({ jobId, ids }) => attempts.cancel(jobId, ids))
     this.#command(recallTasks, ({ jobId, ids }) => attempts.recall(jobId, ids))
@@ -88,8 +92,18 @@ export class ExecutorEndpoint {
       head: { workers, resources, meshVersion: MESH_VERSION },
       body: inChunks(pack(this.#inventory())),
     }))
-    this.#transport.handle(checkPackages, ({ head }) => {
-      return { name, directory: packages.directory, ...packages.check(head.packages) }
+    this.#transport.handle(checkPackages, async ({ head: { packages: needs, bundle } }) => {
+      const installed = installedNeeds(needs, bundle)
+      const { missing, warnings } = packages.check(installed)
+      const sent = bundle && (await bundles.check(bundle, needs))
+      const isFinal = installed.length === 0 && sent?.usesOwn === false
+      return {
+        name,
+        directory: packages.directory,
+        missing,
+        warnings: [...warnings, ...(sent?.warnings ?? [])],
+        isFinal,
+      }
     })
     this.#transport.handle(fetchBuckets, async ({ head }) => shuffles.serve(head))
     this.#transport.handle(fetchResult, ({ head }) => results.serve(head))

@@ -5,6 +5,7 @@ import {
   JOBS,
   packageMissing,
   type BroadcastRef,
+  type Bundle,
   type PackageNeed,
   type Packages,
   type Requester,
@@ -32,6 +33,11 @@ export interface ExecutorJobsPorts {
   bundles: BundleCache
   /** For errors that people read. */
   name: string
+}
+
+/** The packages that do not travel, and so must be installed on the peer. */
+export function installedNeeds(needs: readonly PackageNeed[], bundle: Bundle | undefined): PackageNeed[] {
+  return needs.filter(({ root }) => root === undefined || bundle === undefined)
 }
 
 /** The jobs that an executor was given tasks of, until it is told to forget them. */
@@ -82,17 +88,17 @@ export class ExecutorJobs {
   }
 
   #begin(from: PeerId, head: z.infer<typeof runTasks.request>): ExecutorJob {
-    const { jobId, planHash, session, requester, save, broadcasts = [] } = head
-    this.#requirePackages(head.packages)
+    const { jobId, planHash, session, requester, save, runtimeEnv, broadcasts = [], packages = [] } = head
+    this.#requirePackages(installedNeeds(packages, runtimeEnv?.bundle))
     const plan = head.plan === undefined ? this.#fetchPlan(from, jobId, planHash) : Promise.resolve(head.plan)
     plan.catch(() => this.forget(jobId))
-    const environment = new JobEnvironment(head.runtimeEnv, this.#ports.bundles)
+    const environment = new JobEnvironment(runtimeEnv, packages, this.#ports.bundles)
     const job = { session, requester, broadcasts, save, plan, environment, computing: 0 }
     this.#jobs.set(jobId, job)
     return job
   }
 
-  #requirePackages(needs: readonly PackageNeed[] = []): void {
+  #requirePackages(needs: readonly PackageNeed[]): void {
     const { packages, name, transport } = this.#ports
     const [lack] = packages.check(needs).missing
     if (lack !== undefined) throw packageMissing(lack, packages.directory, { id: transport.self, name })

@@ -16,6 +16,8 @@ export interface ExecutorPorts {
     holders: string[],
     signal: AbortSignal,
   ): AsyncIterable<Uint8Array>
+  /** Reads a file of the mesh: a manifest or archive of packages. */
+  readFile(path: string, signal: AbortSignal): AsyncIterable<Uint8Array>
   /** Stores a part file of a saved dataset, durably but not visible before the whole is committed. */
   putPart(part: PartTarget, source: AsyncIterable<Uint8Array>): Promise<StoredPart>
   /** Peers for further copies of a kept partition, best first. */
@@ -55,8 +57,10 @@ export interface ExecutorOptions {
   totalBytes: number
   /** Free space of the disk that tasks leave. */
   diskReserveBytes: number
-  /** Where packages that closures name are looked up. @default the working directory */
+  /** Where the peer's own packages are looked up. @default the working directory */
   packages?: string
+  /** Bytes of the unpacked packages and files of programs. */
+  packagesDiskBytes?: number | undefined
   /** Heap of a worker thread… */
   oldSpaceMb: number
   /** …and of one that runs alone, for a task that needs more. */

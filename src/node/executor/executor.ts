@@ -29,6 +29,7 @@ export class Executor {
   readonly #cached: CacheManager
   readonly #shuffles: ShuffleExchange
   readonly #broadcasts: Broadcasts
+  readonly #bundles: BundleCache
   readonly #outcomes: OutcomeHandler
   readonly #pool: WorkerPool
   readonly #attempts: TaskAttempts
@@ -44,7 +45,16 @@ export class Executor {
     const { signal } = this.#closing
     const peer = { id: self, name }
     const packages = new Packages(options.packages)
-    const jobs = new ExecutorJobs({ transport, packages, bundles: new BundleCache(), name })
+    const bundles = (this.#bundles = new BundleCache({
+      directory: join(options.dataDirectory, 'packages'),
+      diskBytes: options.packagesDiskBytes,
+      diskReserveBytes: options.diskReserveBytes,
+      readFile: (path, reading) => ports.readFile(path, reading),
+      packages,
+      peer,
+      signal,
+    }))
+    const jobs = new ExecutorJobs({ transport, packages, bundles, name })
     const wanted = (jobId: string, job: ResultOwner): boolean => jobs.get(jobId) === job
     const onTaken = this.#onTaken.bind(this)
     const tellKept = this.#reportCacheChanges.bind(this)
@@ -110,13 +120,14 @@ export class Executor {
     }))
     const attempts = new TaskAttempts({ jobs, broadcasts, pool, cached, output, outcomes, reports, log })
     this.#attempts = attempts
-    const endpointParts = { ...workerParts, attempts, broadcasts, pool, results, store, onTaken }
+    const endpointParts = { ...workerParts, attempts, broadcasts, bundles, pool, results, store, onTaken }
     this.#endpoint = new ExecutorEndpoint(transport, endpointParts)
   }
 
   async start(): Promise<void> {
     await this.#store.open()
     await this.#cached.start()
+    await this.#bundles.open()
     expireCopies(copiesDirectoryIn(this.#cached.files.directory), this.#closing.signal)
     setTimeout(() => this.#pool.warmUp(), EXECUTOR.warmUpAfterMs).unref()
     this.#broadcasts.start()
@@ -184,6 +195,7 @@ export class Executor {
     this.#closing.abort(new ShoalError('CANCELLED', { what: 'executor' }))
     await this.#pool.close()
     await this.#broadcasts.close()
+    await this.#bundles.close()
     await this.#store.close()
   }
 }

@@ -1,17 +1,19 @@
 import { createHash } from 'node:crypto'
 import { ShoalError } from '../../base/index.ts'
-import { processTimeZone, type RuntimeEnv } from '../../rdd/index.ts'
+import { processTimeZone, type PackageNeed, type RuntimeEnv } from '../../rdd/index.ts'
 import type { BundleCache } from '../packages/bundle-cache.ts'
 import type { WorkerEnvironment } from './worker/worker-protocol.ts'
 
 /** The runtime environment of a job on this peer. It holds the job's bundle until it is disposed of. */
 export class JobEnvironment implements Disposable {
   readonly #runtimeEnv: RuntimeEnv | undefined
+  readonly #needs: readonly PackageNeed[]
   readonly #bundles: BundleCache
   #over: AbortController | undefined
   #ready: Promise<WorkerEnvironment | undefined> | undefined
 
-  constructor(runtimeEnv: RuntimeEnv | undefined, bundles: BundleCache) {
+  constructor(runtimeEnv: RuntimeEnv | undefined, needs: readonly PackageNeed[], bundles: BundleCache) {
+    this.#needs = needs
     this.#runtimeEnv = runtimeEnv
     this.#bundles = bundles
   }
@@ -32,11 +34,13 @@ export class JobEnvironment implements Disposable {
       ...this.#runtimeEnv.variables,
     }
     if (bundle === undefined && program === undefined && Object.keys(variables).length === 0) return undefined
-    const key = createHash('sha256')
-      .update(JSON.stringify([variables, bundle?.hash, program]))
-      .digest('hex')
     const unpacked =
-      bundle && (await this.#bundles.acquire(bundle, (this.#over ??= new AbortController()).signal))
+      bundle &&
+      (await this.#bundles.acquire(bundle, this.#needs, (this.#over ??= new AbortController()).signal))
+    // By root, not by hash: a bundle that was evicted comes back in another folder.
+    const key = createHash('sha256')
+      .update(JSON.stringify([variables, unpacked?.root, program]))
+      .digest('hex')
     return { key, variables, program, ...unpacked }
   }
 

@@ -1,16 +1,150 @@
-import type { Bundle } from '../../rdd/index.ts'
+import { LRUCache } from 'lru-cache'
+import { collect, hasCode, raceAbort, ShoalError, sleep, withDeadline } from '../../base/index.ts'
+import { humanBytes } from '../../base/units.ts'
+import { findPackage, type Bundle, type PackageNeed, type Packages } from '../../rdd/index.ts'
+import {
+  BundleDisk,
+  removedFromMesh,
+  shared,
+  type BundleDiskOptions,
+  type UnpackedBundle,
+} from './bundle-disk.ts'
+import { BUNDLE_CACHE, BUNDLES } from './config.ts'
+import { DiskLedger } from './disk-ledger.machine.ts'
+import { fitBundle, type FittedBundle, type Misfit } from './fit-bundle.ts'
+import { parseManifest, type Manifest } from './manifest.ts'
+import { platformText, thisPlatform } from './platform.ts'
 
-export interface UnpackedBundle {
-  /** Below it, packages and files lie at the absolute paths that they have in the program. */
-  root: string
-  /** The working directory of tasks, if the program has named files. */
-  cwd?: string
+export interface BundleCacheOptions extends Omit<BundleDiskOptions, 'packagesDirectory'> {
+  /** The peer's own. */
+  packages: Packages
+  diskBytes?: number | undefined
 }
+
+/** Pause between two looks for space that running jobs have released. */
+const PAUSE_MS = 100
 
 /** The bundles on this peer's disk. */
 export class BundleCache {
+  readonly #options: BundleCacheOptions
+  readonly #bytesMax: number
+  readonly #ledger: DiskLedger
+  readonly #disk: BundleDisk
+  readonly #manifests = new LRUCache<string, Promise<Manifest>>({ max: BUNDLE_CACHE.bundlesMax })
+
+  constructor(options: BundleCacheOptions) {
+    this.#options = options
+    this.#bytesMax = options.diskBytes ?? BUNDLE_CACHE.diskBytes
+    this.#ledger = new DiskLedger({ bytesMax: this.#bytesMax, bundlesMax: BUNDLE_CACHE.bundlesMax })
+    this.#disk = new BundleDisk({ ...options, packagesDirectory: options.packages.directory })
+  }
+
+  async open(): Promise<void> {
+    await this.#disk.open()
+  }
+
+  async close(): Promise<void> {
+    await this.#disk.close()
+  }
+
+  /**
+   * Checks that this peer can run a job with the bundle, without fetching its archives.
+   * @returns warnings about versions, and whether the answer depends on packages that are installed on the peer
+   * @throws PACKAGE_MISSING, TOO_LARGE
+   */
+  async check(
+    bundle: Bundle,
+    needs: readonly PackageNeed[],
+  ): Promise<{ warnings: string[]; usesOwn: boolean }> {
+    const { fitted, warnings } = this.#fit(await this.#manifestOf(bundle), needs)
+    return { warnings, usesOwn: fitted.ownCopies.size > 0 }
+  }
+
   /** Downloads and unpacks what is missing. The bundle is not evicted until the signal aborts. */
-  async acquire({ path }: Bundle, _signal: AbortSignal): Promise<UnpackedBundle> {
-    throw new Error(`${path} cannot be unpacked`)
+  async acquire(bundle: Bundle, needs: readonly PackageNeed[], signal: AbortSignal): Promise<UnpackedBundle> {
+    const manifest = await raceAbort(this.#manifestOf(bundle), signal)
+    const { fitted, archives } = this.#fit(manifest, needs)
+    const key = JSON.stringify([bundle.hash, ...fitted.ownCopies])
+    await this.#hold(key, archives, signal)
+    // Unpacking goes on when the job ends, for the next one.
+    const unpacked = this.#disk.unpacked(key, manifest, fitted)
+    const release = (): void => this.#ledger.release(key)
+    void unpacked.then(
+      () => (signal.aborted ? release() : signal.addEventListener('abort', release, { once: true })),
+      release,
+    )
+    return await raceAbort(unpacked, signal)
+  }
+
+  #manifestOf(bundle: Bundle): Promise<Manifest> {
+    return shared(this.#manifests, bundle.hash, async () => {
+      using signal = withDeadline(
+        `reading ${bundle.path}`,
+        BUNDLE_CACHE.manifestTimeoutMs,
+        this.#options.signal,
+      )
+      try {
+        return parseManifest(
+          await collect(this.#options.readFile(bundle.path, signal), BUNDLES.manifestBytesMax),
+          bundle,
+        )
+      } catch (error) {
+        throw hasCode(error, 'NOT_FOUND') ? removedFromMesh(bundle.path) : error
+      }
+    })
+  }
+
+  #fit(
+    manifest: Manifest,
+    needs: readonly PackageNeed[],
+  ): { fitted: FittedBundle; archives: Map<string, number>; warnings: string[] } {
+    const { packages, peer } = this.#options
+    const warnings: string[] = []
+    const fitted = fitBundle(manifest, thisPlatform(), ({ name, version }) => {
+      const checked = packages.check([{ name, version }])
+      warnings.push(...checked.warnings)
+      return checked.missing.length > 0 ? undefined : findPackage(name, packages.directory)?.root
+    })
+    // The bundle has the packages of earlier jobs too, which this one can do without.
+    for (const root of [...needs.flatMap(need => need.root ?? []), ...manifest.named]) {
+      const misfit = fitted.lacking.get(root)
+      if (misfit !== undefined) throw this.#refusal(misfit)
+    }
+    const archives = new Map(fitted.archives.map(({ hash, diskBytes }) => [hash, diskBytes]))
+    const bytes = archives.values().reduce((sum, more) => sum + more, 0)
+    if (bytes > this.#bytesMax) {
+      const what = "the program's packages and files"
+      throw new ShoalError(
+        'TOO_LARGE',
+        { what, bytes, limitBytes: this.#bytesMax },
+        `${what} take ${humanBytes(bytes)}, and peer ${peer.name} has ${humanBytes(this.#bytesMax)} for them: ${RAISE_LIMIT}`,
+      )
+    }
+    return { fitted, archives, warnings }
+  }
+
+  async #hold(key: string, archives: ReadonlyMap<string, number>, signal: AbortSignal): Promise<void> {
+    for (let waitedMs = 0; waitedMs < BUNDLE_CACHE.waitMs; waitedMs += PAUSE_MS) {
+      const eviction = this.#ledger.hold(key, archives)
+      if (eviction !== undefined) return this.#disk.evict(eviction)
+      await sleep(PAUSE_MS, { signal })
+    }
+    const what = `the package cache of peer ${this.#options.peer.name}`
+    const text = `running jobs fill ${what} (${humanBytes(this.#bytesMax)}): wait for them, or ${RAISE_LIMIT}`
+    throw new ShoalError('BUSY', { what, limit: this.#bytesMax }, text)
+  }
+
+  #refusal({ package: { name, version }, reason }: Misfit): ShoalError {
+    const { packages, peer } = this.#options
+    const have = findPackage(name, packages.directory)?.manifest.version
+    return new ShoalError(
+      'PACKAGE_MISSING',
+      { package: name, peer: peer.id, wanted: version, ...(have !== undefined && { have }) },
+      `the program's "${name}" ${version} does not run on peer ${peer.name} (${platformText(thisPlatform())}): ${reason}. ` +
+        `The peer has ${have === undefined ? 'no copy' : `version ${have}`} in ${packages.directory} or above: ` +
+        `npm install ${name}@${version} there, or start the peer with --packages DIR`,
+    )
   }
 }
+
+const RAISE_LIMIT = 'start the peer with a larger --packages-disk'

@@ -1,30 +1,73 @@
-import type { AbortOptions } from '../../base/index.ts'
+import { raceAbort, type AbortOptions } from '../../base/index.ts'
 import type { Bundle, Plan, RuntimeEnvOptions } from '../../rdd/client.ts'
+import { persistently } from '../access/persistently.ts'
 import type { FileSystem } from '../files/file-system.ts'
 import type { LocalProgress } from '../files/session-files.ts'
+import type { BundleBuilder, BundleNeeds } from './bundle-builder.ts'
+import { BUNDLES } from './config.ts'
 
 export interface BundleUploaderOptions extends Required<Pick<RuntimeEnvOptions, 'packages' | 'files'>> {
   onProgress: ((progress: LocalProgress) => void) | undefined
-  onWarning: (text: string) => void
 }
 
-/** Stores the packages and files of one program in the mesh. */
+/** Stores the packages and files of one program in the mesh. Its bundle only grows, so its workers are rarely replaced. */
 export class BundleUploader {
-  readonly files: FileSystem
-  readonly options: BundleUploaderOptions
+  readonly #fs: FileSystem
+  readonly #options: BundleUploaderOptions
+  /** Of the moment of connecting, where the options refer to it. */
+  readonly #cwd: string | undefined
+  #builder: BundleBuilder | undefined
+  #last: (BundleNeeds & { bundle: Bundle; renewAtMs: number }) | undefined
+  #queue: Promise<unknown> = Promise.resolve()
 
-  constructor(files: FileSystem, options: BundleUploaderOptions) {
-    this.files = files
-    this.options = options
+  constructor(fs: FileSystem, options: BundleUploaderOptions) {
+    this.#fs = fs
+    this.#options = options
+    this.#cwd = this.#namesAny ? process.cwd() : undefined
+  }
+
+  get #namesAny(): boolean {
+    return this.#options.packages.length + this.#options.files.length > 0
   }
 
   /** The bundle with what this plan and all earlier ones need; undefined when the plan needs none. */
-  async bundleFor(_plan: Plan, _options: AbortOptions): Promise<Bundle | undefined> {
-    return undefined
+  async bundleFor(plan: Plan, { signal }: AbortOptions): Promise<Bundle | undefined> {
+    const runsUserCode = plan.closures.length > 0 || plan.classes !== undefined || plan.modules !== undefined
+    const imported = new Map(
+      plan.packages?.flatMap(({ name, root }) => (root === undefined ? [] : [[root, name] as const])),
+    )
+    const files = new Set(plan.modules?.files)
+    if (imported.size + files.size === 0 && !(runsUserCode && this.#namesAny)) return undefined
+    const last = this.#last
+    // Files may have been edited since the last job.
+    if (last !== undefined && files.size + this.#options.files.length === 0 && Date.now() < last.renewAtMs) {
+      if (imported.keys().every(root => last.imported.has(root))) return last.bundle
+    }
+    const built = this.#queue.then(() => this.#extend({ imported, files }, signal))
+    this.#queue = built.catch(() => undefined)
+    return await (signal === undefined ? built : raceAbort(built, signal))
   }
 
-  /** The same bundle for a detached job, for as long as the job's directory exists. */
-  async pin(bundle: Bundle, _directory: string, _options: AbortOptions): Promise<Bundle> {
+  async #extend(more: BundleNeeds, signal: AbortSignal | undefined): Promise<Bundle> {
+    signal?.throwIfAborted()
+    const { BundleBuilder } = await import('./bundle-builder.ts')
+    this.#builder ??= new BundleBuilder(this.#fs, { ...this.#options, cwd: this.#cwd ?? process.cwd() })
+    const needs = {
+      imported: new Map([...more.imported, ...(this.#last?.imported ?? [])]),
+      files: new Set([...more.files, ...(this.#last?.files ?? [])]),
+    }
+    const bundle = await this.#builder.build(needs, signal)
+    this.#last = { ...needs, bundle, renewAtMs: Date.now() + BUNDLES.renewAfterMs }
     return bundle
+  }
+
+  /** The same bundle for a detached job. The leader keeps its archives for as long as the job's directory exists. */
+  async pin({ hash, path: from }: Bundle, directory: string, { signal }: AbortOptions): Promise<Bundle> {
+    const path = `${directory}/${BUNDLES.pinName}`
+    await persistently(() => this.#fs.cp(from, path, { parents: true, overwrite: true, signal }), {
+      signal,
+      orAfter: 'UNKNOWN_OUTCOME',
+    })
+    return { hash, path }
   }
 }

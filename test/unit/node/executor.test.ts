@@ -53,6 +53,9 @@ async function startExecutor(pool: { workers: number; oldSpaceMb: number }): Pro
       readBlock: () => {
         throw new Error('no blocks here')
       },
+      readFile: () => {
+        throw new Error('no files here')
+      },
       putPart: () => Promise.reject(new Error('no files here')),
       replicaTargets: () => [],
       deliver: () => Promise.reject(new Error('the requester is away')),

@@ -47,6 +47,11 @@ export class JobService {
     return this.#leader
   }
 
+  /** The manifests of the running jobs' bundles; undefined while this peer does not lead. */
+  bundlePaths(): string[] | undefined {
+    return this.#leader && [...this.#leader.jobs].flatMap(({ plan }) => plan.runtimeEnv?.bundle?.path ?? [])
+  }
+
   /**
    * Sets the leader of jobs when a term of this peer begins (its first entry is committed), and clears it when the
    * term ends.
@@ -82,7 +87,8 @@ export class JobService {
       await this.#required().cancel(head.jobId, head.reason)
       return {}
     })
-    transport.handle(detachJob, async ({ head: { requester, ...head } }) => {
+    transport.handle(detachJob, async ({ head: { requester, packages = [], bundle, ...head } }) => {
+      if (bundle !== undefined) await this.#required().checkPackages({ jobId: head.jobId, packages, bundle })
       const { client, relay } = requester
       const job = { ...head, name: head.name.slice(0, NAME_MAX), requester: client, relay }
       const result = await this.#detached().accept(job)

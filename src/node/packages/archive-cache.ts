@@ -1,0 +1,128 @@
+import { createHash, randomBytes } from 'node:crypto'
+import {
+  accessSync,
+  constants,
+  createReadStream,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  utimesSync,
+} from 'node:fs'
+import { rename, rm, stat, writeFile } from 'node:fs/promises'
+import { homedir, tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { localFailure } from '../files/local-file.ts'
+import { ARCHIVE_CACHE } from './config.ts'
+import type { LocalFile } from './local-files.ts'
+import { packedArchive, sha256, type PackedArchive } from './manifest.ts'
+import { platformText, thisPlatform } from './platform.ts'
+
+/** Files that go into one archive. */
+export interface ArchiveSource {
+  folder: string
+  files: LocalFile[]
+  /** Changes whenever the archive may change. */
+  stamp: string
+}
+
+export function archiveSource(folder: string, unsorted: readonly LocalFile[]): ArchiveSource {
+  const files = unsorted.toSorted((a, b) => (a.path < b.path ? -1 : 1))
+  const packer = `1 ${process.versions['zstd']} ${platformText(thisPlatform())}`
+  return {
+    folder,
+    files,
+    stamp: sha256([packer, folder, ...files.map(file => `${file.path} ${file.version}`)].join('\0')),
+  }
+}
+
+const ARCHIVE = '.tar.zst'
+/** A younger archive may be about to be uploaded by another program. */
+const IN_USE_MS = 3_600_000
+
+/** Archives on the program's machine: `<hash>.tar.zst`, and a record `<stamp>.json` of what each source was packed to. */
+export class ArchiveCache {
+  readonly #folder = cacheFolder()
+
+  /** What the source was packed to before, if it has not changed since. */
+  recorded({ stamp }: ArchiveSource): PackedArchive | undefined {
+    const path = join(this.#folder, `${stamp}.json`)
+    try {
+      const packed = packedArchive.parse(JSON.parse(readFileSync(path, 'utf8')))
+      utimesSync(path, new Date(), new Date())
+      return packed
+    } catch {
+      return undefined
+    }
+  }
+
+  /** @throws LOCAL_FILE */
+  async pack({ folder, files, stamp }: ArchiveSource, signal: AbortSignal): Promise<PackedArchive> {
+    const { writeArchive } = await import('./write-archive.ts')
+    const draft = join(this.#folder, `${randomBytes(8).toString('hex')}.part`)
+    try {
+      mkdirSync(this.#folder, { recursive: true, mode: 0o700 })
+      const packed = await writeArchive(folder, files, draft, signal)
+      await rename(draft, this.pathOf(packed))
+      await writeFile(join(this.#folder, `${stamp}.json`), JSON.stringify(packed))
+      return packed
+    } catch (error) {
+      await rm(draft, { force: true })
+      signal.throwIfAborted()
+      throw localFailure(draft, 'write', error)
+    }
+  }
+
+  pathOf({ hash }: PackedArchive): string {
+    return join(this.#folder, hash + ARCHIVE)
+  }
+
+  /** Whether the archive is here and undamaged. */
+  async has(archive: PackedArchive, signal: AbortSignal): Promise<boolean> {
+    const hash = createHash('sha256')
+    try {
+      const chunks: AsyncIterable<Buffer> = createReadStream(this.pathOf(archive), {
+        signal,
+        highWaterMark: 2 ** 20,
+      })
+      for await (const chunk of chunks) hash.update(chunk)
+    } catch {
+      signal.throwIfAborted()
+    }
+    return hash.digest('hex') === archive.hash
+  }
+
+  /** Removes old records, and the oldest archives beyond the limit. */
+  async prune(): Promise<void> {
+    const found: { path: string; bytes: number; ageMs: number }[] = []
+    for (const path of readdirSync(this.#folder).map(name => join(this.#folder, name))) {
+      const stats = await stat(path).catch(() => undefined)
+      const bytes = path.endsWith('.json') ? 0 : (stats?.size ?? 0)
+      if (stats !== undefined) found.push({ path, bytes, ageMs: Date.now() - stats.mtimeMs })
+    }
+    let total = 0
+    for (const { path, bytes, ageMs } of found.sort((a, b) => a.ageMs - b.ageMs)) {
+      total += bytes
+      const isSurplus = bytes > 0 && total > ARCHIVE_CACHE.bytesMax && ageMs > IN_USE_MS
+      if (isSurplus || ageMs > ARCHIVE_CACHE.unusedMs) await rm(path, { force: true })
+    }
+  }
+}
+
+let temporary: string | undefined
+
+function cacheFolder(): string {
+  try {
+    const folder = join(process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'shoal', 'packages')
+    mkdirSync(folder, { recursive: true, mode: 0o700 })
+    accessSync(folder, constants.W_OK)
+    return folder
+  } catch {
+    // Users of containers may have no home directory. Each of their programs packs again.
+    if (temporary !== undefined) return temporary
+    const folder = mkdtempSync(join(tmpdir(), 'shoal-archives-'))
+    process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
+    return (temporary = folder)
+  }
+}

@@ -1,0 +1,233 @@
+import { randomBytes } from 'node:crypto'
+import { existsSync } from 'node:fs'
+import { mkdir, readdir, rm, statfs } from 'node:fs/promises'
+import { dirname, join, resolve } from 'node:path'
+import { freeBytesOf, hasCode, ShoalError, withDeadline } from '../../base/index.ts'
+import { humanBytes } from '../../base/units.ts'
+import { appendLocal } from '../files/local-file.ts'
+import { BUNDLE_CACHE, BUNDLES } from './config.ts'
+import type { Eviction } from './disk-ledger.machine.ts'
+import type { FittedBundle } from './fit-bundle.ts'
+import { SHOAL_ROOT } from './installed-packages.ts'
+import { damaged, type Archive, type Manifest } from './manifest.ts'
+import { UnpackThread } from './unpack-thread.ts'
+
+export interface UnpackedBundle {
+  /** Below it, packages and files lie at the absolute paths that they have in the program. */
+  root: string
+  /** The working directory of tasks, if the program has named files. */
+  cwd?: string
+}
+
+export interface BundleDiskOptions {
+  directory: string
+  /** Where the peer's own packages are looked up. */
+  packagesDirectory: string
+  diskReserveBytes: number
+  peer: { id: string; name: string }
+  readFile(path: string, signal: AbortSignal): AsyncIterable<Uint8Array>
+  signal: AbortSignal
+}
+
+/**
+ * The folders of unpacked archives and bundles. Each has a new name, so an unfinished or evicted one is never used. Nothing
+ * is synced: a peer that starts removes them all, and fetches from the mesh what it needs.
+ */
+export class BundleDisk {
+  readonly #options: BundleDiskOptions
+  readonly #directory: string
+  /** Folders, by hash. */
+  readonly #archives = new Map<string, Promise<string>>()
+  readonly #bundles = new Map<string, Promise<UnpackedBundle & { folder: string }>>()
+  /** Ends when all that was evicted is off the disk. */
+  #removed: Promise<void> = Promise.resolve()
+
+  constructor(options: BundleDiskOptions) {
+    this.#options = options
+    this.#directory = resolve(options.directory)
+  }
+
+  /** Begins to remove what an earlier process has left. */
+  async open(): Promise<void> {
+    const names = await readdir(this.#directory).catch(() => [])
+    this.#remove(names.map(name => Promise.resolve(join(this.#directory, name))))
+  }
+
+  /** After the signal has aborted: resolves when nothing writes to the disk any more. */
+  async close(): Promise<void> {
+    await Promise.allSettled([...this.#bundles.values(), this.#removed])
+  }
+
+  evict({ bundles, archives }: Eviction): void {
+    const folders = [
+      ...bundles.flatMap(key => this.#bundles.get(key)?.then(({ folder }) => folder) ?? []),
+      ...archives.flatMap(hash => this.#archives.get(hash) ?? []),
+    ]
+    for (const key of bundles) this.#bundles.delete(key)
+    for (const hash of archives) this.#archives.delete(hash)
+    this.#remove(folders)
+  }
+
+  /** Fetches and unpacks what is missing. The caller holds the key in the ledger until this has settled. */
+  async unpacked(key: string, manifest: Manifest, fitted: FittedBundle): Promise<UnpackedBundle> {
+    const { root, cwd } = await shared(this.#bundles, key, () => this.#prepare(manifest, fitted))
+    return { root, ...(cwd !== undefined && { cwd }) }
+  }
+
+  async #prepare(
+    { cwd, shoal }: Manifest,
+    { archives, links, ownCopies }: FittedBundle,
+  ): Promise<UnpackedBundle & { folder: string }> {
+    const bytes = archives.reduce((sum, { diskBytes }) => sum + diskBytes, 0)
+    const timeoutMs = BUNDLE_CACHE.unpackTimeoutMs + Math.ceil(bytes / BUNDLE_CACHE.bytesPerMsMin)
+    using signal = withDeadline("unpacking a job's packages", timeoutMs, this.#options.signal)
+    await using thread = new UnpackThread(signal)
+    await this.#removed
+    await mkdir(this.#directory, { recursive: true, mode: 0o700 })
+    await this.#requireSpace(archives)
+    const unpacked = await this.#fetchAll(archives, thread, signal)
+    const folder = this.#newPath()
+    // Packages that did not travel are found among the peer's own: Node reaches these links above the root.
+    const own = nodeModulesFrom(this.#options.packagesDirectory)
+    const top = 'r/'.repeat(own.length)
+    const root = resolve(folder, top)
+    const failure = await thread.run({
+      type: 'lay-out',
+      folder,
+      archives: archives.map((archive, index) => [top + archive.folder, unpacked[index]!]),
+      folders: [top + (cwd ?? '')],
+      links: [
+        ...own.map((path, depth): [string, string] => [`${'r/'.repeat(depth)}node_modules`, path]),
+        ...links.map(([path, target]): [string, string] => [top + path, join(root, target)]),
+        ...[...ownCopies].map(([path, copy]): [string, string] => [top + path, copy]),
+        ...shoal.map((path): [string, string] => [top + path, SHOAL_ROOT]),
+      ],
+    })
+    if (failure === undefined) return { folder, root, ...(cwd !== undefined && { cwd: join(root, cwd) }) }
+    this.#remove([Promise.resolve(folder)])
+    throw this.#diskFailed(failure.reason)
+  }
+
+  /** @returns the folder of each archive */
+  async #fetchAll(
+    archives: readonly Archive[],
+    thread: UnpackThread,
+    signal: AbortSignal,
+  ): Promise<string[]> {
+    const lanes: Promise<unknown>[] = []
+    let fetched = 0
+    const folders = archives.map(archive =>
+      shared(this.#archives, archive.hash, () => {
+        const lane = fetched++ % BUNDLES.archivesAtOnce
+        // After a failure, the rest of the lane fails with it.
+        const folder = Promise.resolve(lanes[lane]).then(() => this.#fetch(archive, thread, signal))
+        lanes[lane] = folder
+        return folder
+      }),
+    )
+    // Other bundles may wait for these archives, so the thread stays until all have settled.
+    await Promise.allSettled(folders)
+    return await Promise.all(folders)
+  }
+
+  async #fetch(
+    { hash, sizeBytes, diskBytes }: Archive,
+    thread: UnpackThread,
+    signal: AbortSignal,
+  ): Promise<string> {
+    const path = `${BUNDLES.archives}/${hash}`
+    const [file, folder] = [this.#newPath(), this.#newPath()]
+    try {
+      await appendLocal(file, limited(this.#options.readFile(path, signal), sizeBytes, path), 'wx')
+      const failure = await thread.run({ type: 'extract', file, hash, bytesMax: diskBytes, folder })
+      if (failure === undefined) return folder
+      throw failure.isOfDisk ? this.#diskFailed(failure.reason) : damaged(path, failure.reason)
+    } catch (error) {
+      this.#remove([Promise.resolve(folder)])
+      throw hasCode(error, 'NOT_FOUND') ? removedFromMesh(path) : error
+    } finally {
+      await rm(file, { force: true })
+    }
+  }
+
+  async #requireSpace(archives: readonly Archive[]): Promise<void> {
+    const { peer, diskReserveBytes } = this.#options
+    const freeBytes = freeBytesOf(await statfs(this.#directory))
+    const missing = archives.filter(({ hash }) => !this.#archives.has(hash))
+    const bytes = missing.reduce((sum, { diskBytes, sizeBytes }) => sum + diskBytes + sizeBytes, 0)
+    if (bytes === 0 || bytes + diskReserveBytes <= freeBytes) return
+    const text = `peer ${peer.name} has no disk space for ${humanBytes(bytes)} of packages and files`
+    throw new ShoalError('DISK_FULL', { peer: peer.id, freeBytes }, text)
+  }
+
+  #remove(folders: readonly Promise<string>[]): void {
+    if (folders.length === 0) return
+    const settled = Promise.allSettled(folders)
+    this.#removed = this.#removed
+      .then(async () => {
+        const paths = (await settled).flatMap(result => (result.status === 'fulfilled' ? result.value : []))
+        await using thread = new UnpackThread(this.#options.signal)
+        await thread.run({ type: 'remove', paths })
+      })
+      // What stays is removed at the next start.
+      .catch(() => undefined)
+  }
+
+  #newPath(): string {
+    return join(this.#directory, randomBytes(6).toString('hex'))
+  }
+
+  #diskFailed(reason: string): ShoalError {
+    const { id, name } = this.#options.peer
+    const operation = 'unpack packages and files'
+    return new ShoalError(
+      'DISK_FAILED',
+      { peer: id, operation, reason },
+      `peer ${name} cannot ${operation}: ${reason}`,
+    )
+  }
+}
+
+export function removedFromMesh(path: string): ShoalError {
+  const text = `${path}, with packages or files of this job, has been removed; run the program again`
+  return new ShoalError('NOT_FOUND', { path }, text)
+}
+
+/** Makes a value once for all who ask, and again after a failure. */
+export function shared<T>(
+  known: {
+    get(key: string): Promise<T> | undefined
+    set(key: string, value: Promise<T>): void
+    delete(key: string): void
+  },
+  key: string,
+  make: () => Promise<T>,
+): Promise<T> {
+  const found = known.get(key)
+  if (found !== undefined) return found
+  const made = make()
+  known.set(key, made)
+  made.catch(() => known.delete(key))
+  return made
+}
+
+/** The folders in which Node looks for packages from a directory, the farthest first. */
+function nodeModulesFrom(directory: string): string[] {
+  const above: string[] = []
+  for (let at = directory; dirname(at) !== at; at = dirname(at))
+    above.unshift(join(dirname(at), 'node_modules'))
+  return [...above.filter(path => existsSync(path)), join(directory, 'node_modules')]
+}
+
+async function* limited(
+  source: AsyncIterable<Uint8Array>,
+  bytesMax: number,
+  path: string,
+): AsyncGenerator<Uint8Array> {
+  let bytes = 0
+  for await (const chunk of source) {
+    bytes += chunk.length
+    if (bytes > bytesMax) throw damaged(path, 'it is larger than its manifest says')
+    yield chunk
+  }
+}

@@ -1,0 +1,47 @@
+import { Worker } from 'node:worker_threads'
+import { moduleBeside } from '../../base/index.ts'
+import type { UnpackFailure, UnpackOrder } from './unpack-worker.ts'
+
+/** Keeps hashing, unpacking and deleting off the peer's main thread. The thread starts with the first order. */
+export class UnpackThread implements AsyncDisposable {
+  #worker: Worker | undefined
+  #ended: UnpackFailure
+  readonly #waiting: ((failure: UnpackFailure) => void)[] = []
+  readonly #signal: AbortSignal
+  readonly #stop = (): void => void this.#worker?.terminate()
+
+  constructor(signal: AbortSignal) {
+    this.#signal = signal
+    signal.addEventListener('abort', this.#stop, { once: true })
+  }
+
+  /** @throws the reason of the signal */
+  async run(order: UnpackOrder): Promise<UnpackFailure> {
+    this.#signal.throwIfAborted()
+    if (this.#ended !== undefined) return this.#ended
+    const { promise, resolve } = Promise.withResolvers<UnpackFailure>()
+    this.#worker ??= this.#start()
+    this.#waiting.push(resolve)
+    this.#worker.postMessage(order)
+    const failure = await promise
+    this.#signal.throwIfAborted()
+    return failure
+  }
+
+  #start(): Worker {
+    const worker = new Worker(moduleBeside(import.meta.url, 'unpack-worker'), { execArgv: [] })
+    let reason = 'the thread that unpacks has exited'
+    worker.on('message', (failure: UnpackFailure) => this.#waiting.shift()?.(failure))
+    worker.on('error', (error: Error) => (reason += `: ${error.message}`))
+    worker.on('exit', () => {
+      this.#ended = { reason, isOfDisk: true }
+      for (const resolve of this.#waiting.splice(0)) resolve(this.#ended)
+    })
+    return worker
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#signal.removeEventListener('abort', this.#stop)
+    await this.#worker?.terminate()
+  }
+}

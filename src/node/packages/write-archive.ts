@@ -1,0 +1,106 @@
+import { createHash } from 'node:crypto'
+import { closeSync, createWriteStream, openSync, readSync } from 'node:fs'
+import { readFile } from 'node:fs/promises'
+import { relative } from 'node:path'
+import { pipeline } from 'node:stream/promises'
+import { createZstdCompress } from 'node:zlib'
+import { createSync, WriteEntry } from 'tar'
+import { localFailure } from '../files/local-file.ts'
+import { BUNDLE_CACHE } from './config.ts'
+import { existingFiles, type LocalFile } from './local-files.ts'
+import type { Addon, PackedArchive } from './manifest.ts'
+import { addonFits, addonOf, thisPlatform } from './platform.ts'
+
+/** Bytes that are read synchronously before the compressor, and the event loop, get a turn. */
+const CHUNK_BYTES = 2 ** 20
+
+/**
+ * Packs files into `target`. Only their names, contents and executable bits count, so equal files give equal archives
+ * whoever installed them.
+ * @throws LOCAL_FILE
+ */
+export async function writeArchive(
+  folder: string,
+  files: readonly LocalFile[],
+  target: string,
+  signal: AbortSignal,
+): Promise<PackedArchive> {
+  const hash = createHash('sha256')
+  let sizeBytes = 0
+  try {
+    await pipeline(
+      tarChunks(folder, files),
+      createZstdCompress({ chunkSize: CHUNK_BYTES / 4 }),
+      async function* (compressed: AsyncIterable<Buffer>) {
+        for await (const chunk of compressed) {
+          hash.update(chunk)
+          sizeBytes += chunk.length
+          yield chunk
+        }
+      },
+      createWriteStream(target, { mode: 0o600 }),
+      { signal },
+    )
+  } catch (error) {
+    signal.throwIfAborted()
+    throw localFailure(target, 'write', error)
+  }
+  const { blockBytes } = BUNDLE_CACHE
+  const diskBytes = files.reduce(
+    (sum, file) => sum + Math.max(1, Math.ceil(file.sizeBytes / blockBytes)) * blockBytes,
+    0,
+  )
+  return { hash: hash.digest('hex'), sizeBytes, diskBytes, addons: await neededAddons(folder, files) }
+}
+
+function* tarChunks(folder: string, files: readonly LocalFile[]): Generator<Buffer> {
+  const entries = files.map(file => {
+    const header = {
+      path: relative(folder, file.path),
+      mode: file.isExecutable ? 0o755 : 0o644,
+      size: file.sizeBytes,
+    }
+    return new WriteEntry(header, contentOf(file))
+  })
+  let chunks: Uint8Array[] = []
+  let bytes = 0
+  for (const chunk of createSync({ portable: true, noMtime: true, strict: true }, entries)) {
+    chunks.push(chunk)
+    bytes += chunk.length
+    if (bytes < CHUNK_BYTES) continue
+    yield Buffer.concat(chunks)
+    chunks = []
+    bytes = 0
+  }
+  yield Buffer.concat(chunks)
+}
+
+function* contentOf({ path, sizeBytes, version }: LocalFile): Generator<Uint8Array> {
+  let descriptor: number | undefined
+  try {
+    descriptor = openSync(path, 'r')
+    for (let at = 0, read = 1; at < sizeBytes && read > 0; at += read) {
+      const chunk = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, sizeBytes - at))
+      read = readSync(descriptor, chunk)
+      yield chunk.subarray(0, read)
+    }
+    if (existingFiles([path])[0]?.version !== version) throw new Error('it changed while it was read')
+  } catch (error) {
+    throw localFailure(path, 'read', error)
+  } finally {
+    if (descriptor !== undefined) closeSync(descriptor)
+  }
+}
+
+/** A package that has add-ons only for other platforms evidently works without, unless they were compiled at installation. */
+async function neededAddons(folder: string, files: readonly LocalFile[]): Promise<Addon[]> {
+  const addons: Addon[] = []
+  let isNeeded = false
+  for (const { path } of files.filter(file => file.path.endsWith('.node'))) {
+    const addon = addonOf(await readFile(path))
+    if (addon === undefined) continue
+    addons.push(addon)
+    isNeeded ||= addonFits(addon, thisPlatform()) || /^build[/\\]Release/.test(relative(folder, path))
+  }
+  return isNeeded ? addons : []
+}
