@@ -8,6 +8,9 @@ import { isFull } from './test/support/thorough.ts'
  */
 process.env['NODE_COMPILE_CACHE'] ??= fileURLToPath(new URL('node_modules/.cache/compiled', import.meta.url))
 
+/** Archives of the packages that tests send stay out of the user's cache. */
+process.env['XDG_CACHE_HOME'] ??= fileURLToPath(new URL('node_modules/.cache', import.meta.url))
+
 /** Nothing hangs for long unnoticed, and nothing fails for want of a processor. */
 const UNIT_TEST_MS = 60_000
 

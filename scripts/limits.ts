@@ -16,6 +16,7 @@ const FILES = [
   'src/rdd/remote/config.ts',
   'src/node/config.ts',
   'src/node/net/config.ts',
+  'src/node/packages/config.ts',
   'src/web/config.ts',
   'src/web/api/config.ts',
   'src/cli/notebook/config.ts',

@@ -68,10 +68,12 @@ export interface PeerOptions {
   /** Free space of the disk that is never given to blocks. @default 256 MiB */
   diskReserveBytes?: number
   /**
-   * Directory to find packages from that closures name: in its `node_modules`, or in those of the directories above.
+   * Directory to find packages from that a program cannot send: in its `node_modules`, or in those of the directories above.
    * @default the working directory
    */
   packages?: string
+  /** Bytes of the packages and files that programs send, unpacked on its disk. @default 16 GiB */
+  packagesDiskBytes?: number
   /**
    * Obey orders to cut itself off from other peers or to call its disk full, for a while: of `shoal chaos`, on a mesh for
    * trying things out. @default false

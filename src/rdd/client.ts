@@ -1,5 +1,6 @@
 /** What requesters need of this folder: datasets, plans, messages; not what schedules and runs tasks. */
 export { decodeRows, encodeRows } from './codec/index.ts'
+export { findPackage } from './closure/index.ts'
 export * from './config.ts'
 export * from './dataset/context.ts'
 export { DETACHED_JOB_OPTIONS } from './dataset/option-names.ts'

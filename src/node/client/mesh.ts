@@ -67,7 +67,7 @@ export class Mesh extends DatasetContext implements MeshOperations, AsyncDisposa
     const { fs } = control
     const { onLocalFile, defaultPartitions, speculation, globals, onClose, onWarning = emitWarning } = options
     const runtimeEnv = checkedRuntimeEnv(options.runtimeEnv)
-    const bundles = new BundleUploader(fs, { ...runtimeEnv, onProgress: onLocalFile, onWarning })
+    const bundles = new BundleUploader(fs, { ...runtimeEnv, onProgress: onLocalFile })
     const environment = new ProgramEnvironment(bundles, runtimeEnv.envVars)
     const client = new JobClient(access, log, { onTaskOutput, environment })
     const sessionFiles = new SessionFiles(fs, {

@@ -32,6 +32,7 @@ export const PEER_OPTIONS = {
   oldSpaceMb: true,
   diskReserveBytes: true,
   packages: true,
+  packagesDiskBytes: true,
   allowChaos: true,
   log: true,
   membership: membershipDefaults,

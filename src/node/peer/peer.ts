@@ -55,6 +55,7 @@ import { Mesh } from '../client/mesh.ts'
 import type { PeerTransport } from '../net/index.ts'
 import { outputHandler } from '../log/output-commits.ts'
 import { storePart } from '../executor/results/part-files.ts'
+import { BundleSweeper } from '../packages/bundle-sweeper.ts'
 import { SessionSweeper } from '../leader/session-sweeper.ts'
 import { METERS, PeerMeter } from './peer-meter.ts'
 import type { PeerOptions } from '../peer-options.ts'
@@ -162,6 +163,7 @@ class RunningPeer implements Peer {
   readonly #drained = Promise.withResolvers<void>()
   readonly #drainWatch: DrainWatch
   readonly #sessions: SessionSweeper
+  readonly #bundles: BundleSweeper
   #reporter: PeerReporter | undefined
   readonly #leaderListeners = new Set<() => void>()
   readonly #startedMs = systemClock.nowMs()
@@ -227,6 +229,7 @@ class RunningPeer implements Peer {
         leader: () => meshLog.log.leader()?.peerId,
         isFar: peer => isFar(meshLog.state.members.member(this.id), meshLog.state.members.member(peer)),
         readBlock: (blockId, range, holders, signal) => this.#readBlock(blockId, range, holders, signal),
+        readFile: (path, signal) => this.mesh.fs.get(path, { signal }),
         putPart: (part, source) => storePart(this.#files, part, source),
         replicaTargets: key => replicaTargets(this.id, this.#members.replicaTargets(), key),
         deliver: this.#relay.deliver,
@@ -240,6 +243,7 @@ class RunningPeer implements Peer {
         ...resources,
         tasks: options.tasks ?? defaultTaskPlace(),
         ...(options.packages === undefined ? {} : { packages: options.packages }),
+        packagesDiskBytes: options.packagesDiskBytes,
         dataDirectory: directory.path,
         outputDirectory: directory.outputPath,
         ...budget,
@@ -280,6 +284,7 @@ class RunningPeer implements Peer {
     })
     this.mesh = new Mesh(this.#access(), log)
     METERS.set(this.mesh, new PeerMeter({ transport, meshLog, executor: this.#executor, events, directory }))
+    this.#bundles = new BundleSweeper({ files: this.mesh.fs, running: () => this.#jobs.bundlePaths(), log })
     this.#sessions = new SessionSweeper({
       files: this.mesh.fs,
       knows: session => this.#jobs.leading?.knowsSession(session),
@@ -383,6 +388,7 @@ class RunningPeer implements Peer {
     this.mesh.start()
     this.#drainWatch.start()
     this.#sessions.start()
+    this.#bundles.start()
     this.#transport.handlersComplete()
     void this.#join()
   }
@@ -460,6 +466,7 @@ class RunningPeer implements Peer {
     this.#drainWatch[Symbol.dispose]()
     this.#reporter?.[Symbol.dispose]()
     this.#sessions.stop()
+    this.#bundles.stop()
     await this.mesh.closeJobs()
     this.#role.resign()
     await this.#executor.close()

@@ -1,3 +1,5 @@
+import { undeclaredAdvice, undeclaredPackage } from '../closure/index.ts'
+
 /** Pairs in pairs, as joins make them. */
 const DEPTH_MAX = 3
 /** Parts of an array that are looked at. */
@@ -5,6 +7,8 @@ const PARTS_MAX = 10
 
 /** Advice to append to the message of a user's error, or ''. @param element With which the function failed, if that is known. */
 export function errorHint(thrown: unknown, element: unknown): string {
+  const undeclared = undeclaredPackage(thrown)
+  if (undeclared !== undefined) return ` (${undeclaredAdvice(undeclared)})`
   return bigintAdvice(thrown, element) + lostClassAdvice(thrown, element)
 }
 

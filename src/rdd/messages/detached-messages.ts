@@ -4,6 +4,7 @@ import { message } from '../../base/transport.ts'
 import { JOBS } from '../config.ts'
 import { count, nothing, requester } from './message-fields.ts'
 import { detachedTerms, NAME_MAX } from './operator-messages.ts'
+import { bundle, packageNeeds } from './plan-codec.ts'
 
 /** What programs say to the leader about detached jobs. */
 
@@ -18,6 +19,9 @@ export const detachJob = message({
     requester,
     detached: detachedTerms,
     variablesKey: z.string().max(NAME_MAX).exactOptional(),
+    /** Those of the plan, which executors check before the job is accepted. */
+    packages: packageNeeds.exactOptional(),
+    bundle: bundle.exactOptional(),
   }),
   reply: nothing,
 })

@@ -13,7 +13,7 @@ import {
   stage,
 } from './message-fields.ts'
 import { SUFFIX_MAX } from './operator-messages.ts'
-import { packageNeeds, runtimeEnv } from './plan-codec.ts'
+import { bundle, packageNeeds, runtimeEnv } from './plan-codec.ts'
 import { broadcastRef } from './shared-messages.ts'
 import { taskId } from '../plan/task-id.ts'
 
@@ -68,7 +68,7 @@ export const runTasks = message({
 export const checkPackages = message({
   name: 'rdd.job.packages',
   from: 'peers',
-  request: z.object({ packages: packageNeeds }),
+  request: z.object({ packages: packageNeeds, bundle: bundle.exactOptional() }),
   reply: z.object({
     /** The peer's, for people. */
     name: z.string(),
@@ -79,6 +79,8 @@ export const checkPackages = message({
     ),
     /** Of other versions that ought to do. */
     warnings: z.array(z.string()),
+    /** True when all the packages come from the bundle, so that the answer cannot change. */
+    isFinal: z.boolean().exactOptional(),
   }),
 })
 

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { message } from '../../base/transport.ts'
 import { JOB_EVENTS, JOBS } from '../config.ts'
 import { count, nothing, requester, resultOffer, wireError } from './message-fields.ts'
-import { packageNeeds } from './plan-codec.ts'
+import { bundle, packageNeeds } from './plan-codec.ts'
 
 /**
  * What requesters and the leader say to one another about jobs, through the peer that the requester is attached to
@@ -23,6 +23,7 @@ export const submitJob = message({
     accepted: z.array(count),
     /** Those of the plan. */
     packages: packageNeeds.exactOptional(),
+    bundle: bundle.exactOptional(),
     /** Earlier jobs of which the requester has all it wants, as in `closeJob`. */
     over: z.array(z.string()).max(JOBS.overMax).exactOptional(),
     /** The last progress that the requester was told: tasks that ran again, and for each stage those that had begun. */

@@ -95,7 +95,16 @@ export class DetachedClient implements Detacher {
       () => this.#files.put(path, oneChunk(bytes), { format: 'binary', overwrite: true, signal }),
       { signal, triesMax, orAfter: 'UNKNOWN_OUTCOME' },
     )
-    const head = { jobId, name, planHash, requester: this.#access.requester(), detached: terms, ...key }
+    const sent = runtimeEnv.bundle && { bundle: runtimeEnv.bundle, packages: plan.packages ?? [] }
+    const head = {
+      jobId,
+      name,
+      planHash,
+      requester: this.#access.requester(),
+      detached: terms,
+      ...key,
+      ...sent,
+    }
     await persistently(() => this.#access.callLeader(detachJob, head, { signal }), { signal, triesMax })
     return this.job<R>(jobId)
   }

@@ -17,7 +17,6 @@ import {
   type JobProgress,
   type JobSpec,
   type KeptChange,
-  type PackageNeed,
   type SchedulerEffect,
   type SchedulerEvent,
   type TaskCommand,
@@ -31,7 +30,7 @@ import type { DeferredReplies, ReadyResults } from './deferred-replies.ts'
 import { ExecutorRegistry, type ExecutorJoined, type ExecutorRegistryPorts } from './executor-registry.ts'
 import { JobEvents, type JobEventsPorts } from './job-events.ts'
 import { JobRecorder, type JobRecorderPorts } from './job-recorder.ts'
-import { checkExecutors } from './package-check.ts'
+import { PackageCheck, type JobPackages } from './package-check.ts'
 import { SchedulerBackend } from './scheduler-backend.ts'
 
 export interface JobLeaderPorts
@@ -65,6 +64,7 @@ export class JobLeader {
   readonly #events: JobEvents
   readonly #history = new RunHistory()
   readonly #recorder: JobRecorder
+  readonly #packages: PackageCheck
   readonly #clock: Clock
   /** Runs until the next batch of log entries and of commands to executors is sent. */
   #batchTimer: NodeJS.Timeout | undefined
@@ -79,6 +79,7 @@ export class JobLeader {
     this.#clock = withoutPauses(ports.clock)
     this.#orphans = new Set(ports.listedAsRunning())
     this.#recorder = new JobRecorder(ports)
+    this.#packages = new PackageCheck(ports)
     this.executors = new ExecutorRegistry({
       ...ports,
       onJoined: (joined, has) => this.#onExecutorJoined(joined, has),
@@ -139,10 +140,10 @@ export class JobLeader {
     this.#events.stop(this.#clock.nowMs())
   }
 
-  /** As `checkExecutors`, before a job is submitted. Does nothing for known jobs. */
-  async checkPackages({ jobId, packages }: { jobId: string; packages?: PackageNeed[] }): Promise<string[]> {
-    if (packages === undefined || this.jobs.get(jobId) !== undefined) return []
-    return await checkExecutors(Array.from(this.executors, asPeerId), packages, this.#ports)
+  /** As `PackageCheck.check`, before a job is submitted. Does nothing for known jobs. */
+  async checkPackages(job: JobPackages & { jobId: string }): Promise<string[]> {
+    if (this.jobs.get(job.jobId) !== undefined) return []
+    return await this.#packages.check(Array.from(this.executors, asPeerId), job)
   }
 
   /**

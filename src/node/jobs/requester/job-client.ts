@@ -30,6 +30,7 @@ import {
   submitJob,
   unpersist,
   type BroadcastRef,
+  type Bundle,
   type JobEvent,
   type JobProgress,
   type JobRunner,
@@ -59,6 +60,7 @@ interface OpenJob {
   planHash: string
   planVersion: Plan['version']
   packages: Plan['packages']
+  bundle: Bundle | undefined
   partitions: number
   results: ResultQueue
   failed: AbortController
@@ -168,6 +170,7 @@ export class JobClient implements JobRunner {
       planHash: createHash('sha256').update(bytes).digest('hex'),
       planVersion: plan.version,
       packages: plan.packages,
+      bundle: runtimeEnv?.bundle,
       partitions: partitions.length,
       results: new ResultQueue(partitions, options.ordered),
       failed: new AbortController(),
@@ -297,6 +300,7 @@ export class JobClient implements JobRunner {
           requester: this.#access.requester(),
           accepted: job.results.accepted(),
           ...(job.packages === undefined ? {} : { packages: job.packages }),
+          ...(job.bundle === undefined ? {} : { bundle: job.bundle }),
           ...(over.length === 0 ? {} : { over }),
           ...(job.progress === undefined ? {} : { earlier: earlierProgress(job.progress) }),
         },

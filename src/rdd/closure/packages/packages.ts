@@ -11,6 +11,7 @@ import {
   realPath,
   type Manifest,
 } from './package-files.ts'
+import { undeclaredAdvice, undeclaredPackage } from './undeclared-package.ts'
 
 /** A package that closures name. */
 export interface PackageNeed {
@@ -88,7 +89,10 @@ export class Packages {
     try {
       value = moduleExports(file)
     } catch (error) {
-      throw lacks(error)
+      const undeclared = undeclaredPackage(error)
+      if (undeclared === undefined) throw lacks(error)
+      const text = `"${name}" cannot be loaded: ${undeclaredAdvice(undeclared)}`
+      throw new ShoalError('PACKAGE_MISSING', { package: undeclared, peer: '' }, text, { cause: error })
     }
     for (const member of path) {
       const holder = value as Record<string, unknown> | null | undefined
@@ -101,8 +105,10 @@ export class Packages {
   /** Finds the package of a name, and its module. @throws PACKAGE_MISSING */
   locate({ package: name, version, subpath, as, place }: PackageName): Found & { file: string | undefined } {
     const own = this.#own(place?.root)
-    if (own !== undefined && place !== undefined) return { ...own, file: join(own.root, place.file) }
-    const found = findPackage(name, this.directory)
+    // The peer's copy of an add-on stands in the bundle too, and may have another version.
+    if (own?.manifest.version === version && place !== undefined)
+      return { ...own, file: join(own.root, place.file) }
+    const found = own ?? findPackage(name, this.directory)
     if (found === undefined) throw packageMissing({ name, wanted: version }, this.directory)
     return { ...found, file: entryFile(found.root, found.manifest, subpath, as) }
   }
@@ -137,7 +143,7 @@ export class Packages {
         `import(${JSON.stringify(specifier)}) names a file of the requester; import it at the top of the program and capture what it exports`,
       )
     }
-    const found = this.#own(roots?.get(name)) ?? findPackage(name, this.directory)
+    const found = this.#own(roots?.get(name)) ?? findPackage(name, this.bundleRoot ?? this.directory)
     const file = found && entryFile(found.root, found.manifest, `.${specifier.slice(name.length)}`, 'import')
     if (file === undefined) throw packageMissing({ name }, this.directory)
     return await import(pathToFileURL(file).href)
@@ -229,7 +235,10 @@ export function packageMissing(
       ...(wanted === undefined ? {} : { wanted }),
       ...(have === undefined ? {} : { have }),
     },
-    `${who} ${lack}: npm install ${exact} there, or start the peer with --packages DIR`,
+    `${who} ${lack}: npm install ${exact} there, or start the peer with --packages DIR` +
+      (wanted === undefined
+        ? '; to send it from the program, install it there and add it to runtimeEnv.packages'
+        : ''),
   )
 }
 
