@@ -2,7 +2,8 @@ import { ShoalError } from './errors.ts'
 
 /** Rules for the files of a saved directory. Log entries are applied by them, so a change needs a new mesh version. */
 
-export type SaveMode = 'errorIfExists' | 'overwrite' | 'append' | 'ignore'
+export const SAVE_MODES = ['errorIfExists', 'overwrite', 'append', 'ignore'] as const
+export type SaveMode = (typeof SAVE_MODES)[number]
 
 /** What must agree between a directory and the files that are appended to it. */
 export interface OutputLayout {
@@ -22,6 +23,9 @@ export const SAVED_FILES_MAX = 100_000
 export const SAVED_NAME_BYTES_MAX = 1_024
 /** Bytes between two slashes, as on most file systems. */
 export const SEGMENT_BYTES_MAX = 255
+
+/** Columns of `partitionBy`. It bounds the log entry of a commit. */
+export const PARTITION_COLUMNS_MAX = 32
 
 /** As Hadoop names the empty file that marks a complete output. */
 export const SUCCESS_NAME = '_SUCCESS'

@@ -1,4 +1,5 @@
 import type { BlockId, FileId, PeerId, WireError } from '../../base/index.ts'
+import type { OutputMerge } from '../../base/output-layout.ts'
 import type { BlockReport, FileFormat } from '../namespace-types.ts'
 
 /** Names a client's mutation, so that sending it again gives the first answer instead of doing it twice. */
@@ -230,6 +231,62 @@ export interface CommitOutput extends Mutation {
   marker?: FileId
 }
 
+/** Opens the writes of several small files, which `stage-files` then names. */
+export interface BeginFiles extends Mutation {
+  type: 'begin-files'
+  /** For people to read. */
+  path: string
+  fileIds: FileId[]
+  leaseMs: number
+  format: FileFormat
+  replication: number
+}
+
+export interface StagedFile {
+  /** Relative to the output directory. */
+  name: string
+  fileId: FileId
+  /** Blocks that `add-blocks` has recorded. */
+  blockCount: number
+  /** Instead, the only block of a small file. */
+  block?: BlockReport
+}
+
+/**
+ * Makes open writes files of an attempt's directory. The names of a save would not fit into the one entry that commits it, so they
+ * enter the log here, a batch at a time.
+ */
+export interface StageFiles extends Mutation {
+  type: 'stage-files'
+  /** The job's directory of finished parts. When it is gone, the job is over: NOT_FOUND. */
+  directory: string
+  attempt: string
+  /** Files that the attempt has staged so far. */
+  before: number
+  files: StagedFile[]
+  /** With the last batch: the attempt's directory becomes the part of this name. If another attempt was first, it is removed. */
+  part?: string
+}
+
+/** Beside the directory of parts, which holds only finished ones. */
+export function attemptDirectory(directory: string, attempt: string): string {
+  return `${directory.slice(0, directory.lastIndexOf('/'))}/attempts/${attempt}`
+}
+
+/** Moves the files of all parts of a job to `path` at once, by their relative names, and removes the directory of parts. */
+export interface MergeOutput extends Mutation {
+  type: 'merge-output'
+  path: string
+  /** The same winner again gets the first answer, as long as the parent of `directory` exists. */
+  winner: string
+  directory: string
+  /** How many parts it must have. */
+  parts: number
+  merge: OutputMerge
+  /** Id of the empty file `_SUCCESS`, if there is none yet. */
+  marker: FileId
+}
+
 /** Drops the writes whose lease ended before the entry's log time. Proposed now and then by the leader. */
 export interface ExpireLeases extends Mutation {
   type: 'expire-leases'
@@ -257,6 +314,9 @@ export type NamespaceCommand =
   | Touch
   | ReportHolders
   | CommitOutput
+  | BeginFiles
+  | StageFiles
+  | MergeOutput
   | ExpireLeases
 
 export interface Refusal {
@@ -303,6 +363,9 @@ export interface NamespaceAnswers {
   touch: { ok: true; created: boolean }
   'report-holders': { ok: true; changed: number }
   'commit-output': { ok: true; files: number; sizeBytes: number }
+  'begin-files': { ok: true }
+  'stage-files': { ok: true }
+  'merge-output': { ok: true }
   'expire-leases': { ok: true; expired: number }
 }
 

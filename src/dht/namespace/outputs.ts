@@ -1,4 +1,5 @@
 import { asFileId, invariant, ShoalError, type FileId } from '../../base/index.ts'
+import { SUCCESS_NAME } from '../../base/output-layout.ts'
 import { REPLICATION } from '../config.ts'
 import type { CommitOutput, NamespaceAnswers } from './namespace-commands.ts'
 import { badCommand, makeable, needRoom, type CommandContext } from './command-context.ts'
@@ -12,9 +13,6 @@ import { ownText } from './packed-text.ts'
 import { joinNames, pathNames } from '../paths.ts'
 
 /** Outputs of jobs: all parts of a dataset become visible at once, and those of one winner only. */
-
-/** As Hadoop names it. */
-const SUCCESS_NAME = '_SUCCESS'
 
 export function commitOutput(
   context: CommandContext,
@@ -98,7 +96,7 @@ function commitGathered(
 }
 
 /** Says to tools that look for it that all parts are there; datasets do not read it. */
-function showMarker({ state, timeMs }: CommandContext, fileId: FileId, parent: DirectoryNode): void {
+export function showMarker({ state, timeMs }: CommandContext, fileId: FileId, parent: DirectoryNode): void {
   const shape = state.shapeOf({ format: 'binary', replication: REPLICATION, partitionBytes: undefined })
   state.addFile(parent, { name: SUCCESS_NAME, fileId: asFileId(ownText(fileId)), blocks: [], shape, timeMs })
 }

@@ -9,16 +9,19 @@ import {
   type AbortOptions,
   type FileId,
 } from '../../base/index.ts'
+import { checkAppend } from '../../base/output-layout.ts'
 import type { FileClient, FileEntry, Located } from '../../dht/client.ts'
 import {
   sizeOf,
   textSplits,
+  type CheckOptions,
   type CommitOptions,
   type FoundFile,
   type StoredFile,
   type FileResolver,
   type OutputPart,
   type ResolveOptions,
+  type StagedOutput,
   type TextBlock,
   type TextSplit,
 } from '../../rdd/client.ts'
@@ -28,7 +31,9 @@ import { isLocalPath } from '../files/local-paths.ts'
 import { inParallel } from '../files/parallel.ts'
 import type { SessionFiles, StoredLocal } from '../files/session-files.ts'
 import { expandPattern } from '../files/tree.ts'
-import { commitOutput, HELD_PARTS_MAX, holdOutput } from '../messages/log-messages.ts'
+import { commitOutput, HELD_PARTS_MAX, holdOutput, mergeOutput } from '../messages/log-messages.ts'
+import { persistently } from '../access/persistently.ts'
+import { VersionGate } from '../jobs/version-gate.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 
 /** Files looked up at the same time: a directory of thousands takes a second, not a minute. */
@@ -45,6 +50,7 @@ export class MeshFiles implements FileResolver {
   readonly #holdEveryMs: number
   /** Where the mesh has local files, which are known by their own names. */
   readonly #storedAt = new Map<string, string>()
+  readonly #gate: VersionGate
   #commits = 0
 
   /**
@@ -61,6 +67,7 @@ export class MeshFiles implements FileResolver {
     this.#holdEveryMs = holdEveryMs
     this.#files = files
     this.#access = access
+    this.#gate = new VersionGate(access)
     this.#session = session
     this.#ofSession = ofSession
   }
@@ -207,18 +214,40 @@ export class MeshFiles implements FileResolver {
     return [...files.values()]
   }
 
-  async checkOutput(path: string, options: AbortOptions = {}): Promise<void> {
-    try {
-      await this.#files.stat(path, options)
-    } catch (error) {
-      if (hasCode(error, 'NOT_FOUND')) return
-      throw error
+  async checkOutput(path: string, { append, ...options }: CheckOptions = {}): Promise<void> {
+    const there = await this.#files.stat(path, options).catch((error: unknown) => {
+      if (!hasCode(error, 'NOT_FOUND')) throw error
+    })
+    if (there === undefined) return
+    if (append === undefined) {
+      const advice = `remove it, save to another path, or pass mode: 'overwrite' or 'append'`
+      throw new ShoalError('ALREADY_EXISTS', { path }, `${path} exists already: ${advice}`)
     }
-    throw new ShoalError(
-      'ALREADY_EXISTS',
-      { path },
-      `${path} exists already: remove it or save to another path`,
-    )
+    if (there.type === 'file')
+      throw new ShoalError('NOT_A_DIRECTORY', { path }, `${path} is a file, not a directory`)
+    const { value: first } = await visibleBelow(this.#files, there.path, options).next()
+    if (first !== undefined) checkAppend(path, first.path.slice(there.path.length + 1), append)
+  }
+
+  /** The directory belongs to the session, so the leader removes it if this process crashes. */
+  async stageOutput({ signal }: AbortOptions = {}): Promise<StagedOutput> {
+    await persistently(() => this.#gate.admit(2, { signal }), { signal })
+    const own = this.#ofSession.newResultPath()
+    const directory = `${own}/out`
+    await this.#files.mkdir(directory, { parents: true, signal })
+    return {
+      directory,
+      merge: async (path, parts, merge, options = {}) => {
+        const head = { path, winner: this.#newWinner(), directory, parts, merge }
+        await persistently(() => this.#access.callAttached(mergeOutput, head, options), options)
+      },
+      [Symbol.dispose]: () => this.#ofSession.discard(own),
+    }
+  }
+
+  /** Names a commit, which can then be repeated through another peer. */
+  #newWinner(): string {
+    return `${this.#session}/${++this.#commits}`
   }
 
   holdOutput(parts: () => readonly OutputPart[]): Disposable {
@@ -253,21 +282,12 @@ export class MeshFiles implements FileResolver {
     parts: readonly OutputPart[],
     { suffix = '', overwrite = false, ...options }: CommitOptions = {},
   ): Promise<void> {
-    const winner = `${this.#session}/${++this.#commits}`
-    await this.#access.callAttached(
-      commitOutput,
-      {
-        path,
-        winner,
-        suffix,
-        overwrite,
-        parts: parts.map(({ file }) => {
-          const [fileId = '', blockCount = '0'] = file.split(' ')
-          return { fileId, blockCount: Number(blockCount) }
-        }),
-      },
-      options,
-    )
+    const written = parts.map(({ file }) => {
+      const [fileId = '', blockCount = '0'] = file.split(' ')
+      return { fileId, blockCount: Number(blockCount) }
+    })
+    const head = { path, winner: this.#newWinner(), suffix, overwrite, parts: written }
+    await persistently(() => this.#access.callAttached(commitOutput, head, options), options)
   }
 }
 

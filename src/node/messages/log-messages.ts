@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { message } from '../../base/index.ts'
 import { resourcesSchema } from '../../base/resources-schema.ts'
+import { outputMerge } from '../../base/output-merge-schema.ts'
 import { blockHealth } from '../../dht/client.ts'
 import { detachedTerms } from '../../rdd/watch.ts'
 
@@ -17,6 +18,20 @@ export const commitOutput = message({
     parts: z.array(z.object({ fileId: z.string(), blockCount: z.int().nonnegative() })),
   }),
   reply: z.object({ files: z.number() }),
+})
+
+/** The same for files that tasks have named and staged in `directory`. It can add them to a directory that exists. */
+export const mergeOutput = message({
+  name: 'node.output.merge',
+  from: 'everyone',
+  request: z.object({
+    path: z.string(),
+    winner: z.string(),
+    directory: z.string(),
+    parts: z.int().nonnegative(),
+    merge: outputMerge,
+  }),
+  reply: z.object({}),
 })
 
 /** Finished part files in one request; more are kept by more requests. */

@@ -36,8 +36,14 @@ export async function saveWithColumns(
   if (inferred === undefined) return save(dataset, path, sink, options)
   const { signal, taskTimeoutMs } = options
   const labels = dataset.environment.runner.labels(options)
-  await checkOutput(dataset, path, name, options)
-  using rows = await inferColumns(dataset, name, inferred.format, { signal, labels, taskTimeoutMs })
+  if (!(await checkOutput(dataset, path, sink, options))) return
+  using rows = await inferColumns(
+    dataset,
+    name,
+    inferred.format,
+    { signal, labels, taskTimeoutMs },
+    sink.layout.partitionBy,
+  )
   await writeParts(rows.dataset, path, inferred.sinkOf(rows.seen), options, labels, rows.isCached)
 }
 
@@ -47,13 +53,16 @@ export async function inferColumns(
   name: string,
   format: RowFormat,
   options: JobOptions,
+  partitionBy: readonly string[] = [],
 ): Promise<InferredRows> {
   if (!runsUserCode(dataset.lineage)) {
     const seen = await sampleColumns(dataset, name, format, options)
     return { seen, dataset, isCached: false, [Symbol.dispose]() {} }
   }
   using stack = new DisposableStack()
-  const cache = stack.use(new TemporaryCache(derived(dataset, packed(dataset.lineage, name, format)), name))
+  const cache = stack.use(
+    new TemporaryCache(derived(dataset, packed(dataset.lineage, name, format, partitionBy)), name),
+  )
   const look = new RowsLook()
   await gather(cache.dataset, name, { op: 'flatMap', fn: builtin('packedSummary') }, look, options, false)
   await cache.registered(options)

@@ -1,44 +1,78 @@
+import { hasCode } from '../../base/errors.ts'
+import { SAVE_MODES, type SaveMode } from '../../base/output-layout.ts'
 import { invalid } from '../lineage/arguments.ts'
 import { freeze } from '../lineage/freeze.ts'
 import { foldInOrder, partials, resultPartitions } from '../lineage/requester.ts'
-import { savedLineage, type PackedOptions, type Sink } from '../lineage/saved-lineage.ts'
+import { savedLineage, type ModeOptions, type PackedOptions, type Sink } from '../lineage/saved-lineage.ts'
 import type { JobLabels, OutputPart } from '../plan/job-runner.ts'
+import { checkPlainAppend } from './appending.ts'
 import type { Dataset } from './dataset.ts'
 import type { ActionOptions } from './run.ts'
 
 /** How a directory is written, whether or not somebody waits for it. */
-export interface OutputOptions {
-  /** What is there goes to the trash in the moment when the new one appears. @default false: ALREADY_EXISTS before anything runs */
+export interface OutputOptions extends ModeOptions {
+  /** The same as `mode: 'overwrite'`. @default false */
   overwrite?: boolean
   /** Copies of what is written, 1–16. @default the mesh's, 3 */
   replication?: number
 }
 
+/** What `saveAsBinaryFiles` writes. A string is written as UTF-8. */
+export type FileContent = ArrayBufferView | ArrayBuffer | string
+
 export interface SaveOptions extends ActionOptions, OutputOptions {}
 
 export interface PackedSaveOptions extends SaveOptions, PackedOptions {}
 
+/** @throws PLAN_INVALID */
+export function modeOf(operator: string, { mode, overwrite }: OutputOptions): SaveMode {
+  if (mode === undefined) return overwrite ? 'overwrite' : 'errorIfExists'
+  if (!SAVE_MODES.includes(mode))
+    throw invalid(`${operator}(): mode is one of ${SAVE_MODES.join(', ')}, not ${JSON.stringify(mode)}`)
+  if (overwrite !== undefined && overwrite !== (mode === 'overwrite'))
+    throw invalid(`${operator}(): mode: '${mode}' contradicts overwrite: ${overwrite}; pass only mode`)
+  return mode
+}
+
 /**
  * Fails a save before anything runs.
+ * @returns false when there is nothing to do: the path exists, and the mode is 'ignore'
  * @throws ALREADY_EXISTS; PLAN_INVALID for a path of this machine: parts are written by peers, wherever these are.
  */
 export async function checkOutput(
   { environment }: Dataset,
   path: string,
-  operator: string,
-  { overwrite = false, signal }: SaveOptions,
-): Promise<void> {
+  { name: operator, isNamed, layout }: Sink,
+  options: SaveOptions,
+): Promise<boolean> {
+  const { files } = environment
+  const { signal } = options
+  const mode = modeOf(operator, options)
   if (/^file:/i.test(path)) {
     throw invalid(
       `${operator}(): a dataset is saved in the mesh, not to ${path}: save it to a path such as /out, and copy that to this machine ` +
         `with mesh.fs.downloadTree('/out', 'out') or \`shoal fs get /out out/\``,
     )
   }
-  if (!overwrite) await environment.files.checkOutput(path, { signal })
+  if (mode === 'append') {
+    await files.checkOutput(path, { signal, append: layout })
+    if (layout.format === 'plain')
+      await checkPlainAppend(files, path, operator === 'saveAsObjectFile', { signal })
+    return true
+  }
+  // Named files are staged elsewhere, so no task would notice an invalid path.
+  if (mode === 'overwrite' && !isNamed) return true
+  try {
+    await files.checkOutput(path, { signal })
+    return true
+  } catch (error) {
+    if (mode === 'errorIfExists' || !hasCode(error, 'ALREADY_EXISTS')) throw error
+    return mode === 'overwrite'
+  }
 }
 
 /**
- * Writes a mesh directory: one part file (`part-00000…`) for each partition and an empty `_SUCCESS`. All of it appears at once when the job
+ * Writes a mesh directory: the sink's files of each partition, and an empty `_SUCCESS`. All of it appears at once when the job
  * is done, and nothing of it when the job fails, whoever dies meanwhile.
  */
 export async function save(
@@ -48,8 +82,7 @@ export async function save(
   options: SaveOptions = {},
 ): Promise<void> {
   const labels = dataset.environment.runner.labels(options)
-  await checkOutput(dataset, path, sink.name, options)
-  await writeParts(dataset, path, sink, options, labels)
+  if (await checkOutput(dataset, path, sink, options)) await writeParts(dataset, path, sink, options, labels)
 }
 
 /** @param isCounted An earlier job has added these rows to accumulators, so a partition that is recomputed adds nothing. */
@@ -61,15 +94,24 @@ export async function writeParts(
   labels: JobLabels,
   isCounted = false,
 ): Promise<void> {
-  const { overwrite = false, replication, signal, name = sink.name } = options
+  const { replication, signal, name = sink.name } = options
+  const mode = modeOf(sink.name, options)
   const { files, runner } = dataset.environment
   const parts: OutputPart[] = []
-  using _held = files.holdOutput?.(() => parts)
-  const { lineage, action } = savedLineage(dataset.lineage, path, sink, replication)
+  using staged = sink.isNamed ? await files.stageOutput({ signal }) : undefined
+  using _held = sink.isNamed ? undefined : files.holdOutput?.(() => parts)
+  const { lineage, action } = savedLineage(dataset.lineage, staged?.directory ?? path, sink, replication)
   const plan = await freeze(lineage, action, dataset.environment, { ...options, labels })
   const results = partials(runner, plan, { name, signal, labels, ordered: false, isHelper: isCounted })
   await foldInOrder(results, resultPartitions(plan), rows => {
     for (const row of rows) parts.push(row as OutputPart)
   })
-  await files.commitOutput(path, parts, { signal, suffix: sink.suffix, overwrite })
+  if (staged !== undefined)
+    return await staged.merge(path, parts.length, { mode, ...sink.layout }, { signal })
+  try {
+    await files.commitOutput(path, parts, { signal, suffix: sink.suffix, overwrite: mode === 'overwrite' })
+  } catch (error) {
+    const isTaken = hasCode(error, 'ALREADY_EXISTS') || hasCode(error, 'ALREADY_COMMITTED')
+    if (mode !== 'ignore' || !isTaken) throw error
+  }
 }

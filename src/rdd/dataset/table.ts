@@ -5,8 +5,15 @@ import type { ParquetSaveOptions } from '../engine/formats/parquet-bytes.ts'
 import { checkOptionsOf } from '../known-options.ts'
 import { invalid } from '../lineage/arguments.ts'
 import { deferred } from '../lineage/builders.ts'
-import { builtin, type Lineage } from '../lineage/lineage.ts'
-import { csvSink, jsonLinesSink, parquetSink, type Sink } from '../lineage/saved-lineage.ts'
+import type { Lineage } from '../lineage/lineage.ts'
+import {
+  csvSink,
+  jsonLinesSink,
+  parquetSink,
+  tableSink,
+  type PartitionOptions,
+  type Sink,
+} from '../lineage/saved-lineage.ts'
 import type { Column } from '../plan/fragment.ts'
 import type { StorageLevel, StorageLevelName } from '../plan/storage-level.ts'
 import type { Occasion, SavedFormat, SqlQuery, SqlStep } from '../sql/index.ts'
@@ -110,16 +117,25 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
   }
 
   /** With the types of the columns; whole numbers of 128 bits become DECIMAL(38,0). */
-  override async saveAsParquet(path: string, options?: SaveOptions & ParquetSaveOptions): Promise<void> {
-    await this.#save(path, { ...options, format: 'parquet' }, parquetSink(), options)
+  override async saveAsParquet(
+    path: string,
+    options?: SaveOptions & PartitionOptions & ParquetSaveOptions,
+  ): Promise<void> {
+    await this.#save(path, { ...options, format: 'parquet' }, parquetSink(options), options)
   }
 
   /** Each part file has a header, unless `header` is false. */
-  override async saveAsCsv(path: string, options?: PackedSaveOptions & CsvSaveOptions): Promise<void> {
+  override async saveAsCsv(
+    path: string,
+    options?: PackedSaveOptions & PartitionOptions & CsvSaveOptions,
+  ): Promise<void> {
     await this.#save(path, { ...options, format: 'csv' }, csvSink(options), options)
   }
 
-  override async saveAsJsonLines(path: string, options?: PackedSaveOptions): Promise<void> {
+  override async saveAsJsonLines(
+    path: string,
+    options?: PackedSaveOptions & PartitionOptions,
+  ): Promise<void> {
     await this.#save(path, { ...options, format: 'json' }, jsonLinesSink(options), options)
   }
 
@@ -133,7 +149,7 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
   ): AsyncGenerator<Uint8Array, void, undefined> {
     if (!['csv', 'json', 'parquet'].includes(format))
       throw invalid(`bytes() writes 'csv', 'json' or 'parquet', not ${JSON.stringify(format)}`)
-    const saved = format === 'csv' ? { ...options, format } : { format }
+    const saved = format === 'csv' ? { ...options, format, partitionBy: [] } : { format }
     // Files of JSON lines can simply follow each other.
     const files = this.#made<Uint8Array>((query, occasion) => query.files(saved, format !== 'json', occasion))
     yield* files.toLocalIterator({ name: 'sql', ...options })
@@ -198,20 +214,10 @@ export class Table<Row extends object = Record<string, unknown>> extends RDD<Row
     return level !== undefined || checkpoint !== undefined
   }
 
-  async #save(
-    path: string,
-    saved: SavedFormat,
-    { name, suffix, action }: Sink,
-    options?: SaveOptions,
-  ): Promise<void> {
-    const files = this.#made((query, occasion) => query.files(saved, false, occasion))
-    const format = action === 'saveText' ? 'lines' : action.format
-    await save(
-      insideOf(files),
-      path,
-      { name, suffix, action: { bytes: builtin('identity'), format } },
-      options,
-    )
+  async #save(path: string, saved: SavedFormat, sink: Sink, options?: SaveOptions): Promise<void> {
+    const { partitionBy } = sink.layout
+    const files = this.#made((query, occasion) => query.files({ ...saved, partitionBy }, false, occasion))
+    await save(insideOf(files), path, tableSink(sink, options), options)
   }
 
   /** Another dataset of the same query. */

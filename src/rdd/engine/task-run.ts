@@ -1,5 +1,7 @@
 import { crc32 } from 'node:zlib'
 import { decodeRows } from '../codec/index.ts'
+import { partName } from '../plan/detached-job.ts'
+import { encodePieces } from '../plan/file-pieces.ts'
 import type { FunctionRef, NodeId } from '../plan/plan.ts'
 import type { SpillFile, TaskOutcome } from '../plan/task.ts'
 import { AggregationTable } from './tables/aggregation-table.ts'
@@ -154,7 +156,7 @@ export class TaskRun {
     return { op: 'mapPartitions', fn: asOneRow, operator: 'the action' }
   }
 
-  /** Saves the partition as a part file. Returns the row that names the file. */
+  /** Saves the partition as a part file, or as named files. Returns the row that names the part. */
   async #save(branch: Branch, name: string, sink: SinkCode): Promise<unknown> {
     const state: TextState = { text: '', chunks: [], bytes: 0, lines: 0 }
     const slice = (): Promise<void> | undefined =>
@@ -169,13 +171,21 @@ export class TaskRun {
     await this.#write(state)
     this.#task.metrics.bytesWritten += state.bytes
     this.#task.metrics.recordsWritten = state.lines
-    return { file: partFileName(this.#task.partition), bytes: state.bytes }
+    return { file: partName(this.#task.partition, ''), bytes: state.bytes }
   }
 
   async #write(state: TextState): Promise<void> {
     const { chunks } = state
     state.chunks = []
-    for (const chunk of chunks) await this.#task.ports.writeOutput(chunk)
+    const { plan, ports } = this.#task
+    if (plan.action.kind === 'saveBytes' && plan.action.isNamed === true) {
+      if (chunks.length > 0) await ports.writeOutput(encodePieces(chunks))
+      return
+    }
+    for (const chunk of chunks) {
+      if (!(chunk instanceof Uint8Array)) throw invalid('a part file is made of bytes')
+      await ports.writeOutput(chunk)
+    }
   }
 
   async #mapOutput(branch: Branch, shuffle: NodeId): Promise<TaskOutcome> {
@@ -228,9 +238,4 @@ export class TaskRun {
     await this.#runner.drive(branch, { ...destination, state: { table, spilling: null }, hooks: { slice } })
     output.take(table)
   }
-}
-
-/** Names a part file as Hadoop does. */
-function partFileName(partition: number): string {
-  return `part-${String(partition).padStart(5, '0')}`
 }

@@ -1,19 +1,27 @@
+import { randomUUID } from 'node:crypto'
+import { PARTITION_COLUMNS_MAX, type OutputLayout, type SaveMode } from '../../base/output-layout.ts'
 import { csvLayout, type CsvLayout, type CsvSaveOptions } from '../engine/formats/csv/csv-text.ts'
 import type { SaveCodec } from '../engine/formats/file-writers.ts'
+import { storedColumns } from '../engine/formats/named-files.ts'
 import type { RowFormat } from '../engine/formats/packed-rows.ts'
 import { parquetColumns, type ParquetSaveOptions } from '../engine/formats/parquet-bytes.ts'
 import { checkedColumns } from '../engine/formats/parquet-types.ts'
 import type { RowsSeen } from '../engine/formats/rows-seen.ts'
+import { invalid } from './arguments.ts'
 import { builtin, type Lineage, type LineageAction, type LineageFn, type LineageStep } from './lineage.ts'
 import { combined, deferred, origin, steps, VALUES, zipped } from './builders.ts'
 
-/** How part files are made of elements, and how the mesh cuts them. */
+/** How files are made of elements, and how the mesh cuts them. */
 export interface Sink {
   /** Of the action, for job lists. */
   name: string
-  action: 'saveText' | { bytes: LineageFn; format: 'lines' | 'csv' | 'binary' }
-  /** Appended to the name of each part file. */
+  /** The steps turn a partition's elements into `FilePiece`s. */
+  action: 'saveText' | { steps: readonly LineageStep[]; format: 'lines' | 'csv' | 'binary' }
+  /** Appended to the name of each part file, unless the sink names its files. */
   suffix: string
+  /** A `FileStart` comes before each file, and a partition has any number of them. Else it is one part file. */
+  isNamed: boolean
+  layout: OutputLayout
   /** Absent when columns were named, or none are needed. */
   inferred?: {
     format: RowFormat
@@ -29,30 +37,81 @@ export interface PackedOptions {
   codec?: SaveCodec
 }
 
-export function textSink({ codec }: PackedOptions = {}): Sink {
-  const action =
-    codec === undefined
-      ? 'saveText'
-      : ({ bytes: builtin('textBytes', [], [codec]), format: 'binary' } as const)
-  return { name: 'saveAsTextFile', action, suffix: ending('', codec) }
+export interface ModeOptions {
+  /**
+   * What happens when the path exists, as in Spark: 'append' adds files to the directory, 'overwrite' moves it to the trash in the
+   * moment when the new one appears, and 'ignore' saves nothing. @default 'errorIfExists': ALREADY_EXISTS before anything runs
+   */
+  mode?: SaveMode
 }
 
-export function objectSink({ codec }: PackedOptions = {}): Sink {
-  const action = { bytes: builtin('objectBytes', [], [codec ?? null]), format: 'binary' } as const
-  return { name: 'saveAsObjectFile', action, suffix: ending('', codec) }
+export interface PartitionOptions {
+  /** Columns whose values name folders, as in `year=2025/month=1/part-00000.parquet`. The files do not have them. @default none */
+  partitionBy?: string | readonly string[]
 }
 
-export function jsonLinesSink({ codec }: PackedOptions = {}): Sink {
-  const bytes = builtin('jsonBytes', [], [codec ?? null])
+/** A sink that writes one part file for each partition. */
+interface PartSink extends Pick<Sink, 'name' | 'suffix'> {
+  writer: LineageFn
+  format: 'lines' | 'csv' | 'binary'
+  layout: OutputLayout
+}
+
+export function textSink(options: PackedOptions & ModeOptions = {}): Sink {
+  const { codec, mode } = options
+  const sink = laidOut(
+    {
+      name: 'saveAsTextFile',
+      writer: builtin('textBytes', [], [codec ?? null]),
+      format: codec === undefined ? 'lines' : 'binary',
+      suffix: ending('', codec),
+      layout: { format: 'plain', partitionBy: [] },
+    },
+    mode,
+  )
+  return codec === undefined && !sink.isNamed ? { ...sink, action: 'saveText' } : sink
+}
+
+export function objectSink({ codec, mode }: PackedOptions & ModeOptions = {}): Sink {
+  const writer = builtin('objectBytes', [], [codec ?? null])
+  const layout: OutputLayout = { format: 'plain', partitionBy: [] }
+  return laidOut(
+    { name: 'saveAsObjectFile', writer, format: 'binary', suffix: ending('', codec), layout },
+    mode,
+  )
+}
+
+export function binarySink(): Sink {
   return {
-    name: 'saveAsJsonLines',
-    action: { bytes, format: codec === undefined ? 'lines' : 'binary' },
-    suffix: ending('.jsonl', codec),
+    name: 'saveAsBinaryFiles',
+    action: { steps: [{ op: 'stream', fn: builtin('binaryFiles') }], format: 'binary' },
+    suffix: '',
+    isNamed: true,
+    layout: { format: 'files', partitionBy: [] },
   }
 }
 
-export function csvSink(options: PackedOptions & CsvSaveOptions = {}): Sink {
-  const { codec, header, columns, delimiter, quote, escapeFormulas } = options
+export function jsonLinesSink(options: PackedOptions & ModeOptions & PartitionOptions = {}): Sink {
+  const { codec, mode } = options
+  const name = 'saveAsJsonLines'
+  const partitionBy = partitionColumns(name, options)
+  return laidOut(
+    {
+      name,
+      // Rows that are keyed by folder are JSON already.
+      writer: builtin(partitionBy.length === 0 ? 'jsonBytes' : 'textBytes', [], [codec ?? null]),
+      format: codec === undefined ? 'lines' : 'binary',
+      suffix: ending('.jsonl', codec),
+      layout: { format: 'json', partitionBy },
+    },
+    mode,
+  )
+}
+
+export function csvSink(options: PackedOptions & ModeOptions & PartitionOptions & CsvSaveOptions = {}): Sink {
+  const { codec, mode, header, columns, delimiter, quote, escapeFormulas } = options
+  const name = 'saveAsCsv'
+  const partitionBy = partitionColumns(name, options)
   const csv: CsvSaveOptions = {
     ...(header !== undefined && { header }),
     ...(columns !== undefined && { columns: [...columns] }),
@@ -60,47 +119,143 @@ export function csvSink(options: PackedOptions & CsvSaveOptions = {}): Sink {
     ...(quote !== undefined && { quote }),
     ...(escapeFormulas !== undefined && { escapeFormulas }),
   }
-  const sink = (layout: CsvLayout, writer = 'csvBytes'): Sink => ({
-    name: 'saveAsCsv',
-    action: {
-      bytes: builtin(writer, [], [layout, codec ?? null]),
-      format: codec === undefined ? 'csv' : 'binary',
-    },
-    suffix: ending('.csv', codec),
-  })
+  const sink = (given: CsvLayout, isPacked = false): Sink => {
+    const stored = { ...given, ...(given.columns && { columns: storedColumns(given.columns, partitionBy) }) }
+    return laidOut(
+      {
+        name,
+        writer: builtin(isPacked ? 'packedCsvBytes' : 'csvBytes', [], [stored, codec ?? null]),
+        format: codec === undefined ? 'csv' : 'binary',
+        suffix: ending('.csv', codec),
+        layout: { format: 'csv', partitionBy },
+      },
+      mode,
+      isPacked ? 'packed' : given.columns,
+    )
+  }
   if (columns !== undefined) return sink(csv)
-  const packedSink = sink(csv, 'packedCsvBytes')
+  const packedSink = sink(csv, true)
   return { ...sink(csv), inferred: { format: 'csv', sinkOf: seen => sink(csvLayout(csv, seen)), packedSink } }
 }
 
-export function parquetSink({ columns, codec, rowGroupRows }: ParquetSaveOptions = {}): Sink {
-  const sink = (types: ParquetSaveOptions['columns'], writer = 'parquetBytes'): Sink => {
+export function parquetSink(options: ModeOptions & PartitionOptions & ParquetSaveOptions = {}): Sink {
+  const { mode, columns, codec, rowGroupRows } = options
+  const name = 'saveAsParquet'
+  const partitionBy = partitionColumns(name, options)
+  const sink = (types: ParquetSaveOptions['columns'], isPacked = false): Sink => {
+    const names = Object.keys(types ?? {})
+    const stored = new Set(storedColumns(names, partitionBy))
     const parquet: ParquetSaveOptions = {
-      ...(types !== undefined && { columns: checkedColumns(types) }),
+      ...(types !== undefined && {
+        columns: Object.fromEntries(
+          Object.entries(checkedColumns(types)).filter(([column]) => stored.has(column)),
+        ),
+      }),
       ...(codec !== undefined && { codec }),
       ...(rowGroupRows !== undefined && { rowGroupRows }),
     }
-    const bytes = builtin(writer, [], [parquet])
-    return { name: 'saveAsParquet', action: { bytes, format: 'binary' }, suffix: '.parquet' }
+    const writer = builtin(isPacked ? 'packedParquetBytes' : 'parquetBytes', [], [parquet])
+    const layout: OutputLayout = { format: 'parquet', partitionBy }
+    return laidOut(
+      { name, writer, format: 'binary', suffix: '.parquet', layout },
+      mode,
+      isPacked ? 'packed' : names,
+      names.filter(column => /[\])]\s*$/.test(types?.[column] ?? '')),
+    )
   }
   if (columns !== undefined) return sink(columns)
-  const packedSink = sink(columns, 'packedParquetBytes')
+  const packedSink = sink(columns, true)
   return {
     ...sink(columns),
     inferred: { format: 'parquet', sinkOf: seen => sink(parquetColumns(seen)), packedSink },
   }
 }
 
+/** The same sink for the files that a fragment of SQL has written. */
+export function tableSink({ name, action, suffix, isNamed, layout }: Sink, { mode }: ModeOptions = {}): Sink {
+  const fn = isNamed
+    ? builtin('namedTableFiles', [], [layout.partitionBy, partEnding(suffix, mode)])
+    : builtin('identity')
+  const format = action === 'saveText' ? 'lines' : action.format
+  return { name, action: { steps: [{ op: 'stream', fn }], format }, suffix, isNamed, layout }
+}
+
+/**
+ * Adds the steps that name the files, where `mode` or `partitionBy` need them.
+ * @param columns Those that rows are known to have; 'packed' for the elements of `withSummary`, which name their own.
+ * @param nested Those that are lists or structs of Parquet.
+ */
+function laidOut(
+  { name, writer, format, suffix, layout }: PartSink,
+  mode: SaveMode | undefined,
+  columns: readonly string[] | 'packed' = [],
+  nested: readonly string[] = [],
+): Sink {
+  const { partitionBy } = layout
+  const end = partEnding(suffix, mode)
+  const sink = (isNamed: boolean, ...all: LineageStep[]): Sink => ({
+    name,
+    action: { steps: all, format },
+    suffix,
+    isNamed,
+    layout,
+  })
+  if (partitionBy.length > 0) {
+    const key =
+      columns === 'packed'
+        ? builtin('keyPackedByFolder', [], [partitionBy])
+        : builtin('keyByFolder', [], [layout.format, partitionBy, columns, nested])
+    return sink(
+      true,
+      { op: 'stream', fn: key },
+      { op: 'sort', by: builtin('pairKey'), ascending: true },
+      { op: 'stream', fn: builtin('inFolders', [writer], [end]) },
+    )
+  }
+  if (mode !== 'append') return sink(false, { op: 'stream', fn: writer })
+  return sink(true, { op: 'stream', fn: builtin('namedPart', [writer], [end, columns === 'packed']) })
+}
+
+/** What follows `part-00000`. As in Spark, a random id keeps the files of an append apart from all others. */
+function partEnding(suffix: string, mode: SaveMode | undefined): string {
+  return mode === 'append' ? `-${randomUUID()}${suffix}` : suffix
+}
+
+/** @throws PLAN_INVALID */
+function partitionColumns(operator: string, { partitionBy = [] }: PartitionOptions): string[] {
+  const names = [partitionBy].flat()
+  if (names.some(name => typeof name !== 'string' || name === '') || new Set(names).size < names.length)
+    throw invalid(`${operator}(): partitionBy is a list of distinct column names, such as ['year', 'month']`)
+  if (names.length > PARTITION_COLUMNS_MAX)
+    throw invalid(`${operator}(): partitionBy names at most ${PARTITION_COLUMNS_MAX} columns`)
+  const hidden = names.find(name => /^[._]/.test(name))
+  if (hidden !== undefined)
+    throw invalid(
+      `${operator}(): readers skip folders that begin with _ or ., so rename the partition column "${hidden}"`,
+    )
+  return names
+}
+
 /** The rows as batches of bytes, each partition with a summary of its columns at the end (packed-rows.ts). */
-export function packed(parent: Lineage, label: string, format: RowFormat): Lineage {
-  return steps(parent, label, [{ op: 'stream', fn: builtin('packRows', [], [format]) }])
+export function packed(
+  parent: Lineage,
+  label: string,
+  format: RowFormat,
+  partitionBy: readonly string[] = [],
+): Lineage {
+  return steps(parent, label, [{ op: 'stream', fn: builtin('packRows', [], [format, partitionBy]) }])
 }
 
 /**
  * Infers columns inside one job, where no requester waits between two. Each partition has the summary of all partitions and
  * then its own packed rows, which have waited in a shuffle.
  */
-export function withSummary(parent: Lineage, label: string, format: RowFormat): Lineage {
+export function withSummary(
+  parent: Lineage,
+  label: string,
+  format: RowFormat,
+  partitionBy: readonly string[],
+): Lineage {
   const routed = (from: Lineage, step: LineageStep, partitions: number): Lineage => {
     const by = { kind: 'custom', partitions, fn: builtin('identity') } as const
     return steps(combined(steps(from, label, [step]), label, by, { kind: 'none' }), label, [VALUES])
@@ -109,7 +264,7 @@ export function withSummary(parent: Lineage, label: string, format: RowFormat): 
     const count = probe.partitions(parent)
     if (count === 0) return parent
     const route = { op: 'stream', fn: builtin('routePacked', [], [count]) } as const
-    const all = routed(packed(parent, label, format), route, count + 1)
+    const all = routed(packed(parent, label, format, partitionBy), route, count + 1)
     const only = (kept: number[]): Lineage => ({ op: 'prune', ...origin(label), parent: all, kept })
     const share = { op: 'mapPartitions', fn: builtin('shareSummary', [], [count]) } as const
     const batches = only(Array.from({ length: count }, (_, partition) => partition))
@@ -121,14 +276,17 @@ export function withSummary(parent: Lineage, label: string, format: RowFormat): 
 export function savedLineage(
   lineage: Lineage,
   path: string,
-  { name, action }: Sink,
+  { name, action, isNamed }: Sink,
   /** Copies wanted of each part. @default the mesh's */
   replication?: number,
 ): { lineage: Lineage; action: LineageAction } {
   const copies = replication === undefined ? {} : { replication }
   if (action === 'saveText') return { lineage, action: { kind: action, path, ...copies } }
-  const bytes = steps(lineage, name, [{ op: 'stream', fn: action.bytes }])
-  return { lineage: bytes, action: { kind: 'saveBytes', path, format: action.format, ...copies } }
+  const bytes = steps(lineage, name, action.steps)
+  return {
+    lineage: bytes,
+    action: { kind: 'saveBytes', path, format: action.format, ...copies, ...(isNamed && { isNamed }) },
+  }
 }
 
 function ending(format: string, codec: SaveCodec | undefined): string {

@@ -1,9 +1,23 @@
 import { createHash } from 'node:crypto'
 import { matchesGlob } from 'node:path'
 import { ShoalError } from '../../base/errors.ts'
+import {
+  checkAppend,
+  FileNames,
+  savedTwice,
+  SUCCESS_NAME,
+  type OutputMerge,
+} from '../../base/output-layout.ts'
 import { isReadWhole } from '../../base/text-bytes.ts'
 import { sizeOf, type FoundFile } from '../plan/file-layout.ts'
-import type { CommitOptions, FileResolver, OutputPart } from '../plan/job-runner.ts'
+import { decodePieces } from '../plan/file-pieces.ts'
+import type {
+  CheckOptions,
+  CommitOptions,
+  FileResolver,
+  OutputPart,
+  StagedOutput,
+} from '../plan/job-runner.ts'
 import type { StoredBlock, StoredFile, TextSplit } from '../plan/plan.ts'
 
 /** Splits may be larger by this than an even cut, before one more is made (Hadoop's slop). */
@@ -119,20 +133,73 @@ export class LocalFiles implements FileResolver {
     )
   }
 
-  async checkOutput(path: string): Promise<void> {
-    if (this.list(path).length > 0) throw new ShoalError('ALREADY_EXISTS', { path }, `${path} exists already`)
+  async checkOutput(path: string, options: CheckOptions = {}): Promise<void> {
+    this.#checkOutput(path.replace(/\/+$/, ''), options)
+  }
+
+  #checkOutput(path: string, { append }: CheckOptions): void {
+    const files = this.list(path)
+    if (files.length === 0) return
+    if (append === undefined) throw new ShoalError('ALREADY_EXISTS', { path }, `${path} exists already`)
+    if (this.#contents.has(path))
+      throw new ShoalError('NOT_A_DIRECTORY', { path }, `${path} is a file, not a directory`)
+    const first = files.map(file => file.slice(path.length + 1)).find(name => !/(?:^|\/)[._]/.test(name))
+    if (first !== undefined) checkAppend(path, first, append)
   }
 
   async commitOutput(path: string, parts: readonly OutputPart[], options: CommitOptions = {}): Promise<void> {
     const { suffix = '', overwrite = false } = options
-    if (!overwrite) await this.checkOutput(path)
+    if (!overwrite) this.#checkOutput(path, {})
     for (const old of this.list(path)) this.#contents.delete(old)
     for (const { file } of parts) {
       const staged = `${path}/${file}`
       this.#contents.set(staged + suffix, this.#uncommitted.get(staged) ?? new Uint8Array())
       this.#uncommitted.delete(staged)
     }
-    this.#contents.set(`${path}/_SUCCESS`, new Uint8Array())
+    this.#contents.set(`${path}/${SUCCESS_NAME}`, new Uint8Array())
+  }
+
+  async stageOutput(): Promise<StagedOutput> {
+    const directory = this.newResultPath()
+    const parts = (): [string, Uint8Array][] =>
+      [...this.#uncommitted].filter(([part]) => part.startsWith(`${directory}/`))
+    return {
+      directory,
+      merge: async (path, _partitions, how) =>
+        this.#merge(
+          path.replace(/\/+$/, ''),
+          parts().map(([, encoded]) => encoded),
+          how,
+        ),
+      [Symbol.dispose]: () => {
+        for (const [part] of parts()) this.#uncommitted.delete(part)
+      },
+    }
+  }
+
+  #merge(path: string, parts: readonly Uint8Array[], { mode, ...layout }: OutputMerge): void {
+    const old = this.list(path)
+    if (mode === 'ignore' && old.length > 0) return
+    if (mode !== 'overwrite') this.#checkOutput(path, mode === 'append' ? { append: layout } : {})
+    const taken = new Set(mode === 'append' ? old.flatMap(directoriesOf) : [])
+    const names = new FileNames()
+    const files: [path: string, content: Uint8Array[]][] = []
+    for (const piece of parts.flatMap(encoded => [...decodePieces(encoded)])) {
+      if (piece instanceof Uint8Array) {
+        files.at(-1)![1].push(piece)
+        continue
+      }
+      names.add(piece.file)
+      const file = `${path}/${piece.file}`
+      const clash = directoriesOf(file).find(
+        each => taken.has(each) && (each === file || this.#contents.has(each)),
+      )
+      if (clash !== undefined) throw savedTwice(clash.slice(path.length + 1))
+      files.push([file, []])
+    }
+    if (mode === 'overwrite') for (const file of old) this.#contents.delete(file)
+    for (const [file, content] of files) this.#contents.set(file, Buffer.concat(content))
+    this.#contents.set(`${path}/${SUCCESS_NAME}`, new Uint8Array())
   }
 
   stage(directory: string, file: string, content: Uint8Array): void {

@@ -1,3 +1,5 @@
+import { ShoalError } from '../../base/errors.ts'
+
 /**
  * In the byte stream of a sink, begins a new file: the bytes up to the next marker are its content, which may be empty.
  * A stream has either no markers, and is the partition's one part file, or a marker before each of its files (`Sink.isNamed`).
@@ -37,4 +39,14 @@ export function* decodePieces(encoded: Uint8Array): Generator<FilePiece, void> {
     yield bytes[at] === START ? { file: content.toString() } : content
     at = end
   }
+}
+
+/** Folders that one task of a partitioned save writes to. More are nearly always a mistake, such as an id for a column. */
+export const TASK_FOLDERS_MAX = 10_000
+
+export function tooManyFolders(partitionBy: readonly string[]): ShoalError<'PLAN_INVALID'> {
+  const limit = TASK_FOLDERS_MAX.toLocaleString('en-US')
+  const reason = `one partition has more than ${limit} distinct values of ${partitionBy.join(', ')}`
+  const text = `partitionBy: ${reason}, and each would be a folder: choose columns with fewer values`
+  return new ShoalError('PLAN_INVALID', { reason }, text)
 }

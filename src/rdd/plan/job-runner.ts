@@ -1,4 +1,5 @@
 import type { AbortOptions } from '../../base/deadline.ts'
+import type { OutputLayout, OutputMerge } from '../../base/output-layout.ts'
 import type { FoundFile } from './file-layout.ts'
 import type { DropBroadcast, SharedAtRequester } from '../shared/shared-variables.ts'
 import type { Plan, StoredFile, TextSplit } from './plan.ts'
@@ -74,6 +75,19 @@ export interface CommitOptions extends AbortOptions {
   overwrite?: boolean
 }
 
+export interface CheckOptions extends AbortOptions {
+  /** Files of this layout are to be added, so the directory may exist. */
+  append?: OutputLayout
+}
+
+/** Where the tasks of a sink that names its files store them. Disposing of it removes what was not merged. */
+export interface StagedOutput extends Disposable {
+  /** The path of the plan's action. */
+  readonly directory: string
+  /** Makes the files of all partitions visible below `path`, at once. @throws ALREADY_EXISTS, also for a name that two files have */
+  merge(path: string, partitions: number, how: OutputMerge, options?: AbortOptions): Promise<void>
+}
+
 export interface ResolveOptions extends AbortOptions {
   /** How files of the requester's own machine (`file:` paths) are cut into blocks when they are stored. @default 'binary' */
   cut?: FoundFile['cut']
@@ -101,8 +115,9 @@ export interface FileResolver {
   newResultPath(): string
   /** Removes such a directory; best effort, does not wait. */
   discard(path: string): void
-  /** Throws ALREADY_EXISTS, so that a job fails before it runs and not after. */
-  checkOutput(path: string, options?: AbortOptions): Promise<void>
+  /** Throws ALREADY_EXISTS, or as `checkAppend` does, so that a job fails before it runs and not after. */
+  checkOutput(path: string, options?: CheckOptions): Promise<void>
+  stageOutput(options?: AbortOptions): Promise<StagedOutput>
   /** Keeps the parts saved so far until they are committed, however long the rest takes. Without it nothing ends them. */
   holdOutput?(parts: () => readonly OutputPart[]): Disposable
   /** Makes the saved parts visible, whole and at once, in partition order. */

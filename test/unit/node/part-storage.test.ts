@@ -18,6 +18,7 @@ async function textOf(source: AsyncIterable<Uint8Array>): Promise<string> {
 test('a part that is gathered waits with a lease; one that counts is a file at once, in a directory that is there', async () => {
   const seen: unknown[] = []
   const files = {
+    writeStaged: () => Promise.reject(new Error('not asked')),
     writeOpen: async (path: string, source: AsyncIterable<Uint8Array>, options: object = {}) => {
       seen.push(['open', path, await textOf(source), options])
       return { fileId: ID, blockCount: 2, bytes: 3, degraded: 0, fullDisks: [] }
@@ -39,6 +40,7 @@ test('a part that is gathered waits with a lease; one that counts is a file at o
 
 test('another attempt’s part counts, and this one may write on to its end; other refusals fail the task', async () => {
   const refusing = (code: 'ALREADY_EXISTS' | 'NOT_FOUND') => ({
+    writeStaged: () => Promise.reject(new Error('not asked')),
     writeOpen: () => Promise.reject(new Error('not asked')),
     put: () => Promise.reject(new ShoalError(code, { path: '/b' })),
   })

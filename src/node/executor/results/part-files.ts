@@ -1,5 +1,7 @@
+import { posix } from 'node:path'
 import { hasCode, ShoalError } from '../../../base/index.ts'
 import type { FileFormat, FileService } from '../../../dht/index.ts'
+import { decodePieces, type FilePiece } from '../../../rdd/index.ts'
 import { PEER } from '../../config.ts'
 
 /** A part file that is stored durably; `file` is what commits it, unless it counts already (`PartTarget.kept`). */
@@ -16,6 +18,8 @@ export interface PartTarget {
   replication?: number | undefined
   /** It counts as soon as it is complete: the first attempt's stays, another's is thrown away. */
   kept: boolean
+  /** The bytes are encoded `FilePiece`s, and the part is a directory of their files. It counts as a kept one does. */
+  isNamed?: boolean
 }
 
 interface Part {
@@ -113,10 +117,24 @@ function openPart(put: (source: AsyncIterable<Uint8Array>) => Promise<StoredPart
  * directory is not made here: when it is gone the job is over.
  */
 export async function storePart(
-  files: Pick<FileService, 'put' | 'writeOpen'>,
-  { path, format, replication, kept }: PartTarget,
+  files: Pick<FileService, 'put' | 'writeOpen' | 'writeStaged'>,
+  { path, format, replication, kept, isNamed = false }: PartTarget,
   source: AsyncIterable<Uint8Array>,
 ): Promise<StoredPart> {
+  if (isNamed) {
+    let bytes = 0
+    const pieces = async function* (): AsyncGenerator<FilePiece, void> {
+      for await (const chunk of source) {
+        for (const piece of decodePieces(chunk)) {
+          if (piece instanceof Uint8Array) bytes += piece.length
+          yield piece
+        }
+      }
+    }
+    const place = { directory: posix.dirname(path), part: posix.basename(path) }
+    await files.writeStaged({ ...place, format, replication, leaseMs: PEER.partLeaseMs }, pieces())
+    return { file: '', bytes }
+  }
   if (!kept) {
     const options = { format, replication, near: true, parents: true, leaseMs: PEER.partLeaseMs }
     const { fileId, blockCount, bytes } = await files.writeOpen(path, source, options)

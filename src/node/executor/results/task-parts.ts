@@ -37,9 +37,15 @@ export class TaskParts {
 
   #targetOf({ jobId, input }: RunningTask): PartTarget {
     const { partition, term, attempt } = input.id
-    const { path, format, replication, kept } = this.#ports.saveOf(jobId) ?? NOWHERE
-    if (kept !== undefined) {
-      return { path: `${path}/${partName(partition, kept.suffix)}`, format, replication, kept: true }
+    const { path, format, replication, kept, isNamed = false } = this.#ports.saveOf(jobId) ?? NOWHERE
+    if (kept !== undefined || isNamed) {
+      return {
+        path: `${path}/${partName(partition, kept?.suffix ?? '')}`,
+        format,
+        replication,
+        kept: true,
+        isNamed,
+      }
     }
     const part = partName(partition, '')
     const job = jobId.replaceAll('/', '-')

@@ -20,7 +20,7 @@ import { DETACHED_JOB_OPTIONS } from '../option-names.ts'
 import { partialsOf, type DetachableAction } from './result-actions.ts'
 import { sketch } from '../run.ts'
 import { sampleColumns } from '../saved-columns.ts'
-import { checkOutput, type OutputOptions } from '../saving.ts'
+import { checkOutput, modeOf, type OutputOptions } from '../saving.ts'
 
 /** What `run` and `save` do for a client that waits, the mesh does here on its own: it goes on whether or not the client lives. */
 
@@ -49,16 +49,34 @@ export async function detachSaving(
   options: Detaching,
   path: string,
   sink: Sink,
-  { overwrite = false, replication }: OutputOptions = {},
+  saving: OutputOptions = {},
 ): Promise<DetachedJob<void>> {
   const { signal } = options
-  const { name, inferred } = sink
-  await checkOutput(dataset, path, name, { overwrite, signal })
-  const output = { kind: 'files', path, overwrite, ttlMs: options.ttlMs } as const
+  const { replication } = saving
+  const { name, inferred, isNamed, layout } = sink
+  if (!(await checkOutput(dataset, path, sink, { ...saving, signal }))) {
+    // The caller still gets a job to wait for.
+    const nothing = derived(dataset, { op: 'parallelize', ...origin(name), slices: [] })
+    return handOver<void>(
+      nothing,
+      options,
+      '',
+      { ...objectSink(), name },
+      { kind: 'result', fold: 'none', ttlMs: options.ttlMs },
+    )
+  }
+  const mode = modeOf(name, saving)
+  const output: DetachedOutput = {
+    kind: 'files',
+    path,
+    overwrite: mode === 'overwrite',
+    ttlMs: options.ttlMs,
+    ...((isNamed || mode === 'ignore') && { merge: { mode, ...layout } }),
+  }
   if (inferred === undefined) return handOver<void>(dataset, options, path, sink, output, replication)
   if (runsUserCode(dataset.lineage)) {
     // A cache would belong to this client, and make it wait for all rows.
-    const rows = derived(dataset, withSummary(dataset.lineage, name, inferred.format))
+    const rows = derived(dataset, withSummary(dataset.lineage, name, inferred.format, layout.partitionBy))
     return handOver<void>(rows, options, path, inferred.packedSink, output, replication)
   }
   const labels = dataset.environment.runner.labels(options)

@@ -4,19 +4,21 @@ import type { ParquetSaveOptions } from '../../engine/formats/parquet-bytes.ts'
 import { checkOptionsOf } from '../../known-options.ts'
 import { invalid } from '../../lineage/arguments.ts'
 import {
+  binarySink,
   csvSink,
   jsonLinesSink,
   objectSink,
   parquetSink,
   textSink,
   type PackedOptions,
+  type PartitionOptions,
 } from '../../lineage/saved-lineage.ts'
 import type { DetachedJob, DetachOptions } from '../../plan/detached-job.ts'
-import type { Dataset, Elements } from '../dataset.ts'
+import type { Dataset, Elements, Pair } from '../dataset.ts'
 import { detach, detachSaving, type Detaching } from './detach.ts'
 import { DETACHED_OPTIONS } from '../option-names.ts'
 import * as results from './result-actions.ts'
-import type { OutputOptions } from '../saving.ts'
+import type { FileContent, OutputOptions } from '../saving.ts'
 
 /**
  * The actions that can do without a client. Each resolves when the mesh has taken the job on; the jobs that a plan needs first
@@ -51,22 +53,33 @@ export class DetachedActions<T> {
     return detachSaving(this.#dataset, this.#options, path, objectSink(options), options)
   }
 
-  async saveAsJsonLines(path: string, options?: OutputOptions & PackedOptions): Promise<DetachedJob<void>> {
+  async saveAsJsonLines(
+    path: string,
+    options?: OutputOptions & PackedOptions & PartitionOptions,
+  ): Promise<DetachedJob<void>> {
     return detachSaving(this.#dataset, this.#options, path, jsonLinesSink(options), options)
   }
 
   async saveAsCsv(
     path: string,
-    options?: OutputOptions & PackedOptions & CsvSaveOptions,
+    options?: OutputOptions & PackedOptions & PartitionOptions & CsvSaveOptions,
   ): Promise<DetachedJob<void>> {
     return detachSaving(this.#dataset, this.#options, path, csvSink(options), options)
   }
 
   async saveAsParquet(
     path: string,
-    options?: OutputOptions & ParquetSaveOptions,
+    options?: OutputOptions & PartitionOptions & ParquetSaveOptions,
   ): Promise<DetachedJob<void>> {
     return detachSaving(this.#dataset, this.#options, path, parquetSink(options), options)
+  }
+
+  async saveAsBinaryFiles(
+    this: DetachedActions<Pair<string, FileContent>>,
+    path: string,
+    options?: OutputOptions,
+  ): Promise<DetachedJob<void>> {
+    return detachSaving(this.#dataset, this.#options, path, binarySink(), options)
   }
 
   /** All elements, in partition order. */

@@ -4,6 +4,14 @@ import { encodeRows } from '../../codec/index.ts'
 import { csvLayout, csvText, type CsvLayout } from './csv/csv-text.ts'
 import { ENGINE } from '../config.ts'
 import { jsonText } from './json-text.ts'
+import {
+  binaryFiles,
+  inFolders,
+  keyByFolder,
+  keyPackedByFolder,
+  namedPart,
+  namedTableFiles,
+} from './named-files.ts'
 import { lookAtRows } from './rows-seen.ts'
 import { packedSummary, packRows, routePacked, shareSummary, unpackRows, writePacked } from './packed-rows.ts'
 import { parquetBytes, parquetColumns, type ParquetSaveOptions } from './parquet-bytes.ts'
@@ -16,11 +24,19 @@ export type Bytes = AsyncIterable<Uint8Array>
 
 /** Builtins of `stream` steps that make the bytes of a part file, for the action `saveBytes`. */
 export const FILE_WRITERS: Record<string, BuiltinMaker> = {
-  textBytes: (codec: SaveCodec): StreamFunction => saved(chunks => inText(chunks, lines), codec),
+  textBytes: (codec: SaveCodec | null): StreamFunction => saved(chunks => inText(chunks, lines), codec),
   jsonBytes: (codec: SaveCodec | null): StreamFunction => saved(chunks => inText(chunks, jsonLines), codec),
   csvBytes: csvWriter,
   objectBytes: (codec: SaveCodec | null): StreamFunction => saved(objectBytes, codec),
   parquetBytes: parquetWriter,
+
+  // These name their files.
+  binaryFiles,
+  namedPart,
+  namedTableFiles,
+  keyByFolder,
+  keyPackedByFolder,
+  inFolders,
 
   // These infer the columns of a save.
   lookAtRows,

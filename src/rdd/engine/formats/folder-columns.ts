@@ -1,26 +1,59 @@
+import { SEGMENT_BYTES_MAX, unescapeFolder } from '../../../base/output-layout.ts'
+import { numberText } from './json-text.ts'
+
 /** What Spark and Hive write for a value that is missing. */
 const MISSING = '__HIVE_DEFAULT_PARTITION__'
+/** What DuckDB writes for it. */
+const SQL_MISSING = 'NULL'
+
+/** The characters that Spark and Hive escape, and NUL. */
+// oxlint-disable-next-line no-control-regex
+const ESCAPED = /[\0-\x1f"#%'*/:=?\\\x7f{[\]^]/g
 
 /**
  * The columns that the folders of a file name, as Spark, Arrow and DuckDB write datasets: `/sales/year=2025/part-0.csv` has
  * a column `year`. All its rows have the same values, which are texts, or null.
+ * @param isSql `NULL` is null too.
  */
-export function folderColumns(path: string): Record<string, string | null> {
+export function folderColumns(path: string, isSql = false): Record<string, string | null> {
   const columns: Record<string, string | null> = {}
   for (const folder of path.split('/').slice(0, -1)) {
     const at = folder.indexOf('=')
     if (at <= 0) continue
     const value = folder.slice(at + 1)
-    columns[decoded(folder.slice(0, at))] = value === MISSING ? null : decoded(value)
+    const isNull = value === MISSING || (isSql && value === SQL_MISSING)
+    columns[unescapeFolder(folder.slice(0, at))] = isNull ? null : unescapeFolder(value)
   }
   return columns
 }
 
-/** Characters that no folder may have are written as in URLs; a % of its own stands for itself. */
-function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text)
-  } catch {
-    return text
-  }
+/** The folder of the rows that have this `folderValue` in a column. @throws TypeError when its name is too long */
+export function folderName(column: string, value: string | null): string {
+  // An escaped first letter keeps these two strings from being read as null.
+  const special = value === MISSING || value === SQL_MISSING ? /^./ : ESCAPED
+  const name = `${column.replace(ESCAPED, escaped)}=${value?.replace(special, escaped) ?? MISSING}`
+  if (Buffer.byteLength(name) <= SEGMENT_BYTES_MAX) return name
+  throw new TypeError(
+    `partitionBy: a value of column "${column}" is too long for a folder name of ${SEGMENT_BYTES_MAX} bytes: ${name.slice(0, 60)}…`,
+  )
+}
+
+/** A value of a partition column as Spark writes it, in UTC. An empty string is null. @throws TypeError for other than plain values */
+export function folderValue(value: unknown, column: string): string | null {
+  if (value === null || value === undefined || value === '') return null
+  if (typeof value === 'string') return value
+  if (typeof value === 'number') return numberText(value)
+  if (typeof value === 'bigint' || typeof value === 'boolean') return String(value)
+  if (value instanceof Date && !Number.isNaN(value.getTime()))
+    return value
+      .toISOString()
+      .replace('T', ' ')
+      .replace(/(?:\.000)?Z$/, '')
+  throw new TypeError(
+    `partitionBy: column "${column}" has a value that cannot name a folder: use strings, numbers, bigints, booleans or valid dates`,
+  )
+}
+
+function escaped(character: string): string {
+  return `%${character.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`
 }

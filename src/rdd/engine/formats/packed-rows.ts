@@ -1,6 +1,8 @@
+import { types } from 'node:util'
 import { decodeRows, RowEncoder } from '../../codec/index.ts'
 import type { StreamFunction } from '../stream-step.ts'
 import { csvValue } from './csv/csv-text.ts'
+import { folderValue } from './folder-columns.ts'
 import { hintAtTypedArrays, parquetValue } from './parquet-column.ts'
 import { isRecord, RowsLook, type RowsSeen } from './rows-seen.ts'
 
@@ -19,8 +21,7 @@ const BATCH_BYTES = 128 * 1024
  * Packs a partition. The row codec would drop `toJSON` methods and refuse functions, so nested values are converted here to
  * what the file will have.
  */
-export function packRows(format: RowFormat): StreamFunction {
-  const plain = format === 'csv' ? csvRow : parquetRow
+export function packRows(format: RowFormat, partitionBy: readonly string[] = []): StreamFunction {
   return async function* (chunks, _partition, _signal, task) {
     const look = new RowsLook()
     const encoder = new RowEncoder()
@@ -28,7 +29,7 @@ export function packRows(format: RowFormat): StreamFunction {
       for (const row of rows) {
         look.add(row)
         if (format === 'parquet') hintAtTypedArrays(row, task)
-        encoder.append(plain(row))
+        encoder.append(plainRow(format, partitionBy.length === 0 ? row : withFolderValues(row, partitionBy)))
         if (encoder.heldBytes >= BATCH_BYTES) yield [encoder.finish()]
       }
     }
@@ -76,8 +77,21 @@ export function writePacked(writerOf: (seen: RowsSeen) => StreamFunction): Strea
   }
 }
 
-async function* flattened<T>(chunks: AsyncIterable<Iterable<T>>): AsyncGenerator<T, undefined> {
+export async function* flattened<T>(chunks: AsyncIterable<Iterable<T>>): AsyncGenerator<T, undefined> {
   for await (const chunk of chunks) yield* chunk
+}
+
+/** A copy that survives the row codec, and is written as the row would be. */
+export function plainRow(format: RowFormat, row: unknown, nested: readonly string[] = []): unknown {
+  return format === 'csv' ? csvRow(row) : parquetRow(row, nested)
+}
+
+/** Folders show dates otherwise than files do, and refuse objects. */
+function withFolderValues(row: unknown, partitionBy: readonly string[]): unknown {
+  if (!isRecord(row)) return row
+  const copy = { ...row }
+  for (const column of partitionBy) if (column in row) copy[column] = folderValue(row[column], column)
+  return copy
 }
 
 function csvRow(row: unknown): unknown {
@@ -86,8 +100,21 @@ function csvRow(row: unknown): unknown {
 }
 
 /** The writer refuses a row that is no record, whatever it was. */
-function parquetRow(row: unknown): unknown {
-  return isRecord(row) ? withValues(row, parquetValue) : null
+function parquetRow(row: unknown, nested: readonly string[]): unknown {
+  if (!isRecord(row)) return null
+  if (nested.length === 0) return withValues(row, parquetValue)
+  return withValues(row, (value, column) =>
+    (nested.includes(column) ? nestedValue : parquetValue)(value, column),
+  )
+}
+
+/** A copy of a list or struct, which must not become JSON. */
+function nestedValue(value: unknown, column: string): unknown {
+  if (types.isTypedArray(value) && !(value instanceof Uint8Array)) return value.slice()
+  if (Array.isArray(value) || value instanceof Set)
+    return Array.from(value, item => nestedValue(item, column))
+  if (isRecord(value) && !('toJSON' in value)) return withValues(value, field => nestedValue(field, column))
+  return parquetValue(value, column)
 }
 
 function withValues(

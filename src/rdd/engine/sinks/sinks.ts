@@ -1,6 +1,7 @@
 import type { PairEncoder, RowEncoder } from '../../codec/index.ts'
 import { NO_BYTES } from '../blocks/block.ts'
 import { ENGINE } from '../config.ts'
+import type { FilePiece } from '../../plan/file-pieces.ts'
 import type { SinkCode, UserFunction } from '../loop-spec.ts'
 import { bucketOf, hashKey, hashString } from '../../values/hashing.ts'
 import type { PartitionOf } from '../builtins/partition-function.ts'
@@ -100,8 +101,8 @@ export function foldSink(fn: UserFunction, action: string): SinkCode {
 
 export interface TextState {
   text: string
-  /** Encoded text that the task writes before the next slice. */
-  chunks: Uint8Array[]
+  /** What the task writes before the next slice. */
+  chunks: FilePiece[]
   bytes: number
   /** Elements so far. Each is a line. */
   lines: number
@@ -122,9 +123,9 @@ export const bytesSink: SinkCode = {
   parts: { takeBytes },
 }
 
-function takeBytes(state: TextState, bytes: Uint8Array): void {
-  state.bytes += bytes.length
-  state.chunks.push(bytes)
+function takeBytes(state: TextState, piece: FilePiece): void {
+  if (piece instanceof Uint8Array) state.bytes += piece.length
+  state.chunks.push(piece)
 }
 
 export function cutText(state: TextState, text: string): void {

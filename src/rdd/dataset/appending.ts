@@ -1,0 +1,38 @@
+import type { AbortOptions } from '../../base/deadline.ts'
+import { withHead } from '../../base/byte-head.ts'
+import { cannotAppend } from '../../base/output-layout.ts'
+import { unpacked } from '../../base/unpacked.ts'
+import { HEADER_BYTES, MAGIC } from '../codec/batch-format.ts'
+import { sizeOf } from '../plan/file-layout.ts'
+import type { FileResolver } from '../plan/job-runner.ts'
+
+/** Part files that are searched for one that is not empty. */
+const PARTS_LOOKED_AT = 64
+
+/** Text and object files are named alike, so only their first bytes show which of them a directory holds. @throws PLAN_INVALID */
+export async function checkPlainAppend(
+  files: FileResolver,
+  path: string,
+  isObjects: boolean,
+  options: AbortOptions,
+): Promise<void> {
+  const names = (await files.namesIn?.(path, PARTS_LOOKED_AT, options)) ?? []
+  for (const name of names.filter(each => each.startsWith('part-'))) {
+    const [file] = await files.resolveFiles(
+      [`${path.replace(/\/$/, '')}/${name}`.replaceAll(/[\\*?[\]{}]/g, '\\$&')],
+      options,
+    )
+    if (file === undefined) continue
+    const bytes = unpacked(file.path, files.readStored(file, 0, sizeOf(file.blocks), options))
+    const { head, close } = await withHead(bytes, HEADER_BYTES)
+    await close()
+    if (head.length === 0) continue
+    // Text may begin with the same two bytes, but has no zero among its first ones.
+    const hasObjects = head[0]! + 256 * (head[1] ?? 0) === MAGIC && head.subarray(0, HEADER_BYTES).includes(0)
+    if (hasObjects === isObjects) return
+    throw cannotAppend(
+      path,
+      hasObjects ? `it holds objects (${name}), not text` : `it holds text (${name}), not objects`,
+    )
+  }
+}
