@@ -1,7 +1,9 @@
 import { z } from 'zod'
 import { asBlockId, asFileId, asPeerId } from '../base/index.ts'
+import { SAVED_NAME_BYTES_MAX } from '../base/output-layout.ts'
+import { outputMerge } from '../base/output-merge-schema.ts'
 import { BLOCK_ID_PATTERN, FILE_ID_PATTERN } from './block-id.ts'
-import { NAMESPACE_DEFAULTS } from './config.ts'
+import { NAMESPACE_DEFAULTS, STAGED_FILES_PER_ENTRY } from './config.ts'
 import type { DhtCommand } from './dht-commands.ts'
 import { PATH_BYTES_MAX } from './paths.ts'
 
@@ -140,6 +142,43 @@ const schema = z.discriminatedUnion('type', [
     suffix: z.string().max(64).exactOptional(),
     overwrite: z.boolean().exactOptional(),
     marker: fileId.exactOptional(),
+    session,
+  }),
+  z.object({
+    type: z.literal('begin-files'),
+    path,
+    fileIds: z.array(fileId).max(STAGED_FILES_PER_ENTRY),
+    leaseMs,
+    format: z.enum(['lines', 'csv', 'binary']),
+    replication: z.int().positive(),
+    session,
+  }),
+  z.object({
+    type: z.literal('stage-files'),
+    directory: path,
+    attempt: name,
+    before: count,
+    files: z
+      .array(
+        z.object({
+          name: z.string().max(SAVED_NAME_BYTES_MAX),
+          fileId,
+          blockCount: count,
+          block: block.exactOptional(),
+        }),
+      )
+      .max(STAGED_FILES_PER_ENTRY),
+    part: name.exactOptional(),
+    session,
+  }),
+  z.object({
+    type: z.literal('merge-output'),
+    path,
+    winner: z.string().min(1).max(256),
+    directory: path,
+    parts: count,
+    merge: outputMerge,
+    marker: fileId,
     session,
   }),
   z.object({ type: z.literal('expire-leases'), session }),

@@ -51,6 +51,9 @@ export const NAMESPACE_DEFAULTS: NamespaceLimits = {
   resultsPerSessionMax: 64,
 }
 
+/** Files in one `begin-files` or `stage-files`: with the longest names and 16 holders each, they fit into a log entry. */
+export const STAGED_FILES_PER_ENTRY = 100
+
 /** What `rm` puts into the trash ends after this long, by log time. */
 export const TRASH_AGE_MS = 86_400_000
 

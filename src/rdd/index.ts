@@ -10,6 +10,7 @@ export {
 } from './closure/index.ts'
 export { expireCopies } from './duckdb/parquet/parquet-copy.ts'
 export { JobTracer } from './story/job-tracer.machine.ts'
+export { decodePieces, type FilePiece } from './plan/file-pieces.ts'
 export { packLocations, unpackLocations } from './plan/packed-locations.ts'
 export * from './plan/partition-inputs.ts'
 export * from './plan/planner.ts'

@@ -21,6 +21,7 @@ export async function planOf(action: (context: DatasetContext) => Promise<unknow
     keep: () => Promise.reject(new Error('no files here')),
     async *readStored() {},
     checkOutput: () => Promise.resolve(),
+    stageOutput: () => Promise.reject(new Error('no files here')),
     commitOutput: () => Promise.resolve(),
   }
   const context = new DatasetContext({ runner, files })

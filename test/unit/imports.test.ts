@@ -91,7 +91,7 @@ const FLOORS: Record<string, Record<string, string>[]> = {
       executor: 'executor cache/replica-targets results/part-files',
       jobs:
         'leader/job-leader leader/job-service leader/deferred-replies requester/job-client requester/program-environment events/* ' +
-        'detached/detached-client detached/detached-driver detached/detached-service',
+        'detached/detached-client detached/detached-driver detached/detached-service version-gate',
     },
     {
       broadcast: 'index messages',

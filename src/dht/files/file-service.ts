@@ -12,6 +12,7 @@ import { fileAppend, fileGet, filePut } from '../messages/file-messages.ts'
 import { NamespaceService } from './namespace-service.ts'
 import type { BlockStatus } from '../namespace-types.ts'
 import { OrphanCollector, type SweepResult } from '../health/orphan-collector.ts'
+import { StagedWriter, type StagedTarget } from './staged-writer.ts'
 import type { WriteOptions } from './write-opening.ts'
 
 /**
@@ -20,6 +21,7 @@ import type { WriteOptions } from './write-opening.ts'
  */
 export class FileService implements AsyncDisposable {
   readonly #writer: FileWriter
+  readonly #staged: (target: StagedTarget) => StagedWriter
   readonly #reader: FileReader
   readonly #blockReader: BlockReader
   readonly #blocks: BlockService
@@ -39,6 +41,7 @@ export class FileService implements AsyncDisposable {
     this.#writer = new FileWriter(ports, all, this.#blocks.sink, (path, block, range) =>
       this.#blockReader.read(path, block, range),
     )
+    this.#staged = target => new StagedWriter(ports, all, this.#blocks.sink, this.#writer, target)
     this.#reader = new FileReader(ports, all, this.#blockReader)
     this.#orphans = new OrphanCollector(ports, all, blockId => this.#blocks.isSurplus(blockId))
     this.#register(ports, new NamespaceService(ports))
@@ -63,6 +66,14 @@ export class FileService implements AsyncDisposable {
     options: WriteOptions & { leaseMs?: number } = {},
   ): Promise<OpenFile> {
     return this.#writer.writeOpen(path, source, options)
+  }
+
+  /** Writes files, each behind a marker with its name, that become one part of a job for `merge-output`. */
+  async writeStaged(
+    target: StagedTarget,
+    source: AsyncIterable<Uint8Array | { file: string }>,
+  ): Promise<void> {
+    return this.#staged(target).write(source)
   }
 
   /** Looks a file up and streams it, or a part of it. */

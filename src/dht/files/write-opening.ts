@@ -117,7 +117,7 @@ export async function openWrite(
 const NEAR_DRAWS_MAX = 1024
 
 /** An id whose first partition belongs to this peer, since where partitions lie follows from ids. */
-function nearFileId(ports: FileServicePorts, replication: number): FileId {
+export function nearFileId(ports: FileServicePorts, replication: number): FileId {
   const { slotCount } = ports.slots()
   const { self } = ports.transport
   let fileId = newFileId(ports.random)

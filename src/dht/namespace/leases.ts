@@ -99,8 +99,8 @@ export function needToken(command: NamespaceCommand, token: string | undefined):
   throw badCommand(command, 'a token has 1 to 64 letters, digits, _ or -')
 }
 
-export function needLease({ state, limits }: CommandContext): void {
+export function needLease({ state, limits }: CommandContext, count = 1): void {
   const limit = limits.leasesMax
-  if (state.writes.size < limit) return
+  if (state.writes.size + count <= limit) return
   throw new ShoalError('BUSY', { what: 'open writes', limit }, `${limit} writes are open; try again later`)
 }

@@ -5,6 +5,7 @@ import * as changes from './changes.ts'
 import type { NamespaceCommand, NamespaceResult } from './namespace-commands.ts'
 import { badCommand, type CommandContext } from './command-context.ts'
 import * as leases from './leases.ts'
+import { mergeOutput } from './merged-outputs.ts'
 import { mv } from './moves.ts'
 import { commitOutput } from './outputs.ts'
 import { NamespaceQueries } from './namespace-queries.ts'
@@ -14,6 +15,7 @@ import { NamespaceState } from './namespace-state.ts'
 import type { NamespacePart } from './namespace-snapshot-parts.ts'
 import { NamespaceSnapshotReader } from './namespace-snapshot-reader.ts'
 import { namespaceParts } from './namespace-snapshot-writer.ts'
+import { beginFiles, stageFiles } from './staged-files.ts'
 import * as writes from './writes.ts'
 import { SessionTable, type SessionRow } from './session-table.ts'
 
@@ -158,6 +160,12 @@ function perform(context: CommandContext, command: NamespaceCommand): NamespaceR
       return leases.expireLeases(context)
     case 'commit-output':
       return commitOutput(context, command)
+    case 'begin-files':
+      return beginFiles(context, command)
+    case 'stage-files':
+      return stageFiles(context, command)
+    case 'merge-output':
+      return mergeOutput(context, command)
     case 'mv':
       return mv(context, command)
     case 'rm':

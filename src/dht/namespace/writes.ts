@@ -164,7 +164,10 @@ export function complete(
   return write
 }
 
-function faultOf({ index, sizeBytes, sha256, holders }: BlockReport, blocksMax: number): string | undefined {
+export function faultOf(
+  { index, sizeBytes, sha256, holders }: BlockReport,
+  blocksMax: number,
+): string | undefined {
   if (index >= blocksMax) return `a file has at most ${blocksMax} blocks`
   if (!Number.isSafeInteger(sizeBytes) || sizeBytes < 1) return 'a block has at least one byte'
   if (!SHA256_PATTERN.test(sha256)) return 'its SHA-256 has 64 hexadecimal digits'

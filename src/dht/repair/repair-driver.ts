@@ -230,6 +230,8 @@ export class RepairDriver implements Disposable {
     switch (command.type) {
       case 'add-blocks':
         return command.blocks.map(block => slotOf(command.fileId, block.index, slotCount))
+      case 'stage-files':
+        return command.files.map(({ fileId }) => slotOf(fileId, 0, slotCount))
       case 'report-holders':
         return command.blocks.flatMap(({ blockId }) => {
           const name = parseBlockId(blockId)
@@ -261,6 +263,8 @@ export class RepairDriver implements Disposable {
       case 'set-attributes':
       case 'touch':
       case 'commit-output':
+      case 'begin-files':
+      case 'merge-output':
       case 'expire-leases':
         break
     }

@@ -155,9 +155,11 @@ function detachedPorts(meshLog: MeshLog, files: FileService, log: Logger): Detac
       return await collect(body, JOBS.planBytesMax)
     },
     record: async (command, options) => (await meshLog.proposeJob(command, options)) as JobsResult,
-    commitOutput: async ({ marker, ...output }, options) => {
+    commitOutput: async ({ merge, gathered, overwrite, ...output }, options) => {
       const result = await meshLog.proposeDht(
-        { type: 'commit-output', ...output, parts: [], marker },
+        merge === undefined
+          ? { type: 'commit-output', ...output, parts: [], gathered, overwrite }
+          : { type: 'merge-output', ...output, directory: gathered.directory, parts: gathered.files, merge },
         options,
       )
       return result.ok ? undefined : result.error

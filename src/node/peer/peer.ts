@@ -321,6 +321,12 @@ class RunningPeer implements Peer {
       if (command.part === 'dht') this.#repair.onApplied(command.command)
       if (command.part === 'dht' && command.command.type === 'commit-file')
         this.#onFile(command.command.fileId)
+      if (
+        command.part === 'dht' &&
+        command.command.type === 'stage-files' &&
+        command.command.part !== undefined
+      )
+        this.#jobs.leading?.detached?.onFile(`${command.command.directory}/${command.command.part}`)
     })
     this.#meshLog.onRestored(() => this.#onMembersChanged())
     this.#transport.setWantedPeers(() =>

@@ -6,7 +6,7 @@ import type { ParquetSaveOptions } from '../engine/formats/parquet-bytes.ts'
 import type { ParquetOptions } from '../engine/formats/parquet-reader.ts'
 import { OR_A_NUMBER, type OptionNames } from '../known-options.ts'
 import type { AsyncOptions, BatchOptions } from '../lineage/external.ts'
-import type { PackedOptions } from '../lineage/saved-lineage.ts'
+import type { PackedOptions, PartitionOptions } from '../lineage/saved-lineage.ts'
 import type { TextFileOptions } from '../lineage/sources.ts'
 import type { DetachOptions, ResultOptions } from '../plan/detached-job.ts'
 import type { AccumulatorParam } from '../shared/accumulator.ts'
@@ -20,7 +20,7 @@ const ABORT = { signal: true } satisfies OptionNames<AbortOptions>
 const JOB = { ...ABORT, name: true, taskTimeoutMs: true, speculation: true } as const
 const ACTION = { ...JOB, tags: true } satisfies OptionNames<ActionOptions>
 const ASYNC = { concurrency: true, retries: true } satisfies OptionNames<AsyncOptions>
-const OUTPUT = { overwrite: true, replication: true } satisfies OptionNames<OutputOptions>
+const OUTPUT = { mode: true, overwrite: true, replication: true } satisfies OptionNames<OutputOptions>
 const PACKED = { ...OUTPUT, codec: true } satisfies OptionNames<OutputOptions & PackedOptions>
 const CSV_TEXT = {
   header: true,
@@ -29,13 +29,15 @@ const CSV_TEXT = {
   quote: true,
   escapeFormulas: true,
 } satisfies OptionNames<CsvSaveOptions>
-const CSV_SAVE = { ...PACKED, ...CSV_TEXT } as const
+const JSON_SAVE = { ...PACKED, partitionBy: true } as const
+const CSV_SAVE = { ...JSON_SAVE, ...CSV_TEXT } as const
 const PARQUET_SAVE = {
   ...OUTPUT,
   columns: true,
   codec: true,
   rowGroupRows: true,
-} satisfies OptionNames<ParquetSaveOptions>
+  partitionBy: true,
+} satisfies OptionNames<ParquetSaveOptions & PartitionOptions>
 const READING = { encoding: true, strict: true } satisfies OptionNames<TextReading>
 const TEXT_FILE = { ...READING, minPartitions: true } satisfies OptionNames<TextFileOptions>
 const TEXT_SOURCE = { ...TEXT_FILE, [OR_A_NUMBER]: true } as const
@@ -155,7 +157,8 @@ export const RDD_OPTIONS = {
   forEachPartitionAsync: [1, ACTION],
   saveAsTextFile: [1, { ...ACTION, ...PACKED }],
   saveAsObjectFile: [1, { ...ACTION, ...PACKED }],
-  saveAsJsonLines: [1, { ...ACTION, ...PACKED }],
+  saveAsBinaryFiles: [1, { ...ACTION, ...OUTPUT }],
+  saveAsJsonLines: [1, { ...ACTION, ...JSON_SAVE }],
   saveAsCsv: [1, { ...ACTION, ...CSV_SAVE }],
   saveAsParquet: [1, { ...ACTION, ...PARQUET_SAVE }],
   detached: [0, { ...JOB, ttlMs: true } satisfies OptionNames<DetachOptions>],
@@ -179,7 +182,8 @@ export const TABLE_OPTIONS = {
 export const DETACHED_OPTIONS = {
   saveAsTextFile: [1, PACKED],
   saveAsObjectFile: [1, PACKED],
-  saveAsJsonLines: [1, PACKED],
+  saveAsBinaryFiles: [1, OUTPUT],
+  saveAsJsonLines: [1, JSON_SAVE],
   saveAsCsv: [1, CSV_SAVE],
   saveAsParquet: [1, PARQUET_SAVE],
   collect: [0, {}],

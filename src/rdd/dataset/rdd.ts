@@ -14,7 +14,15 @@ import * as joins from '../lineage/joins.ts'
 import type { Lineage } from '../lineage/lineage.ts'
 import * as partitions from '../lineage/partitions.ts'
 import * as sampling from '../lineage/sampling.ts'
-import { csvSink, jsonLinesSink, objectSink, parquetSink, textSink } from '../lineage/saved-lineage.ts'
+import {
+  binarySink,
+  csvSink,
+  jsonLinesSink,
+  objectSink,
+  parquetSink,
+  textSink,
+  type PartitionOptions,
+} from '../lineage/saved-lineage.ts'
 import * as sorting from '../lineage/sorting.ts'
 import { withResources } from '../lineage/with-resources.ts'
 import type { DetachOptions } from '../plan/detached-job.ts'
@@ -36,7 +44,7 @@ import * as pairs from './actions/pair-actions.ts'
 import * as results from './actions/result-actions.ts'
 import { run, type ActionOptions } from './run.ts'
 import { saveWithColumns } from './saved-columns.ts'
-import { save, type PackedSaveOptions, type SaveOptions } from './saving.ts'
+import { save, type FileContent, type PackedSaveOptions, type SaveOptions } from './saving.ts'
 
 type PartitionFunc<K> = (key: K) => number
 /** A list of values for each dataset. */
@@ -894,7 +902,7 @@ export class RDD<T> implements AsyncIterable<T> {
 
   // Actions that write a mesh directory: one part file (`part-00000…`) for each partition and an empty `_SUCCESS`.
   // All of it appears at once when the job is done, and nothing of it when the job fails, whoever dies meanwhile.
-  // They reject with ALREADY_EXISTS before anything runs, unless asked to overwrite.
+  // They reject with ALREADY_EXISTS before anything runs, unless `mode` says otherwise.
 
   /** `String(element)` and a newline for each element. Objects without a text of their own are refused. */
   async saveAsTextFile(path: string, options?: PackedSaveOptions): Promise<void> {
@@ -907,18 +915,33 @@ export class RDD<T> implements AsyncIterable<T> {
   }
 
   /** The JSON of each element and a newline; bigints, NaN, maps and sets too. */
-  async saveAsJsonLines(path: string, options?: PackedSaveOptions): Promise<void> {
+  async saveAsJsonLines(path: string, options?: PackedSaveOptions & PartitionOptions): Promise<void> {
     return save(this.#dataset, path, jsonLinesSink(options), options)
   }
 
   /** Rows that are arrays or objects (their values by column), as RFC 4180 has it. */
-  async saveAsCsv(path: string, options?: PackedSaveOptions & CsvSaveOptions): Promise<void> {
+  async saveAsCsv(
+    path: string,
+    options?: PackedSaveOptions & PartitionOptions & CsvSaveOptions,
+  ): Promise<void> {
     return saveWithColumns(this.#dataset, path, csvSink(options), options)
   }
 
   /** Rows that are objects, by column; columns may be empty (null) in each row. */
-  async saveAsParquet(path: string, options?: SaveOptions & ParquetSaveOptions): Promise<void> {
+  async saveAsParquet(
+    path: string,
+    options?: SaveOptions & PartitionOptions & ParquetSaveOptions,
+  ): Promise<void> {
     return saveWithColumns(this.#dataset, path, parquetSink(options), options)
+  }
+
+  /** A file for each pair of name and content. A name is relative to `path`, may have folders, and must be unique. */
+  async saveAsBinaryFiles(
+    this: RDD<Pair<string, FileContent>>,
+    path: string,
+    options?: SaveOptions,
+  ): Promise<void> {
+    return save(this.#dataset, path, binarySink(), options)
   }
 
   /**

@@ -1,6 +1,7 @@
 import { PART_NUMBER, type Fragment } from '../plan/fragment.ts'
 import { Database } from './database.ts'
 import { checkRoom, diskFull, spareBytesIn } from './disk-room.ts'
+import { folderFiles } from './folder-files.ts'
 import type { FragmentHost } from './fragment-host.ts'
 import { InputViews } from './scan/input-views.ts'
 import { loadLibrary } from './library.ts'
@@ -74,7 +75,10 @@ async function* outputOf(
       yield await database.describe(`FROM (${sql})`)
       return
     case 'file': {
-      const path = await writeSaved(database, `FROM ${renamed(sql, columns)}`, output.options, buffers)
+      const { options, partitionBy = [] } = output
+      if (partitionBy.length > 0)
+        return yield* folderFiles(database, sql, columns, { options, partitionBy }, buffers)
+      const path = await writeSaved(database, `FROM ${renamed(sql, columns)}`, options, buffers)
       for (const piece of takePieces(path)) yield [piece]
       return
     }

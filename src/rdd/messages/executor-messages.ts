@@ -37,6 +37,8 @@ export const runTasks = message({
         format: z.enum(['lines', 'csv', 'binary']),
         /** Copies wanted of each part, where it is said. */
         replication: count.exactOptional(),
+        /** Tasks name their files, and each part is a directory of them. */
+        isNamed: z.boolean().exactOptional(),
         /** Each part becomes a file of that directory as soon as it is complete, and counts from then on, whoever dies. */
         kept: z.object({ suffix: z.string().max(SUFFIX_MAX) }).exactOptional(),
       })

@@ -68,7 +68,7 @@ const output: z.ZodType<FragmentOutput> = z.discriminatedUnion('kind', [
     }),
   }),
   z.object({ kind: z.literal('exchange'), cut, sizesBucket: count }),
-  z.object({ kind: z.literal('file'), options: texts }),
+  z.object({ kind: z.literal('file'), options: texts, partitionBy: texts.exactOptional() }),
   z.object({ kind: z.literal('columns') }),
 ])
 

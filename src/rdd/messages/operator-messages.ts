@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { outputMerge } from '../../base/output-merge-schema.ts'
 import { message } from '../../base/transport.ts'
 import { DETACHED, JOBS } from '../config.ts'
 import type { DetachedTerms } from '../plan/detached-job.ts'
@@ -29,6 +30,7 @@ export const detachedTerms: z.ZodType<DetachedTerms> = z.object({
       path: z.string().max(PATH_MAX),
       overwrite: z.boolean(),
       ttlMs: ttlMs.exactOptional(),
+      merge: outputMerge.exactOptional(),
     }),
     z.object({
       kind: z.literal('result'),

@@ -162,6 +162,7 @@ const action: z.ZodType<Action> = z.discriminatedUnion('kind', [
     path: text,
     format: z.enum(['lines', 'csv', 'binary']),
     replication: count.exactOptional(),
+    isNamed: z.boolean().exactOptional(),
   }),
 ])
 

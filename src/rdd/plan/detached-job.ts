@@ -1,5 +1,6 @@
 import type { AbortOptions } from '../../base/deadline.ts'
 import { humanTime } from '../../base/units.ts'
+import type { OutputMerge } from '../../base/output-layout.ts'
 import type { Plan, PlanNode } from './plan.ts'
 
 /** Jobs that need no client: what is agreed about them, and what a program sees of them. */
@@ -20,7 +21,7 @@ export type DetachedOutput =
    * A mesh directory of part files, which appears whole at the end. After a failure the finished parts stay for `ttlMs`; clients
    * of 0.2.0 give none, and their jobs cannot be resumed.
    */
-  | { kind: 'files'; path: string; overwrite: boolean; ttlMs?: number }
+  | { kind: 'files'; path: string; overwrite: boolean; ttlMs?: number; merge?: OutputMerge }
   /** Kept in the mesh until it is taken or its time is over. */
   | { kind: 'result'; fold: DetachedFold; ttlMs: number }
 

@@ -142,10 +142,18 @@ export type FragmentOutput =
   | { kind: 'rows'; options: RowOptions }
   /** Pairs [bucket, piece of a file], and at last [sizesBucket, ExchangeSizes]. */
   | { kind: 'exchange'; cut: Cut; sizesBucket: number }
-  /** The bytes of one file, written with these options of COPY. */
-  | { kind: 'file'; options: string[] }
+  /**
+   * The bytes of one file, written with these options of COPY. With `partitionBy`, the query ends with these columns as text,
+   * and each of their values has a file, behind a `FolderStart`.
+   */
+  | { kind: 'file'; options: string[]; partitionBy?: string[] }
   /** The columns of the query, where its data decide them. */
   | { kind: 'columns' }
+
+export interface FolderStart {
+  /** Of the partition columns. */
+  values: (string | null)[]
+}
 
 /** What one task has put into an exchange. */
 export interface ExchangeSizes {

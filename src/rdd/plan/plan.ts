@@ -181,7 +181,14 @@ export type Action<Fn = FunctionRef> =
   /** String(element) + '\n', UTF-8, written as part file of the mesh directory `path`; one row: {file, bytes}. */
   | { kind: 'saveText'; path: string; replication?: number }
   /** The same of elements that are bytes already. */
-  | { kind: 'saveBytes'; path: string; format: 'lines' | 'csv' | 'binary'; replication?: number }
+  | {
+      kind: 'saveBytes'
+      path: string
+      format: 'lines' | 'csv' | 'binary'
+      replication?: number
+      /** The elements are `FilePiece`s that name their files, and `path` is a staging directory. */
+      isNamed?: boolean
+    }
 
 export interface Plan {
   /** 1: of releases up to 0.2.0. 2: needs peers of 0.3.0, which revive its closures together. */

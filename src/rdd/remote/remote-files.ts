@@ -11,6 +11,7 @@ export class RemoteFiles implements FileResolver {
   readonly newResultPath: FileResolver['newResultPath'] = () => this.#inner.newResultPath()
   readonly discard: FileResolver['discard'] = path => this.#inner.discard(path)
   readonly checkOutput: FileResolver['checkOutput'] = (...given) => this.#inner.checkOutput(...given)
+  readonly stageOutput: FileResolver['stageOutput'] = (...given) => this.#inner.stageOutput(...given)
   readonly commitOutput: FileResolver['commitOutput'] = (...given) => this.#inner.commitOutput(...given)
   readonly holdOutput: NonNullable<FileResolver['holdOutput']> = (...given) =>
     this.#inner.holdOutput?.(...given) ?? new DisposableStack()

@@ -127,8 +127,8 @@ export class SqlQuery implements ComputedSource {
           'cast its fixed arrays, UNION values and other types that Parquet lacks',
       )
     if (isSingle && last.parts > 1) last = reading((await this.#exchanged(occasion)).relation, 'one file')
-    const { step, options } = savedAs(last, saved)
-    return fragmentOf(step, { kind: 'file', options }, this.#spec.settings)
+    const { step, output } = savedAs(last, saved)
+    return fragmentOf(step, output, this.#spec.settings)
   }
 
   /** The first result, for other queries. */

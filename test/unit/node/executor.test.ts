@@ -105,6 +105,7 @@ async function planOf(make: (mesh: DatasetContext) => RDD<unknown>): Promise<Pla
       keep: () => Promise.reject(new Error('no files here')),
       async *readStored() {},
       checkOutput: () => Promise.resolve(),
+      stageOutput: () => Promise.reject(new Error('no files here')),
       commitOutput: () => Promise.resolve(),
     },
   })

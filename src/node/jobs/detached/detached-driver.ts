@@ -10,6 +10,7 @@ import {
   type Logger,
   type WireError,
 } from '../../../base/index.ts'
+import type { OutputMerge } from '../../../base/output-layout.ts'
 import type { FileStatus } from '../../../dht/index.ts'
 import {
   DETACHED_ROOT,
@@ -47,6 +48,7 @@ export interface DetachedPorts {
       winner: string
       gathered: { directory: string; files: number }
       overwrite: boolean
+      merge?: OutputMerge
       marker: ReturnType<typeof asFileId>
     },
     options: AbortOptions,
@@ -351,11 +353,11 @@ export class DetachedDriver {
     const runId = runIdOf(job)
     const done = endOf(job, { status: 'done', ...figures })
     if (detached?.output.kind !== 'files') return
-    const { path, overwrite } = detached.output
+    const { path, overwrite, merge } = detached.output
     const gathered = { directory: partsDirectory(job), files: detached.partitions }
     const marker = asFileId(randomBytes(FILE_ID_BYTES).toString('hex'))
     const refusal = await this.#ports.commitOutput(
-      { path, winner: jobId, gathered, overwrite, marker },
+      { path, winner: jobId, gathered, overwrite, marker, ...(merge && { merge }) },
       { signal },
     )
     if (refusal === undefined) this.#verdicts.set(runId, done)

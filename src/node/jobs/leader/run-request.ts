@@ -64,5 +64,6 @@ function saved({ plan: { action }, saveTo }: ActiveJob): Pick<RunRequest, 'save'
     action.kind === 'saveText' ? 'lines' : action.kind === 'saveBytes' ? action.format : undefined
   if (format === undefined || (action.kind !== 'saveText' && action.kind !== 'saveBytes')) return {}
   const copies = action.replication === undefined ? {} : { replication: action.replication }
-  return { save: { path: action.path, format, ...copies, ...saveTo } }
+  const named = action.kind === 'saveBytes' && action.isNamed === true && { isNamed: true }
+  return { save: { path: action.path, format, ...copies, ...named, ...saveTo } }
 }

@@ -21,7 +21,7 @@ export async function fileConstants({ files, options, database }: FileLook): Pro
   const constants: FileConstant[] = []
   if (options.filename !== undefined)
     constants.push({ name: options.filename, type: 'VARCHAR', values: files.map(({ path }) => path) })
-  const folders = files.map(({ path }) => folderColumns(path))
+  const folders = files.map(({ path }) => folderColumns(path, true))
   const names = Object.keys(folders[0]!).sort()
   const odd = folders.findIndex(each => Object.keys(each).sort().join('/') !== names.join('/'))
   if (odd >= 0 && options.hasFolders === true)
@@ -30,8 +30,7 @@ export async function fileConstants({ files, options, database }: FileLook): Pro
     )
   if (odd >= 0 || options.hasFolders === false) return constants
   for (const name of names) {
-    // DuckDB writes the folder of a missing value so.
-    const values = folders.map(each => (each[name] === 'NULL' ? null : (each[name] ?? null)))
+    const values = folders.map(each => each[name] ?? null)
     const fitting = FOLDER_TYPES.find(
       ([, form]) => options.guessesFolderTypes && values.every(value => value === null || form.test(value)),
     )
