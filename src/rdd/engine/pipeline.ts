@@ -92,14 +92,20 @@ export class Pipeline<State, Result = number> {
     state: State,
     context: PipelineContext,
     hooks: SinkHooks = {},
+    indexes: readonly number[] = [],
   ): Promise<void> {
-    const last = await this.#throughHeads(source, context)
+    const last = await this.#throughHeads(source, context, indexes)
     await drive(this.#last, last, state, context, last === source && isInput(source), hooks)
   }
 
   /** Runs the source's elements through all steps, each when it is asked for. */
-  async pull(this: PullPipeline, source: BlockSource, context: PipelineContext): Promise<PulledRows> {
-    const last = await this.#throughHeads(source, context)
+  async pull(
+    this: PullPipeline,
+    source: BlockSource,
+    context: PipelineContext,
+    indexes: readonly number[],
+  ): Promise<PulledRows> {
+    const last = await this.#throughHeads(source, context, indexes)
     const isSource = last === source && isInput(source)
     return {
       later: () => streamedSlices(this.#last, last, context, isSource),
@@ -107,7 +113,13 @@ export class Pipeline<State, Result = number> {
     }
   }
 
-  async #throughHeads(source: BlockSource, context: PipelineContext): Promise<BlockSource> {
+  /** @param indexes The partition index that each function over a partition gets. Further ones get the task's. */
+  async #throughHeads(
+    source: BlockSource,
+    context: PipelineContext,
+    indexes: readonly number[],
+  ): Promise<BlockSource> {
+    const partitions = indexes.values()
     let current = source
     for (const head of this.#heads) {
       const isSource = current === source && isInput(source)
@@ -118,14 +130,14 @@ export class Pipeline<State, Result = number> {
         current = { kind: 'blocks', blocks: sort.sorted(() => context.checkCancelled()) }
       } else if (head.op === 'stream') {
         const input = streamedSlices(head.loop, current, context, isSource)
-        const blocks = streamedBlocks(head.fn as StreamFunction, input, context)
+        const blocks = streamedBlocks(head.fn as StreamFunction, input, context, partitions.next().value)
         current = { kind: 'stream', blocks, memory: context.holding(head.operator) }
       } else {
         const input = new RowIterator(slices(head.loop, await blocksNow(current), context, isSource))
         try {
           const returned = (head.fn as (rows: RowIterator, partition: number) => unknown)(
             input,
-            context.partition,
+            partitions.next().value ?? context.partition,
           )
           current = await returnedSource(returned, head.operator, context, input)
         } catch (error) {

@@ -52,9 +52,10 @@ export async function* streamedBlocks(
   fn: StreamFunction,
   chunks: Chunks,
   context: StreamContext,
+  partition = context.partition,
 ): AsyncGenerator<Block, void, undefined> {
   const stop = new AbortController()
-  const output = fn(chunks, context.partition, stop.signal, context)[Symbol.asyncIterator]()
+  const output = fn(chunks, partition, stop.signal, context)[Symbol.asyncIterator]()
   let isSuspended = false
   try {
     for (let isFirst = true; ; isFirst = false) {
