@@ -95,7 +95,7 @@ export class BranchRunner {
     const share = (unique: string): Pipeline<State> =>
       this.#functions.alike([this.#shapeOf(branch), branch.steps, recipe], () => make(unique))
     const pipeline = this.#functions.once(`${branch.path} ${name}`, recipe === undefined ? make : share)
-    await pipeline.run(source, state, this.#task, hooks)
+    await pipeline.run(source, state, this.#task, hooks, branch.indexes)
   }
 
   /**
@@ -129,7 +129,7 @@ export class BranchRunner {
       return new Pipeline<State>({ kind: 'pairs' }, steps, sink(), unique)
     })
     const blocks = sortedPairs(sorted.sort, check)
-    await pipeline.run({ kind: 'blocks', blocks }, state, this.#task, hooks)
+    await pipeline.run({ kind: 'blocks', blocks }, state, this.#task, hooks, branch.indexes)
     return true
   }
 
@@ -352,7 +352,7 @@ export class BranchRunner {
       const steps = branch.steps.map(step => this.#resolve(step))
       return new Pipeline(this.#shapeOf(branch), steps, yieldSink, unique)
     })
-    return await pipeline.pull(await this.#open(branch), this.#task)
+    return await pipeline.pull(await this.#open(branch), this.#task, branch.indexes)
   }
 
   async #rows(input: PartitionOf): Promise<RowIterator> {

@@ -25,6 +25,11 @@ export interface Branch {
   /** The leaf is a cogroup whose groups are joined before the steps. */
   join?: JoinKind
   steps: BranchStep[]
+  /**
+   * For each `mapPartitions` and `stream` step, the index of the partition in its own RDD. Below a union or a coalesce, that is
+   * not the task's. Empty for plans of version 1: peers of 0.2.0 pass the task's, and all attempts must agree.
+   */
+  indexes: number[]
   /** Equal for all partitions that take the same way. It names the compiled pipeline. */
   path: string
 }
@@ -38,6 +43,7 @@ export function branchOf(plan: Plan, root: NodeId, partition: number, ignoreCach
   let id = root
   let index = partition
   let steps: BranchStep[] = []
+  const indexes: number[] = []
   let path = String(root)
   for (;;) {
     const node = nodeOf(plan, id)
@@ -47,10 +53,12 @@ export function branchOf(plan: Plan, root: NodeId, partition: number, ignoreCach
       )
     }
     if (node.cached && id !== ignoreCache)
-      return { leaf: id, partition: index, cached: true, steps, path: `${path}*` }
+      return { leaf: id, partition: index, cached: true, steps, indexes, path: `${path}*` }
     if (node.op === 'steps') {
       const operator = operatorName(node)
       steps = [...node.steps.map(step => ({ step, operator })), ...steps]
+      for (const { op } of node.steps)
+        if (plan.version > 1 && (op === 'mapPartitions' || op === 'stream')) indexes.unshift(index)
       id = below(node.parent, id)
     } else if (node.op === 'union' || node.op === 'prune') {
       const [found] = narrowInputs(plan, id, index)
@@ -58,7 +66,7 @@ export function branchOf(plan: Plan, root: NodeId, partition: number, ignoreCach
       id = below(found.node, id)
       index = found.partition
     } else {
-      const branch = { leaf: id, partition: index, cached: false, steps, path }
+      const branch = { leaf: id, partition: index, cached: false, steps, indexes, path }
       return node.op === 'cogroup' ? withJoin(branch) : branch
     }
     path += `>${id}`
