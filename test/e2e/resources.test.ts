@@ -54,6 +54,20 @@ describe('on three peers, of which one has a GPU and four workers', () => {
     await expectOneAtATime(15)
   })
 
+  test('a model is loaded once for three actions and a query', async () => {
+    const path = file
+    const setup = (): number => (appendFileSync(path, '.'), 2)
+    const rows = mesh
+      .range(0, 12, 1, 12)
+      .mapBatches((ids, factor) => ids.map(id => ({ n: id * factor })), { setup })
+      .withResources(GPU)
+    const query = mesh.sql('select max(n) as most from t', { tables: { t: rows } })
+    const sorted = rows.sortBy(row => -row.n)
+    const results = await Promise.all([rows.count(), rows.first(), sorted.first(), query.collect()])
+    expect(results).toEqual([12, { n: 0 }, { n: 22 }, [{ most: 22 }]])
+    expect(readFileSync(path, 'utf8')).toBe('.')
+  })
+
   test('status shows the label and its use, and other jobs pass those that wait for it', async () => {
     const gated = noted(50, true).take(1)
     await waitFor('a task to start', () => existsSync(file))
