@@ -5,6 +5,8 @@ import { failedLine, type LinePlace } from './blocks/text-place.ts'
 import type { Plan } from '../plan/plan.ts'
 import { noMetrics, type TaskInput, type TaskMetrics, type TaskPorts } from '../plan/task.ts'
 import type { PipelineContext } from './pipeline.ts'
+import type { FileSourceNode } from '../plan/tolerant-sources.ts'
+import { emptyReport, PieceDrops, type DropReport } from '../shared/drop-report.ts'
 import type { NoticeBook, TaskWarnings } from '../shared/notices.ts'
 import { TaskMemory } from './memory/task-memory.ts'
 import { TaskSpill } from './memory/task-spill.ts'
@@ -14,6 +16,7 @@ export interface TaskEnvironment {
   ports: TaskPorts
   notices: NoticeBook
   warnings: TaskWarnings
+  drops: DropReport[]
 }
 
 /** What one attempt works with: plan, ports, memory and figures. */
@@ -78,6 +81,17 @@ export class TaskContext implements PipelineContext {
   /** The program gets the text when the job ends, once for each topic. */
   warn(topic: string, text: string): void {
     this.#environment.warnings.add(topic, text)
+  }
+
+  /** Begins the report on a partition of a source, and gives the counters of its pieces. Undefined unless the source tolerates faults. */
+  dropsOf(
+    { fingerprint, tolerance }: FileSourceNode,
+    partition: number,
+  ): ((piece: number, path: string) => PieceDrops) | undefined {
+    if (tolerance === undefined) return undefined
+    const report = emptyReport(fingerprint, partition)
+    this.#environment.drops.push(report)
+    return (piece, path) => new PieceDrops(report, tolerance, piece, path)
   }
 
   countGroup(values: number, key: unknown): void {

@@ -8,6 +8,7 @@ import {
 import type { SharedPort, ShippedHandle } from '../closure/index.ts'
 import { takeUndeclared } from '../codec/index.ts'
 import type { Plan } from '../plan/plan.ts'
+import { DROPS_ID, type DropReport } from '../shared/drop-report.ts'
 import {
   describeNotices,
   NoticeBook,
@@ -33,6 +34,7 @@ export class TaskShared implements SharedPort {
   readonly notices = new NoticeBook()
   readonly warnings = new TaskWarnings()
   readonly #printed = new Set<string>()
+  readonly drops: DropReport[] = []
   #ports: TaskPorts | undefined
 
   constructor({ values }: Pick<Plan, 'values'>) {
@@ -46,6 +48,7 @@ export class TaskShared implements SharedPort {
     for (const share of this.#shares.values()) share.take()
     this.notices.take()
     this.warnings.take()
+    this.drops.length = 0
     takeUndeclared()
   }
 
@@ -61,6 +64,8 @@ export class TaskShared implements SharedPort {
     const warnings = this.warnings.take()
     if (!this.#hasRequester) this.#print(warnings)
     else if (warnings.length > 0) updates.push([WARNINGS_ID, warnings])
+    // The program that submitted a detached job has counted these beforehand.
+    if (this.drops.length > 0 && this.#hasRequester) updates.push([DROPS_ID, this.drops.splice(0)])
     const undeclared = takeUndeclared()
     if (undeclared.length > 0 && this.#hasRequester) updates.push([UNDECLARED_ID, undeclared])
     return updates.length === 0 ? undefined : encodeUpdates(updates)

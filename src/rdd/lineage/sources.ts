@@ -1,6 +1,11 @@
 import type { AbortOptions } from '../../base/deadline.ts'
 import { isWideEncoding, type TextReading } from '../../base/text-bytes.ts'
 import { encodeRows } from '../codec/index.ts'
+import {
+  isDropping,
+  type BadRecordOptions,
+  type CorruptFileOptions,
+} from '../engine/formats/bad-record-options.ts'
 import { commonTypes } from '../engine/formats/csv/csv-files.ts'
 import { csvOptionsFault, isInferring, type CsvOptions } from '../engine/formats/csv/csv-options.ts'
 import { requesterInput } from '../engine/formats/file-input.ts'
@@ -13,6 +18,7 @@ import { invalid, partitionCount } from './arguments.ts'
 import { origin, steps } from './builders.ts'
 import { builtin, type Lineage, type LineageFn } from './lineage.ts'
 import { streamed } from './stream-source.ts'
+import { toleranceOf } from './tolerance.ts'
 
 /** Where lineages begin: local data, streams and files. */
 
@@ -56,13 +62,18 @@ export function range(start: number, end: number, step: number, numSlices: numbe
   return { op: 'range', ...origin(label), start, step, count, partitions }
 }
 
-export interface TextFileOptions extends TextReading {
+export interface TextFileOptions extends TextReading, CorruptFileOptions {
   /** Cuts smaller than blocks until there are so many. @default 2 */
   minPartitions?: number
 }
 
 /** @param least Partitions, where the options do not say how many. */
-export function textFile(path: Paths, options: TextFileOptions, least: number, label = 'textFile'): Lineage {
+export function textFile(
+  path: Paths,
+  options: TextFileOptions,
+  least: number,
+  label = 'textFile',
+): Lineage & { op: 'textFile' } {
   const { minPartitions = least, encoding, strict } = options
   const paths = pathList(label, path)
   return {
@@ -72,17 +83,25 @@ export function textFile(path: Paths, options: TextFileOptions, least: number, l
     minPartitions: partitionCount(label, minPartitions),
     ...(encoding !== undefined && { encoding, isWhole: isWide(label, encoding) }),
     ...(strict !== undefined && { strict }),
+    ...toleranceOf(label, options),
   }
 }
 
-export function jsonLines(path: Paths, options: TextFileOptions & JsonOptions, least: number): Lineage {
+export function jsonLines(
+  path: Paths,
+  options: TextFileOptions & JsonOptions & BadRecordOptions,
+  least: number,
+): Lineage {
   const label = 'jsonLines'
   const { decimals } = options
   if (decimals !== undefined && !['number', 'string'].includes(decimals))
     throw invalid(`${label}(): decimals is 'number' or 'string', not ${JSON.stringify(decimals)}`)
+  const lines = textFile(path, options, least, label)
+  // Only the source knows the line of a record, so it parses them itself.
+  if (isDropping(options)) return { ...lines, json: decimals === undefined ? {} : { decimals } }
   const fn = decimals === undefined ? builtin('jsonOfLine') : builtin('jsonOfLine', [], [{ decimals }])
   const parse = { op: 'flatMap', fn } as const
-  return steps(textFile(path, options, least, label), label, [parse])
+  return steps(lines, label, [parse])
 }
 
 /** Small files together in one partition. */
@@ -90,23 +109,24 @@ export function wholeFiles(
   label: 'wholeTextFiles' | 'binaryFiles',
   path: Paths,
   minPartitions: number,
+  options?: CorruptFileOptions,
 ): Lineage {
   const layout = { by: 'bytes', partitions: partitionCount(label, minPartitions) } as const
   const reader = label === 'binaryFiles' ? 'readWholeBytes' : 'readWholeText'
-  return files(label, path, layout, builtin(reader))
+  return files(label, path, layout, builtin(reader), options)
 }
 
-export function binaryRecords(path: Paths, recordLength: number): Lineage {
+export function binaryRecords(path: Paths, recordLength: number, options?: CorruptFileOptions): Lineage {
   const label = 'binaryRecords'
   if (!Number.isSafeInteger(recordLength) || recordLength < 1) {
     throw invalid(`${label}(): a record has a whole number of bytes from 1 on, not ${recordLength}`)
   }
   const layout = { by: 'record', bytes: recordLength } as const
-  return files(label, path, layout, builtin('readRecords', [], [recordLength]))
+  return files(label, path, layout, builtin('readRecords', [], [recordLength]), options)
 }
 
-export function objectFile(path: Paths): Lineage {
-  return files('objectFile', path, { by: 'file' }, builtin('readObjects'))
+export function objectFile(path: Paths, options?: CorruptFileOptions): Lineage {
+  return files('objectFile', path, { by: 'file' }, builtin('readObjects'), options)
 }
 
 export function csv(path: Paths, options: CsvOptions, resolver: FileResolver): Lineage {
@@ -117,7 +137,7 @@ export function csv(path: Paths, options: CsvOptions, resolver: FileResolver): L
   const layout = isWide('csv', encoding) ? ({ by: 'file' } as const) : ({ by: 'block', cuts } as const)
   const given = { ...options }
   return {
-    ...files('csv', path, layout, builtin('readCsv', [], [given])),
+    ...files('csv', path, layout, builtin('readCsv', [], [given]), given),
     async inspect(found, abort) {
       if (found.length < 2 || !isInferring(given)) return undefined
       const inputs = found.map(file => requesterInput(file, resolver, abort))
@@ -145,7 +165,7 @@ export function parquet(
 ): Lineage {
   const layout = { by: 'block', cuts: ['binary', 'lines', 'csv'] } as const
   return {
-    ...files('parquet', path, layout, builtin('readParquet', [], [{ ...options }])),
+    ...files('parquet', path, layout, builtin('readParquet', [], [{ ...options }]), options),
     async inspect(found, abort) {
       await warnOfTableFormats(found, resolver, warn, abort)
       return undefined
@@ -153,8 +173,21 @@ export function parquet(
   }
 }
 
-function files(label: string, path: Paths, layout: FileLayout, read: LineageFn): Lineage & { op: 'files' } {
-  return { op: 'files', ...origin(label), paths: pathList(label, path), layout, read }
+function files(
+  label: string,
+  path: Paths,
+  layout: FileLayout,
+  read: LineageFn,
+  options: BadRecordOptions = {},
+): Lineage & { op: 'files' } {
+  return {
+    op: 'files',
+    ...origin(label),
+    paths: pathList(label, path),
+    layout,
+    read,
+    ...toleranceOf(label, options),
+  }
 }
 
 /** A list with commas is several paths; those in braces, in web addresses and behind a backslash are not between two of them. */

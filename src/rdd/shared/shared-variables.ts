@@ -45,6 +45,7 @@ export class SharedVariables implements SharedAtRequester {
   readonly #notices = new NoticeBook()
   readonly #warnings = new TaskWarnings()
   readonly #undeclared = new Set<string>()
+  readonly #mapWatchers = new Set<(updates: Uint8Array) => void>()
   readonly #onNotice: (text: string) => void
   /** What a merge threw while no action was looking. */
   #failure: { error: unknown } | undefined
@@ -129,11 +130,22 @@ export class SharedVariables implements SharedAtRequester {
       if (this.#maps.size > ACCUMULATOR.shufflesMax && oldest !== undefined) this.#maps.delete(oldest)
     }
     try {
+      for (const watch of this.#mapWatchers) watch(updates)
       merge.take(map, updates)
     } catch (error) {
       // The executor that tells us can do nothing about it; the action can.
       this.#failure ??= { error }
     }
+  }
+
+  /** Passes on the updates of every map attempt as they arrive, repeated ones included. */
+  watchMapUpdates(watch: (updates: Uint8Array) => void): Disposable {
+    this.#mapWatchers.add(watch)
+    return { [Symbol.dispose]: () => this.#mapWatchers.delete(watch) }
+  }
+
+  warn(text: string): void {
+    this.#onNotice(text)
   }
 
   /** A job is over: shares that wait for those of earlier partitions wait no longer. @throws what a `merge` of the user threw */

@@ -1,10 +1,11 @@
+import { corruptFile } from '../../../base/corrupt-file.ts'
+import { hasCode } from '../../../base/errors.ts'
 import { textBytes } from '../../../base/text-bytes.ts'
 import { unpacked } from '../../../base/unpacked.ts'
 import { decodeBatches } from '../../codec/index.ts'
-import { HEADER_BYTES, MAGIC } from '../../codec/batch-format.ts'
+import { BATCH_BYTES_MAX, HEADER_BYTES, MAGIC } from '../../codec/batch-format.ts'
 import type { CommonTypes, CsvOptions } from './csv/csv-options.ts'
 import { csvReader } from './csv/csv-reader.ts'
-import { badContent } from '../../../base/bad-content.ts'
 import { type FileInput, type FileReader } from './file-input.ts'
 import { jsonOfLine } from './json-line.ts'
 import { parquetReader, type ParquetOptions } from './parquet-reader.ts'
@@ -15,6 +16,8 @@ export const FILE_READERS: Record<string, BuiltinMaker> = {
   /** Gives [path, text] of the whole file, without its compression. */
   readWholeText: (): FileReader =>
     async function* (input) {
+      // A part of the text would pass for all of it.
+      if (input.isTruncated === true) return
       const text = new TextDecoder()
       let whole = ''
       for await (const chunk of textBytes(input.path, input.bytes(input.start, input.end))) {
@@ -57,7 +60,7 @@ async function* fixedRecords(
     yield records
   }
   if (rest.length > 0) {
-    throw badContent(path, `${rest.length} bytes are left at its end after records of ${recordBytes} bytes`)
+    throw corruptFile(path, `${rest.length} bytes are left at its end after records of ${recordBytes} bytes`)
   }
 }
 
@@ -72,17 +75,28 @@ async function* objects(input: FileInput): AsyncGenerator<readonly unknown[], vo
       const length = lengthOf(held.subarray(at), path)
       if (held.length - at < length) break
       // A copy, for columns of numbers are views that must stand at multiples of eight.
-      for (const rows of decodeBatches(new Uint8Array(held.subarray(at, at + length)))) yield Array.from(rows)
+      yield* rowsOf(new Uint8Array(held.subarray(at, at + length)), path)
       at += length
     }
     held = held.subarray(at)
     input.hold(held.length)
   }
-  if (held.length > 0) throw badContent(path, 'it ends in the middle of a batch of objects')
+  if (held.length > 0) throw corruptFile(path, 'it ends in the middle of a batch of objects')
+}
+
+function rowsOf(batch: Uint8Array, path: string): unknown[][] {
+  try {
+    return Array.from(decodeBatches(batch), rows => Array.from(rows))
+  } catch (error) {
+    throw hasCode(error, 'BAD_MESSAGE') ? corruptFile(path, error.message, error) : error
+  }
 }
 
 function lengthOf(batch: Uint8Array, path: string): number {
   const view = new DataView(batch.buffer, batch.byteOffset, HEADER_BYTES)
-  if (view.getUint16(0, true) !== MAGIC) throw badContent(path, 'it was not written by saveAsObjectFile()')
-  return view.getUint32(4, true)
+  if (view.getUint16(0, true) !== MAGIC) throw corruptFile(path, 'it was not written by saveAsObjectFile()')
+  const length = view.getUint32(4, true)
+  if (length < HEADER_BYTES || length > BATCH_BYTES_MAX)
+    throw corruptFile(path, `a batch of objects claims to have ${length} bytes`)
+  return length
 }

@@ -1,3 +1,4 @@
+import type { PieceDrops } from '../../shared/drop-report.ts'
 import { isRounded } from './exact-number.ts'
 
 /** Finds numbers that a double may not hold: 16 digits with 12 before the point, or more than any double is printed with. */
@@ -35,6 +36,30 @@ export function jsonOfLine({ decimals }: JsonOptions = {}): (line: string) => un
   return line => (line.trim() === '' ? [] : [parseJsonLine(line, revive)])
 }
 
+/** Makes the function that parses texts of whole lines for `dropMalformed`. @param drops Undefined for a sample. */
+export function jsonOfLines(
+  options: JsonOptions,
+  drops: PieceDrops | undefined,
+): (text: string) => unknown[] {
+  const parse = jsonOfLine(options)
+  return text => {
+    const lines = text.split('\n')
+    if (lines.at(-1) === '') lines.pop()
+    const rows: unknown[] = []
+    for (const [at, ended] of lines.entries()) {
+      const line = ended.endsWith('\r') ? ended.slice(0, -1) : ended
+      try {
+        for (const row of parse(line)) rows.push(row)
+      } catch (error) {
+        if (!(error instanceof JsonLineError)) throw error
+        drops?.dropRecord(drops.lines + at + 1, error.reason, line)
+      }
+    }
+    if (drops !== undefined) drops.lines += lines.length
+    return rows
+  }
+}
+
 /** A warning about the lines that were parsed since the last call, as a topic and a text. */
 export function takeJsonWarning(): readonly [string, string] | undefined {
   if (rounded === undefined) return undefined
@@ -50,10 +75,14 @@ export function takeJsonWarning(): readonly [string, string] | undefined {
 /** A line as it is in the file, for whoever knows where it came from. */
 export class JsonLineError extends SyntaxError {
   readonly line: string
+  /** The message without the line. */
+  readonly reason: string
 
   constructor(line: string, cause: SyntaxError) {
     const shown = line.length > 80 ? `${line.slice(0, 80)}…` : line
-    super(`${cause.message} in the line ${shown}${formatAdvice(line)}`, { cause })
+    const advice = formatAdvice(line)
+    super(`${cause.message} in the line ${shown}${advice}`, { cause })
+    this.reason = cause.message + advice
     this.line = line
   }
 }

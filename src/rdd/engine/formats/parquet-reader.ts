@@ -1,12 +1,15 @@
 import { brotliDecompressSync, gunzipSync, zstdDecompressSync } from 'node:zlib'
 import type { AsyncBuffer, Compressors, RowGroup } from 'hyparquet'
 import { badContent } from '../../../base/bad-content.ts'
-import { type FileReader } from './file-input.ts'
+import { corruptFile } from '../../../base/corrupt-file.ts'
+import type { CorruptFileOptions } from './bad-record-options.ts'
+import { skipCorrupt } from './corrupt-files.ts'
+import type { FileInput, FileReader } from './file-input.ts'
 import { folderColumns } from './folder-columns.ts'
 import { parseJsonLine } from './json-line.ts'
 import { converterOf, ParquetValueError, storedSchema, type ParquetValueOptions } from './parquet-values.ts'
 
-export interface ParquetOptions extends ParquetValueOptions {
+export interface ParquetOptions extends ParquetValueOptions, CorruptFileOptions {
   /** Only these. @default all */
   columns?: readonly string[]
   /** Rows have the columns that folders name, too: `year` in `/sales/year=2025/a.parquet`. @default false */
@@ -53,59 +56,94 @@ export function parquetReader(options: ParquetOptions): FileReader {
   const { columns, binary = 'bytes' } = options
   return async function* (input) {
     const { path, sizeBytes } = input
-    const file: AsyncBuffer = {
-      byteLength: sizeBytes,
-      slice: async (start, end = sizeBytes) => (await input.gather(start, end)).buffer,
-    }
+    const file = new ParquetFile(input)
     // Loaded by those who need it: most jobs read no Parquet.
     const { parquetMetadataAsync, parquetReadObjects, parquetSchema } = await import('hyparquet')
-    try {
-      const metadata = await parquetMetadataAsync(file, { parsers: PARSERS })
-      const { children } = parquetSchema(metadata)
-      const missing = columns?.find(name => !children.some(({ element }) => element.name === name))
-      if (missing !== undefined && metadata.num_rows > 0n)
-        throw badContent(
-          path,
-          `it has no column "${missing}"; without { columns }, each row has the columns of its file`,
-        )
-      const converters = children.flatMap(column => {
-        const { name } = column.element
-        const convert = columns?.includes(name) === false ? undefined : converterOf(column, options)
-        return convert === undefined ? [] : [{ name, convert }]
+    const metadata = await file.decode(() => parquetMetadataAsync(file, { parsers: PARSERS }))
+    const { children } = await file.decode(async () => parquetSchema(metadata))
+    const missing = columns?.find(name => !children.some(({ element }) => element.name === name))
+    if (missing !== undefined && metadata.num_rows > 0n)
+      throw badContent(
+        path,
+        `it has no column "${missing}"; without { columns }, each row has the columns of its file`,
+      )
+    const converters = children.flatMap(column => {
+      const { name } = column.element
+      const convert = columns?.includes(name) === false ? undefined : converterOf(column, options)
+      return convert === undefined ? [] : [{ name, convert }]
+    })
+    const compressors = await compressorsOf(metadata.row_groups)
+    const stored = { ...metadata, schema: storedSchema(metadata.schema) }
+    const rowsOf = async (rowStart: number, rowEnd: number): Promise<unknown[]> => {
+      const rows = await parquetReadObjects({
+        file,
+        metadata: stored,
+        rowStart,
+        rowEnd,
+        compressors,
+        parsers: PARSERS,
+        utf8: binary === 'string',
+        ...(columns !== undefined && { columns: [...columns] }),
       })
-      const compressors = await compressorsOf(metadata.row_groups)
-      const stored = { ...metadata, schema: storedSchema(metadata.schema) }
-      let rowStart = 0
-      for (const group of metadata.row_groups) {
-        const rowEnd = rowStart + Number(group.num_rows)
-        const at = beginningOf(group)
-        if (at < input.start || at >= input.end) {
-          rowStart = rowEnd
-          continue
-        }
-        input.hold(Number(group.total_byte_size))
-        const rows = await parquetReadObjects({
-          file,
-          metadata: stored,
-          rowStart,
-          rowEnd,
-          compressors,
-          parsers: PARSERS,
-          utf8: binary === 'string',
-          ...(columns !== undefined && { columns: [...columns] }),
-        })
-        for (const { name, convert } of converters) for (const row of rows) row[name] = convert(row[name])
-        if (options.folderColumns === true) {
-          const ofFolders = folderColumns(path)
-          for (const row of rows) Object.assign(row, ofFolders)
-        }
-        yield rows
-        rowStart = rowEnd
+      for (const { name, convert } of converters) for (const row of rows) row[name] = convert(row[name])
+      if (options.folderColumns === true) {
+        const ofFolders = folderColumns(path)
+        for (const row of rows) Object.assign(row, ofFolders)
       }
+      return rows
+    }
+    let rowEnd = 0
+    for (const group of metadata.row_groups) {
+      const rowStart = rowEnd
+      rowEnd += Number(group.num_rows)
+      // A group that claims to lie outside the file belongs to some range too, or nobody would miss it.
+      const at = Math.max(0, Math.min(beginningOf(group), sizeBytes - 1))
+      if (at < input.start || at >= input.end) continue
+      input.hold(Number(group.total_byte_size))
+      // Other tasks read the later groups of a large file anyway, so damage costs only its own group.
+      yield await file.decode(rowsOf.bind(undefined, rowStart, rowEnd)).catch((error: unknown) => {
+        skipCorrupt(input, error)
+        return []
+      })
+    }
+  }
+}
+
+/** The library's words for valid Parquet that it cannot read. An unknown code, which it shows as `undefined`, is damage. */
+const UNSUPPORTED = /not supported|unsupported(?!.*undefined)/i
+
+/** The file as the library reads it. It separates failures to get the bytes from failures to decode them. */
+class ParquetFile implements AsyncBuffer {
+  readonly byteLength: number
+  readonly #input: FileInput
+  #readFailure: { error: unknown } | undefined
+
+  constructor(input: FileInput) {
+    this.byteLength = input.sizeBytes
+    this.#input = input
+  }
+
+  readonly slice = async (start: number, end = this.byteLength): Promise<ArrayBuffer> => {
+    if (!(start >= 0 && start <= this.byteLength))
+      throw new Error(`it refers to byte ${start}, which it does not have`)
+    try {
+      return (await this.#input.gather(start, end)).buffer
     } catch (error) {
-      if (error instanceof Error && 'code' in error) throw error
+      this.#readFailure ??= { error }
+      throw error
+    }
+  }
+
+  /** @throws what reading the bytes threw, else BAD_CONTENT */
+  async decode<T>(work: () => Promise<T>): Promise<T> {
+    const { path } = this.#input
+    try {
+      return await work()
+    } catch (error) {
+      if (this.#readFailure !== undefined) throw this.#readFailure.error
       if (error instanceof ParquetValueError) throw badContent(path, error.message, error)
-      throw badContent(path, `no Parquet that can be read: ${String(error)}`, error)
+      const reason = `no Parquet that can be read: ${String(error)}`
+      throw UNSUPPORTED.test(reason) ? badContent(path, reason, error) : corruptFile(path, reason, error)
     }
   }
 }

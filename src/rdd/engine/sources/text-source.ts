@@ -1,11 +1,13 @@
 import { textBytes, type TextReading } from '../../../base/text-bytes.ts'
 import type { LineRange, PlanNode, TextSplit } from '../../plan/plan.ts'
 import { piecesOf } from '../../plan/text-splits.ts'
+import type { PieceDrops } from '../../shared/drop-report.ts'
 import { lineDecoder, type BlockSource, type ChunkDecoder } from '../blocks/block-source.ts'
-import type { Block } from '../blocks/block.ts'
+import { rowsBlock, type Block } from '../blocks/block.ts'
 import { invalid, operatorName } from '../branch.ts'
-import { fileInput } from '../formats/file-input.ts'
-import { takeJsonWarning } from '../formats/json-line.ts'
+import { untilCorrupt, wholeLines } from '../formats/corrupt-files.ts'
+import { fileInput, type FileInput } from '../formats/file-input.ts'
+import { jsonOfLines, takeJsonWarning } from '../formats/json-line.ts'
 import { LineText } from '../blocks/line-text.ts'
 import type { TaskContext } from '../task-context.ts'
 import { TextLines } from '../blocks/text-lines.ts'
@@ -19,14 +21,23 @@ type TextNode = Extract<PlanNode, { op: 'textFile' }>
 export function textSource(task: TaskContext, node: TextNode, partition: number): BlockSource {
   const split = node.splits[partition]
   if (split === undefined) throw invalid(`textFile ${node.path} has no split ${partition}`)
-  if (split.more === undefined) return linesOf(task, node, split)
-  const parts = [split, ...split.more].map(each => async () => linesOf(task, node, each))
+  const dropsOf = task.dropsOf(node, partition)
+  const open = (each: TextSplit, piece: number): BlockSource =>
+    linesOf(task, node, each, dropsOf?.(piece, each.path ?? node.path))
+  if (split.more === undefined) return open(split, 0)
+  const parts = piecesOf(split).map((each, piece) => async () => open(each, piece))
   return { kind: 'parts', parts }
 }
 
-function linesOf(task: TaskContext, node: TextNode, split: TextSplit): BlockSource {
-  if (split.packed !== undefined) return packedLines(task, node, split)
-  if (split.places === undefined) return linesIn(task, node, split, split)
+function linesOf(
+  task: TaskContext,
+  node: TextNode,
+  split: TextSplit,
+  drops: PieceDrops | undefined,
+): BlockSource {
+  if (split.packed !== undefined) return packedLines(task, node, split, drops)
+  if (split.places === undefined) return linesIn(task, node, split, split, drops)
+  // A sample counts nothing: the job that follows it reads all lines.
   const parts = split.places.map(place => async () => linesIn(task, node, split, place))
   return { kind: 'parts', parts }
 }
@@ -50,11 +61,28 @@ function warning(task: TaskContext, path: string, decoder: ChunkDecoder): ChunkD
   return { push: chunk => checked(decoder.push(chunk)), end: () => checked(decoder.end()) }
 }
 
+/** Makes rows of the lines where the source drops those that are no JSON, and reports the end of the piece. */
+function tolerant({ json }: TextNode, drops: PieceDrops | undefined, decoder: ChunkDecoder): ChunkDecoder {
+  if (json === undefined && drops === undefined) return decoder
+  const parse = json && jsonOfLines(json, drops)
+  function* parsed(blocks: Iterable<Block>): Generator<Block, void, undefined> {
+    for (const block of blocks) yield parse === undefined ? block : rowsBlock(parse(block.text))
+  }
+  return {
+    push: chunk => parsed(decoder.push(chunk)),
+    *end() {
+      yield* parsed(decoder.end())
+      drops?.end()
+    },
+  }
+}
+
 function linesIn(
   task: TaskContext,
   node: TextNode,
   { path = node.path, fileId, block, blockId, blockBytes, offset = 0 }: TextSplit,
   range: LineRange,
+  drops?: PieceDrops,
 ): BlockSource {
   const operator = operatorName(node)
   const memory = task.holding(operator)
@@ -74,7 +102,11 @@ function linesIn(
       before: block === 0 ? before : undefined,
     }
   }
-  const decoder = lineDecoder(lines, reader, originAt, chunk => memory.free(chunk))
+  const decoder = tolerant(
+    node,
+    drops,
+    lineDecoder(lines, reader, originAt, chunk => memory.free(chunk)),
+  )
   return { kind: 'chunks', chunks, decoder: warning(task, path, decoder), memory: task.holding(operator) }
 }
 
@@ -83,18 +115,22 @@ function packedLines(
   task: TaskContext,
   node: TextNode,
   { fileId, path = node.path, packed = [], end }: TextSplit,
+  drops: PieceDrops | undefined,
 ): BlockSource {
   const operator = operatorName(node)
   const input = fileInput(task, { path, fileId, blocks: packed }, { start: 0, end }, operator)
   const memory = task.holding(operator)
   const lines = new TextLines({ start: 0, end: Number.MAX_SAFE_INTEGER }, memory)
   const { encoding = 'utf-8', strict = false } = node
-  const text = (): AsyncIterable<Uint8Array> => textBytes(path, input.bytes(0, end), { encoding, strict })
+  const text = (from: FileInput = input): AsyncIterable<Uint8Array> => {
+    const bytes = textBytes(path, from.bytes(0, end), { encoding, strict })
+    return from.isTruncated === true ? wholeLines(bytes, from) : bytes
+  }
   const originAt = (byte: number): TextOrigin => ({ path, byte, before: text })
-  const decoder = lineDecoder(lines, lineText(task, path, { strict }), originAt)
+  const decoder = tolerant(node, drops, lineDecoder(lines, lineText(task, path, { strict }), originAt))
   return {
     kind: 'chunks',
-    chunks: text(),
+    chunks: untilCorrupt({ ...input, drops }, text, () => task.checkCancelled()),
     decoder: warning(task, path, decoder),
     memory: task.holding(operator),
   }

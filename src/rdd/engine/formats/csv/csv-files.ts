@@ -1,4 +1,6 @@
 import { hasCode } from '../../../../base/errors.ts'
+import { damageOf, isTruncation } from '../corrupt-files.ts'
+import type { CsvColumn } from './csv-columns.ts'
 import { CsvInput } from './csv-input.ts'
 import type { CommonTypes, CsvOptions } from './csv-options.ts'
 import type { CsvType } from './csv-types.ts'
@@ -22,7 +24,7 @@ export async function commonTypes(inputs: readonly FileInput[], options: CsvOpti
     (_, i) => inputs[Math.round((i * (inputs.length - 1)) / Math.max(1, count - 1))]!,
   )
   const sampleBytes = Math.floor(SAMPLED.bytes / count)
-  const types = new Map<string | number, CsvType>()
+  const samples: Sample[] = []
   for (let at = 0; at < count; at += SAMPLED.atOnce) {
     const heads = sampled.slice(at, at + SAMPLED.atOnce).map(input =>
       new CsvInput(input, options).head([], sampleBytes).catch((error: unknown) => {
@@ -30,8 +32,40 @@ export async function commonTypes(inputs: readonly FileInput[], options: CsvOpti
         if (!hasCode(error, 'BAD_CONTENT')) throw error
       }),
     )
-    for (const { key, type, source } of (await Promise.all(heads)).flatMap(head => head?.columns.all ?? []))
-      if (source === 'sample') types.set(key, (types.get(key) ?? type) === type ? type : 'string')
+    for (const [i, head] of (await Promise.all(heads)).entries())
+      samples.push({
+        input: sampled[at + i]!,
+        columns: head?.columns.all.filter(({ source }) => source === 'sample') ?? [],
+      })
   }
+  const types = new Map<string | number, CsvType>()
+  const trusted = options.ignoreCorruptFiles === true ? await withoutGarbled(samples) : samples
+  for (const { key, type } of trusted.flatMap(({ columns }) => columns))
+    types.set(key, (types.get(key) ?? type) === type ? type : 'string')
   return [...types]
+}
+
+interface Sample {
+  input: FileInput
+  /** Those whose type was inferred. */
+  columns: readonly CsvColumn[]
+}
+
+/**
+ * A damaged compressed file may decompress to garbage, which would make columns text in all files. Checking a file means
+ * reading all of it, so only one that would change a column's type is checked.
+ */
+async function withoutGarbled(samples: readonly Sample[]): Promise<Sample[]> {
+  const typed = new Set(
+    samples.flatMap(({ columns }) => columns.flatMap(({ key, type }) => (type === 'string' ? [] : [key]))),
+  )
+  const trusted: Sample[] = []
+  for (const sample of samples) {
+    const changed = sample.columns.filter(({ key, type }) => type === 'string' && typed.has(key))
+    const damage = changed.length > 0 ? await damageOf(sample.input) : undefined
+    if (damage !== undefined && !isTruncation(damage)) continue
+    for (const { key } of changed) typed.delete(key)
+    trusted.push(sample)
+  }
+  return trusted
 }

@@ -1,7 +1,9 @@
+import { isDropping } from '../bad-record-options.ts'
 import { CsvColumns } from './csv-columns.ts'
 import type { Doubt } from './csv-doubts.ts'
 import { isInferring, type CommonTypes, type CsvOptions } from './csv-options.ts'
 import { CsvError, CsvParser, type CsvSyntax } from './csv-parser.ts'
+import { CsvRecords } from './csv-records.ts'
 import { emptyDoubt, headerDoubts, isEmpty, lineCount, shapeAdvice } from './csv-shape.ts'
 
 /** What the beginning of a file says about all of it. Each task finds the same. */
@@ -60,7 +62,9 @@ export function headOf(text: string, isAll: boolean, options: CsvOptions, common
   const dataStart = Math.min(parser.position, text.length)
   // The last line may have no end.
   const lines = lineCount(text, dataStart) + (dataStart > 0 && !/[\r\n]/.test(text[dataStart - 1]!) ? 1 : 0)
-  const records = sampleOf(parser, isAll, options)
+  const records = isDropping(options)
+    ? wellFormedSample(text.slice(dataStart), syntax, given ?? options.columns, isAll, options)
+    : sampleOf(parser, isAll, options)
   const unused = given === undefined ? 0 : unusedColumns(given, records)
   const skippedColumns = options.skipEmpty === true ? unused : 0
   const names =
@@ -113,8 +117,42 @@ function sampleOf(parser: CsvParser, isAll: boolean, options: CsvOptions): strin
     if (!(error instanceof CsvError)) throw error
     return records
   }
-  for (let left = isAll ? (options.skipFooter ?? 0) : 0; left > 0 && records.length > 0;)
-    if (!isEmpty(records.pop()!)) left--
+  return isAll ? withoutFooter(records, options) : records
+}
+
+/** The sample without malformed records, whose shifted values would make every column text. */
+function wellFormedSample(
+  text: string,
+  syntax: CsvSyntax,
+  names: readonly string[] | undefined,
+  isAll: boolean,
+  options: CsvOptions,
+): string[][] {
+  const { trim, skipEmpty } = options
+  const count = isInferring(options) ? Infinity : CHECKED_RECORDS
+  const records: string[][] = []
+  const faulty = new Set<string[]>()
+  for (const { values, fault } of CsvRecords.of(text, syntax, options, names?.length)) {
+    if (skipEmpty === true && isEmpty(values)) continue
+    const record = trim === true ? values.map(value => value.trim()) : values.slice()
+    if (fault !== undefined || !hasColumns(record, names, options)) faulty.add(record)
+    if (records.push(record) === count) break
+  }
+  const rows = isAll && records.length < count ? withoutFooter(records, options) : records
+  return rows.filter(record => !faulty.has(record))
+}
+
+function hasColumns(
+  values: readonly string[],
+  names: readonly string[] | undefined,
+  { skipEmpty }: CsvOptions,
+): boolean {
+  if (names === undefined || values.length === names.length) return true
+  return skipEmpty === true && isEmpty(values.slice(names.length)) && isEmpty(names.slice(values.length))
+}
+
+function withoutFooter(records: string[][], { skipFooter = 0 }: CsvOptions): string[][] {
+  for (let left = skipFooter; left > 0 && records.length > 0;) if (!isEmpty(records.pop()!)) left--
   return records
 }
 

@@ -1,9 +1,12 @@
 import { isAscii } from 'node:buffer'
 import { badContent } from '../../../../base/bad-content.ts'
+import { corruptFile } from '../../../../base/corrupt-file.ts'
 import { CsvQuotes } from '../../../../base/csv-quotes.ts'
 import { textBytes } from '../../../../base/text-bytes.ts'
 import { LineText } from '../../blocks/line-text.ts'
 import { newlinesIn } from '../../blocks/text-place.ts'
+import { DROP_ADVICE, isDropping } from '../bad-record-options.ts'
+import { wholeLines } from '../corrupt-files.ts'
 import { behindLines, headOf, type CsvHead } from './csv-head.ts'
 import { isInferring, type CommonTypes, type CsvOptions } from './csv-options.ts'
 import { CsvError } from './csv-parser.ts'
@@ -66,7 +69,10 @@ export class CsvInput {
   #sampleEnd(first: Buffer): number {
     const start = bytesOfLines(first, this.#options.skip ?? 0)
     const body = first.subarray(start)
-    const end = new RecordCutter(this.#quotes(undefined)).lastEnd(body)
+    const recordsEnd = new RecordCutter(this.#quotes(undefined)).lastEnd(body)
+    // A quote that is never closed must not shorten the sample, or extend it to the whole file.
+    const end =
+      isDropping(this.#options) && 2 * recordsEnd < body.length ? body.lastIndexOf(NEWLINE) + 1 : recordsEnd
     const least = isInferring(this.#options) ? TYPED_RECORDS_MIN * (body.indexOf(NEWLINE) + 1) : 0
     return end > 0 && end >= least ? start + end : 0
   }
@@ -82,14 +88,19 @@ export class CsvInput {
       return head
     } catch (error) {
       if (!(error instanceof CsvError)) throw error
-      throw await this.malformed({ text, start: -this.#input.start }, error.position, error)
+      // No record can be read without the header.
+      throw corruptFile(
+        this.#input.path,
+        `line ${lineCount(text, error.position) + 1}: ${error.message}`,
+        error,
+      )
     }
   }
 
-  /** The rows, without the header: at least PARSE_BYTES each where there are so many. */
+  /** The rows, without the header: at least PARSE_BYTES each where there are so many. For `dropMalformed` they end at any newline. */
   async *pieces({ syntax }: CsvHead): AsyncGenerator<Piece, void, undefined> {
-    const { path, start, end } = this.#input
-    const quotes = this.#quotes(syntax.delimiter)
+    const { start, end } = this.#input
+    const quotes = this.#quotes(syntax.delimiter, isDropping(this.#options) ? '' : syntax.quote)
     const cutter = new RecordCutter(quotes)
     const reader = this.#reader(start === 0 && this.#above.bytes === 0, lines =>
       this.#input.noticeMalformed(lines),
@@ -107,14 +118,24 @@ export class CsvInput {
       at += whole.length
     }
     const last = cutter.end()
-    if (quotes.isOpen && !this.#isWhole) {
-      throw badContent(
-        path,
-        `a quote is open where a record must end (byte ${end}): values with newlines need { multiLine: true }, ` +
-          `or the file stored with format 'csv'`,
-      )
-    }
+    if (quotes.isOpen && !this.#isWhole) throw this.openAtEnd(`; if the quote is a mistake, ${DROP_ADVICE}`)
     if (last.length > 0) yield { text: reader(last), start: at }
+  }
+
+  /** The text behind the range, up to so many bytes. */
+  async following(bytes: number): Promise<string> {
+    const { end, sizeBytes } = this.#input
+    if (end === sizeBytes) return ''
+    return new TextDecoder(this.#options.encoding).decode(await this.#input.gather(end, end + bytes))
+  }
+
+  openAtEnd(advice: string): Error {
+    const { path, end } = this.#input
+    return badContent(
+      path,
+      `a quote is open where a record must end (byte ${end}): values with newlines need { multiLine: true }, ` +
+        `or the file stored with format 'csv'${advice}`,
+    )
   }
 
   /** Names the line of the file, where it costs little to count, and what may be the cause. */
@@ -127,7 +148,7 @@ export class CsvInput {
         ? `line ${lines} behind byte ${before}`
         : `line ${lines + (await this.#newlinesBefore(before))}`
     const hint = this.#isWhole ? '' : '; if it has values with newlines, read it with { multiLine: true }'
-    return badContent(path, `${place}: ${error.message}${hint}`, error)
+    return badContent(path, `${place}: ${error.message}${hint}; ${DROP_ADVICE}`, error)
   }
 
   async #newlinesBefore(end: number): Promise<number> {
@@ -139,7 +160,8 @@ export class CsvInput {
   #bytes(start: number, end: number): AsyncGenerator<Uint8Array, void, undefined> {
     const { path } = this.#input
     const bytes = this.#input.bytes(start, end)
-    return this.#isWhole ? textBytes(path, bytes, this.#options) : bytes
+    const text = this.#isWhole ? textBytes(path, bytes, this.#options) : bytes
+    return this.#input.isTruncated === true ? wholeLines(text, this.#input) : text
   }
 
   /** Whole lines as text. @param isFileStart The first ones may begin with a byte-order mark. */
@@ -157,8 +179,8 @@ export class CsvInput {
     }
   }
 
-  #quotes(delimiter: string | undefined): CsvQuotes {
-    const { quote = '"', escape = quote } = this.#options
+  #quotes(delimiter: string | undefined, quote = this.#options.quote ?? '"'): CsvQuotes {
+    const { escape = quote } = this.#options
     const usual = [',', ';', '\t', '|'].map(each => each.charCodeAt(0))
     return new CsvQuotes({
       quote: quote === '' ? undefined : quote.charCodeAt(0),

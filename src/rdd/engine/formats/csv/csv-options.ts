@@ -1,8 +1,9 @@
 import type { TextReading } from '../../../../base/text-bytes.ts'
+import type { BadRecordOptions } from '../bad-record-options.ts'
 import { dateFormatFault } from './csv-dates.ts'
 import { CSV_TYPES, type CsvType, type ValueNotation } from './csv-types.ts'
 
-export interface CsvOptions extends TextReading, ValueNotation {
+export interface CsvOptions extends TextReading, ValueNotation, BadRecordOptions {
   /** The first record of each file names the columns: rows are objects. @default false: rows are arrays of strings */
   header?: boolean
   /** Names of the columns, of files that do not name them. */

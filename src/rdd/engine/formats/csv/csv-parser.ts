@@ -19,6 +19,9 @@ export class CsvError extends Error {
   }
 }
 
+/** The text ends inside a quoted value. */
+export class UnclosedQuote extends CsvError {}
+
 /**
  * Reads records of whole lines: our own, because a dataset needs from a parser what none on offer gives together: quotes
  * that are just part of an unquoted value, line ends of all systems in one file, and the exact place of what is wrong. It
@@ -29,6 +32,9 @@ export class CsvParser {
   readonly #syntax: CsvSyntax
   #at: number
   #recordStart = 0
+  #firstLineEnd = 0
+  /** `#returnAt` as it was when a record with quotes began. */
+  #firstReturnAt = -1
   /** Where the next of each stands, at or behind `#at`; the text's length when there is none. */
   #quoteAt = -1
   #returnAt = -1
@@ -49,6 +55,17 @@ export class CsvParser {
     return this.#recordStart
   }
 
+  /** Where the line begins that follows the first one of the record that was read last. */
+  get secondLine(): number {
+    return this.#behind(this.#firstLineEnd)
+  }
+
+  /** Gives up the last record, which had quotes, and reads its further lines as records. */
+  resumeAtSecondLine(): void {
+    this.#at = this.secondLine
+    this.#returnAt = this.#firstReturnAt
+  }
+
   /** The values of the next record; undefined at the end. Empty lines are no records. @throws CsvError */
   next(): string[] | undefined {
     const text = this.#text
@@ -59,12 +76,14 @@ export class CsvParser {
         continue
       }
       this.#recordStart = this.#at
+      this.#firstLineEnd = end
       if (this.#nextQuote() >= end) {
         const values = text.slice(this.#at, end).split(this.#syntax.delimiter)
         for (let i = 0; i < values.length; i++) values[i] = retainedString(values[i]!)
         this.#at = this.#behind(end)
         return values
       }
+      this.#firstReturnAt = this.#returnAt
       return this.#quotedRecord()
     }
     return undefined
@@ -101,7 +120,7 @@ export class CsvParser {
     let from = opened + 1
     for (;;) {
       const closing = text.indexOf(quote, from)
-      if (closing < 0) throw new CsvError('a quote is opened here and never closed', opened)
+      if (closing < 0) throw new UnclosedQuote('a quote is opened here and never closed', opened)
       const escapeAt = escape === quote ? closing : text.indexOf(escape, from)
       const isEscape = escape === quote ? text[closing + 1] === quote : escapeAt >= 0 && escapeAt < closing
       if (isEscape) {

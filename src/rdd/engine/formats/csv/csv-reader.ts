@@ -1,13 +1,34 @@
 import { badContent } from '../../../../base/bad-content.ts'
+import { isDropping } from '../bad-record-options.ts'
 import type { Doubt } from './csv-doubts.ts'
-import { headOf } from './csv-head.ts'
+import { headOf, type CsvHead } from './csv-head.ts'
 import { CsvInput, type Piece } from './csv-input.ts'
 import { isInferring, type CommonTypes, type CsvOptions } from './csv-options.ts'
-import { CsvError, CsvParser } from './csv-parser.ts'
+import { CsvError, CsvParser, UnclosedQuote } from './csv-parser.ts'
+import { CsvRecords, MULTI_LINE_CHARS_MAX, RecordCrossesRange, type CsvRecord } from './csv-records.ts'
 import { CsvRows } from './csv-rows.ts'
 import { isEmpty } from './csv-shape.ts'
-import type { FileReader } from '../file-input.ts'
+import type { FileInput, FileReader } from '../file-input.ts'
 import { folderColumns } from '../folder-columns.ts'
+
+/** Rows that `dropMalformed` passes on at once. */
+const BATCH_ROWS = 2_048
+
+const AMBIGUOUS: Doubt = [
+  'csv quotes',
+  'a quoted value spans lines that look like records, so its quotes may be mistakes. { multiLine: false } ends every ' +
+    'record with its line, { multiLine: true } accepts the value',
+]
+
+/** The parts that read one range. */
+interface Reading {
+  input: FileInput
+  text: CsvInput
+  head: CsvHead
+  maker: CsvRows
+  /** The rows to skip at the end of this range. */
+  footerRows: number
+}
 
 /** Reads the records of a stretch of a CSV file. The stretch begins and ends with records. */
 export function csvReader(options: CsvOptions, common: CommonTypes = []): FileReader {
@@ -24,36 +45,96 @@ export function csvReader(options: CsvOptions, common: CommonTypes = []): FileRe
       options.folderColumns === true ? folderColumns(input.path) : undefined,
       warn,
     )
-    const isLast = input.end === input.sizeBytes
-    const footer = isLast && skipFooter > 0 ? new Footer(skipFooter) : undefined
-    for await (const piece of text.pieces(head)) {
-      const parser = new CsvParser(piece.text, head.syntax)
-      const rows: unknown[] = []
-      /** The record that is being converted, if it was held back. */
-      let held: HeldRecord | undefined
-      const add = (values: string[]): void => {
-        const row = maker.rowOf(values)
-        if (row !== undefined) rows.push(row)
-      }
-      try {
-        for (let values = parser.next(); values !== undefined; values = parser.next()) {
-          if (footer === undefined) add(values)
-          else for (held of footer.push({ values, piece, position: parser.recordStart })) add(held.values)
-        }
-      } catch (error) {
-        if (!(error instanceof CsvError)) throw error
-        if (error.position >= 0) throw await text.malformed(piece, error.position, error)
-        throw await text.malformed(held?.piece ?? piece, held?.position ?? parser.recordStart, error)
-      }
-      yield rows
-    }
-    if (footer?.isWhole === false && input.start > 0)
+    const isLast = input.end === input.sizeBytes && input.isTruncated !== true
+    const reading = { input, text, head, maker, footerRows: isLast ? skipFooter : 0 }
+    const isFooterWhole = yield* isDropping(options) ? wellFormedRows(reading, options) : allRows(reading)
+    if (!isFooterWhole && input.start > 0)
       throw badContent(
         input.path,
         `the rows that { skipFooter } skips begin before its last partition: store it again with another partition size`,
       )
     if (isLast) maker.end()
   }
+}
+
+/** Fails at the first malformed record. @returns whether the range had the whole footer */
+async function* allRows({
+  input,
+  text,
+  head,
+  maker,
+  footerRows,
+}: Reading): AsyncGenerator<unknown[], boolean, undefined> {
+  const footer = footerRows > 0 ? new Footer<HeldRecord>(footerRows) : undefined
+  for await (const piece of text.pieces(head)) {
+    const parser = new CsvParser(piece.text, head.syntax)
+    const rows: unknown[] = []
+    /** The record that is being converted, if it was held back. */
+    let held: HeldRecord | undefined
+    const add = (values: string[]): void => {
+      const row = maker.rowOf(values)
+      if (row !== undefined) rows.push(row)
+    }
+    try {
+      for (let values = parser.next(); values !== undefined; values = parser.next()) {
+        if (footer === undefined) add(values)
+        else for (held of footer.push({ values, piece, position: parser.recordStart })) add(held.values)
+      }
+    } catch (error) {
+      if (!(error instanceof CsvError)) throw error
+      if (error.position < 0)
+        throw await text.malformed(held?.piece ?? piece, held?.position ?? parser.recordStart, error)
+      const isBrokenOff = error instanceof UnclosedQuote && input.isTruncated === true
+      if (!isBrokenOff) throw await text.malformed(piece, error.position, error)
+    }
+    yield rows
+  }
+  return footer?.isWhole ?? true
+}
+
+/** Drops and counts malformed records. @returns whether the range had the whole footer */
+async function* wellFormedRows(
+  reading: Reading,
+  options: CsvOptions,
+): AsyncGenerator<unknown[], boolean, undefined> {
+  const { input, text, head, footerRows } = reading
+  const width = head.names && head.names.length + head.skippedColumns
+  const records = new CsvRecords(head.syntax, options, width, input.start === 0 ? head.lines : 0)
+  const footer = footerRows > 0 ? new Footer<CsvRecord>(footerRows) : undefined
+  const rows: unknown[] = []
+  function* batches(some: Iterable<CsvRecord>): Generator<unknown[], void, undefined> {
+    for (const record of some) {
+      if (footer === undefined) addOrDrop(record, rows, reading)
+      else for (const above of footer.push(record)) addOrDrop(above, rows, reading)
+      if (rows.length >= BATCH_ROWS) yield rows.splice(0)
+    }
+  }
+  for await (const piece of text.pieces(head)) yield* batches(records.push(piece.text))
+  try {
+    yield* batches(records.end(records.heldChars > 0 ? await text.following(MULTI_LINE_CHARS_MAX) : ''))
+  } catch (error) {
+    // The record is valid, so it must not be dropped.
+    if (!(error instanceof RecordCrossesRange)) throw error
+    throw text.openAtEnd('; { multiLine: false } ends every record with its line')
+  }
+  if (input.drops !== undefined) input.drops.lines = records.lines
+  yield rows
+  return footer?.isWhole ?? true
+}
+
+function addOrDrop(record: CsvRecord, rows: unknown[], { input, maker }: Reading): void {
+  let { fault } = record
+  if (record.isAmbiguous) input.warn(...AMBIGUOUS)
+  try {
+    const row = fault === undefined ? maker.rowOf(record.values) : undefined
+    if (row !== undefined) rows.push(row)
+  } catch (error) {
+    if (!(error instanceof CsvError)) throw error
+    fault = error.message
+  }
+  if (fault === undefined) return
+  input.drops?.dropRecord(record.line, fault, record.text.replace(/\r?\n$|\r$/, ''))
+  maker.givesAdvice = input.drops?.wantsExample === true
 }
 
 interface HeldRecord {
@@ -63,10 +144,10 @@ interface HeldRecord {
 }
 
 /** Holds back the records that may be the last ones of a file. */
-class Footer {
+class Footer<Held extends { values: readonly string[] }> {
   readonly #rows: number
   /** Begins with a record that is not empty. */
-  readonly #held: HeldRecord[] = []
+  readonly #held: Held[] = []
   #heldRows = 0
 
   /** @param rows Without empty ones. */
@@ -79,7 +160,7 @@ class Footer {
   }
 
   /** Returns the records that are now known to lie above the footer. */
-  push(record: HeldRecord): HeldRecord[] {
+  push(record: Held): Held[] {
     if (isEmpty(record.values) && this.#heldRows === 0) return [record]
     this.#held.push(record)
     if (isEmpty(record.values) || ++this.#heldRows <= this.#rows) return []

@@ -31,6 +31,8 @@ export class CsvRows {
   readonly #readers: (Reader | undefined)[] | undefined
   #warnsOfEmpty: boolean
   #last: readonly string[] = []
+  /** Errors say which option would read the record. Finding that out costs far more than a row. */
+  givesAdvice = true
 
   /** @param ofFolders More columns, the same in each row. */
   constructor(
@@ -89,12 +91,14 @@ export class CsvRows {
     const { skippedColumns } = this.#head
     const isOnlyLonger = values.length > count && this.#options.skipEmpty === true
     if (isOnlyLonger && isEmpty(values.slice(count))) return
+    const fault = `a record has ${values.length} values where there are ${count} columns`
+    if (!this.givesAdvice) throw new CsvError(fault, -1)
     const advice =
       skippedColumns > 0 && isOnlyLonger
         ? 'a column without a name has a value here, so leave out { skipEmpty: true }'
         : (this.#head.shapeAdvice() ??
           'check { delimiter } and { quote }; { skip } and { skipFooter } skip lines above and below the table')
-    throw new CsvError(`a record has ${values.length} values where there are ${count} columns; ${advice}`, -1)
+    throw new CsvError(`${fault}; ${advice}`, -1)
   }
 
   #value(values: readonly string[], index: number): unknown {
@@ -104,13 +108,12 @@ export class CsvRows {
     const value = read(text)
     if (value !== undefined) return value
     const column = this.#head.columns.all[index]!
+    const fault = `${columnLabel(column.key)} is a ${column.type}, and ${shown(text)} is none`
+    if (!this.givesAdvice) throw new CsvError(fault, -1)
     const advice = isTotal(values)
       ? '{ skipFooter: 1 } skips a total in the last row'
       : this.#advice(column, text)
-    throw new CsvError(
-      `${columnLabel(column.key)} is a ${column.type}, and ${shown(text)} is none; ${advice}`,
-      -1,
-    )
+    throw new CsvError(`${fault}; ${advice}`, -1)
   }
 
   #advice({ key, type, source }: CsvColumn, text: string): string {

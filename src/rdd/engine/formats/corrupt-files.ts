@@ -1,0 +1,83 @@
+import { badContent } from '../../../base/bad-content.ts'
+import { CorruptFile } from '../../../base/corrupt-file.ts'
+import { PACKING_HEAD_BYTES, packingOf } from '../../../base/packings.ts'
+import { unpacked } from '../../../base/unpacked.ts'
+import type { FileInput } from './file-input.ts'
+
+/** How readers deal with corrupt files: they fail, or with `ignoreCorruptFiles` they report the file and go on. */
+
+const NEWLINE = 0x0a
+
+/** Returns if the error is damage that the source ignores. @throws all other errors */
+export function skipCorrupt({ path, drops }: FileInput, error: unknown): void {
+  if (!(error instanceof CorruptFile)) throw error
+  const { reason } = error.details
+  if (drops?.ignoresCorruptFiles !== true)
+    throw badContent(path, `${reason}; { ignoreCorruptFiles: true } skips such files`, error.cause)
+  drops.skipCorrupt(reason)
+}
+
+/** What `read` gives before it meets damage. @param checkCancelled Throws when the task should stop. */
+export async function* untilCorrupt<T>(
+  input: FileInput,
+  read: (input: FileInput) => AsyncIterable<T>,
+  checkCancelled: () => void,
+): AsyncGenerator<T, void, undefined> {
+  try {
+    const damage =
+      input.drops?.ignoresCorruptFiles === true ? await damageOf(input, checkCancelled) : undefined
+    if (damage === undefined) return yield* read(input)
+    skipCorrupt(input, damage)
+    if (!isTruncation(damage)) return
+    const bytes = (): ReturnType<FileInput['bytes']> =>
+      unpacked(input.path, input.bytes(0, input.sizeBytes), { isTruncated: true })
+    yield* read({ ...input, bytes, isTruncated: true })
+  } catch (error) {
+    skipCorrupt(input, error)
+  }
+}
+
+/**
+ * Decompresses a compressed file once, only to check it. A flipped bit may show no earlier than in the checksum at the
+ * end, and until then the decoder gives wrong text.
+ */
+export async function damageOf(
+  input: FileInput,
+  checkCancelled: () => void = () => {},
+): Promise<CorruptFile | undefined> {
+  const { path, start, end, sizeBytes } = input
+  if (start > 0 || end < sizeBytes || packingOf(await input.gather(0, PACKING_HEAD_BYTES)) === undefined)
+    return undefined
+  try {
+    for await (const _ of unpacked(path, input.bytes(0, sizeBytes))) checkCancelled()
+    return undefined
+  } catch (error) {
+    if (error instanceof CorruptFile) return error
+    throw error
+  }
+}
+
+/** What precedes a truncation is right. Other damage may have garbled any part of the text. */
+export function isTruncation({ cause }: CorruptFile): boolean {
+  return cause instanceof Error && /unexpected end of file|ends within a frame/.test(cause.message)
+}
+
+/** The text of a truncated file, without the line in which it breaks off. */
+export async function* wholeLines(
+  text: AsyncIterable<Uint8Array>,
+  input: FileInput,
+): AsyncGenerator<Uint8Array, void, undefined> {
+  let held: Uint8Array[] = []
+  let heldBytes = 0
+  for await (const chunk of text) {
+    const end = chunk.lastIndexOf(NEWLINE) + 1
+    if (end > 0) {
+      yield Buffer.concat([...held, chunk.subarray(0, end)])
+      held = []
+      heldBytes = 0
+    }
+    held.push(chunk.subarray(end))
+    heldBytes += chunk.length - end
+    input.hold(heldBytes)
+  }
+}

@@ -1,0 +1,27 @@
+import type { PlanNode } from '../../plan/plan.ts'
+import { operatorName } from '../branch.ts'
+import { untilCorrupt } from '../formats/corrupt-files.ts'
+import { fileInput, type FileReader } from '../formats/file-input.ts'
+import type { TaskContext } from '../task-context.ts'
+
+/** The rows of one partition of files, range after range. */
+export async function* fileRows(
+  task: TaskContext,
+  node: Extract<PlanNode, { op: 'files' }>,
+  partition: number,
+  read: FileReader,
+  signal: AbortSignal,
+): AsyncGenerator<readonly unknown[], void, undefined> {
+  const dropsOf = task.dropsOf(node, partition)
+  for (const [piece, { file, ...range }] of (node.parts[partition] ?? []).entries()) {
+    if (signal.aborted) return
+    const input = fileInput(task, node.files[file]!, range, operatorName(node))
+    const drops = dropsOf?.(piece, input.path)
+    yield* untilCorrupt(
+      { ...input, drops },
+      checked => read(checked, signal),
+      () => signal.throwIfAborted(),
+    )
+    drops?.end()
+  }
+}
