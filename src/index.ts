@@ -17,6 +17,7 @@ export type {
 export { createLocal, portableHash, RDD, StorageLevel, Table } from './rdd/index.ts'
 export type {
   ActionOptions,
+  BadRecords,
   Column,
   DetachedJob,
   DetachedStatus,

@@ -57,7 +57,8 @@ export interface ErrorDetails {
   CORRUPT_REPLICA: { block: string; peer: string }
   LOCAL_FILE: { path: string; reason: string }
   REMOTE_FILE: { path: string; reason: string }
-  BAD_CONTENT: { path: string; reason: string }
+  /** `dropped`: the report of a task that exceeded `maxErrors`, for its requester. */
+  BAD_CONTENT: { path: string; reason: string; dropped?: unknown }
   // Jobs
   CLOSURE_REFUSED: { variable: string; reason: string; file?: string; line?: number }
   VALUE_REFUSED: { value: string; reason: string }

@@ -1,22 +1,25 @@
 import { Readable } from 'node:stream'
-import { createGunzip, createZstdDecompress } from 'node:zlib'
+import { constants, createGunzip, createZstdDecompress } from 'node:zlib'
 import { withHead } from './byte-head.ts'
 import { badContent } from './bad-content.ts'
+import { corruptFile } from './corrupt-file.ts'
 import type { ShoalError } from './errors.ts'
 import { OFFICE_HEAD_BYTES, SPREADSHEET_ADVICE, spreadsheetOf } from './office-files.ts'
 import { PACKING_HEAD_BYTES, packingOf, type Packing } from './packings.ts'
-import { ZstdFrames } from './zstd-frames.ts'
+import { ZstdFrameError, ZstdFrames } from './zstd-frames.ts'
 
 /** How people unpack what Shoal does not. */
 const UNPACK_WITH = { lz4: 'lz4 -dc', xz: 'xz -dc', bzip2: 'bzip2 -dc', zip: 'unzip -p' }
 
 /**
  * The bytes of a file without its packing (gzip, zstd), which the first bytes tell, not the name. What is not packed comes as it is.
+ * @param options.isTruncated The file is known to break off: it gives all that can be decompressed, and ends without an error.
  * @throws BAD_CONTENT for lz4, xz, bzip2, zip and spreadsheets, and when a file does not go on as it begins
  */
 export async function* unpacked(
   path: string,
   source: AsyncIterable<Uint8Array>,
+  { isTruncated = false } = {},
 ): AsyncGenerator<Uint8Array, void> {
   const { head, whole, close } = await withHead(source, PACKING_HEAD_BYTES)
   const packing = packingOf(head)
@@ -36,8 +39,13 @@ export async function* unpacked(
     await close()
     throw notUnpacked(path, packing)
   }
-  const decoder = packing === 'gzip' ? createGunzip() : createZstdDecompress()
-  const input = Readable.from(packing === 'gzip' ? whole : frameByFrame(whole), { objectMode: false })
+  const decoder =
+    packing === 'gzip'
+      ? createGunzip(isTruncated ? { finishFlush: constants.Z_SYNC_FLUSH } : {})
+      : createZstdDecompress(isTruncated ? { finishFlush: constants.ZSTD_e_flush } : {})
+  const input = Readable.from(packing === 'gzip' ? whole : frameByFrame(whole, isTruncated), {
+    objectMode: false,
+  })
   // What fails at the source is the reader's error as it is, not one of the packing.
   const failure: { error?: Error } = {}
   input.on('error', error => {
@@ -47,9 +55,9 @@ export async function* unpacked(
   try {
     for await (const chunk of input.pipe(decoder)) yield chunk as Uint8Array
   } catch (error) {
-    if (failure.error !== undefined && !(failure.error instanceof RangeError)) throw failure.error
+    if (failure.error !== undefined && !(failure.error instanceof ZstdFrameError)) throw failure.error
     const reason = error instanceof Error ? error.message : String(error)
-    throw badContent(
+    throw corruptFile(
       path,
       `it begins as ${packing} but cannot be decompressed (${reason}); read its bytes with cat`,
       error,
@@ -60,11 +68,14 @@ export async function* unpacked(
   }
 }
 
-/** @throws RangeError for what is no zstd behind a frame, or ends within one */
-async function* frameByFrame(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+/** @throws ZstdFrameError for what is no zstd behind a frame, or ends within one */
+async function* frameByFrame(
+  source: AsyncIterable<Uint8Array>,
+  isTruncated: boolean,
+): AsyncGenerator<Uint8Array, void> {
   const frames = new ZstdFrames()
   for await (const chunk of source) yield* frames.cut(chunk)
-  if (!frames.isBetween) throw new RangeError('it ends within a frame')
+  if (!frames.isBetween && !isTruncated) throw new ZstdFrameError('it ends within a frame')
 }
 
 function notUnpacked(

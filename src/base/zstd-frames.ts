@@ -2,6 +2,8 @@ const FRAME_MAGIC = 0xfd2fb528
 /** Sixteen numbers that begin frames which decoders pass over. */
 const SKIPPABLE_MAGIC = 0x184d2a50
 
+export class ZstdFrameError extends RangeError {}
+
 /** What the next bytes that are gathered will say. */
 type Part = 'magic' | 'skippable size' | 'descriptor' | 'block'
 
@@ -24,7 +26,7 @@ export class ZstdFrames {
     return this.#part === 'magic' && this.#gathered === 0 && this.#passing === 0
   }
 
-  /** The same bytes, uncopied, in pieces of which none has bytes of two frames. @throws RangeError for what is no frame */
+  /** The same bytes, uncopied, in pieces of which none has bytes of two frames. @throws ZstdFrameError for what is no frame */
   cut(chunk: Uint8Array): Uint8Array[] {
     const pieces: Uint8Array[] = []
     let start = 0
@@ -53,7 +55,7 @@ export class ZstdFrames {
         const magic = this.#head.readUInt32LE()
         const isSkippable = (magic & ~0xf) >>> 0 === SKIPPABLE_MAGIC
         if (!isSkippable && magic !== FRAME_MAGIC)
-          throw new RangeError('bytes that are no zstd stand behind a frame')
+          throw new ZstdFrameError('bytes that are no zstd stand behind a frame')
         this.#part = isSkippable ? 'skippable size' : 'descriptor'
         break
       }

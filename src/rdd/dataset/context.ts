@@ -1,6 +1,7 @@
 import type { AbortOptions } from '../../base/deadline.ts'
 import { callSite } from '../call-site.ts'
 import { takeUndeclared } from '../codec/index.ts'
+import type { BadRecordOptions, CorruptFileOptions } from '../engine/formats/bad-record-options.ts'
 import type { CsvOptions } from '../engine/formats/csv/csv-options.ts'
 import type { JsonOptions } from '../engine/formats/json-line.ts'
 import type { ParquetOptions } from '../engine/formats/parquet-reader.ts'
@@ -36,7 +37,7 @@ declare module './environment.ts' {
   }
 }
 
-interface JsonLinesOptions extends TextFileOptions, JsonOptions {}
+interface JsonLinesOptions extends TextFileOptions, JsonOptions, BadRecordOptions {}
 
 export interface DatasetOptions {
   runner: JobRunner
@@ -159,11 +160,15 @@ export class DatasetContext {
 
   /**
    * Pairs [path, text] of whole files, small ones together in one partition.
-   * @param minPartitions Where there are so many files. @default defaultPartitions
+   * @param options A number: `minPartitions`, where there are so many files. @default defaultPartitions
    */
-  wholeTextFiles(path: string | readonly string[], minPartitions?: number): RDD<Pair<string, string>> {
-    const partitions = minPartitions ?? this.#environment.defaultPartitions
-    return this.#made(sources.wholeFiles('wholeTextFiles', path, partitions))
+  wholeTextFiles(
+    path: string | readonly string[],
+    options?: number | (CorruptFileOptions & { minPartitions?: number }),
+  ): RDD<Pair<string, string>> {
+    const given = textOptions(options ?? {})
+    const partitions = given.minPartitions ?? this.#environment.defaultPartitions
+    return this.#made(sources.wholeFiles('wholeTextFiles', path, partitions, given))
   }
 
   /** Pairs [path, bytes], as they are stored. */
@@ -173,13 +178,17 @@ export class DatasetContext {
   }
 
   /** Records of `recordLength` bytes each. @throws BAD_CONTENT (as the job's error) when a file does not end with a whole one */
-  binaryRecords(path: string | readonly string[], recordLength: number): RDD<Uint8Array> {
-    return this.#made(sources.binaryRecords(path, recordLength))
+  binaryRecords(
+    path: string | readonly string[],
+    recordLength: number,
+    options?: CorruptFileOptions,
+  ): RDD<Uint8Array> {
+    return this.#made(sources.binaryRecords(path, recordLength, options))
   }
 
   /** What saveAsObjectFile wrote: one partition a file. */
-  objectFile<T = unknown>(path: string | readonly string[]): RDD<T> {
-    return this.#made(sources.objectFile(path))
+  objectFile<T = unknown>(path: string | readonly string[], options?: CorruptFileOptions): RDD<T> {
+    return this.#made(sources.objectFile(path, options))
   }
 
   /**

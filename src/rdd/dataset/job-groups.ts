@@ -5,6 +5,7 @@ import type { Plan } from '../plan/plan.ts'
 import { resultPartitions } from '../lineage/requester.ts'
 import type { RemoteFiles } from '../remote/remote-files.ts'
 import type { SharedVariables } from '../shared/shared-variables.ts'
+import { DropWatch } from './drop-watch.ts'
 
 /** A plan and the labels of its job. The labels stay here: nobody else needs them. */
 export type LabelledPlan = Plan & { labels: JobLabels }
@@ -18,6 +19,7 @@ export function withSpeculation(plan: Plan, { speculation }: JobLabels): Plan {
  * actions called afterwards. Runs jobs as the runner it stands before, and knows those under way.
  */
 export class JobGroups implements JobRunner {
+  readonly drops: DropWatch
   readonly #runner: JobRunner
   readonly #variables: SharedVariables
   readonly #running = new Map<AbortController, JobLabels>()
@@ -32,6 +34,7 @@ export class JobGroups implements JobRunner {
     this.#speculation = speculation
     this.#runner = runner
     this.#variables = variables
+    this.drops = new DropWatch(runner, variables)
   }
 
   set(id: string | undefined, description: string | undefined): void {
@@ -65,11 +68,15 @@ export class JobGroups implements JobRunner {
     const updates = this.#variables.resultUpdates(resultPartitions(plan))
     try {
       const granted = await this.#files.withAccess(plan, false, { signal })
-      for await (const partial of this.#runner.run(withSpeculation(granted, labels), {
-        ...rest,
-        signal,
-        ...(name !== undefined && { name }),
-      })) {
+      for await (const partial of this.drops.run(
+        withSpeculation(granted, labels),
+        {
+          ...rest,
+          signal,
+          ...(name !== undefined && { name }),
+        },
+        labels,
+      )) {
         if (options.isHelper !== true) updates.take(partial.partition, partial.updates)
         yield partial
       }

@@ -1,5 +1,6 @@
 import type { AbortOptions } from '../../base/deadline.ts'
 import type { TextReading } from '../../base/text-bytes.ts'
+import type { BadRecordOptions, CorruptFileOptions } from '../engine/formats/bad-record-options.ts'
 import type { CsvOptions } from '../engine/formats/csv/csv-options.ts'
 import type { CsvSaveOptions } from '../engine/formats/csv/csv-text.ts'
 import type { ParquetSaveOptions } from '../engine/formats/parquet-bytes.ts'
@@ -39,10 +40,13 @@ const PARQUET_SAVE = {
   partitionBy: true,
 } satisfies OptionNames<ParquetSaveOptions & PartitionOptions>
 const READING = { encoding: true, strict: true } satisfies OptionNames<TextReading>
-const TEXT_FILE = { ...READING, minPartitions: true } satisfies OptionNames<TextFileOptions>
+const CORRUPT = { ignoreCorruptFiles: true } satisfies OptionNames<CorruptFileOptions>
+const BAD_RECORDS = { ...CORRUPT, mode: true, maxErrors: true } satisfies OptionNames<BadRecordOptions>
+const TEXT_FILE = { ...READING, ...CORRUPT, minPartitions: true } satisfies OptionNames<TextFileOptions>
 const TEXT_SOURCE = { ...TEXT_FILE, [OR_A_NUMBER]: true } as const
 const CSV = {
   ...READING,
+  ...BAD_RECORDS,
   header: true,
   columns: true,
   delimiter: true,
@@ -62,6 +66,7 @@ const CSV = {
   trim: true,
 } satisfies OptionNames<CsvOptions>
 const PARQUET = {
+  ...CORRUPT,
   columns: true,
   folderColumns: true,
   integers: true,
@@ -95,7 +100,10 @@ export const ACCUMULATOR_PARAM = { zero: true, add: true, merge: true } satisfie
 export const CONTEXT_OPTIONS = {
   fromAsync: [2, ABORT],
   textFile: [1, TEXT_SOURCE],
-  jsonLines: [1, { ...TEXT_SOURCE, decimals: true }],
+  wholeTextFiles: [1, { ...CORRUPT, minPartitions: true, [OR_A_NUMBER]: true }],
+  binaryRecords: [2, CORRUPT],
+  objectFile: [1, CORRUPT],
+  jsonLines: [1, { ...TEXT_SOURCE, ...BAD_RECORDS, decimals: true }],
   csv: [1, CSV],
   parquet: [1, PARQUET],
   sql: [1, { ...QUERY, tables: true }],
@@ -164,6 +172,7 @@ export const RDD_OPTIONS = {
   detached: [0, { ...JOB, ttlMs: true } satisfies OptionNames<DetachOptions>],
   checkpoint: [1, ACTION],
   localCheckpoint: [0, ACTION],
+  badRecords: [0, ACTION],
   getNumPartitions: [0, ABORT],
   partitioner: [0, ABORT],
   explain: [0, ABORT],

@@ -27,10 +27,12 @@ import * as sorting from '../lineage/sorting.ts'
 import { withResources } from '../lineage/with-resources.ts'
 import type { DetachOptions } from '../plan/detached-job.ts'
 import { StorageLevel, type StorageLevelName } from '../plan/storage-level.ts'
+import type { BadRecords } from '../shared/drop-ledger.ts'
 import type { Bound } from '../values/histogram.ts'
 import type { Stats } from '../values/stat-counter.ts'
 import * as approximately from './actions/approx-actions.ts'
 import type { BoundedNumber } from './actions/approximate.ts'
+import { badRecords } from './actions/bad-records.ts'
 import type { Dataset, Elements, NotAwaited, Pair, PromisedKey, Row, Rows, Truth, Widen } from './dataset.ts'
 import { DetachedActions } from './actions/detached-actions.ts'
 import * as actions from './actions/element-actions.ts'
@@ -1060,6 +1062,11 @@ export class RDD<T> implements AsyncIterable<T> {
   /** How pairs find their partition, where that is known: two RDDs with equal partitioners join without a shuffle. */
   async partitioner(options?: AbortOptions): Promise<inspection.Partitioner | undefined> {
     return inspection.partitioner(this.#dataset, options)
+  }
+
+  /** The malformed records and corrupt files that its sources leave out. Reads only the partitions that no action has read. */
+  async badRecords(options?: ActionOptions): Promise<BadRecords> {
+    return badRecords(this.#dataset, options)
   }
 
   /** Stages, operators with the lines that called them, partitions, and why each shuffle is or is not needed. */

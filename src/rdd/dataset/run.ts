@@ -3,6 +3,7 @@ import { ShoalError } from '../../base/errors.ts'
 import { freeze } from '../lineage/freeze.ts'
 import type { LineageAction } from '../lineage/lineage.ts'
 import { foldInOrder, partials, resultPartitions } from '../lineage/requester.ts'
+import type { JobLabels } from '../plan/job-runner.ts'
 import type { Plan } from '../plan/plan.ts'
 import { isPromise, notAwaited } from '../values/awaited.ts'
 import type { Dataset } from './dataset.ts'
@@ -38,8 +39,9 @@ export async function run<R, Part>(
   dataset: Dataset,
   { name, partial, start, merge }: ResultAction<R, Part>,
   options: ActionOptions = {},
+  labels?: JobLabels,
 ): Promise<R> {
-  const plan = await frozen(dataset, partial, options)
+  const plan = await frozen(dataset, partial, options, labels)
   let isBegun = start !== undefined
   let result = start?.()
   await foldInOrder(partialRows(dataset, plan, name, options), resultPartitions(plan), rows => {

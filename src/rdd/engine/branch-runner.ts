@@ -27,8 +27,9 @@ import {
 } from './branch.ts'
 import { reduceSideSink } from './sinks/combine-sinks.ts'
 import { ENGINE } from './config.ts'
-import { fileInput, type FileReader } from './formats/file-input.ts'
+import type { FileReader } from './formats/file-input.ts'
 import { cogrouping, foldingOf, type Folding } from './tables/folding.ts'
+import { fileRows } from './sources/file-source.ts'
 import { fragmentSource } from './sources/fragment-source.ts'
 import type { SinkCode } from './loop-spec.ts'
 import { PartitionWriter } from './cache/partition-writer.ts'
@@ -188,7 +189,7 @@ export class BranchRunner {
     if (branch.cached) return { kind: 'rows' }
     if (branch.join !== undefined) return { kind: 'joined' }
     if (node.op === 'range') return { kind: 'range', first: node.start, step: node.step }
-    if (node.op === 'textFile') return { kind: 'lines' }
+    if (node.op === 'textFile') return { kind: node.json === undefined ? 'lines' : 'rows' }
     if (node.op === 'zip' || node.op === 'coalesce') return { kind: 'returned' }
     return { kind: node.op === 'shuffle' || node.op === 'cogroup' ? 'pairs' : 'rows' }
   }
@@ -289,13 +290,8 @@ export class BranchRunner {
     if (ranges === undefined) throw invalid(`${node.label} ${node.path} has no partition ${partition}`)
     const operator = operatorName(node)
     const read = this.#functions.resolve(node.read) as FileReader
-    const task = this.#task
-    const open: StreamFunction = async function* (_none, _partition, signal) {
-      for (const { file, ...range } of ranges) {
-        if (signal.aborted) return
-        yield* read(fileInput(task, node.files[file]!, range, operator), signal)
-      }
-    }
+    const open: StreamFunction = (_none, _partition, signal) =>
+      fileRows(this.#task, node, partition, read, signal)
     const blocks = streamedBlocks(open, nothing(), this.#task)
     return { kind: 'stream', blocks, memory: this.#task.holding(operator) }
   }

@@ -3,6 +3,7 @@ import { badContent } from '../../base/bad-content.ts'
 import { hasCode, ShoalError, toWire, type WireError } from '../../base/errors.ts'
 import { withoutHelperNames } from '../closure/index.ts'
 import { GENERATED_FILE } from '../codec/generated-function.ts'
+import { DROP_ADVICE } from './formats/bad-record-options.ts'
 import { JsonLineError } from './formats/json-line.ts'
 import { failedElement, shortly } from './failed-element.ts'
 import { errorHint } from './error-hints.ts'
@@ -39,7 +40,7 @@ export function failedOutcome(thrown: unknown, input: TaskInput, place?: LinePla
   if (thrown instanceof JsonLineError && place !== undefined)
     return {
       type: 'failed',
-      error: toWire(badContent(place.path, `${place.line} is no JSON: ${thrown.message}`)),
+      error: toWire(badContent(place.path, `${place.line} is no JSON: ${thrown.message}; ${DROP_ADVICE}`)),
     }
   return {
     type: 'failed',

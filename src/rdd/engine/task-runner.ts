@@ -58,6 +58,7 @@ export class TaskRunner {
       ports: remote ?? ports,
       notices: shared.notices,
       warnings: shared.warnings,
+      drops: shared.drops,
     })
     try {
       return withUpdates(await new TaskRun(context, functions).run(), shared.updates())

@@ -165,7 +165,7 @@ class Freezer {
         return frozenNode({ op: 'range', start, step, count, partitions }, [], lineage)
       }
       case 'textFile': {
-        const { paths, minPartitions, isWhole = false, encoding, strict, marks } = lineage
+        const { paths, minPartitions, isWhole = false, encoding, strict, tolerance, json, marks } = lineage
         const { signal } = this.#options
         // Of two actions that resolve at the same time, both go on with what the first has found.
         if (marks.splits === undefined) {
@@ -183,13 +183,15 @@ class Freezer {
             partitions: splits.length,
             ...(encoding !== undefined && { encoding }),
             ...(strict !== undefined && { strict }),
+            ...(tolerance && { tolerance }),
+            ...(json && { json }),
           },
           [],
           lineage,
         )
       }
       case 'files': {
-        const { paths, layout, marks } = lineage
+        const { paths, layout, tolerance, marks } = lineage
         const { signal } = this.#options
         if (marks.files === undefined) {
           const cut = layout.by === 'block' ? layout.cuts[0] : undefined
@@ -211,6 +213,7 @@ class Freezer {
             read,
             partitions: parts.length,
             ...partitioner,
+            ...(tolerance && { tolerance }),
           },
           [],
           lineage,

@@ -13,7 +13,9 @@ import type {
   Plan,
   Step,
   TextSplit,
+  TolerantText,
 } from '../plan/plan.ts'
+import type { Tolerance } from '../shared/drop-report.ts'
 import type { RddMarks } from './frozen-node.ts'
 
 /**
@@ -114,12 +116,14 @@ export type Lineage = LineageBase &
         minPartitions: number
         /** Nobody can begin in the middle of a file: of the encoding that was named. */
         isWhole?: boolean
-      } & TextReading)
+      } & TextReading &
+        TolerantText)
     | {
         op: 'files'
         paths: readonly string[]
         layout: FileLayout
         read: LineageFn
+        tolerance?: Tolerance
         /** Inspects the files once, when they are found. It may return a reader that replaces `read`. */
         inspect?: (files: readonly FoundFile[], options: AbortOptions) => Promise<LineageFn | undefined>
         /** Of the pairs in the files, when there is one file for each of its partitions. */

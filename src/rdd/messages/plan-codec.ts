@@ -111,6 +111,10 @@ const base = {
   name: text.exactOptional(),
 }
 
+const tolerance = z
+  .object({ maxErrors: count.exactOptional(), ignoresCorruptFiles: z.literal(true).exactOptional() })
+  .exactOptional()
+
 const node: z.ZodType<PlanNode> = z.discriminatedUnion('op', [
   z.object({ ...base, op: z.literal('parallelize'), slices: z.array(bytes) }),
   z.object({ ...base, op: z.literal('range'), start: integer, step: integer, count }),
@@ -121,6 +125,8 @@ const node: z.ZodType<PlanNode> = z.discriminatedUnion('op', [
     splits: z.array(split),
     encoding: text.exactOptional(),
     strict: z.boolean().exactOptional(),
+    tolerance,
+    json: z.object({ decimals: z.enum(['number', 'string']).exactOptional() }).exactOptional(),
   }),
   z.object({
     ...base,
@@ -129,6 +135,7 @@ const node: z.ZodType<PlanNode> = z.discriminatedUnion('op', [
     files: z.array(storedFile),
     parts: z.array(z.array(fileRange)),
     read: functionRef,
+    tolerance,
   }),
   z.object({
     ...base,

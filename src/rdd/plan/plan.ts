@@ -1,6 +1,7 @@
 import type { Resources } from '../../base/resources.ts'
 import type { TextReading } from '../../base/text-bytes.ts'
 import type { BroadcastRef } from '../shared/broadcast.ts'
+import type { Tolerance } from '../shared/drop-report.ts'
 import type { DeclaredClass } from './class-registry.ts'
 import type { ClosureLinks, PackageNeed } from '../closure/index.ts'
 import type { Fragment } from './fragment.ts'
@@ -111,6 +112,12 @@ export interface LineRange {
   end: number
 }
 
+export interface TolerantText {
+  tolerance?: Tolerance
+  /** The elements are the JSON values of the lines, and lines that are no JSON are dropped. */
+  json?: { decimals?: 'number' | 'string' }
+}
+
 interface NodeBase {
   /** How many partitions the node has: fixed in the plan, never from who is alive. */
   partitions: number
@@ -137,9 +144,16 @@ export type PlanNode = NodeBase &
     | { op: 'parallelize'; slices: Uint8Array[] }
     /** Slice i holds start + k·step for k in [floor(i·n/p), floor((i+1)·n/p)), n = count. */
     | { op: 'range'; start: number; step: number; count: number }
-    | ({ op: 'textFile'; path: string; splits: TextSplit[] } & TextReading)
+    | ({ op: 'textFile'; path: string; splits: TextSplit[] } & TextReading & TolerantText)
     /** Partition p: what `read(FileInput, signal)` makes of each of the ranges of parts[p], an async iterable of arrays of rows. */
-    | { op: 'files'; path: string; files: StoredFile[]; parts: FileRange[][]; read: FunctionRef }
+    | {
+        op: 'files'
+        path: string
+        files: StoredFile[]
+        parts: FileRange[][]
+        read: FunctionRef
+        tolerance?: Tolerance
+      }
     /** `resources`: what each task of a stage that computes this node needs of its peer. */
     | { op: 'steps'; parent: NodeId; steps: Step[]; resources?: Resources }
     /** Partitions of the parents one after the other. */

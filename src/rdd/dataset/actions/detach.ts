@@ -17,6 +17,7 @@ import type { Plan, PlanNode } from '../../plan/plan.ts'
 import { derived, type Dataset } from '../dataset.ts'
 import { withSpeculation } from '../job-groups.ts'
 import { DETACHED_JOB_OPTIONS } from '../option-names.ts'
+import { countBeforeDetaching } from './bad-records.ts'
 import { partialsOf, type DetachableAction } from './result-actions.ts'
 import { sketch } from '../run.ts'
 import { sampleColumns } from '../saved-columns.ts'
@@ -118,6 +119,7 @@ async function handOver<R>(
   const labels = runner.labels(options)
   const plan = await freeze(lineage, action, environment, { signal, labels, taskTimeoutMs, withValues: true })
   needNoClient(plan)
+  await countBeforeDetaching(environment, plan, { signal, labels })
   const terms = { partitions: plan.nodes.at(-1)!.partitions, suffix: sink.suffix, output }
   const granted = await environment.files.withAccess(plan, true, { signal })
   const job = await detacher.detach<R>(withSpeculation(granted, labels), terms, {

@@ -35,6 +35,7 @@ export async function* toLocalIterator<T>(
   const name = 'toLocalIterator'
   const plan = await frozen(dataset, { kind: 'collect' }, options)
   const left = [...resultPartitions(plan)]
+  using _warning = dataset.environment.runner.drops.warnAtEnd(plan.labels)
   try {
     for await (const { rows } of partialRows(dataset, plan, name, options, true)) {
       yield* rows as T[]
@@ -94,6 +95,7 @@ export async function take<T>(dataset: Dataset, num: number, options: ActionOpti
   if (num === 0) return taken
   const plan = await frozen(dataset, { kind: 'take', count: num }, options)
   const total = plan.nodes.at(-1)!.partitions
+  using _warning = dataset.environment.runner.drops.warnAtEnd(plan.labels)
   let looked = 0
   while (taken.length < num && looked < total) {
     const only = upTo(looked, Math.min(looked + partitionsToTry(num, taken.length, looked), total))
@@ -149,7 +151,8 @@ export async function takeSample<T>(
   }
   using cache = cacheForUserCode(given, name)
   const dataset = cache?.dataset ?? given
-  const counts = await run(dataset, counting, options)
+  const labels = dataset.environment.runner.labels(options)
+  const counts = await run(dataset, counting, options, labels)
   await cache?.registered(options)
   const total = counts.reduce((sum, count) => sum + count, 0)
   const drawn = [...drawPositions(random, num, total, withReplacement)].sort(([a], [b]) => a - b)
@@ -165,7 +168,7 @@ export async function takeSample<T>(
     return places
   })
   const fn = builtin('pickAt', [], [encodeRows(wanted)])
-  const plan = await frozen(dataset, { kind: 'partition', fn }, options)
+  const plan = await frozen(dataset, { kind: 'partition', fn }, options, labels)
   const only = wanted.flatMap((places, partition) => (places.length > 0 ? [partition] : []))
   const sample: T[] = []
   await foldInOrder(partialRows(dataset, { ...plan, only }, name, options), only, ([picked]) => {

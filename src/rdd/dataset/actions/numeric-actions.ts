@@ -1,6 +1,7 @@
 import { encodeRows } from '../../codec/index.ts'
 import { invalid } from '../../lineage/arguments.ts'
 import { builtin } from '../../lineage/lineage.ts'
+import type { JobLabels } from '../../plan/job-runner.ts'
 import { isNumber, mergeExtremes, type Bound, type Extremes } from '../../values/histogram.ts'
 import { numberOf } from '../../values/number-of.ts'
 import { mergeSums, sumAsNumber, type NumberSum } from '../../values/number-sum.ts'
@@ -43,7 +44,9 @@ export async function histogram<B extends Bound>(
 ): Promise<[bounds: B[], counts: number[]]> {
   using cache = typeof buckets === 'number' ? cacheForUserCode(given, 'histogram') : undefined
   const dataset = cache?.dataset ?? given
-  const bounds = typeof buckets === 'number' ? await evenBounds(dataset, buckets, options) : [...buckets]
+  const labels = dataset.environment.runner.labels(options)
+  const bounds =
+    typeof buckets === 'number' ? await evenBounds(dataset, buckets, options, labels) : [...buckets]
   await cache?.registered(options)
   if (bounds.length < 2 || bounds.some((bound, i) => i > 0 && !(compareValues(bound, bounds[i - 1]) > 0))) {
     // Of one value over and over, one bucket without width is all there is.
@@ -57,11 +60,16 @@ export async function histogram<B extends Bound>(
     start: () => bounds.slice(1).map(() => 0),
     merge: (left, right) => left.map((count, i) => count + right[i]!),
   }
-  return [bounds as B[], await run(dataset, action, options)]
+  return [bounds as B[], await run(dataset, action, options, labels)]
 }
 
 /** A job finds the extremes. */
-async function evenBounds(dataset: Dataset, buckets: number, options: ActionOptions): Promise<Bound[]> {
+async function evenBounds(
+  dataset: Dataset,
+  buckets: number,
+  options: ActionOptions,
+  labels: JobLabels,
+): Promise<Bound[]> {
   if (!Number.isSafeInteger(buckets) || buckets < 1) {
     throw invalid(`histogram() needs a whole number of buckets from 1 on, not ${buckets}`)
   }
@@ -71,7 +79,7 @@ async function evenBounds(dataset: Dataset, buckets: number, options: ActionOpti
     start: () => ({ count: 0 }),
     merge: mergeExtremes,
   }
-  const { least, most } = await run(dataset, action, options)
+  const { least, most } = await run(dataset, action, options, labels)
   if (least === undefined || most === undefined) throw empty('histogram')
   if (!isNumber(least) || !isNumber(most)) {
     if (buckets === 1) return [least, most]

@@ -3,6 +3,7 @@ import { sizeOf } from '../../plan/file-layout.ts'
 import type { FileResolver } from '../../plan/job-runner.ts'
 import type { FileRange, StoredFile } from '../../plan/plan.ts'
 import type { TaskInput, TaskMetrics, TaskPorts } from '../../plan/task.ts'
+import type { PieceDrops } from '../../shared/drop-report.ts'
 import type { MemoryHolding } from '../memory/task-memory.ts'
 
 /** What a reader of a file format gets: one range of one version of a file. */
@@ -22,6 +23,10 @@ export interface FileInput {
   noticeMalformed(lines: number): void
   /** Warns the program, once for each topic. */
   warn(topic: string, text: string): void
+  /** Counts what is left out, where the source tolerates faults. */
+  drops?: PieceDrops | undefined
+  /** `bytes` gives what could be decompressed of a truncated file, so it breaks off anywhere. */
+  isTruncated?: boolean
 }
 
 /** What the reading of a file uses of its task. */
