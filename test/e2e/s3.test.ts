@@ -89,6 +89,55 @@ describe.runIf(hasS3)('S3 on a mesh', () => {
     expect(again.stderr).toContain(`${bucket}/out/copy/_SUCCESS exists already; replace it with --overwrite`)
   })
 
+  test('a detached save that fails or is cancelled leaves no upload', async () => {
+    const bucket = await s3.bucket()
+    const failing = mesh.range(0, 4, 1, 4).map(n => (n < 3 ? n : JSON.parse('{')))
+    await expect((await failing.detached().saveAsTextFile(`${bucket}/out`)).wait()).rejects.toThrow(
+      'SyntaxError',
+    )
+    expect(await s3.uploads(bucket)).toEqual([])
+    const uploading = Promise.withResolvers<void>()
+    s3.fault = ({ url }) => (url.includes('partNumber') ? new Promise(() => uploading.resolve()) : undefined)
+    const job = await mesh.range(0, 4, 1, 1).detached({ speculation: false }).saveAsTextFile(`${bucket}/out`)
+    await uploading.promise
+    await job.cancel()
+    expect(await s3.uploads(bucket)).toEqual([])
+    expect(await s3.keys(bucket)).toEqual([])
+  })
+
+  test('saves survive a peer that is killed while it uploads, and abort what it began', async () => {
+    const bucket = await s3.bucket()
+    const [victim] = await cluster.followers()
+    const client = await cluster.connect(await cluster.leader())
+    const killed = Promise.withResolvers<void>()
+    let waiting = 0
+    s3.fault = async ({ url }) => {
+      if (!url.includes('partNumber')) return undefined
+      // Each peer has one worker, so the third upload shows that all of them have one.
+      if (++waiting === 3) killed.resolve(victim!.kill())
+      await killed.promise
+      return undefined
+    }
+    await client.parallelize(NUMBERS, 9).saveAsTextFile(`${bucket}/attached`, { speculation: false })
+    expect(s3.seen.filter(({ method, url }) => method === 'DELETE' && url.includes('uploadId'))).not.toEqual(
+      [],
+    )
+    expect(signersOf(() => true)).toEqual([PROGRAM_KEYS.AWS_ACCESS_KEY_ID])
+    setAwsVariables({ ...s3.variables, ...PEER_KEYS })
+    await cluster.heal()
+    setAwsVariables(s3.variables)
+    s3.seen = []
+    const rows = client.textFile(`${bucket}/attached`).map(text => ({ text, digits: text.length }))
+    await (
+      await rows.detached().saveAsParquet(`${bucket}/detached`, { mode: 'append', partitionBy: 'digits' })
+    ).wait()
+    expect(signersOf(({ method }) => method === 'PUT')).toEqual([PEER_KEYS.AWS_ACCESS_KEY_ID])
+    const saved = await client.parquet<{ text: string }>(`${bucket}/detached/digits=*`).collect()
+    expect(saved.map(({ text }) => text).sort()).toEqual(NUMBERS.toSorted())
+    expect(await s3.keys(bucket)).toContain('detached/_SUCCESS')
+    expect(await s3.uploads(bucket)).toEqual([])
+  })
+
   test('no file of a peer has a secret', () => {
     const files = readdirSync(cluster.directory, { recursive: true, withFileTypes: true }).filter(entry =>
       entry.isFile(),

@@ -37,8 +37,8 @@ export const REMOTE = {
   partBytes: 8 * 2 ** 20,
   /** Bytes that one task uploads at a time. */
   uploadingBytesMax: 24 * 2 ** 20,
-  /** A failed save looks for unfinished uploads again after so long, because its tasks stop a moment after it. */
-  abortAgainMs: 1_000,
+  /** A failed save waits so long before it looks for unfinished uploads, because its tasks stop a moment after it. */
+  abortAfterMs: 1_000,
   /** It gives up on them after so long. */
   abortTimeoutMs: 30_000,
   /** A process that has found no credentials does not look again for so long: looking may take seconds. */

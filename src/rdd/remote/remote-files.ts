@@ -1,6 +1,6 @@
 import type { AbortOptions } from '../../base/deadline.ts'
 import type { FoundFile } from '../plan/file-layout.ts'
-import type { FileResolver, ResolveOptions } from '../plan/job-runner.ts'
+import type { CheckOptions, FileResolver, ResolveOptions } from '../plan/job-runner.ts'
 import type { Plan, StoredFile, TextSplit } from '../plan/plan.ts'
 import { isRemotePath } from '../plan/remote-access.ts'
 import type { RemoteFinder } from './remote-finder.ts'
@@ -10,7 +10,6 @@ export class RemoteFiles implements FileResolver {
   readonly keep: FileResolver['keep'] = (...given) => this.#inner.keep(...given)
   readonly newResultPath: FileResolver['newResultPath'] = () => this.#inner.newResultPath()
   readonly discard: FileResolver['discard'] = path => this.#inner.discard(path)
-  readonly checkOutput: FileResolver['checkOutput'] = (...given) => this.#inner.checkOutput(...given)
   readonly stageOutput: FileResolver['stageOutput'] = (...given) => this.#inner.stageOutput(...given)
   readonly commitOutput: FileResolver['commitOutput'] = (...given) => this.#inner.commitOutput(...given)
   readonly holdOutput: NonNullable<FileResolver['holdOutput']> = (...given) =>
@@ -42,10 +41,18 @@ export class RemoteFiles implements FileResolver {
     )
   }
 
+  async checkOutput(path: string, options: CheckOptions = {}): Promise<void> {
+    if (!isRemotePath(path)) return await this.#inner.checkOutput(path, options)
+    await (await import('./s3-output.ts')).checkS3Output(path, options)
+  }
+
   async namesIn(directory: string, limit: number, options: AbortOptions = {}): Promise<string[]> {
     return (
-      (await (isRemotePath(directory) ? this.#finder : this.#inner)?.namesIn?.(directory, limit, options)) ??
-      []
+      (await (isRemotePath(directory) ? await this.#loaded() : this.#inner).namesIn?.(
+        directory,
+        limit,
+        options,
+      )) ?? []
     )
   }
 
@@ -65,6 +72,11 @@ export class RemoteFiles implements FileResolver {
     return (await this.#finder?.withAccess(plan, isStored, options)) ?? plan
   }
 
+  async #loaded(): Promise<RemoteFinder> {
+    const { RemoteFinder } = await import('./remote-finder.ts')
+    return (this.#finder ??= new RemoteFinder(this.#inner))
+  }
+
   /** Resolves each run of paths of one kind together, and keeps their order. */
   async #byKind<T>(
     paths: readonly string[],
@@ -72,8 +84,7 @@ export class RemoteFiles implements FileResolver {
     remote: (finder: RemoteFinder, paths: readonly string[]) => Promise<T[]>,
   ): Promise<T[]> {
     if (!paths.some(isRemotePath)) return await inner(paths)
-    const { RemoteFinder } = await import('./remote-finder.ts')
-    const finder = (this.#finder ??= new RemoteFinder(this.#inner))
+    const finder = await this.#loaded()
     const runs: string[][] = []
     for (const [index, path] of paths.entries()) {
       if (index === 0 || isRemotePath(path) !== isRemotePath(paths[index - 1]!)) runs.push([])

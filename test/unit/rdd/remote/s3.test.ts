@@ -1,6 +1,9 @@
+import { Readable } from 'node:stream'
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
+import type { RDD } from '../../../../src/rdd/dataset/rdd.ts'
 import { createLocal } from '../../../../src/rdd/local/local-runner.ts'
+import { commitOutput, newOutput, stagePartition } from '../../../../src/rdd/remote/s3-output.ts'
 import {
   hasS3,
   PROGRAM_KEYS,
@@ -155,6 +158,15 @@ describe.runIf(hasS3)('S3', () => {
       })
     })
 
+    test('a failure while the columns of Parquet are read is the only error', async () => {
+      const bucket = await s3.bucket({ 'a.parquet': await parquetOf(3000) })
+      await using mesh = createLocal()
+      let reads = 0
+      s3.fault = request => (isRead(request) && ++reads > 1 ? 'deny' : undefined)
+      const rows = mesh.parquet(`${bucket}/a.parquet`, { columns: ['n', 'text'] })
+      await expect(rows.count()).rejects.toMatchObject({ code: 'REMOTE_FILE' })
+    })
+
     test('throttled requests and broken bodies are repeated, from the first missing byte', async () => {
       using _limits = withLimits({ retryMs: 1 })
       const bucket = await s3.bucket({ 'in/a.txt': TEXT })
@@ -204,5 +216,118 @@ describe.runIf(hasS3)('S3', () => {
       expect(await mesh.textFile(`${bucket}/public`).collect()).toEqual(['open'])
       expect(s3.seen.at(-1)?.signer).toBeUndefined()
     })
+  })
+
+  describe('saves', () => {
+    const ROWS = [1, 2, 3, 4].map(n => ({ n, day: `d${n % 2}` }))
+
+    test('every format is saved, and read again', async () => {
+      const bucket = await s3.bucket()
+      await using mesh = createLocal()
+      const rows = mesh.parallelize(ROWS, 2)
+      await mesh.parallelize(['a'], 2).saveAsTextFile(`${bucket}/text`)
+      expect(await s3.keys(bucket)).toEqual(['text/_SUCCESS', 'text/part-00000', 'text/part-00001'])
+      expect(await mesh.textFile(`${bucket}/text`).collect()).toEqual(['a'])
+      await rows.saveAsJsonLines(`${bucket}/json/`, { codec: 'gzip' })
+      expect(await mesh.jsonLines(`${bucket}/json/*.jsonl.gz`).collect()).toEqual(ROWS)
+      await rows.map(row => row).saveAsParquet(`${bucket}/parquet`)
+      await mesh
+        .sql(`select n::int as n, day from '${bucket}/parquet'`)
+        .saveAsCsv(`${bucket}/csv`, { partitionBy: 'day' })
+      const odd = mesh.csv(`${bucket}/csv/day=d1`, { header: true })
+      expect(await odd.collect()).toEqual([{ n: '1' }, { n: '3' }])
+      await rows.checkpoint(`${bucket}/objects`)
+      expect(await rows.collect()).toEqual(ROWS)
+      expect(await s3.uploads(bucket)).toEqual([])
+    })
+
+    test('modes mean what they mean in the mesh', async () => {
+      const bucket = await s3.bucket({ 'out/old/a.txt': 'old', outside: 'stays' })
+      await using mesh = createLocal()
+      const path = `${bucket}/out`
+      const rows = mesh.parallelize(ROWS, 1)
+      await expect(rows.saveAsCsv(path)).rejects.toMatchObject({ code: 'ALREADY_EXISTS' })
+      await expect(rows.saveAsCsv(`${bucket}/outside`)).rejects.toMatchObject({ code: 'ALREADY_EXISTS' })
+      await expect(rows.saveAsCsv(bucket, { mode: 'overwrite' })).rejects.toThrow('a whole bucket')
+      await expect(rows.saveAsCsv(s3.variables['AWS_ENDPOINT_URL']!)).rejects.toThrow('can only be read')
+      await rows.saveAsCsv(path, { mode: 'ignore' })
+      expect(await s3.keys(bucket)).toEqual(['out/old/a.txt', 'outside'])
+      await rows.saveAsJsonLines(path, { mode: 'overwrite', partitionBy: 'day' })
+      expect(await s3.keys(bucket)).toEqual([
+        'out/_SUCCESS',
+        'out/day=d0/part-00000.jsonl',
+        'out/day=d1/part-00000.jsonl',
+        'outside',
+      ])
+      const append = (): Promise<void> => rows.saveAsJsonLines(path, { mode: 'append', partitionBy: 'day' })
+      await Promise.all([append(), append()])
+      expect(await mesh.jsonLines(path).count()).toBe(12)
+      await expect(rows.saveAsJsonLines(path, { mode: 'append' })).rejects.toThrow('partitioned by day')
+    })
+
+    test('binary files have their names, and large ones several parts', async () => {
+      using _limits = withLimits({ partBytes: 5 * 2 ** 20 })
+      const bucket = await s3.bucket()
+      await using mesh = createLocal()
+      const large = Buffer.alloc(6 * 2 ** 20, 'shoal')
+      const files = (...pairs: [string, Uint8Array | string][]): RDD<[string, Uint8Array | string]> =>
+        mesh.parallelize(pairs, 2)
+      await files(['a/large', large], ['empty', '']).saveAsBinaryFiles(bucket)
+      expect(await s3.get(`${bucket}/a/large`)).toEqual(large)
+      expect(s3.seen.filter(({ url }) => /large.*partNumber/.test(url))).toHaveLength(2)
+      await expect(
+        files(['new', ''], ['empty', 'x']).saveAsBinaryFiles(bucket, { mode: 'append' }),
+      ).rejects.toThrow(`${bucket}/empty exists`)
+      await expect(files(['a', ''], ['a', '']).saveAsBinaryFiles(`${bucket}/twice`)).rejects.toThrow(
+        'saved twice',
+      )
+      expect(await s3.keys(bucket)).toEqual(['_SUCCESS', 'a/large', 'empty'])
+      expect(await s3.uploads(bucket)).toEqual([])
+    })
+
+    test('a failed job changes nothing, and aborts its uploads but not those of an append', async () => {
+      using _limits = withLimits({ abortAfterMs: 0 })
+      const bucket = await s3.bucket({ 'out/part-00000': 'old' })
+      const other = 'out/part-00000-another-append'
+      await s3.direct.createMultipartUpload({ Bucket: bucket.slice(5), Key: other })
+      await using mesh = createLocal()
+      const failing = mesh.range(0, 3, 1, 3).map(n => (n < 2 ? n : JSON.parse('{')))
+      await expect(failing.saveAsTextFile(`${bucket}/out`, { overwrite: true })).rejects.toThrow(
+        'SyntaxError',
+      )
+      expect(s3.seen.filter(({ url }) => url.includes('partNumber'))).toHaveLength(2)
+      expect(await s3.uploads(bucket)).toEqual([other])
+      expect(await s3.keys(bucket)).toEqual(['out/part-00000'])
+      expect(String(await s3.get(`${bucket}/out/part-00000`))).toBe('old')
+    })
+
+    test('a save survives throttling and lost answers, and leaves no upload', async () => {
+      using _limits = withLimits({ retryMs: 1 })
+      const bucket = await s3.bucket()
+      await using mesh = createLocal()
+      const faults = ['throttle', 'lose', undefined] as const
+      let requests = 0
+      s3.fault = () => faults[requests++ % faults.length]
+      await mesh.parallelize(LINES, 1).saveAsTextFile(`${bucket}/out`)
+      expect(String(await s3.get(`${bucket}/out/part-00000`))).toBe(`${TEXT}\n`)
+      expect(await s3.uploads(bucket)).toEqual([])
+    })
+
+    test.each(['errorIfExists', 'overwrite', 'append'] as const)(
+      'a commit in mode %s goes on after a failure',
+      async mode => {
+        const bucket = await s3.bucket()
+        const output = await newOutput({ path: `${bucket}/out`, mode, isNamed: true }, {})
+        const pieces = ['a', 'b'].flatMap(file => [{ file }, Buffer.from(file)])
+        const staged = await stagePartition(output, 0, Readable.from([pieces]), {})
+        s3.fault = ({ url }) => (url.includes('/out/b') ? 'deny' : undefined)
+        await expect(commitOutput(output, staged, {})).rejects.toMatchObject({ code: 'REMOTE_FILE' })
+        expect(await s3.keys(bucket)).toEqual(['out/a'])
+        s3.fault = () => undefined
+        await commitOutput(output, staged, {})
+        await commitOutput(output, staged, {})
+        expect(await s3.keys(bucket)).toEqual(['out/_SUCCESS', 'out/a', 'out/b'])
+      },
+    )
   })
 })
