@@ -5,6 +5,7 @@ import { freeze } from '../lineage/freeze.ts'
 import { foldInOrder, partials, resultPartitions } from '../lineage/requester.ts'
 import { savedLineage, type ModeOptions, type PackedOptions, type Sink } from '../lineage/saved-lineage.ts'
 import type { JobLabels, OutputPart } from '../plan/job-runner.ts'
+import { isRemotePath } from '../plan/remote-access.ts'
 import { checkPlainAppend } from './appending.ts'
 import type { Dataset } from './dataset.ts'
 import type { ActionOptions } from './run.ts'
@@ -96,6 +97,10 @@ export async function writeParts(
 ): Promise<void> {
   const { replication, signal, name = sink.name } = options
   const mode = modeOf(sink.name, options)
+  if (isRemotePath(path)) {
+    const { saveToS3 } = await import('./s3-saving.ts')
+    return await saveToS3(dataset, { path, mode, sink }, { ...options, name, labels, isHelper: isCounted })
+  }
   const { files, runner } = dataset.environment
   const parts: OutputPart[] = []
   using staged = sink.isNamed ? await files.stageOutput({ signal }) : undefined

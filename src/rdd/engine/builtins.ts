@@ -3,6 +3,7 @@ import { generateFunction } from '../codec/generated-function.ts'
 import type { ClosureRef, FunctionRef } from '../plan/plan.ts'
 import { FILE_READERS } from './formats/file-readers.ts'
 import { FILE_WRITERS } from './formats/file-writers.ts'
+import { S3_BUILTINS } from './builtins/s3-builtins.ts'
 import { SAMPLING_BUILTINS } from './builtins/sampling-builtins.ts'
 import { type BuiltinMaker, SHARED_BUILTINS } from './builtins/shared-builtins.ts'
 import { SKETCH_BUILTINS } from './builtins/sketch-builtins.ts'
@@ -112,6 +113,7 @@ const SHARED: Record<string, BuiltinMaker> = {
   ...STREAM_BUILTINS,
   ...FILE_READERS,
   ...FILE_WRITERS,
+  ...S3_BUILTINS,
 }
 
 /**

@@ -21,6 +21,8 @@ export interface Sink {
   suffix: string
   /** A `FileStart` comes before each file, and a partition has any number of them. Else it is one part file. */
   isNamed: boolean
+  /** What follows `part-00000` in the names of its files. Absent where the user names them. */
+  ending?: string
   layout: OutputLayout
   /** Absent when columns were named, or none are needed. */
   inferred?: {
@@ -173,11 +175,10 @@ export function parquetSink(options: ModeOptions & PartitionOptions & ParquetSav
 
 /** The same sink for the files that a fragment of SQL has written. */
 export function tableSink({ name, action, suffix, isNamed, layout }: Sink, { mode }: ModeOptions = {}): Sink {
-  const fn = isNamed
-    ? builtin('namedTableFiles', [], [layout.partitionBy, partEnding(suffix, mode)])
-    : builtin('identity')
+  const end = partEnding(suffix, mode)
+  const fn = isNamed ? builtin('namedTableFiles', [], [layout.partitionBy, end]) : builtin('identity')
   const format = action === 'saveText' ? 'lines' : action.format
-  return { name, action: { steps: [{ op: 'stream', fn }], format }, suffix, isNamed, layout }
+  return { name, action: { steps: [{ op: 'stream', fn }], format }, suffix, ending: end, isNamed, layout }
 }
 
 /**
@@ -197,6 +198,7 @@ function laidOut(
     name,
     action: { steps: all, format },
     suffix,
+    ending: end,
     isNamed,
     layout,
   })

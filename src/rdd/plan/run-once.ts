@@ -9,6 +9,7 @@ const SIDE_EFFECTS: ReadonlySet<string> = new Set([
   'forEachAsync',
   'mapBatches',
   'pipe',
+  'commitInS3',
   'forPartition',
   'doForEach',
   'doForPartition',

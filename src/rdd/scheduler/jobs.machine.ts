@@ -323,7 +323,7 @@ export function whyNotResumable(
     status === 'cancelled'
       ? 'it was cancelled'
       : detached?.output.kind !== 'files'
-        ? 'only saves keep their parts when they fail'
+        ? 'only saves to the mesh keep their parts when they fail'
         : detached.output.ttlMs === undefined
           ? 'it was submitted by Shoal 0.2.0 or older'
           : 'its parts have expired or were removed'

@@ -86,6 +86,8 @@ export class DetachedDriver {
   readonly #taken = new Set<string>()
   readonly #complete = new Map<string, { tasks: number; retried: number }>()
   readonly #verdicts = new Map<string, JobEnd>()
+  /** Of the runs that save to S3. */
+  readonly #aborters = new Map<string, () => Promise<boolean>>()
   /** Duties under way, by the job or directory that they are for. */
   readonly #busy = new Map<string, Promise<void>>()
   /**
@@ -130,9 +132,20 @@ export class DetachedDriver {
   /** Resolves when the log has it. @returns false when no such detached job runs or can be resumed */
   async cancel(jobId: string, reason: string): Promise<boolean> {
     if (!this.isOurs(jobId)) return false
+    const abortUploads = this.#aborters.get(runIdOf(this.#recordOf(jobId)!))
     await this.#recordCancellation(jobId, reason, this.#stopped.signal)
     this.look()
+    await this.#abort(jobId, abortUploads)
     return true
+  }
+
+  onFailure(runId: string, abortUploads: (() => Promise<boolean>) | undefined): void {
+    if (abortUploads !== undefined) this.#aborters.set(runId, abortUploads)
+  }
+
+  async #abort(jobId: string, abortUploads: (() => Promise<boolean>) | undefined): Promise<void> {
+    if ((await abortUploads?.()) === false)
+      this.#ports.log.warn({ jobId }, 'the unfinished uploads of a job could not be aborted')
   }
 
   async #recordCancellation(jobId: string, reason: string, signal: AbortSignal): Promise<void> {
@@ -288,6 +301,9 @@ export class DetachedDriver {
         await this.#commit(duty, signal)
         break
       case 'end':
+        // Before the end is known, or it could abort the uploads of the next save to that path.
+        if (duty.end.status === 'failed' && this.#aborters.size > 0)
+          await this.#abort(duty.end.jobId, this.#aborters.get(runIdOf(duty.end)))
         await this.#ports.record({ type: 'jobs', changes: [duty.end] }, { signal })
         this.#verdicts.delete(runIdOf(duty.end))
         break
@@ -315,6 +331,7 @@ export class DetachedDriver {
   }
 
   #letGo(runId: string): void {
+    this.#aborters.delete(runId)
     this.#complete.delete(runId)
     this.#verdicts.delete(runId)
     if (!this.#taken.delete(runId)) return

@@ -10,6 +10,7 @@ import {
   recallTasks,
   runIdOf,
   Scheduler,
+  uploadsAborterOf,
   type GateEvent,
   type Inventory,
   type JobChange,
@@ -102,6 +103,7 @@ export class JobLeader {
       takeUp: (record, planBytes, done) => {
         const job = this.jobs.addDetached(record, planBytes, done, driver)
         const { former, events } = this.#ports
+        driver.onFailure(job.spec.jobId, uploadsAborterOf(job.plan))
         this.#history.begin(record, ports.jobs())
         events.keepApart?.(record.jobId)
         const hasBegun =

@@ -3,6 +3,7 @@ import { encodeRows } from '../../codec/index.ts'
 import { checkOptionsOf } from '../../known-options.ts'
 import { origin } from '../../lineage/builders.ts'
 import { freeze } from '../../lineage/freeze.ts'
+import type { Lineage } from '../../lineage/lineage.ts'
 import { actionFn } from '../../lineage/operand.ts'
 import { objectSink, savedLineage, withSummary, type Sink } from '../../lineage/saved-lineage.ts'
 import { mergedToOne } from '../../lineage/trees.ts'
@@ -14,6 +15,7 @@ import {
   type DetachOptions,
 } from '../../plan/detached-job.ts'
 import type { Plan, PlanNode } from '../../plan/plan.ts'
+import { isRemotePath } from '../../plan/remote-access.ts'
 import { derived, type Dataset } from '../dataset.ts'
 import { withSpeculation } from '../job-groups.ts'
 import { DETACHED_JOB_OPTIONS } from '../option-names.ts'
@@ -55,17 +57,13 @@ export async function detachSaving(
   const { signal } = options
   const { replication } = saving
   const { name, inferred, isNamed, layout } = sink
-  if (!(await checkOutput(dataset, path, sink, { ...saving, signal }))) {
-    // The caller still gets a job to wait for.
-    const nothing = derived(dataset, { op: 'parallelize', ...origin(name), slices: [] })
-    return handOver<void>(
-      nothing,
-      options,
-      '',
-      { ...objectSink(), name },
-      { kind: 'result', fold: 'none', ttlMs: options.ttlMs },
-    )
+  const withoutFiles = (lineage: Lineage): Promise<DetachedJob<void>> => {
+    const none = { kind: 'result', fold: 'none', ttlMs: options.ttlMs } as const
+    return handOver(derived(dataset, lineage), options, '', { ...objectSink(), name }, none)
   }
+  // The caller still gets a job to wait for.
+  if (!(await checkOutput(dataset, path, sink, { ...saving, signal })))
+    return withoutFiles({ op: 'parallelize', ...origin(name), slices: [] })
   const mode = modeOf(name, saving)
   const output: DetachedOutput = {
     kind: 'files',
@@ -74,15 +72,20 @@ export async function detachSaving(
     ttlMs: options.ttlMs,
     ...((isNamed || mode === 'ignore') && { merge: { mode, ...layout } }),
   }
-  if (inferred === undefined) return handOver<void>(dataset, options, path, sink, output, replication)
+  const start = async (rows: Dataset, chosen: Sink): Promise<DetachedJob<void>> => {
+    if (!isRemotePath(path)) return handOver(rows, options, path, chosen, output, replication)
+    const { detachedS3Save } = await import('../s3-saving.ts')
+    return withoutFiles(await detachedS3Save(rows.lineage, { path, mode, sink: chosen }, { signal }))
+  }
+  if (inferred === undefined) return start(dataset, sink)
   if (runsUserCode(dataset.lineage)) {
     // A cache would belong to this client, and make it wait for all rows.
     const rows = derived(dataset, withSummary(dataset.lineage, name, inferred.format, layout.partitionBy))
-    return handOver<void>(rows, options, path, inferred.packedSink, output, replication)
+    return start(rows, inferred.packedSink)
   }
   const labels = dataset.environment.runner.labels(options)
   const seen = await sampleColumns(dataset, name, inferred.format, { signal, labels })
-  return handOver<void>(dataset, options, path, inferred.sinkOf(seen), output, replication)
+  return start(dataset, inferred.sinkOf(seen))
 }
 
 /** One row, or none where there is nothing to start from. */
