@@ -91,6 +91,10 @@ describe('partitionBy', () => {
       save: (rows: RDD<object>) => rows.saveAsCsv('/out', { partitionBy, header: true }),
       read: (local: Local) => local.csv('/out', { folderColumns, header: true }),
     },
+    json: {
+      save: (rows: RDD<object>) => rows.saveAsJsonLines('/out', { partitionBy, codec: 'gzip' }),
+      read: (local: Local) => local.jsonLines<Record<string, unknown>>('/out', { folderColumns }),
+    },
   }
 
   test.each(Object.entries(FORMATS))(
@@ -147,6 +151,10 @@ describe('partitionBy', () => {
     })
     await rows.saveAsParquet('/out', { mode: 'append', partitionBy: 'lang', columns: { id: 'INT32' } })
     expect(await local.parquet('/out').collect()).toEqual([{ id: 1 }, { id: 1 }])
+    expect(await local.parquet('/out', { folderColumns, columns: ['lang'] }).collect()).toEqual([
+      { lang: 'en' },
+      { lang: 'en' },
+    ])
   })
 
   test('lists and structs stay what they are', async () => {
@@ -157,6 +165,27 @@ describe('partitionBy', () => {
     expect(
       await local.sql(`select lang, vector[2] as second, "of".tags[1] as tag from '/out'`).collect(),
     ).toEqual([{ lang: 'en', second: 2, tag: 'a' }])
+  })
+
+  test('JSON lines with folder columns still fail at a bad line, or drop it', async () => {
+    const local = createLocal({
+      onWarning: () => {},
+      files: { '/in/k=1/a.jsonl': '{"id":1}\r\n\n{"id":\n{"id":3}' },
+    })
+    await expect(local.jsonLines('/in', { folderColumns, minPartitions: 1 }).collect()).rejects.toThrow(
+      /a\.jsonl.*line 3 is no JSON/,
+    )
+    expect(await local.jsonLines('/in', { folderColumns, mode: 'dropMalformed' }).collect()).toEqual([
+      { id: 1, k: '1' },
+      { id: 3, k: '1' },
+    ])
+  })
+
+  test('the partitions of a union have files of their own', async () => {
+    const local = createLocal()
+    const rows = local.parallelize([{ id: 1, key: 'a' }], 1)
+    await rows.union(rows).saveAsCsv('/out', { partitionBy })
+    expect(namesIn(local, '/out')).toEqual(['_SUCCESS', 'key=a/part-00000.csv', 'key=a/part-00001.csv'])
   })
 
   test('rows that do not fit into memory still make one file for each folder, in their order', async () => {

@@ -1,0 +1,48 @@
+import { badContent } from '../../../base/bad-content.ts'
+import type { TolerantText } from '../../plan/plan.ts'
+import type { PieceDrops } from '../../shared/drop-report.ts'
+import type { Block } from '../blocks/block.ts'
+import { folderColumns } from '../formats/folder-columns.ts'
+import { jsonOfLine, jsonOfLines } from '../formats/json-line.ts'
+import { isRecord } from '../formats/rows-seen.ts'
+import type { TaskContext } from '../task-context.ts'
+
+type JsonSource = NonNullable<TolerantText['json']>
+
+/** Parses the texts of one file, for sources of JSON lines that need to know the file. */
+export function jsonOfBlocks(
+  task: TaskContext,
+  path: string,
+  json: JsonSource,
+  drops: PieceDrops | undefined,
+): (block: Block) => unknown[] {
+  const dropping = jsonOfLines(json, drops)
+  const ofFolders = json.folderColumns === true ? folderColumns(path) : {}
+  const hasFolders = Object.keys(ofFolders).length > 0
+  return block => {
+    const rows = json.isStrict === true ? strictRows(task, json, block) : dropping(block.text)
+    if (!hasFolders) return rows
+    for (const row of rows) {
+      if (!isRecord(row))
+        throw badContent(path, 'a line is no JSON object, so { folderColumns } cannot add to it')
+      Object.assign(row, ofFolders)
+    }
+    return rows
+  }
+}
+
+function strictRows(task: TaskContext, json: JsonSource, block: Block): unknown[] {
+  const parse = jsonOfLine(json)
+  let position = 0
+  try {
+    return block.text.split('\n').flatMap(line => {
+      position += line.length + 1
+      return parse(line.endsWith('\r') ? line.slice(0, -1) : line)
+    })
+  } catch (error) {
+    // As a loop over the lines would, so that the error gives the line.
+    block.failedAt = position
+    task.failedIn(block)
+    throw error
+  }
+}
