@@ -103,7 +103,7 @@ export const CONTEXT_OPTIONS = {
   wholeTextFiles: [1, { ...CORRUPT, minPartitions: true, [OR_A_NUMBER]: true }],
   binaryRecords: [2, CORRUPT],
   objectFile: [1, CORRUPT],
-  jsonLines: [1, { ...TEXT_SOURCE, ...BAD_RECORDS, decimals: true }],
+  jsonLines: [1, { ...TEXT_SOURCE, ...BAD_RECORDS, decimals: true, folderColumns: true }],
   csv: [1, CSV],
   parquet: [1, PARQUET],
   sql: [1, { ...QUERY, tables: true }],

@@ -93,12 +93,14 @@ export function jsonLines(
   least: number,
 ): Lineage {
   const label = 'jsonLines'
-  const { decimals } = options
+  const { decimals, folderColumns = false } = options
   if (decimals !== undefined && !['number', 'string'].includes(decimals))
     throw invalid(`${label}(): decimals is 'number' or 'string', not ${JSON.stringify(decimals)}`)
   const lines = textFile(path, options, least, label)
-  // Only the source knows the line of a record, so it parses them itself.
-  if (isDropping(options)) return { ...lines, json: decimals === undefined ? {} : { decimals } }
+  // Only the source knows the file and line of a record, so it parses them itself.
+  const json = decimals === undefined ? {} : { decimals }
+  if (folderColumns) return { ...lines, json: { ...json, folderColumns, isStrict: !isDropping(options) } }
+  if (isDropping(options)) return { ...lines, json }
   const fn = decimals === undefined ? builtin('jsonOfLine') : builtin('jsonOfLine', [], [{ decimals }])
   const parse = { op: 'flatMap', fn } as const
   return steps(lines, label, [parse])

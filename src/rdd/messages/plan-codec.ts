@@ -126,7 +126,13 @@ const node: z.ZodType<PlanNode> = z.discriminatedUnion('op', [
     encoding: text.exactOptional(),
     strict: z.boolean().exactOptional(),
     tolerance,
-    json: z.object({ decimals: z.enum(['number', 'string']).exactOptional() }).exactOptional(),
+    json: z
+      .object({
+        decimals: z.enum(['number', 'string']).exactOptional(),
+        folderColumns: z.boolean().exactOptional(),
+        isStrict: z.boolean().exactOptional(),
+      })
+      .exactOptional(),
   }),
   z.object({
     ...base,

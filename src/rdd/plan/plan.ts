@@ -114,8 +114,8 @@ export interface LineRange {
 
 export interface TolerantText {
   tolerance?: Tolerance
-  /** The elements are the JSON values of the lines, and lines that are no JSON are dropped. */
-  json?: { decimals?: 'number' | 'string' }
+  /** The elements are the JSON values of the lines, and lines that are no JSON are dropped, unless `isStrict`. */
+  json?: { decimals?: 'number' | 'string'; folderColumns?: boolean; isStrict?: boolean }
 }
 
 interface NodeBase {

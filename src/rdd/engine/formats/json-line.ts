@@ -23,6 +23,8 @@ const LONGER = '\ue000\ue001'
 export interface JsonOptions {
   /** Numbers with a fraction or an exponent: 'string' gives each with all its digits. @default numbers, with a warning of those that lose digits */
   decimals?: 'number' | 'string'
+  /** Rows have the columns that folders name, too: `year` in `/sales/year=2025/a.jsonl`. @default false */
+  folderColumns?: boolean
 }
 
 type Reviver = (key: string, value: unknown, context?: { source?: string }) => unknown

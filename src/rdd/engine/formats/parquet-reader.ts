@@ -53,9 +53,11 @@ async function compressorsOf(groups: readonly RowGroup[]): Promise<Compressors> 
  * row group belongs to the range in which it begins.
  */
 export function parquetReader(options: ParquetOptions): FileReader {
-  const { columns, binary = 'bytes' } = options
+  const { binary = 'bytes' } = options
   return async function* (input) {
     const { path, sizeBytes } = input
+    const ofFolders = options.folderColumns === true ? folderColumns(path) : undefined
+    const columns = options.columns?.filter(name => !Object.hasOwn(ofFolders ?? {}, name))
     const file = new ParquetFile(input)
     // Loaded by those who need it: most jobs read no Parquet.
     const { parquetMetadataAsync, parquetReadObjects, parquetSchema } = await import('hyparquet')
@@ -86,10 +88,7 @@ export function parquetReader(options: ParquetOptions): FileReader {
         ...(columns !== undefined && { columns: [...columns] }),
       })
       for (const { name, convert } of converters) for (const row of rows) row[name] = convert(row[name])
-      if (options.folderColumns === true) {
-        const ofFolders = folderColumns(path)
-        for (const row of rows) Object.assign(row, ofFolders)
-      }
+      if (ofFolders !== undefined) for (const row of rows) Object.assign(row, ofFolders)
       return rows
     }
     let rowEnd = 0

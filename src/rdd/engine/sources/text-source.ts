@@ -7,12 +7,13 @@ import { rowsBlock, type Block } from '../blocks/block.ts'
 import { invalid, operatorName } from '../branch.ts'
 import { untilCorrupt, wholeLines } from '../formats/corrupt-files.ts'
 import { fileInput, type FileInput } from '../formats/file-input.ts'
-import { jsonOfLines, takeJsonWarning } from '../formats/json-line.ts'
+import { takeJsonWarning } from '../formats/json-line.ts'
 import { LineText } from '../blocks/line-text.ts'
 import type { TaskContext } from '../task-context.ts'
 import { TextLines } from '../blocks/text-lines.ts'
 import type { TextOrigin } from '../blocks/text-place.ts'
 import { lineChunks } from '../text/line-chunks.ts'
+import { jsonOfBlocks } from './json-blocks.ts'
 
 type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>
 type TextNode = Extract<PlanNode, { op: 'textFile' }>
@@ -61,12 +62,18 @@ function warning(task: TaskContext, path: string, decoder: ChunkDecoder): ChunkD
   return { push: chunk => checked(decoder.push(chunk)), end: () => checked(decoder.end()) }
 }
 
-/** Makes rows of the lines where the source drops those that are no JSON, and reports the end of the piece. */
-function tolerant({ json }: TextNode, drops: PieceDrops | undefined, decoder: ChunkDecoder): ChunkDecoder {
+/** Makes rows of the lines where the source parses them as JSON, and reports the end of the piece. */
+function tolerant(
+  task: TaskContext,
+  path: string,
+  { json }: TextNode,
+  drops: PieceDrops | undefined,
+  decoder: ChunkDecoder,
+): ChunkDecoder {
   if (json === undefined && drops === undefined) return decoder
-  const parse = json && jsonOfLines(json, drops)
+  const parse = json && jsonOfBlocks(task, path, json, drops)
   function* parsed(blocks: Iterable<Block>): Generator<Block, void, undefined> {
-    for (const block of blocks) yield parse === undefined ? block : rowsBlock(parse(block.text))
+    for (const block of blocks) yield parse === undefined ? block : rowsBlock(parse(block))
   }
   return {
     push: chunk => parsed(decoder.push(chunk)),
@@ -103,6 +110,8 @@ function linesIn(
     }
   }
   const decoder = tolerant(
+    task,
+    path,
     node,
     drops,
     lineDecoder(lines, reader, originAt, chunk => memory.free(chunk)),
@@ -127,7 +136,13 @@ function packedLines(
     return from.isTruncated === true ? wholeLines(bytes, from) : bytes
   }
   const originAt = (byte: number): TextOrigin => ({ path, byte, before: text })
-  const decoder = tolerant(node, drops, lineDecoder(lines, lineText(task, path, { strict }), originAt))
+  const decoder = tolerant(
+    task,
+    path,
+    node,
+    drops,
+    lineDecoder(lines, lineText(task, path, { strict }), originAt),
+  )
   return {
     kind: 'chunks',
     chunks: untilCorrupt({ ...input, drops }, text, () => task.checkCancelled()),
