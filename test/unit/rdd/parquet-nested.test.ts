@@ -76,16 +76,33 @@ describe('lists and structs in Parquet', () => {
     expect(await readByDuckDb(mesh, 'typeof(v) v')).toEqual([{ v: 'FLOAT[]' }])
   })
 
+  test('they survive the sort of partitionBy, and appends', async () => {
+    await using mesh = createLocal()
+    const rows = mesh.range(0, 1, 1, 1).mapPartitions(function* () {
+      const [vector, meta] = [new Float32Array(1), { at: new Date(0), extra: { n: 0 } }]
+      for (const n of [1, 2]) {
+        meta.at.setTime((meta.extra.n = n))
+        yield { lang: `l${n}`, vector: vector.fill(n), meta }
+      }
+    })
+    const columns = { lang: 'STRING', vector: 'FLOAT[]', meta: 'STRUCT(at TIMESTAMP, extra JSON)' } as const
+    for (let save = 0; save < 2; save++)
+      await rows.saveAsParquet('/out', { mode: 'append', partitionBy: ['lang'], columns })
+    expect(await mesh.parquet('/out', { folderColumns: true }).collect()).toEqual(
+      [1, 1, 2, 2].map(n => ({ lang: `l${n}`, vector: [n], meta: { at: new Date(n), extra: { n } } })),
+    )
+  })
+
   test('long lists make smaller row groups', async () => {
     await using mesh = createLocal()
-    const rows = mesh.range(0, 1_100, 1, 1).map(id => ({ vector: new Float32Array(1_000).fill(id) }))
+    const rows = mesh.range(0, 600, 1, 1).map(id => ({ vector: new Float32Array(1_000).fill(id) }))
     await rows.saveAsParquet('/out', { columns: { vector: 'FLOAT[]' } })
     const files = await duck.take(mesh, '/out', '.parquet')
     expect(await duck.query(`select row_group_num_rows n from parquet_metadata('${files}')`)).toEqual([
-      { n: 1_000n },
+      { n: 500n },
       { n: 100n },
     ])
-    expect(await readByDuckDb(mesh, 'sum(vector[1000]) s')).toEqual([{ s: (1_099 * 1_100) / 2 }])
+    expect(await readByDuckDb(mesh, 'sum(vector[1000]) s')).toEqual([{ s: (599 * 600) / 2 }])
   })
 
   test.each<[ParquetType, unknown, string]>([

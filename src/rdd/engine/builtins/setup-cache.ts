@@ -184,7 +184,8 @@ async function dispose(result: unknown): Promise<void> {
   try {
     const { [Symbol.asyncDispose]: later, [Symbol.dispose]: now }: Partial<AsyncDisposable & Disposable> =
       Object(result)
-    await (later ?? now)?.call(result)
+    if (later === undefined) now?.call(result)
+    else await later.call(result)
   } catch (error) {
     console.warn(`mapBatches(): the result of a setup could not be disposed of: ${String(error)}`)
   }

@@ -16,7 +16,7 @@ export interface ParquetSaveOptions {
   codec?: 'UNCOMPRESSED' | 'SNAPPY' | 'GZIP' | 'ZSTD'
   /**
    * Rows of a row group: what is held in memory, and what a reader of the file holds.
-   * @default 65_536, or fewer if their lists and structs have a million values
+   * @default 65_536, or fewer if their lists and structs have 500,000 values
    */
   rowGroupRows?: number
 }
@@ -38,8 +38,8 @@ const TYPES: Record<ColumnKind, ParquetType> = {
 }
 
 const ROW_GROUP_ROWS = 65_536
-/** Items of lists and fields of structs in a row group. The writer needs about 60 bytes of heap for each. */
-const ROW_GROUP_NESTED_VALUES = 1_000_000
+/** Items of lists and fields of structs in a row group. The writer boxes each, and twice as many strain a heap of 96 MB. */
+const ROW_GROUP_NESTED_VALUES = 500_000
 
 /** Gives a part file as its bytes, row group by row group. */
 export async function* parquetBytes(
