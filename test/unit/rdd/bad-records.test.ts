@@ -275,6 +275,21 @@ describe('corrupt files', () => {
     await expect(mesh.parquet('/p', { ...IGNORE, columns: ['x'] }).count()).rejects.toThrow('no column "x"')
   })
 
+  test('no damaged byte in a Parquet page header makes the reader hang, or lose rows unreported', async () => {
+    const { mesh } = local({})
+    const ids = mesh.range(0, 20, 1, 1).map(id => ({ id }))
+    await ids.saveAsParquet('/p', { rowGroupRows: 10 })
+    const whole = mesh.files.read('/p/part-00000.parquet')
+    for (let at = 4; at < 26; at++) {
+      mesh.files.write(
+        '/f',
+        whole.map((byte, i) => (i === at ? byte ^ 4 : byte)),
+      )
+      const rows = mesh.parquet('/f', IGNORE)
+      expect(await rows.count()).toBe(20 - 10 * (await rows.badRecords()).corruptFiles.length)
+    }
+  })
+
   test('object files and fixed records give what precedes the damage', async () => {
     const { mesh } = local({ '/r': 'aabbc' })
     await mesh.range(0, 3, 1, 1).saveAsObjectFile('/o')

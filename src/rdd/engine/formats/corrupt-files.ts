@@ -57,7 +57,7 @@ export async function damageOf(
   }
 }
 
-/** What precedes a truncation is right. Other damage may have garbled any part of the text. */
+/** The text before a truncation is kept. Other damage may have garbled any part of the text. */
 export function isTruncation({ cause }: CorruptFile): boolean {
   return cause instanceof Error && /unexpected end of file|ends within a frame/.test(cause.message)
 }

@@ -25,6 +25,25 @@ function beginningOf({ columns }: RowGroup): number {
   return offsets.length === 0 ? 0 : Math.min(...offsets)
 }
 
+interface PlacedGroup {
+  group: RowGroup
+  rowStart: number
+  rowEnd: number
+}
+
+/** The row groups that begin in the range. */
+function groupsOf(all: readonly RowGroup[], { start, end, sizeBytes }: FileInput): PlacedGroup[] {
+  let rows = 0
+  return all.flatMap(group => {
+    const rowStart = rows
+    rows += Number(group.num_rows)
+    if (!(rows >= rowStart && group.total_byte_size >= 0n)) throw new Error('a row group has no valid size')
+    // A group that claims to lie outside the file belongs to some range too, or nobody would miss it.
+    const at = Math.max(0, Math.min(beginningOf(group), sizeBytes - 1))
+    return at < start || at >= end ? [] : [{ group, rowStart, rowEnd: rows }]
+  })
+}
+
 /** What Node has, it does in native code. */
 const COMPRESSORS: Compressors = {
   GZIP: bytes => gunzipSync(bytes),
@@ -55,14 +74,19 @@ async function compressorsOf(groups: readonly RowGroup[]): Promise<Compressors> 
 export function parquetReader(options: ParquetOptions): FileReader {
   const { binary = 'bytes' } = options
   return async function* (input) {
-    const { path, sizeBytes } = input
+    const { path } = input
     const ofFolders = options.folderColumns === true ? folderColumns(path) : undefined
     const columns = options.columns?.filter(name => !Object.hasOwn(ofFolders ?? {}, name))
     const file = new ParquetFile(input)
     // Loaded by those who need it: most jobs read no Parquet.
     const { parquetMetadataAsync, parquetReadObjects, parquetSchema } = await import('hyparquet')
     const metadata = await file.decode(() => parquetMetadataAsync(file, { parsers: PARSERS }))
-    const { children } = await file.decode(async () => parquetSchema(metadata))
+    const { children, groups, compressors, stored } = await file.decode(async () => ({
+      children: parquetSchema(metadata).children,
+      groups: groupsOf(metadata.row_groups, input),
+      compressors: await compressorsOf(metadata.row_groups),
+      stored: { ...metadata, schema: storedSchema(metadata.schema) },
+    }))
     const missing = columns?.find(name => !children.some(({ element }) => element.name === name))
     if (missing !== undefined && metadata.num_rows > 0n)
       throw badContent(
@@ -74,9 +98,14 @@ export function parquetReader(options: ParquetOptions): FileReader {
       const convert = columns?.includes(name) === false ? undefined : converterOf(column, options)
       return convert === undefined ? [] : [{ name, convert }]
     })
-    const compressors = await compressorsOf(metadata.row_groups)
-    const stored = { ...metadata, schema: storedSchema(metadata.schema) }
-    const rowsOf = async (rowStart: number, rowEnd: number): Promise<unknown[]> => {
+    const pages = input.drops?.ignoresCorruptFiles === true ? await import('./parquet-pages.ts') : undefined
+    const rowsOf = async ({ group, rowStart, rowEnd }: PlacedGroup): Promise<unknown[]> => {
+      if (pages !== undefined) {
+        const wanted = group.columns.flatMap(({ meta_data: meta }) =>
+          meta === undefined || columns?.includes(meta.path_in_schema[0]!) === false ? [] : [meta],
+        )
+        file.check = (bytes, start) => pages.checkPages(bytes, start, wanted)
+      }
       const rows = await parquetReadObjects({
         file,
         metadata: stored,
@@ -91,19 +120,15 @@ export function parquetReader(options: ParquetOptions): FileReader {
       if (ofFolders !== undefined) for (const row of rows) Object.assign(row, ofFolders)
       return rows
     }
-    let rowEnd = 0
-    for (const group of metadata.row_groups) {
-      const rowStart = rowEnd
-      rowEnd += Number(group.num_rows)
-      // A group that claims to lie outside the file belongs to some range too, or nobody would miss it.
-      const at = Math.max(0, Math.min(beginningOf(group), sizeBytes - 1))
-      if (at < input.start || at >= input.end) continue
-      input.hold(Number(group.total_byte_size))
+    for (const placed of groups) {
+      input.hold(Number(placed.group.total_byte_size))
       // Other tasks read the later groups of a large file anyway, so damage costs only its own group.
-      yield await file.decode(rowsOf.bind(undefined, rowStart, rowEnd)).catch((error: unknown) => {
-        skipCorrupt(input, error)
-        return []
-      })
+      yield await file
+        .decode(() => rowsOf(placed))
+        .catch((error: unknown) => {
+          skipCorrupt(input, error)
+          return []
+        })
     }
   }
 }
@@ -114,6 +139,8 @@ const UNSUPPORTED = /not supported|unsupported(?!.*undefined)/i
 /** The file as the library reads it. It separates failures to get the bytes from failures to decode them. */
 class ParquetFile implements AsyncBuffer {
   readonly byteLength: number
+  /** Sees the bytes before the library does. */
+  check: ((bytes: Uint8Array, start: number) => void) | undefined
   readonly #input: FileInput
   #readFailure: { error: unknown } | undefined
 
@@ -122,15 +149,22 @@ class ParquetFile implements AsyncBuffer {
     this.#input = input
   }
 
-  readonly slice = async (start: number, end = this.byteLength): Promise<ArrayBuffer> => {
+  readonly slice = (start: number, end = this.byteLength): Promise<ArrayBuffer> => {
+    const bytes = this.#read(start, end)
+    // The library fetches ahead, and may fail before it awaits this.
+    bytes.catch(() => {})
+    return bytes
+  }
+
+  async #read(start: number, end: number): Promise<ArrayBuffer> {
     if (!(start >= 0 && start <= this.byteLength))
       throw new Error(`it refers to byte ${start}, which it does not have`)
-    try {
-      return (await this.#input.gather(start, end)).buffer
-    } catch (error) {
+    const bytes = await this.#input.gather(start, end).catch((error: unknown) => {
       this.#readFailure ??= { error }
       throw error
-    }
+    })
+    this.check?.(bytes, start)
+    return bytes.buffer
   }
 
   /** @throws what reading the bytes threw, else BAD_CONTENT */

@@ -1,0 +1,43 @@
+import { crc32 } from 'node:zlib'
+import type { ColumnMetaData, PageHeader } from 'hyparquet'
+import { parquetHeader } from 'hyparquet/src/column.js'
+
+/**
+ * Checks the pages of the column chunks that lie in some bytes of a file. The library trusts page headers: it loops forever
+ * over one that lacks a length, and it ignores checksums.
+ * @param start Where the bytes begin in the file.
+ * @throws Error for damage
+ */
+export function checkPages(bytes: Uint8Array, start: number, chunks: readonly ColumnMetaData[]): void {
+  for (const chunk of chunks) {
+    const from = Number(chunk.dictionary_page_offset || chunk.data_page_offset) - start
+    const to = from + Number(chunk.total_compressed_size)
+    if (from >= 0 && from < bytes.length) checkChunk(bytes.subarray(from, to), chunk)
+  }
+}
+
+function checkChunk(bytes: Uint8Array, { num_values: expected, path_in_schema: path }: ColumnMetaData): void {
+  const damaged = (what: string): Error => new Error(`column "${path.join('.')}" has ${what}`)
+  const reader = { view: new DataView(bytes.buffer, bytes.byteOffset, bytes.length), offset: 0 }
+  let values = 0
+  while (values < expected && reader.offset < bytes.length) {
+    const header = parquetHeader(reader)
+    if (!countsOf(header).every(count => Number.isSafeInteger(count) && Number(count) >= 0))
+      throw damaged('a damaged page header')
+    const page = bytes.subarray(reader.offset, (reader.offset += header.compressed_page_size))
+    if (header.crc !== undefined && crc32(page) !== header.crc >>> 0)
+      throw damaged('a page with a wrong checksum')
+    values += (header.data_page_header ?? header.data_page_header_v2)?.num_values ?? 0
+  }
+  if (values !== Number(expected)) throw damaged(`${values} values instead of ${expected}`)
+}
+
+/** The lengths and counts that the header of such a page must have. */
+function countsOf(header: PageHeader): unknown[] {
+  const sizes = [header.compressed_page_size, header.uncompressed_page_size]
+  if (header.type === 'DICTIONARY_PAGE') return [...sizes, header.dictionary_page_header?.num_values]
+  if (header.type !== 'DATA_PAGE_V2') return [...sizes, header.data_page_header?.num_values]
+  const v2 = header.data_page_header_v2
+  const levels = [v2?.definition_levels_byte_length, v2?.repetition_levels_byte_length]
+  return [...sizes, ...levels, v2?.num_values, v2?.num_nulls, v2?.num_rows]
+}
