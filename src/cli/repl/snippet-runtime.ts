@@ -1,6 +1,7 @@
 import { createRequire } from 'node:module'
 import { resolve } from 'node:path'
 import { moduleBeside } from '../../base/module-url.ts'
+import { noteCellImport } from '../../rdd/index.ts'
 import { hookUserModules } from '../job/user-modules.ts'
 import { exportsOf } from './exports-of.ts'
 import { ModuleReloader } from './module-reloader.ts'
@@ -37,6 +38,13 @@ export function hookModules(): void {
 export function provideRuntime(awaited: SnippetRuntime['awaited']): void {
   // A helper's own require() may answer from Node's cache, without any hook.
   reloader.refresh()
-  const runtime: SnippetRuntime = { shadows: shadows.variables, awaited, exportsOf }
+  const runtime: SnippetRuntime = {
+    shadows: shadows.variables,
+    awaited,
+    exportsOf(namespace, request) {
+      noteCellImport(request.specifier, namespace)
+      return exportsOf(namespace, request)
+    },
+  }
   Reflect.set(globalThis, Symbol.for(RUNTIME), runtime)
 }

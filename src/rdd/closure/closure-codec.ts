@@ -60,6 +60,7 @@ const NODE_TAGS = [
   'package',
   'declared',
   'view',
+  'imported',
 ] as const
 
 type ValueTag = (typeof VALUE_TAGS)[number]
@@ -339,6 +340,10 @@ function writeNode(writer: ByteWriter, node: Node): void {
     case 'declared':
       writer.string(node.id)
       return
+    case 'imported':
+      writer.string(node.from)
+      writer.list(node.path, name => writer.string(name))
+      return
     case 'package':
       for (const text of [node.package, node.version, node.subpath]) writer.string(text)
       writer.boolean(node.as === 'require')
@@ -394,6 +399,8 @@ function readNode(reader: ByteReader, nodes: number): Node {
       return readFunction(reader, nodes)
     case 'declared':
       return { kind, id: reader.string() }
+    case 'imported':
+      return { kind, from: reader.string(), path: reader.list(() => reader.string()) }
     case 'package':
       return readPackage(reader)
     case undefined:

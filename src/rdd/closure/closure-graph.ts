@@ -2,6 +2,7 @@ import type { SharedHandle, ShippedHandle } from './shared-handle.ts'
 
 import type { PackageName } from './packages/package-exports.ts'
 import type { PackageNeed } from './packages/packages.ts'
+import type { ImportedName } from './worker-modules.ts'
 
 /**
  * A captured closure as plain data: a table of nodes, and values that point into it. Functions are nodes of their own
@@ -14,6 +15,8 @@ export interface CapturedClosure {
   packages: PackageNeed[]
   /** Warnings for people, in the order found: what works, but perhaps not as meant. */
   warnings: string[]
+  /** The environment variables that its functions read. */
+  environment: EnvironmentRead[]
   /** The size when encoded, by estimate. The limit was checked against it. */
   sizeBytes: number
   /** The broadcasts and accumulators that the closure refers to. */
@@ -34,6 +37,12 @@ export interface ClosureLinks {
 
 /** The objects and variables that were revived so far, by their keys. */
 export type CapturedState = Map<number, unknown>
+
+export interface EnvironmentRead {
+  name: string
+  /** "job.ts:3" */
+  place: string
+}
 
 export type Primitive = undefined | null | boolean | number | string | bigint
 
@@ -104,6 +113,8 @@ export type Node =
   | { kind: 'declared'; id: string }
   /** A value that the executing peer finds by name in a package that is installed there. */
   | ({ kind: 'package' } & PackageName)
+  /** A value that the worker has made itself, by running a module of the program or an `everywhere`. */
+  | ({ kind: 'imported' } & ImportedName)
 
 export interface Capture {
   name: string

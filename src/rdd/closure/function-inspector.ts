@@ -38,6 +38,19 @@ export interface InspectedScript {
   startColumn: number
 }
 
+export interface LoadedScript {
+  scriptId: string
+  /** As its loader named it, whatever a `sourceURL` comment says. */
+  url: string
+  isModule: boolean
+}
+
+/** A function that is running, with the variables that it sees. */
+export interface Caller {
+  scriptId: string
+  scopes: ClosureScope[]
+}
+
 const GROUP = 'shoal-capture'
 
 /** Hands values from JavaScript to the inspector and back, without a name that a user's code could see. */
@@ -56,7 +69,7 @@ class FunctionInspector {
   readonly #exchange: Exchange = { given: undefined, taken: undefined }
   readonly #exchangeId: string
   /** The scripts that were alive when last asked, by id. */
-  readonly #scripts = new Map<string, Omit<InspectedScript, 'source'>>()
+  readonly #scripts = new Map<string, Omit<InspectedScript, 'source'> & { loaded: LoadedScript }>()
 
   constructor() {
     this.#session.connect()
@@ -71,7 +84,14 @@ class FunctionInspector {
       'Debugger.scriptParsed',
       ({ params }: InspectorNotification<Debugger.ScriptParsedEventDataType>) => {
         const { scriptId, url, startLine, startColumn } = params
-        this.#scripts.set(scriptId, { url, startLine, startColumn })
+        const name =
+          'embedderName' in params && typeof params.embedderName === 'string' ? params.embedderName : ''
+        const loaded = {
+          scriptId,
+          url: name.startsWith('file:') ? name : url,
+          isModule: params.isModule === true,
+        }
+        this.#scripts.set(scriptId, { url, startLine, startColumn, loaded })
       },
     )
   }
@@ -116,6 +136,54 @@ class FunctionInspector {
     } finally {
       this.#post('Debugger.disable')
     }
+  }
+
+  sources(isWanted: (script: LoadedScript) => boolean): (LoadedScript & { source: string })[] {
+    this.#scripts.clear()
+    this.#post('Debugger.enable')
+    try {
+      return Array.from(this.#scripts.values(), ({ loaded }) => loaded)
+        .filter(isWanted)
+        .map(script => {
+          const { scriptId } = script
+          const answer = this.#post<Debugger.GetScriptSourceReturnType>('Debugger.getScriptSource', {
+            scriptId,
+          })
+          return { ...script, source: answer.scriptSource }
+        })
+    } finally {
+      this.#post('Debugger.disable')
+    }
+  }
+
+  /** Pauses this thread for as long as it takes to read its stack. */
+  callers(isWanted: (scriptId: string) => boolean): Caller[] {
+    const callers: Caller[] = []
+    const onPause = ({ params }: InspectorNotification<Debugger.PausedEventDataType>): void => {
+      try {
+        for (const { location, scopeChain } of params.callFrames) {
+          if (!isWanted(location.scriptId)) continue
+          const scopes = scopeChain
+            .filter(({ type }) => type !== 'global')
+            .map(({ type, object }) => ({
+              type: type.replace(/^./, letter => letter.toUpperCase()),
+              variables: Object(this.#take(object)),
+            }))
+          callers.push({ scriptId: location.scriptId, scopes })
+        }
+      } finally {
+        this.#session.post('Debugger.resume')
+      }
+    }
+    this.#session.once('Debugger.paused', onPause)
+    this.#post('Debugger.enable')
+    try {
+      this.#post('Runtime.evaluate', { expression: 'debugger' })
+    } finally {
+      this.#session.off('Debugger.paused', onPause)
+      this.#post('Debugger.disable')
+    }
+    return callers
   }
 
   locate(fn: Function): InspectedLocation | undefined {
@@ -218,6 +286,20 @@ export function locateFunction(fn: Function): InspectedLocation | undefined {
 export function inspectScript(scriptId: string): InspectedScript | undefined {
   inspector ??= new FunctionInspector()
   return inspector.script(scriptId)
+}
+
+/** Reads the scripts that are alive now, as V8 has them: without types, and as a loader has rewritten them. */
+export function scriptSources(
+  isWanted: (script: LoadedScript) => boolean,
+): (LoadedScript & { source: string })[] {
+  inspector ??= new FunctionInspector()
+  return inspector.sources(isWanted)
+}
+
+/** Gives the functions on the stack that are of wanted scripts. That takes some milliseconds. */
+export function inspectCallers(isWanted: (scriptId: string) => boolean): Caller[] {
+  inspector ??= new FunctionInspector()
+  return inspector.callers(isWanted)
 }
 
 /**

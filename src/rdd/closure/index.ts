@@ -1,10 +1,6 @@
-export {
-  capture,
-  captureTraced,
-  captureValue,
-  type CaptureOptions,
-  type TracedClosure,
-} from './capture/capture.ts'
+import type * as ModuleRunner from './worker/module-runner.ts'
+
+export { capture, captureValue, type CaptureOptions, type TracedClosure } from './capture/capture.ts'
 export { checkSerializableClass } from './capture/capture-origins.ts'
 export { freeVariables, type VariableUse } from './syntax/free-variables.ts'
 export { decodeClosure, encodeClosure } from './closure-codec.ts'
@@ -26,3 +22,14 @@ export { linkClosures } from './capture/link-closures.ts'
 export { childrenOf } from './syntax/simple-syntax.ts'
 export { findPackage } from './packages/package-files.ts'
 export { undeclaredAdvice, undeclaredPackage } from './packages/undeclared-package.ts'
+export { everywhere } from './modules/everywhere.ts'
+export { captureFunction, captureJob, mergeModules, type JobModules } from './modules/job-modules.ts'
+export { noteCellImport } from './program/homes.ts'
+export { markEntry, noteCell } from './program/own-modules.ts'
+export { preloadPackages } from './revive/preload.ts'
+export { THIS_THREAD, type WorkerModules } from './worker-modules.ts'
+
+/** Only workers that run modules load this. */
+export async function moduleRunner(): Promise<typeof ModuleRunner> {
+  return await import('./worker/module-runner.ts')
+}

@@ -5,6 +5,7 @@ import type { Plan } from '../plan/plan.ts'
 import type { TaskInput, TaskOutcome, TaskPorts } from '../plan/task.ts'
 import { SetupCache, type JobSetups } from './builtins/setup-cache.ts'
 import { ENGINE } from './config.ts'
+import { loadModules, type LoadedModules } from './job-modules.ts'
 import { specimens } from './specimens.ts'
 import { StageCode } from './codegen/stage-code.ts'
 import { StageFunctions, type JobCode } from './stage-functions.ts'
@@ -33,6 +34,9 @@ export class TaskRunner {
   readonly #revive: (closure: Uint8Array, context: ReviveContext) => Function
   readonly #jobs = new Map<string, Job>()
   readonly #setups = new SetupCache()
+  readonly #modules = new Map<string, Promise<LoadedModules | undefined>>()
+  /** The job whose values the variables of the program's modules have. */
+  #refreshed: string | undefined
   readonly #number = runners++
 
   constructor(options: TaskRunnerOptions = {}) {
@@ -42,8 +46,16 @@ export class TaskRunner {
   /** Runs one attempt. It never rejects: whatever goes wrong is in the outcome. */
   async runTask(jobKey: string, plan: Plan, input: TaskInput, ports: TaskPorts): Promise<TaskOutcome> {
     let job: Job
+    let modules: LoadedModules | undefined
     try {
+      if (plan.modules !== undefined || plan.packages !== undefined)
+        modules = await this.#modulesOf(jobKey, plan)
       job = this.#jobOf(jobKey, plan)
+      if (modules !== undefined && this.#refreshed !== jobKey) {
+        this.#refreshed = undefined
+        modules.refresh({ shared: job.shared })
+        this.#refreshed = jobKey
+      }
     } catch (error) {
       return failedOutcome(error, input)
     }
@@ -52,6 +64,7 @@ export class TaskRunner {
     using remote =
       plan.remote && (await import('../remote/remote-blocks.ts')).withRemoteBlocks(ports, plan.remote)
     shared.begin(ports)
+    for (const warning of modules?.warnings ?? []) shared.warnings.add(warning, warning)
     using _running = job.setups?.beginTask()
     writeForOlderReaders(plan.version === 1)
     const context = new TaskContext(plan, input, {
@@ -74,11 +87,22 @@ export class TaskRunner {
   endJob(jobKey: string): void {
     this.#jobs.get(jobKey)?.setups?.end()
     this.#jobs.delete(jobKey)
+    this.#modules.delete(jobKey)
   }
 
   /** Disposes of what outlives jobs. */
   close(): void {
     this.#setups.close()
+  }
+
+  async #modulesOf(jobKey: string, plan: Plan): Promise<LoadedModules | undefined> {
+    if (!this.#modules.has(jobKey)) this.#modules.set(jobKey, loadModules(plan))
+    try {
+      return await this.#modules.get(jobKey)
+    } catch (error) {
+      this.#modules.delete(jobKey)
+      throw error
+    }
   }
 
   #jobOf(jobKey: string, plan: Plan): Job {

@@ -1,11 +1,19 @@
-import { distinctNeeds, type ClosureLinks } from '../closure/index.ts'
+import { distinctNeeds, mergeModules, type ClosureLinks, type SharedHandle } from '../closure/index.ts'
 import type { ClassRegistry } from '../plan/class-registry.ts'
+import { encodeModules } from '../plan/modules-codec.ts'
 import { closureRefs } from '../plan/plan-graph.ts'
 import type { Action, ClosureRef, Plan, PlanNode } from '../plan/plan.ts'
 import { keptLevel, strongerLevel } from '../plan/storage-level.ts'
 import { Accumulator } from '../shared/accumulator.ts'
 import { Broadcast } from '../shared/broadcast.ts'
-import { FrozenClosure, withClosures, type FrozenNode, type RddMarks, type Snapshot } from './frozen-node.ts'
+import {
+  FrozenClosure,
+  withClosures,
+  type FrozenNode,
+  type GroupModules,
+  type RddMarks,
+  type Snapshot,
+} from './frozen-node.ts'
 import { dependsOn } from './snapshots.ts'
 
 /** A plan and its copies hold their nodes, or a stored result could be collected as garbage while a job reads it. */
@@ -43,7 +51,9 @@ export function assemblePlan(
     ids.set(fingerprint, nodes.push(node) - 1)
   }
   const numbered = closures.numbered(action, [action])
-  const needed = distinctNeeds([...closures.used].flatMap(closure => closure.packages).concat(packages))
+  const modules = [...new Set([...closures.used].flatMap(closure => closure.modules ?? []))]
+  const users = [...closures.used, ...modules]
+  const needed = distinctNeeds(users.flatMap(each => each.packages).concat(packages))
   const plan: Plan = {
     version: 2,
     nodes,
@@ -51,7 +61,8 @@ export function assemblePlan(
     action: numbered,
     ...(classes.length > 0 && { classes: [...classes] }),
     ...(needed.length > 0 && { packages: needed }),
-    ...sharedBy(closures.used, withValues),
+    ...(modules.length > 0 && { modules: programModules(modules) }),
+    ...sharedBy(users, withValues),
   }
   dependsOn(plan, untried)
   roots.set(plan.closures, root)
@@ -127,11 +138,21 @@ class PlanClosures {
   }
 }
 
+function programModules(groups: readonly GroupModules[]): NonNullable<Plan['modules']> {
+  const { workers, changed } = mergeModules(groups.toSorted((a, b) => a.serial - b.serial))
+  for (const { name } of changed)
+    groups[0]!.warn(
+      `${name} has changed since a persisted RDD was computed, and a value from its module reads it: ` +
+        'lost partitions would be recomputed with the new value; use checkpoint()',
+    )
+  return { files: [...new Set(groups.flatMap(({ files }) => files))].sort(), bytes: encodeModules(workers) }
+}
+
 function sharedBy(
-  closures: ReadonlySet<FrozenClosure>,
+  users: readonly { handles: readonly SharedHandle[] }[],
   withValues: boolean,
 ): Pick<Plan, 'broadcasts' | 'values' | 'accumulators'> {
-  const handles = [...new Set([...closures].flatMap(closure => closure.handles))]
+  const handles = [...new Set(users.flatMap(each => each.handles))]
   // A snapshot may be older than the end of a broadcast: this throws then.
   for (const handle of handles) handle.shipped()
   const broadcasts = handles.filter(handle => handle instanceof Broadcast)

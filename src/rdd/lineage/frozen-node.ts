@@ -1,6 +1,6 @@
 import { createHash, randomUUID } from 'node:crypto'
 import { pack } from '../../base/wire.ts'
-import type { ClosureLinks, PackageNeed, SharedHandle } from '../closure/index.ts'
+import type { ClosureLinks, JobModules, PackageNeed, SharedHandle } from '../closure/index.ts'
 import { isClosureRef } from '../plan/plan-graph.ts'
 import type { ClosureRef, PlanNode } from '../plan/plan.ts'
 import type { StorageLevel } from '../plan/storage-level.ts'
@@ -29,6 +29,12 @@ export interface Snapshot {
   state: 'untried' | 'computed' | 'unpersisted'
 }
 
+export interface GroupModules extends JobModules {
+  /** Greater for a later action. */
+  serial: number
+  warn(text: string): void
+}
+
 /** A captured function. It gets its id when a plan is made. */
 export class FrozenClosure implements ClosureRef {
   readonly kind = 'closure'
@@ -40,6 +46,8 @@ export class FrozenClosure implements ClosureRef {
   /** The keys of `shares` mean the same in all closures of one group. */
   readonly group: symbol
   shares: ClosureLinks | undefined
+  /** What workers run first for the functions of its group. */
+  modules: GroupModules | undefined
 
   constructor(
     bytes: Uint8Array,

@@ -1,4 +1,4 @@
-import { capture, captureTraced, type CapturedClosure, type CaptureOptions } from '../closure/index.ts'
+import { captureFunction, type CaptureOptions, type TracedClosure } from '../closure/index.ts'
 import { checkFunction } from './arguments.ts'
 import { partitioning } from './builders.ts'
 import { user, type Lineage, type LineageFn, type Partitioning, type UserFunction } from './lineage.ts'
@@ -22,13 +22,13 @@ export interface CaptureEnvironment {
  * @throws CLOSURE_REFUSED naming variable, file and line.
  */
 export function operatorFn(parent: Operand, fn: UserFunction, operator: string): LineageFn {
-  captured(parent, fn, operator, capture)
+  captured(parent, fn, operator)
   return user(fn)
 }
 
 /** The same for an action, which runs now: its function is captured this once. */
 export function actionFn(dataset: Operand, fn: UserFunction, action: string): LineageFn {
-  return { kind: 'user', fn, captured: captured(dataset, fn, action, captureTraced) }
+  return { kind: 'user', fn, captured: captured(dataset, fn, action) }
 }
 
 /** Partitioning by an operator's optional `numPartitions` and `partitionFunc`. */
@@ -42,14 +42,9 @@ export function partitionedBy(
   return partitioning(operator, numPartitions, fn)
 }
 
-function captured<Closure extends CapturedClosure>(
-  { environment }: Operand,
-  fn: UserFunction,
-  operator: string,
-  take: (fn: UserFunction, options: CaptureOptions) => Closure,
-): Closure {
+function captured({ environment }: Operand, fn: UserFunction, operator: string): TracedClosure {
   checkFunction(fn, operator)
-  const closure = take(fn, { ...environment.capture, operator })
+  const closure = captureFunction(fn, { ...environment.capture, operator })
   for (const warning of closure.warnings) environment.onWarning(`${operator}(): ${warning}`)
   return closure
 }

@@ -1,17 +1,32 @@
-import { captureTraced, encodeClosure, linkClosures, type TracedClosure } from '../closure/index.ts'
+import {
+  captureJob,
+  encodeClosure,
+  linkClosures,
+  type PackageNeed,
+  type TracedClosure,
+} from '../closure/index.ts'
 import type { Action, CombineSpec, FunctionRef, Step } from '../plan/plan.ts'
-import { FrozenClosure } from './frozen-node.ts'
+import { FrozenClosure, type GroupModules } from './frozen-node.ts'
 import type { LineageAction, LineageCombine, LineageFn, LineageStep, UserFunction } from './lineage.ts'
 import type { CaptureEnvironment } from './operand.ts'
 
+/** By the bytes of a closure, which is all that a later plan has of it. */
+const modulesOf = new WeakMap<Uint8Array, GroupModules>()
+/** Each action finds the same in the program's modules, and a context reports it once. */
+const warned = new WeakMap<CaptureEnvironment['capture'], Set<string>>()
+let serials = 0
+
+type UserFn = Extract<LineageFn, { kind: 'user' }>
+type Environment = CaptureEnvironment & { classes: { packages: readonly PackageNeed[] } }
+
 /** The functions of one action. Each is captured once, and knows what it shares with the others. */
 export class PlanFunctions {
-  readonly #capture: CaptureEnvironment['capture']
+  readonly #environment: Environment
   readonly #group = Symbol('the functions of one action')
   readonly #captured = new Map<UserFunction, { closure: FrozenClosure; trace: TracedClosure['trace'] }>()
 
-  constructor(captureOptions: CaptureEnvironment['capture']) {
-    this.#capture = captureOptions
+  constructor(environment: Environment) {
+    this.#environment = environment
   }
 
   /**
@@ -19,25 +34,33 @@ export class PlanFunctions {
    * @param functions Each with the operator that is named where it is refused.
    */
   captureAll(functions: readonly (readonly [fn: LineageFn, operator: string])[]): void {
-    const before = this.#captured.size
-    for (const [fn, operator] of functions) this.#add(fn, operator)
-    if (this.#captured.size === before) return
+    const { capture, classes } = this.#environment
+    const fresh = new Map<UserFunction, UserFn & { options: typeof capture & { operator: string } }>()
+    for (const [fn, operator] of functions) {
+      for (const user of usersOf(fn))
+        if (!this.#captured.has(user.fn) && !fresh.has(user.fn))
+          fresh.set(user.fn, { ...user, options: { ...capture, operator } })
+    }
+    if (fresh.size === 0) return
+    const job = captureJob([...fresh.values()], capture, classes.packages)
+    const warn = warnOnce(this.#environment)
+    for (const warning of job.warnings) warn(warning)
+    const modules = job.modules && { ...job.modules, serial: ++serials, warn }
+    for (const [i, fn] of [...fresh.keys()].entries()) {
+      const captured = job.closures[i]!
+      const closure = new FrozenClosure(
+        encodeClosure(captured),
+        this.#group,
+        captured.packages,
+        captured.shared,
+      )
+      closure.modules = modules
+      if (modules !== undefined) modulesOf.set(closure.bytes, modules)
+      this.#captured.set(fn, { closure, trace: captured.trace })
+    }
     const all = [...this.#captured.values()]
     const links = linkClosures(all.map(({ trace }) => trace))
     for (const [i, { closure }] of all.entries()) closure.shares = links[i]
-  }
-
-  #add(fn: LineageFn, operator: string): void {
-    if (fn.kind === 'builtin') for (const part of fn.fns ?? []) this.#add(part, operator)
-    if (fn.kind !== 'user' || this.#captured.has(fn.fn)) return
-    const captured = fn.captured ?? captureTraced(fn.fn, { ...this.#capture, operator })
-    const closure = new FrozenClosure(
-      encodeClosure(captured),
-      this.#group,
-      captured.packages,
-      captured.shared,
-    )
-    this.#captured.set(fn.fn, { closure, trace: captured.trace })
   }
 
   take(fn: LineageFn, operator: string): FunctionRef {
@@ -48,6 +71,7 @@ export class PlanFunctions {
     if (fn.kind === 'captured') {
       const closure = new FrozenClosure(fn.closure, Symbol('a function of an earlier plan'), fn.packages)
       closure.shares = fn.links
+      closure.modules = modulesOf.get(fn.closure)
       return closure
     }
     const { kind, name, fns, args } = fn
@@ -83,5 +107,18 @@ export class PlanFunctions {
 
   ofAction(action: LineageAction, operator: string): Action {
     return 'fn' in action ? { ...action, fn: this.take(action.fn, operator) } : action
+  }
+}
+
+function usersOf(fn: LineageFn): UserFn[] {
+  return fn.kind === 'user' ? [fn] : fn.kind === 'builtin' ? (fn.fns ?? []).flatMap(usersOf) : []
+}
+
+function warnOnce({ capture, onWarning }: CaptureEnvironment): (text: string) => void {
+  const texts = warned.get(capture) ?? new Set()
+  warned.set(capture, texts)
+  return text => {
+    if (!texts.has(text)) onWarning(text)
+    texts.add(text)
   }
 }

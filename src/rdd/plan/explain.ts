@@ -1,4 +1,7 @@
 import { resourcesText } from '../../base/resources.ts'
+import { relative } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { decodeModules } from './modules-codec.ts'
 import { parentIds } from './plan-graph.ts'
 import { planStages } from './planner.ts'
 import type { NodeId, PartitionerSpec, Plan, PlanNode } from './plan.ts'
@@ -28,7 +31,31 @@ export function explain(plan: Plan, kept: Kept = NOTHING_KEPT, told: Told = NOTH
   ]
   const members = stages.map(stage => stageNodes(plan, stage))
   for (const stage of stages) lines.push(...explainStage(plan, stages, members, stage, kept, told))
-  return lines.join('\n')
+  return [...lines, ...explainEnvironment(plan)].join('\n')
+}
+
+/** What workers get and run beside the closures. */
+function explainEnvironment({ packages = [], modules }: Plan): string[] {
+  const { modules: own = [], steps = [] } = modules === undefined ? {} : decodeModules(modules.bytes)
+  const labels = (travels: boolean): string[] =>
+    packages
+      .filter(({ root }) => (root !== undefined) === travels)
+      .map(({ name, version = '' }) => `${name} ${version}`.trim())
+  const lists = {
+    'packages that travel': labels(true),
+    'packages that peers must have': labels(false),
+    'modules that run on workers': [
+      ...own.map(({ url }) => relative('.', fileURLToPath(url))),
+      ...steps.flatMap(step =>
+        step.kind === 'package' ? [step.name.package + step.name.subpath.slice(1)] : [],
+      ),
+    ],
+    'everywhere() at': steps.flatMap(step => (step.kind === 'everywhere' ? [step.place] : [])),
+    'files that travel': modules?.files.map(file => relative('.', file)) ?? [],
+  }
+  return Object.entries(lists).flatMap(([title, items]) =>
+    items.length === 0 ? [] : [`${title}: ${items.join(', ')}`],
+  )
 }
 
 /** The lineage as Spark's RDD.toDebugString draws it: one line a node, each shuffle one step in. */

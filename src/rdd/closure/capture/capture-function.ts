@@ -1,18 +1,21 @@
-import { dirname, isAbsolute } from 'node:path'
+import { basename, dirname, isAbsolute } from 'node:path'
 import { types } from 'node:util'
 import { builtinReference, isStandardGlobal, travelsByName } from '../builtin-references.ts'
 import type { CaptureOrigins } from './capture-origins.ts'
 import type { CaptureTrail } from './capture-trail.ts'
-import type { Capture, FunctionNode, Node, Property, Value } from '../closure-graph.ts'
+import type { Capture, EnvironmentRead, FunctionNode, Node, Property, Value } from '../closure-graph.ts'
 import type { VariableUse } from '../syntax/free-variables.ts'
 import { inspectFunction, type InspectedFunction } from '../function-inspector.ts'
 import { locationOf, sourceLocation } from './function-location.ts'
 import type { FunctionSource } from '../syntax/function-source.ts'
 import type { CaptureTrace } from './link-closures.ts'
 import { changesCopy } from '../syntax/mutations.ts'
+import { variablesRead } from './environment-reads.ts'
+import { withNativeImports } from '../program/vite-imports.ts'
 import { addedKeys, deletedMember } from './own-properties.ts'
+import type { PackageName } from '../packages/package-exports.ts'
 import { packageName } from '../packages/package-files.ts'
-import { capturedName, importNeed, needOf, type PackageNeed } from '../packages/packages.ts'
+import { importNeed, type PackageNeed } from '../packages/packages.ts'
 import { obstacleReasons } from './refusal.ts'
 import { replacedMembers } from '../replaced-globals.ts'
 import { SharedHandle } from '../shared-handle.ts'
@@ -27,6 +30,7 @@ export interface CaptureGraph {
   /** Takes these exports of a module as an object. */
   exports(namespace: object, members: ReadonlySet<string>): Value
   read(holder: object, key: string): unknown
+  packaged(name: PackageName, value: object): Node
   /** Captures a value apart from this graph, to see whether it is refused. */
   probe: (value: unknown) => unknown
 }
@@ -38,6 +42,8 @@ let functionsSeen = 0
 /** Takes the functions and classes of one capture: their text, their variables and their properties. */
 export class FunctionCapturer {
   readonly packages: PackageNeed[] = []
+  readonly environment: EnvironmentRead[] = []
+  readonly #viteFolders = new Map<string, string>()
   readonly #graph: CaptureGraph
   readonly #trail: CaptureTrail
   readonly #origins: CaptureOrigins
@@ -76,20 +82,17 @@ export class FunctionCapturer {
     }
     const url = location?.url ?? ''
     const packaged = this.#origins.packaged(fn, url)
-    if (packaged !== undefined) {
-      this.#trail.charge(packaged.package.length + packaged.path.join('.').length)
-      const name = capturedName(packaged, fn)
-      this.packages.push(needOf(name))
-      return { kind: 'package', ...name }
-    }
-    const source = this.#origins.parse(fn, text)
+    if (packaged !== undefined) return this.#graph.packaged(packaged, fn)
+    this.#trace.functions.push(fn)
+    const source = this.#origins.parse(fn, withNativeImports(text, this.#viteFolders))
     const place = location === undefined || url === '' ? undefined : sourceLocation(location, source)
     if (!this.#trail.atStart) this.#trail.place = place
     return { ...this.#functionNode(fn, source, inspected), location: place }
   }
 
   #functionNode(fn: Function, source: FunctionSource, { scopes, location }: InspectedFunction): FunctionNode {
-    const { obstacle, uses } = source.free
+    const { uses } = source.free
+    const obstacle = uses.has('__vite_ssr_import_meta__') ? 'import.meta' : source.free.obstacle
     if (obstacle !== undefined) this.#refuse(obstacleReasons[obstacle])
     this.#trail.charge(source.text.length + (this.#trail.place?.file.length ?? 0))
     const roots = new Map<string, string>()
@@ -116,8 +119,13 @@ export class FunctionCapturer {
       this.#trail.within(name, () => {
         const at = scopes.findIndex(({ type, variables }) => type !== 'Global' && name in variables)
         const variables = scopes[at]?.variables ?? this.#globalsWith(name, use, realm)
-        if (variables === undefined) return
+        if (variables === undefined) {
+          if (/^(process|global|globalThis)$/.test(name))
+            this.#noteEnvironment(source, name, Reflect.get(globalThis, name))
+          return
+        }
         const value = this.#readVariable(variables, name)
+        this.#noteEnvironment(source, name, value)
         const site = {
           ...user,
           capture: captures.length,
@@ -174,10 +182,16 @@ export class FunctionCapturer {
         packageName(specifier) ?? this.#refuse(`it calls import('${specifier}'), which names no package`)
       const file = this.#trail.place?.file
       const directory = file === undefined || !isAbsolute(file) ? process.cwd() : dirname(file)
-      const need = importNeed(name, directory)
+      const need = importNeed(name, this.#viteFolders.get(name) ?? directory)
       this.packages.push(need)
       if (need.root !== undefined) roots.set(name, need.root)
     }
+  }
+
+  #noteEnvironment(source: FunctionSource, variable: string, value: unknown): void {
+    const { place: at } = this.#trail
+    for (const name of variablesRead(source, variable, value))
+      this.environment.push({ name, place: at === undefined ? '' : `${basename(at.file)}:${at.line}` })
   }
 
   #superclass(fn: Function, { superclass }: FunctionSource, captures: Capture[]): void {

@@ -5,10 +5,13 @@ import { locateFunction, scriptFile } from '../function-inspector.ts'
 import { functionSource, type FunctionSource } from '../syntax/function-source.ts'
 import { instanceName } from '../native-objects.ts'
 import { packageExport, type PackageName } from '../packages/package-exports.ts'
-import { packagesOf } from '../packages/package-files.ts'
+import { packagesOf, realPath, type PackageFolder } from '../packages/package-files.ts'
+import { importedName, learnFrom, learnFromCallers } from '../program/homes.ts'
 import { functionLocation } from './function-location.ts'
 import { obstacleReasons, refusal } from './refusal.ts'
 import { isEnginePrototype, isNativeText, ownConstructor, textOf } from '../value-shape.ts'
+
+const packageNames = new WeakMap<Function, PackageName>()
 
 /**
  * Finds out where functions and classes come from, and refuses those that cannot be copied because of that. Functions
@@ -20,8 +23,13 @@ export class CaptureOrigins {
   /** The global objects of other contexts that the capture has met. Their intrinsics have the same names as ours. */
   readonly #realms = new Set<object>()
 
-  constructor(trail: CaptureTrail) {
+  /** The program's functions that the capture has met, and how many of them it has learnt from. */
+  readonly #functions: readonly Function[]
+  #learnt = 0
+
+  constructor(trail: CaptureTrail, functions: readonly Function[]) {
     this.#trail = trail
+    this.#functions = functions
   }
 
   addRealm(globals: object): void {
@@ -108,16 +116,29 @@ export class CaptureOrigins {
     if (!url.includes('/node_modules/')) return undefined
     const file = scriptFile(url)
     const folders = packagesOf(file)
-    for (const { name, root } of folders) {
-      const found = packageExport(fn, file, name, root)
-      if (found !== undefined) return found
-    }
-    const owner = folders.at(-1)?.name
+    const owner = folders.at(-1)
     if (owner === undefined) return undefined
+    const found = packageNames.get(fn) ?? this.#packageName(fn, file, folders)
+    if (found !== undefined) {
+      packageNames.set(fn, found)
+      return found
+    }
     this.#trail.refuse(
-      `it is a function of the package "${owner}" that the package does not export, so no other peer can find it; ` +
+      `it is a function of the package "${owner.name}" that the package does not export, so no other peer can find it; ` +
         'make it inside the function from what the package exports, or use what it computes',
     )
+  }
+
+  /** Prefers the import that brought a function to a search of the package's exports, which loads modules. */
+  #packageName(fn: Function, file: string, folders: readonly PackageFolder[]): PackageName | undefined {
+    learnFrom(this.#functions.slice(this.#learnt))
+    this.#learnt = this.#functions.length
+    const made = realPath(folders.at(-1)!.root)
+    let found = importedName(fn, made)
+    for (const { name, root } of folders) found ??= packageExport(fn, file, name, root)
+    if (found !== undefined || this.#functions.length > 0) return found ?? importedName(fn)
+    learnFromCallers()
+    return importedName(fn, made) ?? importedName(fn)
   }
 
   /**

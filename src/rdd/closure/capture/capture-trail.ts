@@ -29,6 +29,8 @@ const SHOWN_STEPS = 12
 export class CaptureTrail {
   readonly warnings: string[] = []
   sizeBytes = 0
+  /** The capture was refused for its size. */
+  isOversized = false
   /** The place of the function that is being captured. It may be one that the user's function has captured. */
   place: SourceLocation | undefined
   readonly #site: CaptureSite
@@ -59,6 +61,13 @@ export class CaptureTrail {
     return { step: this.#step, place: this.place }
   }
 
+  /** Whether the way from a function's position to a later one goes through a variable that the function captures. */
+  static isThroughVariable(from: Position, to: Position): boolean {
+    let step = to.step
+    while (step !== undefined && step.parent !== from.step) step = step.parent
+    return step !== undefined && !/^[.[]/.test(step.part)
+  }
+
   return(position: Position): void {
     this.#step = position.step
     this.place = position.place
@@ -76,6 +85,7 @@ export class CaptureTrail {
   charge(bytes: number): void {
     this.sizeBytes += bytes
     if (this.sizeBytes <= this.#maxBytes) return
+    this.isOversized = true
     this.refuse(
       `it makes the closure larger than ${this.#maxBytes} bytes; broadcast() it instead, and read its .value in the function`,
     )
@@ -84,6 +94,7 @@ export class CaptureTrail {
   countNode(isRow: boolean): void {
     if ((this.#step?.depth ?? 0) > (this.#longest?.depth ?? 0)) this.#longest = this.#step
     if (isRow || ++this.#nodes <= this.#maxNodes) return
+    this.isOversized = true
     const steps = stepsTo(this.#longest)
     const shown =
       steps.length <= SHOWN_STEPS

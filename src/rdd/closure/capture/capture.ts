@@ -1,4 +1,5 @@
 import { types } from 'node:util'
+import { hasCode, type ShoalError } from '../../../base/index.ts'
 import { isForOlderReaders } from '../../codec/index.ts'
 import { FunctionCapturer, type CaptureGraph } from './capture-function.ts'
 import { CaptureOrigins, isUsual } from './capture-origins.ts'
@@ -23,7 +24,10 @@ import {
   namedKeys,
   ownKeys,
 } from './own-properties.ts'
-import { distinctNeeds } from '../packages/packages.ts'
+import { textsOf, withGuessedNames } from './environment-reads.ts'
+import type { PackageName } from '../packages/package-exports.ts'
+import { capturedName, distinctNeeds, needsOf } from '../packages/packages.ts'
+import type { ImportedName } from '../worker-modules.ts'
 import { packagesInBytes, SharedHandle } from '../shared-handle.ts'
 import { isObject, isRow, ownConstructor, pathStep, shortly, symbolValue, viewName } from '../value-shape.ts'
 
@@ -54,14 +58,32 @@ export function capture(fn: Function, options: CaptureOptions = {}): CapturedClo
 
 /** Takes any value in the same way: that of a broadcast. */
 export function captureValue(value: unknown, options: CaptureOptions): CapturedClosure {
-  const { trace, ...closure } = captureTraced(value, options)
+  const { trace, ...closure } = new Capturer(options).capture(value)
   const [links] = linkClosures([trace])
   return { ...closure, links }
 }
 
-/** Takes one of several values that belong together. `linkClosures` then finds what they share. */
-export function captureTraced(value: unknown, options: CaptureOptions): TracedClosure {
-  return new Capturer(options).capture(value)
+/** Gives the name of a value that workers have themselves, so that it is not copied. */
+export type NameOf = (value: unknown) => ImportedName | PackageName | undefined
+
+export interface Refused {
+  error: ShoalError<'CLOSURE_REFUSED'>
+  isOversized: boolean
+  /** From the value that was refused out to the root. `byVariable`: it leads to the one before by a variable that it captures. */
+  way: { value: unknown; byVariable: boolean }[]
+  /** The program's functions that the capture has met. */
+  functions: readonly Function[]
+}
+
+/** Takes one of several values that belong together, or says what has led to a refusal. `linkClosures` then finds what they share. */
+export function tryCapture(value: unknown, options: CaptureOptions, nameOf: NameOf): TracedClosure | Refused {
+  const capturer = new Capturer(options, nameOf)
+  try {
+    return capturer.capture(value)
+  } catch (error) {
+    if (!hasCode(error, 'CLOSURE_REFUSED')) throw error
+    return capturer.refused(error)
+  }
 }
 
 export interface TracedClosure extends CapturedClosure {
@@ -80,6 +102,7 @@ interface Pending {
   value: object
   make: () => Node
   position: Position
+  holder: Pending | undefined
 }
 
 class Capturer {
@@ -90,7 +113,10 @@ class Capturer {
   readonly #trace = new CaptureTrace()
   readonly #ids = this.#trace.ids
   /** The object whose content is being taken. */
-  #holder: object | undefined
+  #holder: Pending | undefined
+  /** The value that is being given its node, or a symbol that is being named. */
+  #leaf: unknown
+  readonly #nameOf: NameOf | undefined
   readonly #prototypes = new Set<object>()
   readonly #nodes: Node[] = []
   readonly #shared = new Set<SharedHandle>()
@@ -100,19 +126,21 @@ class Capturer {
    */
   readonly #pending: Pending[] = []
 
-  constructor(options: CaptureOptions) {
+  constructor(options: CaptureOptions, nameOf?: NameOf) {
+    this.#nameOf = nameOf
     this.#trail = new CaptureTrail(
       options.operator,
       options.maxBytes ?? closureLimits.maxBytes,
       options.maxNodes ?? closureLimits.maxNodes,
     )
-    this.#origins = new CaptureOrigins(this.#trail)
+    this.#origins = new CaptureOrigins(this.#trail, this.#trace.functions)
     const graph: CaptureGraph = {
       globals: options.globals,
       value: this.#value.bind(this),
       properties: this.#properties.bind(this),
       exports: (namespace, members) => this.#node({}, () => this.#namespace(namespace, members)),
       read: this.#read.bind(this),
+      packaged: this.#packaged.bind(this),
       probe: value => captureValue(value, {}),
     }
     this.#functions = new FunctionCapturer(graph, this.#trail, this.#origins, this.#trace)
@@ -125,7 +153,7 @@ class Capturer {
     for (let next = this.#pending.pop(); next !== undefined; next = this.#pending.pop()) {
       const before = this.#pending.length
       this.#trail.return(next.position)
-      this.#holder = next.value
+      this.#holder = next
       this.#nodes[next.id] = next.make()
       // Depth first, and first things first: refusals name the first variable that is at fault.
       this.#pending.push(...this.#pending.splice(before).reverse())
@@ -138,20 +166,31 @@ class Capturer {
       nodes: this.#nodes,
       packages,
       warnings,
+      environment: withGuessedNames(this.#functions.environment, () => textsOf(this.#nodes)),
       sizeBytes,
       shared: [...this.#shared],
       trace: this.#trace,
     }
   }
 
+  refused(error: Refused['error']): Refused {
+    const way: Refused['way'] = this.#leaf === undefined ? [] : [{ value: this.#leaf, byVariable: false }]
+    let inner = this.#trail.position()
+    for (let at = this.#holder; at !== undefined; inner = at.position, at = at.holder)
+      way.push({ value: at.value, byVariable: CaptureTrail.isThroughVariable(at.position, inner) })
+    return { error, way, isOversized: this.#trail.isOversized, functions: this.#trace.functions }
+  }
+
   /** @param isOnlyCalled Nobody looks at the value itself, if it is a function. */
   #value(value: unknown, isOnlyCalled = false): Value {
-    if (typeof value === 'symbol') return this.#symbol(value)
+    if (typeof value === 'symbol') return this.#named(value, {}) ?? this.#symbol(value)
     if (!isObject(value)) return this.#primitive(value as Primitive)
     if (!types.isProxy(value) && value instanceof SharedHandle) return this.#handle(value)
     const reference = this.#origins.reference(value)
     if (reference !== undefined) return reference
-    this.#trace.reach(value, this.#holder)
+    const named = this.#named(value, value)
+    if (named !== undefined) return named
+    this.#trace.reach(value, this.#holder?.value)
     if (typeof value !== 'function' || !isOnlyCalled) this.#trace.stateful.add(value)
     const known = this.#ids.get(value)
     if (known !== undefined) return { kind: 'node', id: known }
@@ -164,6 +203,23 @@ class Capturer {
     return this.#node(value, () => this.#object(value))
   }
 
+  /** @param key Stands for the value among the nodes. */
+  #named(value: unknown, key: object): Value | undefined {
+    const name = this.#nameOf?.(value)
+    if (name === undefined || (typeof value === 'function' && this.#classes?.has(value))) return undefined
+    const id = this.#ids.get(key) ?? this.#nodes.length
+    this.#ids.set(key, id)
+    this.#nodes[id] ??= 'from' in name ? { kind: 'imported', ...name } : this.#packaged(name, value)
+    return { kind: 'node', id }
+  }
+
+  #packaged(given: PackageName, value: unknown): Node {
+    this.#charge(given.package.length + given.path.join('.').length)
+    const name = capturedName(given, value)
+    this.#functions.packages.push(...needsOf(name))
+    return { kind: 'package', ...name }
+  }
+
   #primitive(value: Primitive): Value {
     if (typeof value === 'string') this.#charge(Buffer.byteLength(value) + OVERHEAD_BYTES)
     else if (typeof value === 'bigint') this.#charge(value.toString(16).length + OVERHEAD_BYTES)
@@ -174,6 +230,7 @@ class Capturer {
   #symbol(symbol: symbol): SymbolValue {
     const value = symbolValue(symbol)
     if (value === undefined) {
+      this.#leaf = symbol
       this.#refuse(`it is ${String(symbol)}, which exists only in this process; use Symbol.for(key)`)
     }
     return value
@@ -194,11 +251,13 @@ class Capturer {
   #node(value: object, make: () => Node): Value {
     const id = this.#nodes.length
     this.#ids.set(value, id)
+    this.#leaf = value
     // Before any loop over it: the length of a sparse array costs nothing to its owner.
     this.#charge(OVERHEAD_BYTES + (!types.isProxy(value) && Array.isArray(value) ? value.length : 0))
     this.#trail.countNode(isRow(value))
+    this.#leaf = undefined
     this.#nodes.push({ kind: 'object', properties: [] })
-    this.#pending.push({ id, value, make, position: this.#trail.position() })
+    this.#pending.push({ id, value, make, position: this.#trail.position(), holder: this.#holder })
     return { kind: 'node', id }
   }
 

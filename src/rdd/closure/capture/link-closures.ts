@@ -11,6 +11,9 @@ export class CaptureTrace {
   readonly stateful = new Set<object>()
   readonly variables: (VariableSite & { node: number; capture: number })[] = []
 
+  /** The program's own functions among the objects. */
+  readonly functions: Function[] = []
+
   reach(value: object, holder: object | undefined): void {
     addHolder(this.holders, value, holder)
   }

@@ -34,6 +34,20 @@ export function refusal(
   )
 }
 
+/** The same refusal, with more said after its reason. */
+export function withAdvice(
+  error: ShoalError<'CLOSURE_REFUSED'>,
+  advice: string,
+): ShoalError<'CLOSURE_REFUSED'> {
+  const details = { ...error.details, reason: `${error.details.reason}. ${advice}` }
+  return new ShoalError(
+    'CLOSURE_REFUSED',
+    details,
+    `${error.message}. ${advice}`,
+    'cause' in error ? { cause: error.cause } : undefined,
+  )
+}
+
 export const obstacleReasons: Record<Obstacle, string> = {
   this: 'it uses `this` of the function around it, which cannot be read; copy what it needs into a const first',
   super:

@@ -75,8 +75,12 @@ function mayBeOne(left: VariableSite, right: VariableSite): boolean {
 }
 
 function valueIn(variables: object, name: string): unknown {
-  // A variable that has no value yet throws when it is read.
-  return Object.getOwnPropertyDescriptor(variables, name)?.value
+  try {
+    return Reflect.get(variables, name)
+  } catch {
+    // It has no value yet.
+    return undefined
+  }
 }
 
 function byDeclaration<Site extends VariableSite>(uses: Site[], all: readonly VariableSite[]): Site[][] {

@@ -5,10 +5,12 @@ import { isLoaded } from '../function-inspector.ts'
 import {
   entryFile,
   entrySubpaths,
+  packagesOf,
   readManifest,
   realPath,
   subpathOf,
   type LoadedAs,
+  type Manifest,
 } from './package-files.ts'
 
 /** How a value is found in a package on any peer. */
@@ -25,7 +27,7 @@ export interface PackageName {
   place?: { root: string; file: string }
 }
 
-type Index = Map<object, string[]>
+export type Index = Map<object, string[]>
 
 /** The search looks through so many names from an export to a value: `lib.fp.map` is three. */
 const DEPTH_MAX = 3
@@ -51,9 +53,12 @@ export function packageExport(
   return known
 }
 
-function search(value: object, file: string, name: string, root: string): PackageName | undefined {
-  const manifest = readManifest(root)
-  if (manifest === undefined) return undefined
+/** The modules of a package that have a public name, by file. @param file One that may have a name through a pattern. */
+function entriesOf(
+  root: string,
+  manifest: Manifest,
+  file: string,
+): Map<string, Pick<PackageName, 'subpath' | 'as'>> {
   const entries = new Map<string, Pick<PackageName, 'subpath' | 'as'>>()
   const add = (subpath: string | undefined, as: LoadedAs): void => {
     const entry = subpath === undefined ? undefined : entryFile(root, manifest, subpath, as)
@@ -64,6 +69,31 @@ function search(value: object, file: string, name: string, root: string): Packag
     add(subpath, 'require')
   }
   for (const as of ['import', 'require'] as const) add(subpathOf(root, manifest, file, as), as)
+  return entries
+}
+
+const moduleNames = new Map<string, PackageName>()
+
+/** Names the exports of a package's module; undefined for a file of no package. */
+export function packageModule(file: string): PackageName | undefined {
+  const known = moduleNames.get(file)
+  const folder = known === undefined ? packagesOf(file).at(-1) : undefined
+  const manifest = folder && readManifest(folder.root)
+  if (folder === undefined || manifest === undefined) return known
+  const place = { root: realPath(folder.root), file: relative(folder.root, file) }
+  const entry = entriesOf(folder.root, manifest, file).get(file) ?? {
+    subpath: `./${place.file}`,
+    as: 'import',
+  }
+  const name = { package: folder.name, version: manifest.version, ...entry, path: [], place }
+  moduleNames.set(file, name)
+  return name
+}
+
+function search(value: object, file: string, name: string, root: string): PackageName | undefined {
+  const manifest = readManifest(root)
+  if (manifest === undefined) return undefined
+  const entries = entriesOf(root, manifest, file)
   // What the program has loaded first: to load a module runs it.
   const loaded = [...entries.keys()].filter(isLoaded)
   const others = [...entries.keys()].filter(entry => !loaded.includes(entry)).slice(0, LOADS_MAX)
@@ -87,9 +117,11 @@ export function moduleExports(file: string): unknown {
 function indexOf(file: string): Index {
   const known = indexes.get(file)
   if (known !== undefined) return known
-  const index: Index = new Map()
+  // The require() of tsx would compile an ES module and run it a second time.
+  if ('.tsx' in load.extensions && requiredModule(file) === undefined) return new Map()
+  let index: Index = new Map()
   try {
-    fill(index, moduleExports(file))
+    index = memberIndex(moduleExports(file))
   } catch {
     // A module that waits at its top level cannot be had at once; one that fails has no exports.
   }
@@ -97,8 +129,14 @@ function indexOf(file: string): Index {
   return index
 }
 
-/** Fills the index breadth first, so that the shortest name of a value wins, and the first of equally short ones. */
-function fill(index: Index, exports: unknown): void {
+/** The module as `require` has it, if it has it. That is so for all of CommonJS, however it was loaded. */
+export function requiredModule(file: string): { exports: unknown } | undefined {
+  return load.cache[file]
+}
+
+/** Finds the values inside of another, breadth first, so that the shortest name wins, and the first of equally short ones. */
+export function memberIndex(exports: unknown): Index {
+  const index: Index = new Map()
   let level: [value: unknown, path: string[]][] = [[exports, []]]
   for (let depth = 0; depth <= DEPTH_MAX && level.length > 0; depth++) {
     const next: [unknown, string[]][] = []
@@ -109,6 +147,7 @@ function fill(index: Index, exports: unknown): void {
     }
     level = next
   }
+  return index
 }
 
 function* membersOf(value: object, isModule: boolean): Generator<[string, unknown]> {

@@ -1,6 +1,7 @@
 import { join, resolve, sep } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { ShoalError } from '../../../base/index.ts'
+import { LIBRARY_ROOT } from '../own-library.ts'
 import { moduleExports, type PackageName } from './package-exports.ts'
 import {
   entryFile,
@@ -39,6 +40,8 @@ export interface PackageCheck {
 /** The packages and values that this thread has captured. Local tasks use these, whichever loader brought them. */
 const capturedRoots = new Set<string>()
 const capturedValues = new Map<string, unknown>()
+/** The modules that were preloaded, by file. */
+const namespaces = new Map<string, unknown>()
 
 /** The packages that a peer can name: those of the bundle, and those that Node would find from one directory. */
 export class Packages {
@@ -71,44 +74,65 @@ export class Packages {
   }
 
   /** Gives the value that a name stands for in this process. @throws PACKAGE_MISSING */
-  named(named: PackageName): unknown {
-    const { package: name, version, subpath, path } = named
-    if (named.place !== undefined && capturedValues.has(keyOf(named))) return capturedValues.get(keyOf(named))
-    const { file, ...found } = this.locate(named)
-    const what = `${name}${subpath.slice(1)}`
-    const lacks = (cause?: unknown): ShoalError =>
-      new ShoalError(
-        'PACKAGE_MISSING',
-        { package: name, peer: '', wanted: version, have: found.manifest.version },
-        `version ${found.manifest.version} of ${name} in ${found.root} has no ${[what, ...path].join('.')}, ` +
-          `which version ${version} has: install that`,
-        cause === undefined ? undefined : { cause },
-      )
-    if (file === undefined) throw lacks()
-    let value: unknown
+  named(name: PackageName): unknown {
+    if (name.place !== undefined && capturedValues.has(keyOf(name))) return capturedValues.get(keyOf(name))
+    const file = this.fileOf(name)
+    const imported = memberAt(namespaces.get(file), name.path)
+    if (imported !== undefined) return imported.value
+    let exports: unknown
     try {
-      value = moduleExports(file)
-    } catch (error) {
-      const undeclared = undeclaredPackage(error)
-      if (undeclared === undefined) throw lacks(error)
-      const text = `"${name}" cannot be loaded: ${undeclaredAdvice(undeclared)}`
-      throw new ShoalError('PACKAGE_MISSING', { package: undeclared, peer: '' }, text, { cause: error })
+      exports = moduleExports(file)
+    } catch (cause) {
+      const undeclared = undeclaredPackage(cause)
+      const reason = undeclared === undefined ? String(cause).split('\n', 1)[0] : undeclaredAdvice(undeclared)
+      const text = `"${name.package}" cannot be loaded: ${reason}`
+      throw new ShoalError('PACKAGE_MISSING', { package: undeclared ?? name.package, peer: '' }, text, {
+        cause,
+      })
     }
-    for (const member of path) {
-      const holder = value as Record<string, unknown> | null | undefined
-      if (holder === null || holder === undefined || !(member in Object(holder))) throw lacks()
-      value = holder[member]
+    return (memberAt(exports, name.path) ?? this.#lacks(name)).value
+  }
+
+  /** Imports the module of a name if `named` cannot have it at once, as when it awaits at its top level. */
+  async preload(name: PackageName): Promise<void> {
+    try {
+      this.named(name)
+    } catch {
+      try {
+        const file = this.fileOf(name)
+        namespaces.set(file, await import(pathToFileURL(file).href))
+      } catch {
+        // Only the tasks that use the name fail.
+      }
     }
-    return value
+  }
+
+  /** @throws PACKAGE_MISSING */
+  fileOf(name: PackageName): string {
+    return this.#locate(name).file ?? this.#lacks(name)
+  }
+
+  #lacks(named: PackageName): never {
+    const { package: name, version, subpath, path } = named
+    const { root, manifest } = this.#locate(named)
+    throw new ShoalError(
+      'PACKAGE_MISSING',
+      { package: name, peer: '', wanted: version, have: manifest.version },
+      `version ${manifest.version} of ${name} in ${root} has no ${[name + subpath.slice(1), ...path].join('.')}, ` +
+        `which version ${version} has: install that`,
+    )
   }
 
   /** Finds the package of a name, and its module. @throws PACKAGE_MISSING */
-  locate({ package: name, version, subpath, as, place }: PackageName): Found & { file: string | undefined } {
+  #locate({ package: name, version, subpath, as, place }: PackageName): Found & { file: string | undefined } {
     const own = this.#own(place?.root)
     // The peer's copy of an add-on stands in the bundle too, and may have another version.
     if (own?.manifest.version === version && place !== undefined)
       return { ...own, file: join(own.root, place.file) }
-    const found = own ?? findPackage(name, this.directory)
+    const library = name === 'shoal' ? readManifest(LIBRARY_ROOT) : undefined
+    const found = library
+      ? { root: LIBRARY_ROOT, manifest: library }
+      : (own ?? findPackage(name, this.directory))
     if (found === undefined) throw packageMissing({ name, wanted: version }, this.directory)
     return { ...found, file: entryFile(found.root, found.manifest, subpath, as) }
   }
@@ -155,6 +179,16 @@ interface Found {
   manifest: Manifest
 }
 
+/** Follows a path of properties; undefined where one is missing. */
+export function memberAt(root: unknown, path: readonly string[]): { value: unknown } | undefined {
+  let value = root
+  for (const member of path) {
+    if (value === null || value === undefined || !(member in Object(value))) return undefined
+    value = Reflect.get(Object(value), member)
+  }
+  return root === undefined ? undefined : { value }
+}
+
 function keyOf({ place, path }: PackageName): string {
   return JSON.stringify([place?.root, place?.file, path])
 }
@@ -174,8 +208,9 @@ export function capturedName(name: PackageName, value: unknown): PackageName {
   return named
 }
 
-export function needOf({ package: name, version, place }: PackageName): PackageNeed {
-  return { name, version, ...(place && { root: place.root }) }
+/** Every peer has Shoal itself. */
+export function needsOf({ package: name, version, place }: PackageName): PackageNeed[] {
+  return name === 'shoal' ? [] : [{ name, version, ...(place && { root: place.root }) }]
 }
 
 /** What `import(name)` needs in a directory. A workspace is no folder that travels, so it gets no root. */

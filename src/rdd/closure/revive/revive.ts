@@ -13,6 +13,7 @@ import type {
   Property,
   Value,
 } from '../closure-graph.ts'
+import { importedValue } from '../imported-values.ts'
 import { rebuildable } from '../native-objects.ts'
 import { packagesHere } from '../packages/packages.ts'
 import { withQuickParsing } from './parsing-calls.ts'
@@ -151,6 +152,8 @@ class Reviver {
       }
       case 'package':
         return this.#keep(id, packagesHere().named(node))
+      case 'imported':
+        return this.#keep(id, importedValue(node))
       case 'bytes':
         return this.#keep(id, viewOf(node.view, Uint8Array.from(node.bytes).buffer, 0, node.bytes.length))
       case 'view': {

@@ -1,0 +1,82 @@
+import { parse } from 'acorn'
+import type { EnvironmentRead, Node } from '../closure-graph.ts'
+import { mentionsIn, type Mention } from '../syntax/mentions.ts'
+import type { FunctionSource } from '../syntax/function-source.ts'
+import { isObject } from '../value-shape.ts'
+
+/** Stands for the name of a variable that the code computes. */
+export const ANY_VARIABLE = ''
+
+const mentions = new WeakMap<FunctionSource, Mention[]>()
+
+/** The environment variables that a function reads through one of its free variables. */
+export function variablesRead(source: FunctionSource, name: string, value: unknown): string[] {
+  if (value !== process.env && !/\benv\b/.test(source.text)) return []
+  if (!mentions.has(source)) {
+    const text = source.form === 'method' ? `({${source.text}})` : `(${source.text})`
+    const options = {
+      ecmaVersion: 'latest',
+      sourceType: 'module',
+      checkPrivateFields: false,
+      ranges: true,
+    } as const
+    mentions.set(source, mentionsIn(parse(text, options)))
+  }
+  return mentions.get(source)!.flatMap(mention => (mention.name === name ? variableAt(value, mention) : []))
+}
+
+/** The environment variable that a mention reads, given the value of its name. It runs no getters of the program. */
+export function variableAt(
+  value: unknown,
+  { members, isChanged }: Pick<Mention, 'members' | 'isChanged'>,
+): string[] {
+  let holder = value
+  for (const member of members) {
+    if (holder === process.env) return isChanged ? [] : [member]
+    if (holder === globalThis && member === 'process') holder = process
+    else if (member === 'env' || member === 'default') holder = ownMember(holder, member)
+    else return []
+  }
+  return holder === process.env && !isChanged ? [ANY_VARIABLE] : []
+}
+
+function ownMember(holder: unknown, member: string): unknown {
+  return isObject(holder) ? Object.getOwnPropertyDescriptor(holder, member)?.value : undefined
+}
+
+/** Replaces each computed name by the program's variables that these texts mention. */
+export function withGuessedNames(
+  reads: readonly EnvironmentRead[],
+  texts: () => string[],
+): EnvironmentRead[] {
+  const computed = reads.find(({ name }) => name === ANY_VARIABLE)
+  if (computed === undefined) return [...reads]
+  const words = new Set(texts().flatMap(text => text.match(/\w{2,}/g) ?? []))
+  const guessed = Object.keys(process.env).filter(name => words.has(name))
+  return [
+    ...reads.filter(({ name }) => name !== ANY_VARIABLE),
+    ...guessed.map(name => ({ ...computed, name })),
+  ]
+}
+
+/** The texts of a closure's functions, and the strings that they have captured. */
+export function textsOf(nodes: readonly Node[]): string[] {
+  return nodes.flatMap(node => {
+    const captured = node.kind === 'function' ? node.captures : node.kind === 'object' ? node.properties : []
+    const values = node.kind === 'array' ? node.items : captured.map(({ value }) => value)
+    const strings = values.flatMap(each =>
+      each.kind === 'primitive' && typeof each.value === 'string' ? [each.value] : [],
+    )
+    return node.kind === 'function' ? [node.source, ...strings] : strings
+  })
+}
+
+/** Warns of the variables that the program has and its tasks will not. The time zone is always sent. */
+export function environmentWarnings(reads: readonly EnvironmentRead[], envVars: object = {}): string[] {
+  return reads
+    .filter(({ name }) => name !== 'TZ' && Object.hasOwn(process.env, name) && !Object.hasOwn(envVars, name))
+    .map(
+      ({ name, place }) =>
+        `${place === '' ? '' : `${place}: `}process.env.${name} is set in the program, but is not sent to tasks; name it in runtimeEnv.envVars`,
+    )
+}

@@ -1,0 +1,20 @@
+import { memberAt } from './packages/packages.ts'
+import type { ImportedName } from './worker-modules.ts'
+
+/** In a worker: the variables of each module that has run, and the results of each `everywhere`. */
+export const topLevels = new Map<string, object>()
+
+/** In the program: the values that closures have named, so that local tasks run no module again. */
+const named = new Map<string, unknown>()
+
+export function noteNamed({ from, path }: ImportedName, value: unknown): void {
+  named.set(JSON.stringify([from, path]), value)
+}
+
+/** @throws TypeError when this thread has no such value */
+export function importedValue({ from, path }: ImportedName): unknown {
+  const key = JSON.stringify([from, path])
+  const found = named.has(key) ? { value: named.get(key) } : memberAt(topLevels.get(from), path)
+  if (found === undefined) throw new TypeError(`this worker has no ${path.join('.')} of ${from}`)
+  return found.value
+}

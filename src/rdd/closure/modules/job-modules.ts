@@ -1,0 +1,287 @@
+import type { CaptureOptions, TracedClosure } from '../capture/capture.ts'
+import { environmentWarnings } from '../capture/environment-reads.ts'
+import { encodeClosure } from '../closure-codec.ts'
+import { settingsMissing } from '../forbidden-deeds.ts'
+import type { PackageName } from '../packages/package-exports.ts'
+import { distinctNeeds, needsOf, type PackageNeed } from '../packages/packages.ts'
+import { learnFrom } from '../program/homes.ts'
+import { ownModules, type OwnModule } from '../program/own-modules.ts'
+import type { SharedHandle } from '../shared-handle.ts'
+import {
+  stepKey,
+  THIS_THREAD,
+  type EverywhereStep,
+  type ModuleStep,
+  type VariableCopy,
+  type WorkerModules,
+} from '../worker-modules.ts'
+import { Choice, noteJobTexts, type FunctionToCapture } from './choice.ts'
+import { recipes, type Recipe } from './everywhere.ts'
+import { environmentReadsOf, reachWarnings, unsentChanges } from './module-warnings.ts'
+import { Reach } from './reach.ts'
+import { settingsOf } from './settings.ts'
+import { shipmentOf } from './shipping.ts'
+import { forbiddenIn, startsProgram, withImports } from './top-level.ts'
+
+/** What the functions of one action need beside their closures. */
+export interface JobModules {
+  workers: WorkerModules
+  packages: PackageNeed[]
+  files: string[]
+  /** Those that copied variables refer to. */
+  handles: SharedHandle[]
+}
+
+export interface CapturedJob {
+  closures: TracedClosure[]
+  /** Undefined when workers have nothing to run first. */
+  modules: JobModules | undefined
+  /** About the program's modules. Those about single functions are in the closures. */
+  warnings: string[]
+}
+
+/**
+ * Captures one function, which may take values from modules. Its warnings include those about environment variables.
+ * @throws CLOSURE_REFUSED
+ */
+export function captureFunction(fn: Function, options: CaptureOptions): TracedClosure {
+  const closure = new Choice().captureAll([{ fn, options }])[0]!
+  if (closure.packages.length > 0) noteJobTexts([closure])
+  closure.warnings.push(...new Set(environmentWarnings(closure.environment, options.runtimeEnv?.envVars)))
+  return closure
+}
+
+/**
+ * Captures the functions of an action, and finds the modules that workers must run for them.
+ * @param declared The packages of the declared classes.
+ * @throws CLOSURE_REFUSED
+ */
+export function captureJob(
+  functions: readonly FunctionToCapture[],
+  options: CaptureOptions,
+  declared: readonly PackageNeed[],
+): CapturedJob {
+  const choice = new Choice()
+  const closures = choice.captureAll(functions)
+  const usesPackages = declared.length > 0 || closures.some(({ packages }) => packages.length > 0)
+  if (!usesPackages && choice.modules.size === 0 && recipes.length === 0)
+    return { closures, modules: undefined, warnings: [] }
+  noteJobTexts(closures)
+  return {
+    closures,
+    ...new ModulePlanner(choice, closures, options, declared).plan(new Set(functions.map(({ fn }) => fn))),
+  }
+}
+
+class ModulePlanner {
+  readonly #all = ownModules()
+  readonly #choice: Choice
+  readonly #closures: readonly TracedClosure[]
+  readonly #options: CaptureOptions
+  /** The job's own, and those of the calls of `everywhere`. */
+  readonly #choices: Choice[]
+  /** Those of copied variables and of `everywhere`, which no operator has warned about. */
+  readonly #others: TracedClosure[]
+  /** Modules from which values are taken, with their imports. */
+  readonly #needed: Set<OwnModule>
+  /** Modules that run for their settings. */
+  readonly #configuring = new Set<OwnModule>()
+  readonly #settings = new Reach()
+  /** The folders of the packages that tasks use. */
+  readonly #used: Set<string | undefined>
+  readonly #warnings: string[] = []
+
+  constructor(
+    choice: Choice,
+    closures: readonly TracedClosure[],
+    options: CaptureOptions,
+    declared: readonly PackageNeed[],
+  ) {
+    this.#choice = choice
+    this.#closures = closures
+    this.#options = options
+    this.#choices = [choice, ...recipes.map(recipe => recipe.choice)]
+    this.#others = [
+      ...recipes.map(({ closure }) => closure),
+      ...this.#choices.flatMap(({ copies }) => [...copies.values()]),
+    ]
+    this.#needed = withImports(...this.#choices.flatMap(({ modules }) => [...modules]))
+    const named = [...closures, ...this.#others].flatMap(({ packages }) => packages)
+    const imported = [...this.#needed].flatMap(packagesOf).flatMap(needsOf)
+    this.#used = new Set([...named, ...declared, ...imported].map(({ root }) => root))
+  }
+
+  plan(roots: ReadonlySet<unknown>): Omit<CapturedJob, 'closures'> {
+    learnFrom(this.#closures.flatMap(({ trace }) => trace.functions))
+    for (const module of this.#all) this.#findSettings(module)
+    const steps = [...this.#moduleSteps(), ...recipes.map(recipe => this.#everywhereStep(recipe))]
+    if (steps.length === 0) return { modules: undefined, warnings: this.#warnings }
+    const running = withImports(...this.#needed, ...this.#configuring)
+    const shipped = new Set(running)
+    for (const module of shipped)
+      for (const lazy of module.imported(true)) if (!lazy.isEntry) shipped.add(lazy)
+    const shipments = [...shipped].map(shipmentOf)
+    this.#warnings.push(...shipments.flatMap(({ warnings }) => warnings))
+    this.#warn(running, roots)
+    const packages = distinctNeeds([
+      ...shipments.flatMap(each => each.packages),
+      ...this.#others.flatMap(each => each.packages),
+      ...steps.flatMap(step => (step.kind === 'package' ? needsOf(step.name) : [])),
+    ])
+    const classes = [...(this.#options.classes ?? [])].flatMap(([type, id]) => {
+      const variable = this.#choice.reach.byValue.get(type)
+      return variable === undefined ? [] : [{ id, url: variable.module.url, name: variable.name }]
+    })
+    const copies = copiesOf(this.#choice)
+    const workers = {
+      thread: THIS_THREAD,
+      modules: shipments.map(({ module }) => module),
+      steps,
+      copies,
+      classes,
+    }
+    const handles = [...this.#choice.copies.values()].flatMap(({ shared }) => shared)
+    return {
+      modules: { workers, packages, files: shipments.flatMap(({ files }) => files), handles },
+      warnings: this.#warnings,
+    }
+  }
+
+  #isUsed = ({ place }: PackageName): boolean => this.#used.has(place?.root)
+
+  #findSettings(module: OwnModule): void {
+    const settings = settingsOf(module).filter(setting => this.#isUsed(setting.package))
+    const isImporter = this.#options.runtimeEnv?.modules === 'import' && packagesOf(module).some(this.#isUsed)
+    if (settings.length === 0 && !isImporter) return
+    const canRun = ![...withImports(module)].some(each => each.isEntry || startsProgram(each))
+    if (canRun) this.#configuring.add(module)
+    for (const { mention, package: name } of settings) {
+      if (canRun) this.#settings.run(module, mention.statement)
+      else
+        this.#warnings.push(
+          `${module.placeOf(mention.start)}: workers do not run this line, which may configure ${name.package}; ` +
+            'if it does, put it into everywhere(() => …)',
+        )
+    }
+  }
+
+  /** In the order in which the program has run them. A bare import of a package that is used counts, whoever has it. */
+  #moduleSteps(): ModuleStep[] {
+    const steps: ModuleStep[] = []
+    const visited = new Set<OwnModule>()
+    const visit = (module: OwnModule): void => {
+      if (visited.has(module)) return
+      visited.add(module)
+      for (const { specifier, isStatic, isBare } of module.syntax.dependencies) {
+        const target = isStatic ? module.target(specifier) : undefined
+        if (target?.kind === 'own') visit(target.module)
+        if (target?.kind === 'package' && isBare && this.#isUsed(target.name))
+          steps.push({ kind: 'package', name: target.name })
+      }
+      if (this.#configuring.has(module) || this.#choices.some(({ modules }) => modules.has(module)))
+        steps.push(this.#moduleStep(module))
+    }
+    for (const module of [...this.#all.filter(({ isEntry }) => isEntry), ...this.#all]) visit(module)
+    return steps
+  }
+
+  #moduleStep(module: OwnModule): ModuleStep {
+    const isNeeded = this.#needed.has(module)
+    const [forbidden] = [...withImports(module)].flatMap(each =>
+      this.#needed.has(each) ? [] : (forbiddenIn(each, { mayConnect: false }) ?? []),
+    )
+    if (forbidden !== undefined) this.#warnings.push(settingsMissing(forbidden))
+    return { kind: 'module', url: module.url, isNeeded, isWarned: forbidden !== undefined }
+  }
+
+  #everywhereStep({ id, key, place, isOfCell, closure, choice }: Recipe): EverywhereStep {
+    // Nobody can take back a cell, so one that fails on workers must not fail all later jobs.
+    const isNeeded =
+      !isOfCell ||
+      [...this.#closures, ...this.#choice.copies.values()].some(({ nodes }) =>
+        nodes.some(node => node.kind === 'imported' && node.from === id),
+      )
+    return {
+      kind: 'everywhere',
+      id,
+      key,
+      place,
+      closure: encodeClosure(closure),
+      copies: copiesOf(choice),
+      isNeeded,
+    }
+  }
+
+  #warn(running: ReadonlySet<OwnModule>, roots: ReadonlySet<unknown>): void {
+    const { runtimeEnv } = this.#options
+    const reaches = this.#choices.map(({ reach }) => reach)
+    const reads = [
+      ...this.#others.flatMap(({ environment }) => environment),
+      ...[...running].flatMap(environmentReadsOf),
+    ]
+    this.#warnings.push(
+      ...environmentWarnings(reads, runtimeEnv?.envVars),
+      ...[...this.#choice.copies.values()].flatMap(({ warnings }) => warnings),
+      ...reachWarnings(this.#choice.reach),
+    )
+    if (runtimeEnv?.modules === 'import') return
+    this.#warnings.push(...unsentChanges(this.#all, { reaches, settings: this.#settings, running, roots }))
+  }
+}
+
+function packagesOf(module: OwnModule): PackageName[] {
+  return module.syntax.dependencies.flatMap(({ specifier }) => {
+    const target = module.target(specifier)
+    return target?.kind === 'package' ? [target.name] : []
+  })
+}
+
+/** What a variable refers to comes before it. */
+function copiesOf({ copies }: Choice): VariableCopy[] {
+  return [...copies].reverse().map(([{ module, name, isConstant }, closure]) => ({
+    url: module.url,
+    name,
+    isConstant,
+    closure: encodeClosure(closure),
+  }))
+}
+
+/**
+ * Merges what the functions of several actions need: persisted RDDs keep those of their first.
+ * @param all The newest last. Its values of variables win.
+ * @returns `changed`: the variables of which the actions have different values
+ */
+export function mergeModules(all: readonly JobModules[]): {
+  workers: WorkerModules
+  changed: VariableCopy[]
+} {
+  const merged = <T>(pick: (workers: WorkerModules) => T[], key: (item: T) => string): T[] => [
+    ...new Map(all.flatMap(({ workers }) => pick(workers)).map(item => [key(item), item])).values(),
+  ]
+  const needed = new Set(
+    all.flatMap(({ workers }) =>
+      workers.steps.filter(step => step.kind !== 'package' && step.isNeeded).map(stepKey),
+    ),
+  )
+  const steps = merged(each => each.steps, stepKey).map(step =>
+    needed.has(stepKey(step)) ? { ...step, isNeeded: true } : step,
+  )
+  const copies = merged(each => each.copies, copyKey)
+  const older = all.slice(0, -1).flatMap(({ workers }) => workers.copies)
+  const changed = copies.filter(copy =>
+    older.some(each => copyKey(each) === copyKey(copy) && Buffer.compare(each.closure, copy.closure) !== 0),
+  )
+  const modules = merged(
+    each => each.modules,
+    ({ url }) => url,
+  )
+  const classes = merged(
+    each => each.classes,
+    ({ id }) => id,
+  )
+  return { workers: { thread: THIS_THREAD, modules, steps, copies, classes }, changed }
+}
+
+function copyKey({ url, name }: VariableCopy): string {
+  return `${name} ${url}`
+}

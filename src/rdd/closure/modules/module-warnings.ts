@@ -1,0 +1,105 @@
+import { variableAt, withGuessedNames } from '../capture/environment-reads.ts'
+import type { EnvironmentRead } from '../closure-graph.ts'
+import { valueOf } from '../program/homes.ts'
+import { originOf, type Origin } from '../program/origins.ts'
+import type { OwnModule, TopVariable } from '../program/own-modules.ts'
+import type { Mention } from '../syntax/mentions.ts'
+import type { Mentioned, Reach } from './reach.ts'
+import { isInJob } from './settings.ts'
+import { effectsOf } from './top-level.ts'
+
+/** Where a value from a module may differ from the program's. */
+
+/** What gives another answer in each process. */
+const UNREPEATABLE = /^(process\.(argv|pid)|Math\.random|Date\.now|util\.parseArgs|crypto\.random\w+)$/
+
+export interface Watched {
+  /** Of the values that the job takes from modules. */
+  reaches: readonly Reach[]
+  /** Of the settings that workers run. */
+  settings: Reach
+  running: ReadonlySet<OwnModule>
+  /** The functions that operators were given. To pass one there is no use of it. */
+  roots: ReadonlySet<unknown>
+}
+
+/** Finds code that workers do not run, and that refers to a variable of which they have their own value. */
+export function unsentChanges(
+  modules: readonly OwnModule[],
+  { reaches, settings, running, roots }: Watched,
+): string[] {
+  const all = [...reaches, settings]
+  // Any use may change a value with hidden state. Of the others, only what looks like a change counts.
+  const hidden = new Set(reaches.flatMap(({ taken }) => [...taken].filter(({ code }) => code === undefined)))
+  const watched = new Set(all.flatMap(({ variables }) => [...variables]))
+  for (const { copied } of reaches) for (const variable of copied) watched.delete(variable)
+  if (watched.size === 0) return []
+  const mayChange = (variable: TopVariable, members: readonly string[], mention: Mention): boolean => {
+    if (!watched.has(variable)) return false
+    if (hidden.has(variable)) return !(mention.isArgument && roots.has(valueOf(variable)?.is))
+    return mention.isAssigned || mention.isChanged || (mention.effect === 'statement' && members.length > 0)
+  }
+  const runsOnWorkers = ({ module, mention }: Mentioned): boolean =>
+    (mention.depth === 0 && running.has(module)) ||
+    all.some(({ mentions }) => mentions.has(mention)) ||
+    isInJob({ module, mention })
+  const warnings = new Map<TopVariable, string>()
+  for (const module of modules) {
+    for (const mention of module.syntax.mentions) {
+      const on = originOf(module, mention)
+      if (on?.kind !== 'variable') continue
+      const uses = [{ on, mention }, ...(mention.effect === 'statement' ? effectsOf(module, mention) : [])]
+      for (const use of uses) {
+        const variable = use.on.kind === 'variable' ? use.on.variable : undefined
+        if (
+          variable === undefined ||
+          warnings.has(variable) ||
+          !mayChange(variable, use.on.members, use.mention)
+        )
+          continue
+        if (runsOnWorkers({ module, mention })) continue
+        warnings.set(
+          variable,
+          `${module.placeOf(mention.start)}: workers make their own ${variable.name} (${variable.module.placeOf(variable.start)}) ` +
+            `and do not run this line; if it changes the value, put it into everywhere(() => …), and otherwise set runtimeEnv.modules to 'import'`,
+        )
+      }
+    }
+  }
+  return [...warnings.values()]
+}
+
+/** Warns of reached code that changes a copy, or that makes a value of what differs between processes. */
+export function reachWarnings({ mentions, copied }: Reach): string[] {
+  return [...mentions.values()].flatMap(({ module, mention, isEarly }) => {
+    const origin = originOf(module, mention)
+    const name = origin === undefined ? '' : dottedName(origin)
+    if (isEarly && UNREPEATABLE.test(name))
+      return `${module.placeOf(mention.start)}: each worker evaluates ${name} again, and may get another value than the program`
+    if (isEarly || origin?.kind !== 'variable' || !copied.has(origin.variable)) return []
+    if (!mention.isAssigned && !mention.isChanged) return []
+    return (
+      `${module.placeOf(mention.start)}: ${mention.isAssigned ? 'assigning' : 'modifying'} ${origin.variable.name} changes a copy: ` +
+      'changes stay on the executing peer; use reduce() or an accumulator'
+    )
+  })
+}
+
+function dottedName(origin: Origin): string {
+  if (origin.kind !== 'global' && origin.kind !== 'builtin') return ''
+  return `${origin.name}.${origin.members.find(member => member !== 'default')}`
+}
+
+export function environmentReadsOf(module: OwnModule): EnvironmentRead[] {
+  const reads = module.syntax.mentions.flatMap(mention => {
+    const origin = originOf(module, mention)
+    if (origin?.kind !== 'global' && origin?.kind !== 'builtin') return []
+    if (origin.name !== 'process' && origin.name !== 'globalThis') return []
+    const members = origin.members.filter((member, i) => i > 0 || member !== 'default')
+    return variableAt(Reflect.get(globalThis, origin.name), { ...mention, members }).map(name => ({
+      name,
+      place: module.placeOf(mention.start),
+    }))
+  })
+  return withGuessedNames(reads, () => [module.text])
+}

@@ -1,0 +1,116 @@
+import { valueOf } from '../program/homes.ts'
+import { originOf } from '../program/origins.ts'
+import type { OwnModule, TopVariable } from '../program/own-modules.ts'
+import type { Mention, Range } from '../syntax/mentions.ts'
+import { isObject } from '../value-shape.ts'
+
+const OWN_PLACE = /^(import\.meta|__vite_ssr_import_meta__|__dirname|__filename)$/
+
+export interface Mentioned {
+  module: OwnModule
+  mention: Mention
+}
+
+/**
+ * The top-level variables that values which come from modules depend on. An *early* variable is read while a module loads,
+ * so the worker's own value counts. A *late* one is read when a function is called, so it gets the program's value.
+ */
+export class Reach {
+  /** Constants that cannot be copied. */
+  readonly taken = new Set<TopVariable>()
+  readonly copied = new Set<TopVariable>()
+  /** Of all kinds. */
+  readonly variables = new Set<TopVariable>()
+  /** The reached constants by their values. Closures name these, so that each exists once on a worker. */
+  readonly byValue = new Map<unknown, TopVariable>()
+  /** What the reached code mentions, and whether that runs while its module loads. */
+  readonly mentions = new Map<Mention, Mentioned & { isEarly: boolean }>()
+  /** Rises whenever something is reached. */
+  version = 0
+  readonly #early = new Set<Range>()
+  readonly #late = new Set<TopVariable>()
+
+  take(variable: TopVariable): void {
+    this.taken.add(variable)
+    this.copied.delete(variable)
+    this.#add(variable)
+    if (variable.code === undefined) this.#reachEarly(variable)
+    else this.use(variable)
+    this.version++
+  }
+
+  /** A function of the job uses the variable. */
+  use(variable: TopVariable): void {
+    if (this.#late.has(variable)) return
+    this.#late.add(variable)
+    this.#add(variable)
+    if (variable.code !== undefined) this.#follow(variable.module, variable, -1)
+    else if (this.taken.has(variable) || valueOf(variable) === undefined || isPlace(variable))
+      this.#reachEarly(variable)
+    else this.copied.add(variable)
+  }
+
+  /** Follows a top-level statement. */
+  run(module: OwnModule, statement: Range): void {
+    if (this.#early.has(statement)) return
+    this.#early.add(statement)
+    this.#follow(module, statement, 0)
+  }
+
+  /** Follows the top-level statements that do something with a reached variable, such as adding a callback to it. */
+  runStatementsOf(modules: Iterable<OwnModule>): void {
+    const effects = [...modules].flatMap(module =>
+      module.syntax.mentions.flatMap(mention => {
+        const origin =
+          mention.depth === 0 && mention.effect === 'statement' ? originOf(module, mention) : undefined
+        return origin?.kind === 'variable' ? [{ module, mention, variable: origin.variable }] : []
+      }),
+    )
+    for (let before = -1; before !== this.version;) {
+      before = this.version
+      for (const { module, mention, variable } of effects)
+        if (this.variables.has(variable) && !this.copied.has(variable)) this.run(module, mention.statement)
+    }
+  }
+
+  #reachEarly(variable: TopVariable): void {
+    if (this.#early.has(variable)) return
+    this.#early.add(variable)
+    this.#add(variable)
+    this.#follow(variable.module, variable, variable.code === undefined ? 0 : 1)
+  }
+
+  #add(variable: TopVariable): void {
+    this.version++
+    this.variables.add(variable)
+    const value = variable.isConstant ? valueOf(variable)?.is : undefined
+    if ((isObject(value) || typeof value === 'symbol') && !this.byValue.has(value))
+      this.byValue.set(value, variable)
+  }
+
+  /** @param earlyDepth Mentions within so many functions run while the module loads. */
+  #follow(module: OwnModule, range: Range, earlyDepth: number): void {
+    for (const mention of module.syntax.mentionsIn(range)) {
+      const isEarly = mention.depth <= earlyDepth
+      if (isEarly || !this.mentions.has(mention)) this.mentions.set(mention, { module, mention, isEarly })
+      const origin = originOf(module, mention)
+      if (origin?.kind !== 'variable') continue
+      const { variable } = origin
+      const isCallback = variable.code !== undefined && !mention.isCalled
+      if (isEarly && !isCallback) this.#reachEarly(variable)
+      if (!isEarly || isCallback || variable.code === 'class') this.use(variable)
+    }
+  }
+}
+
+/** A path that was made of the module's own place is another one on a worker. */
+function isPlace(variable: TopVariable, seen = new Set<TopVariable>()): boolean {
+  if (seen.has(variable) || !variable.isConstant) return false
+  seen.add(variable)
+  const value = valueOf(variable)
+  if (value !== undefined && typeof value.is !== 'string' && !(value.is instanceof URL)) return false
+  return variable.module.syntax.mentionsIn(variable).some(mention => {
+    const origin = originOf(variable.module, mention)
+    return OWN_PLACE.test(mention.name) || (origin?.kind === 'variable' && isPlace(origin.variable, seen))
+  })
+}

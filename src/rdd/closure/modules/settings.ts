@@ -1,0 +1,45 @@
+import type { OwnModule } from '../program/own-modules.ts'
+import type { PackageName } from '../packages/package-exports.ts'
+import type { Mention } from '../syntax/mentions.ts'
+import { jobTexts } from './choice.ts'
+import type { Mentioned } from './reach.ts'
+import { effectsOf } from './top-level.ts'
+
+/** A statement that may configure a package: `dayjs.extend(utc)`, or the call of an own function that has such a statement. */
+export interface Setting {
+  package: PackageName
+  /** In the module that has the setting. */
+  mention: Mention
+  /** Where the package is mentioned. */
+  effect: Mentioned
+}
+
+const known = new WeakMap<OwnModule, Setting[]>()
+
+export function settingsOf(module: OwnModule): Setting[] {
+  const settings = known.get(module) ?? findSettings(module)
+  // A name in a cell means another variable when a later cell declares it again.
+  if (module.format !== 'cell') known.set(module, settings)
+  return settings.filter(({ mention, effect }) => !isInJob({ module, mention }) && !isInJob(effect))
+}
+
+function findSettings(module: OwnModule): Setting[] {
+  const { isEntry } = module
+  // Entry files often do their work in a callback or a default export.
+  const runs = ({ depth, effect, calls }: Mention): boolean =>
+    depth === 0 || (isEntry && effect === 'statement' && calls.length <= 1)
+  return module.syntax.mentions
+    .filter(runs)
+    .flatMap(mention =>
+      effectsOf(module, mention).flatMap(effect =>
+        effect.on.kind === 'package' ? [{ package: effect.on.name, mention, effect }] : [],
+      ),
+    )
+}
+
+/** Whether it stands in a function that workers get. */
+export function isInJob({ module, mention }: Mentioned): boolean {
+  return mention.functions.some(({ start, end }) =>
+    jobTexts.has(module.text.slice(start, end).replace(/^static\s+/, '')),
+  )
+}

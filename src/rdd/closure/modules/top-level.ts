@@ -1,0 +1,89 @@
+import { FILE_WRITERS, MESH_OPENERS, PROCESS_STARTERS, stoppedAt, type Deed } from '../forbidden-deeds.ts'
+import { originOf, type Origin } from '../program/origins.ts'
+import type { OwnModule, TopVariable } from '../program/own-modules.ts'
+import type { Mention } from '../syntax/mentions.ts'
+import type { Mentioned } from './reach.ts'
+
+/** What the top levels of modules do, as far as their syntax shows it. */
+
+/** These modules, and all own modules that load with them. */
+export function withImports(...modules: OwnModule[]): Set<OwnModule> {
+  const all = new Set(modules)
+  for (const module of all) for (const next of module.imported()) all.add(next)
+  return all
+}
+
+/** A call or an assignment whose result is unused, on a package or on a variable. */
+export interface Effect extends Mentioned {
+  on: Origin
+}
+
+/** The effects of running a mention: its own, or those within the own function that it calls. */
+export function effectsOf(
+  module: OwnModule,
+  mention: Mention,
+  isResultUnused = false,
+  seen = new Set<TopVariable>(),
+): Effect[] {
+  const isUnused = mention.effect === 'statement' || (isResultUnused && mention.effect === 'result')
+  const on = isUnused || mention.isCalled ? originOf(module, mention) : undefined
+  if (on === undefined) return []
+  if (on.kind !== 'variable' || on.variable.code !== 'function' || on.members.length > 0)
+    return isUnused ? [{ module, mention, on }] : []
+  const { variable } = on
+  if (seen.has(variable)) return []
+  seen.add(variable)
+  return variable.module.syntax
+    .mentionsIn(variable)
+    .flatMap(inner => (inner.depth === 1 ? effectsOf(variable.module, inner, isUnused, seen) : []))
+}
+
+/**
+ * The first thing that a top level certainly does and that workers would stop. They check while they load, too, which also
+ * finds what packages and functions do.
+ */
+export function forbiddenIn(module: OwnModule, { mayConnect }: { mayConnect: boolean }): string | undefined {
+  for (const mention of module.syntax.mentions) {
+    if (mention.depth > 0 || mention.isConditional || !mention.isCalled) continue
+    const deed = deedOf(module, mention)
+    if (deed !== undefined && (!mayConnect || deed !== 'sends a request'))
+      return stoppedAt(module.placeOf(mention.start), deed)
+  }
+  return undefined
+}
+
+function deedOf(module: OwnModule, mention: Mention): Deed | undefined {
+  const origin = originOf(module, mention)
+  const name = origin?.members.at(-1) ?? ''
+  if (origin?.kind === 'library') return MESH_OPENERS.includes(name) ? `calls ${name}()` : undefined
+  if (origin?.kind === 'global') return origin.name === 'fetch' ? 'sends a request' : undefined
+  if (origin?.kind === 'builtin' && origin.name.startsWith('fs') && FILE_WRITERS.includes(name))
+    return 'changes a file'
+  if (origin?.kind === 'builtin' && origin.name === 'child_process' && PROCESS_STARTERS.includes(name))
+    return 'starts a process'
+  if (!mention.calls.includes('listen')) return undefined
+  const made = origin?.kind === 'variable' ? origin.variable : undefined
+  const [first] = made?.module.syntax.mentionsIn(made) ?? []
+  const maker = made && first ? originOf(made.module, first) : origin
+  return maker?.kind === 'builtin' ? 'starts a server' : undefined
+}
+
+/** As in `if (import.meta.main)`, which is false on workers. */
+const MAIN_CHECK = /import\.meta\.main|require\.main|argv\[1\]/
+
+/** Whether a top level calls a function that opens a mesh, as an entry file does with `main()`. A worker could not stop that in time. */
+export function startsProgram(module: OwnModule): boolean {
+  if (MAIN_CHECK.test(module.text)) return false
+  const seen = new Set<TopVariable>()
+  const opensMesh = (home: OwnModule, mention: Mention): boolean => {
+    const origin = mention.isCalled ? originOf(home, mention) : undefined
+    if (origin?.kind === 'library')
+      return mention.functions.length > 0 && MESH_OPENERS.includes(origin.members.at(-1) ?? '')
+    if (origin?.kind !== 'variable' || origin.variable.code !== 'function' || seen.has(origin.variable))
+      return false
+    const { variable } = origin
+    seen.add(variable)
+    return variable.module.syntax.mentionsIn(variable).some(inner => opensMesh(variable.module, inner))
+  }
+  return module.syntax.mentions.some(mention => mention.depth === 0 && opensMesh(module, mention))
+}

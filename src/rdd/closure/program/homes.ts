@@ -1,0 +1,192 @@
+import { types } from 'node:util'
+import { inspectCallers, inspectFunction, type ClosureScope } from '../function-inspector.ts'
+import { memberIndex, requiredModule, type Index, type PackageName } from '../packages/package-exports.ts'
+import { isObject } from '../value-shape.ts'
+import { exportOrigin, originOf, type Origin } from './origins.ts'
+import {
+  cellsSoFar,
+  isOwnScript,
+  moduleOfScript,
+  ownModules,
+  targetOf,
+  type OwnModule,
+  type TopVariable,
+} from './own-modules.ts'
+import { viteModules } from './vitest-modules.ts'
+
+/**
+ * Where the program's values come from: a top-level variable of an own module, or the import of a package. The scope of any
+ * function of a module shows that module's variables and imports, with their values.
+ */
+
+interface PackageImport {
+  name: PackageName
+  index?: Index
+}
+
+const readers = new Map<TopVariable, () => unknown>()
+const constants = new Map<unknown, TopVariable>()
+const imports = new Map<object, PackageImport>()
+/** A function of each module that has been looked into. */
+const witnesses = new Map<OwnModule, Function>()
+const namespaces = new WeakSet<object>()
+const cellImports: { cell: OwnModule; specifier: string; namespace: object }[] = []
+
+/** Learns what these functions of the program can see. */
+export function learnFrom(functions: Iterable<Function>): void {
+  const learnt = new Set<OwnModule>()
+  for (const { cell, specifier, namespace } of cellImports.splice(0)) {
+    if (learnt.size === 0) ownModules()
+    learnt.add(cell)
+    const target = cell.target(specifier)
+    if (target !== undefined) note({ ...target, members: [] }, () => namespace)
+  }
+  for (const fn of functions) {
+    const { scopes, location } = inspectFunction(fn)
+    const module = location && moduleOfScript(location)
+    if (module === undefined || learnt.has(module)) continue
+    learnt.add(module)
+    witnesses.set(module, fn)
+    learnScopes(module, scopes, fn)
+  }
+}
+
+/** Learns what the callers can see. A value that was passed as an argument has no function that shows it. */
+export function learnFromCallers(): void {
+  ownModules()
+  for (const { url, exports } of viteModules()) {
+    const target = targetOf(url)
+    if (target !== undefined) note({ ...target, members: [] }, () => exports)
+  }
+  for (const caller of inspectCallers(isOwnScript))
+    learnScopes(moduleOfScript(caller)!, caller.scopes, undefined)
+}
+
+/** Notes an import of the cell that is running. Its variables are globals, which no scope shows. */
+export function noteCellImport(specifier: string, namespace: object): void {
+  const [cell] = cellsSoFar()
+  if (cell !== undefined) cellImports.push({ cell, specifier, namespace })
+}
+
+/** @param witness Gives these scopes anew, with the values that variables have then. */
+function learnScopes(
+  module: OwnModule,
+  scopes: readonly ClosureScope[],
+  witness: Function | undefined,
+): void {
+  const { imports: imported, variables } = module.syntax
+  for (const name of [...imported.keys(), ...variables.keys()]) {
+    const value = valueIn(module, scopes, name)
+    if (value === undefined) continue
+    const origin = originOf(module, { name, members: [] })
+    if (origin === undefined) continue
+    if (origin.kind !== 'variable' || origin.variable.isConstant) note(origin, () => value.is)
+    else if (witness) note(origin, () => valueIn(module, inspectFunction(witness).scopes, name)?.is)
+  }
+}
+
+/** Undefined for a variable that V8 has not kept, or that has no value yet. */
+function valueIn(
+  module: OwnModule,
+  scopes: readonly ClosureScope[],
+  name: string,
+): { is: unknown } | undefined {
+  const isTopLevel = ({ type }: ClosureScope): boolean =>
+    module.format === 'module'
+      ? type === 'Module'
+      : module.syntax.captured.has(name) && !/^(Global|Script)$/.test(type)
+  const scope = scopes.findLast(each => isTopLevel(each) && Object.hasOwn(each.variables, name))
+  try {
+    return scope && { is: Reflect.get(scope.variables, name) }
+  } catch {
+    return undefined
+  }
+}
+
+function note(origin: Origin, read: () => unknown): void {
+  if (origin.kind === 'package') notePackage(origin.file, { ...origin.name, path: origin.members }, read())
+  else if (origin.kind === 'own') noteNamespace(origin.module, read())
+  else if (origin.kind === 'variable' && origin.members.length === 0) noteVariable(origin.variable, read)
+}
+
+function noteVariable(variable: TopVariable, read: () => unknown): void {
+  if (readers.has(variable)) return
+  const value = variable.isConstant ? read() : undefined
+  // Its module may still be running.
+  if (variable.isConstant && value === undefined) return
+  readers.set(variable, read)
+  if (!isObject(value) && typeof value !== 'symbol') return
+  if (constants.get(value)?.module.isEntry !== false) constants.set(value, variable)
+  if (typeof value === 'function' && !witnesses.has(variable.module)) learnUnseen(value)
+}
+
+function learnUnseen(fn: Function): void {
+  const { scopes, location } = inspectFunction(fn)
+  const module = location && moduleOfScript(location)
+  if (module === undefined || witnesses.has(module)) return
+  witnesses.set(module, fn)
+  learnScopes(module, scopes, fn)
+}
+
+function noteNamespace(module: OwnModule, namespace: unknown): void {
+  if (!isObject(namespace) || namespaces.has(namespace)) return
+  namespaces.add(namespace)
+  for (const key of keysOf(namespace)) {
+    const origin = exportOrigin({ kind: 'own', module }, [key])
+    if (origin !== undefined) note(origin, () => exportOf(namespace, key))
+  }
+}
+
+function notePackage(file: string, name: PackageName, value: unknown): void {
+  // Each loader shows CommonJS in a way of its own. Workers have it as `require` does.
+  const required = requiredModule(file)
+  if (required !== undefined) return addImport(required.exports, { ...name, path: [] })
+  if (isObject(value) && name.path.length === 0 && !imports.has(value))
+    for (const key of keysOf(value)) addImport(exportOf(value, key), { ...name, path: [key] })
+  addImport(value, name)
+}
+
+function addImport(value: unknown, name: PackageName): void {
+  if (isObject(value) && !imports.has(value)) imports.set(value, { name })
+}
+
+function keysOf(namespace: object): string[] {
+  return Object.getOwnPropertyNames(namespace).filter(key => key !== 'module.exports')
+}
+
+function exportOf(namespace: object, key: string): unknown {
+  try {
+    return Reflect.get(namespace, key)
+  } catch {
+    // It has no value yet.
+    return undefined
+  }
+}
+
+/** The top-level constant that holds a value. One of an entry file counts only if there is no other. */
+export function constantOf(value: unknown): TopVariable | undefined {
+  return constants.get(value)
+}
+
+/** The value that a variable has now; undefined when no function that shows it has been found. */
+export function valueOf(variable: TopVariable): { is: unknown } | undefined {
+  const witness = witnesses.get(variable.module)
+  if (!readers.has(variable) && witness !== undefined) learnFrom([witness])
+  const read = readers.get(variable)
+  return read && { is: read() }
+}
+
+/**
+ * Names a value by an import that brought it.
+ * @param root Of the package that has made the value. Only its imports are searched in depth.
+ */
+export function importedName(value: object, root?: string): PackageName | undefined {
+  const direct = imports.get(value)?.name
+  if (direct !== undefined) return direct
+  for (const [holder, each] of imports) {
+    if ((root !== undefined && each.name.place?.root !== root) || types.isProxy(holder)) continue
+    const path = (each.index ??= memberIndex(holder)).get(value)
+    if (path !== undefined) return { ...each.name, path: [...each.name.path, ...path] }
+  }
+  return undefined
+}

@@ -1,0 +1,213 @@
+import { readFileSync } from 'node:fs'
+import { createRequire, isBuiltin, registerHooks } from 'node:module'
+import { resolve } from 'node:path'
+import { fileURLToPath, pathToFileURL } from 'node:url'
+import { scriptFile, scriptSources, type InspectedLocation } from '../function-inspector.ts'
+import { libraryModule } from '../own-library.ts'
+import { packageModule, requiredModule, type PackageName } from '../packages/package-exports.ts'
+import { realPath } from '../packages/package-files.ts'
+import { placeIn } from '../source-lines.ts'
+import { ModuleSyntax, type VariableSyntax } from '../syntax/module-syntax.ts'
+import type { ModuleFormat } from '../worker-modules.ts'
+import { resolveInVite, viteModules, vitestFile } from './vitest-modules.ts'
+
+/** The program's own modules: those outside of `node_modules`, learnt after they were loaded. Nothing runs twice. */
+
+/** What a specifier stands for. */
+export type Target =
+  | { kind: 'own'; module: OwnModule }
+  | { kind: 'package'; file: string; name: PackageName }
+  | { kind: 'builtin'; name: string }
+  | { kind: 'library'; path: string }
+  /** JSON, or a module that the program has not loaded. */
+  | { kind: 'file'; file: string }
+
+export interface TopVariable extends VariableSyntax {
+  module: OwnModule
+}
+
+const TEST_RUNNERS = /^(vitest|node:test|@jest\/globals)$|\/node_modules\/vitest\//
+
+const modules = new Map<string, OwnModule>()
+const byScript = new Map<string, OwnModule | undefined>()
+const cells: OwnModule[] = []
+const entries = new Set<string>()
+const require = createRequire(import.meta.url)
+
+export class OwnModule {
+  readonly url: string
+  /** Of a cell, its name. */
+  readonly file: string
+  readonly format: ModuleFormat | 'cell'
+  readonly #read: () => string
+  readonly #targets = new Map<string, Target | undefined>()
+  readonly #variables = new Map<string, TopVariable>()
+  #text: string | undefined
+  #syntax: ModuleSyntax | undefined
+
+  constructor(url: string, format: OwnModule['format'], read: () => string, file = scriptFile(url)) {
+    this.url = url
+    this.file = file
+    this.format = format
+    this.#read = read
+  }
+
+  get text(): string {
+    return (this.#text ??= this.#read())
+  }
+
+  get syntax(): ModuleSyntax {
+    return (this.#syntax ??= new ModuleSyntax(this.text))
+  }
+
+  /** An entry file, a test file or a cell. Workers never run one. */
+  get isEntry(): boolean {
+    if (this.format === 'cell' || entries.has(this.file) || this.file === vitestFile()) return true
+    return this.syntax.dependencies.some(({ specifier }) => TEST_RUNNERS.test(specifier))
+  }
+
+  /** The own modules that it loads while it is being loaded, or with `isLazy` also those that its functions load. */
+  imported(isLazy = false): OwnModule[] {
+    return this.syntax.dependencies.flatMap(({ specifier, isStatic }) => {
+      const target = isStatic || isLazy ? this.target(specifier) : undefined
+      return target?.kind === 'own' ? [target.module] : []
+    })
+  }
+
+  variable(name: string): TopVariable | undefined {
+    const syntax = this.syntax.variables.get(name)
+    if (syntax !== undefined && !this.#variables.has(name))
+      this.#variables.set(name, { ...syntax, module: this })
+    return this.#variables.get(name)
+  }
+
+  /** Undefined when it cannot be resolved. */
+  target(specifier: string): Target | undefined {
+    const known = this.#targets.get(specifier)
+    // A file may have been loaded since.
+    if (known?.kind === 'file') return targetOf(pathToFileURL(known.file).href)
+    if (!this.#targets.has(specifier)) this.#targets.set(specifier, this.#resolve(specifier))
+    return this.#targets.get(specifier)
+  }
+
+  /** "lib.ts:3" */
+  placeOf(offset: number): string {
+    const lines = this.text.slice(0, offset).split('\n')
+    return placeIn(this.file, this.text, lines.length - 1, lines.at(-1)!.length)
+  }
+
+  #resolve(specifier: string): Target | undefined {
+    if (isBuiltin(specifier)) return { kind: 'builtin', name: specifier.replace('node:', '') }
+    if (specifier === 'shoal') return { kind: 'library', path: 'index' }
+    try {
+      const rewritten = this.format === 'vite' ? resolveInVite(specifier) : undefined
+      if (rewritten !== undefined) return targetOf(rewritten)
+      const isRequired = this.syntax.dependencies.find(each => each.specifier === specifier)?.isRequired
+      if (isRequired === true) return targetOf(pathToFileURL(createRequire(this.url).resolve(specifier)).href)
+      return targetOf(resolveFrom(specifier, this.url))
+    } catch {
+      return undefined
+    }
+  }
+}
+
+/** Asks the resolvers of this process, tsx's among them, what a specifier means in another module. */
+function resolveFrom(specifier: string, parentURL: string): string {
+  const hooks = registerHooks({ resolve: (_, context, next) => next(specifier, { ...context, parentURL }) })
+  try {
+    return import.meta.resolve('./asked')
+  } finally {
+    hooks.deregister()
+  }
+}
+
+export function targetOf(url: string): Target | undefined {
+  if (!url.startsWith('file:')) return undefined
+  const file = fileURLToPath(url)
+  const path = libraryModule(file)
+  if (path !== undefined) return { kind: 'library', path }
+  const name = packageModule(file)
+  if (name !== undefined) return { kind: 'package', file, name }
+  // The REPL gives each version of a file another URL, and tsx adds a query to some.
+  const module = modules.get(url) ?? [...modules.values()].findLast(each => each.file === file)
+  return module === undefined ? { kind: 'file', file } : { kind: 'own', module }
+}
+
+function isOwn(url: string): boolean {
+  return (
+    url.startsWith('file:') &&
+    !url.includes('/node_modules/') &&
+    libraryModule(fileURLToPath(url)) === undefined
+  )
+}
+
+/** All that are loaded now, and the cells. Each text is read once. */
+export function ownModules(): OwnModule[] {
+  if (byScript.size === 0) markMain()
+  const add = (url: string, format: ModuleFormat, read: () => string): OwnModule =>
+    modules.get(url) ?? modules.set(url, new OwnModule(url, format, read)).get(url)!
+  for (const { url, code } of viteModules())
+    if (code !== undefined && isOwn(url)) add(url, 'vite', () => code)
+  const scripts = scriptSources(({ scriptId, url, isModule }) => {
+    if (byScript.has(scriptId)) return false
+    byScript.set(scriptId, modules.get(url))
+    // Functions that local tasks have revived carry the URLs of their modules, too.
+    return !modules.has(url) && isOwn(url) && (isModule || requiredModule(fileURLToPath(url)) !== undefined)
+  })
+  for (const { scriptId, url, isModule, source } of scripts.sort(
+    (a, b) => Number(a.scriptId) - Number(b.scriptId),
+  ))
+    byScript.set(
+      scriptId,
+      add(url, isModule ? 'module' : 'commonjs', () => source),
+    )
+  // V8 drops the script of a CommonJS module of which no function is left.
+  for (const file of Object.keys(require.cache)) {
+    if (!/\.c?js$/.test(file) || file.includes('node_modules')) continue
+    const { href } = pathToFileURL(file)
+    if (isOwn(href)) add(href, 'commonjs', () => textOfFile(file))
+  }
+  return [...modules.values(), ...cells]
+}
+
+function textOfFile(file: string): string {
+  try {
+    return readFileSync(file, 'utf8')
+  } catch {
+    return ''
+  }
+}
+
+/** The own module that a script is, if it is one. */
+export function moduleOfScript({ scriptId }: Pick<InspectedLocation, 'scriptId'>): OwnModule | undefined {
+  if (!byScript.has(scriptId)) ownModules()
+  return byScript.get(scriptId)
+}
+
+export function isOwnScript(scriptId: string): boolean {
+  return byScript.get(scriptId) !== undefined
+}
+
+function markMain(): void {
+  try {
+    // It may have been named without its ending, or by its folder.
+    if (process.argv[1] !== undefined) markEntry(require.resolve(resolve(process.argv[1])))
+  } catch {
+    // The program came from standard input or from an argument.
+  }
+}
+
+/** Declares a file to be an entry file, which workers never run. Node's main module is one anyway. */
+export function markEntry(file: string): void {
+  entries.add(realPath(file))
+}
+
+/** Notes the code of a cell or of a line in the REPL. @param read Gives it as JavaScript, when it is needed. */
+export function noteCell(name: string, read: () => string): void {
+  cells.push(new OwnModule(pathToFileURL(resolve('repl')).href, 'cell', read, name))
+}
+
+/** The newest first. */
+export function cellsSoFar(): OwnModule[] {
+  return cells.toReversed()
+}

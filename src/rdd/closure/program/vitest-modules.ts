@@ -1,0 +1,62 @@
+import { isBuiltin } from 'node:module'
+import { isAbsolute, join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { existsSync } from 'node:fs'
+import { realPath } from '../packages/package-files.ts'
+
+/** Vitest's default runner evaluates modules itself, so V8 does not know them as modules. Its worker's state does. */
+
+interface EvaluatedModule {
+  id: string
+  exports?: unknown
+  meta?: { code?: string | null }
+}
+
+interface WorkerState {
+  filepath?: string
+  config?: { root?: string }
+  evaluatedModules?: {
+    idToModuleMap?: Map<string, EvaluatedModule>
+    urlToIdModuleMap?: Map<string, EvaluatedModule>
+  }
+}
+
+export interface ViteModule {
+  url: string
+  /** As Vite has rewritten it; undefined for a module that it has left to Node. */
+  code: string | undefined
+  exports: unknown
+}
+
+function state(): WorkerState | undefined {
+  return Reflect.get(globalThis, '__vitest_worker__')
+}
+
+export function vitestFile(): string | undefined {
+  return state()?.filepath
+}
+
+/** Those of files, in the order in which they were first asked for. Mocks and virtual modules are left out. */
+export function viteModules(): ViteModule[] {
+  return [...(state()?.evaluatedModules?.idToModuleMap?.values() ?? [])].flatMap(({ id, meta, exports }) => {
+    const url = urlOf(id)
+    return url === undefined || meta === undefined ? [] : [{ url, code: meta.code ?? undefined, exports }]
+  })
+}
+
+/** The URL for a specifier in a module that Vite has rewritten; undefined for one that Vite has left as it was. */
+export function resolveInVite(specifier: string): string | undefined {
+  if (isBuiltin(specifier)) return undefined
+  const known = state()?.evaluatedModules?.urlToIdModuleMap?.get(specifier)
+  const url = known && urlOf(known.id)
+  if (url !== undefined || !specifier.startsWith('/')) return url
+  const paths = [join(state()?.config?.root ?? '.', specifier), specifier.replace(/^\/@fs\//, '/')]
+  const path = paths.find(each => existsSync(each))
+  return path && pathToFileURL(realPath(path)).href
+}
+
+function urlOf(id: string): string | undefined {
+  if (id.startsWith('file:')) return id
+  const [path = '', query] = id.split('?')
+  return isAbsolute(path) ? pathToFileURL(path).href + (query === undefined ? '' : `?${query}`) : undefined
+}

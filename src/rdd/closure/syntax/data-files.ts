@@ -1,0 +1,39 @@
+import type { AnyNode } from 'acorn'
+import { memberName } from './simple-syntax.ts'
+
+/**
+ * The file that an expression names relative to its module's folder: `new URL('./a.txt', import.meta.url)`,
+ * `join(import.meta.dirname, 'a.txt')`, or the same as a sum or a template.
+ */
+export function dataFileIn(node: AnyNode): string | undefined {
+  if (node.type === 'NewExpression') {
+    const [name, base] = node.arguments
+    const path = name && base && isMeta(base, 'url') ? stringOf(name) : undefined
+    return path === undefined ? undefined : decodeURI(path.replaceAll(/%(?![\da-f]{2})/gi, '%25'))
+  }
+  if (node.type === 'CallExpression') {
+    const [folder, ...rest] = node.arguments
+    const parts = folder && isFolder(folder) ? rest.map(stringOf) : []
+    return parts.length > 0 && parts.every(part => part !== undefined) ? `./${parts.join('/')}` : undefined
+  }
+  if (node.type === 'BinaryExpression' && isFolder(node.left)) return stringOf(node.right)?.replace(/^/, '.')
+  if (node.type !== 'TemplateLiteral' || node.expressions.length !== 1) return undefined
+  return isFolder(node.expressions[0]!) ? `.${node.quasis[1]?.value.cooked ?? ''}` : undefined
+}
+
+function stringOf(node: AnyNode): string | undefined {
+  return node.type === 'Literal' && typeof node.value === 'string' ? node.value : undefined
+}
+
+function isFolder(node: AnyNode): boolean {
+  return isMeta(node, 'dirname') || (node.type === 'Identifier' && node.name === '__dirname')
+}
+
+function isMeta(node: AnyNode, member: string): boolean {
+  if (node.type !== 'MemberExpression' || memberName(node) !== member) return false
+  const { object } = node
+  return (
+    object.type === 'MetaProperty' ||
+    (object.type === 'Identifier' && object.name === '__vite_ssr_import_meta__')
+  )
+}

@@ -1,0 +1,300 @@
+import { parse, type AnyNode, type Program, type VariableDeclaration } from 'acorn'
+import { dataFileIn } from './data-files.ts'
+import { keyOf, mentionsIn, type Mention, type Range } from './mentions.ts'
+import { childrenOf, memberName } from './simple-syntax.ts'
+
+/** A value of another module: `path` leads to it from the module's exports. */
+export interface Imported {
+  specifier: string
+  path: string[]
+}
+
+/** A top-level name of the same module, and properties of its value. */
+export interface Local {
+  name: string
+  members: string[]
+}
+
+export interface VariableSyntax extends Range {
+  name: string
+  /** It is never assigned after its declaration. */
+  isConstant: boolean
+  /** Its value is written out as a function or a class. */
+  code: 'function' | 'class' | undefined
+  /** It is another name for this. */
+  alias: Local | undefined
+}
+
+export interface Dependency {
+  specifier: string
+  isRequired: boolean
+  /** The module is loaded while this one is, not when a function is called. */
+  isStatic: boolean
+  /** It is loaded for its effect alone. */
+  isBare: boolean
+}
+
+type Statement = Program['body'][number]
+
+const LOADERS = /^(require|__vite_ssr_import__|__vite_ssr_dynamic_import__)$/
+/** Helpers of compilers that pass their first argument on. */
+const WRAPPERS = /^(__name|__toESM|__importDefault|__importStar)$/
+
+/**
+ * What a module imports, declares, exports and mentions. It reads ES modules, CommonJS, and what tsx and Vite make of them.
+ * It keeps no syntax tree.
+ */
+export class ModuleSyntax {
+  readonly imports = new Map<string, Imported>()
+  readonly variables = new Map<string, VariableSyntax>()
+  readonly exports = new Map<string, Imported | Local>()
+  /** The modules of `export * from`. */
+  readonly stars: string[] = []
+  readonly dependencies: Dependency[] = []
+  /** The files that it names relative to its own folder. */
+  readonly files: string[] = []
+  /** Exports are no mentions. */
+  readonly mentions: Mention[]
+  /** The names that functions use. V8 keeps only these in the scope of a module that is wrapped in a function. */
+  readonly captured: ReadonlySet<string>
+  /** The offsets of the keyword `const` at the top level. */
+  readonly constKeywords: number[] = []
+  /** The offset at which a statement can be added to the top level. */
+  readonly end: number
+  readonly #exportRanges: Range[] = []
+
+  /** A text that cannot be parsed counts as empty. */
+  constructor(text: string) {
+    const program = topLevelOf(text)
+    const mentions = mentionsIn(program)
+    const used = new Set(mentions.map(({ name }) => name))
+    this.end = program.end
+    this.captured = new Set(mentions.filter(({ functions }) => functions.length > 0).map(({ name }) => name))
+    for (const statement of program.body) {
+      this.#statement(statement)
+      this.#loads(statement, undefined, true, used)
+    }
+    const isExport = ({ start }: Mention): boolean =>
+      this.#exportRanges.some(range => range.start <= start && start < range.end)
+    this.mentions = mentions.filter(mention => !isExport(mention))
+    for (const { name, isAssigned } of mentions) {
+      const variable = this.variables.get(name)
+      if (variable !== undefined && isAssigned)
+        Object.assign(variable, { isConstant: false, code: undefined })
+    }
+  }
+
+  mentionsIn({ start, end }: Range): Mention[] {
+    return this.mentions.filter(mention => start <= mention.start && mention.start < end)
+  }
+
+  #statement(node: Statement): void {
+    if (node.type === 'ImportDeclaration') {
+      for (const each of node.specifiers) {
+        const path = each.type === 'ImportSpecifier' ? [nameOf(each.imported)] : ['default']
+        const isWhole = each.type === 'ImportNamespaceSpecifier'
+        this.imports.set(each.local.name, { specifier: String(node.source.value), path: isWhole ? [] : path })
+      }
+    } else if (node.type === 'ExportAllDeclaration') {
+      const specifier = String(node.source.value)
+      if (node.exported) this.exports.set(nameOf(node.exported), { specifier, path: [] })
+      else this.stars.push(specifier)
+    } else if (node.type === 'ExportNamedDeclaration') {
+      for (const name of node.declaration ? this.#declare(node.declaration) : [])
+        this.exports.set(name, { name, members: [] })
+      for (const { local, exported } of node.specifiers) {
+        if (!node.source) this.#export(nameOf(exported), local)
+        else
+          this.exports.set(nameOf(exported), { specifier: String(node.source.value), path: [nameOf(local)] })
+      }
+    } else if (node.type === 'ExportDefaultDeclaration') {
+      const [declared] = this.#declare(node.declaration)
+      if (declared === undefined && this.#export('default', node.declaration)) return
+      if (declared === undefined) this.#variable('default', node, node.declaration)
+      this.exports.set('default', { name: declared ?? 'default', members: [] })
+    } else if (node.type === 'ExpressionStatement') this.#compiledExports(node.expression)
+    else this.#declare(node)
+  }
+
+  /** Exports as CommonJS, esbuild and Vite write them. */
+  #compiledExports(node: AnyNode): void {
+    if (node.type === 'AssignmentExpression') {
+      const target = localOf(node.left)
+      const [module, exports, name] =
+        target?.name === 'exports'
+          ? ['module', 'exports', ...target.members]
+          : [target?.name, ...(target?.members ?? [])]
+      if (module !== 'module' || exports !== 'exports') return
+      if (!this.#export(name ?? 'default', node.right) && name === undefined) this.#exportAll(node.right)
+    }
+    if (node.type !== 'CallExpression' || node.callee.type !== 'Identifier') return
+    const [first, second] = node.arguments
+    if (node.callee.name === '__export' && second) this.#exportAll(second)
+    if (node.callee.name === '__vite_ssr_exportName__' && first && second)
+      this.#export(nameOf(first), resultIn(second))
+    const star = node.callee.name === '__vite_ssr_exportAll__' && first && this.imports.get(nameOf(first))
+    if (star) this.stars.push(star.specifier)
+    if (star) this.#exportRanges.push({ start: node.start, end: node.end })
+  }
+
+  #exportAll(object: AnyNode): void {
+    for (const each of object.type === 'ObjectExpression' ? object.properties : []) {
+      if (each.type !== 'Property' || each.computed) continue
+      const isGetter = each.value.type === 'ArrowFunctionExpression' && each.value.params.length === 0
+      this.#export(nameOf(each.key), isGetter ? resultIn(each.value) : each.value)
+    }
+  }
+
+  #export(exported: string, value: AnyNode): boolean {
+    const local = localOf(value)
+    if (local === undefined || (local.members.length > 0 && !this.#isNamespace(local.name))) return false
+    this.exports.set(exported, local)
+    this.#exportRanges.push({ start: value.start, end: value.end })
+    return true
+  }
+
+  #isNamespace(name: string): boolean {
+    return name.startsWith('__vite_ssr_import_') || this.imports.get(name)?.path.length === 0
+  }
+
+  /** @returns the names that the node declares */
+  #declare(node: AnyNode): string[] {
+    if (node.type === 'VariableDeclaration') return this.#declareVariables(node)
+    if ((node.type !== 'FunctionDeclaration' && node.type !== 'ClassDeclaration') || !node.id) return []
+    this.#variable(node.id.name, node, node)
+    return [node.id.name]
+  }
+
+  #declareVariables({ kind, start, declarations }: VariableDeclaration): string[] {
+    if (kind === 'const') this.constKeywords.push(start)
+    return declarations.flatMap(declarator => {
+      const { id, init } = declarator
+      const [imported, alias] = init ? [importedBy(init), localOf(init)] : []
+      return bindingsOf(id, []).map(([name, path]) => {
+        if (imported && path) this.imports.set(name, { ...imported, path: [...imported.path, ...path] })
+        else {
+          const variable = this.#variable(name, declarator, id.type === 'Identifier' ? init : undefined)
+          if (alias && path) variable.alias = { name: alias.name, members: [...alias.members, ...path] }
+        }
+        return name
+      })
+    })
+  }
+
+  #variable(name: string, { start, end }: Range, value: AnyNode | null | undefined): VariableSyntax {
+    const type = value ? unwrapped(value).type : ''
+    const code = type.includes('Function') ? 'function' : type.startsWith('Class') ? 'class' : undefined
+    const variable = {
+      name,
+      start,
+      end,
+      isConstant: !this.variables.has(name),
+      code,
+      alias: undefined,
+    } as const
+    this.variables.set(name, variable)
+    return variable
+  }
+
+  /** Finds the modules and the files that a node names. */
+  #loads(node: AnyNode, parent: AnyNode | undefined, isStatic: boolean, used: ReadonlySet<string>): void {
+    const file = dataFileIn(node)
+    if (file !== undefined) this.files.push(file)
+    const source = node.type.endsWith('Declaration') && 'source' in node ? node.source : undefined
+    const specifier = source ? nameOf(source) : specifierOf(node)
+    if (specifier !== undefined) {
+      const isRequired = node.type === 'CallExpression' && nameOf(node.callee) === 'require'
+      // Vite gives a bare import a variable, too.
+      const variable = parent?.type === 'VariableDeclarator' ? nameOf(parent.id) : ''
+      const isBare =
+        (node.type === 'ImportDeclaration' && node.specifiers.length === 0) ||
+        parent?.type === 'ExpressionStatement' ||
+        (variable.startsWith('__vi') && !used.has(variable))
+      this.dependencies.push({ specifier, isRequired, isStatic, isBare })
+    }
+    const holder = node.type === 'AwaitExpression' ? parent : node
+    for (const child of childrenOf(node))
+      this.#loads(child, holder, isStatic && !node.type.includes('Function'), used)
+  }
+}
+
+function topLevelOf(text: string): Program {
+  for (const sourceType of ['module', 'script'] as const) {
+    try {
+      const program = parse(text, {
+        ecmaVersion: 'latest',
+        sourceType,
+        allowReturnOutsideFunction: true,
+        ranges: true,
+      })
+      // tsx wraps CommonJS in a function that it calls.
+      const last = text.startsWith('__filename=') ? program.body.at(-1) : undefined
+      const call = last?.type === 'ExpressionStatement' ? last.expression : undefined
+      const fn = call?.type === 'CallExpression' ? call.callee : undefined
+      if (fn?.type !== 'ArrowFunctionExpression' || fn.body.type !== 'BlockStatement') return program
+      return { ...program, body: fn.body.body, end: fn.body.end - 1 }
+    } catch {
+      // It may be sloppy.
+    }
+  }
+  return { type: 'Program', sourceType: 'module', body: [], start: 0, end: text.length }
+}
+
+function nameOf(node: AnyNode): string {
+  return keyOf(node, false) ?? ''
+}
+
+function unwrapped(node: AnyNode): AnyNode {
+  if (node.type === 'AwaitExpression') return unwrapped(node.argument)
+  const isWrapper = node.type === 'CallExpression' && WRAPPERS.test(nameOf(node.callee))
+  return isWrapper && node.arguments[0] ? unwrapped(node.arguments[0]) : node
+}
+
+/** What a getter of an export returns. Vite has it in a `try`. */
+function resultIn(node: AnyNode): AnyNode {
+  if (node.type === 'Identifier' || node.type === 'MemberExpression') return node
+  const [inner] =
+    node.type === 'ArrowFunctionExpression'
+      ? [node.body]
+      : node.type.endsWith('Statement')
+        ? childrenOf(node)
+        : []
+  return inner === undefined ? node : resultIn(inner)
+}
+
+function localOf(node: AnyNode): Local | undefined {
+  if (node.type === 'Identifier') return { name: node.name, members: [] }
+  if (node.type !== 'MemberExpression') return undefined
+  const [object, key] = [localOf(node.object), keyOf(node.property, node.computed)]
+  return object && key !== undefined ? { name: object.name, members: [...object.members, key] } : undefined
+}
+
+function specifierOf(node: AnyNode): string | undefined {
+  const isLoader = node.type === 'CallExpression' && LOADERS.test(nameOf(node.callee))
+  const source = node.type === 'ImportExpression' ? node.source : isLoader ? node.arguments[0] : undefined
+  return source?.type === 'Literal' && typeof source.value === 'string' ? source.value : undefined
+}
+
+function importedBy(given: AnyNode): Imported | undefined {
+  // Without `await`, it is a promise.
+  if (given.type === 'ImportExpression') return undefined
+  const node = unwrapped(given)
+  if (node.type === 'MemberExpression') {
+    const object = importedBy(node.object)
+    return object && memberName(node) !== ''
+      ? { ...object, path: [...object.path, memberName(node)] }
+      : undefined
+  }
+  const specifier = specifierOf(node)
+  return specifier === undefined ? undefined : { specifier, path: [] }
+}
+
+/** The names of a pattern, each with the properties that lead to its value where these are written out. */
+function bindingsOf(node: AnyNode, path: string[] | undefined): [name: string, path: string[] | undefined][] {
+  if (node.type === 'Identifier') return [[node.name, path]]
+  if (node.type === 'AssignmentPattern') return bindingsOf(node.left, undefined)
+  if (node.type !== 'Property')
+    return childrenOf(node).flatMap(child => bindingsOf(child, child.type === 'Property' ? path : undefined))
+  const key = keyOf(node.key, node.computed)
+  return bindingsOf(node.value, path && key !== undefined ? [...path, key] : undefined)
+}

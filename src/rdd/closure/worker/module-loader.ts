@@ -1,0 +1,112 @@
+import { createRequire, registerHooks, type LoadHookSync, type ResolveHookSync } from 'node:module'
+import { join } from 'node:path'
+import { fileURLToPath, pathToFileURL } from 'node:url'
+import { MESH_OPENERS } from '../forbidden-deeds.ts'
+import { topLevels } from '../imported-values.ts'
+import { libraryUrl } from '../own-library.ts'
+import { packagesHere } from '../packages/packages.ts'
+import { placeIn } from '../source-lines.ts'
+import { REGISTER, type ShippedModule, type ShippedTarget } from '../worker-modules.ts'
+import { forbid } from './load-guards.ts'
+import { ViteRunner } from './vite-runner.ts'
+
+/** The scheme of the module that stands for `'shoal'` in one own module. */
+const LIBRARY = 'shoal-library:'
+const LIBRARY_PARTS = 'shoal.library'
+
+/** Runs `everywhere` for the own module with this URL in the program. */
+type Everywhere = (url: string, make: () => unknown) => unknown
+
+/** Makes the program's modules importable in this worker, at their paths below the root of the bundle. */
+export class ModuleLoader {
+  /** By their URLs here. */
+  readonly #modules = new Map<string, ShippedModule>()
+  readonly #vite = new ViteRunner(
+    (url, specifier) => this.#urlOf(url, specifier),
+    url => this.#modules.get(url),
+  )
+
+  constructor(everywhere: Everywhere) {
+    const parts = (library: Record<string, Function>, url: string): object => ({
+      everywhere: (make: () => unknown) => everywhere(url, make),
+      ...Object.fromEntries(MESH_OPENERS.map(name => [name, forbidden(name, library[name]!)])),
+    })
+    Object.defineProperty(globalThis, LIBRARY_PARTS, { value: parts })
+    Object.defineProperty(globalThis, REGISTER, {
+      value: (url: string, variables: object) => topLevels.set(url, variables),
+    })
+    registerHooks({ resolve: this.#resolve, load: this.#load })
+  }
+
+  add(modules: readonly ShippedModule[]): void {
+    for (const module of modules) this.#modules.set(here(module.url), module)
+  }
+
+  /** Runs a module unless it has run. @param url In the program. */
+  async import(url: string): Promise<void> {
+    const mirrored = here(url)
+    const format = this.#modules.get(mirrored)?.format
+    if (format === 'vite') await this.#vite.import(mirrored)
+    else if (format === 'commonjs') createRequire(mirrored)(mirrored)
+    else await import(mirrored)
+  }
+
+  /** "lib.ts:3" for a stack frame in an own module, which may carry its name in the program or here. */
+  placeOf(frame: string): string | undefined {
+    const [, name = '', line, column] = /(?:\(|at (?:async )?)([^()]+):(\d+):(\d+)\)?$/.exec(frame) ?? []
+    const url = name.startsWith('/') ? pathToFileURL(name).href : name
+    const module = url.startsWith('file:')
+      ? (this.#modules.get(url) ?? this.#modules.get(here(url)))
+      : undefined
+    return module && placeIn(fileURLToPath(module.url), module.text, Number(line) - 1, Number(column) - 1)
+  }
+
+  /** Undefined for a specifier that Node resolves by itself. */
+  #urlOf(parent: string | undefined, specifier: string): string | undefined {
+    const module = this.#modules.get(parent ?? '')
+    if (module === undefined) return undefined
+    if (specifier === module.url) return parent
+    const target = module.targets.find(([each]) => each === specifier)?.[1]
+    return target && urlOfTarget(target, module)
+  }
+
+  readonly #resolve: ResolveHookSync = (specifier, context, next) => {
+    const url = this.#urlOf(context.parentURL, specifier) ?? specifier
+    const format = url.startsWith(LIBRARY) ? 'module' : this.#modules.get(url)?.format
+    if (format !== undefined) return { url, format, shortCircuit: true }
+    const isRequired = url !== specifier && !context.conditions.includes('import')
+    return next(isRequired ? fileURLToPath(url) : url, context)
+  }
+
+  readonly #load: LoadHookSync = (url, context, next) => {
+    const module = this.#modules.get(url)
+    if (module !== undefined) return { format: module.format, source: module.text, shortCircuit: true }
+    if (!url.startsWith(LIBRARY)) return next(url, context)
+    const index = JSON.stringify(libraryUrl('index'))
+    const importer = JSON.stringify(decodeURIComponent(url.slice(LIBRARY.length)))
+    const source =
+      `import * as library from ${index}; export * from ${index}; ` +
+      `export const { everywhere, ${MESH_OPENERS.join()} } = globalThis['${LIBRARY_PARTS}'](library, ${importer})`
+    return { format: 'module', source, shortCircuit: true }
+  }
+}
+
+function forbidden(name: string, open: Function): Function {
+  return (...args: unknown[]): unknown => {
+    forbid(`calls ${name}()`)
+    return open(...args)
+  }
+}
+
+function urlOfTarget(target: ShippedTarget, importer: ShippedModule): string {
+  if (target.kind === 'own') return here(target.url)
+  if (target.kind === 'package') return pathToFileURL(packagesHere().fileOf(target.name)).href
+  return target.path === 'index' ? LIBRARY + encodeURIComponent(importer.url) : libraryUrl(target.path)
+}
+
+function here(url: string): string {
+  const { bundleRoot } = packagesHere()
+  return bundleRoot === undefined
+    ? url
+    : pathToFileURL(join(bundleRoot, fileURLToPath(url))).href + new URL(url).search
+}

@@ -1,0 +1,32 @@
+import { isDeepStrictEqual, types } from 'node:util'
+import { isObject } from '../value-shape.ts'
+
+/**
+ * Gives a top-level variable the program's value. The object of a constant is changed in place, because values that the
+ * module has made may hold on to it.
+ */
+export function refreshVariable(variables: object, name: string, isConstant: boolean, copy: unknown): void {
+  const own: unknown = Reflect.get(variables, name)
+  if (isDeepStrictEqual(own, copy)) return
+  if (!isConstant || !isObject(own) || !isObject(copy) || !isRefillable(own, copy)) {
+    Reflect.set(variables, name, copy)
+    return
+  }
+  if (types.isMap(own) && types.isMap(copy)) {
+    own.clear()
+    for (const [key, value] of copy) own.set(key, value)
+  } else if (types.isSet(own) && types.isSet(copy)) {
+    own.clear()
+    for (const value of copy) own.add(value)
+  }
+  for (const key of Reflect.ownKeys(own)) if (!Object.hasOwn(copy, key)) Reflect.deleteProperty(own, key)
+  for (const key of Reflect.ownKeys(copy)) {
+    const [old, wanted] = [own, copy].map(holder => Object.getOwnPropertyDescriptor(holder, key))
+    if (!isDeepStrictEqual(old, wanted)) Reflect.defineProperty(own, key, wanted!)
+  }
+}
+
+function isRefillable(own: object, copy: object): boolean {
+  if (Object.getPrototypeOf(own) !== Object.getPrototypeOf(copy) || !Object.isExtensible(own)) return false
+  return /^\[object (Object|Array|Map|Set)\]$/.test(Object.prototype.toString.call(own))
+}

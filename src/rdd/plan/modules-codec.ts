@@ -1,0 +1,72 @@
+import { z } from 'zod'
+import { ShoalError } from '../../base/errors.ts'
+import { pack, unpack } from '../../base/wire.ts'
+import type { WorkerModules } from '../closure/index.ts'
+
+/** The `bytes` of a plan's modules. */
+
+const text = z.string()
+const bytes = z.custom<Uint8Array>(value => value instanceof Uint8Array)
+/** It is joined to a folder of the worker, and must stay below that. */
+const path = text.refine(value => !value.split(/[\\/]/).includes('..'))
+const url = text.refine(value => value.startsWith('file:') && URL.canParse(value))
+
+const packageName = z.object({
+  package: path,
+  version: text,
+  subpath: path,
+  as: z.enum(['import', 'require']),
+  path: z.array(text),
+  place: z.object({ root: path, file: path }).exactOptional(),
+})
+const ofPackage = z.object({ kind: z.literal('package'), name: packageName })
+const copies = z.array(z.object({ url, name: text, isConstant: z.boolean(), closure: bytes }))
+
+const target = z.discriminatedUnion('kind', [
+  z.object({ kind: z.literal('own'), url }),
+  z.object({ kind: z.literal('library'), path }),
+  ofPackage,
+])
+
+const step = z.discriminatedUnion('kind', [
+  z.object({ kind: z.literal('module'), url, isNeeded: z.boolean(), isWarned: z.boolean() }),
+  z.object({
+    kind: z.literal('everywhere'),
+    id: text,
+    place: text,
+    key: text,
+    closure: bytes,
+    copies,
+    isNeeded: z.boolean(),
+  }),
+  ofPackage,
+])
+
+const workerModules: z.ZodType<WorkerModules> = z.object({
+  thread: text,
+  modules: z.array(
+    z.object({
+      url,
+      format: z.enum(['module', 'commonjs', 'vite']),
+      text,
+      targets: z.array(z.tuple([text, target])),
+    }),
+  ),
+  steps: z.array(step),
+  copies,
+  classes: z.array(z.object({ id: text, url, name: text })),
+})
+
+export function encodeModules(modules: WorkerModules): Uint8Array {
+  return new Uint8Array(pack(modules))
+}
+
+/** @throws PLAN_INVALID for bytes that encodeModules did not write */
+export function decodeModules(encoded: Uint8Array): WorkerModules {
+  try {
+    return workerModules.parse(unpack(encoded))
+  } catch (cause) {
+    const reason = 'its modules cannot be decoded'
+    throw new ShoalError('PLAN_INVALID', { reason }, `the plan is invalid: ${reason}`, { cause })
+  }
+}
