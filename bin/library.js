@@ -11,6 +11,7 @@ export const {
   connect,
   createLocal,
   createPeer,
+  everywhere,
   formatTaskOutput,
   Mesh,
   portableHash,

@@ -14,7 +14,7 @@ export type {
   PeerOptions,
   Placement,
 } from './node/index.ts'
-export { createLocal, portableHash, RDD, StorageLevel, Table } from './rdd/index.ts'
+export { createLocal, everywhere, portableHash, RDD, StorageLevel, Table } from './rdd/index.ts'
 export type {
   ActionOptions,
   BadRecords,

@@ -1,4 +1,5 @@
 /** What requesters need of this folder: datasets, plans, messages; not what schedules and runs tasks. */
+export { markEntry } from './closure/index.ts'
 export { decodeRows, encodeRows } from './codec/index.ts'
 export { findPackage } from './closure/index.ts'
 export * from './config.ts'

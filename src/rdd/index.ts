@@ -2,7 +2,10 @@ export * from './client.ts'
 export * from './worker.ts'
 export {
   childrenOf,
+  everywhere,
   freeVariables,
+  noteCell,
+  noteCellImport,
   packageMissing,
   Packages,
   type PackageNeed,

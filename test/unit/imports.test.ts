@@ -76,7 +76,12 @@ const FLOORS: Record<string, Record<string, string>[]> = {
   'src/rdd/dataset': [{ actions: '*' }],
   'src/rdd/duckdb': [{ scan: '*' }, { parquet: 'parquet-copy parquet-footer' }],
   'src/rdd/closure': [
-    { capture: 'capture capture-origins link-closures plain-data', revive: 'revive parsing-calls' },
+    { modules: 'everywhere job-modules', worker: 'module-runner' },
+    {
+      capture: 'capture capture-origins environment-reads function-location link-closures plain-data refusal',
+      revive: 'revive parsing-calls preload',
+    },
+    { program: '*' },
     { syntax: '*' },
     { packages: '*' },
   ],

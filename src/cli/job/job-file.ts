@@ -4,6 +4,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 import { ShoalError } from '../../base/errors.ts'
 import { moduleBeside } from '../../base/module-url.ts'
 import { localFailure } from '../../node/files/local-file.ts'
+import { markEntry } from '../../rdd/client.ts'
 import { hookUserModules } from './user-modules.ts'
 
 const LIBRARY = moduleBeside(import.meta.url, 'job-library')
@@ -21,6 +22,7 @@ export async function importJob(file: string): Promise<{ default?: unknown }> {
     (error: unknown) => Promise.reject(localFailure(file, 'read', error)),
   )
   hookUserModules(LIBRARY)
+  markEntry(path)
   try {
     return (await import(pathToFileURL(path).href)) as { default?: unknown }
   } catch (error) {

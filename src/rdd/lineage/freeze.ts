@@ -37,7 +37,7 @@ import { partials } from './requester.ts'
 import { dropUntried } from './snapshots.ts'
 
 /** What freezing needs of the context that a lineage belongs to. */
-export interface FreezeEnvironment extends Pick<CaptureEnvironment, 'capture'> {
+export interface FreezeEnvironment extends CaptureEnvironment {
   files: FileResolver
   /** Runs the jobs that an operator needs first. */
   runner: JobRunner
@@ -102,7 +102,7 @@ class Freezer {
   constructor(environment: FreezeEnvironment, options: FreezeOptions) {
     this.#environment = environment
     this.#options = options
-    this.#functions = new PlanFunctions(environment.capture)
+    this.#functions = new PlanFunctions(environment)
   }
 
   /** Freezes a lineage with its ancestors. It captures all functions before it waits for anything. */
