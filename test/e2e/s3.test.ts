@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Mesh } from '../../src/node/index.ts'
 import { shoal, type Ran } from '../support/cli-process.ts'
 import { LocalCluster } from '../support/local-cluster.ts'
+import { isFull } from '../support/thorough.ts'
 import { hasS3, PROGRAM_KEYS, serve, setAwsVariables, useS3, withLimits } from '../support/use-s3.ts'
 
 const PEER_KEYS = {
@@ -51,30 +52,33 @@ describe.runIf(hasS3)('S3 on a mesh', () => {
     expect(signersOf(() => true)).toEqual([PEER_KEYS.AWS_ACCESS_KEY_ID])
   })
 
-  test('a download is read from the mesh, and a detached job refuses what it could not read', async () => {
-    await using server = await serve(({ url }, response) => {
-      if (url === '/whole') response.end('a\nb')
-      else response.writeHead(206, { etag: '"1"', 'content-range': 'bytes 0-0/1' }).end('c')
-    })
-    const whole = mesh.textFile(`${server.url}/whole`)
-    const signed = mesh.textFile(`${server.url}/signed?signature=url-secret`)
-    expect(await whole.union(signed).collect()).toEqual(['a', 'b', 'c'])
-    await expect(whole.detached().count()).rejects.toThrow('a copy that ends with this program')
-    await expect(signed.detached().count()).rejects.toThrow('/signed: the query or password')
-    expect(
-      await command(
-        'fs',
-        'put',
-        `${server.url}/whole`,
-        `${server.url}/signed?signature=url-secret`,
-        '/web',
-        '--parents',
-      ),
-    ).toMatchObject({ code: 0 })
-    expect(await mesh.textFile('/web').collect()).toEqual(['c', 'a', 'b'])
-  })
+  test.runIf(isFull)(
+    'a download is read from the mesh, and a detached job refuses what it could not read',
+    async () => {
+      await using server = await serve(({ url }, response) => {
+        if (url === '/whole') response.end('a\nb')
+        else response.writeHead(206, { etag: '"1"', 'content-range': 'bytes 0-0/1' }).end('c')
+      })
+      const whole = mesh.textFile(`${server.url}/whole`)
+      const signed = mesh.textFile(`${server.url}/signed?signature=url-secret`)
+      expect(await whole.union(signed).collect()).toEqual(['a', 'b', 'c'])
+      await expect(whole.detached().count()).rejects.toThrow('a copy that ends with this program')
+      await expect(signed.detached().count()).rejects.toThrow('/signed: the query or password')
+      expect(
+        await command(
+          'fs',
+          'put',
+          `${server.url}/whole`,
+          `${server.url}/signed?signature=url-secret`,
+          '/web',
+          '--parents',
+        ),
+      ).toMatchObject({ code: 0 })
+      expect(await mesh.textFile('/web').collect()).toEqual(['c', 'a', 'b'])
+    },
+  )
 
-  test('shoal fs put and get copy directories', async () => {
+  test.runIf(isFull)('shoal fs put and get copy directories', async () => {
     const large = Buffer.alloc(9 * 2 ** 20, 'shoal\n')
     const bucket = await s3.bucket({ 'in/_SUCCESS': '', 'in/deep/large': large, 'in/deep/': '' })
     expect(await command('fs', 'put', `${bucket}/in`, '/copy')).toMatchObject({ code: 0, stderr: '' })
@@ -89,12 +93,18 @@ describe.runIf(hasS3)('S3 on a mesh', () => {
     expect(again.stderr).toContain(`${bucket}/out/copy/_SUCCESS exists already; replace it with --overwrite`)
   })
 
-  test('a detached save that fails or is cancelled leaves no upload', async () => {
+  test.runIf(isFull)('a detached save that fails or is cancelled leaves no upload', async () => {
     const bucket = await s3.bucket()
-    const failing = mesh.range(0, 4, 1, 4).map(n => (n < 3 ? n : JSON.parse('{')))
-    await expect((await failing.detached().saveAsTextFile(`${bucket}/out`)).wait()).rejects.toThrow(
-      'SyntaxError',
-    )
+    const staged = Promise.withResolvers<'deny'>()
+    s3.fault = ({ url }) => {
+      if (url.includes('partNumber')) staged.resolve('deny')
+      return url.includes('part-00001') ? staged.promise : undefined
+    }
+    const failing = await mesh
+      .range(0, 2, 1, 2)
+      .detached({ speculation: false })
+      .saveAsTextFile(`${bucket}/out`)
+    await expect(failing.wait()).rejects.toThrow('part-00001: S3 answered 403')
     expect(await s3.uploads(bucket)).toEqual([])
     const uploading = Promise.withResolvers<void>()
     s3.fault = ({ url }) => (url.includes('partNumber') ? new Promise(() => uploading.resolve()) : undefined)
@@ -129,7 +139,9 @@ describe.runIf(hasS3)('S3 on a mesh', () => {
     s3.seen = []
     const rows = client.textFile(`${bucket}/attached`).map(text => ({ text, digits: text.length }))
     await (
-      await rows.detached().saveAsParquet(`${bucket}/detached`, { mode: 'append', partitionBy: 'digits' })
+      await rows
+        .detached({ speculation: false })
+        .saveAsParquet(`${bucket}/detached`, { mode: 'append', partitionBy: 'digits' })
     ).wait()
     expect(signersOf(({ method }) => method === 'PUT')).toEqual([PEER_KEYS.AWS_ACCESS_KEY_ID])
     const saved = await client.parquet<{ text: string }>(`${bucket}/detached/digits=*`).collect()

@@ -41,15 +41,11 @@ export async function saveToS3(
     const run = { signal, name, labels, isHelper, ordered: false }
     for await (const { rows } of partials(environment.runner, plan, run))
       for (const row of rows) objects.push(row as StagedObject)
-  } catch (error) {
-    warnUnless(await abandonOutput(output, objects))
-    throw error
-  }
-  try {
     warnUnless(await commitOutput(output, objects, { signal }))
   } catch (error) {
-    await discardStaged(output, objects)
-    if (mode !== 'ignore' || !hasCode(error, 'ALREADY_EXISTS')) throw error
+    if (hasCode(error, 'ALREADY_EXISTS')) await discardStaged(output, objects)
+    else warnUnless(await abandonOutput(output, objects))
+    throw error
   }
 }
 

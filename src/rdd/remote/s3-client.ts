@@ -58,6 +58,8 @@ export class S3Client {
   #anonymousUntilMs = 0
 
   private constructor({ credentials, ...place }: S3Access) {
+    // Now, so that a task without it fails before it computes.
+    loadSdk()
     this.place = place
     this.#given = credentials
   }

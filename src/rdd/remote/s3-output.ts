@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { sleep, withDeadline, type AbortOptions } from '../../base/deadline.ts'
-import { invalidPath, ShoalError } from '../../base/errors.ts'
+import { hasCode, invalidPath, ShoalError } from '../../base/errors.ts'
 import { isHidden } from '../../base/glob.ts'
 import { checkAppend, FileNames, SUCCESS_NAME, type SaveMode } from '../../base/output-layout.ts'
 import { partName } from '../plan/detached-job.ts'
@@ -118,9 +118,15 @@ export async function commitOutput(
   // The names of appended part files are unique.
   const found = mode === 'append' && output.ending !== undefined ? [] : await objectsAt(place)
   const inTheWay = mode === 'overwrite' ? [] : found.filter(({ key }) => mode !== 'append' || keys.has(key))
-  await mapRequests(inTheWay, async ({ key }) => {
-    if (!(await isOurs(key))) throw exists(mode === 'append' ? bucket.pathOf(key) : path)
-  })
+  try {
+    await mapRequests(inTheWay, async ({ key }) => {
+      if (!(await isOurs(key))) throw exists(mode === 'append' ? bucket.pathOf(key) : path)
+    })
+  } catch (error) {
+    if (mode !== 'ignore' || !hasCode(error, 'ALREADY_EXISTS')) throw error
+    await discardStaged(output, staged)
+    return true
+  }
   await bucket.delete(marker)
   await mapRequests(staged, object => bucket.completeUpload(object, object.tags, object.writer))
   const replaced = mode === 'append' ? [] : found.filter(({ key }) => !keys.has(key))

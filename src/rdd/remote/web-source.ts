@@ -1,3 +1,4 @@
+import { addAbortListener } from 'node:events'
 import { get as httpGet, STATUS_CODES, type IncomingMessage } from 'node:http'
 import { get as httpsGet } from 'node:https'
 import { pipeline, type Readable } from 'node:stream'
@@ -38,6 +39,9 @@ export async function openWebFile(url: string, options: AbortOptions): Promise<W
       response = await get(url, {}, signal)
     }
     if (response.statusCode !== 200) throw refusal(path, response)
+    // The caller may fail before it reads.
+    const listener = options.signal && addAbortListener(options.signal, () => response.destroy())
+    response.once('close', () => listener?.[Symbol.dispose]())
     return { chunks: bodyChunks(path, decoded(path, response), options) }
   })
 }

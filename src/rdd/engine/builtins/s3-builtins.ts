@@ -1,4 +1,3 @@
-import { hasCode } from '../../../base/errors.ts'
 import type { FilePiece } from '../../plan/file-pieces.ts'
 import type { Plan } from '../../plan/plan.ts'
 import type { S3Output } from '../../remote/s3-output.ts'
@@ -16,15 +15,10 @@ export const S3_BUILTINS: Record<string, BuiltinMaker> = {
   /** The last task of a detached save. It gets the staged objects of all partitions. */
   commitInS3: (output: S3Output) =>
     async function* (chunks: AsyncIterable<Iterable<StagedObject>>, _partition: number, signal: AbortSignal) {
-      const { commitOutput, discardStaged } = await import('../../remote/s3-output.ts')
+      const { commitOutput } = await import('../../remote/s3-output.ts')
       const staged: StagedObject[] = []
       for await (const chunk of chunks) for (const object of chunk) staged.push(object)
-      try {
-        await commitOutput(output, staged, { signal })
-      } catch (error) {
-        if (output.mode !== 'ignore' || !hasCode(error, 'ALREADY_EXISTS')) throw error
-        await discardStaged(output, staged)
-      }
+      await commitOutput(output, staged, { signal })
       yield []
     },
 }

@@ -1,12 +1,16 @@
+import { execFile } from 'node:child_process'
 import { Readable } from 'node:stream'
+import { promisify } from 'node:util'
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
 import type { RDD } from '../../../../src/rdd/dataset/rdd.ts'
 import { createLocal } from '../../../../src/rdd/local/local-runner.ts'
 import { commitOutput, newOutput, stagePartition } from '../../../../src/rdd/remote/s3-output.ts'
+import { commandEnvironment, QUICK_IMPORTS } from '../../../support/cli-process.ts'
 import {
   hasS3,
   PROGRAM_KEYS,
+  serve,
   setAwsVariables,
   useS3,
   withLimits,
@@ -15,6 +19,9 @@ import {
 
 const LINES = Array.from({ length: 3000 }, (_, n) => `${n},${'é'.repeat(n % 17)}x`)
 const TEXT = LINES.join('\n')
+
+/** Several tasks read even a small table. */
+const IN_PARTS = { tuning: { wholeBytes: 0, parts: 4 } }
 
 const isRead = ({ range }: Seen): boolean => range !== undefined
 
@@ -26,6 +33,23 @@ async function parquetOf(rows: number): Promise<Uint8Array> {
     .saveAsParquet('/out', { rowGroupRows: 500, codec: 'UNCOMPRESSED' })
   return local.files.read('/out/part-00000.parquet')
 }
+
+test('without the SDK other paths work, and an s3:// path says what to install', async () => {
+  const program = `
+    import { registerHooks } from 'node:module'
+    registerHooks({ resolve: (name, context, next) => next(name.replace('@aws-sdk/', '@absent/'), context) })
+    const { createLocal } = await import('${new URL('../../../../src/rdd/local/local-runner.ts', import.meta.url).href}')
+    const mesh = createLocal({ files: { '/a': 'one' } })
+    console.log(await mesh.textFile('/a').count(), await mesh.textFile('s3://bucket/a').count().catch(String))`
+  await using server = await serve((_, response) => response.writeHead(404).end())
+  const env = { ...PROGRAM_KEYS, AWS_ENDPOINT_URL: server.url, AWS_EC2_METADATA_DISABLED: 'true' }
+  const { stdout } = await promisify(execFile)(
+    process.execPath,
+    [QUICK_IMPORTS, '--input-type=module', '-e', program],
+    { env: commandEnvironment(env) },
+  )
+  expect(stdout).toMatch(/^1 ShoalError: s3:.* need the AWS SDK: run `npm install @aws-sdk\/client-s3`/)
+})
 
 describe.runIf(hasS3)('S3', () => {
   const s3 = useS3()
@@ -117,15 +141,32 @@ describe.runIf(hasS3)('S3', () => {
       )
       expect(
         await mesh
-          .sql(`select year, sum(n)::int as sum from '${bucket}/csv' group by 1 order by 1`)
+          .sql(`select year, sum(n)::int as sum from '${bucket}/csv' group by 1 order by 1`, IN_PARTS)
           .collect(),
       ).toEqual([
         { year: 2025n, sum },
         { year: 2026n, sum },
       ])
-      expect(await mesh.sql(`select sum(a.n)::int as sum from '${bucket}/a.jsonl'`).collect()).toEqual([
-        { sum },
-      ])
+      expect(
+        await mesh.sql(`select sum(a.n)::int as sum from '${bucket}/a.jsonl'`, IN_PARTS).collect(),
+      ).toEqual([{ sum }])
+    })
+
+    test('CSV with a newline in a value at the end of a range is refused, or read whole', async () => {
+      using _limits = withLimits({ blockBytes: 40_000 })
+      const plain = LINES.map((_, n) => `${n},plain text`).join('\n')
+      const bucket = await s3.bucket({
+        'a.csv': `n,text\n${plain.slice(0, plain.indexOf('\n', 39_000))}\n0,"${'1,line\n'.repeat(300)}"\n`,
+      })
+      await using mesh = createLocal()
+      const path = `${bucket}/a.csv`
+      await expect(mesh.csv(path).count()).rejects.toThrow('multiLine: true')
+      await expect(mesh.sql(`from '${path}'`, IN_PARTS).count()).rejects.toMatchObject({
+        code: 'BAD_CONTENT',
+      })
+      const rows = plain.slice(0, 39_000).split('\n').length + 1
+      expect(await mesh.csv(path, { header: true, multiLine: true }).count()).toBe(rows)
+      expect(await mesh.sql(`from read_csv('${path}', strict_mode = true)`, IN_PARTS).count()).toBe(rows)
     })
 
     test('Parquet is read by row groups, and a new version is read anew', async () => {
@@ -138,9 +179,9 @@ describe.runIf(hasS3)('S3', () => {
       expect(await rows.map(({ n }) => n).collect()).toEqual([...LINES.keys()])
       expect(warnings).toEqual([expect.stringContaining(`${bucket}/t is a Delta Lake table`)])
       const query = `select count(text)::int as rows from '${bucket}/t/*.parquet'`
-      expect(await mesh.sql(query).collect()).toEqual([{ rows: 3000 }])
+      expect(await mesh.sql(query, IN_PARTS).collect()).toEqual([{ rows: 3000 }])
       await s3.put(`${bucket}/t/a.parquet`, await parquetOf(10))
-      expect(await mesh.sql(query).collect()).toEqual([{ rows: 10 }])
+      expect(await mesh.sql(query, IN_PARTS).collect()).toEqual([{ rows: 10 }])
       await expect(rows.count()).rejects.toThrow(`${bucket}/t/a.parquet was changed`)
     })
 
@@ -183,7 +224,9 @@ describe.runIf(hasS3)('S3', () => {
       const bucket = await s3.bucket({ 'a.gz': gzipSync(TEXT) })
       await using mesh = createLocal()
       s3.fault = request => (isRead(request) ? 'throttle' : undefined)
-      await expect(mesh.textFile(`${bucket}/a.gz`, 1).count()).rejects.toMatchObject({
+      await expect(
+        mesh.textFile(`${bucket}/a.gz`, { minPartitions: 1, ignoreCorruptFiles: true }).count(),
+      ).rejects.toMatchObject({
         code: 'REMOTE_FILE',
         message: expect.stringMatching(/a\.gz: S3 answered 503 SlowDown.*10 attempts/),
       })
@@ -278,9 +321,9 @@ describe.runIf(hasS3)('S3', () => {
       await expect(
         files(['new', ''], ['empty', 'x']).saveAsBinaryFiles(bucket, { mode: 'append' }),
       ).rejects.toThrow(`${bucket}/empty exists`)
-      await expect(files(['a', ''], ['a', '']).saveAsBinaryFiles(`${bucket}/twice`)).rejects.toThrow(
-        'saved twice',
-      )
+      await expect(
+        files(['a', ''], ['a', '']).saveAsBinaryFiles(`${bucket}/twice`, { mode: 'ignore' }),
+      ).rejects.toThrow('saved twice')
       expect(await s3.keys(bucket)).toEqual(['_SUCCESS', 'a/large', 'empty'])
       expect(await s3.uploads(bucket)).toEqual([])
     })
@@ -299,6 +342,17 @@ describe.runIf(hasS3)('S3', () => {
       expect(await s3.uploads(bucket)).toEqual([other])
       expect(await s3.keys(bucket)).toEqual(['out/part-00000'])
       expect(String(await s3.get(`${bucket}/out/part-00000`))).toBe('old')
+    })
+
+    test.each(['errorIfExists', 'ignore'] as const)('%s leaves what appears during the job', async mode => {
+      const bucket = await s3.bucket()
+      await using mesh = createLocal()
+      s3.fault = async ({ url }) =>
+        void (url.includes('partNumber') && (await s3.put(`${bucket}/out/first`, 'x')))
+      const ended = await mesh.range(0, 1, 1, 1).saveAsTextFile(`${bucket}/out`, { mode }).catch(String)
+      expect(ended).toEqual(mode === 'ignore' ? undefined : expect.stringContaining('/out exists already'))
+      expect(await s3.keys(bucket)).toEqual(['out/first'])
+      expect(await s3.uploads(bucket)).toEqual([])
     })
 
     test('a save survives throttling and lost answers, and leaves no upload', async () => {
