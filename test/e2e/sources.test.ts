@@ -7,76 +7,39 @@ import { LocalCluster } from '../support/local-cluster.ts'
 import { PackageFolder } from '../support/package-folder.ts'
 import { isFull } from '../support/thorough.ts'
 
-const LIB = `
-  export const twice = x => 2 * x
-  export class Money { constructor(cents) { this.cents = cents } add(o) { return new Money(this.cents + o.cents) } }`
-
-interface Program {
-  double: (x: number) => number
-  price: (x: number) => unknown
-  late: (x: number) => Promise<number>
-}
-
 test.runIf(isFull)(
-  'packages that closures use are found on every peer, and a peer that lacks one is named before any task runs',
+  'a package that the program lacks is found on every peer, and a peer without it is named before any task runs',
   async () => {
     using folder = new PackageFolder()
+    using installed = new PackageFolder()
     using bare = new PackageFolder()
-    using newer = new PackageFolder()
-    const manifest = { type: 'module', exports: { '.': './index.js', './late': './late.js' } }
-    folder.install('coins', { version: '1.2.0', ...manifest }, { 'index.js': LIB, 'late.js': LIB })
-    newer.install('coins', { version: '1.3.0', ...manifest }, { 'index.js': LIB, 'late.js': LIB })
-    const program = await folder.program<Program>(
+    const manifest = { type: 'module', exports: { './late': './late.js' } }
+    installed.install('coins', manifest, { 'late.js': 'export const twice = x => 2 * x' })
+    const { late } = await folder.program<{ late: (x: number) => Promise<number> }>(
       'program.mjs',
-      `import { twice, Money } from 'coins'
-    export const double = x => twice(x)
-    export const price = x => [x % 2, new Money(x).cents]
-    export const late = async x => (await import('coins/late')).twice(x)`,
+      `export const late = async x => (await import('coins/late')).twice(x)`,
     )
-    await using cluster = await LocalCluster.start(1, { packages: folder.directory })
-    await cluster.add({ packages: newer.directory })
-    await cluster.ready()
+    await using cluster = await LocalCluster.start(2, { packages: installed.directory })
     const mesh = await cluster.connect()
-    const warned: string[] = []
-    const onWarning = (warning: Error): void => void warned.push(warning.message)
-    process.on('warning', onWarning)
-
-    expect(await mesh.range(100).map(program.double).sum()).toBe(9_900)
-    expect(
-      await mesh
-        .range(10)
-        .map(x => program.price(x) as [number, number])
-        .reduceByKey((a, b) => a + b)
-        .collectAsMap(),
-    ).toEqual(
-      new Map([
-        [0, 20],
-        [1, 25],
-      ]),
-    )
-    expect(await mesh.range(4).mapAsync(program.late).collect()).toEqual([0, 2, 4, 6])
-    await expect
-      .poll(() => warned, { timeout: 20_000 })
-      .toEqual(['peer p2 has coins 1.3.0; the closure was captured with 1.2.0'])
-    process.off('warning', onWarning)
+    expect(await mesh.range(4).mapAsync(late).collect()).toEqual([0, 2, 4, 6])
 
     const lacking = await cluster.add({ packages: bare.directory })
     await cluster.ready()
     const missing = {
       code: 'PACKAGE_MISSING',
-      details: { package: 'coins', wanted: '1.2.0', peer: lacking.id },
-      message:
-        `peer p3 has no package "coins" in ${bare.directory} or above (the closure was captured with 1.2.0): ` +
-        'npm install coins@1.2.0 there, or start the peer with --packages DIR',
+      details: { package: 'coins', peer: lacking.id },
+      message: expect.stringContaining(
+        `peer p3 has no package "coins" in ${bare.directory} or above: npm install coins there, or start the peer with --packages DIR`,
+      ),
     }
     // The leader asks whom it knows to run tasks, which a peer that joined does within a second.
     await expect
-      .poll(() => failureOf(mesh.range(100, undefined, 1, 50).map(program.double).sum()), { timeout: 30_000 })
+      .poll(() => failureOf(mesh.range(100, undefined, 1, 50).mapAsync(late).sum()), { timeout: 30_000 })
       .toMatchObject(missing)
     const mark = join(folder.directory, 'ran')
-    const marked = mesh.range(100, undefined, 1, 50).map(x => {
+    const marked = mesh.range(100, undefined, 1, 50).mapAsync(x => {
       appendFileSync(mark, 'x')
-      return program.double(x)
+      return late(x)
     })
     expect(await failureOf(marked.sum())).toMatchObject(missing)
     expect(existsSync(mark), 'no task ran').toBe(false)

@@ -29,7 +29,7 @@ export interface ArchiveSource {
 
 export function archiveSource(folder: string, unsorted: readonly LocalFile[]): ArchiveSource {
   const files = unsorted.toSorted((a, b) => (a.path < b.path ? -1 : 1))
-  const packer = `1 ${process.versions['zstd']} ${platformText(thisPlatform())}`
+  const packer = `2 ${process.versions['zstd']} ${platformText(thisPlatform())}`
   return {
     folder,
     files,

@@ -1,10 +1,10 @@
 import { LRUCache } from 'lru-cache'
-import { collect, hasCode, raceAbort, ShoalError, sleep, withDeadline } from '../../base/index.ts'
+import { collect, raceAbort, ShoalError, sleep, withDeadline } from '../../base/index.ts'
 import { humanBytes } from '../../base/units.ts'
 import { findPackage, type Bundle, type PackageNeed, type Packages } from '../../rdd/index.ts'
 import {
   BundleDisk,
-  removedFromMesh,
+  readFailure,
   shared,
   type BundleDiskOptions,
   type UnpackedBundle,
@@ -89,7 +89,7 @@ export class BundleCache {
           bundle,
         )
       } catch (error) {
-        throw hasCode(error, 'NOT_FOUND') ? removedFromMesh(bundle.path) : error
+        throw readFailure(bundle.path, error)
       }
     })
   }

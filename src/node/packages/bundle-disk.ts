@@ -144,7 +144,7 @@ export class BundleDisk {
       throw failure.isOfDisk ? this.#diskFailed(failure.reason) : damaged(path, failure.reason)
     } catch (error) {
       this.#remove([Promise.resolve(folder)])
-      throw hasCode(error, 'NOT_FOUND') ? removedFromMesh(path) : error
+      throw readFailure(path, error)
     } finally {
       await rm(file, { force: true })
     }
@@ -188,7 +188,10 @@ export class BundleDisk {
   }
 }
 
-export function removedFromMesh(path: string): ShoalError {
+/** Adds the remedy to the error of reading a manifest or archive from the mesh. */
+export function readFailure(path: string, error: unknown): unknown {
+  if (hasCode(error, 'BLOCK_UNAVAILABLE')) return damaged(path, error.message)
+  if (!hasCode(error, 'NOT_FOUND')) return error
   const text = `${path}, with packages or files of this job, has been removed; run the program again`
   return new ShoalError('NOT_FOUND', { path }, text)
 }

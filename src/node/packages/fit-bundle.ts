@@ -67,7 +67,7 @@ function misfitsOf({ packages, archives }: Manifest, platform: Platform): Misfit
     const misfit = !declaresPlatform(installed, platform)
       ? `it is for ${fields.join('-')}`
       : addons.length > 0 && !addons.some(addon => addonFits(addon, platform))
-        ? `its add-on is compiled for ${addons.map(platformText).join(', ')}`
+        ? `its native code is compiled for ${addons.map(platformText).join(', ')}`
         : undefined
     native.set(root, { name, misfit })
   }

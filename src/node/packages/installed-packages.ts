@@ -47,14 +47,17 @@ export type InstalledPackages = Pick<Manifest, 'packages' | 'links' | 'shoal' | 
  */
 export function installedPackages({ imported, named, folders }: WantedPackages): InstalledPackages {
   const roots = new Set(imported.keys())
+  const shoal = new Set(roots.delete(SHOAL_ROOT) ? [SHOAL_ROOT] : [])
   const links = new Map<string, string>()
   const locate = (name: string, from: string): { path: string; real: string } | undefined => {
     const path = findPackage(name, from)?.root
     return path === undefined ? undefined : { path, real: realpathSync.native(path) }
   }
   const add = ({ path, real }: { path: string; real: string }): string => {
-    if (path !== real) links.set(path, real)
-    roots.add(real)
+    // A linked checkout of Shoal may have the program below it, so its own path stays a folder.
+    if (real === SHOAL_ROOT) shoal.add(path)
+    else roots.add(real)
+    if (real !== SHOAL_ROOT && path !== real) links.set(path, real)
     return real
   }
   for (const [root, name] of imported) {
@@ -83,7 +86,6 @@ export function installedPackages({ imported, named, folders }: WantedPackages):
   })
   const packages: InstalledPackage[] = []
   for (const root of roots) {
-    if (root === SHOAL_ROOT) continue
     packages.push(
       packageAt(root, imported.get(root), name => {
         const found = locate(name, root)
@@ -94,7 +96,7 @@ export function installedPackages({ imported, named, folders }: WantedPackages):
   return {
     packages: packages.sort((a, b) => (a.root < b.root ? -1 : 1)),
     links: [...links].sort(([a], [b]) => (a < b ? -1 : 1)),
-    shoal: roots.has(SHOAL_ROOT) ? [SHOAL_ROOT] : [],
+    shoal: [...shoal].sort(),
     named: namedRoots,
   }
 }

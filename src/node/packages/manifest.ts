@@ -31,7 +31,7 @@ export const packedArchive = z.object({
   sizeBytes: z.int().nonnegative(),
   /** Unpacked, in whole blocks. */
   diskBytes: z.int().nonnegative(),
-  /** Its `.node` files. One of them must fit a peer. */
+  /** Its `.node` files, or else its native executables. One of them must fit a peer. */
   addons: z.array(addon),
 })
 export type PackedArchive = z.infer<typeof packedArchive>

@@ -61,14 +61,16 @@ const HEADER_BYTES = 64
 
 /** Reads what a `.node` file needs from its header and its symbols; undefined when it is no shared library. */
 export function addonOf(content: Buffer): Addon | undefined {
-  const addon = content.length < HEADER_BYTES ? undefined : libraryOf(content)
+  const addon = binaryOf(content)
   if (addon === undefined || content.includes('napi_')) return addon
   const at = content.indexOf('node_register_module_v')
   const named = at < 0 ? undefined : /\d+/.exec(content.toString('latin1', at, at + 32))?.[0]
   return { ...addon, abi: named ?? thisPlatform().abi }
 }
 
-function libraryOf(content: Buffer): Addon | undefined {
+/** The same of an executable, which does not depend on Node. */
+export function binaryOf(content: Buffer): Addon | undefined {
+  if (content.length < HEADER_BYTES) return undefined
   const magic = content.toString('hex', 0, 4)
   if (magic === '7f454c46') {
     const cpu = ELF_CPUS[content[5] === 1 ? content.readUInt16LE(18) : content.readUInt16BE(18)] ?? 'unknown'

@@ -9,10 +9,12 @@ import { localFailure } from '../files/local-file.ts'
 import { BUNDLE_CACHE } from './config.ts'
 import { existingFiles, type LocalFile } from './local-files.ts'
 import type { Addon, PackedArchive } from './manifest.ts'
-import { addonFits, addonOf, thisPlatform } from './platform.ts'
+import { addonFits, addonOf, binaryOf, platformText, thisPlatform } from './platform.ts'
 
 /** Bytes that are read synchronously before the compressor, and the event loop, get a turn. */
 const CHUNK_BYTES = 2 ** 20
+/** A larger file is not read into memory to find its platform: it is data with an executable bit. */
+const BINARY_BYTES_MAX = 256 * 2 ** 20
 
 /**
  * Packs files into `target`. Only their names, contents and executable bits count, so equal files give equal archives
@@ -92,15 +94,20 @@ function* contentOf({ path, sizeBytes, version }: LocalFile): Generator<Uint8Arr
   }
 }
 
-/** A package that has add-ons only for other platforms evidently works without, unless they were compiled at installation. */
+/**
+ * What a package's `.node` files need, or else its native executables. A package that has them only for other platforms
+ * evidently works without, unless they were compiled at installation.
+ */
 async function neededAddons(folder: string, files: readonly LocalFile[]): Promise<Addon[]> {
-  const addons: Addon[] = []
+  const libraries = files.filter(({ path }) => path.endsWith('.node'))
+  const binaries = libraries.length > 0 ? libraries : files.filter(({ isExecutable }) => isExecutable)
+  const addons = new Map<string, Addon>()
   let isNeeded = false
-  for (const { path } of files.filter(file => file.path.endsWith('.node'))) {
-    const addon = addonOf(await readFile(path))
+  for (const { path } of binaries.filter(({ sizeBytes }) => sizeBytes <= BINARY_BYTES_MAX)) {
+    const addon = (libraries.length > 0 ? addonOf : binaryOf)(await readFile(path))
     if (addon === undefined) continue
-    addons.push(addon)
-    isNeeded ||= addonFits(addon, thisPlatform()) || /^build[/\\]Release/.test(relative(folder, path))
+    addons.set(platformText(addon), addon)
+    isNeeded ||= addonFits(addon, thisPlatform()) || relative(folder, path).startsWith('build/Release/')
   }
-  return isNeeded ? addons : []
+  return isNeeded ? [...addons.values()] : []
 }

@@ -14,5 +14,5 @@ export function undeclaredPackage(thrown: unknown): string | undefined {
 }
 
 export function undeclaredAdvice(name: string): string {
-  return `no import or package.json leads to "${name}", so it was not sent: add it to runtimeEnv.packages`
+  return `"${name}" was not found; if no import or package.json leads to it, add it to runtimeEnv.packages`
 }

@@ -1,0 +1,58 @@
+import { realpathSync, symlinkSync } from 'node:fs'
+import { join, relative } from 'node:path'
+import { expect, test } from 'vitest'
+import { installedPackages, SHOAL_ROOT } from '../../../../src/node/packages/installed-packages.ts'
+import { matchingFiles } from '../../../../src/node/packages/local-files.ts'
+import { PackageFolder } from '../../../support/package-folder.ts'
+
+test('patterns and folders leave out secrets, which are sent only by their exact names', async () => {
+  using folder = new PackageFolder()
+  const secrets = [
+    '.env',
+    'a/.env.local',
+    'a/prod.env',
+    '.shoal/run/p1.json',
+    'peer/mesh.key',
+    'peer/meta/log',
+  ]
+  for (const path of [...secrets, 'a/b/c.txt', 'a/.hidden', 'x[1].txt']) folder.write(path, '')
+  symlinkSync('..', join(folder.directory, 'a/b/circle'))
+  symlinkSync('nowhere', join(folder.directory, 'a/dangling'))
+  const match = async (...patterns: string[]): Promise<string[]> =>
+    (await matchingFiles(patterns, folder.directory))
+      .map(({ path }) => relative(folder.directory, path))
+      .sort()
+
+  expect(await match('.')).toEqual(['a/b/c.txt', 'x[1].txt'])
+  expect(await match('*', 'a/.*', 'x[1].txt')).toEqual(['a/.hidden', 'a/b/c.txt', 'x[1].txt'])
+  expect(await match(...secrets)).toEqual(secrets.toSorted())
+  for (const pattern of ['missing.txt', '*.csv', '.e*', '.shoal/**', 'peer/**', 'a/*.env'])
+    await expect(match('a', pattern)).rejects.toMatchObject({
+      code: 'CONFIG_INVALID',
+      message: expect.stringContaining(`"${pattern}"`),
+    })
+})
+
+test('dependencies are followed, but not into Shoal or a workspace', () => {
+  using folder = new PackageFolder()
+  const at = (name: string): string => join(realpathSync(folder.directory), 'node_modules', name)
+  const declared = {
+    dependencies: { b: '*', mine: '*', absent: '*' },
+    peerDependencies: { shoal: '*', c: '*' },
+    devDependencies: { d: '*' },
+  }
+  folder.install('a', declared, {})
+  folder.install('a/node_modules/b', { dependencies: { a: '*' }, optionalDependencies: [] }, {})
+  for (const name of ['b', 'c', 'd', '.pnpm/node_modules/hoisted']) folder.install(name, {}, {})
+  folder.write('mine/package.json', '{}')
+  symlinkSync('../mine', at('mine'))
+  symlinkSync(SHOAL_ROOT, at('shoal'))
+  const find = (...named: string[]): ReturnType<typeof installedPackages> =>
+    installedPackages({ imported: new Map([[at('a'), 'a']]), named, folders: [at('..')] })
+
+  expect(find().packages.map(({ root }) => root)).toEqual(['a', 'a/node_modules/b', 'c'].map(at))
+  expect(find().shoal).toEqual([at('shoal')])
+  expect(find('hoisted').links).toEqual([['/node_modules/hoisted', at('.pnpm/node_modules/hoisted')]])
+  expect(() => find('absent')).toThrow('runtimeEnv.packages: "absent" is not installed')
+  expect(() => find('mine')).toThrow('your own folder')
+})
