@@ -14,6 +14,7 @@ import { idle } from './idle.ts'
 import { latency } from './latency.ts'
 import { membership } from './membership.ts'
 import { memory, type MemoryOptions } from './memory.ts'
+import { packages } from './packages.ts'
 import { placement } from './placement.ts'
 import { namespace } from './namespace.ts'
 import { notebook } from './notebook.ts'
@@ -42,6 +43,7 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   memory,
   namespace,
   notebook,
+  packages,
   placement,
   restore,
   scans,

@@ -73,8 +73,13 @@ export function peerCommand(): CommandType {
       byteCount('--cache-disk', 0),
     )
     .option(
+      '--packages-disk <size>',
+      'disk space for the packages and files that programs send (default: 16gb)',
+      byteCount('--packages-disk', 0),
+    )
+    .option(
       '--packages <dir>',
-      'directory whose node_modules has the npm packages that your functions import (default: the working directory)',
+      'directory whose node_modules has the npm packages that programs cannot send (default: the working directory)',
     )
     .option(
       '--http <address>',

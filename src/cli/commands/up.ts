@@ -46,8 +46,13 @@ export function upCommand(): CommandType {
       byteCount('--cache-disk', 0),
     )
     .option(
+      '--packages-disk <size>',
+      'disk space for the packages and files that programs send (default: 16gb)',
+      byteCount('--packages-disk', 0),
+    )
+    .option(
       '--packages <dir>',
-      'directory whose node_modules has the npm packages that your functions import (default: the directory that contains .shoal)',
+      'directory whose node_modules has the npm packages that programs cannot send (default: the directory that contains .shoal)',
     )
     .option('--dir <dir>', 'directory that contains .shoal (default: search upwards, or create it here)')
     .option(

@@ -28,7 +28,7 @@ import { counted, humanMs } from '../terminal/units.ts'
 /** What `up` passes on to each peer that it starts. */
 type PeerFlags = Pick<
   StartOptions,
-  'resources' | 'tasks' | 'memory' | 'cacheMemory' | 'cacheDisk' | 'packages' | 'http'
+  'resources' | 'tasks' | 'memory' | 'cacheMemory' | 'cacheDisk' | 'packages' | 'packagesDisk' | 'http'
 >
 
 export interface UpOptions extends PeerFlags {
@@ -94,6 +94,7 @@ export async function up(options: UpOptions, settings: Settings): Promise<void> 
         ...(options.memory === undefined ? {} : { memory: options.memory }),
         ...(options.cacheMemory === undefined ? {} : { cacheMemory: options.cacheMemory }),
         ...(options.cacheDisk === undefined ? {} : { cacheDisk: options.cacheDisk }),
+        ...(options.packagesDisk === undefined ? {} : { packagesDisk: options.packagesDisk }),
         ...(options.packages === undefined ? {} : { packages: resolve(options.packages) }),
         ...(options.http === undefined ? {} : { http: options.http }),
         allowChaos: options.allowChaos === true,

@@ -50,6 +50,7 @@ export interface StartOptions {
   cacheDisk?: number
   /** Folder to find packages from. @default the one that holds `.shoal` */
   packages?: string
+  packagesDisk?: number
   /** Address to serve HTTP at; false: none. @default loopback, at the first free port from 4040 on */
   http?: string | false
   /** It obeys `shoal chaos`. @default false */
@@ -97,6 +98,7 @@ export async function startPeer(directory: MeshDirectory, options: StartOptions)
   if (options.cacheMemory !== undefined) args.push('--cache-memory', String(options.cacheMemory))
   if (options.cacheDisk !== undefined) args.push('--cache-disk', String(options.cacheDisk))
   if (options.packages !== undefined) args.push('--packages', options.packages)
+  if (options.packagesDisk !== undefined) args.push('--packages-disk', String(options.packagesDisk))
   if (options.http === false) args.push('--no-http')
   else if (options.http !== undefined) args.push('--http', options.http)
   if (options.allowChaos === true) args.push('--allow-chaos')

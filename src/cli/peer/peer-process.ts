@@ -43,6 +43,7 @@ export interface PeerProcessOptions extends HttpSettings {
   cacheMemory?: number
   cacheDisk?: number
   packages?: string
+  packagesDisk?: number
   log?: string
   /** Bytes. */
   logSize?: number
@@ -107,6 +108,7 @@ export async function runPeer(options: PeerProcessOptions, settings: Settings): 
     ...(memory === undefined ? {} : { memoryBytes: memory }),
     ...(cacheMemory === undefined ? {} : { cacheBytes: cacheMemory }),
     ...(cacheDisk === undefined ? {} : { cacheDiskBytes: cacheDisk }),
+    ...(options.packagesDisk === undefined ? {} : { packagesDiskBytes: options.packagesDisk }),
     ...(packages === undefined ? {} : { packages: resolve(packages) }),
   })
   try {

@@ -13,6 +13,7 @@ const record = z.object({
   cacheMemory: z.number().exactOptional(),
   cacheDisk: z.number().exactOptional(),
   packages: z.string().exactOptional(),
+  packagesDisk: z.number().exactOptional(),
   http: z.union([z.string(), z.literal(false)]).exactOptional(),
   allowChaos: z.boolean().exactOptional(),
 })
