@@ -196,6 +196,49 @@ describe.runIf(isFull)('in full', () => {
     expect(await other.jsonLines(path).collect()).toEqual(Array.from({ length: 20 }, () => 20 * 19))
   })
 
+  test('the files that travel with a job outlive its program, a failure and a restart', async () => {
+    const program = await cluster().connectWith({ runtimeEnv: { files: ['LICENSE'] } })
+    const rows = program
+      .range(0, 2, 1, 2)
+      .map(() => ({ cwd: process.cwd(), text: readFileSync('LICENSE', 'utf8') }))
+    const { job, path } = await failedSave(rows, 'out')
+    await program.close()
+    const mesh = await restartAll()
+    await mesh.detachedJob(job.jobId).resume()
+    await mesh.detachedJob(job.jobId).wait()
+    const row = {
+      cwd: expect.stringContaining(cluster().directory) as string,
+      text: readFileSync('LICENSE', 'utf8'),
+    }
+    expect(await mesh.jsonLines(path).collect()).toEqual([row, row])
+  })
+
+  test('a resumed append with partitionBy adds each row once', async () => {
+    const mesh = await cluster().connect()
+    const path = own('/table')
+    const repaired = join(cluster().directory, own('/repaired'))
+    const rows = mesh.range(0, 12, 1, 3).map(id => ({ id, key: id % 2 }))
+    const options = { mode: 'append', partitionBy: ['key'] } as const
+    await rows.saveAsJsonLines(path, options)
+    const job = await rows
+      .map(row => {
+        if (row.id === 11 && !existsSync(repaired)) throw new Error('HTTP 503')
+        return row
+      })
+      .detached()
+      .saveAsJsonLines(path, options)
+    await expect(job.wait()).rejects.toThrow(/of 3 parts are finished/)
+    expect(await mesh.jsonLines(path).count()).toBe(12)
+    writeFileSync(repaired, '')
+    await job.resume()
+    await job.wait()
+    const counts = await mesh
+      .jsonLines<{ id: number }>(path)
+      .map(({ id }) => id)
+      .countByValue()
+    expect([...counts.values()]).toEqual(Array.from({ length: 12 }, () => 2))
+  })
+
   test('the parts of a failed save expire', async () => {
     const mesh = await cluster().connect()
     const { job } = await failedSave(mesh.range(0, 2, 1, 2), 'out', 1_000)

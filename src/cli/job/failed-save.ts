@@ -32,7 +32,10 @@ export async function withFailedSave(
     const failed = { ...view, status, error: { code, message: reason } }
     if (keptUntilMs === undefined) return failed
     const done = finishedParts(await mesh.fs.ls(partsDirectory(job), { signal })).length
-    return { ...failed, advice: resumeAdvice(jobId, { done, of: detached.partitions }, keptUntilMs) }
+    return {
+      ...failed,
+      advice: resumeAdvice(jobId, { done, of: detached.partitions }, { keptUntilMs, code }),
+    }
   }
   return view
 }

@@ -26,6 +26,7 @@ const jobEnd = z.object({
   tasks: count.exactOptional(),
   retried: count.exactOptional(),
   run: count.exactOptional(),
+  hasMixedParts: z.literal(true).exactOptional(),
 })
 
 const resultGone = z.object({

@@ -90,11 +90,15 @@ export function finishedParts(entries: readonly { path: string }[]): number[] {
 export function resumeAdvice(
   jobId: string,
   { done, of }: DetachedStatus['parts'],
-  keptUntilMs: number,
+  { keptUntilMs, code }: { keptUntilMs: number; code?: string | undefined },
 ): string {
+  const resume =
+    code === 'TASK_NONDETERMINISTIC' && done > 0
+      ? ''
+      : `\`shoal job resume ${jobId}\` computes the rest, and `
   return (
     `${done} of ${of} parts are finished and stay until ${humanTime(keptUntilMs)}: ` +
-    `\`shoal job resume ${jobId}\` computes the rest, and \`shoal job cancel ${jobId}\` removes them`
+    `${resume}\`shoal job cancel ${jobId}\` removes them`
   )
 }
 

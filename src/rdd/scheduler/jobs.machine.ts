@@ -38,6 +38,8 @@ export interface JobRecord {
   /** The last run that started over, in a directory of its own. */
   partsRun?: number
   resumedMs?: number
+  /** A map output changed while tasks wrote parts from it, so these may not fit each other. Only starting over helps. */
+  hasMixedParts?: true
   /** While it runs or can be resumed. */
   shuffles?: ShuffleRecord
 }
@@ -63,6 +65,7 @@ export type JobChange =
       retried?: number
       /** The run that is done or has failed. A cancellation is for any run. @default 0 */
       run?: number
+      hasMixedParts?: true
     }
   /** The result of a detached job was taken, or its time is over; of one whose time is not over without `taken`: nothing. */
   | { type: 'result-gone'; jobId: string; taken: boolean }
@@ -114,6 +117,9 @@ type Aged = Pick<ApplyContext, 'term' | 'timeMs'>
 
 export type JobsResult = { ok: true } | { ok: false; error: WireError }
 
+const MIXED =
+  'a shuffle changed while its parts were written, so they may not fit each other; run the job again'
+
 /** Names a directory of the mesh, so it has no odd characters in it. */
 const DETACHED_ID = /^[0-9a-z]{1,64}\/1$/
 
@@ -164,9 +170,11 @@ export class Jobs implements SubMachine<JobsCommand, JobsResult> {
     const job = this.#jobs.get(jobId)
     if (job?.detached === undefined) return refusal(unknownJob(jobId))
     if (job.status === 'running' || run < (job.run ?? 0)) return { ok: true }
-    const refused = whyNotResumable(job)
+    const { hasMixedParts, ...unmixed } = job
+    const refused =
+      whyNotResumable(job) ?? (hasMixedParts && !startsOver ? resumeRefused(jobId, MIXED) : undefined)
     if (refused !== undefined) return refusal(refused)
-    const { endedMs: _ended, reason: _reason, code: _code, keptUntilMs: _kept, shuffles, ...rest } = job
+    const { endedMs: _ended, reason: _reason, code: _code, keptUntilMs: _kept, shuffles, ...rest } = unmixed
     const next = (job.run ?? 0) + 1
     this.#jobs.set(jobId, {
       ...rest,

@@ -268,9 +268,9 @@ function statusOf(standing: Standing): DetachedStatus {
 }
 
 function adviceOf(standing: Standing): string | undefined {
-  const { jobId, partsDone, detached, keptUntilMs = 0 } = standing
+  const { jobId, partsDone, detached, keptUntilMs = 0, code } = standing
   if (!isResumable(standing)) return undefined
-  return resumeAdvice(jobId, { done: partsDone, of: detached.partitions }, keptUntilMs)
+  return resumeAdvice(jobId, { done: partsDone, of: detached.partitions }, { keptUntilMs, code })
 }
 
 function failureOf(standing: Standing): ShoalError {

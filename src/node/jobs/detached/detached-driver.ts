@@ -168,7 +168,7 @@ export class DetachedDriver {
       try {
         using signal = withDeadline('logging the shuffles of a job', DETACHED_DRIVER.dutyTimeoutMs, stopped)
         const result = await this.#ports.record(command, { signal })
-        if (!result.ok && result.error.code === 'TASK_NONDETERMINISTIC') this.failed(runId, result.error)
+        if (!result.ok && result.error.code === 'TASK_NONDETERMINISTIC') this.#fail(runId, result.error)
         this.look()
         return result.ok && this.#jobOf(runId) !== undefined
       } catch (error) {
@@ -199,12 +199,18 @@ export class DetachedDriver {
     this.look()
   }
 
-  failed(runId: string, { code, message }: WireError): void {
+  /** The scheduler has failed the run. It notices a changed map output only after tasks may have read it. */
+  failed(runId: string, error: WireError): void {
+    const isMixed = error.code === 'TASK_NONDETERMINISTIC' && this.#ports.allows('resume')
+    this.#fail(runId, error, isMixed ? { hasMixedParts: true } : {})
+  }
+
+  #fail(runId: string, { code, message }: WireError, more: Pick<JobEnd, 'hasMixedParts'> = {}): void {
     const job = this.#jobOf(runId)
     if (job === undefined || this.#verdicts.has(runId)) return
     const reason = message.replaceAll(runId, job.jobId).slice(0, REASON_MAX)
     const status = code === 'JOB_CANCELLED' ? 'cancelled' : 'failed'
-    this.#verdicts.set(runId, endOf(job, { status, reason, code }))
+    this.#verdicts.set(runId, endOf(job, { status, reason, code, ...more }))
     this.look()
   }
 
@@ -348,7 +354,7 @@ export class DetachedDriver {
       plan = await this.#ports.read(`${detachedDirectory(jobId)}/plan`, { signal })
     } catch (error) {
       if (!hasCode(error, 'NOT_FOUND')) throw error
-      this.failed(runId, toWire(error))
+      this.#fail(runId, toWire(error))
       return
     }
     // The job was cancelled meanwhile, or this peer leads no more.
@@ -359,7 +365,7 @@ export class DetachedDriver {
     try {
       this.#scheduling.takeUp(job, plan, done)
     } catch (error) {
-      this.failed(runId, toWire(error))
+      this.#fail(runId, toWire(error))
     }
   }
 
@@ -378,7 +384,7 @@ export class DetachedDriver {
       { signal },
     )
     if (refusal === undefined) this.#verdicts.set(runId, done)
-    else this.failed(runId, refusal)
+    else this.#fail(runId, refusal)
   }
 
   #running(): JobRecord[] {
