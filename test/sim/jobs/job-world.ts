@@ -36,6 +36,8 @@ export interface JobMutant {
   takesAnyVersion?: boolean
   /** A new leader begins detached jobs from their beginning. */
   forgetsWhatIsKept?: boolean
+  /** The log is not asked before tasks of these stages read their shuffles. */
+  readsUnlogged?: 'map stages' | 'all stages'
   /** What names the attempt at committing an output, so that only one of its copies counts. */
   winnerOf?: (jobId: string, tries: number) => string
 }

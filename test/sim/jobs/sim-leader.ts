@@ -6,12 +6,19 @@ import { planStages } from '../../../src/rdd/plan/planner.ts'
 import { runOnceStages } from '../../../src/rdd/plan/run-once.ts'
 import { Scheduler } from '../../../src/rdd/scheduler/scheduler.machine.ts'
 import type { JobSpec, SchedulerEffect, SchedulerEvent } from '../../../src/rdd/scheduler/scheduler-types.ts'
+import {
+  ShuffleGate,
+  type GateEvent,
+  type TaskCommand,
+} from '../../../src/rdd/scheduler/shuffle-gate.machine.ts'
 import { attemptKey, type KeptKey, type TaskId } from '../../../src/rdd/plan/task.ts'
 import { check } from '../check.ts'
 import type { JobWorld } from './job-world.ts'
 import type { Place, SimPeer } from './sim-peer.ts'
 
 const TICK_MS = 500
+/** The longest that a log entry takes. */
+const LOG_MS = 200
 
 /** The driver of the real scheduler for one term, as `node/jobs/leader/job-leader.ts` is. */
 export class SimLeader {
@@ -24,6 +31,8 @@ export class SimLeader {
   readonly #keptAt = new CacheTracker()
   /** Partitions of detached jobs that were there when this leader took them on. */
   readonly #keptBefore = new Map<string, number[]>()
+  /** Of the runs whose shuffles are logged. */
+  readonly #gates = new Map<string, ShuffleGate>()
   readonly #executors = new Set<SimPeer>()
   readonly #asking = new Set<SimPeer>()
   /** Attempts that were given to an executor, or found there, and have not been reported. */
@@ -56,10 +65,21 @@ export class SimLeader {
   goOnWithDetached(): void {
     // Nobody else knows that a newer one has been elected, but for the log.
     if (this.#stopped || this.#world.leader?.term !== this.term) return
-    for (const { jobId, plan, kept } of this.#world.detached.running()) {
+    const running = this.#world.detached.running()
+    for (const jobId of this.#gates.keys()) {
+      if (running.some(run => run.jobId === jobId)) continue
+      this.step({
+        type: 'job-aborted',
+        jobId,
+        error: { code: 'JOB_CANCELLED', message: 'over', details: {} },
+      })
+      this.#gates.delete(jobId)
+    }
+    for (const { jobId, plan, kept } of running) {
       const session = jobId.slice(0, jobId.lastIndexOf('/'))
       if (!this.#plans.has(jobId)) {
         this.#keptBefore.set(jobId, kept)
+        if (this.#world.detached.logsShuffles(jobId)) this.#gates.set(jobId, new ShuffleGate())
         const known = this.#world.mutant.forgetsWhatIsKept === true ? [] : kept
         this.submit(jobId, session, plan, known, { relay: this.#peer, epoch: 0 })
       } else this.step({ type: 'lease-renewed', session, jobs: [jobId], begun: 1 })
@@ -195,6 +215,7 @@ export class SimLeader {
   #forget(peer: SimPeer): void {
     this.#executors.delete(peer)
     this.#keptAt.dropPeer(peer.name)
+    for (const jobId of this.#gates.keys()) this.#stepGate(jobId, { type: 'executor-gone', peer: peer.name })
     this.step({ type: 'executor-gone', peer: peer.name })
     for (const [key, handed] of this.#handed) if (handed.peer === peer.name) this.#handed.delete(key)
   }
@@ -227,28 +248,21 @@ export class SimLeader {
           if (this.#attemptsAt(effect.jobId, id).length > 0) this.#world.speculated += 1
           this.#hand(effect.peer, effect.jobId, id)
         }
-        network.call(
-          this.#peer,
-          peer,
-          () => peer.runTasks(this.term, effect, plan, this.#places.get(effect.jobId)!),
-          () => {},
-          () => {
-            if (this.#executors.has(peer)) this.#forget(peer)
-          },
-        )
+        this.#command(effect)
         break
       }
       case 'cancel-tasks':
         for (const id of effect.ids) this.#handed.delete(`${effect.jobId} ${attemptKey(id)}`)
-        this.#tell(effect.peer, peer => peer.cancelTasks(this.term, effect.jobId, effect.ids))
+        this.#command(effect)
         break
       case 'recall-tasks':
-        this.#tell(effect.peer, peer => peer.recallTasks(this.term, effect.jobId, effect.ids))
+        this.#command(effect)
         break
       case 'wake':
         this.#wakeAfter(effect.afterMs)
         break
       case 'forget-job':
+        this.#gates.delete(effect.jobId)
         for (const name of effect.peers) this.#tell(name, peer => peer.forgetJob(this.term, effect.jobId))
         break
       case 'forget-session':
@@ -258,7 +272,7 @@ export class SimLeader {
       case 'job-failed':
         if (this.#world.detached.has(effect.jobId)) {
           if (this.#world.leader?.term === this.term)
-            this.#world.detached.fail(effect.jobId, this.#world.time.nowMs)
+            this.#world.detached.fail(effect.jobId, this.#world.time.nowMs, effect.error.code)
           break
         }
         network.call(
@@ -282,6 +296,55 @@ export class SimLeader {
       case 'progress':
       case 'nondeterministic':
         break
+    }
+  }
+
+  #command(command: TaskCommand): void {
+    if (this.#gates.has(command.jobId)) this.#stepGate(command.jobId, command)
+    else this.#send(command)
+  }
+
+  #stepGate(jobId: string, event: GateEvent): void {
+    const { time, random, detached, mutant } = this.#world
+    const { life } = this.#peer
+    const gate = this.#gates.get(jobId)
+    for (const effect of gate?.step(event) ?? []) {
+      if (effect.type !== 'ask-log') {
+        this.#send(effect)
+        continue
+      }
+      const { reads } = effect
+      const isSkipped =
+        mutant.readsUnlogged === 'all stages' || (mutant.readsUnlogged !== undefined && !reads.writesParts)
+      // The entry may be applied after its leader has died.
+      time.after(LOG_MS * random.next(), () => {
+        const terms = { term: this.term, logTerm: this.#world.leader?.term ?? 0 }
+        const isAdmitted = isSkipped || detached.admit(jobId, reads, terms, time.nowMs)
+        if (isAdmitted && !this.#stopped && this.#peer.life === life)
+          this.#stepGate(jobId, { type: 'admitted' })
+      })
+    }
+    gate?.assertInvariants()
+  }
+
+  #send(command: TaskCommand): void {
+    const { jobId } = command
+    if (command.type === 'cancel-tasks')
+      this.#tell(command.peer, peer => peer.cancelTasks(this.term, jobId, command.ids))
+    else if (command.type === 'recall-tasks')
+      this.#tell(command.peer, peer => peer.recallTasks(this.term, jobId, command.ids))
+    else {
+      const peer = this.#world.peer(command.peer)!
+      const plan = this.#plans.get(jobId)!
+      this.#world.network.call(
+        this.#peer,
+        peer,
+        () => peer.runTasks(this.term, command, plan, this.#places.get(jobId)!),
+        () => {},
+        () => {
+          if (this.#executors.has(peer)) this.#forget(peer)
+        },
+      )
     }
   }
 

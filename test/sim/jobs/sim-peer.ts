@@ -450,7 +450,10 @@ export class SimPeer implements End {
       return value
     })
     if (missing === undefined) {
-      return run.stage.sink.kind === 'shuffle' ? this.#world.requester.whim(task.jobId, id, value) : value
+      const { requester, detached } = this.#world
+      const { sink } = run.stage
+      if (sink.kind !== 'shuffle') return value
+      return detached.mapOutput(task.jobId, sink.node, id.partition, requester.whim(task.jobId, id, value))
     }
     const error: WireError = { code: 'FETCH_FAILED', message: 'map output is gone', details: { ...missing } }
     return { type: 'failed', error, fetch: missing }
