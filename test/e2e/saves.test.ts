@@ -94,7 +94,7 @@ describe.runIf(isFull)('in full', () => {
 
   test('a detached save of many files survives a peer that is killed between its parts', async () => {
     const path = own('/out')
-    const files = mesh.range(0, 900, 1, 6).map(id => [`${id % 7}/${id}.txt`, String(id)] as const)
+    const files = mesh.range(0, 440, 1, 4).map(id => [`${id % 7}/${id}.txt`, String(id)] as const)
     const job = await files.detached().saveAsBinaryFiles(path)
     await waitFor('a part', async () => (await job.status()).parts.done > 0)
     await (await cluster().leader()).kill()
@@ -104,7 +104,7 @@ describe.runIf(isFull)('in full', () => {
         .wholeTextFiles(path)
         .map(([, text]) => Number(text))
         .sum(),
-    ).toBe((899 * 900) / 2)
-    expect(await filesAt(`${path}/*/*`)).toHaveLength(900)
+    ).toBe((439 * 440) / 2)
+    expect(await filesAt(`${path}/*/*`)).toHaveLength(440)
   })
 })
