@@ -145,7 +145,7 @@ export class DiskBlockStore implements BlockStore {
     const path = this.pathOf(blockId)
     const tmp = join(directory, 'tmp', `${blockId}.${this.#tmpCount++}`)
     await using undo = new AsyncDisposableStack()
-    // After the renames there is nothing left to remove; on a failing disk removing may fail too, and opening does it later.
+    // On a failing disk removing may fail too, and opening does it later.
     undo.defer(async () => {
       for (const left of [tmp, tmp + CHECKSUMS_SUFFIX]) {
         await fs.rm(left, { force: true }).catch(() => undefined)
@@ -169,6 +169,8 @@ export class DiskBlockStore implements BlockStore {
       this.#enter(blockId, checksums.sizeBytes, Date.now())
       await this.release(blockId)
     })
+    // Nothing is left to remove, and looking costs a small block much of its time.
+    undo.move()
     return { blockId, sizeBytes: checksums.sizeBytes, sha256: checksums.sha256 }
   }
 

@@ -34,6 +34,7 @@ export class StoreDisk {
   #failure: ShoalError | undefined
   #probing: Promise<boolean> | undefined
   readonly #fans = new Set<string>()
+  #measuring: Promise<number> | undefined
   #probes = 0
 
   constructor({ directory, peer, diskReserveBytes, fs = nodeFs }: StoreDiskOptions) {
@@ -83,7 +84,12 @@ export class StoreDisk {
   }
 
   async freeBytes(): Promise<number> {
-    return freeBytesOf(await this.fs.statfs(this.directory))
+    // Writes that begin together share one look.
+    this.#measuring ??= this.fs
+      .statfs(this.directory)
+      .then(freeBytesOf)
+      .finally(() => (this.#measuring = undefined))
+    return await this.#measuring
   }
 
   /** Throws DISK_FULL when no more than the reserve would be left. */
