@@ -15,28 +15,34 @@ import { homedir, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { localFailure } from '../files/local-file.ts'
 import { ARCHIVE_CACHE } from './config.ts'
-import type { LocalFile } from './local-files.ts'
+import { packageFiles, packageVersions, type LocalFile } from './local-files.ts'
 import { packedArchive, sha256, type PackedArchive } from './manifest.ts'
 import { platformText, thisPlatform } from './platform.ts'
 
 /** Files that go into one archive. */
 export interface ArchiveSource {
   folder: string
-  files: LocalFile[]
   /** Changes whenever the archive may change. */
   stamp: string
+  files(): Promise<LocalFile[]>
 }
 
-export function archiveSource(folder: string, unsorted: readonly LocalFile[]): ArchiveSource {
-  const files = unsorted.toSorted((a, b) => (a.path < b.path ? -1 : 1))
-  const packer = `2 ${process.versions['zstd']} ${platformText(thisPlatform())}`
-  return {
-    folder,
-    files,
-    stamp: sha256([packer, folder, ...files.map(file => `${file.path} ${file.version}`)].join('\0')),
-  }
+export async function packageSource(root: string): Promise<ArchiveSource> {
+  return { folder: root, stamp: stampOf(root, await packageVersions(root)), files: () => packageFiles(root) }
 }
 
+export function fileSource(folder: string, files: LocalFile[]): ArchiveSource {
+  const versions = files.map(({ path, version }) => `${path} ${version}`).sort()
+  return { folder, stamp: stampOf(folder, versions), files: async () => files }
+}
+
+function stampOf(folder: string, versions: readonly string[]): string {
+  const packer = `${RECORD_VERSION} ${process.versions['zstd']} ${platformText(thisPlatform())}`
+  return sha256(`${packer}\0${folder}\0${versions.join('\0')}`)
+}
+
+/** Raise it when archives or their records are made differently. */
+const RECORD_VERSION = 3
 const ARCHIVE = '.tar.zst'
 /** A younger archive may be about to be uploaded by another program. */
 const IN_USE_MS = 3_600_000
@@ -58,7 +64,11 @@ export class ArchiveCache {
   }
 
   /** @throws LOCAL_FILE */
-  async pack({ folder, files, stamp }: ArchiveSource, signal: AbortSignal): Promise<PackedArchive> {
+  async pack(
+    { folder, stamp }: ArchiveSource,
+    files: readonly LocalFile[],
+    signal: AbortSignal,
+  ): Promise<PackedArchive> {
     const { writeArchive } = await import('./write-archive.ts')
     const draft = join(this.#folder, `${randomBytes(8).toString('hex')}.part`)
     try {

@@ -7,10 +7,10 @@ import { localFailure, readLocal, type LocalSource } from '../files/local-file.t
 import { inParallel } from '../files/parallel.ts'
 import type { LocalProgress } from '../files/session-files.ts'
 import { uploadFile, type UploadOptions } from '../files/upload.ts'
-import { ArchiveCache, archiveSource, type ArchiveSource } from './archive-cache.ts'
+import { ArchiveCache, fileSource, packageSource, type ArchiveSource } from './archive-cache.ts'
 import { BUNDLES } from './config.ts'
 import { installedPackages, type InstalledPackages } from './installed-packages.ts'
-import { existingFiles, matchingFiles, packageFiles, type LocalFile } from './local-files.ts'
+import { existingFiles, matchingFiles, type LocalFile } from './local-files.ts'
 import { isWithin, sha256, type Archive, type Manifest } from './manifest.ts'
 import { UploadProgress } from './upload-progress.ts'
 
@@ -54,7 +54,7 @@ export class BundleBuilder {
     const packages: ArchiveSource[] = []
     for (const { root } of installed.packages) {
       signal?.throwIfAborted()
-      const source = this.#packageSources.get(root) ?? archiveSource(root, await packageFiles(root))
+      const source = this.#packageSources.get(root) ?? (await packageSource(root))
       this.#packageSources.set(root, source)
       packages.push(source)
     }
@@ -110,27 +110,27 @@ export class BundleBuilder {
     progress: UploadProgress,
     signal: AbortSignal | undefined,
   ): Promise<boolean> {
-    const changed: ArchiveSource[] = []
+    const changed = new Map<ArchiveSource, LocalFile[]>()
     for (const source of sources.filter(({ stamp }) => !this.#archives.has(stamp))) {
       const packed = this.#cache.recorded(source)
-      if (packed === undefined) changed.push(source)
+      if (packed === undefined) changed.set(source, await source.files())
       else this.#archives.set(source.stamp, { ...packed, folder: source.folder })
     }
-    if (changed.length === 0) return false
-    const bytes = sources.flatMap(({ files }) => files).reduce((sum, file) => sum + file.sizeBytes, 0)
+    if (changed.size === 0) return false
+    const sizes = sources.flatMap(
+      source => changed.get(source)?.map(file => file.sizeBytes) ?? this.#archiveOf(source).diskBytes,
+    )
+    const bytes = sizes.reduce((sum, more) => sum + more, 0)
     if (bytes > BUNDLES.bytesMax) throw tooLarge("the program's packages and files", bytes, BUNDLES.bytesMax)
     let done = 0
-    progress.packing(done, changed.length)
-    try {
-      await inParallel(changed, BUNDLES.archivesAtOnce, signal, async (source, stop) => {
-        this.#archives.set(source.stamp, { ...(await this.#cache.pack(source, stop)), folder: source.folder })
-        progress.packing(++done, changed.length)
+    progress.packing(done, changed.size)
+    await inParallel(changed, BUNDLES.archivesAtOnce, signal, async ([source, files], stop) => {
+      this.#archives.set(source.stamp, {
+        ...(await this.#cache.pack(source, files, stop)),
+        folder: source.folder,
       })
-    } catch (error) {
-      // A package may have changed since it was listed. The next job lists it again.
-      for (const { folder } of changed) this.#packageSources.delete(folder)
-      throw error
-    }
+      progress.packing(++done, changed.size)
+    })
     return true
   }
 
@@ -167,7 +167,10 @@ export class BundleBuilder {
     onBytes(0)
     await inParallel(missing, BUNDLES.archivesAtOnce, signal, async ([hash, source], stop) => {
       const archive = this.#archiveOf(source)
-      if (!(await this.#cache.has(archive, stop)) && (await this.#cache.pack(source, stop)).hash !== hash)
+      if (
+        !(await this.#cache.has(archive, stop)) &&
+        (await this.#cache.pack(source, await source.files(), stop)).hash !== hash
+      )
         throw localFailure(source.folder, 'read', new Error('it has changed; run the program again'))
       const local = await readLocal(this.#cache.pathOf(archive))
       await this.#store(local, `${BUNDLES.archives}/${hash}`, { signal: stop, onBytes })
@@ -199,10 +202,8 @@ function fileSources(
     sizeBytes >= BUNDLES.ownArchiveBytesMin ? 'large' : 'small',
   )
   return [
-    ...large
-      .sort((a, b) => (a.path < b.path ? -1 : 1))
-      .map(file => archiveSource(dirname(file.path), [file])),
-    ...(small[0] === undefined ? [] : [archiveSource(parse(small[0].path).root, small)]),
+    ...large.sort((a, b) => (a.path < b.path ? -1 : 1)).map(file => fileSource(dirname(file.path), [file])),
+    ...(small[0] === undefined ? [] : [fileSource(parse(small[0].path).root, small)]),
   ]
 }
 

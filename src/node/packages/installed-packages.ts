@@ -1,9 +1,8 @@
-import { readFileSync, realpathSync } from 'node:fs'
-import { dirname, join, parse, sep } from 'node:path'
+import { existsSync, readFileSync, realpathSync } from 'node:fs'
+import { dirname, join, normalize, parse, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { z } from 'zod'
 import { ShoalError } from '../../base/index.ts'
-import { findPackage } from '../../rdd/client.ts'
 import { localFailure } from '../files/local-file.ts'
 import type { InstalledPackage, Manifest } from './manifest.ts'
 
@@ -49,10 +48,6 @@ export function installedPackages({ imported, named, folders }: WantedPackages):
   const roots = new Set(imported.keys())
   const shoal = new Set(roots.delete(SHOAL_ROOT) ? [SHOAL_ROOT] : [])
   const links = new Map<string, string>()
-  const locate = (name: string, from: string): { path: string; real: string } | undefined => {
-    const path = findPackage(name, from)?.root
-    return path === undefined ? undefined : { path, real: realpathSync.native(path) }
-  }
   const add = ({ path, real }: { path: string; real: string }): string => {
     // A linked checkout of Shoal may have the program below it, so its own path stays a folder.
     if (real === SHOAL_ROOT) shoal.add(path)
@@ -99,6 +94,14 @@ export function installedPackages({ imported, named, folders }: WantedPackages):
     shoal: [...shoal].sort(),
     named: namedRoots,
   }
+}
+
+/** Reads no manifest, unlike `findPackage`: this runs for every dependency of every package. */
+function locate(name: string, from: string): { path: string; real: string } | undefined {
+  const path = `${from === sep ? '' : from}${NODE_MODULES}${name}`
+  if (existsSync(`${path}${sep}package.json`))
+    return { path: normalize(path), real: realpathSync.native(path) }
+  return dirname(from) === from ? undefined : locate(name, dirname(from))
 }
 
 /** The user's own folder, which may contain anything. Its code is sent as modules of the program. */

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, statSync, type Stats } from 'node:fs'
+import { existsSync, readdirSync, statSync, type Dirent, type Stats } from 'node:fs'
 import { glob } from 'node:fs/promises'
 import { basename, dirname, join, resolve, sep } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
@@ -19,12 +19,36 @@ export interface LocalFile {
 
 /** Files are listed synchronously, which is several times faster. The event loop gets a turn after so many. */
 const FILES_PER_TURN = 1_000
+/** Type declarations and source maps: often half of a package's files. */
+const NOT_RUN = /\.(d\.[cm]?ts|[cm]?[jt]s\.map)$/
 const ENV_FILE = /^\.env(\.|$)|\.env$/
 
 /** The files of an installed package, without its nested packages. @throws LOCAL_FILE */
 export async function packageFiles(root: string): Promise<LocalFile[]> {
   const nested = join(root, 'node_modules')
   return await filesBelow([root], path => path === nested)
+}
+
+/**
+ * Texts that change whenever the package does. Every program does this for all its packages, so it reads the times only of
+ * files that can affect a task. @throws LOCAL_FILE
+ */
+export async function packageVersions(root: string): Promise<string[]> {
+  const versions: string[] = []
+  const folders = [root]
+  for (const folder of folders) {
+    versions.push(folder)
+    for (const entry of entriesOf(folder)) {
+      const { name } = entry
+      const path = folder + sep + name
+      if (folder === root && name === 'node_modules') continue
+      if (entry.isDirectory()) folders.push(path)
+      else if (!entry.isFile()) versions.push(JSON.stringify(await filesBelow([path], () => false)))
+      else versions.push(NOT_RUN.test(name) ? name : `${name} ${versionOf(statOf(path))}`)
+      if (versions.length % FILES_PER_TURN === 0) await setImmediate()
+    }
+  }
+  return versions
 }
 
 /** The files that `runtimeEnv.files` stands for, each once. @throws CONFIG_INVALID, LOCAL_FILE */
@@ -90,15 +114,19 @@ async function filesBelow(
     const inside = [...above, `${stats.dev} ${stats.ino}`]
     if (above.includes(inside.at(-1)!)) continue
     const prefix = path.endsWith(sep) ? path : path + sep
-    for (const name of namesIn(path))
+    for (const { name } of entriesOf(path))
       if (!isSkipped(prefix + name, name)) pending.push([prefix + name, inside])
   }
   return files
 }
 
-function fileOf(path: string, { size, mode, mtimeMs, ctimeMs, ino }: Stats): LocalFile {
-  const version = `${size} ${mode} ${mtimeMs} ${ctimeMs} ${ino}`
-  return { path, sizeBytes: size, isExecutable: (mode & 0o100) !== 0, version }
+function fileOf(path: string, stats: Stats): LocalFile {
+  return { path, sizeBytes: stats.size, isExecutable: (stats.mode & 0o100) !== 0, version: versionOf(stats) }
+}
+
+function versionOf(stats: Stats | undefined): string {
+  if (stats === undefined) return ''
+  return `${stats.size} ${stats.mtimeMs} ${stats.ctimeMs} ${stats.ino}`
 }
 
 function statOf(path: string): Stats | undefined {
@@ -110,9 +138,9 @@ function statOf(path: string): Stats | undefined {
   }
 }
 
-function namesIn(folder: string): string[] {
+function entriesOf(folder: string): Dirent[] {
   try {
-    return readdirSync(folder)
+    return readdirSync(folder, { withFileTypes: true })
   } catch (error) {
     throw localFailure(folder, 'read', error)
   }

@@ -23,10 +23,11 @@ const BINARY_BYTES_MAX = 256 * 2 ** 20
  */
 export async function writeArchive(
   folder: string,
-  files: readonly LocalFile[],
+  unsorted: readonly LocalFile[],
   target: string,
   signal: AbortSignal,
 ): Promise<PackedArchive> {
+  const files = unsorted.toSorted((a, b) => (a.path < b.path ? -1 : 1))
   const hash = createHash('sha256')
   let sizeBytes = 0
   try {

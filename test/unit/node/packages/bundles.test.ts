@@ -5,6 +5,7 @@ import {
   readdirSync,
   readFileSync,
   realpathSync,
+  rmSync,
   statSync,
   writeFileSync,
 } from 'node:fs'
@@ -65,7 +66,7 @@ async function bundleOf(...names: string[]): Promise<Bundle> {
 function peerCache(diskBytes?: number): BundleCache {
   const cache = new BundleCache({
     directory: join(folder.directory, 'peer'),
-    packages: new Packages(join(folder.directory, 'cache')),
+    packages: new Packages(import.meta.dirname),
     peer: { id: 'id', name: 'p1' },
     readFile: (path, signal) => fs.get(path, { signal }),
     diskBytes,
@@ -93,6 +94,18 @@ test('a bundle grows with its program, and a plan that needs nothing gets none',
   const named = program({ files: [folder.write('words.txt', '')] })
   expect(await named.bundleFor({ ...planOf(), closures: [] }, {})).toBeUndefined()
   expect(await named.bundleFor(planOf(), {})).toBeDefined()
+})
+
+test('the next program packs a package again only when it has changed', async () => {
+  folder.install('a', {}, { 'lib/index.js': 'one' })
+  const first = await bundleOf('a')
+  const local = join(folder.directory, 'cache/shoal/packages')
+  const packed = (): string[] => readdirSync(local).filter(name => name.endsWith('.zst'))
+  for (const name of packed()) rmSync(join(local, name))
+  expect(await bundleOf('a')).toEqual(first)
+  expect(packed()).toEqual([])
+  folder.write('node_modules/a/lib/index.js', 'patched')
+  expect(await bundleOf('a')).not.toEqual(first)
 })
 
 test('files arrive with their names, bytes and executable bits, and an edit uploads no large file again', async () => {
