@@ -25,6 +25,7 @@ import { scans } from './sql/scans.ts'
 import { sqlMemory, type SqlMemoryOptions } from './sql/sql-memory.ts'
 import { survival } from './failures/survival.ts'
 import { tables, tablesSurvival, type TablesOptions } from './sql/tables.ts'
+import { thumbnails } from './thumbnails.ts'
 import { workers } from './workers.ts'
 
 type BenchOptions = MemoryOptions & PeersOptions & SqlMemoryOptions & TablesOptions
@@ -51,6 +52,7 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   survival,
   tables,
   'tables-survival': tablesSurvival,
+  thumbnails,
   workers,
 }
 
