@@ -53,6 +53,8 @@ export interface DetachedPorts {
     },
     options: AbortOptions,
   ): Promise<WireError | undefined>
+  /** Resolves when this peer has applied all that is committed. */
+  readBarrier(options: AbortOptions): Promise<void>
   /** Deletes a path without the trash. It is no error when nothing is there. */
   remove(path: string, options: AbortOptions): Promise<void>
   /** False while some peers do not know this command. */
@@ -252,10 +254,14 @@ export class DetachedDriver {
   /** Begins every duty that is not under way yet. */
   look(): void {
     if (this.#stopped.signal.aborted) return
+    for (const duty of this.#duties()) void this.#begin(duty)
+  }
+
+  #duties(): DetachedEffect[] {
     const jobs = this.#ports.jobs().filter(({ detached }) => detached !== undefined)
     const directories = this.#ports.list(DETACHED_ROOT) ?? []
-    if (jobs.length === 0 && directories.length === 0 && this.#taken.size === 0) return
-    const duties = reconcileDetached({
+    if (jobs.length === 0 && directories.length === 0 && this.#taken.size === 0) return []
+    return reconcileDetached({
       nowMs: this.#ports.epochMs(),
       ledMs: this.#ledMs,
       sinceAgedMs: this.#agedMs === undefined ? undefined : this.#ledMs - this.#agedMs,
@@ -268,7 +274,6 @@ export class DetachedDriver {
       hasParts: job => this.#ports.exists(partsDirectory(job)),
       orphanMs: DETACHED_DRIVER.orphanMs,
     })
-    for (const duty of duties) void this.#begin(duty)
   }
 
   async #begin(duty: DetachedEffect): Promise<void> {
@@ -331,7 +336,10 @@ export class DetachedDriver {
         )
         break
       case 'remove':
-        await this.#ports.remove(duty.directory, { signal })
+        // A peer that has just started may lead while it still replays the log, and see a directory before its job.
+        await this.#ports.readBarrier({ signal })
+        if (this.#duties().some(due => nameOf(due) === nameOf(duty)))
+          await this.#ports.remove(duty.directory, { signal })
         break
     }
   }

@@ -33,6 +33,8 @@ class World {
   loses: (what: string) => boolean = () => false
   /** Not carried out: as without a leader. */
   refuses: (what: string) => boolean = () => false
+  /** Applies entries that are committed, but not applied yet. */
+  catchUp: () => void = () => {}
   /** Outputs that log entries made visible. */
   commits = 0
   #index = 0
@@ -112,6 +114,7 @@ class World {
             if (result.ok && before === undefined) this.commits += 1
             return result.ok ? undefined : result.error
           }),
+        readBarrier: () => ask('barrier', () => this.catchUp()),
         remove: path => ask('remove', () => void this.apply({ type: 'rm', path, recursive: true })),
         allows: () => this.mayAge,
         epochMs: () => this.epochMs,
@@ -307,4 +310,13 @@ test('a directory that no job claims goes in the end, and not while its client m
   world.epochMs += 1
   keeper.tick(500)
   await vi.waitFor(() => expect(world.namespace.list('/.jobs')).toEqual([]), PATIENCE)
+})
+
+test('a leader that still replays the log leaves the old directory of a job that it has not seen yet', async () => {
+  world.prepare('a/1')
+  world.epochMs += DETACHED_DRIVER.orphanMs
+  world.catchUp = () => world.detach('a/1')
+  world.keeper().look()
+  await vi.waitFor(() => expect(world.taken).toHaveLength(1), PATIENCE)
+  expect(world.namespace.exists(partsDirectory({ jobId: 'a/1' }))).toBe(true)
 })
