@@ -164,6 +164,7 @@ function detachedPorts(meshLog: MeshLog, files: FileService, log: Logger): Detac
       )
       return result.ok ? undefined : result.error
     },
+    readBarrier: options => meshLog.readBarrier(options),
     remove: async (path, options) => {
       const result = await meshLog.proposeDht({ type: 'rm', path, recursive: true }, options)
       if (!result.ok)
