@@ -9,13 +9,13 @@ import { PackageFolder } from './package-folder.ts'
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url))
 const PACKAGES =
-  'ajv cheerio date-fns dayjs decimal.js lodash lru-cache luxon marked p-limit pino tsx turndown vitest xxhash-wasm zod'
+  'ajv cheerio date-fns dayjs decimal.js lodash lru-cache luxon marked p-limit pino turndown vitest xxhash-wasm zod'
 
 export const IDIOMS = readdirSync(join(ROOT, 'test/fixtures/idioms')).filter(name => name.endsWith('.ts'))
 
 const COMMANDS = {
   node: [],
-  tsx: ['--import', 'tsx'],
+  tsx: ['--import', import.meta.resolve('tsx')],
   vitest: [join(ROOT, 'node_modules/vitest/vitest.mjs'), 'run', '--disableConsoleIntercept'],
   shoal: [join(ROOT, 'bin/shoal.js')],
 }

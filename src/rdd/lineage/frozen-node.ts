@@ -35,6 +35,12 @@ export interface GroupModules extends JobModules {
   warn(text: string): void
 }
 
+export interface ClosureModules {
+  modules?: GroupModules
+  /** What else decides the function's results. An earlier shuffle is reused only while this is the same. */
+  state?: readonly unknown[]
+}
+
 /** A captured function. It gets its id when a plan is made. */
 export class FrozenClosure implements ClosureRef {
   readonly kind = 'closure'
@@ -47,16 +53,18 @@ export class FrozenClosure implements ClosureRef {
   readonly group: symbol
   shares: ClosureLinks | undefined
   /** What workers run first for the functions of its group. */
-  modules: GroupModules | undefined
+  readonly modules: GroupModules | undefined
 
   constructor(
     bytes: Uint8Array,
     group: symbol,
     packages: readonly PackageNeed[],
     handles: readonly SharedHandle[] = [],
+    { modules, state = [] }: ClosureModules = {},
   ) {
     this.bytes = bytes
-    this.hash = sha256(bytes)
+    this.hash = sha256(state.length === 0 ? bytes : pack([bytes, state]))
+    this.modules = modules
     this.group = group
     this.packages = packages
     this.handles = handles

@@ -6,12 +6,12 @@ import {
   type TracedClosure,
 } from '../closure/index.ts'
 import type { Action, CombineSpec, FunctionRef, Step } from '../plan/plan.ts'
-import { FrozenClosure, type GroupModules } from './frozen-node.ts'
+import { FrozenClosure, type ClosureModules, type GroupModules } from './frozen-node.ts'
 import type { LineageAction, LineageCombine, LineageFn, LineageStep, UserFunction } from './lineage.ts'
 import type { CaptureEnvironment } from './operand.ts'
 
 /** By the bytes of a closure, which is all that a later plan has of it. */
-const modulesOf = new WeakMap<Uint8Array, GroupModules>()
+const modulesOf = new WeakMap<Uint8Array, ClosureModules>()
 /** Each action finds the same in the program's modules, and a context reports it once. */
 const warned = new WeakMap<CaptureEnvironment['capture'], Set<string>>()
 let serials = 0
@@ -48,14 +48,10 @@ export class PlanFunctions {
     const modules = job.modules && { ...job.modules, serial: ++serials, warn }
     for (const [i, fn] of [...fresh.keys()].entries()) {
       const captured = job.closures[i]!
-      const closure = new FrozenClosure(
-        encodeClosure(captured),
-        this.#group,
-        captured.packages,
-        captured.shared,
-      )
-      closure.modules = modules
-      if (modules !== undefined) modulesOf.set(closure.bytes, modules)
+      const { packages, shared } = captured
+      const needs = modules && { modules, state: stateOf(captured, modules) }
+      const closure = new FrozenClosure(encodeClosure(captured), this.#group, packages, shared, needs)
+      if (needs !== undefined) modulesOf.set(closure.bytes, needs)
       this.#captured.set(fn, { closure, trace: captured.trace })
     }
     const all = [...this.#captured.values()]
@@ -69,9 +65,14 @@ export class PlanFunctions {
       return this.#captured.get(fn.fn)!.closure
     }
     if (fn.kind === 'captured') {
-      const closure = new FrozenClosure(fn.closure, Symbol('a function of an earlier plan'), fn.packages)
+      const closure = new FrozenClosure(
+        fn.closure,
+        Symbol('a function of an earlier plan'),
+        fn.packages,
+        [],
+        modulesOf.get(fn.closure),
+      )
       closure.shares = fn.links
-      closure.modules = modulesOf.get(fn.closure)
       return closure
     }
     const { kind, name, fns, args } = fn
@@ -108,6 +109,14 @@ export class PlanFunctions {
   ofAction(action: LineageAction, operator: string): Action {
     return 'fn' in action ? { ...action, fn: this.take(action.fn, operator) } : action
   }
+}
+
+/** The copied variables that values from modules read, and the calls of `everywhere`, which may configure packages. */
+function stateOf({ nodes, packages }: TracedClosure, { workers }: GroupModules): unknown[] {
+  const isImporting = nodes.some(({ kind }) => kind === 'imported')
+  if (!isImporting && packages.length === 0) return []
+  const calls = workers.steps.flatMap(step => (step.kind === 'everywhere' ? [step.id] : []))
+  return [...calls, ...(isImporting ? workers.copies : [])]
 }
 
 function usersOf(fn: LineageFn): UserFn[] {

@@ -9,6 +9,7 @@ import { realPath } from '../packages/package-files.ts'
 import { placeIn } from '../source-lines.ts'
 import { ModuleSyntax, type VariableSyntax } from '../syntax/module-syntax.ts'
 import type { ModuleFormat } from '../worker-modules.ts'
+import { LoadWatch } from './load-watch.ts'
 import { resolveInVite, viteModules, vitestFile } from './vitest-modules.ts'
 
 /** The program's own modules: those outside of `node_modules`, learnt after they were loaded. Nothing runs twice. */
@@ -33,6 +34,7 @@ const byScript = new Map<string, OwnModule | undefined>()
 const cells: OwnModule[] = []
 const entries = new Set<string>()
 const require = createRequire(import.meta.url)
+let watch: LoadWatch | undefined
 
 export class OwnModule {
   readonly url: string
@@ -115,7 +117,7 @@ export class OwnModule {
 function resolveFrom(specifier: string, parentURL: string): string {
   const hooks = registerHooks({ resolve: (_, context, next) => next(specifier, { ...context, parentURL }) })
   try {
-    return import.meta.resolve('./asked')
+    return import.meta.resolve(specifier)
   } finally {
     hooks.deregister()
   }
@@ -143,11 +145,18 @@ function isOwn(url: string): boolean {
 
 /** All that are loaded now, and the cells. Each text is read once. */
 export function ownModules(): OwnModule[] {
-  if (byScript.size === 0) markMain()
-  const add = (url: string, format: ModuleFormat, read: () => string): OwnModule =>
-    modules.get(url) ?? modules.set(url, new OwnModule(url, format, read)).get(url)!
   for (const { url, code } of viteModules())
     if (code !== undefined && isOwn(url)) add(url, 'vite', () => code)
+  if ((watch ??= new LoadWatch()).take()) readScripts()
+  return [...modules.values(), ...cells]
+}
+
+function add(url: string, format: ModuleFormat, read: () => string): OwnModule {
+  return modules.get(url) ?? modules.set(url, new OwnModule(url, format, read)).get(url)!
+}
+
+function readScripts(): void {
+  if (byScript.size === 0) markMain()
   const scripts = scriptSources(({ scriptId, url, isModule }) => {
     if (byScript.has(scriptId)) return false
     byScript.set(scriptId, modules.get(url))
@@ -167,7 +176,6 @@ export function ownModules(): OwnModule[] {
     const { href } = pathToFileURL(file)
     if (isOwn(href)) add(href, 'commonjs', () => textOfFile(file))
   }
-  return [...modules.values(), ...cells]
 }
 
 function textOfFile(file: string): string {
@@ -181,6 +189,7 @@ function textOfFile(file: string): string {
 /** The own module that a script is, if it is one. */
 export function moduleOfScript({ scriptId }: Pick<InspectedLocation, 'scriptId'>): OwnModule | undefined {
   if (!byScript.has(scriptId)) ownModules()
+  if (!byScript.has(scriptId)) readScripts()
   return byScript.get(scriptId)
 }
 

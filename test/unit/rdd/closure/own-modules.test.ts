@@ -43,6 +43,17 @@ test('a function that can be copied runs no module, whatever else its module has
   expect((await run(f)).plan).not.toContain('beside.mjs')
 })
 
+test('a module with a setting counts from when the program has loaded it', async () => {
+  project.copyDayjs('late')
+  const { f } = await project.program<Exports>(
+    'late/year.mjs',
+    `import dayjs from 'dayjs'\nexport const f = n => dayjs(n).year()`,
+  )
+  expect((await run(f)).plan).toMatch(/\npackages that travel: dayjs [\d.]+$/)
+  await project.program('late/setup.mjs', `import dayjs from 'dayjs'\ndayjs.locale('en')`)
+  expect((await run(f)).plan).toMatch(/\nmodules that run on workers: \S*late\/setup\.mjs$/)
+})
+
 test('data files travel with their module, but not those of variables', async () => {
   for (const file of ['a.txt', 'b.txt', '.env.local']) project.write(`files/${file}`, '')
   const { f } = await project.program<Exports>(
@@ -102,6 +113,24 @@ test('a persisted RDD warns when a variable of its module has changed', async ()
   set(2)
   await cached.map(f).count()
   expect(warnings).toEqual([expect.stringMatching(/^factor has changed since a persisted RDD was computed/)])
+})
+
+test('a shuffle is reused until a variable of its module changes', async () => {
+  const { f, set } = await project.program<Exports>(
+    'shuffled.mjs',
+    `let factor = 1
+    const scale = new (class { #on = true; of(n) { return n * factor } })()
+    export const f = n => scale.of(n), set = value => void (factor = value)`,
+  )
+  await using mesh = createLocal()
+  const calls = mesh.accumulator(0)
+  const shuffled = mesh
+    .range(1, 2)
+    .map(n => (calls.add(1), f(n)))
+    .repartition(1)
+  expect([await shuffled.collect(), await shuffled.collect(), calls.value]).toEqual([[1], [1], 1])
+  set(2)
+  expect(await shuffled.collect()).toEqual([2])
 })
 
 const ownSet = new WeakSet()
