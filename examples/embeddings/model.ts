@@ -22,5 +22,5 @@ export async function embed(
 ): Promise<(Sentence & { vector: number[] })[]> {
   const texts = rows.map(({ text }) => text)
   const vectors: number[][] = (await model(texts, { pooling: 'mean', normalize: true })).tolist()
-  return rows.map((row, i) => ({ ...row, vector: vectors[i]! }))
+  return rows.map((row, i) => ({ ...row, vector: vectors[i] }))
 }

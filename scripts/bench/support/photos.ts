@@ -14,8 +14,9 @@ export async function writePhotos(directory: string, count: number): Promise<voi
   await mkdir(directory, { recursive: true })
   for (let i = 0; i < count; i++) {
     if (i < DISTINCT) {
-      const pixels = Uint8Array.from({ length: GRAIN.width * GRAIN.height * GRAIN.channels }, () =>
-        256 * random.next(),
+      const pixels = Uint8Array.from(
+        { length: GRAIN.width * GRAIN.height * GRAIN.channels },
+        () => 256 * random.next(),
       )
       photos.push(await sharp(pixels, { raw: GRAIN }).resize(1024, 768).jpeg().toBuffer())
     }
