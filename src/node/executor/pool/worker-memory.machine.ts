@@ -16,12 +16,14 @@ export interface MemoryLook {
   peerBytes: number
   /** What the machine, or the container, has left. */
   availableBytes: number
+  /** The workers that have no task. */
+  idle: readonly number[]
 }
 
 export type MemoryVerdict =
   /** `short`: tasks are to spill rather than grow. */
   | { type: 'fine' | 'short' }
-  /** This worker has the most. `heldBytes`: beyond what it took when idle. */
+  /** This worker must go. `heldBytes`: beyond what it took when idle. */
   | { type: 'over'; worker: number; heldBytes: number }
 
 interface Worker {
@@ -38,7 +40,8 @@ const FAR_OVER_SHARE = 1.25
 
 /**
  * Decides from what the system says that processes have whether a worker must go: estimates and heaps know nothing of
- * buffers and native code. The one that has the most goes, for the others have a right to their part.
+ * buffers and native code. The one that has the most goes, for the others have a right to their part. Idle
+ * workers go first if that is enough: they may hold the models of programs that run nothing now.
  */
 export class WorkerMemoryMachine {
   readonly #options: WorkerMemoryOptions
@@ -69,17 +72,20 @@ export class WorkerMemoryMachine {
     return known === undefined ? 0 : Math.max(0, known.bytes - known.idleBytes)
   }
 
-  look({ peerBytes, availableBytes }: MemoryLook): MemoryVerdict {
+  look({ peerBytes, availableBytes, idle }: MemoryLook): MemoryVerdict {
     const { bytesMax, reserveBytes, workers } = this.#options
     const numbers = [...this.#workers.keys()]
     const held = numbers.reduce((sum, worker) => sum + this.heldBytes(worker), Math.max(0, peerBytes))
     const isStarved = availableBytes < reserveBytes
     this.#overLooks = held > bytesMax || isStarved ? this.#overLooks + 1 : 0
     if (this.#overLooks >= OVER_LOOKS || held > FAR_OVER_SHARE * bytesMax) {
-      const worker = numbers.sort((a, b) => this.heldBytes(b) - this.heldBytes(a))[0]
+      numbers.sort((a, b) => this.heldBytes(b) - this.heldBytes(a))
+      const idleBytes = idle.reduce((sum, worker) => sum + this.heldBytes(worker), 0)
+      const isIdleEnough = idleBytes >= Math.max(held - bytesMax, reserveBytes - availableBytes)
+      const worker = isIdleEnough ? numbers.find(worker => idle.includes(worker)) : numbers[0]
       const heldBytes = worker === undefined ? 0 : this.heldBytes(worker)
       // Below its even part it is not the one to blame: the peer is, or another process of the machine.
-      if (worker !== undefined && heldBytes > bytesMax / 2 / workers) {
+      if (worker !== undefined && (isIdleEnough || heldBytes > bytesMax / 2 / workers)) {
         this.#overLooks = 0
         return { type: 'over', worker, heldBytes }
       }

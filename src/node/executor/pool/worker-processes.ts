@@ -216,6 +216,9 @@ export class WorkerProcesses implements TaskHosts {
       peerBytes: residentBytes() - this.#peerIdleBytes,
       // Of a container the system counts files that were read, too: there the budget is what holds.
       availableBytes: freemem(),
+      idle: [...this.#working].flatMap(([worker, { idleSinceMs }]) =>
+        idleSinceMs === undefined ? [] : [worker],
+      ),
     })
     if (verdict.type === 'over') {
       const { worker, heldBytes } = verdict

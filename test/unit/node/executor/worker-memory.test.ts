@@ -1,7 +1,10 @@
 import { expect, test } from 'vitest'
-import { WorkerMemoryMachine } from '../../../../src/node/executor/pool/worker-memory.machine.ts'
+import {
+  WorkerMemoryMachine,
+  type MemoryLook,
+} from '../../../../src/node/executor/pool/worker-memory.machine.ts'
 
-const quiet = { peerBytes: 0, availableBytes: 10_000 }
+const quiet: MemoryLook = { peerBytes: 0, availableBytes: 10_000, idle: [] }
 
 function two(): WorkerMemoryMachine {
   const memory = new WorkerMemoryMachine({ bytesMax: 1_000, workers: 2, reserveBytes: 500 })
@@ -48,10 +51,22 @@ test('far too much is not waited for', () => {
 })
 
 test('where the machine has nothing left the largest goes, but none that has little', () => {
-  const starved = { peerBytes: 0, availableBytes: 100 }
+  const starved = { ...quiet, availableBytes: 100 }
   const memory = two()
   memory.resident(0, 200)
   expect(looks(memory, 10, starved)).toEqual(Array<string>(10).fill('short'))
   memory.resident(0, 500)
   expect(memory.look(starved)).toEqual({ type: 'over', worker: 0, heldBytes: 400 })
+})
+
+test('idle workers go before a larger one that runs a task, if that is enough', () => {
+  const memory = two()
+  memory.ready(2, 100)
+  memory.resident(0, 1_000)
+  memory.resident(1, 300)
+  memory.resident(2, 340)
+  const look = { ...quiet, idle: [1, 2] }
+  expect(memory.look(look)).toEqual({ type: 'over', worker: 2, heldBytes: 240 })
+  memory.resident(0, 1_200)
+  expect(memory.look(look)).toEqual({ type: 'over', worker: 0, heldBytes: 1_100 })
 })
