@@ -1,11 +1,17 @@
 import { createHash } from 'node:crypto'
+import { addAbortListener } from 'node:events'
 import { decodeClosure, type ClosureLinks, type ReviveContext, type SharedPort } from '../../closure/index.ts'
 import type { ClosureRef, Plan } from '../../plan/plan.ts'
 
 /** Results that a worker keeps, unless running jobs use more. Each may be a model of gigabytes. */
 const RESULTS_MAX = 4
+/** A call that so many tasks have given up on may hang. One is no sign of that: `take` cancels tasks while a model loads. */
+const ABANDONED_MAX = 2
 
 type Revive = (closure: Uint8Array, context: ReviveContext) => Function
+
+/** The program's values, encoded, by module and name. */
+export type ModuleVariables = ReadonlyMap<string, Uint8Array>
 
 /** A setup function with one set of captured values. */
 interface Setup {
@@ -14,7 +20,11 @@ interface Setup {
    * instead of new copies: the result may be an instance of a captured class, and the setup may have filled a captured map.
    */
   readonly captured: Map<string, unknown>
+  /** The variables of the program's modules that it may have used. Undefined if it takes no value from a module. */
+  moduleVariables: ModuleVariables | undefined
   result: Promise<unknown> | undefined
+  /** Tasks that were cancelled while they waited for this result. */
+  abandoned: number
   /** Jobs that use it and have not ended. */
   jobs: number
 }
@@ -22,20 +32,34 @@ interface Setup {
 const setupOf = new WeakMap<Function, Setup>()
 
 /** Calls a setup function, unless this worker has its result or is waiting for it. */
-export function resultOfSetup(fn: () => unknown): Promise<unknown> {
+export async function resultOfSetup(fn: () => unknown, signal: AbortSignal): Promise<unknown> {
   const call = async (): Promise<unknown> => await fn()
   const setup = setupOf.get(fn)
-  if (setup === undefined) return call()
-  return (setup.result ??= call().catch((error: unknown) => {
-    setup.result = undefined
+  if (setup === undefined) return await call()
+  const result = (setup.result ??= call())
+  using _waiting = addAbortListener(signal, () => {
+    if (setup.result === result && ++setup.abandoned === ABANDONED_MAX) dropResult(setup)
+  })
+  try {
+    return await result
+  } catch (error) {
+    if (setup.result === result) dropResult(setup)
     throw error
-  }))
+  }
+}
+
+function dropResult(setup: Setup): void {
+  void setup.result?.then(dispose, () => {})
+  setup.result = undefined
+  setup.abandoned = 0
 }
 
 /** What a job with setup functions needs of the cache. */
 export interface JobSetups {
   /** Replaces the job's own way of reviving closures. */
   revive: Revive
+  /** The variables of the program's modules have these values while the job's tasks run. */
+  useVariables(variables: ModuleVariables): void
   /** Marks a task of the job as running. */
   beginTask(): Disposable
   end(): void
@@ -60,10 +84,11 @@ export class SetupCache {
       if (closure === undefined) continue
       const objects = uses.flatMap(use => use.links?.objects ?? [])
       const variables = uses.flatMap(use => use.links?.variables ?? [])
-      const { length } = decodeClosure(closure).nodes
+      const graph = decodeClosure(closure).nodes
       const setup = this.#use(closure, variables)
+      if (graph.some(({ kind }) => kind === 'imported')) setup.moduleVariables ??= new Map()
       // All of them, because a later job may share an object that this one does not.
-      const nodes = Array.from({ length }, (_, node): [number, number] => [node, links.unusedKey()])
+      const nodes = graph.map((_, node): [number, number] => [node, links.unusedKey()])
       links.add(setup, { objects: [...objects, ...nodes], variables })
       setups.set(closure, { setup, nodes })
     }
@@ -78,6 +103,11 @@ export class SetupCache {
         if (own !== undefined) setupOf.set(fn, own.setup)
         return fn
       },
+      useVariables(variables) {
+        for (const { setup } of setups.values())
+          if (setup.moduleVariables !== undefined && setup.result === undefined)
+            setup.moduleVariables = variables
+      },
       beginTask: () => {
         this.#running.push(jobShared)
         return { [Symbol.dispose]: () => void this.#running.splice(this.#running.indexOf(jobShared), 1) }
@@ -86,6 +116,21 @@ export class SetupCache {
         for (const { setup } of setups.values()) setup.jobs--
         this.#evict()
       },
+    }
+  }
+
+  /**
+   * Drops the results that depend on a variable of a module which a job changes. A closure only names such a variable, so
+   * its hash stays the same.
+   * @param replaced Those that had another value on this worker, which may be what a setup had put there.
+   */
+  dropStale(variables: ModuleVariables, replaced: ReadonlySet<string>): void {
+    const isChanged = ([name, old]: [string, Uint8Array]): boolean =>
+      replaced.has(name) || Buffer.compare(old, variables.get(name) ?? old) !== 0
+    for (const setup of this.#setups.values()) {
+      if (setup.result === undefined || setup.moduleVariables?.entries().some(isChanged) !== true) continue
+      dropResult(setup)
+      setup.captured.clear()
     }
   }
 
@@ -99,7 +144,13 @@ export class SetupCache {
     // A variable that was revived for one function alone cannot be shared later.
     const places = new Set(variables.map(([node, capture]) => `${node}.${capture}`))
     const key = [createHash('sha256').update(closure).digest('hex'), ...[...places].sort()].join(' ')
-    const setup = this.#setups.get(key) ?? { captured: new Map(), result: undefined, jobs: 0 }
+    const setup = this.#setups.get(key) ?? {
+      captured: new Map(),
+      moduleVariables: undefined,
+      result: undefined,
+      abandoned: 0,
+      jobs: 0,
+    }
     this.#setups.delete(key)
     this.#setups.set(key, setup)
     setup.jobs++
@@ -107,11 +158,11 @@ export class SetupCache {
   }
 
   #evict(): void {
-    for (const [key, { jobs, result }] of this.#setups) {
+    for (const [key, setup] of this.#setups) {
       if (this.#setups.size <= this.#resultsMax) return
-      if (jobs > 0) continue
+      if (setup.jobs > 0) continue
       this.#setups.delete(key)
-      void result?.then(dispose, () => {})
+      dropResult(setup)
     }
   }
 

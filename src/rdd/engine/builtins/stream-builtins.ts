@@ -64,7 +64,8 @@ function mapBatches(
   return async function* (chunks, _partition, signal, task) {
     let resource: Promise<unknown> | undefined
     for await (const rows of batchesOf(chunks, batchSize)) {
-      const loaded = setup && (await (resource ??= withRetries(() => resultOfSetup(setup), retries, signal)))
+      const loaded =
+        setup && (await (resource ??= withRetries(() => resultOfSetup(setup, signal), retries, signal)))
       if (signal.aborted) return
       task.checkCancelled()
       // Each try gets an array of its own, which it may empty or sort.
@@ -82,9 +83,9 @@ function mapBatches(
   }
 }
 
-/** `rows.map(async row => …)` gives promises, whose failure is that of the batch. */
+/** `rows.map(async row => …)` gives promises, whose failure is that of the batch. A copy, since the array may be reused. */
 function settled(results: unknown[]): unknown[] | Promise<unknown[]> {
-  return results.some(isPromise) ? Promise.all(results) : results
+  return results.some(isPromise) ? Promise.all(results) : results.slice()
 }
 
 async function* batchesOf(chunks: Chunks, size: number): AsyncGenerator<unknown[], void, undefined> {

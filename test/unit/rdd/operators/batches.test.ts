@@ -60,6 +60,17 @@ describe('mapBatches', () => {
     await expect(checked.count()).rejects.toThrow(/no 4, at .*batches\.test\.ts.*element \[ 4, 5 \]/)
   })
 
+  test('the array of results may be reused, also before an operator that buffers', async () => {
+    const doubled = mesh.range(0, 4, 1, 1).mapBatches(
+      (rows, out) => {
+        out.splice(0, out.length, ...rows.map(n => 2 * n))
+        return out
+      },
+      { batchSize: 2, setup: (): number[] => [] },
+    )
+    expect(await doubled.glom().collect()).toEqual([[0, 2, 4, 6]])
+  })
+
   test('bad options are refused at the call', () => {
     const rdd = mesh.range(3)
     expect(() => rdd.mapBatches(rows => rows, { batchSize: 0 })).toThrow(/batchSize must be/)
@@ -122,6 +133,24 @@ describe('setup', () => {
         .count(),
     ).toBe(3)
     expect(events).toHaveLength(3)
+  })
+
+  test('one that hangs is called again after two tasks have given up on it', async () => {
+    const { events, record } = recorder()
+    const setup = (): Promise<number> => (record('load') === 1 ? new Promise(() => {}) : Promise.resolve(7))
+    const rdd = mesh
+      .range(0, 1, 1, 1)
+      .map(() => record('row'))
+      .mapBatches((_, model) => [model], { setup })
+    for (const rows of [1, 2]) {
+      const stop = new AbortController()
+      const ended = rdd.collect(stop).catch(String)
+      await waitFor('the task to wait', () => events.length === rows + 1)
+      stop.abort(new Error('enough'))
+      expect(await ended).toMatch(/enough/)
+    }
+    expect(await rdd.collect()).toEqual([7])
+    expect(events).toEqual(['row', 'load', 'row', 'row', 'load'])
   })
 
   test('later actions share the classes, objects and variables that it captured', async () => {
