@@ -2,7 +2,9 @@ import { appendFileSync, existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
+import { createLocal } from '../../src/index.ts'
 import { callsIn } from '../support/counted-calls.ts'
+import { registry, settings } from '../support/model-registry.ts'
 import { useOwnPaths } from '../support/own-path.ts'
 import { isFull } from '../support/thorough.ts'
 import { useCluster } from '../support/use-cluster.ts'
@@ -40,6 +42,27 @@ test('three actions load a model once in each worker, and another program loads 
   expect(loadsIn(file).toSorted((a, b) => a - b)).toEqual([...workers].toSorted((a, b) => a - b))
   expect(workers.size).toBeLessThanOrEqual(3)
   expect((await workersOf(other)).filter(pid => workers.has(pid))).toEqual([])
+})
+
+test('a setup follows the variables of a module that runs on workers', async () => {
+  await using local = createLocal({ onWarning() {} })
+  const mesh = await cluster().connectWith({ onWarning() {} })
+  for (const program of [local, mesh]) {
+    const rows = program.range(0, 6, 1, 6)
+    const loads = program.accumulator(0)
+    const scaled = rows.mapBatches((_, factor) => [factor], {
+      setup: () => (loads.add(1), registry.factor()),
+    })
+    for (const factor of [2, 2, 3]) {
+      settings.factor = factor
+      expect(await scaled.sum()).toBe(6 * factor)
+    }
+    if (program === local) expect(loads.value).toBe(2)
+  }
+  const words = mesh
+    .range(0, 6, 1, 6)
+    .mapBatches(() => [registry.wordOf(0)], { setup: () => registry.loadWords() })
+  for (let action = 0; action < 2; action++) expect(await words.collect()).toEqual(Array(6).fill('zero'))
 })
 
 describe.runIf(isFull)('a detached save of vectors', () => {

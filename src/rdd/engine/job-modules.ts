@@ -1,11 +1,14 @@
 import { moduleRunner, preloadPackages, THIS_THREAD, type ReviveContext } from '../closure/index.ts'
 import type { Plan } from '../plan/plan.ts'
+import type { ModuleVariables } from './builtins/setup-cache.ts'
 
 /** What a worker has run of the program for one job. */
 export interface LoadedModules {
   warnings: readonly string[]
-  /** Gives the variables of these modules the values that they had when the job's action was called. */
-  refresh(context: ReviveContext): void
+  /** The values that the variables of these modules had when the job's action was called. */
+  variables: ModuleVariables
+  /** Gives the variables those values. @returns Those that had another. */
+  refresh(context: ReviveContext): Set<string>
 }
 
 /** Runs the modules of a plan, and loads its packages. Local tasks have all that already. */
@@ -16,9 +19,14 @@ export async function loadModules({
 }: Plan): Promise<LoadedModules | undefined> {
   let loaded: LoadedModules | undefined
   const wanted = modules && (await import('../plan/modules-codec.ts')).decodeModules(modules.bytes)
-  if (wanted !== undefined && wanted.thread !== THIS_THREAD) {
-    const { runModules, refreshCopies } = await moduleRunner()
-    loaded = { warnings: await runModules(wanted), refresh: context => refreshCopies(wanted.copies, context) }
+  if (wanted !== undefined) {
+    const runner = wanted.thread === THIS_THREAD ? undefined : await moduleRunner()
+    const keyOf = ({ name, url }: { name: string; url: string }): string => `${name} ${url}`
+    loaded = {
+      warnings: (await runner?.runModules(wanted)) ?? [],
+      variables: new Map(wanted.copies.map(copy => [keyOf(copy), copy.closure])),
+      refresh: context => new Set(runner?.refreshCopies(wanted.copies, context).map(keyOf)),
+    }
   }
   await preloadPackages([...closures, ...classes.map(({ closure }) => closure)])
   return loaded

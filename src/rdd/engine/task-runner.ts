@@ -53,7 +53,8 @@ export class TaskRunner {
       job = this.#jobOf(jobKey, plan)
       if (modules !== undefined && this.#refreshed !== jobKey) {
         this.#refreshed = undefined
-        modules.refresh({ shared: job.shared })
+        this.#setups.dropStale(modules.variables, modules.refresh({ shared: job.shared }))
+        job.setups?.useVariables(modules.variables)
         this.#refreshed = jobKey
       }
     } catch (error) {

@@ -158,7 +158,7 @@ export class LocalRunner implements JobRunner {
     const id = { stage: stage.id, partition, attempt: 0, term: 0 }
     const written: Uint8Array[] = []
     const ports = this.#ports(outputs, written, options)
-    using _variables = setVariables(this.#envVars)
+    using _variables = await setVariables(this.#envVars, options)
     const ended = await this.#engine.runTask(job, plan, { id, root, sink, shuffles, holders: {} }, ports)
     const outcome =
       ended.type === 'map-file'

@@ -1,10 +1,29 @@
-/** The values that local tasks have replaced, with the number of tasks that still run. */
-const replaced = new Map<string, { original: string | undefined; tasks: number }>()
+import { raceAbort, type AbortOptions } from '../../base/deadline.ts'
 
-/** Sets environment variables in this process while a local task runs. */
-export function setVariables(variables: Readonly<Record<string, string>>): Disposable {
+interface Replaced {
+  original: string | undefined
+  value: string
+  /** Those that still run with the value. */
+  tasks: number
+  restored: PromiseWithResolvers<void>
+}
+
+const replaced = new Map<string, Replaced>()
+
+/** Sets environment variables in this process while a local task runs. It waits for tasks that run with other values. */
+export async function setVariables(
+  variables: Readonly<Record<string, string>>,
+  { signal }: AbortOptions,
+): Promise<Disposable> {
+  for (let other = conflictOf(variables); other !== undefined; other = conflictOf(variables))
+    await (signal === undefined ? other.restored.promise : raceAbort(other.restored.promise, signal))
   const entries = Object.entries(variables).map(([name, value]) => {
-    const entry = replaced.get(name) ?? { original: process.env[name], tasks: 0 }
+    const entry = replaced.get(name) ?? {
+      original: process.env[name],
+      value,
+      tasks: 0,
+      restored: Promise.withResolvers<void>(),
+    }
     entry.tasks++
     replaced.set(name, entry)
     process.env[name] = value
@@ -17,7 +36,14 @@ export function setVariables(variables: Readonly<Record<string, string>>): Dispo
         replaced.delete(name)
         if (entry.original === undefined) delete process.env[name]
         else process.env[name] = entry.original
+        entry.restored.resolve()
       }
     },
   }
+}
+
+function conflictOf(variables: Readonly<Record<string, string>>): Replaced | undefined {
+  for (const [name, entry] of replaced)
+    if (Object.hasOwn(variables, name) && variables[name] !== entry.value) return entry
+  return undefined
 }

@@ -12,6 +12,24 @@ test('local tasks have the named variables, and the program is left as it was', 
   expect(process.env).not.toHaveProperty('SHOAL_TEST_RATE')
 })
 
+test("local contexts that run at once do not see each other's values", async () => {
+  const ratesOf = async (rate: string): Promise<unknown[]> => {
+    await using mesh = createLocal({ runtimeEnv: { envVars: { SHOAL_TEST_RATE: rate } } })
+    return await mesh
+      .range(0, 2, 1, 2)
+      .mapAsync(async () => {
+        await new Promise(resolve => void setImmediate(resolve))
+        return process.env.SHOAL_TEST_RATE
+      })
+      .collect()
+  }
+  expect(await Promise.all([ratesOf('7'), ratesOf('19')])).toEqual([
+    ['7', '7'],
+    ['19', '19'],
+  ])
+  expect(process.env).not.toHaveProperty('SHOAL_TEST_RATE')
+})
+
 test.each([
   [{ envVars: { TOKEN: undefined } }, 'runtimeEnv.envVars.TOKEN is undefined'],
   [{ envVars: { RATE: 19 } }, 'runtimeEnv.envVars.RATE must be a string'],

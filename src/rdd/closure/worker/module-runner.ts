@@ -65,9 +65,11 @@ export async function runModules({ modules, steps, copies, classes }: WorkerModu
   return warnings
 }
 
-export function refreshCopies(copies: readonly VariableCopy[], context: ReviveContext): void {
-  for (const { url, name, isConstant, closure } of copies)
-    refreshVariable(topLevels.get(url) ?? {}, name, isConstant, reviveValue(closure, context))
+/** @returns Those whose variables had another value. */
+export function refreshCopies(copies: readonly VariableCopy[], context: ReviveContext): VariableCopy[] {
+  return copies.filter(({ url, name, isConstant, closure }) =>
+    refreshVariable(topLevels.get(url) ?? {}, name, isConstant, reviveValue(closure, context)),
+  )
 }
 
 async function run(step: ModuleStep): Promise<void> {

@@ -4,13 +4,19 @@ import { isObject } from '../value-shape.ts'
 /**
  * Gives a top-level variable the program's value. The object of a constant is changed in place, because values that the
  * module has made may hold on to it.
+ * @returns Whether it had another value.
  */
-export function refreshVariable(variables: object, name: string, isConstant: boolean, copy: unknown): void {
+export function refreshVariable(
+  variables: object,
+  name: string,
+  isConstant: boolean,
+  copy: unknown,
+): boolean {
   const own: unknown = Reflect.get(variables, name)
-  if (isDeepStrictEqual(own, copy)) return
+  if (isDeepStrictEqual(own, copy)) return false
   if (!isConstant || !isObject(own) || !isObject(copy) || !isRefillable(own, copy)) {
     Reflect.set(variables, name, copy)
-    return
+    return true
   }
   if (types.isMap(own) && types.isMap(copy)) {
     own.clear()
@@ -24,6 +30,7 @@ export function refreshVariable(variables: object, name: string, isConstant: boo
     const [old, wanted] = [own, copy].map(holder => Object.getOwnPropertyDescriptor(holder, key))
     if (!isDeepStrictEqual(old, wanted)) Reflect.defineProperty(own, key, wanted!)
   }
+  return true
 }
 
 function isRefillable(own: object, copy: object): boolean {
