@@ -286,7 +286,11 @@ describe('corrupt files', () => {
         whole.map((byte, i) => (i === at ? byte ^ 4 : byte)),
       )
       const rows = mesh.parquet('/f', IGNORE)
-      expect(await rows.count()).toBe(20 - 10 * (await rows.badRecords()).corruptFiles.length)
+      const { length: corrupt } = (await rows.badRecords()).corruptFiles
+      expect(await rows.count()).toBe(20 - 10 * corrupt)
+      expect(await mesh.parquet('/f').count().catch(String)).toEqual(
+        corrupt === 0 ? 20 : expect.stringContaining('{ ignoreCorruptFiles: true } skips such files'),
+      )
     }
   })
 

@@ -6,17 +6,27 @@ import { parquetHeader } from 'hyparquet/src/column.js'
  * Checks the pages of the column chunks that lie in some bytes of a file. The library trusts page headers: it loops forever
  * over one that lacks a length, and it ignores checksums.
  * @param start Where the bytes begin in the file.
+ * @param options.checksums Also verifies these, which reads every byte.
  * @throws Error for damage
  */
-export function checkPages(bytes: Uint8Array, start: number, chunks: readonly ColumnMetaData[]): void {
+export function checkPages(
+  bytes: Uint8Array,
+  start: number,
+  chunks: readonly ColumnMetaData[],
+  { checksums }: { checksums: boolean },
+): void {
   for (const chunk of chunks) {
     const from = Number(chunk.dictionary_page_offset || chunk.data_page_offset) - start
     const to = from + Number(chunk.total_compressed_size)
-    if (from >= 0 && from < bytes.length) checkChunk(bytes.subarray(from, to), chunk)
+    if (from >= 0 && from < bytes.length) checkChunk(bytes.subarray(from, to), chunk, checksums)
   }
 }
 
-function checkChunk(bytes: Uint8Array, { num_values: expected, path_in_schema: path }: ColumnMetaData): void {
+function checkChunk(
+  bytes: Uint8Array,
+  { num_values: expected, path_in_schema: path }: ColumnMetaData,
+  checksums: boolean,
+): void {
   const damaged = (what: string): Error => new Error(`column "${path.join('.')}" has ${what}`)
   const reader = { view: new DataView(bytes.buffer, bytes.byteOffset, bytes.length), offset: 0 }
   let values = 0
@@ -25,7 +35,7 @@ function checkChunk(bytes: Uint8Array, { num_values: expected, path_in_schema: p
     if (!countsOf(header).every(count => Number.isSafeInteger(count) && Number(count) >= 0))
       throw damaged('a damaged page header')
     const page = bytes.subarray(reader.offset, (reader.offset += header.compressed_page_size))
-    if (header.crc !== undefined && crc32(page) !== header.crc >>> 0)
+    if (checksums && header.crc !== undefined && crc32(page) !== header.crc >>> 0)
       throw damaged('a page with a wrong checksum')
     values += (header.data_page_header ?? header.data_page_header_v2)?.num_values ?? 0
   }

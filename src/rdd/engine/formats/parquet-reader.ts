@@ -98,14 +98,13 @@ export function parquetReader(options: ParquetOptions): FileReader {
       const convert = columns?.includes(name) === false ? undefined : converterOf(column, options)
       return convert === undefined ? [] : [{ name, convert }]
     })
-    const pages = input.drops?.ignoresCorruptFiles === true ? await import('./parquet-pages.ts') : undefined
+    const { checkPages } = await import('./parquet-pages.ts')
+    const checksums = input.drops?.ignoresCorruptFiles === true
     const rowsOf = async ({ group, rowStart, rowEnd }: PlacedGroup): Promise<unknown[]> => {
-      if (pages !== undefined) {
-        const wanted = group.columns.flatMap(({ meta_data: meta }) =>
-          meta === undefined || columns?.includes(meta.path_in_schema[0]!) === false ? [] : [meta],
-        )
-        file.check = (bytes, start) => pages.checkPages(bytes, start, wanted)
-      }
+      const wanted = group.columns.flatMap(({ meta_data: meta }) =>
+        meta === undefined || columns?.includes(meta.path_in_schema[0]!) === false ? [] : [meta],
+      )
+      file.check = (bytes, start) => checkPages(bytes, start, wanted, { checksums })
       const rows = await parquetReadObjects({
         file,
         metadata: stored,
