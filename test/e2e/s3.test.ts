@@ -93,6 +93,14 @@ describe.runIf(hasS3)('S3 on a mesh', () => {
     expect(again.stderr).toContain(`${bucket}/out/copy/_SUCCESS exists already; replace it with --overwrite`)
   })
 
+  test.runIf(isFull)('shoal sql reads from S3 and saves to it', async () => {
+    const bucket = await s3.bucket({ 'a.csv': 'n\n1\n2\n', 'out/old': 'old' })
+    const query = `select sum(n)::int as total from '${bucket}/a.csv'`
+    expect(await command('sql', query, '--out', `${bucket}/out`, '--overwrite')).toMatchObject({ code: 0 })
+    expect(await s3.keys(bucket)).toEqual(['a.csv', 'out/_SUCCESS', 'out/part-00000.parquet'])
+    expect(await mesh.parquet(`${bucket}/out`).collect()).toEqual([{ total: 3 }])
+  })
+
   test.runIf(isFull)('a detached save that fails or is cancelled leaves no upload', async () => {
     const bucket = await s3.bucket()
     const staged = Promise.withResolvers<'deny'>()

@@ -12,6 +12,7 @@ import {
   commitOutput,
   discardStaged,
   newOutput,
+  revertCommit,
   withCredentials,
   type S3Output,
 } from '../remote/s3-output.ts'
@@ -37,14 +38,22 @@ export async function saveToS3(
       )
   }
   const objects: StagedObject[] = []
+  let isCommitting = false
   try {
     const run = { signal, name, labels, isHelper, ordered: false }
     for await (const { rows } of partials(environment.runner, plan, run))
       for (const row of rows) objects.push(row as StagedObject)
+    isCommitting = true
     warnUnless(await commitOutput(output, objects, { signal }))
   } catch (error) {
     if (hasCode(error, 'ALREADY_EXISTS')) await discardStaged(output, objects)
-    else warnUnless(await abandonOutput(output, objects))
+    else {
+      warnUnless(await abandonOutput(output, objects))
+      if (isCommitting && !(await revertCommit(output, objects)))
+        environment.onWarning(
+          `${path}: the save failed while it committed, so some of its objects may be there`,
+        )
+    }
     throw error
   }
 }

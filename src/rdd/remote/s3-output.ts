@@ -149,6 +149,29 @@ export async function abandonOutput(output: S3Output, staged: readonly Upload[] 
   return false
 }
 
+/**
+ * Deletes the objects that a failed commit has completed, so that a repeated save does not add their rows twice. It never rejects.
+ * @returns false when some may remain. Those of an overwrite always do, because they have replaced others.
+ */
+export async function revertCommit(
+  { path, access, id, mode }: S3Output,
+  staged: readonly StagedObject[],
+): Promise<boolean> {
+  if (mode === 'overwrite') return false
+  try {
+    using signal = withDeadline('deleting objects', REMOTE.abortTimeoutMs)
+    const { bucket, prefix } = placeOf(S3Client.of(access), path, { signal })
+    const remove = async ({ key }: { key: string }): Promise<void> => {
+      if ((await bucket.head(key))?.writer?.startsWith(id) === true) await bucket.delete(key)
+    }
+    await remove({ key: prefix + SUCCESS_NAME })
+    await mapRequests(staged, remove)
+    return true
+  } catch {
+    return false
+  }
+}
+
 /** Aborts the unfinished uploads that have the names of this save. */
 async function sweep({ path, access, mode, ending }: S3Output, staged: readonly Upload[]): Promise<boolean> {
   const keys = new Set(staged.map(({ key }) => key))

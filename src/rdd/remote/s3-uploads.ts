@@ -82,7 +82,8 @@ class Uploader {
       const partBytes = REMOTE.partBytes * (1 + Math.floor(file.parts / PARTS_OF_ONE_SIZE))
       const taken = rest.subarray(0, partBytes - this.#heldBytes)
       rest = rest.subarray(taken.length)
-      this.#held.push(taken)
+      // A copy, because the user's function may fill the same buffer with the next file.
+      this.#held.push(new Uint8Array(taken))
       this.#heldBytes += taken.length
       if (this.#heldBytes === partBytes) await this.#sendPart(file)
     }

@@ -232,6 +232,48 @@ describe.runIf(hasS3)('S3', () => {
       })
     })
 
+    test('malformed records have their true lines, in whichever range they lie', async () => {
+      using _limits = withLimits({ blockBytes: 9000, chunkBytes: 1000, abortAfterMs: 0 })
+      const bad = [2, 1500, 2999]
+      const text = (line: (n: number) => string): string =>
+        LINES.map((_, at) => (bad.includes(at + 1) ? '{' : line(at + 1))).join('\r\n')
+      const json = text(n => `{"n":${n}}`)
+      const bucket = await s3.bucket({
+        'in/a.jsonl': json,
+        'in/b.jsonl.gz': gzipSync(json),
+        'a.csv': text(n => `${n},text`),
+      })
+      await using mesh = createLocal({ onWarning: () => {} })
+      const source = (maxErrors: number): RDD<unknown> =>
+        mesh.jsonLines(`${bucket}/in`, { mode: 'dropMalformed', maxErrors })
+      const rows = source(6)
+      expect(await rows.getNumPartitions()).toBeGreaterThan(3)
+      await rows.saveAsJsonLines(`${bucket}/out`)
+      expect(await mesh.jsonLines(`${bucket}/out`).count()).toBe(2 * 2997)
+      expect((await rows.badRecords()).examples.map(({ path, line }) => `${path}:${line}`)).toEqual(
+        ['a.jsonl', 'b.jsonl.gz'].flatMap(name => bad.map(line => `${bucket}/in/${name}:${line}`)),
+      )
+      const records = mesh.csv(`${bucket}/a.csv`, { header: true, mode: 'dropMalformed' })
+      expect((await records.badRecords()).examples.map(({ line }) => line)).toEqual(bad)
+      await expect(source(5).saveAsJsonLines(`${bucket}/none`)).rejects.toThrow('a.jsonl, line 1500')
+      expect((await s3.keys(bucket)).filter(key => key.startsWith('none'))).toEqual([])
+    })
+
+    test.each(['textFile', 'csv', 'parquet'] as const)(
+      '%s does not take a changed object for a corrupt file',
+      async source => {
+        const content = source === 'parquet' ? await parquetOf(1000) : gzipSync(TEXT)
+        const bucket = await s3.bucket({ a: content })
+        await using mesh = createLocal()
+        let reads = 0
+        s3.fault = async request =>
+          void (isRead(request) && ++reads === 2 && (await s3.put(`${bucket}/a`, content.subarray(0, 99))))
+        await expect(mesh[source](`${bucket}/a`, { ignoreCorruptFiles: true }).count()).rejects.toThrow(
+          `${bucket}/a was changed`,
+        )
+      },
+    )
+
     test('a job that waits for the server can be cancelled', async () => {
       const bucket = await s3.bucket({ 'a.txt': TEXT })
       await using mesh = createLocal()
@@ -326,6 +368,52 @@ describe.runIf(hasS3)('S3', () => {
       ).rejects.toThrow('saved twice')
       expect(await s3.keys(bucket)).toEqual(['_SUCCESS', 'a/large', 'empty'])
       expect(await s3.uploads(bucket)).toEqual([])
+    })
+
+    test('names may have any characters, and a function may reuse its buffer', async () => {
+      const bucket = await s3.bucket()
+      await using mesh = createLocal()
+      const names = ['a b', 'a%20b', 'a&b#c?d', 'a+b', 'é 日本']
+      const files = mesh.range(0, 1, 1, 1).mapPartitions(async function* () {
+        const bytes = new Uint8Array(1)
+        for (const [at, name] of names.entries()) yield [name, bytes.fill(65 + at)] as [string, Uint8Array]
+      })
+      await files.saveAsBinaryFiles(`${bucket}/x y+z`)
+      expect(await mesh.wholeTextFiles(`${bucket}/x y+z`).collect()).toEqual(
+        names.map((name, at) => [`${bucket}/x y+z/${name}`, String.fromCharCode(65 + at)]),
+      )
+    })
+
+    test.each(['errorIfExists', 'append'] as const)(
+      'a save in mode %s whose commit fails leaves no rows, so it can be repeated',
+      async mode => {
+        using _limits = withLimits({ abortAfterMs: 0 })
+        const bucket = await s3.bucket(mode === 'append' ? { 'out/part-00000': '2' } : {})
+        await using mesh = createLocal()
+        const before = await s3.keys(bucket)
+        const save = (): Promise<void> => mesh.range(0, 2, 1, 2).saveAsTextFile(`${bucket}/out`, { mode })
+        s3.fault = ({ method, url }) =>
+          method === 'POST' && /part-00001.*uploadId/.test(url) ? 'deny' : undefined
+        await expect(save()).rejects.toThrow('403')
+        expect(await s3.keys(bucket)).toEqual(before)
+        expect(await s3.uploads(bucket)).toEqual([])
+        s3.fault = () => undefined
+        await save()
+        expect(await mesh.textFile(`${bucket}/out`).count()).toBe(2 + before.length)
+      },
+    )
+
+    test('an overwrite whose commit fails warns that the directory is mixed', async () => {
+      using _limits = withLimits({ abortAfterMs: 0 })
+      const bucket = await s3.bucket({ 'out/part-00000': 'old', 'out/part-00001': 'old' })
+      const warnings: string[] = []
+      await using mesh = createLocal({ onWarning: text => warnings.push(text) })
+      s3.fault = ({ method, url }) =>
+        method === 'POST' && /part-00001.*uploadId/.test(url) ? 'deny' : undefined
+      const saving = mesh.range(0, 2, 1, 2).saveAsTextFile(`${bucket}/out`, { mode: 'overwrite' })
+      await expect(saving).rejects.toThrow('403')
+      expect(await mesh.textFile(`${bucket}/out`).collect()).toEqual(['0', 'old'])
+      expect(warnings).toEqual([expect.stringContaining('some of its objects may be there')])
     })
 
     test('a failed job changes nothing, and aborts its uploads but not those of an append', async () => {
