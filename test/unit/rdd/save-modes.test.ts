@@ -141,6 +141,20 @@ describe('partitionBy', () => {
     ])
   })
 
+  test('JSON lines keep the exact values of toJSON, and a column named __proto__', async () => {
+    const local = createLocal()
+    await local
+      .range(0, 1, 1, 1)
+      .flatMap((): unknown[] => [
+        { toJSON: () => ({ key: 'a', id: 2n ** 60n + 1n, score: NaN }) },
+        JSON.parse('{"key":"a","__proto__":5}'),
+      ])
+      .saveAsJsonLines('/out', { partitionBy })
+    expect(textOf(local, '/out/key=a/part-00000.jsonl')).toBe(
+      '{"id":1152921504606846977,"score":NaN}\n{"__proto__":5}\n',
+    )
+  })
+
   test('the partition column may be declared, and selected when reading', async () => {
     const local = createLocal()
     const rows = local.parallelize([{ lang: 'en', id: 1 }], 1)

@@ -92,8 +92,7 @@ export function keyByFolder(
     let keyed: Keyed[] = []
     for await (const chunk of chunks) {
       for (const given of chunk) {
-        const isJson = format === 'json' && isRecord(given) && typeof given['toJSON'] === 'function'
-        const [folder, row] = folders.split(isJson ? JSON.parse(jsonText(given, 'saveAsJsonLines')) : given)
+        const [folder, row] = folders.split(format === 'json' ? jsonRow(given) : given)
         keyed.push([
           folder,
           format === 'json' ? jsonText(row, 'saveAsJsonLines') : plainRow(format, row, nested),
@@ -108,7 +107,12 @@ export function keyByFolder(
   }
 }
 
-/** The same for the elements of `withSummary`. */
+/** What `jsonText` writes in place of a row. */
+function jsonRow(row: unknown): unknown {
+  return isRecord(row) && typeof row['toJSON'] === 'function' ? jsonRow(row['toJSON']('')) : row
+}
+
+/** As `keyByFolder`, for the elements of `withSummary`. */
 export function keyPackedByFolder(partitionBy: readonly string[]): StreamFunction {
   return async function* (chunks) {
     const elements = flattened(chunks as AsyncIterable<Iterable<Packed>>)
@@ -153,7 +157,8 @@ class Folders {
   split(row: unknown): Keyed {
     if (!isRecord(row)) throw new TypeError('partitionBy: rows must be objects, their columns by name')
     for (const column of this.#unseen) if (column in row) this.#unseen.delete(column)
-    const rest: Record<string, unknown> = {}
+    // Assigning to `__proto__` makes a column only where there is no prototype.
+    const rest: Record<string, unknown> = Object.hasOwn(row, '__proto__') ? { __proto__: null } : {}
     for (const name of Object.keys(row)) if (!this.#partitionBy.includes(name)) rest[name] = row[name]
     // A class may have getters for them.
     if (Object.getPrototypeOf(row) !== Object.prototype)
