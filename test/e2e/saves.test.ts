@@ -1,3 +1,6 @@
+import { existsSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { Mesh } from '../../src/node/index.ts'
 import { useOwnPaths } from '../support/own-path.ts'
@@ -107,4 +110,44 @@ describe.runIf(isFull)('in full', () => {
     ).toBe((439 * 440) / 2)
     expect(await filesAt(`${path}/*/*`)).toHaveLength(440)
   })
+
+  test.each(['folders', 'binary'])(
+    'a failed detached append of %s resumes with each row once',
+    async kind => {
+      const path = own(`/${kind}`)
+      const mayFail = join(cluster().directory, `${kind}.may-fail`)
+      const isRepaired = join(cluster().directory, `${kind}.repaired`)
+      // The last partition fails after it has staged a batch of binary files.
+      const ids = mesh.range(0, 260, 1, 2).mapPartitions(async function* (all) {
+        for (const id of all) {
+          if (id === 259 && !existsSync(isRepaired)) {
+            while (!existsSync(mayFail)) await sleep(20)
+            throw new Error('HTTP 503')
+          }
+          yield id
+        }
+      })
+      const detaching = { speculation: false }
+      const job = await (kind === 'binary'
+        ? ids
+            .map(id => [`${id % 3}/${id}`, JSON.stringify({ id })] as const)
+            .detached(detaching)
+            .saveAsBinaryFiles(path, { mode: 'append' })
+        : ids
+            .map(id => ({ id, key: id % 3 }))
+            .detached(detaching)
+            .saveAsJsonLines(path, { mode: 'append', partitionBy: 'key' }))
+      await waitFor('a part', async () => (await job.status()).parts.done === 1, 90_000)
+      writeFileSync(mayFail, '')
+      await expect(job.wait()).rejects.toThrow('HTTP 503')
+      await expect(mesh.fs.stat(path)).rejects.toMatchObject({ code: 'NOT_FOUND' })
+      writeFileSync(isRepaired, '')
+      await job.resume()
+      await job.wait()
+      const read = await mesh.jsonLines<{ id: number }>(path).collect()
+      expect(read.map(({ id }) => id).sort((a, b) => a - b)).toEqual(
+        Array.from({ length: 260 }, (_, id) => id),
+      )
+    },
+  )
 })
