@@ -124,6 +124,32 @@ test.each(runners)(
 )
 
 describe.runIf(isFull)('the rest', () => {
+  test.each(runners)('under %s, warnings and guards name the lines as they were written', async runner => {
+    using project = new OwnProject()
+    project.write(
+      'lines.ts',
+      `import { writeFileSync } from 'node:fs'
+      interface Row {
+        n: number
+      }
+      const start = () => writeFileSync('started.txt', '')
+      start()
+      const seen = new WeakSet<Row>()
+      export const f = (n: number) => seen.has({ n })
+      export const mark = (row: Row) => seen.add(row)`,
+    )
+    const main = `async function main() {
+      await using mesh = await open()
+      report([await mesh.range(1).map(f).count().catch(error => error.message), ...warnings])
+    }`
+    expect(await run(project, runner, `${OPEN}import { f } from './lines.ts'\n${main}`)).toEqual([
+      [
+        expect.stringContaining('lines.ts:5 changes a file'),
+        expect.stringMatching(/^lines\.ts:9: .* seen \(lines\.ts:7\)/),
+      ],
+    ])
+  })
+
   test('the REPL names packages by their imports, runs own modules, and has everywhere()', async () => {
     using project = new OwnProject()
     project.install(

@@ -2,7 +2,7 @@ import { basename } from 'node:path'
 import { tryCapture, type CaptureOptions, type Refused, type TracedClosure } from '../capture/capture.ts'
 import { withAdvice } from '../capture/refusal.ts'
 import { closureLimits } from '../config.ts'
-import { inspectFunction } from '../function-inspector.ts'
+import { inspectFunction, locateFunction } from '../function-inspector.ts'
 import { noteNamed } from '../imported-values.ts'
 import type { PackageName } from '../packages/package-exports.ts'
 import { constantOf, importedName, learnFrom, learnFromCallers, valueOf } from '../program/homes.ts'
@@ -176,7 +176,10 @@ function importsUnloaded({ module, code, start, end }: TopVariable): boolean {
   )
 }
 
-function advised({ error, way }: Refused, copied: TopVariable | undefined): Refused['error'] {
+function advised(
+  { error, way, functions: [root] }: Refused,
+  copied: TopVariable | undefined,
+): Refused['error'] {
   if (copied !== undefined) {
     const place = copied.module.placeOf(copied.start)
     return withAdvice(
@@ -187,5 +190,7 @@ function advised({ error, way }: Refused, copied: TopVariable | undefined): Refu
   const isOfEntry = way
     .map(({ value }) => constantOf(value))
     .some(each => each?.code === undefined && each?.module.isEntry)
-  return isOfEntry || (cellsSoFar().length > 0 && way.length > 1) ? withAdvice(error, ENTRY_ADVICE) : error
+  const url = root && locateFunction(root)?.url
+  const isOfCell = way.length > 1 && cellsSoFar().some(({ file }) => file === url)
+  return isOfEntry || isOfCell ? withAdvice(error, ENTRY_ADVICE) : error
 }

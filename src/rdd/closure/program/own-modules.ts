@@ -145,8 +145,7 @@ function isOwn(url: string): boolean {
 
 /** All that are loaded now, and the cells. Each text is read once. */
 export function ownModules(): OwnModule[] {
-  for (const { url, code } of viteModules())
-    if (code !== undefined && isOwn(url)) add(url, 'vite', () => code)
+  for (const { url, read } of viteModules()) if (read !== undefined && isOwn(url)) add(url, 'vite', read)
   if ((watch ??= new LoadWatch()).take()) readScripts()
   return [...modules.values(), ...cells]
 }

@@ -9,7 +9,7 @@ import { realPath } from '../packages/package-files.ts'
 interface EvaluatedModule {
   id: string
   exports?: unknown
-  meta?: { code?: string | null }
+  meta?: { code?: string | null; sourceMap?: unknown }
 }
 
 interface WorkerState {
@@ -23,8 +23,8 @@ interface WorkerState {
 
 export interface ViteModule {
   url: string
-  /** As Vite has rewritten it; undefined for a module that it has left to Node. */
-  code: string | undefined
+  /** Gives it as Vite has rewritten it; undefined for a module that Vite has left to Node. */
+  read: (() => string) | undefined
   exports: unknown
 }
 
@@ -40,7 +40,11 @@ export function vitestFile(): string | undefined {
 export function viteModules(): ViteModule[] {
   return [...(state()?.evaluatedModules?.idToModuleMap?.values() ?? [])].flatMap(({ id, meta, exports }) => {
     const url = urlOf(id)
-    return url === undefined || meta === undefined ? [] : [{ url, code: meta.code ?? undefined, exports }]
+    if (url === undefined || meta === undefined) return []
+    const { code, sourceMap } = meta
+    return [
+      { url, exports, read: typeof code === 'string' ? () => withSourceMap(code, sourceMap) : undefined },
+    ]
   })
 }
 
@@ -53,6 +57,12 @@ export function resolveInVite(specifier: string): string | undefined {
   const paths = [join(state()?.config?.root ?? '.', specifier), specifier.replace(/^\/@fs\//, '/')]
   const path = paths.find(each => existsSync(each))
   return path && pathToFileURL(realPath(path)).href
+}
+
+/** Vitest 5 keeps the map apart; earlier versions have it in the code. */
+function withSourceMap(code: string, map: unknown): string {
+  if (typeof map !== 'string') return code
+  return `${code}\n//# sourceMappingURL=data:application/json;base64,${Buffer.from(map).toString('base64')}`
 }
 
 function urlOf(id: string): string | undefined {

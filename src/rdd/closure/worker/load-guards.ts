@@ -66,7 +66,7 @@ export async function guarded(load: Loading, act: () => Promise<unknown>): Promi
     holder: object,
     names: readonly string[],
     deed: Deed,
-    applies = (_: unknown[]) => true,
+    applies: (args: unknown[]) => boolean = () => true,
   ): void => {
     for (const name of names)
       wrap(holder, name, (args, original) => {
