@@ -1,4 +1,5 @@
 import { gzipSync, zstdCompressSync } from 'node:zlib'
+import { parquetWriteBuffer } from 'hyparquet-writer'
 import { describe, expect, test } from 'vitest'
 import { ShoalError } from '../../../src/base/errors.ts'
 import type { CsvOptions } from '../../../src/rdd/engine/formats/csv/csv-options.ts'
@@ -292,6 +293,38 @@ describe('corrupt files', () => {
         corrupt === 0 ? 20 : expect.stringContaining('{ ignoreCorruptFiles: true } skips such files'),
       )
     }
+  })
+
+  test('no damaged byte in a Parquet footer makes the reader hang, or changes the number of rows', async () => {
+    const { mesh } = local({})
+    const rows = mesh.range(0, 10, 1, 1).map(id => ({ id, list: [id] }))
+    await rows.saveAsParquet('/p', { columns: { id: 'INT32', list: 'INT32[]' } })
+    const whole = Buffer.from(mesh.files.read('/p/part-00000.parquet'))
+    const footer = whole.length - 8 - whole.readUInt32LE(whole.length - 8)
+    const outcomes = new Set<unknown>()
+    for (let at = footer; at < whole.length; at++) {
+      for (const bit of [1, 2]) {
+        const damaged = whole.map((byte, i) => (i === at ? byte ^ bit : byte))
+        mesh.files.write('/f', damaged)
+        outcomes.add(
+          await mesh
+            .parquet('/f')
+            .count()
+            .catch((error: ShoalError) => error.code),
+        )
+      }
+    }
+    expect(outcomes).toEqual(new Set([10, 'BAD_CONTENT']))
+  })
+
+  test('the checks of a Parquet footer leave geometry columns decoded', async () => {
+    const point = Buffer.from('0101000000000000000000f03f0000000000000040', 'hex')
+    const file = parquetWriteBuffer({
+      columnData: [{ name: 'place', data: [point], type: 'BYTE_ARRAY' }],
+      kvMetadata: [{ key: 'geo', value: JSON.stringify({ columns: { place: { encoding: 'WKB' } } }) }],
+    })
+    const { mesh } = local({ '/f': new Uint8Array(file) })
+    expect(await mesh.parquet('/f').collect()).toEqual([{ place: { type: 'Point', coordinates: [1, 2] } }])
   })
 
   test('object files and fixed records give what precedes the damage', async () => {

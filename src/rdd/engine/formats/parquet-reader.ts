@@ -79,8 +79,9 @@ export function parquetReader(options: ParquetOptions): FileReader {
     const columns = options.columns?.filter(name => !Object.hasOwn(ofFolders ?? {}, name))
     const file = new ParquetFile(input)
     // Loaded by those who need it: most jobs read no Parquet.
-    const { parquetMetadataAsync, parquetReadObjects, parquetSchema } = await import('hyparquet')
-    const metadata = await file.decode(() => parquetMetadataAsync(file, { parsers: PARSERS }))
+    const { parquetReadObjects, parquetSchema } = await import('hyparquet')
+    const { checkedMetadata, checkPages } = await import('./parquet-checks.ts')
+    const metadata = await file.decode(() => checkedMetadata(file, { parsers: PARSERS }))
     const { children, groups, compressors, stored } = await file.decode(async () => ({
       children: parquetSchema(metadata).children,
       groups: groupsOf(metadata.row_groups, input),
@@ -98,7 +99,6 @@ export function parquetReader(options: ParquetOptions): FileReader {
       const convert = columns?.includes(name) === false ? undefined : converterOf(column, options)
       return convert === undefined ? [] : [{ name, convert }]
     })
-    const { checkPages } = await import('./parquet-pages.ts')
     const checksums = input.drops?.ignoresCorruptFiles === true
     const rowsOf = async ({ group, rowStart, rowEnd }: PlacedGroup): Promise<unknown[]> => {
       const wanted = group.columns.flatMap(({ meta_data: meta }) =>

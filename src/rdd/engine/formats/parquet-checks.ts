@@ -1,6 +1,34 @@
 import { crc32 } from 'node:zlib'
-import type { ColumnMetaData, PageHeader } from 'hyparquet'
+import {
+  parquetMetadataAsync,
+  type AsyncBuffer,
+  type ColumnMetaData,
+  type FileMetaData,
+  type MetadataOptions,
+  type PageHeader,
+} from 'hyparquet'
 import { parquetHeader } from 'hyparquet/src/column.js'
+import { markGeoColumns } from 'hyparquet/src/geoparquet.js'
+
+/** Reads the footer, and checks the counts that the library trusts. @throws Error for damage */
+export async function checkedMetadata(file: AsyncBuffer, options: MetadataOptions): Promise<FileMetaData> {
+  // Its search for geometry columns loops forever over a negative count, so that comes after the check.
+  const metadata = await parquetMetadataAsync(file, { ...options, geoparquet: false })
+  const { schema, row_groups: groups } = metadata
+  if (schema.some(({ num_children: count = 0 }) => !(Number.isInteger(count) && count >= 0)))
+    throw new Error('its schema is damaged')
+  markGeoColumns(schema, metadata.key_value_metadata)
+  // With a wrong number of rows the library leaves rows out, or adds empty ones.
+  const repeated = new Set(schema.flatMap(each => (each.repetition_type === 'REPEATED' ? each.name : [])))
+  for (const { num_rows: rows, columns } of groups) {
+    const flat = columns.find(
+      ({ meta_data: meta }) => meta?.path_in_schema.length === 1 && !repeated.has(meta.path_in_schema[0]!),
+    )
+    const values = flat?.meta_data?.num_values ?? rows
+    if (values !== rows) throw new Error(`a row group claims ${rows} rows, but has ${values}`)
+  }
+  return metadata
+}
 
 /**
  * Checks the pages of the column chunks that lie in some bytes of a file. The library trusts page headers: it loops forever
