@@ -18,7 +18,7 @@ export function sqlCommand(): Command {
       ).choices(formats),
     )
     .option('--escape-formulas', "in CSV and TSV, put ' before text that a spreadsheet would evaluate")
-    .option('--out <path>', 'save the result in this mesh directory')
+    .option('--out <path>', 'save the result in this mesh or s3:// directory')
     .option('--overwrite', 'replace existing output at --out')
     .option(
       '--max-rows <count>',
