@@ -83,6 +83,8 @@ export class ReplicatedLog implements AsyncDisposable {
   #leaderListeners = new Set<(view: LeaderView) => void>()
   #fatalListeners = new Set<(error: ShoalError) => void>()
   #fatal: ShoalError | undefined
+  /** The last term in which this peer, as leader, has applied its own first entry, and so all earlier ones. */
+  #readyTerm: number | undefined
 
   /** Loads the log, restores the newest snapshot, and starts taking part. Rejects with LOG_CORRUPT. */
   static async start(init: ReplicatedLogInit): Promise<ReplicatedLog> {
@@ -423,6 +425,7 @@ export class ReplicatedLog implements AsyncDisposable {
 
   #tellLeader(view: LeaderView): void {
     const { role, term, leader, ready } = view
+    if (ready) this.#readyTerm = term
     const name = leader === undefined ? 'nobody' : shortPeer(leader)
     this.#logger.info({ role, term, leader, ready }, `term ${term}: ${name} leads, this peer is ${role}`)
     for (const listener of this.#leaderListeners) listener({ role, term, leader, ready })
@@ -430,7 +433,8 @@ export class ReplicatedLog implements AsyncDisposable {
 
   #leaderView(): LeaderView {
     const { leader, term, role, ready } = this.#machine
-    return { leader, term, role, ready }
+    // The machine is ahead of its effects: what it has committed may still wait to be applied.
+    return { leader, term, role, ready: ready && term === this.#readyTerm }
   }
 
   #noQuorum(): ShoalError<'NO_QUORUM'> {

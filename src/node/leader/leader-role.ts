@@ -34,7 +34,7 @@ export interface LeaderRoleParts {
 
 /**
  * The work of the leader: who is a member, who owns which slot, repair, and jobs. It begins when the term's first
- * entry is committed, and ends with the term. Nothing is carried over.
+ * entry is applied, and ends with the term. Nothing is carried over.
  */
 export class LeaderRole {
   readonly #parts: LeaderRoleParts

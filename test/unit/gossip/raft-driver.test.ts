@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
-import { afterEach, describe, expect, test } from 'vitest'
+import { afterEach, describe, expect, test, vi } from 'vitest'
 import { asMeshId, asPeerId, hasCode, pack, ShoalError, sleep, unpack } from '../../../src/base/index.ts'
 import type { PeerId } from '../../../src/base/index.ts'
 import { DiskLogStore } from '../../../src/gossip/disk/disk-log-store.ts'
@@ -174,6 +174,21 @@ describe('replicated log over a transport', () => {
     await mesh.grow(['a'])
     expect(await mesh.propose('one')).toBe(1)
     expect(await mesh.propose('two')).toBe(2)
+  })
+
+  test('a restarted leader is ready only when it has replayed its log, also for a listener that comes meanwhile', async () => {
+    await mesh.grow(['a'])
+    for (const text of ['one', 'two']) await mesh.propose(text)
+    await mesh.kill('a')
+    const linesWhenReady: number[] = []
+    const journal = new Journal()
+    const { log } = await mesh.start('a', {}, journal)
+    vi.spyOn(journal, 'apply').mockImplementationOnce(command => {
+      log.onLeader(({ ready }) => void (ready && linesWhenReady.push(journal.lines.length)))
+      return Journal.prototype.apply.call(journal, command)
+    })
+    await mesh.until('the leader to be ready', () => linesWhenReady.length > 0)
+    expect(linesWhenReady).toEqual([2])
   })
 
   test('three peers become three voters and hold the same log; every peer reads what was acknowledged', async () => {

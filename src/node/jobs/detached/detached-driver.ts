@@ -336,7 +336,7 @@ export class DetachedDriver {
         )
         break
       case 'remove':
-        // A peer that has just started may lead while it still replays the log, and see a directory before its job.
+        // A leader that was replaced without noticing may have seen a directory, but not its job.
         await this.#ports.readBarrier({ signal })
         if (this.#duties().some(due => nameOf(due) === nameOf(duty)))
           await this.#ports.remove(duty.directory, { signal })

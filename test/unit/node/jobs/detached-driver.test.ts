@@ -312,7 +312,7 @@ test('a directory that no job claims goes in the end, and not while its client m
   await vi.waitFor(() => expect(world.namespace.list('/.jobs')).toEqual([]), PATIENCE)
 })
 
-test('a leader that still replays the log leaves the old directory of a job that it has not seen yet', async () => {
+test('a leader that lags behind the log leaves the old directory of a job that it has not seen yet', async () => {
   world.prepare('a/1')
   world.epochMs += DETACHED_DRIVER.orphanMs
   world.catchUp = () => world.detach('a/1')
