@@ -29,6 +29,9 @@ export interface BundleDiskOptions {
   signal: AbortSignal
 }
 
+/** What `#newPath` makes. An operator may have given the same directory to `--packages`, so all other names stay. */
+const OWN_NAME = /^[0-9a-f]{12}$/
+
 /**
  * The folders of unpacked archives and bundles. Each has a new name, so an unfinished or evicted one is never used. Nothing
  * is synced: a peer that starts removes them all, and fetches from the mesh what it needs.
@@ -49,7 +52,7 @@ export class BundleDisk {
 
   /** Begins to remove what an earlier process has left. */
   async open(): Promise<void> {
-    const names = await readdir(this.#directory).catch(() => [])
+    const names = (await readdir(this.#directory).catch(() => [])).filter(name => OWN_NAME.test(name))
     this.#remove(names.map(name => Promise.resolve(join(this.#directory, name))))
   }
 

@@ -204,6 +204,16 @@ test('a peer evicts a bundle only when its job is over, and refuses one above it
     .toEqual([])
 })
 
+test("a peer that starts leaves an operator's files in its directory of bundles", async () => {
+  const installed = folder.write('peer/node_modules/own/index.js', '')
+  folder.write('peer/0123456789ab/left-over.js', '')
+  const cache = peerCache()
+  await cache.open()
+  await cache.close()
+  expect(readdirSync(join(folder.directory, 'peer'))).toEqual(['node_modules'])
+  expect(existsSync(installed)).toBe(true)
+})
+
 test('the leader removes old bundles, except those of running and detached jobs', async () => {
   for (const name of ['old', 'used', 'running', 'detached']) folder.install(name, {}, {})
   const [old, used, running, detached] = [
