@@ -11,7 +11,7 @@ const OPEN_PATH = /["'`](\/[^"'`]*)$/
 /** Operators whose result is another RDD, and what makes one. */
 const LAZY = new Set(
   (
-    'map filter flatMap mapPartitions mapPartitionsWithIndex glom keyBy keys values mapValues flatMapValues union distinct ' +
+    'map filter flatMap mapBatches withResources mapPartitions mapPartitionsWithIndex glom keyBy keys values mapValues flatMapValues union distinct ' +
     'repartition coalesce sortBy sortByKey partitionBy groupBy groupByKey reduceByKey combineByKey aggregateByKey foldByKey join ' +
     'leftOuterJoin rightOuterJoin fullOuterJoin cogroup cache persist unpersist setName parallelize range textFile emptyRDD'
   ).split(' '),

@@ -32,5 +32,5 @@ test.each(shells)('%s completes commands, their commands and options', shell => 
   expect(offered('shoal', 're').sort()).toEqual(['recover', 'repl', 'report'])
   expect(offered('shoal', 'fs', 'get').sort()).toEqual(['get', 'getmerge'])
   expect(offered('shoal', '--json', 'fs', 'put', '--over')).toEqual(['--overwrite'])
-  expect(offered('shoal', 'job', 'res')).toEqual(['result'])
+  expect(offered('shoal', 'job', 'res')).toEqual(['result', 'resume'])
 })

@@ -1,6 +1,7 @@
 import { ShoalError } from '../../../base/errors.ts'
 import { encodeRows } from '../../codec/index.ts'
 import { checkOptionsOf } from '../../known-options.ts'
+import { invalid } from '../../lineage/arguments.ts'
 import { origin } from '../../lineage/builders.ts'
 import { freeze } from '../../lineage/freeze.ts'
 import type { Lineage } from '../../lineage/lineage.ts'
@@ -129,6 +130,8 @@ async function handOver<R>(
     signal,
     name: name ?? sink.name,
   })
+  // The jobs of a `detacher` that was written for 0.2.0 lack it.
+  job.resume ??= () => Promise.reject(invalid('the detacher of this context cannot resume jobs'))
   return checkOptionsOf(job, DETACHED_JOB_OPTIONS, () => environment.onWarning)
 }
 
