@@ -1,4 +1,4 @@
-import { captureFunction, type CaptureOptions, type TracedClosure } from '../closure/index.ts'
+import { captureFunction, linkClosures, type CaptureOptions, type TracedClosure } from '../closure/index.ts'
 import { checkFunction } from './arguments.ts'
 import { partitioning } from './builders.ts'
 import { user, type Lineage, type LineageFn, type Partitioning, type UserFunction } from './lineage.ts'
@@ -22,7 +22,7 @@ export interface CaptureEnvironment {
  * @throws CLOSURE_REFUSED naming variable, file and line.
  */
 export function operatorFn(parent: Operand, fn: UserFunction, operator: string): LineageFn {
-  captured(parent, fn, operator)
+  linkClosures([captured(parent, fn, operator).trace])
   return user(fn)
 }
 
