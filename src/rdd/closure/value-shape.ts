@@ -43,11 +43,14 @@ export function isRow(value: object): boolean {
 }
 
 /**
- * Whether a value is a module namespace, or an interop proxy that a test runner's module loader puts in its place.
+ * Whether a value is a module namespace, or what Vite or tsx puts in its place.
  */
 export function isNamespace(variable: string, value: unknown): value is object {
   if (!isObject(value)) return false
-  return types.isModuleNamespaceObject(value) || /^__vi(te_ssr)?_import_/.test(variable)
+  if (types.isModuleNamespaceObject(value) || /^__vi(te_ssr)?_import_/.test(variable)) return true
+  // As esbuild compiles an import to CommonJS.
+  const isFixed = (key: string): boolean => Object.getOwnPropertyDescriptor(value, key)?.writable === false
+  return variable.startsWith('import_') && !types.isProxy(value) && ['__esModule', 'default'].some(isFixed)
 }
 
 /** Gives the engine's name of a view, whatever the user's prototypes say: "Float64Array", "DataView"… */
