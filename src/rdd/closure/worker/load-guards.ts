@@ -24,6 +24,8 @@ const FRAMES_MAX = 100
 /** A module may wait for what only the program gets, such as input. Its settings are not worth more of a job's time. */
 const SETTINGS_TIMEOUT_MS = 60_000
 
+const STRAY_EVENTS = new Set<unknown>(['unhandledRejection', 'uncaughtException'])
+
 const loading = new AsyncLocalStorage<Loading & { isOver: boolean }>()
 
 /** @throws CLOSURE_REFUSED while a top level of the program runs */
@@ -88,7 +90,7 @@ export async function guarded(load: Loading, act: () => Promise<unknown>): Promi
   const failures: unknown[] = []
   if (!load.isNeeded)
     wrap(process, 'emit', ([event, error], original) =>
-      event === 'unhandledRejection' && !state.isOver ? failures.push(error) > 0 : original(),
+      STRAY_EVENTS.has(event) && !state.isOver ? failures.push(error) > 0 : original(),
     )
   syncBuiltinESMExports()
   try {
