@@ -1,4 +1,8 @@
+import { join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
+import { KernelClient } from '../../scripts/lecture/kernel-client.ts'
+import { textOf } from '../support/cells.ts'
+import { commandEnvironment } from '../support/cli-process.ts'
 import { runHardCases, type Verdict } from '../support/hard-cases.ts'
 import { IDIOMS, OwnProject } from '../support/own-project.ts'
 import { PackageFolder } from '../support/package-folder.ts'
@@ -167,6 +171,103 @@ describe.runIf(isFull)('the rest', () => {
     expect(await project.run('shoal', ['repl'], cluster(), `${lines.join('\n')}\n`)).toEqual([
       [[2, '2026-11-01', { n: 1 }, 1]],
     ])
+  })
+
+  test('a notebook has everywhere(), and a cell that runs again replaces its value', async () => {
+    using project = new OwnProject()
+    const peer = cluster().running()[0]!
+    const env = commandEnvironment({
+      SHOAL_PEER: peer.addresses[0]!,
+      SHOAL_KEY: join(peer.dataDirectory, 'mesh.key'),
+    })
+    await using kernel = await KernelClient.start({ cwd: project.directory, env })
+    const shows = async (code: string): Promise<string> => textOf(await kernel.run(code))
+    await shows(
+      `import { everywhere } from 'shoal'; import { z } from 'zod'; import Decimal from 'decimal.js'`,
+    )
+    await shows(`import { f } from './idioms/dayjs-plugin.ts'`)
+    for (const digits of [2, 4]) {
+      await shows(`everywhere(() => Decimal.set({ precision: ${digits} }))`)
+      await shows(`const Row = everywhere(() => z.number().default(${digits}))`)
+      const job = `mesh.range(1, 2).map(n => [f(n), Row.parse(), new Decimal(n).div(3)].join()).first()`
+      expect(await shows(`await ${job}`)).toBe(`'2026-11-01,${digits},0.${'3'.repeat(digits)}'`)
+    }
+  })
+
+  test('a callback that is stopped beside a setting only warns', async () => {
+    using project = new OwnProject()
+    project.write(
+      'logging.ts',
+      `import { writeFileSync } from 'node:fs'
+      import Decimal from 'decimal.js'
+      Decimal.set({ precision: 2 })
+      process.nextTick(() => writeFileSync('app.log', ''))
+      export const f = (n: number) => new Decimal(n).div(3).toString()`,
+    )
+    const main = `async function main() {
+      await using mesh = await open()
+      report([...(await mesh.range(1, 2).map(f).collect()), ...warnings])
+    }`
+    expect(await run(project, 'node', `${OPEN}import { f } from './logging.ts'\n${main}`)).toEqual([
+      ['0.33', expect.stringContaining('logging.ts:4 changes a file')],
+    ])
+  })
+
+  test('tsx runs a project of CommonJS', async () => {
+    using project = new OwnProject()
+    project.write('package.json', '{}')
+    project.write(
+      'main.ts',
+      `${OPEN}import { z } from 'zod'
+      import { f } from './idioms/dayjs-plugin.ts'
+      import { f as parse } from './idioms/zod-schema.ts'
+      const Row = everywhere(() => z.number())
+      async function main() {
+        await using mesh = await open()
+        report([await mesh.range(1, 2).map(n => [f(n), parse(n), Row.parse(n)]).first(), ...warnings])
+      }
+      void main()`,
+    )
+    expect(await project.run('tsx', ['main.ts'], cluster())).toEqual([[['2026-11-01', { n: 1 }, 1]]])
+  })
+
+  test('a detached job runs its modules when its program, its files and its workers are gone', async () => {
+    using gate = new PackageFolder()
+    const project = new OwnProject()
+    project.write('factor.json', '3')
+    project.write('unit.txt', 'kg')
+    project.write(
+      'scale.ts',
+      `import { readFileSync } from 'node:fs'
+      import factor from './factor.json' with { type: 'json' }
+      let offset = 0
+      export const setOffset = value => void (offset = value)
+      export const scale = new (class {
+        #unit = readFileSync(new URL('unit.txt', import.meta.url), 'utf8')
+        of(n) { return n * factor + offset + this.#unit }
+      })()`,
+    )
+    const main = `${OPEN}import { existsSync } from 'node:fs'
+      import { z } from 'zod'
+      import { f } from './idioms/dayjs-plugin.ts'
+      import { scale, setOffset } from './scale.ts'
+      async function main() {
+        await using mesh = await open()
+        const Row = everywhere(() => z.number())
+        setOffset(10)
+        const rows = mesh.range(1, 2).mapAsync(async n => {
+          while (!existsSync(${JSON.stringify(join(gate.directory, 'open'))}))
+            await new Promise(resolve => setTimeout(resolve, 50))
+          return [f(n), scale.of(Row.parse(n))]
+        })
+        report((await rows.detached().collect()).jobId)
+      }`
+    const [jobId] = await run(project, 'node', main).finally(() => project[Symbol.dispose]())
+    await Promise.all(cluster().peers.map(peer => peer.kill()))
+    gate.write('open', '')
+    await cluster().heal()
+    await using mesh = await cluster().connect()
+    expect(await mesh.detachedJob(jobId).result()).toEqual([['2026-11-01', '13kg']])
   })
 
   test('of the hard cases, only settings whose result is used or that stand in callbacks are silently wrong', async () => {

@@ -17,7 +17,7 @@ import {
 } from '../worker-modules.ts'
 import { Choice, noteJobTexts, type FunctionToCapture } from './choice.ts'
 import { recipes, type Recipe } from './everywhere.ts'
-import { environmentReadsOf, reachWarnings, unsentChanges } from './module-warnings.ts'
+import { copyWarnings, environmentReadsOf, unrepeatableWarnings, unsentChanges } from './module-warnings.ts'
 import { Reach } from './reach.ts'
 import { settingsOf } from './settings.ts'
 import { shipmentOf } from './shipping.ts'
@@ -114,6 +114,7 @@ class ModulePlanner {
   plan(roots: ReadonlySet<unknown>): Omit<CapturedJob, 'closures'> {
     learnFrom(this.#closures.flatMap(({ trace }) => trace.functions))
     for (const module of this.#all) this.#findSettings(module)
+    this.#addRivals()
     const steps = [...this.#moduleSteps(), ...recipes.map(recipe => this.#everywhereStep(recipe))]
     if (steps.length === 0) return { modules: undefined, warnings: this.#warnings }
     const running = withImports(...this.#needed, ...this.#configuring)
@@ -153,7 +154,7 @@ class ModulePlanner {
     const settings = settingsOf(module).filter(setting => this.#isUsed(setting.package))
     const isImporter = this.#options.runtimeEnv?.modules === 'import' && packagesOf(module).some(this.#isUsed)
     if (settings.length === 0 && !isImporter) return
-    const canRun = ![...withImports(module)].some(each => each.isEntry || startsProgram(each))
+    const canRun = isRunnable(module)
     if (canRun) this.#configuring.add(module)
     for (const { mention, package: name } of settings) {
       if (canRun) this.#settings.run(module, mention.statement)
@@ -162,6 +163,23 @@ class ModulePlanner {
           `${module.placeOf(mention.start)}: workers do not run this line, which may configure ${name.package}; ` +
             'if it does, put it into everywhere(() => …)',
         )
+    }
+  }
+
+  /**
+   * A module that runs may also configure a package that only a later job uses. The other modules that configure it run now
+   * too, or they would run after this one and override it.
+   */
+  #addRivals(): void {
+    const configured = (module: OwnModule): (string | undefined)[] =>
+      settingsOf(module).map(setting => setting.package.place?.root)
+    for (let before = 0; before !== this.#configuring.size;) {
+      before = this.#configuring.size
+      const running = withImports(...this.#configuring)
+      const roots = new Set([...running].flatMap(configured))
+      for (const module of this.#all)
+        if (!running.has(module) && configured(module).some(root => roots.has(root)) && isRunnable(module))
+          this.#configuring.add(module)
     }
   }
 
@@ -222,11 +240,16 @@ class ModulePlanner {
     this.#warnings.push(
       ...environmentWarnings(reads, runtimeEnv?.envVars),
       ...[...this.#choice.copies.values()].flatMap(({ warnings }) => warnings),
-      ...reachWarnings(this.#choice.reach),
+      ...copyWarnings(this.#choice.reach),
+      ...[...reaches, this.#settings].flatMap(unrepeatableWarnings),
     )
     if (runtimeEnv?.modules === 'import') return
     this.#warnings.push(...unsentChanges(this.#all, { reaches, settings: this.#settings, running, roots }))
   }
+}
+
+function isRunnable(module: OwnModule): boolean {
+  return ![...withImports(module)].some(each => each.isEntry || startsProgram(each))
 }
 
 function packagesOf(module: OwnModule): PackageName[] {

@@ -4,6 +4,7 @@ import { valueOf } from '../program/homes.ts'
 import { originOf, type Origin } from '../program/origins.ts'
 import type { OwnModule, TopVariable } from '../program/own-modules.ts'
 import type { Mention } from '../syntax/mentions.ts'
+import { propertyChanges } from './property-changes.ts'
 import type { Mentioned, Reach } from './reach.ts'
 import { isInJob } from './settings.ts'
 import { effectsOf } from './top-level.ts'
@@ -33,16 +34,18 @@ export function unsentChanges(
   const hidden = new Set(reaches.flatMap(({ taken }) => [...taken].filter(({ code }) => code === undefined)))
   const watched = new Set(all.flatMap(({ variables }) => [...variables]))
   for (const { copied } of reaches) for (const variable of copied) watched.delete(variable)
-  if (watched.size === 0) return []
+  const runsOnWorkers = ({ module, mention }: Mentioned): boolean =>
+    (mention.depth === 0 && running.has(module)) ||
+    all.some(({ mentions }) => mentions.has(mention)) ||
+    isInJob({ module, mention })
+  const reached = all.flatMap(({ mentions }) => [...mentions.values()])
+  const ofProperties = propertyChanges(modules, reached, runsOnWorkers)
+  if (watched.size === 0) return ofProperties
   const mayChange = (variable: TopVariable, members: readonly string[], mention: Mention): boolean => {
     if (!watched.has(variable)) return false
     if (hidden.has(variable)) return !(mention.isArgument && roots.has(valueOf(variable)?.is))
     return mention.isAssigned || mention.isChanged || (mention.effect === 'statement' && members.length > 0)
   }
-  const runsOnWorkers = ({ module, mention }: Mentioned): boolean =>
-    (mention.depth === 0 && running.has(module)) ||
-    all.some(({ mentions }) => mentions.has(mention)) ||
-    isInJob({ module, mention })
   const warnings = new Map<TopVariable, string>()
   for (const module of modules) {
     for (const mention of module.syntax.mentions) {
@@ -66,16 +69,23 @@ export function unsentChanges(
       }
     }
   }
-  return [...warnings.values()]
+  return [...warnings.values(), ...ofProperties]
 }
 
-/** Warns of reached code that changes a copy, or that makes a value of what differs between processes. */
-export function reachWarnings({ mentions, copied }: Reach): string[] {
+/** Warns of reached code that makes a value or a setting of what differs between processes. */
+export function unrepeatableWarnings({ mentions }: Reach): string[] {
+  return [...mentions.values()].flatMap(({ module, mention, isEarly }) => {
+    const origin = isEarly ? originOf(module, mention) : undefined
+    const name = origin === undefined ? '' : dottedName(origin)
+    if (!UNREPEATABLE.test(name)) return []
+    return `${module.placeOf(mention.start)}: each worker evaluates ${name} again, and may get another value than the program`
+  })
+}
+
+/** Warns of reached code that changes a copy. */
+export function copyWarnings({ mentions, copied }: Reach): string[] {
   return [...mentions.values()].flatMap(({ module, mention, isEarly }) => {
     const origin = originOf(module, mention)
-    const name = origin === undefined ? '' : dottedName(origin)
-    if (isEarly && UNREPEATABLE.test(name))
-      return `${module.placeOf(mention.start)}: each worker evaluates ${name} again, and may get another value than the program`
     if (isEarly || origin?.kind !== 'variable' || !copied.has(origin.variable)) return []
     if (!mention.isAssigned && !mention.isChanged) return []
     return (

@@ -76,7 +76,7 @@ export class ModuleSyntax {
     }
     const isExport = ({ start }: Mention): boolean =>
       this.#exportRanges.some(range => range.start <= start && start < range.end)
-    this.mentions = mentions.filter(mention => !isExport(mention))
+    this.mentions = mentions.filter(mention => !isExport(mention)).sort((a, b) => a.start - b.start)
     for (const { name, isAssigned } of mentions) {
       const variable = this.variables.get(name)
       if (variable !== undefined && isAssigned)
@@ -85,7 +85,18 @@ export class ModuleSyntax {
   }
 
   mentionsIn({ start, end }: Range): Mention[] {
-    return this.mentions.filter(mention => start <= mention.start && mention.start < end)
+    return this.mentions.slice(this.#countBefore(start), this.#countBefore(end))
+  }
+
+  /** A bundle has thousands of functions, and each is looked into many times. */
+  #countBefore(offset: number): number {
+    let [low, high] = [0, this.mentions.length]
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if (this.mentions[middle]!.start < offset) low = middle + 1
+      else high = middle
+    }
+    return low
   }
 
   #statement(node: Statement): void {

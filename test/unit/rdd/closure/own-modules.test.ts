@@ -133,6 +133,54 @@ test('a shuffle is reused until a variable of its module changes', async () => {
   expect(await shuffled.collect()).toEqual([2])
 })
 
+const scaleBy = (factor: string): string =>
+  `const scale = new (class { #on = true; of(n) { return n * ${factor} } })()\nexport const f = n => scale.of(n)`
+
+test.each([
+  ['json', `import config from './config.json' with { type: 'json' }`, 'config', 'config.json'],
+  ['commonjs', `import config from './config.cjs'`, 'config', 'config.cjs'],
+  ['global', '', 'globalThis', 'globalThis'],
+])('a change of %s state that a constant reads warns', async (name, head, holder, shown) => {
+  project.write(`${name}/config.json`, '{ "ownRate": 1 }')
+  project.write(`${name}/config.cjs`, 'module.exports = { ownRate: 1 }')
+  const { f } = await project.program<Exports>(`${name}/lib.mjs`, `${head}\n${scaleBy(`${holder}.ownRate`)}`)
+  await project.program(`${name}/other.mjs`, `${head}\nexport const set = () => { ${holder}.other = 2 }`)
+  expect((await run(f)).warnings).toEqual([])
+  await project.program(`${name}/set.mjs`, `${head}\nexport const set = () => { ${holder}.ownRate = 2 }`)
+  expect((await run(f)).warnings).toEqual([
+    expect.stringContaining(`set.mjs:2: workers do not run this line, which changes ownRate of ${shown}`),
+  ])
+})
+
+test('a setting that is made of the arguments warns', async () => {
+  project.copyDayjs('argv')
+  const { f } = await project.program<Exports>(
+    'argv/lib.mjs',
+    `import dayjs from 'dayjs'
+    const locale = process.argv[99] ?? 'en'
+    dayjs.locale(locale)
+    export const f = n => dayjs(n).year()`,
+  )
+  expect((await run(f)).warnings).toEqual([
+    expect.stringMatching(/^lib\.mjs:2: each worker evaluates process\.argv again/),
+  ])
+})
+
+test('modules that configure the same package run together', async () => {
+  project.copyDayjs('rivals')
+  project.install('rival', {}, { 'index.js': 'exports.options = {}' })
+  await project.program('rivals/first.mjs', `import rival from 'rival'\nrival.options.digits = 2`)
+  const { f } = await project.program<Exports>(
+    'rivals/second.mjs',
+    `import dayjs from 'dayjs'
+    import rival from 'rival'
+    dayjs.locale('en')
+    rival.options.digits = 4
+    export const f = n => dayjs(n).year()`,
+  )
+  expect((await run(f)).plan).toMatch(/\nmodules that run on workers: .*first\.mjs/)
+})
+
 const ownSet = new WeakSet()
 
 test('a constant of a test file is refused with the remedy', async () => {
