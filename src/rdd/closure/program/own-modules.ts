@@ -115,7 +115,15 @@ export class OwnModule {
 
 /** Asks the resolvers of this process, tsx's among them, what a specifier means in another module. */
 function resolveFrom(specifier: string, parentURL: string): string {
-  const hooks = registerHooks({ resolve: (_, context, next) => next(specifier, { ...context, parentURL }) })
+  let isAsked = false
+  const hooks = registerHooks({
+    resolve(given, context, next) {
+      // The hooks of the REPL import modules while they resolve.
+      if (isAsked) return next(given, context)
+      isAsked = true
+      return next(specifier, { ...context, parentURL })
+    },
+  })
   try {
     return import.meta.resolve(specifier)
   } finally {
