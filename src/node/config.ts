@@ -11,6 +11,8 @@ export const EXECUTOR = {
    * person.
    */
   cancelGraceMs: 200,
+  /** The same for a worker's first task with packages. Killed while it loads them, it would lose to a speculative attempt in every job. */
+  loadGraceMs: 30_000,
   /** Workers that end before they can begin a task, before the task goes to another peer. */
   startTriesMax: 3,
   /** Tasks that a worker gets at once: enough that tiny ones cost little more than their own time. */

@@ -43,6 +43,8 @@ interface Seat {
   /** The number that people are shown. No two workers that run have the same. */
   lane: number
   isReady: boolean
+  /** No task has ended here yet. */
+  isFresh: boolean
   /** Ends the task that runs when its time is over. */
   limit: { task: Pooled; timer: NodeJS.Timeout } | undefined
 }
@@ -262,6 +264,7 @@ export class WorkerPool {
         onEnded: outcome => {
           const ended = this.#machine.running(worker)
           const { lane } = this.#seat(worker)
+          this.#seat(worker).isFresh = false
           this.#step({ type: 'ended', worker })
           this.#limit(worker)
           if (ended === undefined) return
@@ -289,7 +292,7 @@ export class WorkerPool {
         },
       },
     })
-    this.#seats.set(worker, { host, lane: worker, isReady: false, limit: undefined })
+    this.#seats.set(worker, { host, lane: worker, isReady: false, isFresh: true, limit: undefined })
     for (const entry of this.#cached()) host.shareCached(entry)
   }
 
@@ -309,9 +312,10 @@ export class WorkerPool {
     seat.limit = { task: current, timer: setTimeout(onOver, current.task.timeoutMs) }
   }
 
-  #stop({ host }: Seat, { task, graces }: Pooled, graceMs: number): void {
+  #stop({ host, isFresh }: Seat, { task, graces, isLate }: Pooled, graceMs: number): void {
     host.stop(task)
-    graces.push(setTimeout(() => void host.kill(), graceMs))
+    const mayBeLoading = isFresh && !isLate && task.environment?.root !== undefined
+    graces.push(setTimeout(() => void host.kill(), mayBeLoading ? EXECUTOR.loadGraceMs : graceMs))
   }
 }
 

@@ -265,3 +265,20 @@ test('a task that needs more than the peer has fails, and does not wait for ever
   }
   expect(await pool.run(task, new Uint8Array())).toMatchObject({ error: { code: 'RESOURCE_MISSING' } })
 })
+
+test('a cancelled first task with packages has time to load them', async () => {
+  const scene = new Scene(1, true)
+  scene.add(1, 1, 'killed')
+  scene.tasks[0].task.environment = { key: '', variables: {}, program: undefined, root: '/bundle' }
+  const wait = async ms => {
+    vi.advanceTimersByTime(ms)
+    for (let i = 0; i < 5; i++) await turn().then(() => scene.round(true))
+  }
+  await wait(0)
+  scene.cancel(1)
+  await wait(0)
+  await wait(10 * GRACE_MS)
+  expect(scene.tasks[0].outcomes).toEqual([])
+  await wait(30_000)
+  expect(scene.tasks[0].outcomes).toMatchObject([{ type: 'worker-died' }])
+})
