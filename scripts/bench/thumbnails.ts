@@ -1,4 +1,4 @@
-import { mkdir } from 'node:fs/promises'
+import { cp, mkdir, symlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { BenchMesh, run } from './bench-mesh.ts'
@@ -7,7 +7,7 @@ import { writePhotos } from './support/photos.ts'
 import { ProcessorTime } from './support/processor-time.ts'
 
 const IMAGES = 2_000
-const EXAMPLE = new URL('../../examples/thumbnails/', import.meta.url)
+const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 
 /** The example against a plain script with the same function. Each turn is a new program; storing the images is not counted. */
 export async function thumbnails(figures: Figures, { rounds }: { rounds: number }): Promise<void> {
@@ -16,9 +16,17 @@ export async function thumbnails(figures: Figures, { rounds }: { rounds: number 
   await writePhotos(photos, IMAGES)
   await mkdir(made)
   await bench.mesh.fs.uploadTree(photos, '/photos')
+  const project = join(bench.directory, 'project')
+  await cp(join(ROOT, 'examples', 'thumbnails'), project, {
+    recursive: true,
+    filter: path => !path.endsWith('node_modules'),
+  })
+  await mkdir(join(project, 'node_modules'))
+  await symlink(ROOT, join(project, 'node_modules', 'shoal'))
+  await symlink(join(ROOT, 'node_modules', 'sharp'), join(project, 'node_modules', 'sharp'))
   const plain = `
     import { readdir, readFile, writeFile } from 'node:fs/promises'
-    import { thumbnail } from ${JSON.stringify(new URL('thumbnail.ts', EXAMPLE))}
+    import { thumbnail } from ${JSON.stringify(join(project, 'thumbnail.ts'))}
     const [from, to] = process.argv.slice(1)
     const names = (await readdir(from)).values()
     const work = async () => {
@@ -34,10 +42,7 @@ export async function thumbnails(figures: Figures, { rounds }: { rounds: number 
   const took = await interleaved(
     rounds,
     spent.of({
-      mesh: round =>
-        timeMs(() =>
-          run([fileURLToPath(new URL('main.ts', EXAMPLE)), '/photos', `/thumbnails-${round}`], env),
-        ),
+      mesh: round => timeMs(() => run([join(project, 'main.ts'), '/photos', `/thumbnails-${round}`], env)),
       plain: () => timeMs(() => run(['--input-type=module', '--eval', plain, photos, made])),
     }),
   )
