@@ -131,7 +131,8 @@ async function handOver<R>(
     name: name ?? sink.name,
   })
   // The jobs of a `detacher` that was written for 0.2.0 lack it.
-  job.resume ??= () => Promise.reject(invalid('the detacher of this context cannot resume jobs'))
+  if (typeof job.resume !== 'function')
+    job.resume = () => Promise.reject(invalid('the detacher of this context cannot resume jobs'))
   return checkOptionsOf(job, DETACHED_JOB_OPTIONS, () => environment.onWarning)
 }
 
