@@ -25,7 +25,7 @@ const NEXT = {
   'src/dht/files/operator-service.ts': [QUOTA],
   'src/dht/namespace/namespace-commands.ts': [QUOTA],
   'src/dht/namespace/namespace.machine.ts': [QUOTA],
-  'src/dht/namespace/changes.ts': [QUOTA],
+  'src/dht/namespace/commands/changes.ts': [QUOTA],
   'src/dht/command-schemas.ts': [QUOTA],
 } as const
 

@@ -33,6 +33,8 @@ const FLOORS: Record<string, Record<string, string>[]> = {
     },
     { messages: '*', slots: '*' },
   ],
+  'src/base': [{ content: '*' }],
+  'src/dht/namespace': [{ commands: '*' }, { tree: '*' }],
   'src/gossip': [
     { log: 'raft-driver log-status' },
     {
@@ -73,6 +75,10 @@ const FLOORS: Record<string, Record<string, string>[]> = {
     { memory: '*' },
   ],
   'src/rdd/engine/formats': [{ csv: 'csv-files csv-options csv-reader csv-text' }],
+  'src/rdd/lineage': [{ operators: '*' }],
+  'src/rdd/plan': [{ inputs: '*' }],
+  'src/rdd/codec': [{ tagged: '*' }],
+  'src/rdd/scheduler': [{ state: '*' }],
   'src/rdd/dataset': [{ actions: '*' }],
   'src/rdd/duckdb': [{ scan: '*' }, { parquet: 'parquet-copy parquet-footer' }],
   'src/rdd/closure': [

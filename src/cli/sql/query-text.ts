@@ -1,8 +1,8 @@
 import { isUtf8 } from 'node:buffer'
 import { createReadStream } from 'node:fs'
-import { badContent } from '../../base/bad-content.ts'
+import { badContent } from '../../base/content/bad-content.ts'
 import { ShoalError } from '../../base/errors.ts'
-import { textBytes } from '../../base/text-bytes.ts'
+import { textBytes } from '../../base/content/text-bytes.ts'
 import { localFailure } from '../../node/files/local-file.ts'
 
 /** What is longer is data that was piped in by mistake. */

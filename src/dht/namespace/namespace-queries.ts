@@ -1,7 +1,7 @@
 import type { BlockId, FileId, PeerId } from '../../base/index.ts'
 import { blockIdOf, parseBlockId } from '../block-id.ts'
-import { pageOf } from './name-order.ts'
-import { entriesOf, lookUp } from './lookup.ts'
+import { pageOf } from './tree/name-order.ts'
+import { entriesOf, lookUp } from './tree/lookup.ts'
 import {
   sumsOf,
   type Attributes,
@@ -9,10 +9,10 @@ import {
   type DirectoryNode,
   type FileNode,
   type TreeNode,
-} from './nodes.ts'
-import { namesOf } from './quotas.ts'
-import type { NamespaceState, OpenWrite } from './namespace-state.ts'
-import { isADirectory, notADirectory } from './namespace-tree.ts'
+} from './tree/nodes.ts'
+import { namesOf } from './tree/quotas.ts'
+import type { NamespaceState, OpenWrite } from './tree/namespace-state.ts'
+import { isADirectory, notADirectory } from './tree/namespace-tree.ts'
 import type {
   BlockStatus,
   FileStatus,
@@ -27,11 +27,11 @@ import type {
   UnderReplicatedBlock,
   Usage,
 } from '../namespace-types.ts'
-import { unpackHex } from './packed-text.ts'
+import { unpackHex } from './tree/packed-text.ts'
 import { joinNames, normalisePath } from '../paths.ts'
 import { slotOf } from '../slots/ring.ts'
-import { SNAPSHOT_NAME } from './snapshots.ts'
-import { trashNames } from './trash.ts'
+import { SNAPSHOT_NAME } from './tree/snapshots.ts'
+import { trashNames } from './tree/trash.ts'
 
 /** Answers questions about the namespace; changes nothing. */
 export class NamespaceQueries implements NamespaceView {

@@ -1,6 +1,6 @@
 import type { FileId, PeerId } from '../../base/index.ts'
 import type { FileFormat } from '../namespace-types.ts'
-import type { Trash } from './trash.ts'
+import type { Trash } from './tree/trash.ts'
 
 /**
  * A snapshot of the namespace is a list of parts, each small enough to be read in one go: whoever reads them does other

@@ -7,7 +7,7 @@ import {
   type FileNode,
   type FileShape,
   type TreeNode,
-} from './nodes.ts'
+} from './tree/nodes.ts'
 import {
   BLOCK_VALUES,
   FILE_ID_BYTES,
@@ -23,8 +23,8 @@ import {
   type NamespacePart,
   type WriteRow,
 } from './namespace-snapshot-parts.ts'
-import type { NamespaceState } from './namespace-state.ts'
-import { ownText } from './packed-text.ts'
+import type { NamespaceState } from './tree/namespace-state.ts'
+import { ownText } from './tree/packed-text.ts'
 
 /** Restores a namespace from the parts of a snapshot. The namespace is whole only when `finish` has ended. */
 export class NamespaceSnapshotReader {

@@ -1,6 +1,6 @@
 import type { PeerId } from '../../base/index.ts'
-import type { HolderGroup } from './holder-groups.ts'
-import type { Attributes, BlockRecord, DirectoryNode, FileNode, FileShape, TreeNode } from './nodes.ts'
+import type { HolderGroup } from './tree/holder-groups.ts'
+import type { Attributes, BlockRecord, DirectoryNode, FileNode, FileShape, TreeNode } from './tree/nodes.ts'
 import {
   LINE_END,
   MID_LINE,
@@ -14,7 +14,7 @@ import {
   type NamespacePart,
   type WriteRow,
 } from './namespace-snapshot-parts.ts'
-import type { NamespaceState, OpenWrite } from './namespace-state.ts'
+import type { NamespaceState, OpenWrite } from './tree/namespace-state.ts'
 
 /** Rows and blocks of one part: a few milliseconds to read, on a busy machine too. */
 const PART_ITEMS = 512

@@ -8,7 +8,7 @@ import {
   TEXT,
   TUPLE_ARITY_MAX,
 } from './batch-format.ts'
-import { readTagged } from './decode-tagged.ts'
+import { readTagged } from './tagged/decode-tagged.ts'
 import { objectBuilder, tupleBuilder } from './row-builder.ts'
 
 /** A decoded column: its values, and a letter for what holds them. */

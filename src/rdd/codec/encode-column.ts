@@ -14,7 +14,7 @@ import {
   VERSION,
 } from './batch-format.ts'
 import { ByteWriter } from './byte-writer.ts'
-import { writeTagged } from './encode-tagged.ts'
+import { writeTagged } from './tagged/encode-tagged.ts'
 import { hasHiddenProperties, hasNamedProperties, isBare } from './extra-properties.ts'
 import { asArray, type ColumnValues } from './open-column.ts'
 import { isRecord } from './record-value.ts'

@@ -1,6 +1,6 @@
 import { ShoalError } from '../../base/errors.ts'
 import { ByteWriter } from './byte-writer.ts'
-import { writeTagged } from './encode-tagged.ts'
+import { writeTagged } from './tagged/encode-tagged.ts'
 import { extraNames } from './extra-properties.ts'
 import { isRecord } from './record-value.ts'
 

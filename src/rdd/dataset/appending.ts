@@ -1,9 +1,9 @@
 import type { AbortOptions } from '../../base/deadline.ts'
-import { withHead } from '../../base/byte-head.ts'
+import { withHead } from '../../base/content/byte-head.ts'
 import { cannotAppend } from '../../base/output-layout.ts'
-import { unpacked } from '../../base/unpacked.ts'
+import { unpacked } from '../../base/content/unpacked.ts'
 import { HEADER_BYTES, MAGIC } from '../codec/batch-format.ts'
-import { sizeOf } from '../plan/file-layout.ts'
+import { sizeOf } from '../plan/inputs/file-layout.ts'
 import type { FileResolver } from '../plan/job-runner.ts'
 
 /** Part files that are searched for one that is not empty. */

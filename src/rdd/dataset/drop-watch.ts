@@ -7,7 +7,7 @@ import {
   scanPlan,
   sourcePieces,
   type FileSourceNode,
-} from '../plan/tolerant-sources.ts'
+} from '../plan/inputs/tolerant-sources.ts'
 import { decodeUpdates } from '../shared/accumulator.ts'
 import {
   describeDrops,

@@ -6,14 +6,14 @@ import type { ParquetSaveOptions } from '../engine/formats/parquet-bytes.ts'
 import { tellAtCaller } from '../call-site.ts'
 import { checkOptionsOf } from '../known-options.ts'
 import { invalid } from '../lineage/arguments.ts'
-import * as byKey from '../lineage/by-key.ts'
-import * as elements from '../lineage/elements.ts'
-import * as external from '../lineage/external.ts'
-import * as indexing from '../lineage/indexing.ts'
-import * as joins from '../lineage/joins.ts'
+import * as byKey from '../lineage/operators/by-key.ts'
+import * as elements from '../lineage/operators/elements.ts'
+import * as external from '../lineage/operators/external.ts'
+import * as indexing from '../lineage/operators/indexing.ts'
+import * as joins from '../lineage/operators/joins.ts'
 import type { Lineage } from '../lineage/lineage.ts'
-import * as partitions from '../lineage/partitions.ts'
-import * as sampling from '../lineage/sampling.ts'
+import * as partitions from '../lineage/operators/partitions.ts'
+import * as sampling from '../lineage/operators/sampling.ts'
 import {
   binarySink,
   csvSink,
@@ -23,8 +23,8 @@ import {
   textSink,
   type PartitionOptions,
 } from '../lineage/saved-lineage.ts'
-import * as sorting from '../lineage/sorting.ts'
-import { withResources } from '../lineage/with-resources.ts'
+import * as sorting from '../lineage/operators/sorting.ts'
+import { withResources } from '../lineage/operators/with-resources.ts'
 import type { DetachOptions } from '../plan/detached-job.ts'
 import { StorageLevel, type StorageLevelName } from '../plan/storage-level.ts'
 import type { BadRecords } from '../shared/drop-ledger.ts'

@@ -1,4 +1,4 @@
-import { TASK_FOLDERS_MAX, tooManyFolders } from '../plan/file-pieces.ts'
+import { TASK_FOLDERS_MAX, tooManyFolders } from '../plan/inputs/file-pieces.ts'
 import type { Column, FolderStart } from '../plan/fragment.ts'
 import type { Database } from './database.ts'
 import { identifier } from './sql-text.ts'

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util'
-import { badContent } from '../../base/bad-content.ts'
+import { badContent } from '../../base/content/bad-content.ts'
 import { hasCode, ShoalError, toWire, type WireError } from '../../base/errors.ts'
 import { withoutHelperNames } from '../closure/index.ts'
 import { GENERATED_FILE } from '../codec/generated-function.ts'

@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib'
 import { decodeRows } from '../codec/index.ts'
 import { partName } from '../plan/detached-job.ts'
-import { encodePieces } from '../plan/file-pieces.ts'
+import { encodePieces } from '../plan/inputs/file-pieces.ts'
 import type { FunctionRef, NodeId } from '../plan/plan.ts'
 import type { SpillFile, TaskOutcome } from '../plan/task.ts'
 import { AggregationTable } from './tables/aggregation-table.ts'

@@ -1,9 +1,9 @@
 import type { AbortOptions } from '../../base/deadline.ts'
 import { JOBS } from '../config.ts'
 import type { ClassRegistry } from '../plan/class-registry.ts'
-import { partsOf } from '../plan/file-layout.ts'
+import { partsOf } from '../plan/inputs/file-layout.ts'
 import type { FileResolver, JobLabels, JobRunner } from '../plan/job-runner.ts'
-import { smallTogether } from '../plan/neighbours.ts'
+import { smallTogether } from '../plan/inputs/neighbours.ts'
 import type {
   Action,
   CombineSpec,

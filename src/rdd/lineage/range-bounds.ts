@@ -4,7 +4,7 @@ import { compareValues } from '../values/ordering.ts'
 import type { JobRunner, RunOptions } from '../plan/job-runner.ts'
 import type { Action, Plan } from '../plan/plan.ts'
 import { partials } from './requester.ts'
-import { sampledText } from '../plan/sampled-text.ts'
+import { sampledText } from '../plan/inputs/sampled-text.ts'
 
 /**
  * Bounds that cut sorted keys into even partitions, found by a small job that samples the parent (Spark's

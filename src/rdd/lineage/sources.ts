@@ -1,5 +1,5 @@
 import type { AbortOptions } from '../../base/deadline.ts'
-import { isWideEncoding, type TextReading } from '../../base/text-bytes.ts'
+import { isWideEncoding, type TextReading } from '../../base/content/text-bytes.ts'
 import { encodeRows } from '../codec/index.ts'
 import {
   isDropping,
@@ -11,7 +11,7 @@ import { csvOptionsFault, isInferring, type CsvOptions } from '../engine/formats
 import { requesterInput } from '../engine/formats/file-input.ts'
 import type { JsonOptions } from '../engine/formats/json-line.ts'
 import type { ParquetOptions } from '../engine/formats/parquet-reader.ts'
-import type { FileLayout } from '../plan/file-layout.ts'
+import type { FileLayout } from '../plan/inputs/file-layout.ts'
 import type { FileResolver } from '../plan/job-runner.ts'
 import { warnOfTableFormats } from '../plan/table-formats.ts'
 import { invalid, partitionCount } from './arguments.ts'

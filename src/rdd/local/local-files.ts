@@ -8,9 +8,9 @@ import {
   SUCCESS_NAME,
   type OutputMerge,
 } from '../../base/output-layout.ts'
-import { isReadWhole } from '../../base/text-bytes.ts'
-import { sizeOf, type FoundFile } from '../plan/file-layout.ts'
-import { decodePieces } from '../plan/file-pieces.ts'
+import { isReadWhole } from '../../base/content/text-bytes.ts'
+import { sizeOf, type FoundFile } from '../plan/inputs/file-layout.ts'
+import { decodePieces } from '../plan/inputs/file-pieces.ts'
 import type {
   CheckOptions,
   CommitOptions,

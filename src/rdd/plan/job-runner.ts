@@ -1,6 +1,6 @@
 import type { AbortOptions } from '../../base/deadline.ts'
 import type { OutputLayout, OutputMerge } from '../../base/output-layout.ts'
-import type { FoundFile } from './file-layout.ts'
+import type { FoundFile } from './inputs/file-layout.ts'
 import type { DropBroadcast, SharedAtRequester } from '../shared/shared-variables.ts'
 import type { Plan, StoredFile, TextSplit } from './plan.ts'
 

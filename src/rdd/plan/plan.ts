@@ -1,5 +1,5 @@
 import type { Resources } from '../../base/resources.ts'
-import type { TextReading } from '../../base/text-bytes.ts'
+import type { TextReading } from '../../base/content/text-bytes.ts'
 import type { BroadcastRef } from '../shared/broadcast.ts'
 import type { Tolerance } from '../shared/drop-report.ts'
 import type { DeclaredClass } from './class-registry.ts'

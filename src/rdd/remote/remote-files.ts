@@ -1,5 +1,5 @@
 import type { AbortOptions } from '../../base/deadline.ts'
-import type { FoundFile } from '../plan/file-layout.ts'
+import type { FoundFile } from '../plan/inputs/file-layout.ts'
 import type { CheckOptions, FileResolver, ResolveOptions } from '../plan/job-runner.ts'
 import type { Plan, StoredFile, TextSplit } from '../plan/plan.ts'
 import { isRemotePath } from '../plan/remote-access.ts'

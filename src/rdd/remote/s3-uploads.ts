@@ -1,5 +1,5 @@
 import { withDeadline } from '../../base/deadline.ts'
-import type { FilePiece } from '../plan/file-pieces.ts'
+import type { FilePiece } from '../plan/inputs/file-pieces.ts'
 import { REMOTE } from './config.ts'
 import { mapRequests, remoteFailure } from './requests.ts'
 import type { Bucket, Upload } from './s3-bucket.ts'

@@ -1,6 +1,6 @@
 import type { WireError } from '../../base/errors.ts'
 import type { JobEndings } from './job-endings.ts'
-import type { SchedulerBooks } from './scheduler-books.ts'
+import type { SchedulerBooks } from './state/scheduler-books.ts'
 import type { TaskId } from '../plan/task.ts'
 
 /**

@@ -1,7 +1,7 @@
 import type { ErrorCode, WireError } from '../../base/errors.ts'
 import { SCHEDULER } from '../config.ts'
 import type { EndedOutcome } from './scheduler-types.ts'
-import type { Task } from './task-state.ts'
+import type { Task } from './state/task-state.ts'
 import { DUCKDB_PACKAGE } from '../plan/fragment.ts'
 import type { TaskId } from '../plan/task.ts'
 

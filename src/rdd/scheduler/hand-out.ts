@@ -1,7 +1,7 @@
 import { SCHEDULER } from '../config.ts'
-import type { ExecutorRoom } from './executor-rooms.ts'
-import type { JobState, Waiting } from './job-state.ts'
-import type { SchedulerBooks } from './scheduler-books.ts'
+import type { ExecutorRoom } from './state/executor-rooms.ts'
+import type { JobState, Waiting } from './state/job-state.ts'
+import type { SchedulerBooks } from './state/scheduler-books.ts'
 import type { SchedulerEffect } from './scheduler-types.ts'
 import { TaskBatches } from './task-batches.ts'
 

@@ -1,8 +1,8 @@
 import type { WireError } from '../../base/errors.ts'
 import { SCHEDULER } from '../config.ts'
 import { EndedJobs } from './ended-jobs.ts'
-import type { JobState } from './job-state.ts'
-import type { SchedulerBooks } from './scheduler-books.ts'
+import type { JobState } from './state/job-state.ts'
+import type { SchedulerBooks } from './state/scheduler-books.ts'
 import type { SchedulerEvent } from './scheduler-types.ts'
 
 /** Ends jobs: all results accepted, closed or cancelled by their requesters, failed, or left by a session that is gone. */

@@ -2,8 +2,8 @@ import { ShoalError, toWire, type WireError } from '../../base/errors.ts'
 import { hasLabels, resourcesText, type Resources } from '../../base/resources.ts'
 import { SCHEDULER } from '../config.ts'
 import type { JobEndings } from './job-endings.ts'
-import type { JobState } from './job-state.ts'
-import type { SchedulerBooks } from './scheduler-books.ts'
+import type { JobState } from './state/job-state.ts'
+import type { SchedulerBooks } from './state/scheduler-books.ts'
 
 /** Peers that an error lists. */
 const LISTED_MAX = 10

@@ -1,6 +1,6 @@
 import { SCHEDULER } from '../config.ts'
-import type { JobState, Near } from './job-state.ts'
-import type { SchedulerBooks } from './scheduler-books.ts'
+import type { JobState, Near } from './state/job-state.ts'
+import type { SchedulerBooks } from './state/scheduler-books.ts'
 import type { SchedulerEffect } from './scheduler-types.ts'
 
 /** Small jobs run where they are led, alone, until it shows that they are none. */

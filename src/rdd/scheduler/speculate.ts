@@ -1,4 +1,4 @@
-import type { SchedulerBooks } from './scheduler-books.ts'
+import type { SchedulerBooks } from './state/scheduler-books.ts'
 import type { SchedulerEffect } from './scheduler-types.ts'
 import { TaskBatches } from './task-batches.ts'
 

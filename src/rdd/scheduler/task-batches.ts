@@ -1,5 +1,5 @@
-import type { JobState, Waiting } from './job-state.ts'
-import type { SchedulerBooks } from './scheduler-books.ts'
+import type { JobState, Waiting } from './state/job-state.ts'
+import type { SchedulerBooks } from './state/scheduler-books.ts'
 import type { SchedulerEffect } from './scheduler-types.ts'
 import type { TaskId } from '../plan/task.ts'
 

@@ -1,7 +1,7 @@
 import { SCHEDULER } from '../config.ts'
-import { isFree, type ExecutorRoom } from './executor-rooms.ts'
-import type { JobState } from './job-state.ts'
-import type { SchedulerBooks } from './scheduler-books.ts'
+import { isFree, type ExecutorRoom } from './state/executor-rooms.ts'
+import type { JobState } from './state/job-state.ts'
+import type { SchedulerBooks } from './state/scheduler-books.ts'
 import type { SchedulerEffect } from './scheduler-types.ts'
 import type { TaskId } from '../plan/task.ts'
 

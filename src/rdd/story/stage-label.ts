@@ -1,5 +1,5 @@
 import { JOB_EVENTS } from '../config.ts'
-import { piecesOf } from '../plan/text-splits.ts'
+import { piecesOf } from '../plan/inputs/text-splits.ts'
 import { stageNodes } from '../plan/explain.ts'
 import type { PlannedStage } from './job-event.ts'
 import type { Plan, PlanNode } from '../plan/plan.ts'

@@ -1,5 +1,5 @@
-import type { JobState, Waiting } from '../../../src/rdd/scheduler/job-state.ts'
-import type { OutputRegistry } from '../../../src/rdd/scheduler/output-registry.ts'
+import type { JobState, Waiting } from '../../../src/rdd/scheduler/state/job-state.ts'
+import type { OutputRegistry } from '../../../src/rdd/scheduler/state/output-registry.ts'
 import { Scheduler } from '../../../src/rdd/scheduler/scheduler.machine.ts'
 import type { SchedulerEvent } from '../../../src/rdd/scheduler/scheduler-types.ts'
 import type { JobMutant } from './job-world.ts'

@@ -1,6 +1,6 @@
 import { CacheTracker } from '../../../src/node/jobs/leader/cache-tracker.ts'
 import { SCHEDULER } from '../../../src/rdd/config.ts'
-import { partitionInputs } from '../../../src/rdd/plan/partition-inputs.ts'
+import { partitionInputs } from '../../../src/rdd/plan/inputs/partition-inputs.ts'
 import type { Plan } from '../../../src/rdd/plan/plan.ts'
 import { planStages } from '../../../src/rdd/plan/planner.ts'
 import { runOnceStages } from '../../../src/rdd/plan/run-once.ts'

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { CsvQuotes } from '../../../src/base/csv-quotes.ts'
+import { CsvQuotes } from '../../../src/base/content/csv-quotes.ts'
 
 const QUOTE = 0x22
 const COMMA = 0x2c

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check'
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
-import { textBytes } from '../../../src/base/text-bytes.ts'
-import { unpacked } from '../../../src/base/unpacked.ts'
+import { textBytes } from '../../../src/base/content/text-bytes.ts'
+import { unpacked } from '../../../src/base/content/unpacked.ts'
 
 const SKIPPABLE = Buffer.from([0x5a, 0x2a, 0x4d, 0x18, 3, 0, 0, 0, 1, 2, 3])
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { asPeerId, below, seededRandom, shuffled, type PeerId } from '../../../src/base/index.ts'
-import { HolderGroups } from '../../../src/dht/namespace/holder-groups.ts'
+import { HolderGroups } from '../../../src/dht/namespace/tree/holder-groups.ts'
 
 const PEERS = Array.from({ length: 6 }, (_, i) => asPeerId(`peer-${i}`))
 const ROUNDS = 200

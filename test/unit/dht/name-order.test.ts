@@ -1,8 +1,8 @@
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { NameOrder } from '../../../src/dht/namespace/name-order.ts'
-import { newDirectory } from '../../../src/dht/namespace/nodes.ts'
-import type { DirectoryNode, TreeNode } from '../../../src/dht/namespace/nodes.ts'
+import { NameOrder } from '../../../src/dht/namespace/tree/name-order.ts'
+import { newDirectory } from '../../../src/dht/namespace/tree/nodes.ts'
+import type { DirectoryNode, TreeNode } from '../../../src/dht/namespace/tree/nodes.ts'
 
 /** Counts how often all names were asked for. */
 class CountedEntries extends Map<string, TreeNode> {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { textSplits } from '../../../src/rdd/plan/text-splits.ts'
+import { textSplits } from '../../../src/rdd/plan/inputs/text-splits.ts'
 
 describe('text splits', () => {
   const sizes = (blocks: readonly number[], minPartitions: number): number[][] => {

@@ -7,7 +7,7 @@ import { freeze } from '../../lineage/freeze.ts'
 import type { Lineage } from '../../lineage/lineage.ts'
 import { actionFn } from '../../lineage/operand.ts'
 import { objectSink, savedLineage, withSummary, type Sink } from '../../lineage/saved-lineage.ts'
-import { mergedToOne } from '../../lineage/trees.ts'
+import { mergedToOne } from '../../lineage/operators/trees.ts'
 import { runsUserCode } from '../../lineage/user-code.ts'
 import {
   readsStoredResult,

@@ -1,5 +1,5 @@
 import { buffer } from 'node:stream/consumers'
-import { badContent } from '../../../base/bad-content.ts'
+import { badContent } from '../../../base/content/bad-content.ts'
 import { integerBytes, structListHead, ThriftReader } from './thrift-reader.ts'
 
 /** Bytes [start, end). */

@@ -1,6 +1,6 @@
 import { createReadStream } from 'node:fs'
 import { createInterface } from 'node:readline'
-import { badContent } from '../../../base/bad-content.ts'
+import { badContent } from '../../../base/content/bad-content.ts'
 import type { ShoalError } from '../../../base/errors.ts'
 import type { Column, Reading, Scan, ValueCheck } from '../../plan/fragment.ts'
 import type { Database } from '../database.ts'

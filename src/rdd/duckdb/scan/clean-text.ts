@@ -1,4 +1,4 @@
-import { CsvQuotes } from '../../../base/csv-quotes.ts'
+import { CsvQuotes } from '../../../base/content/csv-quotes.ts'
 import type { Reading } from '../../plan/fragment.ts'
 
 const NEWLINE = 0x0a

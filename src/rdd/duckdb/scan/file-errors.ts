@@ -1,4 +1,4 @@
-import { badContent } from '../../../base/bad-content.ts'
+import { badContent } from '../../../base/content/bad-content.ts'
 import type { ShoalError } from '../../../base/errors.ts'
 import type { Scan } from '../../plan/fragment.ts'
 import { countLines } from './clean-text.ts'

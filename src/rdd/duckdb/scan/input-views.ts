@@ -1,5 +1,5 @@
 import { appendFileSync } from 'node:fs'
-import { badContent } from '../../../base/bad-content.ts'
+import { badContent } from '../../../base/content/bad-content.ts'
 import type { ShoalError } from '../../../base/errors.ts'
 import {
   ofPart,

@@ -1,5 +1,5 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
-import { sizeOf } from '../../plan/file-layout.ts'
+import { sizeOf } from '../../plan/inputs/file-layout.ts'
 import type { Reading, ScannedFile } from '../../plan/fragment.ts'
 import type { FragmentHost } from '../fragment-host.ts'
 import type { Extent } from '../parquet/parquet-footer.ts'

@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer'
-import type { TextReading } from '../../../base/text-bytes.ts'
-import { badContent } from '../../../base/bad-content.ts'
+import type { TextReading } from '../../../base/content/text-bytes.ts'
+import { badContent } from '../../../base/content/bad-content.ts'
 
 const NEWLINE = 0x0a
 const REPLACEMENT = '\ufffd'

@@ -1,4 +1,4 @@
-import { utf8MarkBytes } from '../../../base/text-bytes.ts'
+import { utf8MarkBytes } from '../../../base/content/text-bytes.ts'
 import type { LineRange } from '../../plan/plan.ts'
 import { ENGINE } from '../config.ts'
 import type { MemoryHolding } from '../memory/task-memory.ts'

@@ -1,4 +1,4 @@
-import type { FilePiece } from '../../plan/file-pieces.ts'
+import type { FilePiece } from '../../plan/inputs/file-pieces.ts'
 import type { Plan } from '../../plan/plan.ts'
 import type { S3Output } from '../../remote/s3-output.ts'
 import type { StagedObject } from '../../remote/s3-uploads.ts'

@@ -1,7 +1,7 @@
-import { badContent } from '../../../base/bad-content.ts'
-import { CorruptFile } from '../../../base/corrupt-file.ts'
-import { PACKING_HEAD_BYTES, packingOf } from '../../../base/packings.ts'
-import { unpacked } from '../../../base/unpacked.ts'
+import { badContent } from '../../../base/content/bad-content.ts'
+import { CorruptFile } from '../../../base/content/corrupt-file.ts'
+import { PACKING_HEAD_BYTES, packingOf } from '../../../base/content/packings.ts'
+import { unpacked } from '../../../base/content/unpacked.ts'
 import type { FileInput } from './file-input.ts'
 
 /** How readers deal with corrupt files: they fail, or with `ignoreCorruptFiles` they report the file and go on. */

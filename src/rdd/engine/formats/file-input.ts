@@ -1,5 +1,5 @@
 import type { AbortOptions } from '../../../base/deadline.ts'
-import { sizeOf } from '../../plan/file-layout.ts'
+import { sizeOf } from '../../plan/inputs/file-layout.ts'
 import type { FileResolver } from '../../plan/job-runner.ts'
 import type { FileRange, StoredFile } from '../../plan/plan.ts'
 import type { TaskInput, TaskMetrics, TaskPorts } from '../../plan/task.ts'

@@ -1,7 +1,7 @@
 import type { PairEncoder, RowEncoder } from '../../codec/index.ts'
 import { NO_BYTES } from '../blocks/block.ts'
 import { ENGINE } from '../config.ts'
-import type { FilePiece } from '../../plan/file-pieces.ts'
+import type { FilePiece } from '../../plan/inputs/file-pieces.ts'
 import type { SinkCode, UserFunction } from '../loop-spec.ts'
 import { bucketOf, hashKey, hashString } from '../../values/hashing.ts'
 import type { PartitionOf } from '../builtins/partition-function.ts'

@@ -1,4 +1,4 @@
-import { badContent } from '../../../base/bad-content.ts'
+import { badContent } from '../../../base/content/bad-content.ts'
 import type { TolerantText } from '../../plan/plan.ts'
 import type { PieceDrops } from '../../shared/drop-report.ts'
 import type { Block } from '../blocks/block.ts'

@@ -1,6 +1,6 @@
-import { textBytes, type TextReading } from '../../../base/text-bytes.ts'
+import { textBytes, type TextReading } from '../../../base/content/text-bytes.ts'
 import type { LineRange, PlanNode, TextSplit } from '../../plan/plan.ts'
-import { piecesOf } from '../../plan/text-splits.ts'
+import { piecesOf } from '../../plan/inputs/text-splits.ts'
 import type { PieceDrops } from '../../shared/drop-report.ts'
 import { lineDecoder, type BlockSource, type ChunkDecoder } from '../blocks/block-source.ts'
 import { rowsBlock, type Block } from '../blocks/block.ts'

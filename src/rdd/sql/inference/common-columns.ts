@@ -1,4 +1,4 @@
-import { badContent } from '../../../base/bad-content.ts'
+import { badContent } from '../../../base/content/bad-content.ts'
 import type { Database } from '../../duckdb/database.ts'
 import { folded, noRows } from '../../duckdb/sql-text.ts'
 import type { Column, ValueCheck } from '../../plan/fragment.ts'

@@ -1,4 +1,4 @@
-import { badContent } from '../../../base/bad-content.ts'
+import { badContent } from '../../../base/content/bad-content.ts'
 import { literal, reader } from '../../duckdb/sql-text.ts'
 import type { Column, Reading } from '../../plan/fragment.ts'
 import { withCheckedHeader } from './csv-header.ts'

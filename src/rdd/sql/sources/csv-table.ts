@@ -1,6 +1,6 @@
-import { badContent } from '../../../base/bad-content.ts'
+import { badContent } from '../../../base/content/bad-content.ts'
 import { hasCode } from '../../../base/errors.ts'
-import { isWideEncoding } from '../../../base/text-bytes.ts'
+import { isWideEncoding } from '../../../base/content/text-bytes.ts'
 import type { Piece } from '../steps/relation.ts'
 import { csvColumns, type Kind } from './csv-columns.ts'
 import { sniffDialect } from './csv-dialect.ts'

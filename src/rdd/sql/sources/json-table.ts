@@ -1,5 +1,5 @@
-import { badContent } from '../../../base/bad-content.ts'
-import { isWideEncoding } from '../../../base/text-bytes.ts'
+import { badContent } from '../../../base/content/bad-content.ts'
+import { isWideEncoding } from '../../../base/content/text-bytes.ts'
 import { unknownKey } from '../../duckdb/scan/json-keys.ts'
 import { columnsOption, literal, literalList, reader } from '../../duckdb/sql-text.ts'
 import type { Column, Reading, ValueCheck } from '../../plan/fragment.ts'

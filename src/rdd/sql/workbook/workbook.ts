@@ -1,6 +1,6 @@
 import { posix } from 'node:path'
-import { badContent } from '../../../base/bad-content.ts'
-import { SPREADSHEET_ADVICE } from '../../../base/office-files.ts'
+import { badContent } from '../../../base/content/bad-content.ts'
+import { SPREADSHEET_ADVICE } from '../../../base/content/office-files.ts'
 import { withoutPrefix, type Archive, type XmlVisitor } from './archive.ts'
 import { numberStyle, type DateSystem, type NumberStyle } from './cells.ts'
 import { tooLarge, WORKBOOK_LIMITS } from './limits.ts'

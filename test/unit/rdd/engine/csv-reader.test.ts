@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { csvReader } from '../../../../src/rdd/engine/formats/csv/csv-reader.ts'
 import type { FileInput } from '../../../../src/rdd/engine/formats/file-input.ts'
 import { csvText } from '../../../../src/rdd/engine/formats/csv/csv-text.ts'
-import { partsOf } from '../../../../src/rdd/plan/file-layout.ts'
+import { partsOf } from '../../../../src/rdd/plan/inputs/file-layout.ts'
 
 function inputOf(bytes: Uint8Array, start: number, end: number, chunkBytes: number): FileInput {
   async function* read(from: number, to: number): AsyncGenerator<Uint8Array, void, undefined> {

@@ -1,4 +1,4 @@
-import type { TextReading } from '../../../../base/text-bytes.ts'
+import type { TextReading } from '../../../../base/content/text-bytes.ts'
 import type { BadRecordOptions } from '../bad-record-options.ts'
 import { dateFormatFault } from './csv-dates.ts'
 import { CSV_TYPES, type CsvType, type ValueNotation } from './csv-types.ts'

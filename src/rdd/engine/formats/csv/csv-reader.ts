@@ -1,4 +1,4 @@
-import { badContent } from '../../../../base/bad-content.ts'
+import { badContent } from '../../../../base/content/bad-content.ts'
 import { isDropping } from '../bad-record-options.ts'
 import type { Doubt } from './csv-doubts.ts'
 import { headOf, type CsvHead } from './csv-head.ts'

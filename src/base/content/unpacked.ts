@@ -1,0 +1,90 @@
+import { Readable } from 'node:stream'
+import { constants, createGunzip, createZstdDecompress } from 'node:zlib'
+import { withHead } from './byte-head.ts'
+import { badContent } from './bad-content.ts'
+import { corruptFile } from './corrupt-file.ts'
+import type { ShoalError } from '../errors.ts'
+import { OFFICE_HEAD_BYTES, SPREADSHEET_ADVICE, spreadsheetOf } from './office-files.ts'
+import { PACKING_HEAD_BYTES, packingOf, type Packing } from './packings.ts'
+import { ZstdFrameError, ZstdFrames } from './zstd-frames.ts'
+
+/** How people unpack what Shoal does not. */
+const UNPACK_WITH = { lz4: 'lz4 -dc', xz: 'xz -dc', bzip2: 'bzip2 -dc', zip: 'unzip -p' }
+
+/**
+ * The bytes of a file without its packing (gzip, zstd), which the first bytes tell, not the name. What is not packed comes as it is.
+ * @param options.isTruncated The file is known to break off: it gives all that can be decompressed, and ends without an error.
+ * @throws BAD_CONTENT for lz4, xz, bzip2, zip and spreadsheets, and when a file does not go on as it begins
+ */
+export async function* unpacked(
+  path: string,
+  source: AsyncIterable<Uint8Array>,
+  { isTruncated = false } = {},
+): AsyncGenerator<Uint8Array, void> {
+  const { head, whole, close } = await withHead(source, PACKING_HEAD_BYTES)
+  const packing = packingOf(head)
+  if (packing === 'zip' || spreadsheetOf(head) !== undefined) {
+    const longer = await withHead(whole, OFFICE_HEAD_BYTES)
+    await longer.close()
+    const spreadsheet = spreadsheetOf(longer.head)
+    throw spreadsheet === undefined
+      ? notUnpacked(path, 'zip')
+      : badContent(path, SPREADSHEET_ADVICE[spreadsheet])
+  }
+  if (packing === undefined) {
+    yield* whole
+    return
+  }
+  if (packing !== 'gzip' && packing !== 'zstd') {
+    await close()
+    throw notUnpacked(path, packing)
+  }
+  const decoder =
+    packing === 'gzip'
+      ? createGunzip(isTruncated ? { finishFlush: constants.Z_SYNC_FLUSH } : {})
+      : createZstdDecompress(isTruncated ? { finishFlush: constants.ZSTD_e_flush } : {})
+  const input = Readable.from(packing === 'gzip' ? whole : frameByFrame(whole, isTruncated), {
+    objectMode: false,
+  })
+  // What fails at the source is the reader's error as it is, not one of the packing.
+  const failure: { error?: Error } = {}
+  input.on('error', error => {
+    failure.error = error
+    decoder.destroy(error)
+  })
+  try {
+    for await (const chunk of input.pipe(decoder)) yield chunk as Uint8Array
+  } catch (error) {
+    if (failure.error !== undefined && !(failure.error instanceof ZstdFrameError)) throw failure.error
+    const reason = error instanceof Error ? error.message : String(error)
+    throw corruptFile(
+      path,
+      `it begins as ${packing} but cannot be decompressed (${reason}); read its bytes with cat`,
+      error,
+    )
+  } finally {
+    input.destroy()
+    decoder.destroy()
+  }
+}
+
+/** @throws ZstdFrameError for what is no zstd behind a frame, or ends within one */
+async function* frameByFrame(
+  source: AsyncIterable<Uint8Array>,
+  isTruncated: boolean,
+): AsyncGenerator<Uint8Array, void> {
+  const frames = new ZstdFrames()
+  for await (const chunk of source) yield* frames.cut(chunk)
+  if (!frames.isBetween && !isTruncated) throw new ZstdFrameError('it ends within a frame')
+}
+
+function notUnpacked(
+  path: string,
+  packing: Exclude<Packing['name'], 'gzip' | 'zstd'>,
+): ShoalError<'BAD_CONTENT'> {
+  return badContent(
+    path,
+    `it is compressed with ${packing}, which Shoal does not decompress: store what "${UNPACK_WITH[packing]} FILE" gives, as it is or ` +
+      `compressed with zstd or gzip`,
+  )
+}

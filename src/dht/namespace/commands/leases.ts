@@ -1,0 +1,106 @@
+import { ShoalError, type FileId } from '../../../base/index.ts'
+import type {
+  AbandonFile,
+  ExtendLease,
+  ExtendLeases,
+  NamespaceAnswers,
+  NamespaceCommand,
+} from '../namespace-commands.ts'
+import { badCommand, type CommandContext } from './command-context.ts'
+import type { OpenWrite } from '../tree/namespace-state.ts'
+
+/** Leases of open writes: who may still write, and for how long. */
+
+const TOKEN_PATTERN = /^[0-9A-Za-z_-]{1,64}$/
+
+export function abandonFile(
+  { state }: CommandContext,
+  { fileId, lease }: AbandonFile,
+): NamespaceAnswers['abandon-file'] {
+  const write = state.writes.get(fileId)
+  if (write === undefined || !isLease(write, lease)) return { ok: true, abandoned: false }
+  state.dropWrite(write)
+  return { ok: true, abandoned: true }
+}
+
+export function extendLease(context: CommandContext, command: ExtendLease): NamespaceAnswers['extend-lease'] {
+  const write = leased(context, command.fileId, command.lease)
+  const leaseMs = leaseMsOf(context, { leaseMs: command.leaseMs, token: write.token })
+  write.expiresAtMs = Math.max(write.expiresAtMs, context.timeMs + leaseMs)
+  return { ok: true, expiresAtMs: write.expiresAtMs }
+}
+
+export function extendLeases(
+  context: CommandContext,
+  { fileIds, leaseMs }: ExtendLeases,
+): NamespaceAnswers['extend-leases'] {
+  const { state, timeMs } = context
+  let extended = 0
+  for (const fileId of fileIds) {
+    const write = state.writes.get(fileId)
+    if (write === undefined || write.expiresAtMs <= timeMs || !isLease(write, undefined)) continue
+    write.expiresAtMs = Math.max(write.expiresAtMs, timeMs + leaseMsOf(context, { leaseMs }))
+    extended++
+  }
+  return { ok: true, extended }
+}
+
+export function expireLeases({ state, timeMs }: CommandContext): NamespaceAnswers['expire-leases'] {
+  let expired = 0
+  for (const write of state.writes.values()) {
+    if (write.expiresAtMs > timeMs) continue
+    state.dropWrite(write)
+    expired++
+  }
+  return { ok: true, expired }
+}
+
+/** The open write, while its lease lasts. */
+export function leased(
+  { state, timeMs }: CommandContext,
+  fileId: FileId,
+  lease: number | undefined,
+): OpenWrite {
+  const write = state.writes.get(fileId)
+  if (write !== undefined && write.expiresAtMs > timeMs && isLease(write, lease)) return write
+  const path = write?.path ?? `file ${fileId}`
+  throw new ShoalError(
+    'LEASE_LOST',
+    { path },
+    `the write of ${path} took too long, was given up, or was taken over by another; write it again`,
+  )
+}
+
+/** A write that only its client knows needs no proof of which opening is meant. */
+function isLease(write: OpenWrite, lease: number | undefined): boolean {
+  if (lease === undefined) return !write.append && write.token === undefined
+  return lease === write.lease
+}
+
+export function leaseMsOf(
+  { limits }: CommandContext,
+  wanted: { leaseMs: number; token?: string | undefined },
+): number {
+  const max = wanted.token === undefined ? limits.leaseMsMax : limits.tokenLeaseMsMax
+  return Math.min(Math.max(wanted.leaseMs, 0), max)
+}
+
+export function withToken(
+  { state }: CommandContext,
+  token: string | undefined,
+  matches: (write: OpenWrite) => boolean,
+): OpenWrite | undefined {
+  if (token === undefined) return undefined
+  return state.writes.values().find(write => write.token === token && matches(write))
+}
+
+export function needToken(command: NamespaceCommand, token: string | undefined): void {
+  if (token === undefined || TOKEN_PATTERN.test(token)) return
+  throw badCommand(command, 'a token has 1 to 64 letters, digits, _ or -')
+}
+
+export function needLease({ state, limits }: CommandContext, count = 1): void {
+  const limit = limits.leasesMax
+  if (state.writes.size + count <= limit) return
+  throw new ShoalError('BUSY', { what: 'open writes', limit }, `${limit} writes are open; try again later`)
+}

@@ -1,0 +1,177 @@
+import { asFileId, type FileId } from '../../../base/index.ts'
+import { FILE_ID_PATTERN, parseBlockId } from '../../block-id.ts'
+import { REPLICATION } from '../../config.ts'
+import { commitAppend, firstOfAppend, needAppendQuota } from './appends.ts'
+import type {
+  AddBlocks,
+  BeginFile,
+  CommitFile,
+  NamespaceAnswers,
+  NamespaceCommand,
+} from '../namespace-commands.ts'
+import {
+  badCommand,
+  HOLDERS_MAX,
+  makeable,
+  needReplication,
+  needRoom,
+  type CommandContext,
+} from './command-context.ts'
+import { leased, leaseMsOf, needLease, needToken, withToken } from './leases.ts'
+import type { FileNode } from '../tree/nodes.ts'
+import { needQuota } from '../tree/quotas.ts'
+import type { OpenWrite } from '../tree/namespace-state.ts'
+import { alreadyExists, isADirectory, notFound } from '../tree/namespace-tree.ts'
+import type { BlockReport } from '../../namespace-types.ts'
+import { ownText } from '../tree/packed-text.ts'
+import { joinNames, pathNames } from '../../paths.ts'
+
+/** New files: opened, filled under a lease, and visible from their commit on. */
+
+const SHA256_PATTERN = /^[0-9a-f]{64}$/
+
+export function beginFile(context: CommandContext, command: BeginFile): NamespaceAnswers['begin-file'] {
+  const { state, timeMs } = context
+  const overwrite = command.overwrite === true
+  const parents = command.parents === true
+  const replication = command.replication ?? REPLICATION
+  if (!FILE_ID_PATTERN.test(command.fileId)) throw badCommand(command, 'a file id has 32 hexadecimal digits')
+  needReplication(command, replication)
+  needToken(command, command.token)
+  const path = joinNames(makeable(command.path))
+  const resumed = withToken(context, command.token, write => !write.append && write.path === path)
+  const fileId = resumed?.fileId ?? command.fileId
+  const open = state.writes.get(fileId)
+  if (state.files.has(fileId) || (open !== undefined && open.path !== path)) {
+    throw badCommand(command, `file id ${fileId} is in use`)
+  }
+  placeFor(context, { path, overwrite, parents }, { bytes: 0 })
+  if (open === undefined) needLease(context)
+  const expiresAtMs = timeMs + leaseMsOf(context, command)
+  const { format = 'lines', partitionBytes } = command
+  // Only who comes with a token takes over; a command that came twice is the same opening.
+  const lease = open !== undefined && command.token === undefined ? open.lease : context.index
+  state.writes.set(fileId, {
+    fileId: asFileId(ownText(fileId)),
+    path: ownText(path),
+    token: command.token,
+    append: false,
+    expiresAtMs,
+    lease,
+    overwrite,
+    parents,
+    // What is written already was cut as it was asked for then.
+    shape: resumed?.shape ?? state.shapeOf({ format, replication, partitionBytes }),
+    sizeBytes: open?.sizeBytes ?? 0,
+    blocks: open?.blocks ?? new Map(),
+  })
+  return { ok: true, expiresAtMs, fileId, lease, blocks: open?.blocks.size ?? 0 }
+}
+
+export function addBlocks(context: CommandContext, command: AddBlocks): NamespaceAnswers['add-blocks'] {
+  const { state, limits } = context
+  const limit = limits.blocksPerCommandMax
+  if (command.blocks.length > limit) throw badCommand(command, `at most ${limit} blocks an entry`)
+  const write = leased(context, command.fileId, command.lease)
+  const first = write.append ? firstOfAppend(context, write) : 0
+  let bytes = 0
+  const names = command.blocks.map(report => {
+    const name = parseBlockId(report.blockId)
+    if (name === undefined || name.fileId !== command.fileId || name.index !== report.index) {
+      throw badCommand(command, `${report.blockId} is not block ${report.index} of ${command.fileId}`)
+    }
+    const reason = faultOf(report, limits.blocksPerFileMax)
+    if (reason !== undefined) throw badCommand(command, `${report.blockId}: ${reason}`)
+    if (report.index < first) throw badCommand(command, `an append writes from block ${first} on`)
+    bytes += report.sizeBytes - (write.blocks.get(report.index)?.sizeBytes ?? 0)
+    return name
+  })
+  // Said now rather than at the commit, when all the bytes have come in vain.
+  bytes += write.sizeBytes
+  if (write.append) {
+    const coming = new Set(command.blocks.map(report => report.index))
+    needAppendQuota(context, write, bytes, index => coming.has(index) || write.blocks.has(index))
+  } else needWriteQuota(context, write, bytes)
+  for (const [position, report] of command.blocks.entries()) {
+    state.addBlock(write, names[position]!.writeId, report)
+  }
+  return { ok: true }
+}
+
+export function commitFile(context: CommandContext, command: CommitFile): NamespaceAnswers['commit-file'] {
+  const { state, timeMs } = context
+  const { fileId, blockCount } = command
+  const visible = state.files.visible(fileId)
+  const open = state.writes.get(fileId)
+  // Said twice: the first one did it.
+  if (visible !== undefined && open === undefined) {
+    return { ok: true, sizeBytes: visible.sizeBytes, partitions: visible.blocks.length }
+  }
+  if (open?.append === true) return commitAppend(context, command)
+  const write = complete(context, command, { fileId, blockCount, lease: command.lease })
+  const { names, replaced } = placeFor(context, write, { bytes: write.sizeBytes * write.shape.replication })
+  if (replaced !== undefined) state.remove(replaced, timeMs)
+  const parent = state.tree.makeDirectories(names.slice(0, -1), timeMs)
+  const node = state.show(write, parent, names.at(-1)!, timeMs)
+  const answer: NamespaceAnswers['commit-file'] = {
+    ok: true,
+    sizeBytes: node.sizeBytes,
+    partitions: node.blocks.length,
+  }
+  if (replaced !== undefined) answer.replaced = replaced.fileId
+  return answer
+}
+
+/** Where a file may become visible, and the file that it would replace; throws when it may not. */
+function placeFor(
+  context: CommandContext,
+  write: Pick<OpenWrite, 'path' | 'overwrite' | 'parents'>,
+  { bytes }: { bytes: number },
+): { names: string[]; replaced: FileNode | undefined } {
+  const { tree } = context.state
+  const names = pathNames(write.path)
+  if (names.length === 0) throw isADirectory('/')
+  const there = tree.find(names)
+  if (there?.kind === 'directory') throw isADirectory(write.path)
+  if (there !== undefined && !write.overwrite) throw alreadyExists(write.path)
+  const above = names.slice(0, -1)
+  const { lowest, missing } = tree.reached(above)
+  if (missing > 0 && !write.parents) throw notFound(joinNames(above))
+  needRoom(context, missing + 1)
+  const freed = there === undefined ? 0 : there.sizeBytes * there.shape.replication
+  needQuota(tree, lowest, { names: there === undefined ? missing + 1 : 0, bytes: bytes - freed })
+  return { names, replaced: there }
+}
+
+/** Room for the bytes so far. Whether the path will do is decided at the commit. */
+function needWriteQuota({ state: { tree } }: CommandContext, write: OpenWrite, bytes: number): void {
+  const names = pathNames(write.path)
+  const there = tree.tryFind(names)
+  const freed = there?.kind === 'file' ? there.sizeBytes * there.shape.replication : 0
+  needQuota(tree, tree.lowest(names.slice(0, -1)), { bytes: bytes * write.shape.replication - freed })
+}
+
+export function complete(
+  context: CommandContext,
+  command: NamespaceCommand,
+  { fileId, blockCount, lease }: { fileId: FileId; blockCount: number; lease?: number | undefined },
+): OpenWrite {
+  const write = leased(context, fileId, lease)
+  if (write.append) throw badCommand(command, `${fileId} is an append`)
+  // Indices are distinct, so the right count with the highest in range means that all are there.
+  const all = write.blocks.size === blockCount && write.blocks.keys().every(index => index < blockCount)
+  if (!all) throw badCommand(command, `${fileId} has ${write.blocks.size} of ${blockCount} blocks`)
+  return write
+}
+
+export function faultOf(
+  { index, sizeBytes, sha256, holders }: BlockReport,
+  blocksMax: number,
+): string | undefined {
+  if (index >= blocksMax) return `a file has at most ${blocksMax} blocks`
+  if (!Number.isSafeInteger(sizeBytes) || sizeBytes < 1) return 'a block has at least one byte'
+  if (!SHA256_PATTERN.test(sha256)) return 'its SHA-256 has 64 hexadecimal digits'
+  if (holders.length === 0 || holders.length > HOLDERS_MAX) return `it has 1 to ${HOLDERS_MAX} holders`
+  if (new Set(holders).size !== holders.length) return 'a holder is named twice'
+  return undefined
+}

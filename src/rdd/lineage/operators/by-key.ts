@@ -1,0 +1,130 @@
+import { encodeRows } from '../../codec/index.ts'
+import { sketchPrecision } from '../arguments.ts'
+import { AS_KEYS, combined, KEYS, keyed, partitioning, steps } from '../builders.ts'
+import { builtin, type Lineage, type LineageFn, type Partitioning, type UserFunction } from '../lineage.ts'
+import { operatorFn, partitionedBy, type Operand } from '../operand.ts'
+
+/** Operators that bring the values of one key together; those of several datasets are in joins.ts. */
+
+/** One of each element, the first met. */
+export function distinct(parent: Operand, numPartitions: number | undefined): Lineage {
+  const label = 'distinct'
+  const by = partitioning(label, numPartitions)
+  const first = { kind: 'reduce', fn: builtin('first') } as const
+  return steps(combined(steps(parent.lineage, label, [AS_KEYS]), label, by, first), label, [KEYS])
+}
+
+export function groupBy(
+  parent: Operand,
+  fn: UserFunction,
+  numPartitions: number | undefined,
+  partitionFunc: UserFunction | undefined,
+): Lineage {
+  const label = 'groupBy'
+  const pairs = steps(parent.lineage, label, [keyed(operatorFn(parent, fn, label))])
+  return combined(pairs, label, partitionedBy(parent, label, numPartitions, partitionFunc), { kind: 'group' })
+}
+
+export function groupByKey(
+  parent: Operand,
+  numPartitions: number | undefined,
+  partitionFunc: UserFunction | undefined,
+): Lineage {
+  const label = 'groupByKey'
+  const by = partitionedBy(parent, label, numPartitions, partitionFunc)
+  return combined(parent.lineage, label, by, { kind: 'group' })
+}
+
+export function reduceByKey(
+  parent: Operand,
+  fn: UserFunction,
+  numPartitions: number | undefined,
+  partitionFunc: UserFunction | undefined,
+): Lineage {
+  const label = 'reduceByKey'
+  const by = partitionedBy(parent, label, numPartitions, partitionFunc)
+  return combined(parent.lineage, label, by, { kind: 'reduce', fn: operatorFn(parent, fn, label) })
+}
+
+export function combineByKey(
+  parent: Operand,
+  combiner: Record<'create' | 'mergeValue' | 'mergeCombiners', UserFunction>,
+  numPartitions: number | undefined,
+  partitionFunc: UserFunction | undefined,
+): Lineage {
+  const label = 'combineByKey'
+  const by = partitionedBy(parent, label, numPartitions, partitionFunc)
+  return combined(parent.lineage, label, by, {
+    kind: 'aggregate',
+    create: operatorFn(parent, combiner.create, label),
+    mergeValue: operatorFn(parent, combiner.mergeValue, label),
+    mergeCombiners: operatorFn(parent, combiner.mergeCombiners, label),
+    mapSide: true,
+  })
+}
+
+/** Each key starts from its own copy of `zero`, as of now. */
+export function aggregateByKey(
+  parent: Operand,
+  zero: unknown,
+  seqFunc: UserFunction,
+  combFunc: UserFunction,
+  numPartitions: number | undefined,
+  partitionFunc: UserFunction | undefined,
+): Lineage {
+  const label = 'aggregateByKey'
+  const by = partitionedBy(parent, label, numPartitions, partitionFunc)
+  const [seq, comb] = [operatorFn(parent, seqFunc, label), operatorFn(parent, combFunc, label)]
+  return fromZero(parent, label, by, zero, seq, comb)
+}
+
+export function foldByKey(
+  parent: Operand,
+  zero: unknown,
+  fn: UserFunction,
+  numPartitions: number | undefined,
+  partitionFunc: UserFunction | undefined,
+): Lineage {
+  const label = 'foldByKey'
+  const by = partitionedBy(parent, label, numPartitions, partitionFunc)
+  const fold = operatorFn(parent, fn, label)
+  return fromZero(parent, label, by, zero, fold, fold)
+}
+
+function fromZero(
+  { lineage }: Operand,
+  label: string,
+  by: Partitioning,
+  zero: unknown,
+  mergeValue: LineageFn,
+  mergeCombiners: LineageFn,
+): Lineage {
+  const create = builtin('fromZero', [mergeValue], [encodeRows([zero])])
+  return combined(lineage, label, by, {
+    kind: 'aggregate',
+    create,
+    mergeValue,
+    mergeCombiners,
+    mapSide: true,
+  })
+}
+
+/** Pairs [key, about how many different values it has]. */
+export function countApproxDistinctByKey(
+  parent: Operand,
+  relativeSD: number,
+  numPartitions: number | undefined,
+  partitionFunc: UserFunction | undefined,
+): Lineage {
+  const label = 'countApproxDistinctByKey'
+  const precision = sketchPrecision(label, relativeSD)
+  const by = partitionedBy(parent, label, numPartitions, partitionFunc)
+  const sketches = combined(parent.lineage, label, by, {
+    kind: 'aggregate',
+    create: builtin('sketchOf', [], [precision]),
+    mergeValue: builtin('sketchAdd', [], [precision]),
+    mergeCombiners: builtin('sketchMerge'),
+    mapSide: true,
+  })
+  return steps(sketches, label, [{ op: 'map', fn: builtin('mapValues', [builtin('sketchEstimate')]) }], true)
+}

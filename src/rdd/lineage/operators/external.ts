@@ -1,0 +1,96 @@
+import { ASYNC_CALLS } from '../../config.ts'
+import { checkFunction, invalid } from '../arguments.ts'
+import { steps } from '../builders.ts'
+import { builtin, type Lineage, type UserFunction } from '../lineage.ts'
+import { operatorFn, type Operand } from '../operand.ts'
+
+/** Operators that wait for something outside: asynchronous functions and external commands. */
+
+interface RetryOptions {
+  /** How often a call that throws is repeated, with exponential backoff. @default 0 */
+  retries?: number
+}
+
+export interface AsyncOptions extends RetryOptions {
+  /** Calls under way at once in each partition. @default 16 */
+  concurrency?: number
+}
+
+export interface BatchOptions<Resource = unknown> extends RetryOptions {
+  /** Rows in each call. The last batch of a partition may have fewer. @default 64 */
+  batchSize?: number
+  /** Loads what all calls need, such as a model. It runs once for each worker and program, and may be async. */
+  setup?: () => Resource
+}
+
+/** Rows: enough to amortize a call of a model or a service, and within the limits of most. */
+const BATCH_SIZE = 64
+
+/** @param operator The name of a builtin, too. */
+export function callAsync(
+  parent: Operand,
+  operator: 'mapAsync' | 'flatMapAsync' | 'forEachAsync',
+  fn: UserFunction,
+  { concurrency = ASYNC_CALLS.atOnce, retries = 0 }: AsyncOptions,
+): Lineage {
+  const each = operatorFn(parent, fn, operator)
+  checkCount(operator, 'the concurrency', concurrency, 1)
+  checkCount(operator, 'retries', retries, 0)
+  return steps(parent.lineage, operator, [
+    { op: 'stream', fn: builtin(operator, [each], [concurrency, retries]) },
+  ])
+}
+
+export function mapBatches(
+  parent: Operand,
+  fn: UserFunction,
+  { batchSize = BATCH_SIZE, setup, retries = 0 }: BatchOptions,
+): Lineage {
+  const operator = 'mapBatches'
+  const fns = [operatorFn(parent, fn, operator)]
+  if (setup !== undefined) {
+    checkFunction(setup, operator, ' as its setup')
+    fns.push(operatorFn(parent, setup, operator))
+  }
+  checkCount(operator, 'batchSize', batchSize, 1)
+  checkCount(operator, 'retries', retries, 0)
+  return steps(parent.lineage, operator, [
+    { op: 'stream', fn: builtin(operator, fns, [{ batchSize, retries }]) },
+  ])
+}
+
+function checkCount(operator: string, name: string, count: number, least: number): void {
+  if (!Number.isSafeInteger(count) || count < least)
+    throw invalid(`${operator}(): ${name} must be a whole number from ${least} on, not ${count}`)
+}
+
+export function pipe(
+  parent: Operand,
+  command: string | readonly string[],
+  env: Readonly<Record<string, string>>,
+  checkCode: boolean,
+): Lineage {
+  const [program, ...args] = typeof command === 'string' ? words(command) : command
+  if (program === undefined || program === '') throw invalid('pipe() needs a command')
+  const options = { command: program, args, env: { ...env }, checkCode }
+  return steps(parent.lineage, 'pipe', [{ op: 'stream', fn: builtin('pipe', [], [options]) }])
+}
+
+/** Words as a shell has them: quotes and backslashes, but no variables, patterns or pipes. */
+function words(command: string): string[] {
+  const found: string[] = []
+  let word: string | undefined
+  const part = /\s+|'([^']*)'|"((?:[^"\\]|\\[^])*)"|\\([^])|([^\s'"\\]+)/gy
+  while (part.lastIndex < command.length) {
+    const at = part.lastIndex
+    const match = part.exec(command)
+    if (match === null) throw invalid(`pipe(): a quote is not closed in ${command.slice(at)}`)
+    const [, single, double, escaped, plain] = match
+    const text = single ?? double?.replaceAll(/\\(["\\])/g, '$1') ?? escaped ?? plain
+    if (text === undefined) {
+      if (word !== undefined) found.push(word)
+      word = undefined
+    } else word = (word ?? '') + text
+  }
+  return word === undefined ? found : [...found, word]
+}

@@ -1,0 +1,11 @@
+import { checkedResources, type Resources } from '../../../base/resources.ts'
+import { invalid } from '../arguments.ts'
+import { origin } from '../builders.ts'
+import type { Lineage } from '../lineage.ts'
+import type { Operand } from '../operand.ts'
+
+/** A node of its own, so that other children of the parent need nothing. @throws PLAN_INVALID */
+export function withResources(parent: Operand, given: Resources): Lineage {
+  const resources = checkedResources(given, reason => invalid(`withResources(): ${reason}`))
+  return { op: 'resources', ...origin('withResources'), parent: parent.lineage, resources }
+}

@@ -1,0 +1,52 @@
+import { ShoalError } from '../../../base/errors.ts'
+
+/**
+ * In the byte stream of a sink, begins a new file: the bytes up to the next marker are its content, which may be empty.
+ * A stream has either no markers, and is the partition's one part file, or a marker before each of its files (`Sink.isNamed`).
+ */
+export interface FileStart {
+  /** The whole name, relative to the output directory, such as `day=2025-01-31/part-00003.parquet`. It has passed `FileNames`. */
+  file: string
+}
+
+/** An element of the stream that a sink makes of a partition. */
+export type FilePiece = Uint8Array | FileStart
+
+/** A byte for the kind of a piece, and four for its length. */
+const HEAD_BYTES = 5
+const START = 1
+
+/** Pieces as the bytes that a task hands to its peer. Results of several calls can be joined. */
+export function encodePieces(pieces: readonly FilePiece[]): Uint8Array {
+  return Buffer.concat(
+    pieces.flatMap(piece => {
+      const content = piece instanceof Uint8Array ? piece : Buffer.from(piece.file)
+      const head = Buffer.alloc(HEAD_BYTES)
+      if (content !== piece) head[0] = START
+      head.writeUInt32LE(content.length, 1)
+      return [head, content]
+    }),
+  )
+}
+
+/** The bytes that it gives are views of `encoded`. */
+export function* decodePieces(encoded: Uint8Array): Generator<FilePiece, void> {
+  const bytes = Buffer.from(encoded.buffer, encoded.byteOffset, encoded.length)
+  for (let at = 0; at < bytes.length;) {
+    const end = at + HEAD_BYTES + bytes.readUInt32LE(at + 1)
+    if (end > bytes.length) throw new RangeError('a piece of a saved file is cut off')
+    const content = bytes.subarray(at + HEAD_BYTES, end)
+    yield bytes[at] === START ? { file: content.toString() } : content
+    at = end
+  }
+}
+
+/** Folders that one task of a partitioned save writes to. More are nearly always a mistake, such as an id for a column. */
+export const TASK_FOLDERS_MAX = 10_000
+
+export function tooManyFolders(partitionBy: readonly string[]): ShoalError<'PLAN_INVALID'> {
+  const limit = TASK_FOLDERS_MAX.toLocaleString('en-US')
+  const reason = `one partition has more than ${limit} distinct values of ${partitionBy.join(', ')}`
+  const text = `partitionBy: ${reason}, and each would be a folder: choose columns with fewer values`
+  return new ShoalError('PLAN_INVALID', { reason }, text)
+}

@@ -1,0 +1,30 @@
+import { SMALL_PARTS } from '../../config.ts'
+
+/**
+ * Puts small neighbours together, as one task costs more than a small file. Where there are few parts, each stays alone:
+ * more tasks than workers are needed to share them out evenly.
+ * @param least So many groups must remain.
+ */
+export function smallTogether<Part>(
+  parts: readonly Part[],
+  bytesOf: (part: Part) => number,
+  least = 1,
+): [Part, ...Part[]][] {
+  const groupsMin = Math.max(SMALL_PARTS.alone, least)
+  if (parts.length <= groupsMin) return parts.map(part => [part])
+  const costOf = (part: Part): number => bytesOf(part) + SMALL_PARTS.openBytes
+  const share = parts.reduce((sum, part) => sum + costOf(part), 0) / groupsMin
+  const room = Math.min(share, SMALL_PARTS.togetherBytes)
+  const groups: [Part, ...Part[]][] = []
+  let cost = 0
+  for (const part of parts) {
+    cost += costOf(part)
+    const open = groups.at(-1)
+    if (open !== undefined && cost <= room) open.push(part)
+    else {
+      groups.push([part])
+      cost = costOf(part)
+    }
+  }
+  return groups
+}

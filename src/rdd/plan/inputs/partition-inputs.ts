@@ -1,0 +1,61 @@
+import { narrowInputs } from '../plan-graph.ts'
+import { blocksRead } from './file-layout.ts'
+import { ofPart } from '../fragment.ts'
+import type { NodeId, Plan, StoredFile } from '../plan.ts'
+import { isRemoteBlock } from '../remote-access.ts'
+import { piecesOf } from './text-splits.ts'
+
+export interface PartitionInputs {
+  /** Ids of the blocks of the mesh that are read, in order. */
+  blocks: string[]
+  /** The blocks were put together for a peer that holds them, so the task belongs where most of them are. */
+  isShare?: true
+  /** Partitions that need not be computed where they are cached, outermost first. */
+  cached: { fingerprint: string; partition: number }[]
+}
+
+/** What one partition of `root` is computed from, down to the next shuffles: what locality can be judged by. */
+export function partitionInputs(plan: Plan, root: NodeId, partition: number): PartitionInputs {
+  const inputs: PartitionInputs = { blocks: [], cached: [] }
+  const walk = (id: NodeId, index: number): void => {
+    const node = plan.nodes[id]!
+    if (node.cached) inputs.cached.push({ fingerprint: node.fingerprint, partition: index })
+    if (node.op === 'textFile') {
+      const split = node.splits[index]
+      for (const { packed, blockId } of split === undefined ? [] : piecesOf(split))
+        inputs.blocks.push(...(packed?.map(block => block.blockId) ?? [blockId]))
+    }
+    if (node.op === 'files') {
+      for (const range of node.parts[index] ?? [])
+        inputs.blocks.push(...blocksRead(node.files[range.file]!, range))
+    }
+    for (const { source } of node.op === 'fragment' ? node.fragment.inputs : []) {
+      if (source.kind !== 'files') continue
+      inputs.isShare = true
+      for (const range of ofPart(source.ranges, index)) {
+        const file = source.scan.files[range.file]!
+        const footer = source.scan.format === 'parquet' ? file.blocks.slice(-1) : []
+        inputs.blocks.push(...blocksRead(file, range), ...footer.map(({ blockId }) => blockId))
+      }
+    }
+    for (const input of narrowInputs(plan, id, index)) walk(input.node, input.partition)
+  }
+  walk(root, partition)
+  inputs.blocks = inputs.blocks.filter(blockId => !isRemoteBlock(blockId))
+  return inputs
+}
+
+/** At least one block of each file that a plan reads. */
+export function* blocksOfPlan({ nodes }: Plan): Generator<{ path: string; blockId: string }, void> {
+  const firstBlocks = (files: readonly StoredFile[]): { path: string; blockId: string }[] =>
+    files.flatMap(({ path, blocks: [first] }) =>
+      first === undefined ? [] : { path, blockId: first.blockId },
+    )
+  for (const node of nodes) {
+    if (node.op === 'textFile')
+      for (const { path = node.path, blockId } of node.splits.flatMap(piecesOf)) yield { path, blockId }
+    if (node.op === 'files') yield* firstBlocks(node.files)
+    for (const { source } of node.op === 'fragment' ? node.fragment.inputs : [])
+      if (source.kind === 'files') yield* firstBlocks(source.scan.files)
+  }
+}

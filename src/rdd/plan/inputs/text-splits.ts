@@ -1,0 +1,61 @@
+import type { StoredBlock, TextSplit } from '../plan.ts'
+
+export interface TextBlock {
+  fileId: string
+  path: string
+  /** Index in its file. */
+  block: number
+  blockId: string
+  bytes: number
+  /** Where the file begins in a block that it shares. */
+  offset?: number
+  /** All blocks of its file, when nobody can begin in the middle of it: it is one split then. */
+  packed?: StoredBlock[]
+}
+
+/** A split may be so much larger than the average of `minPartitions` of them. */
+const SPLIT_SLOP = 1.25
+
+/**
+ * At least `minPartitions` splits where the bytes allow, and not many more: those of a block are equally large, and blocks are never joined.
+ * An empty block is one split.
+ * @param splitBytesMax Divides larger blocks further.
+ */
+export function textSplits(
+  blocks: readonly TextBlock[],
+  minPartitions: number,
+  splitBytesMax = Infinity,
+): TextSplit[] {
+  const counts = splitCounts(blocks, minPartitions)
+  return blocks.flatMap(({ bytes, packed, ...place }, at) => {
+    if (packed !== undefined) return [{ ...place, start: 0, end: bytes, blockBytes: bytes, packed }]
+    const count = Math.max(counts[at]!, Math.ceil(bytes / splitBytesMax))
+    const cut = (i: number): number => Math.floor((i * bytes) / count)
+    return Array.from({ length: count }, (_, i) => {
+      return { ...place, start: cut(i), end: cut(i + 1), blockBytes: bytes }
+    })
+  })
+}
+
+/** What one task reads of files: the split, and small ones behind it. */
+export function piecesOf(split: TextSplit): TextSplit[] {
+  return [split, ...(split.more ?? [])]
+}
+
+/** Into how many splits each block is cut. */
+function splitCounts(blocks: readonly TextBlock[], minPartitions: number): number[] {
+  const total = blocks.reduce((sum, { bytes }) => sum + bytes, 0)
+  const counts = blocks.map(({ bytes, packed }) => {
+    if (packed !== undefined || bytes === 0) return 1
+    const share = (bytes * minPartitions) / total
+    return Math.min(bytes, Math.max(1, Math.floor(share), Math.ceil(share / SPLIT_SLOP)))
+  })
+  const missing = minPartitions - counts.reduce((sum, count) => sum + count, 0)
+  if (missing <= 0) return counts
+  const splitBytes = (at: number): number => blocks[at]!.bytes / counts[at]!
+  const largest = [...counts.keys()]
+    .filter(at => blocks[at]!.packed === undefined && counts[at]! < blocks[at]!.bytes)
+    .toSorted((a, b) => splitBytes(b) - splitBytes(a))
+  for (const at of largest.slice(0, missing)) counts[at]! += 1
+  return counts
+}

@@ -1,0 +1,174 @@
+import { invariant } from '../../../base/errors.ts'
+import { resourcesFit, resourcesSum, resourcesWithout, type Resources } from '../../../base/resources.ts'
+import type { Task } from './task-state.ts'
+import { attemptKey, type TaskId } from '../../plan/task.ts'
+
+const NOBODY: ReadonlySet<string> = new Set()
+
+export interface Given {
+  jobId: string
+  id: TaskId
+  resources?: Resources | undefined
+  /** It was found running, so it may exceed the resources. The executor then has it wait. */
+  isAdopted?: boolean
+}
+
+export interface ExecutorRoom {
+  /** For errors that people read. */
+  name: string
+  workers: number
+  resources: Resources
+  /** What the attempts in `running` need together. */
+  claimed: Resources
+  /** What it was given and has not reported as ended, in the order in which it was given. */
+  running: Map<string, Given>
+  /** When it last had nothing to do, or had done something. */
+  movedMs: number
+  /** It is not asked for tasks that wait there before this… */
+  askMs: number
+  /** …which is so long after the last time that it was asked; the longer, the more often it had none. */
+  pauseMs: number
+}
+
+/** The executors that are there, and how much each of them has to do. */
+export class ExecutorRooms {
+  readonly #rooms = new Map<string, ExecutorRoom>()
+
+  join(peer: string, has: Pick<ExecutorRoom, 'name' | 'workers' | 'resources'>, nowMs: number): void {
+    const known = this.#rooms.get(peer)
+    if (known !== undefined) Object.assign(known, has)
+    else
+      this.#rooms.set(peer, { ...has, claimed: {}, running: new Map(), movedMs: nowMs, askMs: 0, pauseMs: 0 })
+  }
+
+  /** The attempt is at the executor from now on. */
+  give(peer: string, given: Given): void {
+    const room = this.#rooms.get(peer)
+    if (room === undefined) return
+    const key = keyOf(given)
+    if (given.resources !== undefined && !room.running.has(key))
+      room.claimed = resourcesSum(room.claimed, given.resources)
+    room.running.set(key, given)
+    room.askMs = 0
+    room.pauseMs = 0
+  }
+
+  /** It was given the attempt, and has not reported its end. */
+  holds(peer: string, given: Given): boolean {
+    return this.#rooms.get(peer)?.running.has(keyOf(given)) === true
+  }
+
+  /** The attempt is over, or is to be. */
+  take(peer: string, given: Given): void {
+    const room = this.#rooms.get(peer)
+    if (room === undefined) return
+    const key = keyOf(given)
+    const resources = room.running.get(key)?.resources
+    if (resources !== undefined) room.claimed = resourcesWithout(room.claimed, resources)
+    room.running.delete(key)
+  }
+
+  /** False when it was not there. */
+  leave(peer: string): boolean {
+    return this.#rooms.delete(peer)
+  }
+
+  get(peer: string): ExecutorRoom | undefined {
+    return this.#rooms.get(peer)
+  }
+
+  has(peer: string): boolean {
+    return this.#rooms.has(peer)
+  }
+
+  get size(): number {
+    return this.#rooms.size
+  }
+
+  get peers(): string[] {
+    return [...this.#rooms.keys()]
+  }
+
+  get workers(): number {
+    let workers = 0
+    for (const room of this.#rooms.values()) workers += room.workers
+    return workers
+  }
+
+  [Symbol.iterator](): IterableIterator<[string, ExecutorRoom]> {
+    return this.#rooms.entries()
+  }
+
+  /** Whether one of the executors has these resources free now, and room for a task. */
+  hasFree(resources: Resources | undefined, roomOf: (room: ExecutorRoom) => number = () => 1): boolean {
+    return (
+      resources === undefined ||
+      this.#rooms.values().some(room => isFree(room, resources) && roomOf(room) > 0)
+    )
+  }
+
+  /** How many executors have these resources, free or not. */
+  having(resources: Resources | undefined): number {
+    if (resources === undefined) return this.#rooms.size
+    return [...this.#rooms.keys()].filter(peer => this.suits(peer, resources)).length
+  }
+
+  /** It is an executor, and has these resources, free or not. */
+  suits(peer: string, resources: Resources | undefined): boolean {
+    const room = this.#rooms.get(peer)
+    return room !== undefined && (resources === undefined || resourcesFit(resources, room.resources))
+  }
+
+  /** Of the peers that may try the task now, the one with the most room for each of its workers; undefined when none has any. */
+  roomiest(peers: Iterable<string>, task: Task, roomOf: (room: ExecutorRoom) => number): string | undefined {
+    const failedOn = this.failedOn(task)
+    let best: string | undefined
+    let most = 0
+    let mostEach = 0
+    for (const peer of peers) {
+      const executor = this.#rooms.get(peer)
+      if (executor === undefined || failedOn.has(peer) || !isFree(executor, task.resources)) continue
+      const room = roomOf(executor)
+      const each = room / executor.workers
+      if (each > mostEach || (each === mostEach && room > most)) [best, most, mostEach] = [peer, room, each]
+    }
+    return best
+  }
+
+  /** Executors on which the task is not tried again; none when it has failed on all that have its resources. */
+  failedOn(task: Task): ReadonlySet<string> {
+    if (task.errors.length === 0 && task.workersKilled.length === 0) return NOBODY
+    const failed = [...task.errors.map(({ peer }) => peer), ...task.workersKilled]
+    const here = new Set(failed.filter(peer => this.suits(peer, task.resources)))
+    return here.size < this.having(task.resources) ? here : NOBODY
+  }
+
+  assertInvariants(): void {
+    for (const [peer, { running, resources, claimed }] of this.#rooms) {
+      let all: Resources = {}
+      let handedOut: Resources = {}
+      for (const { resources: needed, isAdopted } of running.values()) {
+        if (needed === undefined) continue
+        all = resourcesSum(all, needed)
+        if (isAdopted !== true) handedOut = resourcesSum(handedOut, needed)
+      }
+      invariant(
+        resourcesFit(all, claimed) && resourcesFit(claimed, all),
+        `${peer} has claimed what its attempts need`,
+      )
+      invariant(
+        resourcesFit(handedOut, resources),
+        `${peer} was given no more tasks than its resources allow`,
+      )
+    }
+  }
+}
+
+/** Tasks wait for resources at the leader, so that they take no other task's place at an executor. */
+export function isFree({ resources, claimed }: ExecutorRoom, needed: Resources | undefined): boolean {
+  return needed === undefined || resourcesFit(needed, resources, claimed)
+}
+
+function keyOf({ jobId, id }: Given): string {
+  return `${jobId} ${attemptKey(id)}`
+}

@@ -1,0 +1,362 @@
+import { invariant } from '../../../base/errors.ts'
+import { SCHEDULER } from '../../config.ts'
+import type { OutputRegistry } from './output-registry.ts'
+import type { JobProgress, JobSpec } from '../scheduler-types.ts'
+import { StageTasks } from './stage-tasks.ts'
+import type { Attempt, Task } from './task-state.ts'
+import { TaskStory } from './task-story.ts'
+import type { Stage, TaskId } from '../../plan/task.ts'
+
+export interface Waiting {
+  stage: Stage
+  task: Task
+}
+
+/** Whether tasks of the stage could begin now. */
+type IsOpen = (stage: Stage) => boolean
+
+const ALL_OPEN: IsOpen = () => true
+
+/** A job that runs where it is led. */
+export interface Near {
+  sinceMs: number
+  /** When it is looked at how it gets on. */
+  lookMs: number
+  /** Tasks that have come to an end, and how many of them had at the last look. */
+  ended: number
+  seen: number
+}
+
+/** One job as the scheduler sees it: its stages' tasks and how far they are. */
+export class JobState {
+  spec: JobSpec
+  /** Every result partition is accepted; only `job-closed` is awaited. */
+  finished = false
+  /** Something a progress bar shows has changed. */
+  changed = true
+  /** When a task last began where its kept input is; at first, when the job came. */
+  nearMs = 0
+  /** When the last progress was said, and when the job came. */
+  reportedMs = 0
+  /** While it runs at its leader alone; undefined once its tasks are spread. */
+  near: Near | undefined
+  /** Some of its stages need resources. */
+  readonly needsResources: boolean
+  /** It has started no task, and starts none until it is known that all its stages can run. */
+  isHeld = false
+  /** Since when no executor has the resources for one of its stages. */
+  lackingSinceMs: number | undefined
+  /** Orders jobs by when they last got resources; 0 before. */
+  resourceTurn = 0
+  readonly #stages: StageTasks[]
+  readonly #result: StageTasks
+  #running = 0
+  #started = 0
+  #retried = 0
+  #unaccepted: number
+  /** Results that are neither accepted nor sealed. */
+  #missing: number
+  /** Attempts whose tasks got their results meanwhile. */
+  #needless: Attempt[] = []
+
+  constructor(spec: JobSpec) {
+    this.spec = spec
+    this.needsResources = spec.stages.some(({ resources }) => resources !== undefined)
+    const story = new TaskStory()
+    this.#stages = spec.stages.map(stage => {
+      const shuffle = stage.sink.kind === 'result' ? undefined : spec.shuffles[stage.sink.node]!
+      return new StageTasks(stage, { shuffle, story })
+    })
+    this.#result = this.#stages.find(({ makesResults }) => makesResults)!
+    this.#unaccepted = this.#result.tasks.size
+    this.#missing = this.#unaccepted
+    this.accept(spec.accepted)
+  }
+
+  /** The same job again, from a requester that attached elsewhere or that found a new leader. */
+  resubmit(spec: JobSpec): void {
+    this.spec = { ...spec, stages: this.spec.stages }
+    this.accept(spec.accepted)
+  }
+
+  /** Peers that keep what the task would compute first. */
+  keptAt({ stage, partition }: Task): readonly string[] {
+    return this.spec.keptAt[stage]?.[partition] ?? []
+  }
+
+  /** The peer keeps what the task would compute first, and gets on with such tasks: others leave them to it. */
+  waitsAt(peer: string, task: Task, nowMs: number): boolean {
+    return nowMs - this.nearMs < SCHEDULER.localityWaitMs && this.keptAt(task).includes(peer)
+  }
+
+  /** Some of its tasks would compute first what a peer keeps. */
+  get readsKept(): boolean {
+    return Object.values(this.spec.keptAt).some(partitions => !isEmpty(partitions))
+  }
+
+  /** None of the stage's tasks has a place that is better than others. */
+  runsAnywhere(stage: Stage): boolean {
+    const { preferred, keptAt } = this.spec
+    return isEmpty(preferred[stage.id]) && isEmpty(keptAt[stage.id])
+  }
+
+  /** Nor those of any other. */
+  get hasNoPlace(): boolean {
+    return this.spec.stages.every(stage => this.runsAnywhere(stage))
+  }
+
+  task(id: TaskId): Task | undefined {
+    return this.#stages[id.stage]?.tasks.get(id.partition)
+  }
+
+  *tasks(): Generator<Task> {
+    for (const { tasks } of this.#stages) yield* tasks.values()
+  }
+
+  /** Attempts under way. */
+  get running(): number {
+    return this.#running
+  }
+
+  begin(task: Task, attempt: Attempt): void {
+    if (task.begin(attempt)) this.#running += 1
+    this.changed = true
+  }
+
+  /** The task has one more attempt, which this leader hands out. */
+  countStart(task: Task): void {
+    this.#started += 1
+    if (task.hasBegun) this.#retried += 1
+    task.started += 1
+  }
+
+  /** It came back before it began. */
+  countReturn(task: Task): void {
+    task.returned += 1
+    this.#started -= 1
+    if (task.hasBegun) this.#retried -= 1
+  }
+
+  /** An attempt is over, however. The attempt, if it was under way. */
+  end(task: Task, key: string): Attempt | undefined {
+    const attempt = task.end(key)
+    if (attempt === undefined) return undefined
+    this.#running -= 1
+    this.changed = true
+    return attempt
+  }
+
+  /** All attempts at the task are over. Those that were under way. */
+  endAll(task: Task): Attempt[] {
+    return Array.from(task.attempts.keys(), key => this.end(task, key)!)
+  }
+
+  /** How long an attempt took that came to a good end. */
+  took(stage: number, durationMs: number): void {
+    this.#stages[stage]!.took(durationMs)
+  }
+
+  /** A result that is sealed already stays where it is: the first complete attempt counts. */
+  sealResult(partition: number, peer: string): void {
+    const task = this.#result.tasks.get(partition)
+    if (task === undefined || task.hasResult) return
+    this.#missing -= 1
+    this.#drop(task.seal(peer))
+  }
+
+  accept(partitions: readonly number[]): void {
+    for (const partition of partitions) {
+      const task = this.#result.tasks.get(partition)
+      if (task === undefined || task.state.is === 'accepted') continue
+      this.#unaccepted -= 1
+      if (!task.hasResult) this.#missing -= 1
+      this.#drop(task.accept())
+    }
+  }
+
+  #drop(attempts: readonly Attempt[]): void {
+    this.#needless.push(...attempts)
+    this.#running -= attempts.length
+    this.changed = true
+  }
+
+  /** Attempts that are over because their tasks got their results otherwise: the executors have yet to be told. */
+  takeNeedless(): readonly Attempt[] {
+    const needless = this.#needless
+    if (needless.length > 0) this.#needless = []
+    return needless
+  }
+
+  /** The sealed result cannot be had. */
+  loseResult(partition: number): void {
+    const task = this.#result.tasks.get(partition)
+    if (task?.state.is !== 'sealed') return
+    this.#missing += 1
+    task.lose()
+    this.changed = true
+    this.again(task)
+  }
+
+  /** The requester has all results. */
+  get allAccepted(): boolean {
+    return this.#unaccepted === 0
+  }
+
+  /** Attempts at map tasks whose outputs turned up elsewhere are needless. */
+  dropDone(outputs: OutputRegistry): void {
+    for (const { makesResults, tasks } of this.#stages) {
+      if (makesResults) continue
+      for (const task of tasks.values())
+        if (task.isRunning && this.isDone(task, outputs)) this.#needless.push(...this.endAll(task))
+    }
+  }
+
+  /** A result that was begun may be with the requester by now, and cannot be taken back. */
+  get hasBegunResults(): boolean {
+    for (const task of this.#result.tasks.values())
+      if (task.started > task.returned || task.state.is !== 'idle') return true
+    return false
+  }
+
+  /** Stages whose tasks read the shuffle. */
+  readersOf(shuffle: string): StageTasks[] {
+    return this.#stages.filter(({ stage }) =>
+      stage.reads.some(node => this.spec.shuffles[node]?.key === shuffle),
+    )
+  }
+
+  isDone(task: Task, outputs: OutputRegistry): boolean {
+    return this.#stages[task.stage]!.isDone(task, outputs)
+  }
+
+  /** Attempts on the peer are over, results that waited there are lost. */
+  losePeer(peer: string): void {
+    for (const task of this.tasks()) {
+      for (const [key, attempt] of task.attempts) {
+        if (attempt.peer !== peer) continue
+        this.end(task, key)
+        this.again(task)
+      }
+      if (task.state.is === 'sealed' && task.state.at === peer) this.loseResult(task.partition)
+    }
+    this.changed = true
+  }
+
+  /** Stages that have yet to run, now or later. */
+  unfinishedStages(outputs: OutputRegistry): Stage[] {
+    return this.#needed(outputs, true).map(({ stage }) => stage)
+  }
+
+  /** Stages with tasks to start now. */
+  #due(outputs: OutputRegistry): StageTasks[] {
+    return this.isHeld ? [] : this.#needed(outputs, false)
+  }
+
+  /**
+   * Stages that the action needs, transitively. A stage whose outputs are all there is skipped with everything above it.
+   * @param withLater Also those whose inputs are not all there.
+   */
+  #needed(outputs: OutputRegistry, withLater: boolean): StageTasks[] {
+    const due: StageTasks[] = []
+    const seen = new Set<number>()
+    const need = (index: number): void => {
+      if (seen.has(index)) return
+      seen.add(index)
+      if (this.#isComplete(index, outputs)) return
+      const incomplete = this.#stages[index]!.stage.parents.filter(
+        parent => !this.#isComplete(parent, outputs),
+      )
+      for (const parent of incomplete) need(parent)
+      if (withLater || incomplete.length === 0) due.push(this.#stages[index]!)
+    }
+    need(this.#result.stage.id)
+    return due
+  }
+
+  #isComplete(index: number, outputs: OutputRegistry): boolean {
+    const tasks = this.#stages[index]!
+    return tasks.makesResults ? this.#missing === 0 : tasks.hasAllOutputs(outputs)
+  }
+
+  /** About how many tasks wait: no fewer than there are. */
+  waitingAbout(outputs: OutputRegistry, isOpen = ALL_OPEN): number {
+    return this.#due(outputs).reduce(
+      (sum, tasks) => sum + (isOpen(tasks.stage) ? tasks.waitingAbout(outputs) : 0),
+      0,
+    )
+  }
+
+  /** Tasks to start now, in order. Those that are not begun meanwhile are met again the next time. */
+  *waiting(outputs: OutputRegistry, isOpen = ALL_OPEN): Generator<Waiting> {
+    for (const tasks of this.#due(outputs)) {
+      for (const task of tasks.waiting(outputs)) {
+        if (!isOpen(tasks.stage)) break
+        yield { stage: tasks.stage, task }
+      }
+    }
+  }
+
+  /** The task's turn has passed, and has come to nothing: it waits once more. */
+  again(task: Task): void {
+    this.#stages[task.stage]!.again(task)
+  }
+
+  /** Tasks that are far slower than others. Nothing of a stage whose tasks must not run twice at once. */
+  *stragglers(outputs: OutputRegistry, nowMs: number): Generator<Waiting> {
+    for (const tasks of this.#due(outputs)) {
+      if (this.spec.runsOnce.includes(tasks.stage.id)) continue
+      for (const task of tasks.stragglers(outputs, nowMs)) yield { stage: tasks.stage, task }
+    }
+  }
+
+  /** Each task stands where it may, and what is counted and queued is what there is. */
+  assertInvariants(outputs: OutputRegistry): void {
+    const { jobId } = this.spec
+    invariant(this.#needless.length === 0, `${jobId} has attempts at tasks that have their results`)
+    invariant(!this.isHeld || this.#started === 0, `${jobId} is held after it has started tasks`)
+    let running = 0
+    for (const { makesResults, tasks } of this.#stages) {
+      for (const task of tasks.values()) {
+        task.assertInvariants()
+        task.check(makesResults || !task.hasResult, `makes map outputs and is ${task.state.is}`)
+        running += task.attempts.size
+      }
+    }
+    invariant(running === this.#running, `${jobId} counts ${this.#running} attempts of ${running}`)
+    const results = [...this.#result.tasks.values()]
+    const unaccepted = results.filter(({ state }) => state.is !== 'accepted').length
+    invariant(
+      unaccepted === this.#unaccepted,
+      `${jobId} awaits ${unaccepted} results, not ${this.#unaccepted}`,
+    )
+    const missing = results.filter(({ hasResult }) => !hasResult).length
+    invariant(missing === this.#missing, `${jobId} lacks ${missing} results, not ${this.#missing}`)
+    const waiting = new Set(Array.from(this.waiting(outputs), ({ task }) => task))
+    for (const { tasks } of this.#due(outputs)) {
+      for (const task of tasks.values())
+        task.check(task.isRunning || this.isDone(task, outputs) || waiting.has(task), 'is left out')
+    }
+  }
+
+  progress(executors: number): JobProgress {
+    return {
+      stages: this.#stages.map(({ stage, tasks }) => {
+        let done = 0
+        let running = 0
+        for (const task of tasks.values()) {
+          if (task.isRunning) running += 1
+          else if (task.hasResult || task.wasDone) done += 1
+        }
+        return { id: stage.id, tasks: tasks.size, done, running }
+      }),
+      started: this.#started,
+      retried: this.#retried,
+      executors,
+    }
+  }
+}
+
+function isEmpty(record: object | undefined): boolean {
+  for (const _ in record) return false
+  return true
+}

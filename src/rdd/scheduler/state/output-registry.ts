@@ -1,0 +1,109 @@
+import { invariant } from '../../../base/errors.ts'
+import type { ShuffleLocations } from '../../plan/task.ts'
+
+interface Shuffle {
+  outputs: Map<number, { peer: string; checksum: number }>
+  /** Checksum of each map output that was ever there: what is made again must be the same. */
+  first: Map<number, number>
+  /** `locationsOf`, until an output comes or goes: a stage's readers are begun in many batches. */
+  locations: Pick<ShuffleLocations, 'peers' | 'version'> | undefined
+}
+
+/** Which executor holds which map output. A name is `<session>/<fingerprint>`, so a later action on the same RDD finds old outputs. */
+export class OutputRegistry {
+  readonly #shuffles = new Map<string, Shuffle>()
+  #losses = 0
+
+  /** Counts what has ever gone: who has looked for missing outputs need not look again until it rises. */
+  get losses(): number {
+    return this.#losses
+  }
+
+  /**
+   * The first complete attempt counts: another one's output stays unread as long as that is there. True when it differs
+   * from what was there before, so that what was computed from that is not consistent with it.
+   */
+  add(shuffle: string, map: number, peer: string, checksum: number): boolean {
+    let known = this.#shuffles.get(shuffle)
+    if (known === undefined) {
+      this.#shuffles.set(shuffle, (known = { outputs: new Map(), first: new Map(), locations: undefined }))
+    }
+    const there = known.outputs.get(map)
+    if (there !== undefined && there.peer !== peer) return false
+    known.outputs.set(map, { peer, checksum })
+    known.locations = undefined
+    const first = known.first.get(map)
+    known.first.set(map, checksum)
+    return first !== undefined && first !== checksum
+  }
+
+  has(shuffle: string, map: number): boolean {
+    return this.#shuffles.get(shuffle)?.outputs.has(map) === true
+  }
+
+  isAt(shuffle: string, map: number, peer: string): boolean {
+    return this.#shuffles.get(shuffle)?.outputs.get(map)?.peer === peer
+  }
+
+  complete(shuffle: string, maps: number): boolean {
+    return (this.#shuffles.get(shuffle)?.outputs.size ?? 0) >= maps
+  }
+
+  /** Holder of each map partition, and what names the contents of all; only of a complete shuffle. */
+  locationsOf(shuffle: string, maps: number): Pick<ShuffleLocations, 'peers' | 'version'> {
+    const known = this.#shuffles.get(shuffle)
+    if (known?.locations !== undefined) return known.locations
+    // FNV-1a (Fowler, Noll, Vo) over the checksums.
+    let version = 0x811c9dc5
+    const peers = Array.from({ length: maps }, (_, map) => {
+      const output = known?.outputs.get(map)
+      invariant(output !== undefined, `map output ${map} of ${shuffle} is read before it is there`)
+      version = Math.imul(version ^ output.checksum, 0x01000193)
+      version ^= version >>> 15
+      return output.peer
+    })
+    const locations = { peers, version: version >>> 0 }
+    if (known !== undefined) known.locations = locations
+    return locations
+  }
+
+  /** Only when it is still the output of that peer: a newer one elsewhere stays. */
+  drop(shuffle: string, map: number, peer: string): void {
+    const known = this.#shuffles.get(shuffle)
+    if (known?.outputs.get(map)?.peer === peer) this.#lose(known, map)
+  }
+
+  dropPeer(peer: string): void {
+    for (const known of this.#shuffles.values()) {
+      for (const [map, output] of known.outputs) if (output.peer === peer) this.#lose(known, map)
+    }
+  }
+
+  /** All of it: it was computed from what has changed since. */
+  dropShuffle(shuffle: string): void {
+    if (this.#shuffles.delete(shuffle)) this.#losses += 1
+  }
+
+  #lose(known: Shuffle, map: number): void {
+    known.outputs.delete(map)
+    known.locations = undefined
+    this.#losses += 1
+  }
+
+  dropSession(session: string): void {
+    for (const shuffle of this.#shuffles.keys()) {
+      if (shuffle.startsWith(`${session}/`)) this.dropShuffle(shuffle)
+    }
+  }
+
+  assertInvariants(executors: ReadonlySet<string>): void {
+    for (const [shuffle, { outputs }] of this.#shuffles) {
+      for (const [map, output] of outputs) {
+        invariant(
+          executors.has(output.peer),
+          `map output ${map} of ${shuffle} is at the absent peer ${output.peer}`,
+        )
+      }
+    }
+  }
+}
