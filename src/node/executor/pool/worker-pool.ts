@@ -11,7 +11,8 @@ import {
 import type { KeptKey, TaskOutcome } from '../../../rdd/index.ts'
 import type { SharedBroadcast } from '../../broadcast/index.ts'
 import { EXECUTOR } from '../../config.ts'
-import { PoolMachine, type PoolEffect, type PoolEvent } from './pool.machine.ts'
+import type { PoolEffect, PoolEvent } from './pool-types.ts'
+import { PoolMachine } from './pool.machine.ts'
 import type { Place, RunningTask, TaskHost, TaskHosts, WorkerUsage } from './task-host.ts'
 import type { CachedPartition } from '../worker/partition-cache.ts'
 

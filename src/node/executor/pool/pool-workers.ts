@@ -1,0 +1,172 @@
+import { invariant, type Resources } from '../../../base/index.ts'
+import { WORKERS_PER_SLOT } from '../worker/memory-grants.ts'
+import { CacheAffinity } from './cache-affinity.ts'
+import type { Environment, PoolEffect, PoolTask } from './pool-types.ts'
+
+const PEER_ENVIRONMENT: Environment = { key: '' }
+
+export interface Entry<Task> {
+  task: Task
+  /** It was cancelled after a worker had got it: how long it may take to stop. */
+  graceMs: number | undefined
+  isRecalled: boolean
+}
+
+export interface Worker<Task> {
+  number: number
+  phase: 'starting' | 'ready' | 'retiring' | 'ending'
+  isLarge: boolean
+  /** That of its first task, and so of all its tasks. */
+  environment: Environment | undefined
+  /** What its latest task needs. It holds that for as long as it is busy. All its tasks have the same labels. */
+  resources: Resources | undefined
+  /** Orders workers by when they were last given tasks. */
+  lastUse: number
+  /** No task has ended here yet. */
+  isFresh: boolean
+  /** What it was given and has not ended; the first one runs, or will next. */
+  hand: Entry<Task>[]
+  /** Tasks of the hand that have ended. */
+  ended: number
+  /**
+   * `open`: the worker begins one task of its hand after the other. `asked`: it was told to begin no more, and has not
+   * answered. `closed`: all of `hand` has begun. A hand is asked for once, so what comes of that has an end.
+   */
+  state: 'open' | 'asked' | 'closed'
+}
+
+/** The state of a pool's workers, and the commands to them. Part of `PoolMachine`. */
+export class PoolWorkers<Task extends PoolTask> {
+  /** How many may run at once. */
+  readonly slots: number
+  readonly all: Worker<Task>[] = []
+  readonly affinity = new CacheAffinity()
+  readonly #emit: (effect: PoolEffect<Task>) => void
+  #uses = 0
+
+  constructor(slots: number, emit: (effect: PoolEffect<Task>) => void) {
+    this.slots = slots
+    this.#emit = emit
+  }
+
+  get hasLarge(): boolean {
+    return this.all.some(({ isLarge }) => isLarge)
+  }
+
+  get hasFreeSlot(): boolean {
+    return this.all.filter(isBusy).length < this.slots
+  }
+
+  at(number: number): Worker<Task> {
+    const worker = this.all.find(worker => worker.number === number)
+    invariant(worker !== undefined, `worker ${number} was started and has not exited`)
+    return worker
+  }
+
+  /** The workers that could be given the task now. */
+  idleFor(task: Task): Worker<Task>[] {
+    return this.hasFreeSlot ? this.all.filter(worker => isIdle(worker) && serves(worker, task)) : []
+  }
+
+  couldBegin(task: Task | undefined): boolean {
+    return task !== undefined && this.idleFor(task).some(({ phase }) => phase === 'ready')
+  }
+
+  start(isLarge: boolean): Worker<Task> {
+    let number = 0
+    while (this.all.some(worker => worker.number === number)) number++
+    const worker: Worker<Task> = {
+      number,
+      phase: 'starting',
+      isLarge,
+      environment: undefined,
+      resources: undefined,
+      lastUse: 0,
+      isFresh: true,
+      hand: [],
+      ended: 0,
+      state: 'closed',
+    }
+    this.all.push(worker)
+    this.#emit({ type: 'start', worker: number, isLarge })
+    return worker
+  }
+
+  give(worker: Worker<Task>, tasks: readonly [Task, ...Task[]]): void {
+    worker.hand = tasks.map(task => ({ task, graceMs: undefined, isRecalled: false }))
+    worker.environment ??= tasks[0].task.environment ?? PEER_ENVIRONMENT
+    worker.resources = tasks[0].task.resources
+    worker.lastUse = ++this.#uses
+    worker.ended = 0
+    worker.state = 'open'
+    for (const { task } of tasks) this.affinity.note(task.input, worker.number)
+    this.#emit({ type: 'run', worker: worker.number, tasks })
+  }
+
+  askBack(worker: Worker<Task>): void {
+    if (worker.state !== 'open' || worker.hand.length === 0) return
+    worker.state = 'asked'
+    this.#emit({ type: 'take-back', worker: worker.number })
+  }
+
+  kill(worker: Worker<Task>): void {
+    if (worker.phase === 'ending') return
+    worker.phase = 'ending'
+    this.#emit({ type: 'kill', worker: worker.number })
+  }
+
+  remove(worker: Worker<Task>): void {
+    this.all.splice(this.all.indexOf(worker), 1)
+    this.affinity.forgetWorker(worker.number)
+  }
+
+  assertInvariants(): void {
+    invariant(this.all.length <= WORKERS_PER_SLOT * this.slots, 'there are no more workers than there may be')
+    invariant(this.all.filter(isBusy).length <= this.slots, 'no more workers run than there are slots')
+    invariant(
+      this.all.every(worker => worker.hand.every(({ task }) => serves(worker, task))),
+      'a worker serves one environment and one set of labels',
+    )
+    invariant(
+      this.all.every(({ resources, hand }) => resources === undefined || hand.length <= 1),
+      'a worker has one task with resources at a time',
+    )
+    invariant(!this.hasLarge || this.all.length === 1, 'a worker with all memory has no others beside it')
+    for (const { hand, state } of this.all) {
+      invariant(
+        state !== 'open' || hand.every(({ graceMs, isRecalled }) => graceMs === undefined && !isRecalled),
+        'a worker that has a cancelled or recalled task begins no other',
+      )
+    }
+  }
+}
+
+export function isStaying({ phase }: Worker<unknown>): boolean {
+  return phase === 'ready' || phase === 'starting'
+}
+
+export function isBusy({ hand, state }: Worker<unknown>): boolean {
+  return hand.length > 0 || state === 'asked'
+}
+
+export function isIdle(worker: Worker<unknown>): boolean {
+  return !isBusy(worker) && isStaying(worker)
+}
+
+export function serves({ environment, resources }: Worker<unknown>, { task }: PoolTask): boolean {
+  if (environment === undefined) return true
+  return (
+    environment.key === (task.environment ?? PEER_ENVIRONMENT).key &&
+    labelsOf(resources) === labelsOf(task.resources)
+  )
+}
+
+function labelsOf(resources: Resources | undefined): string {
+  return resources === undefined ? '' : Object.keys(resources).sort().join()
+}
+
+/** How many tasks of its hand another worker could begin sooner. */
+export function waitingAt({ hand, state, phase }: Worker<PoolTask>): number {
+  if (state === 'closed' || hand[0]?.task.place !== 'any') return 0
+  return phase === 'ready' ? hand.length - 1 : hand.length
+}

@@ -1,0 +1,185 @@
+import { invariant } from '../../../base/index.ts'
+import { WORKERS_PER_SLOT } from '../worker/memory-grants.ts'
+import type { PoolTask } from './pool-types.ts'
+import { isIdle, isStaying, serves, waitingAt, type PoolWorkers, type Worker } from './pool-workers.ts'
+import { needsResources, parted, type WaitingTasks } from './waiting-tasks.ts'
+
+/** So many hands may overtake a task for which a worker must be replaced. That takes half a second, or loads a model again. */
+const OVERTAKES_MAX = 32
+
+/**
+ * Decides which worker of a peer runs which tasks. A worker gets several tasks at once (a hand), for telling it of each by
+ * itself costs more than a tiny task does. Some tasks take a thousand times as long as others, so a worker that has nothing
+ * to do gets what another one has not begun. A worker serves one runtime environment. Idle workers of other environments
+ * stay beside the running ones, so that two programs which take turns do not restart them.
+ *
+ * Tasks that need resources have workers of their own, one kind for each set of labels. Such a worker is idle whenever its
+ * resources are free, so the next task finds it, with the model that it has loaded.
+ */
+export class TaskPlacement<Task extends PoolTask> {
+  readonly #workers: PoolWorkers<Task>
+  readonly #waiting: WaitingTasks<Task>
+  readonly #handMax: number
+  /** Since the last worker was started. */
+  #overtakes = 0
+
+  constructor(workers: PoolWorkers<Task>, waiting: WaitingTasks<Task>, handMax: number) {
+    this.#workers = workers
+    this.#waiting = waiting
+    this.#handMax = handMax
+  }
+
+  warmUp(): void {
+    if (this.#workers.all.length === 0) this.#start(false)
+  }
+
+  /** @param isHeld No task may begin. */
+  decide(isHeld: boolean): void {
+    this.#waiting.unblock()
+    for (const worker of this.#workers.all) if (worker.phase === 'retiring') this.#retire(worker)
+    if (isHeld) for (const worker of this.#workers.all) this.#workers.askBack(worker)
+    else if (this.#workers.hasLarge) this.#endLarge()
+    else if (this.#waiting.alone.length > 0) this.#makeRoomForAlone()
+    else {
+      this.#handOutFresh()
+      this.#handOut()
+      this.#makeRoomForUrgent()
+      this.#share()
+    }
+  }
+
+  #retire(worker: Worker<Task>): void {
+    this.#workers.askBack(worker)
+    if (worker.hand.length === 0 && worker.state !== 'asked') this.#workers.kill(worker)
+  }
+
+  /** A worker with the memory of all others runs one task. */
+  #endLarge(): void {
+    for (const worker of this.#workers.all) if (worker.hand.length === 0) this.#workers.kill(worker)
+  }
+
+  #makeRoomForAlone(): void {
+    for (const worker of this.#workers.all) this.#workers.askBack(worker)
+    if (this.#workers.all.some(({ hand }) => hand.length > 0)) return
+    // Idle ones hold what earlier tasks have left.
+    for (const worker of this.#workers.all) this.#workers.kill(worker)
+    if (this.#workers.all.length === 0) this.#workers.give(this.#start(true), [this.#waiting.alone.shift()!])
+  }
+
+  /** The first task that ends frees its slot. */
+  #makeRoomForUrgent(): void {
+    if (this.#waiting.urgent.length === 0 || this.#workers.hasFreeSlot) return
+    for (const worker of this.#workers.all) if (worker.hand.length > 1) this.#workers.askBack(worker)
+  }
+
+  /** Starts a worker for the task if there may be one more, or else ends the least recently used of another environment. */
+  #startFor(task: Task): Worker<Task> | undefined {
+    const [serving, others] = parted(this.#workers.all, worker => serves(worker, task))
+    if (!this.#workers.hasFreeSlot || serving.length >= this.#workers.slots) return undefined
+    if (this.#workers.all.length < WORKERS_PER_SLOT * this.#workers.slots) return this.#start(false)
+    const [oldest] = others.filter(isIdle).sort((a, b) => a.lastUse - b.lastUse)
+    if (oldest !== undefined && this.#workers.all.every(({ phase }) => phase !== 'ending'))
+      this.#workers.kill(oldest)
+    return undefined
+  }
+
+  #handOutFresh(): void {
+    for (let next = this.#waiting.fresh[0]; next !== undefined; next = this.#waiting.fresh[0]) {
+      const worker = this.#workers.idleFor(next).find(({ isFresh }) => isFresh) ?? this.#startFor(next)
+      if (worker === undefined) break
+      this.#workers.give(worker, [this.#waiting.fresh.shift()!])
+    }
+    // Each of those that are left waits for a worker that goes.
+    const serving = this.#workers.all.filter(worker => this.#waiting.fresh.some(task => serves(worker, task)))
+    const staying = serving.filter(isStaying)
+    const lacking = this.#waiting.fresh.length - (serving.length - staying.length)
+    if (lacking <= 0) return
+    for (const worker of staying.sort((a, b) => a.hand.length - b.hand.length).slice(0, lacking)) {
+      if (isIdle(worker)) this.#workers.kill(worker)
+      // A single task may be another that wants such a place: they would take it from each other.
+      else if (worker.hand.length > 1) this.#workers.askBack(worker)
+    }
+  }
+
+  /** The first task, after one that has an idle worker has moved ahead of one that would replace a worker. */
+  #nextInQueue(): Task | undefined {
+    if (this.#waiting.urgent.length > 0) return this.#waiting.urgent[0]
+    const [first] = this.#waiting.queue
+    const isFull = this.#workers.all.length === WORKERS_PER_SLOT * this.#workers.slots
+    if (first === undefined || !isFull || !this.#workers.hasFreeSlot || this.#overtakes === OVERTAKES_MAX)
+      return first
+    const idle = this.#workers.all.filter(isIdle)
+    const served = this.#waiting.queue.find(task => idle.some(worker => serves(worker, task)))
+    if (served === undefined || served === first) return first
+    this.#overtakes += 1
+    this.#waiting.queue = [served, ...this.#waiting.queue.filter(task => task !== served)]
+    return served
+  }
+
+  #handOut(): void {
+    for (let next = this.#nextInQueue(); next !== undefined; next = this.#nextInQueue()) {
+      const { input } = next.task
+      const idle = this.#workers.idleFor(next)
+      if (needsResources(next)) idle.sort((a, b) => b.lastUse - a.lastUse)
+      const ready = idle.filter(({ phase }) => phase === 'ready')
+      const worker =
+        ready.find(({ number }) => this.#workers.affinity.suits(input, number)) ??
+        ready[0] ??
+        idle[0] ??
+        this.#startFor(next)
+      if (worker === undefined) return
+      this.#workers.give(
+        worker,
+        needsResources(next)
+          ? [this.#waiting.urgent.shift() ?? this.#waiting.queue.shift()!]
+          : this.#takeFor(worker.number),
+      )
+    }
+  }
+
+  /** The next ones of one job; of those that read kept partitions one at a time, best what the worker has read before. */
+  #takeFor(worker: number): [Task, ...Task[]] {
+    const { jobId } = this.#waiting.queue[0]!.task
+    const isAlike = (other: Task): boolean => other.task.jobId === jobId && !needsResources(other)
+    const at = this.#waiting.queue.findIndex(
+      other => isAlike(other) && this.#workers.affinity.suits(other.task.input, worker),
+    )
+    if (at >= 0) return [this.#waiting.queue.splice(at, 1)[0]!]
+    const others = this.#waiting.queue.findIndex(
+      other => !isAlike(other) || this.#workers.affinity.knows(other.task.input),
+    )
+    const alike = others < 0 ? this.#waiting.queue.length : others
+    const share = Math.ceil(alike / this.#workers.slots)
+    const [next, ...more] = this.#waiting.queue.splice(0, Math.max(1, Math.min(share, this.#handMax)))
+    return [next!, ...more]
+  }
+
+  /** A worker that could begin at once gets what the fullest other one has not begun. */
+  #share(): void {
+    // One at a time: what comes back may be enough for all.
+    if (!this.#workers.hasFreeSlot || this.#workers.all.some(({ state }) => state === 'asked')) return
+    const fullest = this.#workers.all
+      .filter(worker => waitingAt(worker) > 0)
+      .sort((a, b) => waitingAt(b) - waitingAt(a))
+      .find(({ hand }) => this.#workers.couldBegin(hand[0]?.task))
+    if (fullest !== undefined) this.#workers.askBack(fullest)
+  }
+
+  #start(isLarge: boolean): Worker<Task> {
+    this.#overtakes = 0
+    return this.#workers.start(isLarge)
+  }
+
+  /** Holds while tasks may be handed out. */
+  assertInvariants(): void {
+    const isAsked = this.#workers.all.some(({ state }) => state === 'asked')
+    const waiting = [
+      this.#waiting.urgent[0] ?? this.#waiting.queue[0],
+      ...this.#workers.all.filter(worker => waitingAt(worker) > 0).map(({ hand }) => hand[0]?.task),
+    ]
+    invariant(
+      isAsked || !waiting.some(task => this.#workers.couldBegin(task)),
+      'no worker is idle while tasks wait',
+    )
+  }
+}

@@ -1,0 +1,112 @@
+import { invariant, resourcesFit, resourcesSum, type Resources } from '../../../base/index.ts'
+import type { PoolTask } from './pool-types.ts'
+import { isBusy, type PoolWorkers } from './pool-workers.ts'
+
+/** The tasks that no worker has, by what they wait for, and the count of resources in use. Part of `PoolMachine`. */
+export class WaitingTasks<Task extends PoolTask> {
+  /** Tasks that wait for resources. Those in the other lists have theirs. */
+  blocked: Task[] = []
+  /** Tasks whose resources would be unused while they waited behind `queue`. */
+  urgent: Task[] = []
+  queue: Task[] = []
+  /** Tasks that want a worker which has run nothing. */
+  fresh: Task[] = []
+  /** Tasks that want all memory. */
+  alone: Task[] = []
+  readonly #workers: PoolWorkers<Task>
+  readonly #resources: Resources
+
+  constructor(workers: PoolWorkers<Task>, resources: Resources) {
+    this.#workers = workers
+    this.#resources = resources
+  }
+
+  /** How many wait only for a worker. */
+  get unblockedCount(): number {
+    return this.urgent.length + this.queue.length + this.fresh.length + this.alone.length
+  }
+
+  get resourcesInUse(): Resources {
+    return this.#claims().reduce(resourcesSum, {})
+  }
+
+  #unblocked(): Task[] {
+    return [...this.urgent, ...this.queue, ...this.fresh, ...this.alone]
+  }
+
+  /** The resources of each task that has got its own. */
+  #claims(): Resources[] {
+    return [...this.#workers.all.filter(isBusy), ...this.#unblocked().map(({ task }) => task)]
+      .map(({ resources }) => resources)
+      .filter(resources => resources !== undefined)
+  }
+
+  add(tasks: readonly Task[], isFirst: boolean): void {
+    for (const task of isFirst ? tasks.toReversed() : tasks) {
+      const queue = needsResources(task) ? this.blocked : this.#queueOf(task)
+      if (isFirst) queue.unshift(task)
+      else queue.push(task)
+    }
+  }
+
+  #queueOf({ place }: Task): Task[] {
+    return place === 'any' ? this.queue : place === 'fresh' ? this.fresh : this.alone
+  }
+
+  /** Gives free resources to the tasks that wait for them. They go before other tasks in up to half of the slots. */
+  unblock(): void {
+    if (this.blocked.length === 0) return
+    const claims = this.#claims()
+    let used = claims.reduce(resourcesSum, {})
+    for (const next of this.blocked.splice(0)) {
+      const { resources = {} } = next.task
+      if (!resourcesFit(resources, this.#resources, used)) {
+        this.blocked.push(next)
+        continue
+      }
+      const isUrgent = next.place === 'any' && claims.length < this.#workers.slots / 2
+      const queue = isUrgent ? this.urgent : this.#queueOf(next)
+      queue.push(next)
+      claims.push(resources)
+      used = resourcesSum(used, resources)
+    }
+  }
+
+  take(matches: (task: Task) => boolean): Task[] {
+    const [alone, aloneLeft] = parted(this.alone, matches)
+    const [fresh, freshLeft] = parted(this.fresh, matches)
+    const [queued, queueLeft] = parted(this.queue, matches)
+    const [urgent, urgentLeft] = parted(this.urgent, matches)
+    const [blocked, blockedLeft] = parted(this.blocked, matches)
+    this.urgent = urgentLeft
+    this.blocked = blockedLeft
+    this.alone = aloneLeft
+    this.fresh = freshLeft
+    this.queue = queueLeft
+    return [...alone, ...fresh, ...urgent, ...queued, ...blocked]
+  }
+
+  /** @param isPlacing False while no task may be handed out. */
+  assertInvariants(isPlacing: boolean): void {
+    const used = this.resourcesInUse
+    invariant(resourcesFit(used, this.#resources), 'no more resources are used than there are')
+    const hands = this.#workers.all.flatMap(({ hand }) => hand.map(({ task }) => task))
+    const all = [...this.blocked, ...this.#unblocked(), ...hands]
+    invariant(new Set(all).size === all.length, 'each task is in one place')
+    invariant(
+      !isPlacing ||
+        this.blocked.every(({ task }) => !resourcesFit(task.resources ?? {}, this.#resources, used)),
+      'no task waits for resources that are free',
+    )
+  }
+}
+
+export function needsResources({ task }: PoolTask): boolean {
+  return task.resources !== undefined
+}
+
+export function parted<Item>(items: readonly Item[], isFirst: (item: Item) => boolean): [Item[], Item[]] {
+  const [first, second]: [Item[], Item[]] = [[], []]
+  for (const item of items) (isFirst(item) ? first : second).push(item)
+  return [first, second]
+}
