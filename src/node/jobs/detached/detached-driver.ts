@@ -6,17 +6,12 @@ import {
   sleep,
   toWire,
   withDeadline,
-  type AbortOptions,
-  type Logger,
   type WireError,
 } from '../../../base/index.ts'
-import type { OutputMerge } from '../../../base/output-layout.ts'
-import type { FileStatus } from '../../../dht/index.ts'
 import {
   DETACHED_ROOT,
   detachedDirectory,
   detachedPartAt,
-  finishedParts,
   isResumable,
   jobIdOf,
   partsDirectory,
@@ -25,54 +20,15 @@ import {
   type DetachJob,
   type JobChange,
   type JobRecord,
-  type JobsCommand,
   type JobsResult,
   type ResumeJob,
   type ShuffleReads,
 } from '../../../rdd/index.ts'
 import { DETACHED_DRIVER } from '../../config.ts'
+import type { DetachedPorts, DetachedScheduling } from './detached-ports.ts'
+import { DetachedRecords } from './detached-records.ts'
+import { DutyRunner } from './duty-runner.ts'
 import { endOf, reconcileDetached, type DetachedEffect } from './reconcile-detached.ts'
-
-/** What the keeper needs from its peer. */
-export interface DetachedPorts {
-  jobs(): JobRecord[]
-  /** Lists a directory of the mesh from this peer's copy of the log; undefined when there is none. */
-  list(path: string): FileStatus[] | undefined
-  exists(path: string): boolean
-  read(path: string, options: AbortOptions): Promise<Uint8Array>
-  record(command: JobsCommand, options: AbortOptions): Promise<JobsResult>
-  /** Resolves with the log's answer, refusals included. Rejects when the outcome is unknown. */
-  commitOutput(
-    output: {
-      path: string
-      winner: string
-      gathered: { directory: string; files: number }
-      overwrite: boolean
-      merge?: OutputMerge
-      marker: ReturnType<typeof asFileId>
-    },
-    options: AbortOptions,
-  ): Promise<WireError | undefined>
-  /** Resolves when this peer has applied all that is committed. */
-  readBarrier(options: AbortOptions): Promise<void>
-  /** Deletes a path without the trash. It is no error when nothing is there. */
-  remove(path: string, options: AbortOptions): Promise<void>
-  /** False while some peers do not know this command. */
-  allows(type: JobsCommand['type']): boolean
-  /** Log time, as well as this peer knows it. */
-  epochMs(): number
-  log: Logger
-}
-
-/** What the keeper has the leader of jobs do. The scheduler knows each run as a job of its own, by `runIdOf`. */
-export interface DetachedScheduling {
-  takeUp(job: JobRecord, planBytes: Uint8Array, done: readonly number[]): void
-  accept(runId: string, partitions: readonly number[]): void
-  /** @param error absent when the job is done */
-  letGo(runId: string, error?: WireError): void
-  /** Renews the leases of these jobs' sessions, which have no client. */
-  renew(runIds: readonly string[]): void
-}
 
 type JobEnd = Extract<JobChange, { type: 'job-end' }>
 
@@ -84,14 +40,13 @@ type JobEnd = Extract<JobChange, { type: 'job-end' }>
 export class DetachedDriver {
   readonly #ports: DetachedPorts
   readonly #scheduling: DetachedScheduling
+  readonly #jobs: DetachedRecords
   /** These three are by the id of the run. */
   readonly #taken = new Set<string>()
   readonly #complete = new Map<string, { tasks: number; retried: number }>()
   readonly #verdicts = new Map<string, JobEnd>()
   /** Of the runs that save to S3. */
   readonly #aborters = new Map<string, () => Promise<boolean>>()
-  /** Duties under way, by the job or directory that they are for. */
-  readonly #busy = new Map<string, Promise<void>>()
   /**
    * Runs of which parts became durable since the last tick. The tick after that counts them, whether or not an
    * executor reported them.
@@ -105,10 +60,17 @@ export class DetachedDriver {
   /** `#ledMs` at the last `age-results`. */
   #agedMs: number | undefined
   readonly #stopped = new AbortController()
+  readonly #runner: DutyRunner
 
   constructor(ports: DetachedPorts, scheduling: DetachedScheduling) {
     this.#ports = ports
     this.#scheduling = scheduling
+    this.#jobs = new DetachedRecords(ports)
+    this.#runner = new DutyRunner(
+      { due: () => this.#duties(), perform: (duty, signal) => this.#perform(duty, signal) },
+      ports.log,
+      this.#stopped.signal,
+    )
   }
 
   stop(): void {
@@ -126,15 +88,15 @@ export class DetachedDriver {
   async resume(request: Omit<ResumeJob, 'type'>): Promise<JobsResult> {
     const result = await this.#ports.record({ type: 'resume', ...request }, { signal: this.#stopped.signal })
     this.look()
-    const job = this.#recordOf(request.jobId)
-    if (job !== undefined) await this.#busy.get(nameOf({ type: 'take-up', job }))
+    const job = this.#jobs.recordOf(request.jobId)
+    if (job !== undefined) await this.#runner.attemptAt({ type: 'take-up', job })
     return result
   }
 
   /** Resolves when the log has it. @returns false when no such detached job runs or can be resumed */
   async cancel(jobId: string, reason: string): Promise<boolean> {
     if (!this.isOurs(jobId)) return false
-    const abortUploads = this.#aborters.get(runIdOf(this.#recordOf(jobId)!))
+    const abortUploads = this.#aborters.get(runIdOf(this.#jobs.recordOf(jobId)!))
     await this.#recordCancellation(jobId, reason, this.#stopped.signal)
     this.look()
     await this.#abort(jobId, abortUploads)
@@ -151,7 +113,7 @@ export class DetachedDriver {
   }
 
   async #recordCancellation(jobId: string, reason: string, signal: AbortSignal): Promise<void> {
-    const job = this.#recordOf(jobId)
+    const job = this.#jobs.recordOf(jobId)
     if (job === undefined) return
     const end = endOf(job, { status: 'cancelled', reason: reason.slice(0, REASON_MAX) })
     if (job.status === 'running') this.#verdicts.set(runIdOf(job), end)
@@ -165,14 +127,18 @@ export class DetachedDriver {
   async admit(runId: string, term: number, reads: ShuffleReads): Promise<boolean> {
     if (!this.#ports.allows('read-shuffles')) return true
     const { signal: stopped } = this.#stopped
-    for (let job = this.#jobOf(runId); job !== undefined && !stopped.aborted; job = this.#jobOf(runId)) {
+    for (
+      let job = this.#jobs.jobOf(runId);
+      job !== undefined && !stopped.aborted;
+      job = this.#jobs.jobOf(runId)
+    ) {
       const command = { type: 'read-shuffles', jobId: job.jobId, run: job.run ?? 0, term, ...reads } as const
       try {
         using signal = withDeadline('logging the shuffles of a job', DETACHED_DRIVER.dutyTimeoutMs, stopped)
         const result = await this.#ports.record(command, { signal })
         if (!result.ok && result.error.code === 'TASK_NONDETERMINISTIC') this.#fail(runId, result.error)
         this.look()
-        return result.ok && this.#jobOf(runId) !== undefined
+        return result.ok && this.#jobs.jobOf(runId) !== undefined
       } catch (error) {
         this.#ports.log.debug({ runId, error: toWire(error) }, 'the shuffles of a job will be logged again')
         await sleep(DETACHED_DRIVER.againMs, { signal: stopped }).catch(() => {})
@@ -190,7 +156,7 @@ export class DetachedDriver {
 
   /** True when the job is detached, and runs or can be resumed. */
   isOurs(jobId: string): boolean {
-    const job = this.#recordOf(jobId)
+    const job = this.#jobs.recordOf(jobId)
     return job !== undefined && (job.status === 'running' || isResumable(job))
   }
 
@@ -208,7 +174,7 @@ export class DetachedDriver {
   }
 
   #fail(runId: string, { code, message }: WireError, more: Pick<JobEnd, 'hasMixedParts'> = {}): void {
-    const job = this.#jobOf(runId)
+    const job = this.#jobs.jobOf(runId)
     if (job === undefined || this.#verdicts.has(runId)) return
     const reason = message.replaceAll(runId, job.jobId).slice(0, REASON_MAX)
     const status = code === 'JOB_CANCELLED' ? 'cancelled' : 'failed'
@@ -219,7 +185,7 @@ export class DetachedDriver {
   /** A file of the mesh became visible. It may be a part of a detached job. */
   onFile(path: string): void {
     const part = detachedPartAt(path)
-    const job = part && this.#recordOf(part.jobId)
+    const job = part && this.#jobs.recordOf(part.jobId)
     if (job !== undefined) this.#landed.add(runIdOf(job))
   }
 
@@ -229,8 +195,8 @@ export class DetachedDriver {
    */
   countParts(runIds: Iterable<string> = this.#taken): void {
     for (const runId of runIds) {
-      const job = this.#taken.has(runId) ? this.#jobOf(runId) : undefined
-      if (job !== undefined) this.#scheduling.accept(runId, this.#partsOf(job))
+      const job = this.#taken.has(runId) ? this.#jobs.jobOf(runId) : undefined
+      if (job !== undefined) this.#scheduling.accept(runId, this.#jobs.partsOf(job))
     }
   }
 
@@ -246,15 +212,14 @@ export class DetachedDriver {
     this.#landed = new Set()
     if (nowMs - this.#renewedMs >= DETACHED_DRIVER.renewEveryMs) {
       this.#renewedMs = nowMs
-      this.#scheduling.renew(this.#running().map(runIdOf))
+      this.#scheduling.renew(this.#jobs.running().map(runIdOf))
     }
     this.look()
   }
 
   /** Begins every duty that is not under way yet. */
   look(): void {
-    if (this.#stopped.signal.aborted) return
-    for (const duty of this.#duties()) void this.#begin(duty)
+    this.#runner.look()
   }
 
   #duties(): DetachedEffect[] {
@@ -274,33 +239,6 @@ export class DetachedDriver {
       hasParts: job => this.#ports.exists(partsDirectory(job)),
       orphanMs: DETACHED_DRIVER.orphanMs,
     })
-  }
-
-  async #begin(duty: DetachedEffect): Promise<void> {
-    const key = nameOf(duty)
-    if (this.#busy.has(key)) return
-    const tried = Promise.withResolvers<void>()
-    this.#busy.set(key, tried.promise)
-    const { signal: stopped } = this.#stopped
-    try {
-      using signal = withDeadline(`${duty.type} of a detached job`, DETACHED_DRIVER.dutyTimeoutMs, stopped)
-      await this.#perform(duty, signal)
-      if (duty.type === 'expire') {
-        this.look()
-        // Log time may lag behind the wall clock, so the log may find the result too young. Then this is tried again, at
-        // long intervals.
-        await sleep(DETACHED_DRIVER.expireAgainMs, { signal: stopped })
-      }
-    } catch (error) {
-      if (stopped.aborted) return
-      this.#ports.log.debug({ duty: key, error: toWire(error) }, 'will be tried again')
-      // A quorum, or a holder, takes a moment to come back.
-      await sleep(DETACHED_DRIVER.againMs, { signal: stopped }).catch(() => {})
-    } finally {
-      this.#busy.delete(key)
-      tried.resolve()
-    }
-    this.look()
   }
 
   async #perform(duty: DetachedEffect, signal: AbortSignal): Promise<void> {
@@ -338,8 +276,7 @@ export class DetachedDriver {
       case 'remove':
         // A leader that was replaced without noticing may have seen a directory, but not its job.
         await this.#ports.readBarrier({ signal })
-        if (this.#duties().some(due => nameOf(due) === nameOf(duty)))
-          await this.#ports.remove(duty.directory, { signal })
+        if (this.#runner.isDue(duty)) await this.#ports.remove(duty.directory, { signal })
         break
     }
   }
@@ -349,7 +286,7 @@ export class DetachedDriver {
     this.#complete.delete(runId)
     this.#verdicts.delete(runId)
     if (!this.#taken.delete(runId)) return
-    const job = this.#recordOf(jobIdOf(runId))
+    const job = this.#jobs.recordOf(jobIdOf(runId))
     const { code = 'JOB_CANCELLED', reason: message = 'a new run takes its place' } = job ?? {}
     this.#scheduling.letGo(runId, job?.status === 'done' ? undefined : { code, message, details: {} })
   }
@@ -366,9 +303,9 @@ export class DetachedDriver {
       return
     }
     // The job was cancelled meanwhile, or this peer leads no more.
-    if (signal.aborted || this.#jobOf(runId) === undefined) return
+    if (signal.aborted || this.#jobs.jobOf(runId) === undefined) return
     this.#taken.add(runId)
-    const done = this.#partsOf(job)
+    const done = this.#jobs.partsOf(job)
     this.#ports.log.info({ jobId, name: job.name, parts: done.length }, 'scheduling a detached job')
     try {
       this.#scheduling.takeUp(job, plan, done)
@@ -394,43 +331,6 @@ export class DetachedDriver {
     if (refusal === undefined) this.#verdicts.set(runId, done)
     else this.#fail(runId, refusal)
   }
-
-  #running(): JobRecord[] {
-    return this.#ports.jobs().filter(job => job.detached !== undefined && job.status === 'running')
-  }
-
-  #recordOf(jobId: string): JobRecord | undefined {
-    return this.#ports.jobs().find(job => job.jobId === jobId && job.detached !== undefined)
-  }
-
-  /** Undefined when that run is over. */
-  #jobOf(runId: string): JobRecord | undefined {
-    const job = this.#recordOf(jobIdOf(runId))
-    return job?.status === 'running' && runIdOf(job) === runId ? job : undefined
-  }
-
-  #partsOf(job: JobRecord): number[] {
-    return finishedParts(this.#ports.list(partsDirectory(job)) ?? [])
-  }
 }
 
 const FILE_ID_BYTES = 16
-
-function nameOf(duty: DetachedEffect): string {
-  switch (duty.type) {
-    case 'take-up':
-    case 'commit':
-      return `${duty.type} ${runIdOf(duty.job)}`
-    case 'end':
-      return `end ${duty.end.jobId}`
-    case 'let-go':
-      return `let-go ${duty.runId}`
-    case 'release':
-    case 'expire':
-      return `${duty.type} ${duty.jobId}`
-    case 'age':
-      return 'age'
-    case 'remove':
-      return `remove ${duty.directory}`
-  }
-}

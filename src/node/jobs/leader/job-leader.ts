@@ -3,14 +3,11 @@ import {
   cancelTasks,
   dropCached,
   forgetSession,
-  jobIdOf,
   moveRequester,
   NAME_MAX,
   REASON_MAX,
   recallTasks,
-  runIdOf,
   Scheduler,
-  uploadsAborterOf,
   type GateEvent,
   type Inventory,
   type JobChange,
@@ -23,16 +20,19 @@ import {
   type TaskCommand,
 } from '../../../rdd/index.ts'
 import { JOB_LEADER } from '../../config.ts'
-import { DetachedDriver, type DetachedPorts } from '../detached/detached-driver.ts'
+import type { DetachedDriver } from '../detached/detached-driver.ts'
+import type { DetachedPorts } from '../detached/detached-ports.ts'
 import { RunHistory } from '../detached/run-history.ts'
-import { ActiveJobs, sessionOf, type ActiveJob, type ActiveJobsPorts, type Submission } from './active-job.ts'
+import { ActiveJobs, type ActiveJob, type ActiveJobsPorts, type Submission } from './active-job.ts'
 import { CacheTracker } from './cache-tracker.ts'
 import type { DeferredReplies, ReadyResults } from './deferred-replies.ts'
+import { driveDetached } from './drive-detached.ts'
 import { ExecutorRegistry, type ExecutorJoined, type ExecutorRegistryPorts } from './executor-registry.ts'
 import { JobEvents, type JobEventsPorts } from './job-events.ts'
 import { JobRecorder, type JobRecorderPorts } from './job-recorder.ts'
 import { PackageCheck, type JobPackages } from './package-check.ts'
 import { SchedulerBackend } from './scheduler-backend.ts'
+import { withoutPauses } from './without-pauses.ts'
 
 export interface JobLeaderPorts
   extends
@@ -94,36 +94,16 @@ export class JobLeader {
     }
     this.#events = new JobEvents({ ...ports, events, executors, jobs: this.jobs, scheduler: this.#scheduler })
     this.backend = new SchedulerBackend({ ...ports, executors, cache, step: events => this.#stepAll(events) })
-    this.detached = ports.detached && this.#detachedDriver(ports.detached)
-  }
-
-  #detachedDriver(ports: DetachedPorts): DetachedDriver {
-    const inherited = new Set(ports.jobs().flatMap(job => (job.status === 'running' ? [runIdOf(job)] : [])))
-    const driver: DetachedDriver = new DetachedDriver(ports, {
-      takeUp: (record, planBytes, done) => {
-        const job = this.jobs.addDetached(record, planBytes, done, driver)
-        const { former, events } = this.#ports
-        driver.onFailure(job.spec.jobId, uploadsAborterOf(job.plan))
-        this.#history.begin(record, ports.jobs())
-        events.keepApart?.(record.jobId)
-        const hasBegun =
-          done.length > 0 || record.run !== undefined || record.startedMs < (former?.heardMs ?? 0)
-        this.#events.announce(job, hasBegun)
-        this.#schedule(job.spec, inherited.delete(job.spec.jobId))
-      },
-      accept: (jobId, partitions) =>
-        this.step({ type: 'result-accepted', jobId, partitions: [...partitions] }),
-      letGo: (jobId, error) => {
-        if (ports.jobs().some(job => job.jobId === jobIdOf(jobId) && job.status === 'running'))
-          this.#history.supersede(jobId)
-        this.step(error === undefined ? { type: 'job-closed', jobId } : { type: 'job-aborted', jobId, error })
-      },
-      renew: jobIds =>
-        this.#stepAll(
-          jobIds.map(id => ({ type: 'lease-renewed', session: sessionOf(id), jobs: [id], begun: 1 })),
-        ),
-    })
-    return driver
+    this.detached =
+      ports.detached &&
+      driveDetached(ports.detached, {
+        ports,
+        jobs: this.jobs,
+        events: this.#events,
+        history: this.#history,
+        schedule: (job, isResumed) => this.#schedule(job, isResumed),
+        step: events => this.#stepAll(events),
+      })
   }
 
   start(): void {
@@ -386,23 +366,5 @@ export class JobLeader {
     this.#batchTimer = undefined
     this.backend.flush()
     void this.#recorder.write()
-  }
-}
-
-/**
- * Leaves out the time in which this process was paused, because requesters could not renew their leases then. It is
- * read at every tick. The first read after a pause subtracts the pause, so the clock never goes back.
- */
-function withoutPauses(clock: Clock): Clock {
-  let readMs = clock.nowMs()
-  let pausedMs = 0
-  return {
-    nowMs() {
-      const nowMs = clock.nowMs()
-      const lateMs = nowMs - readMs - JOB_LEADER.tickMs
-      readMs = nowMs
-      if (lateMs > JOB_LEADER.stallMs) pausedMs += lateMs
-      return nowMs - pausedMs
-    },
   }
 }

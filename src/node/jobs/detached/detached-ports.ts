@@ -1,0 +1,45 @@
+import type { AbortOptions, asFileId, Logger, WireError } from '../../../base/index.ts'
+import type { OutputMerge } from '../../../base/output-layout.ts'
+import type { FileStatus } from '../../../dht/index.ts'
+import type { JobRecord, JobsCommand, JobsResult } from '../../../rdd/index.ts'
+
+/** What `DetachedDriver` needs from its peer. */
+export interface DetachedPorts {
+  jobs(): JobRecord[]
+  /** Lists a directory of the mesh from this peer's copy of the log; undefined when there is none. */
+  list(path: string): FileStatus[] | undefined
+  exists(path: string): boolean
+  read(path: string, options: AbortOptions): Promise<Uint8Array>
+  record(command: JobsCommand, options: AbortOptions): Promise<JobsResult>
+  /** Resolves with the log's answer, refusals included. Rejects when the outcome is unknown. */
+  commitOutput(
+    output: {
+      path: string
+      winner: string
+      gathered: { directory: string; files: number }
+      overwrite: boolean
+      merge?: OutputMerge
+      marker: ReturnType<typeof asFileId>
+    },
+    options: AbortOptions,
+  ): Promise<WireError | undefined>
+  /** Resolves when this peer has applied all that is committed. */
+  readBarrier(options: AbortOptions): Promise<void>
+  /** Deletes a path without the trash. It is no error when nothing is there. */
+  remove(path: string, options: AbortOptions): Promise<void>
+  /** False while some peers do not know this command. */
+  allows(type: JobsCommand['type']): boolean
+  /** Log time, as well as this peer knows it. */
+  epochMs(): number
+  log: Logger
+}
+
+/** What `DetachedDriver` has the leader of jobs do. The scheduler knows each run as a job of its own, by `runIdOf`. */
+export interface DetachedScheduling {
+  takeUp(job: JobRecord, planBytes: Uint8Array, done: readonly number[]): void
+  accept(runId: string, partitions: readonly number[]): void
+  /** @param error absent when the job is done */
+  letGo(runId: string, error?: WireError): void
+  /** Renews the leases of these jobs' sessions, which have no client. */
+  renew(runIds: readonly string[]): void
+}

@@ -1,0 +1,29 @@
+import { finishedParts, jobIdOf, partsDirectory, runIdOf, type JobRecord } from '../../../rdd/index.ts'
+import type { DetachedPorts } from './detached-ports.ts'
+
+/** Looks up detached jobs, their current runs and their finished parts in this peer's copy of the log. */
+export class DetachedRecords {
+  readonly #ports: Pick<DetachedPorts, 'jobs' | 'list'>
+
+  constructor(ports: Pick<DetachedPorts, 'jobs' | 'list'>) {
+    this.#ports = ports
+  }
+
+  running(): JobRecord[] {
+    return this.#ports.jobs().filter(job => job.detached !== undefined && job.status === 'running')
+  }
+
+  recordOf(jobId: string): JobRecord | undefined {
+    return this.#ports.jobs().find(job => job.jobId === jobId && job.detached !== undefined)
+  }
+
+  /** Undefined when that run is over. */
+  jobOf(runId: string): JobRecord | undefined {
+    const job = this.recordOf(jobIdOf(runId))
+    return job?.status === 'running' && runIdOf(job) === runId ? job : undefined
+  }
+
+  partsOf(job: JobRecord): number[] {
+    return finishedParts(this.#ports.list(partsDirectory(job)) ?? [])
+  }
+}
