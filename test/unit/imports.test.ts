@@ -102,7 +102,7 @@ const FLOORS: Record<string, Record<string, string>[]> = {
       executor: 'executor cache/replica-targets results/part-files',
       jobs:
         'leader/job-leader leader/job-service leader/deferred-replies requester/job-client requester/program-environment events/* ' +
-        'detached/detached-client detached/detached-driver detached/detached-service version-gate',
+        'detached/detached-client detached/detached-ports detached/detached-service version-gate',
     },
     {
       broadcast: 'index messages',
