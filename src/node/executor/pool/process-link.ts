@@ -54,6 +54,7 @@ export class ProcessLink implements WorkerLink {
   #lastWords = ''
   #untoldLines = 0
   #isKilled = false
+  #killReason: string | undefined
   #begun: number | undefined
   #answerTimer: NodeJS.Timeout | undefined
   /** Why the peer ended it itself. */
@@ -83,7 +84,8 @@ export class ProcessLink implements WorkerLink {
     // Nobody would answer for it any more. But a process that exits closes this pipe first, and a kill would hide its exit code.
     this.#watch.once('close', () => {
       this.#isKilled = true
-      setTimeout(() => void this.kill(), EXIT_MS).unref()
+      // After a pause of this process, timers run before it learns of an exit.
+      setTimeout(() => setImmediate(() => void this.kill('its watch thread had ended')), EXIT_MS).unref()
     })
     for (const stream of [this.#child.stdout!, this.#child.stderr!]) {
       stream.setEncoding('utf8')
@@ -104,7 +106,7 @@ export class ProcessLink implements WorkerLink {
 
   closeHand(hand: number): void {
     this.#tell(WATCH.closeHand, hand, 0)
-    this.#answerTimer = setTimeout(() => void this.kill(), ANSWER_TIMEOUT_MS).unref()
+    this.#answerTimer = setTimeout(() => void this.kill('it did not answer'), ANSWER_TIMEOUT_MS).unref()
   }
 
   stopTask(hand: number, number: number): void {
@@ -127,9 +129,9 @@ export class ProcessLink implements WorkerLink {
     return file === undefined ? undefined : { file: file.path, fileBytes: file.sizeBytes }
   }
 
-  async kill(): Promise<void> {
+  async kill(why = 'it was no longer needed'): Promise<void> {
     this.#isKilled = true
-    killProcess(this.#child)
+    if (killProcess(this.#child)) this.#killReason ??= why
     await this.#gone
   }
 
@@ -181,6 +183,7 @@ export class ProcessLink implements WorkerLink {
         failure,
         lastWords: this.#lastWords,
         verdict: this.#verdict,
+        killReason: this.#killReason,
         heapBytes: this.#options.heapBytes,
       }),
     })
@@ -197,6 +200,8 @@ export interface DeadProcess {
   lastWords: string
   /** Why its peer ended it: it held too much, or it sent what is no message. */
   verdict: { heldBytes: number; limitBytes: number } | { broken: string } | undefined
+  /** Set when its peer sent it SIGKILL. */
+  killReason?: string | undefined
   heapBytes: number
 }
 
@@ -205,14 +210,16 @@ const TOO_LARGE = /invalid (array|size|string length|table size)/i
 
 /** Why a worker process died, in words for the user whose task it ran. */
 export function workerDeath(dead: DeadProcess): WorkerEnd['cause'] {
-  const { exitCode, signal, failure, lastWords, verdict, heapBytes } = dead
+  const { exitCode, signal, failure, lastWords, verdict, killReason, heapBytes } = dead
   if (failure !== undefined) return crash(`it could not start: ${failure.message}`)
   if (verdict !== undefined && 'heldBytes' in verdict) return { type: 'memory', ...verdict }
   if (verdict !== undefined || exitCode === LINE_LOST_CODE)
     return crash('a function closed or wrote to file descriptor 3, the pipe from the worker to its peer')
   if (TOO_LARGE.test(lastWords)) return crash('V8 cannot make an array, map or text as large as it asked for')
   if (HEAP_FULL.test(lastWords)) return { type: 'memory', limitBytes: heapBytes }
-  // Nobody but the system ends a worker so, when memory is short.
+  if (signal === 'SIGKILL' && killReason !== undefined)
+    return crash(`its peer killed it because ${killReason}`)
+  // Besides its peer, only the system ends a worker so, when memory is short.
   if (signal === 'SIGKILL') return { type: 'memory', limitBytes: heapBytes }
   return crash(`its process ${signal === null ? `exited with code ${exitCode}` : `was killed by ${signal}`}`)
 }

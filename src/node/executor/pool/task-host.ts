@@ -57,8 +57,8 @@ export interface TaskHost {
   takeBack(): void
   /** The task is to stop as soon as it can; nothing happens when it does not run (any more). */
   stop(task: RunningTask): void
-  /** Ends it, whatever it does. Resolves when it is gone. */
-  kill(): Promise<void>
+  /** Ends it, whatever it does. Resolves when it is gone. @param why For the error of the task that it runs. */
+  kill(why?: string): Promise<void>
   forgetJob(jobId: string): void
   forgetBroadcasts(ids: readonly string[]): void
   /** Where a kept partition is read from now on… */

@@ -79,8 +79,8 @@ export class WorkerHandle implements TaskHost {
     this.#current.stop()
   }
 
-  async kill(): Promise<void> {
-    await this.#link.kill()
+  async kill(why?: string): Promise<void> {
+    await this.#link.kill(why)
   }
 
   forgetJob(jobId: string): void {

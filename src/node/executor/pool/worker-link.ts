@@ -33,5 +33,5 @@ export interface WorkerLink {
   /** Where the worker reads a partition that its peer keeps. */
   keptAt(entry: CachedPartition): KeptAt | undefined
   /** Ends the worker, whatever it does. Resolves when it is gone. */
-  kill(): Promise<void>
+  kill(why?: string): Promise<void>
 }

@@ -316,7 +316,8 @@ export class WorkerPool {
   #stop({ host, isFresh }: Seat, { task, graces, isLate }: Pooled, graceMs: number): void {
     host.stop(task)
     const mayBeLoading = isFresh && !isLate && task.environment?.root !== undefined
-    graces.push(setTimeout(() => void host.kill(), mayBeLoading ? EXECUTOR.loadGraceMs : graceMs))
+    const kill = (): void => void host.kill('the task was cancelled and did not stop')
+    graces.push(setTimeout(kill, mayBeLoading ? EXECUTOR.loadGraceMs : graceMs))
   }
 }
 

@@ -49,10 +49,12 @@ export function pipeOf({ stdio }: ChildProcess, descriptor: 3 | 4): Duplex {
   return pipe
 }
 
-/** With all that its tasks have started. */
-export function killProcess({ pid, exitCode, signalCode }: ChildProcess): void {
+/** With all that its tasks have started. @returns false when it had exited already */
+export function killProcess({ pid, exitCode, signalCode }: ChildProcess): boolean {
   // Its number may be another's once it is known to be gone.
-  if (exitCode === null && signalCode === null) killGroup(pid)
+  const isRunning = exitCode === null && signalCode === null
+  if (isRunning) killGroup(pid)
+  return isRunning
 }
 
 function killGroup(pid: number | undefined): void {
