@@ -24,7 +24,7 @@ export interface DiskBlockStoreOptions extends Partial<BlockStoreOptions> {
   directory: string
   /** Named in errors. */
   peer: string
-  /** @default node:fs/promises */
+  /** @default systemFs */
   fs?: StoreFs
 }
 

@@ -1,10 +1,10 @@
-import * as nodeFs from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { asBlockId, freeBytesOf, ShoalError } from '../../base/index.ts'
 import { diskError } from './block-file.ts'
 import { BLOCK_ID_PATTERN } from '../block-id.ts'
 import { fanOf, fansOf } from './block-paths.ts'
 import type { StoreFile, StoreFs } from './store-fs.ts'
+import { systemFs } from './system-fs.ts'
 
 export interface StoreDiskOptions {
   /** Holds `blocks/`, `tmp/`, `trash/` and `bad/`. */
@@ -13,7 +13,7 @@ export interface StoreDiskOptions {
   peer: string
   /** Free space never given to blocks. */
   diskReserveBytes: number
-  /** @default node:fs/promises */
+  /** @default systemFs */
   fs?: StoreFs
 }
 
@@ -37,7 +37,7 @@ export class StoreDisk {
   #measuring: Promise<number> | undefined
   #probes = 0
 
-  constructor({ directory, peer, diskReserveBytes, fs = nodeFs }: StoreDiskOptions) {
+  constructor({ directory, peer, diskReserveBytes, fs = systemFs }: StoreDiskOptions) {
     this.fs = fs
     this.directory = directory
     this.peer = peer
