@@ -7,6 +7,7 @@ import {
   type BlockId,
   type FileId,
   type PeerId,
+  type WholeBody,
 } from '../../base/index.ts'
 import type { FileOptions } from '../config.ts'
 import { replicaTargets, type FileServicePorts } from '../file-ports.ts'
@@ -54,7 +55,7 @@ export interface WrittenBlock {
 }
 
 interface Replica {
-  branch: TeeBranch
+  branch: TeeBranch | undefined
   controller: AbortController
   ack?: ReplicaAck
 }
@@ -71,6 +72,7 @@ export class BlockWriter {
   readonly #ports: FileServicePorts
   readonly #sink: ReplicaSink
   readonly #tee: Tee
+  readonly #whole: WholeBody | undefined
   readonly #targets: PeerId[]
   /** Peers that could take the place of an owner, best first. */
   readonly #spares: PeerId[]
@@ -87,7 +89,15 @@ export class BlockWriter {
   readonly #enough = Promise.withResolvers<void>()
   readonly #settled = Promise.withResolvers<void>()
 
-  constructor(plan: BlockPlan, options: FileOptions, ports: FileServicePorts, sink: ReplicaSink) {
+  /** @param whole All bytes of the block, in place of calls of `write`. A small block then travels inside its request. */
+  constructor(
+    plan: BlockPlan,
+    options: FileOptions,
+    ports: FileServicePorts,
+    sink: ReplicaSink,
+    whole?: WholeBody,
+  ) {
+    this.#whole = whole
     this.#plan = plan
     this.#options = options
     this.#ports = ports
@@ -112,12 +122,13 @@ export class BlockWriter {
       stallMs: options.replicaStallMs,
     })
     this.#hash = this.#targets.includes(ports.transport.self) ? undefined : createHash('sha256')
+    for (const chunk of whole?.chunks ?? []) this.#hash?.update(chunk)
     for (const peer of this.#targets) this.#start(peer)
     this.#topUp()
   }
 
   get bytes(): number {
-    return this.#tee.bytes
+    return this.#whole?.sizeBytes ?? this.#tee.bytes
   }
 
   /** Resolves when every owner has room for more. The chunk must not change afterwards. */
@@ -142,7 +153,8 @@ export class BlockWriter {
       if (this.#acks().length >= this.#required) await this.#waitForLate(signal)
       return this.#result()
     } finally {
-      this.abort(new ShoalError('CANCELLED', { what: `the write of ${this.#plan.blockId}` }))
+      if (this.#acks().length < this.#replicas.size)
+        this.abort(new ShoalError('CANCELLED', { what: `the write of ${this.#plan.blockId}` }))
     }
   }
 
@@ -155,11 +167,12 @@ export class BlockWriter {
   }
 
   #start(peer: PeerId): void {
-    const branch = this.#tee.branch()
-    if (branch === undefined) return
+    const branch = this.#whole === undefined ? this.#tee.branch() : undefined
+    const body = this.#whole ?? branch
+    if (body === undefined) return
     const replica: Replica = { branch, controller: new AbortController() }
     this.#replicas.set(peer, replica)
-    const written = this.#sink(peer, this.#plan, branch, replica.controller.signal)
+    const written = this.#sink(peer, this.#plan, body, replica.controller.signal)
     written.then(
       ack => {
         replica.ack = ack
@@ -170,7 +183,7 @@ export class BlockWriter {
   }
 
   #onFailed(peer: PeerId, replica: Replica, error: unknown): void {
-    void replica.branch.return()
+    void replica.branch?.return()
     this.#replicas.delete(peer)
     if (hasCode(error, 'DISK_FULL')) this.#fullDisks.push(this.#ports.nameOf(peer))
     this.#refused ||= hasCode(error, 'DISK_FULL') || hasCode(error, 'DISK_FAILED')
@@ -208,7 +221,7 @@ export class BlockWriter {
   }
 
   #result(): WrittenBlock {
-    const sizeBytes = this.#tee.bytes
+    const sizeBytes = this.bytes
     const own = this.#replicas.get(this.#ports.transport.self)?.ack?.sha256
     const truth = this.#hash?.digest('hex') ?? own
     const acks = this.#acks()
