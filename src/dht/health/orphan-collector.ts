@@ -73,7 +73,8 @@ export class OrphanCollector implements AsyncDisposable {
     const unneeded: BlockId[] = []
     for (const [index, blockId] of blocks.entries()) {
       if (index % SLICE === SLICE - 1) await nextTurn()
-      if (namespace.blockOf(blockId) !== undefined) this.#unexplained.delete(blockId)
+      if (this.#unexplained.has(blockId) && namespace.blockOf(blockId) !== undefined)
+        this.#unexplained.delete(blockId)
       if (this.#isRemoved(blockId) || this.#isSurplus(blockId)) unneeded.push(blockId)
     }
     const before = this.#since
