@@ -1,5 +1,5 @@
 import { contentBytes, type FileContent } from './file-content.ts'
-import { invariant, type AbortOptions, type FileId, type Reply } from '../../base/index.ts'
+import { hasCode, invariant, type AbortOptions, type FileId, type Reply } from '../../base/index.ts'
 import { firstLines, lastLines } from './file-lines.ts'
 import { FileRequests, type FileClientOptions, type FileClientPort } from './file-requests.ts'
 import { meshBlockHealth, replicationStatus, type MeshHealth } from '../messages/block-messages.ts'
@@ -8,8 +8,10 @@ import {
   fileCheck,
   fileGet,
   fileLocate,
+  fileLocateSmall,
   filePut,
   fileVerify,
+  LOCATE_SMALL_MAX,
   type AppendReply,
   type CheckedFile,
   type GetReply,
@@ -233,6 +235,32 @@ export class FileClient extends OperatorClient {
         return { fileId: page.fileId, sizeBytes: page.sizeBytes, partitions }
       }
     }
+  }
+
+  /**
+   * Locates those of the paths that are files of at most one block, many with each request. Others need `locate`.
+   * Static, because the methods of a client are the public `mesh.fs`.
+   */
+  static async locateSmall(
+    client: FileClient,
+    paths: readonly string[],
+    { signal, ...head }: ReadOptions = {},
+  ): Promise<Map<string, Located>> {
+    const located = new Map<string, Located>()
+    try {
+      for (let at = 0; at < paths.length; at += LOCATE_SMALL_MAX) {
+        const some = paths.slice(at, at + LOCATE_SMALL_MAX)
+        const { files } = await client.#requests.ask(fileLocateSmall, { paths: some, ...head }, signal)
+        for (const [index, path] of some.entries()) {
+          const file = files[index]
+          if (file) located.set(path, file)
+        }
+      }
+    } catch (error) {
+      // Peers of 0.2.0 locate one file at a time.
+      if (!hasCode(error, 'UNKNOWN_MESSAGE')) throw error
+    }
+    return located
   }
 
   /** How well each file under a path is kept, in the order of their names; a page is asked for at a time. */

@@ -1,7 +1,7 @@
 import type { PeerId, Transport } from '../../base/index.ts'
 import { accepted, replicaTargets, type FileServicePorts } from '../file-ports.ts'
 import { replicationStatus } from '../messages/block-messages.ts'
-import { fileLocate, type PartitionPlace } from '../messages/file-messages.ts'
+import { fileLocate, fileLocateSmall, type PartitionPlace } from '../messages/file-messages.ts'
 import { PAGE_MAX } from '../messages/message-fields.ts'
 import {
   namespaceLs,
@@ -77,6 +77,14 @@ export class NamespaceService {
         more: startAt + page.length < blocks.length,
       }
     })
+    handleRead(transport, this.#ports, fileLocateSmall, (namespace, { head }) => ({
+      files: head.paths.map(path => {
+        if (!namespace.exists(path)) return null
+        const { fileId, sizeBytes, partitions = 0 } = namespace.stat(path)
+        if (fileId === undefined || partitions > 1) return null
+        return { fileId, sizeBytes, partitions: namespace.blocksOf(path).map(block => this.#place(block)) }
+      }),
+    }))
   }
 
   #place(block: BlockStatus): PartitionPlace {

@@ -150,6 +150,22 @@ export const fileLocate = message({
   }),
 })
 
+/** Paths of one request. The longest ones still fit into its head. */
+export const LOCATE_SMALL_MAX = 128
+
+/** Locates many files of at most one block. Any other path gets null, and `fileLocate` has its blocks or its error. */
+export const fileLocateSmall = message({
+  name: 'dht.file.locate.small',
+  from: 'everyone',
+  request: z.object({ paths: z.array(path).max(LOCATE_SMALL_MAX), consistency }),
+  reply: z.object({
+    files: z
+      .array(z.object({ fileId, sizeBytes: count, partitions: z.array(partitionPlace).max(1) }).nullable())
+      .max(LOCATE_SMALL_MAX),
+    asOf,
+  }),
+})
+
 const checkedBlock = z.object({
   index: count,
   blockId,
