@@ -10,7 +10,7 @@ import {
   type FileId,
 } from '../../base/index.ts'
 import { checkAppend } from '../../base/output-layout.ts'
-import type { FileClient, FileEntry, Located } from '../../dht/client.ts'
+import { FileClient, type FileEntry, type Located } from '../../dht/client.ts'
 import {
   sizeOf,
   textSplits,
@@ -82,11 +82,11 @@ export class MeshFiles implements FileResolver {
     { isWhole = false, ...options }: AbortOptions & { isWhole?: boolean } = {},
   ): Promise<TextSplit[]> {
     const blocks: TextBlock[] = []
-    for (const { path, fileId, blocks: stored, packed, midLine } of await this.#found(
-      paths,
-      'lines',
-      options,
-    )) {
+    for (const { path, fileId, blocks: stored, packed, midLine } of await this.#found(paths, {
+      ...options,
+      cut: 'lines',
+      undividedBlocks: isWhole ? Infinity : 0,
+    })) {
       if ((packed || isWhole) && stored.length > 0) {
         const bytes = sizeOf(stored)
         blocks.push({ fileId, path, block: 0, blockId: stored[0]!.blockId, bytes, packed: stored })
@@ -98,11 +98,8 @@ export class MeshFiles implements FileResolver {
     return textSplits(blocks, minPartitions)
   }
 
-  async resolveFiles(
-    paths: readonly string[],
-    { cut = 'binary', ...options }: ResolveOptions = {},
-  ): Promise<FoundFile[]> {
-    return await this.#found(paths, cut, options)
+  async resolveFiles(paths: readonly string[], options: ResolveOptions = {}): Promise<FoundFile[]> {
+    return await this.#found(paths, options)
   }
 
   async namesIn(directory: string, limit: number, options: AbortOptions = {}): Promise<string[]> {
@@ -130,7 +127,7 @@ export class MeshFiles implements FileResolver {
 
   async keep(content: Uint8Array, options: AbortOptions = {}): Promise<FoundFile> {
     const path = await this.#ofSession.keep(content, options)
-    const [found] = await this.#found([path], 'binary', options)
+    const [found] = await this.#found([path], options)
     if (found === undefined) throw new ShoalError('NOT_FOUND', { path }, `${path} is gone`)
     // The caller may show it under another path.
     this.#storedAt.set(found.fileId, path)
@@ -151,8 +148,7 @@ export class MeshFiles implements FileResolver {
    */
   async #found(
     paths: readonly string[],
-    localCut: FoundFile['cut'],
-    options: AbortOptions,
+    { cut: localCut = 'binary', undividedBlocks = 0, ...options }: ResolveOptions,
   ): Promise<(FoundFile & { midLine: number | undefined })[]> {
     const entries: (Pick<FileEntry, 'path' | 'format'> & Partial<Pick<StoredLocal, 'shown' | 'within'>>)[] =
       []
@@ -162,6 +158,9 @@ export class MeshFiles implements FileResolver {
         : this.#filesOf(path, options)
       entries.push(...(await ofPath))
     }
+    const separate = entries.filter(({ within }) => within === undefined).map(({ path }) => path)
+    const small =
+      separate.length > 1 ? await FileClient.locateSmall(this.#files, separate, options) : undefined
     const shared = new Map<string, Promise<Located>>()
     const found: (FoundFile & { midLine: number | undefined })[] = []
     await inParallel(
@@ -179,10 +178,14 @@ export class MeshFiles implements FileResolver {
           found[index] = { path: shown ?? path, fileId, cut: localCut, packed, midLine: undefined, blocks }
           return
         }
-        const { fileId, sizeBytes, partitions } = await this.#files.locate(path, options)
+        const { fileId, sizeBytes, partitions } =
+          small?.get(path) ?? (await this.#files.locate(path, options))
         if (shown !== undefined) this.#storedAt.set(fileId, path)
         const midLine = partitions.find(place => place.midLine === true)?.index
-        const packed = sizeBytes > 0 && (await this.#isReadWhole(path, fileId, options))
+        const packed =
+          sizeBytes > 0 &&
+          partitions.length > undividedBlocks &&
+          (await this.#isReadWhole(path, fileId, options))
         const cut = midLine === undefined ? (format ?? 'lines') : 'binary'
         const blocks = partitions.map(({ blockId, bytes }) => ({ blockId, bytes }))
         const holders = partitions.map(place => place.holders)

@@ -1,7 +1,7 @@
 import type { AbortOptions } from '../../base/deadline.ts'
 import { JOBS } from '../config.ts'
 import type { ClassRegistry } from '../plan/class-registry.ts'
-import { partsOf } from '../plan/inputs/file-layout.ts'
+import { partsOf, undividedBlocks } from '../plan/inputs/file-layout.ts'
 import type { FileResolver, JobLabels, JobRunner } from '../plan/job-runner.ts'
 import { smallTogether } from '../plan/inputs/neighbours.ts'
 import type {
@@ -195,7 +195,11 @@ class Freezer {
         const { signal } = this.#options
         if (marks.files === undefined) {
           const cut = layout.by === 'block' ? layout.cuts[0] : undefined
-          const found = await this.#environment.files.resolveFiles(paths, { signal, ...(cut && { cut }) })
+          const found = await this.#environment.files.resolveFiles(paths, {
+            signal,
+            undividedBlocks: undividedBlocks(layout),
+            ...(cut && { cut }),
+          })
           const chosen = await lineage.inspect?.(found, { signal })
           if (marks.files === undefined) marks.read = chosen
           marks.files ??= found

@@ -91,6 +91,11 @@ export interface StagedOutput extends Disposable {
 export interface ResolveOptions extends AbortOptions {
   /** How files of the requester's own machine (`file:` paths) are cut into blocks when they are stored. @default 'binary' */
   cut?: FoundFile['cut']
+  /**
+   * The caller does not divide files of up to so many blocks. They may be reported as not `packed`, which saves a read of
+   * each. @default 0
+   */
+  undividedBlocks?: number
 }
 
 export interface FileResolver {

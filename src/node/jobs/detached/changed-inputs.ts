@@ -37,10 +37,12 @@ export async function changedInput(
   for (const { paths, files } of plan.nodes.flatMap(inputsOf)) {
     const unlisted = new Set(paths.filter(path => !listings.has(path)))
     await inParallel(unlisted, LIST_AT_ONCE, signal, async (path, stop) => {
-      const found = await resolver.resolveFiles([path], { signal: stop }).catch((error: unknown) => {
-        if (hasCode(error, 'NOT_FOUND')) return []
-        throw error
-      })
+      const found = await resolver
+        .resolveFiles([path], { signal: stop, undividedBlocks: Infinity })
+        .catch((error: unknown) => {
+          if (hasCode(error, 'NOT_FOUND')) return []
+          throw error
+        })
       listings.set(path, found)
     })
     const changed = firstChange(

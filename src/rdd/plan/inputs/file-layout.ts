@@ -28,6 +28,11 @@ export function sizeOf(blocks: readonly StoredBlock[]): number {
   return blocks.reduce((sum, { bytes }) => sum + bytes, 0)
 }
 
+/** Files of up to so many blocks are one range in this layout, whether they are `packed` or not. */
+export function undividedBlocks({ by }: FileLayout): number {
+  return by === 'block' || by === 'record' ? 1 : Infinity
+}
+
 /** The ranges of files that each partition reads, files in order. */
 export function partsOf(files: readonly FoundFile[], layout: FileLayout): FileRange[][] {
   switch (layout.by) {
