@@ -31,6 +31,8 @@ export class BundleCache {
   readonly #ledger: DiskLedger
   readonly #disk: BundleDisk
   readonly #manifests = new LRUCache<string, Promise<Manifest>>({ max: BUNDLE_CACHE.bundlesMax })
+  /** Of the bundles that fit without the peer's own packages, which may change between jobs. */
+  readonly #fitted = new WeakMap<Manifest, FittedBundle>()
 
   constructor(options: BundleCacheOptions) {
     this.#options = options
@@ -100,11 +102,14 @@ export class BundleCache {
   ): { fitted: FittedBundle; archives: Map<string, number>; warnings: string[] } {
     const { packages, peer } = this.#options
     const warnings: string[] = []
-    const fitted = fitBundle(manifest, thisPlatform(), ({ name, version }) => {
-      const checked = packages.check([{ name, version }])
-      warnings.push(...checked.warnings)
-      return checked.missing.length > 0 ? undefined : findPackage(name, packages.directory)?.root
-    })
+    const fitted =
+      this.#fitted.get(manifest) ??
+      fitBundle(manifest, thisPlatform(), ({ name, version }) => {
+        const checked = packages.check([{ name, version }])
+        warnings.push(...checked.warnings)
+        return checked.missing.length > 0 ? undefined : findPackage(name, packages.directory)?.root
+      })
+    if (fitted.ownCopies.size + fitted.lacking.size === 0) this.#fitted.set(manifest, fitted)
     // The bundle has the packages of earlier jobs too, which this one can do without.
     for (const root of [...needs.flatMap(need => need.root ?? []), ...manifest.named]) {
       const misfit = fitted.lacking.get(root)

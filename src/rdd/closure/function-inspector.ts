@@ -52,6 +52,8 @@ export interface Caller {
 }
 
 const GROUP = 'shoal-capture'
+/** Inspections are slower while the debugger is enabled, so a large capture disables it after so many. */
+const ENABLED_INSPECTIONS_MAX = 8
 
 /** Hands values from JavaScript to the inspector and back, without a name that a user's code could see. */
 interface Exchange {
@@ -61,7 +63,7 @@ interface Exchange {
 
 /**
  * Looks into functions of this thread through `node:inspector`, which answers synchronously inside the process. The
- * Runtime domain is never enabled; the Debugger domain only for the moment of reading the list of scripts, since a
+ * Runtime domain is never enabled; the Debugger domain only to read scripts, and at most until a capture ends, since a
  * debugger that stays enabled turns off V8's compilation cache.
  */
 class FunctionInspector {
@@ -70,6 +72,9 @@ class FunctionInspector {
   readonly #exchangeId: string
   /** The scripts that were alive when last asked, by id. */
   readonly #scripts = new Map<string, Omit<InspectedScript, 'source'> & { loaded: LoadedScript }>()
+  /** Inspections since the debugger was enabled; undefined while it is disabled. */
+  #inspections: number | undefined
+  #isCapturing = false
 
   constructor() {
     this.#session.connect()
@@ -94,6 +99,17 @@ class FunctionInspector {
         this.#scripts.set(scriptId, { url, startLine, startColumn, loaded })
       },
     )
+  }
+
+  during<T>(capture: () => T): T {
+    if (this.#isCapturing) return capture()
+    this.#isCapturing = true
+    try {
+      return capture()
+    } finally {
+      this.#isCapturing = false
+      this.#disable()
+    }
   }
 
   inspect(fn: Function): InspectedFunction {
@@ -125,35 +141,31 @@ class FunctionInspector {
   }
 
   script(scriptId: string): InspectedScript | undefined {
-    this.#post('Debugger.enable')
-    try {
+    return this.#withDebugger(() => {
       const known = this.#scripts.get(scriptId)
-      if (known === undefined) return undefined
-      const { scriptSource } = this.#post<Debugger.GetScriptSourceReturnType>('Debugger.getScriptSource', {
-        scriptId,
-      })
-      return { ...known, source: scriptSource }
-    } finally {
-      this.#post('Debugger.disable')
-    }
+      const source = this.#sourceOf(scriptId)
+      return known === undefined || source === undefined ? undefined : { ...known, source }
+    })
   }
 
   sources(isWanted: (script: LoadedScript) => boolean): (LoadedScript & { source: string })[] {
-    this.#scripts.clear()
-    this.#post('Debugger.enable')
-    try {
-      return Array.from(this.#scripts.values(), ({ loaded }) => loaded)
+    return this.#withDebugger(() =>
+      Array.from(this.#scripts.values(), ({ loaded }) => loaded)
         .filter(isWanted)
-        .map(script => {
-          const { scriptId } = script
-          const answer = this.#post<Debugger.GetScriptSourceReturnType>('Debugger.getScriptSource', {
-            scriptId,
-          })
-          return { ...script, source: answer.scriptSource }
-        })
-    } finally {
-      this.#post('Debugger.disable')
-    }
+        .flatMap(script => {
+          const source = this.#sourceOf(script.scriptId)
+          return source === undefined ? [] : { ...script, source }
+        }),
+    )
+  }
+
+  /** Undefined when V8 has collected the script since it was listed. */
+  #sourceOf(scriptId: string): string | undefined {
+    let source: string | undefined
+    this.#session.post('Debugger.getScriptSource', { scriptId }, (error, answer) => {
+      if (error === null) source = answer.scriptSource
+    })
+    return source
   }
 
   /** Pauses this thread for as long as it takes to read its stack. */
@@ -175,6 +187,7 @@ class FunctionInspector {
         this.#session.post('Debugger.resume')
       }
     }
+    this.#disable()
     this.#session.once('Debugger.paused', onPause)
     this.#post('Debugger.enable')
     try {
@@ -195,6 +208,7 @@ class FunctionInspector {
   }
 
   #internalProperties(fn: Function): Runtime.InternalPropertyDescriptor[] {
+    if (this.#inspections !== undefined && ++this.#inspections > ENABLED_INSPECTIONS_MAX) this.#disable()
     this.#exchange.given = fn
     const remote = this.#post<Runtime.CallFunctionOnReturnType>('Runtime.callFunctionOn', {
       objectId: this.#exchangeId,
@@ -219,7 +233,7 @@ class FunctionInspector {
     const remote = internal.find(p => p.name === '[[FunctionLocation]]')?.value
     const place = remote?.value as Debugger.Location | undefined
     if (place === undefined) return undefined
-    if (!this.#scripts.has(place.scriptId)) this.#readScripts()
+    if (!this.#scripts.has(place.scriptId)) this.#withDebugger(() => undefined)
     return {
       scriptId: place.scriptId,
       url: this.#scripts.get(place.scriptId)?.url ?? '',
@@ -228,10 +242,25 @@ class FunctionInspector {
     }
   }
 
-  /** Reads the list of scripts. That takes about 4 ms, once for each time that code was loaded since. */
-  #readScripts(): void {
-    this.#scripts.clear()
-    this.#post('Debugger.enable')
+  /** Brings the list of scripts up to date. To enable the debugger takes tens of milliseconds with large packages loaded. */
+  #withDebugger<T>(read: () => T): T {
+    try {
+      if (this.#inspections === undefined) {
+        this.#inspections = 0
+        this.#scripts.clear()
+        this.#post('Debugger.enable')
+        // A capture may run getters and load modules. Nobody would resume their `debugger` statements.
+        this.#post('Debugger.setSkipAllPauses', { skip: true })
+      }
+      return read()
+    } finally {
+      if (!this.#isCapturing) this.#disable()
+    }
+  }
+
+  #disable(): void {
+    if (this.#inspections === undefined) return
+    this.#inspections = undefined
     this.#post('Debugger.disable')
   }
 
@@ -271,6 +300,12 @@ function objectId(remote: Runtime.RemoteObject): string {
 }
 
 let inspector: FunctionInspector | undefined
+
+/** Runs a synchronous capture, whose steps share one reading of the list of scripts. */
+export function sharingScripts<T>(capture: () => T): T {
+  inspector ??= new FunctionInspector()
+  return inspector.during(capture)
+}
 
 export function inspectFunction(fn: Function): InspectedFunction {
   inspector ??= new FunctionInspector()

@@ -57,6 +57,8 @@ export class FunctionCapturer {
   }
 
   capture(fn: Function): Node {
+    const known = this.#trail.atStart ? undefined : this.#origins.knownName(fn)
+    if (known !== undefined) return this.#graph.packaged(known, fn)
     const text = textOf(fn)
     const inspected = inspectFunction(fn)
     const { bound, location } = inspected

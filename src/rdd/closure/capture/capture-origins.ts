@@ -102,6 +102,11 @@ export class CaptureOrigins {
     )
   }
 
+  /** The name that `packaged` has found for a function before. It spares the inspection. */
+  knownName(fn: Function): PackageName | undefined {
+    return packageNames.get(fn)
+  }
+
   /**
    * Gives the name of a function that a package exports; undefined for a function of the user's own.
    * @param url of the script that the function is from

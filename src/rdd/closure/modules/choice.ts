@@ -2,7 +2,7 @@ import { basename } from 'node:path'
 import { tryCapture, type CaptureOptions, type Refused, type TracedClosure } from '../capture/capture.ts'
 import { withAdvice } from '../capture/refusal.ts'
 import { closureLimits } from '../config.ts'
-import { inspectFunction, locateFunction } from '../function-inspector.ts'
+import { inspectFunction, locateFunction, sharingScripts } from '../function-inspector.ts'
 import { noteNamed } from '../imported-values.ts'
 import type { PackageName } from '../packages/package-exports.ts'
 import { constantOf, importedName, learnFrom, learnFromCallers, valueOf } from '../program/homes.ts'
@@ -65,11 +65,13 @@ export class Choice {
   #capture(value: unknown, options: CaptureOptions, copied?: TopVariable): TracedClosure {
     const attempt = (limits: CaptureOptions = {}): TracedClosure | Refused => {
       let isRoot = copied?.isConstant === true && !this.reach.taken.has(copied)
-      return tryCapture(value, { ...options, ...limits }, each => {
-        const isCopied = isRoot && each === value
-        isRoot = false
-        return isCopied ? madeName(each) : this.#nameOf(each)
-      })
+      return sharingScripts(() =>
+        tryCapture(value, { ...options, ...limits }, each => {
+          const isCopied = isRoot && each === value
+          isRoot = false
+          return isCopied ? madeName(each) : this.#nameOf(each)
+        }),
+      )
     }
     for (;;) {
       const result = attempt()

@@ -90,6 +90,7 @@ class ModulePlanner {
   /** The folders of the packages that tasks use. */
   readonly #used: Set<string | undefined>
   readonly #warnings: string[] = []
+  #hasLearnt = false
 
   constructor(
     choice: Choice,
@@ -112,11 +113,11 @@ class ModulePlanner {
   }
 
   plan(roots: ReadonlySet<unknown>): Omit<CapturedJob, 'closures'> {
-    learnFrom(this.#closures.flatMap(({ trace }) => trace.functions))
     for (const module of this.#all) this.#findSettings(module)
     this.#addRivals()
     const steps = [...this.#moduleSteps(), ...recipes.map(recipe => this.#everywhereStep(recipe))]
     if (steps.length === 0) return { modules: undefined, warnings: this.#warnings }
+    this.#learn()
     const running = withImports(...this.#needed, ...this.#configuring)
     const shipped = new Set(running)
     for (const module of shipped)
@@ -148,12 +149,20 @@ class ModulePlanner {
     }
   }
 
+  /** Asks the inspector, which a job spares when workers run nothing before it. */
+  #learn(): void {
+    if (this.#hasLearnt) return
+    this.#hasLearnt = true
+    learnFrom(this.#closures.flatMap(({ trace }) => trace.functions))
+  }
+
   #isUsed = ({ place }: PackageName): boolean => this.#used.has(place?.root)
 
   #findSettings(module: OwnModule): void {
     const settings = settingsOf(module).filter(setting => this.#isUsed(setting.package))
     const isImporter = this.#options.runtimeEnv?.modules === 'import' && packagesOf(module).some(this.#isUsed)
     if (settings.length === 0 && !isImporter) return
+    this.#learn()
     const canRun = isRunnable(module)
     if (canRun) this.#configuring.add(module)
     for (const { mention, package: name } of settings) {

@@ -53,23 +53,26 @@ export function packageExport(
   return known
 }
 
-/** The modules of a package that have a public name, by file. @param file One that may have a name through a pattern. */
-function entriesOf(
+/**
+ * The modules of a package that have a public name, each with its first one. Some packages have a thousand.
+ * @param file One that may have a name through a pattern.
+ */
+function* entriesOf(
   root: string,
   manifest: Manifest,
   file: string,
-): Map<string, Pick<PackageName, 'subpath' | 'as'>> {
-  const entries = new Map<string, Pick<PackageName, 'subpath' | 'as'>>()
-  const add = (subpath: string | undefined, as: LoadedAs): void => {
-    const entry = subpath === undefined ? undefined : entryFile(root, manifest, subpath, as)
-    if (entry !== undefined && !entries.has(entry)) entries.set(entry, { subpath: subpath!, as })
+): Generator<[file: string, name: Pick<PackageName, 'subpath' | 'as'>]> {
+  const seen = new Set<string>()
+  for (const named of [...entrySubpaths(manifest), undefined]) {
+    for (const as of ['import', 'require'] as const) {
+      const subpath = named ?? subpathOf(root, manifest, file, as)
+      if (subpath === undefined) continue
+      const entry = entryFile(root, manifest, subpath, as)
+      if (entry === undefined || seen.has(entry)) continue
+      seen.add(entry)
+      yield [entry, { subpath, as }]
+    }
   }
-  for (const subpath of entrySubpaths(manifest)) {
-    add(subpath, 'import')
-    add(subpath, 'require')
-  }
-  for (const as of ['import', 'require'] as const) add(subpathOf(root, manifest, file, as), as)
-  return entries
 }
 
 const moduleNames = new Map<string, PackageName>()
@@ -81,7 +84,7 @@ export function packageModule(file: string): PackageName | undefined {
   const manifest = folder && readManifest(folder.root)
   if (folder === undefined || manifest === undefined) return known
   const place = { root: realPath(folder.root), file: relative(folder.root, file) }
-  const entry = entriesOf(folder.root, manifest, file).get(file) ?? {
+  const entry = entriesOf(folder.root, manifest, file).find(([each]) => each === file)?.[1] ?? {
     subpath: `./${place.file}`,
     as: 'import',
   }
@@ -93,7 +96,7 @@ export function packageModule(file: string): PackageName | undefined {
 function search(value: object, file: string, name: string, root: string): PackageName | undefined {
   const manifest = readManifest(root)
   if (manifest === undefined) return undefined
-  const entries = entriesOf(root, manifest, file)
+  const entries = new Map(entriesOf(root, manifest, file))
   // What the program has loaded first: to load a module runs it.
   const loaded = [...entries.keys()].filter(isLoaded)
   const others = [...entries.keys()].filter(entry => !loaded.includes(entry)).slice(0, LOADS_MAX)

@@ -1,4 +1,4 @@
-import { readFileSync, realpathSync } from 'node:fs'
+import { existsSync, readFileSync, realpathSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname, join, sep } from 'node:path'
 
@@ -6,7 +6,8 @@ import { dirname, join, sep } from 'node:path'
 export interface Manifest {
   name: string
   version: string
-  exports: unknown
+  /** By subpath; undefined when the package hides nothing. */
+  exports: Record<string, unknown> | undefined
 }
 
 export interface PackageFolder {
@@ -64,15 +65,15 @@ export function realPath(path: string): string {
 
 /** Reads the package.json of a folder; undefined when there is none that can be read. */
 export function readManifest(root: string): Manifest | undefined {
+  const file = join(root, 'package.json')
+  // Searches mostly miss, and an exception costs more than this look.
+  if (!existsSync(file)) return undefined
   try {
-    const { name, version, exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as Record<
-      string,
-      unknown
-    >
+    const { name, version, exports } = JSON.parse(readFileSync(file, 'utf8')) as Record<string, unknown>
     return {
       name: typeof name === 'string' ? name : '',
       version: typeof version === 'string' ? version : '',
-      exports: exports ?? undefined,
+      exports: exports === undefined || exports === null ? undefined : exportMap(exports),
     }
   } catch {
     return undefined
@@ -105,10 +106,9 @@ export function entryFile(
   as: LoadedAs,
 ): string | undefined {
   if (exports === undefined) return legacyEntry(root, subpath)
-  const map = exportMap(exports)
-  const exact = Object.hasOwn(map, subpath) && !subpath.includes('*') ? map[subpath] : undefined
+  const exact = Object.hasOwn(exports, subpath) && !subpath.includes('*') ? exports[subpath] : undefined
   const target =
-    exact === undefined ? patternTarget(map, subpath, as) : resolved(exact, as, '', TARGET_DEPTH_MAX)
+    exact === undefined ? patternTarget(exports, subpath, as) : resolved(exact, as, '', TARGET_DEPTH_MAX)
   // `exports` may name nothing outside of its package.
   return target?.startsWith('./') === true && !/(^|\/)\.\.(\/|$)/.test(target)
     ? join(root, target)
@@ -117,7 +117,7 @@ export function entryFile(
 
 /** Gives the subpaths that the package names one by one, '.' first. */
 export function entrySubpaths({ exports }: Manifest): string[] {
-  const named = exports === undefined ? [] : Object.keys(exportMap(exports)).filter(key => !key.includes('*'))
+  const named = exports === undefined ? [] : Object.keys(exports).filter(key => !key.includes('*'))
   return ['.', ...named.filter(subpath => subpath !== '.')]
 }
 
@@ -128,7 +128,7 @@ export function entrySubpaths({ exports }: Manifest): string[] {
 export function subpathOf(root: string, manifest: Manifest, file: string, as: LoadedAs): string | undefined {
   const target = `.${file.slice(root.length).replaceAll(sep, '/')}`
   if (manifest.exports === undefined) return target
-  for (const [key, value] of Object.entries(exportMap(manifest.exports))) {
+  for (const [key, value] of Object.entries(manifest.exports)) {
     if (!key.includes('*')) continue
     const pattern = resolved(value, as, '*', TARGET_DEPTH_MAX)
     const star = pattern?.indexOf('*') ?? -1

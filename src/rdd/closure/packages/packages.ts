@@ -48,6 +48,8 @@ export class Packages {
   readonly directory: string
   /** Below it, the packages and files that travelled lie at the absolute paths that they have in the program. */
   readonly bundleRoot: string | undefined
+  /** By the program's root. A thread loads a package once, so it reads the manifest once: some have 200 KB. */
+  readonly #owned = new Map<string, Found>()
 
   /**
    * @param directory Packages are found in its `node_modules`, and in those of the directories above. @default the
@@ -140,12 +142,16 @@ export class Packages {
   /** The program's very package: in the bundle, or in its place if this thread is the program. */
   #own(programRoot: string | undefined): Found | undefined {
     if (programRoot === undefined) return undefined
+    const known = this.#owned.get(programRoot)
+    if (known !== undefined) return known
     const bundled = this.bundleRoot === undefined ? [] : [join(this.bundleRoot, programRoot)]
     for (const root of capturedRoots.has(programRoot) ? [...bundled, programRoot] : bundled) {
       const manifest = readManifest(root)
-      if (manifest !== undefined) return { root, manifest }
+      if (manifest === undefined) continue
+      this.#owned.set(programRoot, { root, manifest })
+      break
     }
-    return undefined
+    return this.#owned.get(programRoot)
   }
 
   /**

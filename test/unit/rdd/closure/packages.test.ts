@@ -1,4 +1,4 @@
-import { cpSync, realpathSync } from 'node:fs'
+import { cpSync, realpathSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import vm from 'node:vm'
 import { afterAll, describe, expect, test } from 'vitest'
@@ -311,6 +311,22 @@ describe('on a peer that lacks the package', () => {
       /version 2\.0\.0 of modern .* has no modern\.twice, which version 2\.3\.4 has/,
     )
     other[Symbol.dispose]()
+  })
+
+  test("a worker reads the manifest of a bundled package once, and that of the peer's own at each check", () => {
+    using other = new PackageFolder()
+    other.install('once', { version: '1.0.0', exports: './index.js' }, { 'index.js': '' })
+    const place = { root: '/node_modules/once', file: 'inner.js' }
+    const name = { package: 'once', version: '1.0.0', subpath: '.', as: 'import' as const, path: [], place }
+    const root = join(other.directory, place.root)
+    const packages = new Packages(other.directory, other.directory)
+    expect(packages.fileOf(name)).toBe(join(root, 'inner.js'))
+    expect(packages.check([{ name: 'once', version: '1.0.0' }]).missing).toEqual([])
+
+    writeFileSync(join(root, 'package.json'), '{ "version": "2.0.0", "exports": "./index.js" }')
+    expect(packages.fileOf(name)).toBe(join(root, 'inner.js'))
+    expect(packages.check([{ name: 'once', version: '1.0.0' }]).missing).toMatchObject([{ have: '2.0.0' }])
+    expect(new Packages(other.directory, other.directory).fileOf(name)).toBe(join(root, 'index.js'))
   })
 
   test('bytes that name anything but a package of node_modules are refused', () => {
