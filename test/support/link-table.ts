@@ -17,6 +17,7 @@ const NONE: LinkFault = {}
 /** The faults of all links between named ends. */
 export class LinkTable {
   readonly #faults = new Map<string, Map<string, LinkFault>>()
+  readonly #sentBytes = new Map<string, number>()
   readonly #listeners = new Set<() => void>()
 
   of(from: string, to: string): LinkFault {
@@ -38,6 +39,17 @@ export class LinkTable {
       }
     }
     this.#changed()
+  }
+
+  /** The bytes that one end has sent to another so far, or to all others. */
+  sentBytes(from: string, to?: string): number {
+    if (to !== undefined) return this.#sentBytes.get(`${from}>${to}`) ?? 0
+    const ways = [...this.#sentBytes].filter(([way]) => way.startsWith(`${from}>`))
+    return ways.reduce((sum, [, bytes]) => sum + bytes, 0)
+  }
+
+  count(from: string, to: string, bytes: number): void {
+    this.#sentBytes.set(`${from}>${to}`, this.sentBytes(from, to) + bytes)
   }
 
   /** Removes all faults. */

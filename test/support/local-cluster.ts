@@ -32,7 +32,7 @@ const NAMESPACE_PORT = 4_001
 export class LocalCluster implements AsyncDisposable {
   readonly directory = mkdtempSync(join(tmpdir(), 'shoal-e2e-'))
   readonly peers: PeerProcess[] = []
-  /** Faults of the ways between peers, by their names; only of a cluster that was started `throughProxies`. */
+  /** Faults of the ways between peers, by their names, and `client`; only of a cluster that was started `throughProxies`. */
   readonly links = new LinkTable()
   readonly #settings: Omit<ClusterSettings, 'throughProxies' | 'namespaces'>
   readonly #throughProxies: boolean
@@ -144,7 +144,7 @@ export class LocalCluster implements AsyncDisposable {
       host: front,
       target: () => ({ host, port: proxy.port }),
       name,
-      nameOf: address => /^127\.0\.1\.(\d+)$/.exec(address)?.[1]?.replace(/^/, 'p'),
+      nameOf: address => /^127\.0\.1\.(\d+)$/.exec(address)?.[1]?.replace(/^/, 'p') ?? 'client',
       faults: this.links,
     })
     this.#proxies.push(proxy)

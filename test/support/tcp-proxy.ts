@@ -83,6 +83,8 @@ export class TcpProxy implements AsyncDisposable {
       new LinkPipe(near, far, faults.of(from, name), random),
       new LinkPipe(far, near, faults.of(name, from), random),
     ]
+    near.on('data', bytes => faults.count(from, name, bytes.length))
+    far.on('data', bytes => faults.count(name, from, bytes.length))
     const crossing = { from, near, far, pipes }
     this.#crossings.add(crossing)
     for (const socket of [near, far]) {
