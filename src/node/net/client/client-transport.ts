@@ -2,7 +2,16 @@ import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import { bodyOf, pack, ShoalError, withDeadline } from '../../../base/index.ts'
-import type { CallOptions, Handler, Logger, MeshId, MessageType, PeerId, Reply } from '../../../base/index.ts'
+import type {
+  CallOptions,
+  Handler,
+  Link,
+  Logger,
+  MeshId,
+  MessageType,
+  PeerId,
+  Reply,
+} from '../../../base/index.ts'
 import { newBudgets } from '../rpc/body-budget.ts'
 import { dialAsClient } from './client-dial.ts'
 import { CHANNEL_LIMITS, TRANSPORT_LIMITS } from '../config.ts'
@@ -53,6 +62,16 @@ export class ClientTransport implements AsyncDisposable {
     return [...this.#channels.keys()].map(peer => ({ peer }))
   }
 
+  /** As `Transport.linkTo`. */
+  linkTo(peer: PeerId): Link | undefined {
+    return this.#channels.get(peer)?.link
+  }
+
+  /** Closes the connection with a peer, after everything that was written has left. */
+  disconnect(peer: PeerId): void {
+    this.#channels.get(peer)?.close()
+  }
+
   /** Connects to the peer at an address. @throws UNREACHABLE, NOT_ADMITTED, MESH_MISMATCH, CONFIG_INVALID */
   async dialAddress(
     address: string,
@@ -84,12 +103,12 @@ export class ClientTransport implements AsyncDisposable {
     to: PeerId,
     type: MessageType<Request, ReplyHead>,
     head: Request,
-    { timeoutMs = 10_000, signal, body }: CallOptions = {},
+    options: CallOptions = {},
   ): Promise<Reply<ReplyHead>> {
     const channel = this.#channels.get(to)
     if (channel === undefined) throw dialError(to, [], new Error('the connection with it is closed'))
-    const bodyClass = type.bodyClass ?? 'fetch'
-    return parseReply(type, await channel.call(type.name, pack(head), { bodyClass, timeoutMs, signal, body }))
+    const asked = { ...options, bodyClass: type.bodyClass ?? 'fetch', timeoutMs: options.timeoutMs ?? 10_000 }
+    return parseReply(type, await channel.call(type.name, pack(head), asked))
   }
 
   handle<Request, ReplyHead>(
@@ -141,6 +160,8 @@ export class ClientTransport implements AsyncDisposable {
         checkMesh(this.#meshId, meshId)
         this.#meshId ??= meshId
         this.#channels.set(peer, opened)
+        // It measures the round trip.
+        opened.check()
         this.#tell(peer, 'open')
       },
       onRequest: request => this.#dispatcher.dispatch({ ...request, ...from }),

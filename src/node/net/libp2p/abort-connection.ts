@@ -11,3 +11,12 @@ export function abortConnection(connection: Pick<Connection, 'abort'>, error: Er
     // The connection is closing already.
   }
 }
+
+/** Ends a connection after what was written has left, or at once when that fails. */
+export function closeConnection(connection: Connection): void {
+  connection.close().catch((error: unknown) => abortConnection(connection, asError(error)))
+}
+
+export function asError(error: unknown): Error {
+  return error instanceof Error ? error : new Error(String(error))
+}

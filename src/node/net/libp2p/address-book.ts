@@ -1,3 +1,4 @@
+import { networkInterfaces } from 'node:os'
 import { CODE_P2P, multiaddr } from '@multiformats/multiaddr'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { ShoalError } from '../../../base/index.ts'
@@ -5,49 +6,92 @@ import type { PeerId } from '../../../base/index.ts'
 import { asMultiaddr } from '../address-text.ts'
 import { textOf } from '../security/secret-file.ts'
 
+interface Entry {
+  /** The best is last. */
+  addresses: Set<string>
+  /** Where it was last dialled with success. That may be a tunnel on loopback. */
+  reached?: string
+  /** Whether its last connection came from this host; undefined before the first. */
+  isLocal?: boolean
+}
+
 /** The known addresses of peers. Of each peer the newest few are kept. */
 export class AddressBook {
-  /** Peer → its addresses, the oldest first. */
-  readonly #addresses = new Map<PeerId, Set<string>>()
+  readonly #entries = new Map<PeerId, Entry>()
   readonly #perPeerMax: number
+  /** IP addresses that this host had earlier. */
+  readonly #formerIps = new Set<string>()
 
   constructor(perPeerMax: number) {
     this.#perPeerMax = perPeerMax
   }
 
-  add(peer: PeerId, addresses: Iterable<string>): void {
-    const known = this.#addresses.get(peer) ?? new Set<string>()
+  /** Adds what others say. It may be out of date, so known addresses keep their place. */
+  add(peer: PeerId, addresses: readonly string[]): void {
+    if (addresses.length === 0) return
+    const known = this.#entry(peer).addresses
     for (const address of addresses) {
-      // An address that is told again becomes the newest.
-      known.delete(address)
       known.add(address)
       if (known.size > this.#perPeerMax) known.delete(known.values().next().value!)
     }
-    if (known.size > 0) this.#addresses.set(peer, known)
   }
 
-  /** Empty when the peer is unknown. */
+  /** Adds what the peer itself says, over a connection from this host or from another. */
+  announced(peer: PeerId, addresses: readonly string[], isLocal: boolean): void {
+    this.#entry(peer).isLocal = isLocal
+    this.#prefer(peer, isLocal ? addresses : addresses.filter(address => !isLoopback(address)))
+  }
+
+  /** The peer has answered at this address. */
+  reached(peer: PeerId, address: string): void {
+    this.#entry(peer).reached = address
+    this.#prefer(peer, [address])
+  }
+
+  /** Notes where this peer listened earlier: peers that were there, too, are on this host. */
+  addOwn(addresses: readonly string[]): void {
+    for (const address of addresses)
+      if (this.#formerIps.size < this.#perPeerMax) this.#formerIps.add(ipOf(address))
+  }
+
+  /** The best is last. Loopback addresses of another host are left out: they lead nowhere from here. */
   of(peer: PeerId): string[] {
-    return [...(this.#addresses.get(peer) ?? [])]
+    const entry = this.#entries.get(peer)
+    if (entry === undefined) return []
+    const all = [...entry.addresses]
+    const outer = all.filter(address => !isLoopback(address))
+    if (outer.length === all.length) return all
+    const isHere = (address: string): boolean => this.#formerIps.has(ipOf(address)) || isOfThisHost(address)
+    const isLocal = entry.isLocal ?? (outer.length === 0 || outer.some(isHere))
+    return isLocal ? all : all.filter(address => !isLoopback(address) || address === entry.reached)
   }
 
   has(peer: PeerId): boolean {
-    return this.#addresses.has(peer)
+    return this.#entries.has(peer)
   }
 
   peers(): Iterable<PeerId> {
-    return this.#addresses.keys()
+    return this.#entries.keys()
   }
 
-  /** One address of a peer is out of date. */
-  drop(peer: PeerId, address: string): void {
-    const known = this.#addresses.get(peer)
-    known?.delete(address)
-    if (known?.size === 0) this.#addresses.delete(peer)
+  /** These addresses of a peer are out of date. */
+  drop(peer: PeerId, addresses: readonly string[]): void {
+    for (const address of addresses) this.#entries.get(peer)?.addresses.delete(address)
   }
 
   forget(peer: PeerId): void {
-    this.#addresses.delete(peer)
+    this.#entries.delete(peer)
+  }
+
+  #prefer(peer: PeerId, addresses: readonly string[]): void {
+    this.drop(peer, addresses)
+    this.add(peer, addresses)
+  }
+
+  #entry(peer: PeerId): Entry {
+    const entry = this.#entries.get(peer) ?? { addresses: new Set<string>() }
+    this.#entries.set(peer, entry)
+    return entry
   }
 }
 
@@ -74,4 +118,15 @@ export function withoutPeer(address: Multiaddr): Multiaddr {
 
 export function isLoopback(address: string): boolean {
   return address.startsWith('/ip4/127.') || address.startsWith('/ip6/::1/')
+}
+
+/** True for a multiaddr on loopback or on one of this host's interfaces. */
+export function isOfThisHost(address: string): boolean {
+  if (isLoopback(address)) return true
+  const ip = ipOf(address)
+  return Object.values(networkInterfaces()).some(infos => infos?.some(info => info.address === ip))
+}
+
+function ipOf(address: string): string {
+  return address.split('/')[2] ?? ''
 }

@@ -1,9 +1,25 @@
 import type { GossipSub } from '@chainsafe/libp2p-gossipsub'
+import type { Connection } from '@libp2p/interface'
 import { asPeerId } from '../../../base/index.ts'
 import type { Logger, PeerId } from '../../../base/index.ts'
+import type { Host } from './libp2p-host.ts'
 import { tooLarge } from '../rpc/refusals.ts'
 
 type Listener = (from: PeerId, data: Uint8Array) => void
+
+/**
+ * Starts gossip with a peer anew on this connection, after another one with it has closed. Gossipsub has one stream for each
+ * peer, and neither replaces it nor tells its topics again while libp2p calls the peer connected.
+ */
+export function restartGossip(host: Host, connection: Connection): void {
+  const { pubsub, identify } = host.services
+  for (const { streams } of host.getConnections(connection.remotePeer)) {
+    for (const stream of streams.filter(({ protocol }) => pubsub.protocols.includes(protocol)))
+      stream.abort(new Error('gossip starts anew'))
+  }
+  // It tells gossipsub of the connection. When it fails, the connection is gone, too.
+  identify.identify(connection).catch(() => undefined)
+}
 
 /** Gossip by topic over gossipsub, which checks each message's signature. */
 export class GossipTopics {

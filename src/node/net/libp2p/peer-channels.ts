@@ -1,14 +1,11 @@
 import { randomBytes } from 'node:crypto'
 import type { Connection, Stream } from '@libp2p/interface'
-import { peerIdFromString } from '@libp2p/peer-id'
-import { asPeerId, hasCode, raceAbort, ShoalError, shortPeer, withDeadline } from '../../../base/index.ts'
-import type { Logger, MeshId, PeerId } from '../../../base/index.ts'
-import { abortConnection } from './abort-connection.ts'
-import { AddressBook, isLoopback, parseAddress, withoutPeer, withPeer } from './address-book.ts'
+import { asPeerId, hasCode, raceAbort, ShoalError, shortPeer } from '../../../base/index.ts'
+import type { Link, Logger, MeshId, PeerId } from '../../../base/index.ts'
+import { abortConnection, asError, closeConnection } from './abort-connection.ts'
+import { AddressBook, isLoopback, isOfThisHost, parseAddress, withPeer } from './address-book.ts'
 import { newBudgets } from '../rpc/body-budget.ts'
 import type { ChannelLimits, TransportLimits } from '../config.ts'
-import { dialError } from '../dial-error.ts'
-import { dialFirst } from '../dial-first.ts'
 import type { Dispatcher } from '../rpc/dispatcher.ts'
 import { FrameChannel } from '../rpc/frame-channel.ts'
 import { encodeFrame, FRAME } from '../rpc/frame-codec.ts'
@@ -21,10 +18,14 @@ import {
   HELLO_VERSION,
   NAME_CHARS_MAX,
 } from '../hello.ts'
-import type { Hello, Role } from '../hello.ts'
+import { restartGossip } from './gossip-topics.ts'
+import type { Role } from '../hello.ts'
 import type { Host } from './libp2p-host.ts'
+import { PeerDialler } from './peer-dialler.ts'
+import { PeerPaths } from './peer-paths.ts'
+import type { Path } from './peer-paths.ts'
 import { streamPort } from './stream-port.ts'
-import { identityTaken, isYounger } from '../twins.ts'
+import { judgeTwins, rivalsOf } from './twin-judge.ts'
 import type { Run } from '../twins.ts'
 import { encodeError } from '../rpc/wire-error.ts'
 
@@ -33,14 +34,6 @@ export interface ConnectedPeer {
   peer: PeerId
   role: Role
   name: string
-}
-
-interface Remote {
-  hello: Hello
-  /** Where its connection goes to. */
-  address: string
-  /** The newest is last. There are two when both peers dialled at the same time. */
-  channels: FrameChannel[]
 }
 
 export interface PeerChannelsInit {
@@ -74,12 +67,13 @@ export class PeerChannels {
   readonly #name: string
   readonly #run: Run = { id: randomBytes(8).toString('hex'), startedMs: Date.now() }
   readonly #budgets = newBudgets()
-  readonly #remotes = new Map<PeerId, Remote>()
-  readonly #channels = new Set<FrameChannel>()
-  readonly #dialling = new Map<PeerId, PromiseWithResolvers<FrameChannel>>()
+  readonly #paths = new PeerPaths()
+  /** All channels with their connections, also those that have not said hello. */
+  readonly #channels = new Map<FrameChannel, Connection>()
   readonly #redialTimer: NodeJS.Timeout
   #meshId: MeshId | undefined
-  readonly #addresses: AddressBook
+  readonly addresses: AddressBook
+  readonly dialler: PeerDialler
   /** The peers to keep connected; undefined: all whose addresses are known. */
   wanted: (() => Iterable<PeerId>) | undefined
 
@@ -87,7 +81,13 @@ export class PeerChannels {
     this.#init = init
     this.#name = init.name.slice(0, NAME_CHARS_MAX)
     this.#meshId = init.meshId
-    this.#addresses = new AddressBook(init.limits.addressesPerPeerMax)
+    this.addresses = new AddressBook(init.limits.addressesPerPeerMax)
+    this.dialler = new PeerDialler({
+      ...init,
+      addresses: this.addresses,
+      unused: peer => this.#unused(peer),
+      open: (connection, signal) => this.#openChannel(connection, signal),
+    })
     this.#redialTimer = setInterval(() => this.#redial(), init.limits.redialIntervalMs).unref()
   }
 
@@ -111,100 +111,71 @@ export class PeerChannels {
 
   /** Adds addresses at which a peer may be dialled. */
   learn(peer: PeerId, addresses: readonly string[]): void {
-    if (peer !== this.#init.self) this.#addresses.add(peer, addresses)
-  }
-
-  addressesOf(peer: PeerId): string[] {
-    return this.#addresses.of(peer)
+    if (peer === this.#init.self) return this.addresses.addOwn(addresses)
+    this.addresses.add(peer, addresses)
+    this.dialler.onAddresses(peer)
   }
 
   remotes(): ConnectedPeer[] {
-    return [...this.#remotes].map(([peer, { hello }]) => ({ peer, role: hello.role, name: hello.name }))
+    return this.#paths.newest().map(({ peer, hello }) => ({ peer, role: hello.role, name: hello.name }))
   }
 
   close(): void {
     clearInterval(this.#redialTimer)
-    for (const channel of this.#channels) channel.close()
+    for (const channel of this.#channels.keys()) channel.close()
   }
 
-  /** The newest open channel to a peer. An older one may belong to a process that is gone. */
+  /** The channel to use for a peer. */
   live(peer: PeerId): FrameChannel | undefined {
-    return this.#remotes.get(peer)?.channels.findLast(channel => channel.open)
+    return this.#paths.best(peer)?.channel
   }
 
-  /** Dials an address. @returns the id of the peer that answers there */
-  async dialAddress(address: string, options: { signal?: AbortSignal | undefined }): Promise<PeerId> {
-    using deadline = withDeadline(`dial of ${address}`, this.#init.limits.dialTimeoutMs, options.signal)
-    try {
-      const connection = await raceAbort(
-        this.#init.host.dial(parseAddress(address), { signal: deadline }),
-        deadline,
-      )
-      await this.#openChannel(connection, deadline)
-      const peer = asPeerId(connection.remotePeer.toString())
-      this.learn(peer, [withPeer(parseAddress(address), peer).toString()])
-      return peer
-    } catch (error) {
-      throw dialError(address, [address], error)
-    }
-  }
-
-  /**
-   * Resolves with a channel to the peer. It joins a dial that is under way, and takes a channel that the peer opens
-   * meanwhile.
-   */
+  /** Resolves with a new channel to the peer. */
   connect(peer: PeerId): Promise<FrameChannel> {
-    const present = this.#dialling.get(peer)
-    if (present !== undefined) return present.promise
-    const dialling = Promise.withResolvers<FrameChannel>()
-    this.#dialling.set(peer, dialling)
-    const settle = (): void => {
-      if (this.#dialling.get(peer) === dialling) this.#dialling.delete(peer)
-    }
-    dialling.promise.then(settle, settle)
-    this.#dial(peer).then(dialling.resolve, error => {
-      const live = this.live(peer)
-      if (live === undefined) dialling.reject(error)
-      else dialling.resolve(live)
-    })
-    return dialling.promise
+    return this.dialler.connect(peer)
   }
 
-  async #dial(peer: PeerId): Promise<FrameChannel> {
-    using deadline = withDeadline(`dial of ${peer}`, this.#init.limits.dialTimeoutMs, this.#init.closing)
-    // The newest first.
-    const addresses = this.addressesOf(peer).toReversed()
-    try {
-      const id = peerIdFromString(peer)
-      const present = this.#init.host.getConnections(id).find(connection => connection.status === 'open')
-      if (present === undefined && addresses.length === 0) throw new Error('no address of it is known')
-      const connection = present ?? (await this.#dialAny(peer, addresses, deadline))
-      return await this.#openChannel(connection, deadline)
-    } catch (error) {
-      throw dialError(peer, addresses, error)
+  linkTo(peer: PeerId): Link | undefined {
+    const channel = this.live(peer)
+    return channel === undefined || channel.isSuspect ? undefined : channel.link
+  }
+
+  isUnreachable(peer: PeerId): boolean {
+    return this.live(peer)?.isSuspect ?? this.dialler.hasFailed(peer)
+  }
+
+  /** Drops the connections with a peer that do not answer a ping. */
+  disconnect(peer: PeerId): void {
+    const timeoutMs = this.#init.channelLimits.twinTimeoutMs
+    for (const { channel } of this.#paths.of(peer)) {
+      void channel.isAlive(timeoutMs).then(isAlive => (isAlive ? undefined : channel.giveUpSilent(timeoutMs)))
     }
   }
 
-  async #dialAny(peer: PeerId, addresses: readonly string[], signal: AbortSignal): Promise<Connection> {
-    const { host, limits } = this.#init
-    const dial = async (address: string, ends: AbortSignal): Promise<Connection> => {
-      // Without the peer's id: libp2p makes one dial, address after address, of all that name the same peer.
-      const target = withoutPeer(parseAddress(address))
-      const connection = await raceAbort(host.dial(target, { signal: ends }), ends)
-      const answering = connection.remotePeer.toString()
-      if (answering === peer) return connection
-      this.#addresses.drop(peer, address)
-      connection.close().catch((error: unknown) => abortConnection(connection, asError(error)))
-      throw new Error(`${answering} answers at ${target.toString()}`)
-    }
-    return await dialFirst(addresses, dial, { signal, nextAfterMs: limits.nextAddressMs })
+  checkAll(): void {
+    for (const { peer, hello } of this.#paths.newest()) if (hello.role === 'peer') this.#check(peer)
+  }
+
+  #check(peer: PeerId): void {
+    for (const { channel } of this.#paths.of(peer)) channel.check()
+  }
+
+  #unused(peer: PeerId): Connection | undefined {
+    const used = new Set(this.#channels.values())
+    return this.#init.host
+      .getConnections()
+      .find(each => each.status === 'open' && !used.has(each) && each.remotePeer.toString() === peer)
   }
 
   async #openChannel(connection: Connection, signal: AbortSignal): Promise<FrameChannel> {
     const stream = await raceAbort(
       connection.newStream(FRAME_PROTOCOL, { signal, maxOutboundStreams: CHANNEL_STREAMS_MAX }),
       signal,
-    )
+    ).catch((error: unknown) => {
+      // Else the next dial would take the same dead connection.
+      if (![...this.#channels.values()].includes(connection)) abortConnection(connection, asError(error))
+      throw error
+    })
     const channel = this.#adopt(stream, connection, true)
     await raceAbort(channel.opened, signal)
     return channel
@@ -226,7 +197,8 @@ export class PeerChannels {
   /** @param dialler true when this peer opened the stream */
   #adopt(stream: Stream, connection: Connection, dialler = false): FrameChannel {
     const peer = asPeerId(connection.remotePeer.toString())
-    let theirs: Hello | undefined
+    let role: Role = 'client'
+    const isLocal = isOfThisHost(connection.remoteAddr.toString())
     /** Until then it is not known which of two processes is this peer. */
     let judged: Promise<void> | undefined
     const { dispatcher, onNote } = this.#init
@@ -239,16 +211,15 @@ export class PeerChannels {
         role: 'peer',
         name: this.#name,
         meshId: this.#meshId,
-        addresses: this.ownAddresses(),
+        addresses: this.ownAddresses().filter(address => isLocal || !isLoopback(address)),
         run: this.#run,
       }),
       onHello: (payload, opened) => {
-        theirs = decodeHello(payload)
-        checkMesh(this.#meshId, theirs.meshId)
-        this.#meshId ??= theirs.meshId
-        const rival = this.#rivalOf(peer, theirs)
-        if (rival === undefined) this.#onOpen(peer, theirs, opened, connection)
-        else judged = this.#judge(peer, rival, { hello: theirs, channel: opened, connection })
+        const hello = decodeHello(payload)
+        checkMesh(this.#meshId, hello.meshId)
+        this.#meshId ??= hello.meshId
+        role = hello.role
+        judged = this.#admit({ peer, hello, channel: opened, connection }, isLocal)
       },
       onRequest: async request => {
         if (judged !== undefined) await judged
@@ -256,7 +227,7 @@ export class PeerChannels {
           type: request.type,
           head: request.head,
           from: peer,
-          fromClient: theirs?.role !== 'peer',
+          fromClient: role !== 'peer',
           body: request.body,
           get signal() {
             return request.signal
@@ -265,22 +236,28 @@ export class PeerChannels {
       },
       onNote: async (type, head) => {
         if (judged !== undefined) await judged
-        await onNote(peer, theirs?.role ?? 'client', type, head)
+        await onNote(peer, role, type, head)
       },
       classOf: type => dispatcher.typeOf(type)?.bodyClass ?? 'fetch',
       budgets: this.#budgets,
       limits: this.#init.channelLimits,
+      toClient: connection.multiplexer === CLIENT_PROTOCOL,
+      onSuspect: (isSuspect, silent) => {
+        if (role !== 'peer') return
+        if (isSuspect) this.#onSuspect(peer, silent)
+        else this.dialler.onRecovered(peer, silent)
+      },
       onClose: (reason, closed) => this.#onClosed(peer, closed, connection, reason),
     })
     // The first write may have failed already.
-    if (!channel.closed) this.#channels.add(channel)
+    if (!channel.closed) this.#channels.set(channel, connection)
     return channel
   }
 
   /** Undefined when there is room for one more client. */
   #tooManyClients(): ShoalError | undefined {
     const { clientsMax } = this.#init.limits
-    const clients = [...this.#remotes.values()].filter(({ hello }) => hello.role === 'client').length
+    const clients = this.#paths.newest().filter(({ hello }) => hello.role === 'client').length
     if (clients < clientsMax) return undefined
     return new ShoalError(
       'BUSY',
@@ -289,55 +266,40 @@ export class PeerChannels {
     )
   }
 
-  /** The same peer as another process, with an open channel. */
-  #rivalOf(peer: PeerId, { run }: Hello): Remote | undefined {
-    const present = this.#remotes.get(peer)
-    const known = present?.hello.run
-    return run === undefined || known === undefined || known.id === run.id ? undefined : present
+  /** Makes a path usable. @returns a promise when it first has to be compared with those of another process */
+  #admit(path: Path, isLocal: boolean): Promise<void> | undefined {
+    const rivals = rivalsOf(path, this.#paths.of(path.peer))
+    if (rivals.length === 0) {
+      this.#onOpen(path, isLocal)
+      return undefined
+    }
+    const { channelLimits, logger } = this.#init
+    return judgeTwins(path, rivals, { timeoutMs: channelLimits.twinTimeoutMs, logger }).then(() =>
+      path.channel.open ? this.#onOpen(path, isLocal) : undefined,
+    )
+  }
+
+  #onOpen(path: Path, isLocal: boolean): void {
+    const { peer, hello, channel } = path
+    const isFirst = this.#paths.add(path)
+    // It measures the new path. And the remote may have dialled because an older one is dead.
+    this.#check(peer)
+    if (hello.role === 'peer') this.addresses.announced(peer, hello.addresses, isLocal)
+    this.dialler.onOpen(peer, channel)
+    if (isFirst) this.#init.onChange(peer, 'open')
   }
 
   /**
-   * A second process says that it is this peer. As a rule the first one has just died, and its connection does not know it
-   * yet. When it lives, somebody has copied a data directory: then the younger process has to go, or each would undo what
-   * the other one promised.
+   * The connection may be dead, or the remote may only lack processor time. A new connection tells the two apart: the silent
+   * one is dropped when the remote answers on another.
    */
-  async #judge(
-    peer: PeerId,
-    rival: Remote,
-    { hello, channel, connection }: { hello: Hello; channel: FrameChannel; connection: Connection },
-  ): Promise<void> {
-    const alive = await Promise.all(
-      rival.channels.map(each => each.isAlive(this.#init.channelLimits.twinTimeoutMs)),
-    )
-    const address = connection.remoteAddr.toString()
-    if (alive.includes(true)) {
-      const isNewcomer = isYounger(hello.run!, rival.hello.run!)
-      const [staying, going] = isNewcomer ? [rival.address, address] : [address, rival.address]
-      this.#init.logger.warn(
-        { peer, name: hello.name, staying, going },
-        `two processes have the same identity, that of ${hello.name}: the one at ${going} is turned away. Is its data directory a copy?`,
-      )
-      const error = identityTaken(peer, staying)
-      if (isNewcomer) return channel.refuse(error)
-      for (const each of rival.channels) each.refuse(error)
-    } else {
-      for (const each of rival.channels) each.close()
-    }
-    if (channel.open) this.#onOpen(peer, hello, channel, connection)
-  }
-
-  #onOpen(peer: PeerId, hello: Hello, channel: FrameChannel, connection: Connection): void {
-    const present = this.#remotes.get(peer)
-    const address = connection.remoteAddr.toString()
-    this.#remotes.set(peer, { hello, address, channels: [...(present?.channels ?? []), channel] })
-    if (hello.role === 'peer') {
-      const remoteIsLocal = isLoopback(address)
-      // The loopback addresses of another machine lead nowhere from here.
-      const reachable = hello.addresses.filter(address => remoteIsLocal || !isLoopback(address))
-      this.learn(peer, reachable)
-    }
-    this.#dialling.get(peer)?.resolve(channel)
-    if (present === undefined) this.#init.onChange(peer, 'open')
+  #onSuspect(peer: PeerId, silent: FrameChannel): void {
+    const { suspectMs, pingIntervalMs } = this.#init.channelLimits
+    const others = this.#paths.of(peer).filter(({ channel }) => channel !== silent && !channel.isSuspect)
+    for (const { channel } of others) channel.check()
+    if (others.length === 0) this.#dialUnasked(peer)
+    else if (silent.exchanges === 0 && others.some(({ channel }) => channel.silentMs < 2 * pingIntervalMs))
+      silent.giveUpSilent(suspectMs)
   }
 
   #onClosed(peer: PeerId, channel: FrameChannel, connection: Connection, reason: Error | undefined): void {
@@ -356,8 +318,8 @@ export class PeerChannels {
       this.#init.logger.warn({ peer, reason: reason.message }, `${shortPeer(peer)} is of another mesh`)
       // The remote belongs to another mesh with the same secret, so gossip already runs between the two. All of its
       // connections are closed, and it is not dialled again.
-      this.#addresses.forget(peer)
-      connection.close().catch((error: unknown) => abortConnection(connection, asError(error)))
+      this.addresses.forget(peer)
+      closeConnection(connection)
     } else if (hasCode(reason, 'TIMEOUT') || hasCode(reason, 'TOO_LARGE')) {
       this.#init.logger.warn({ peer, reason: reason.message }, `gave up the connection to ${shortPeer(peer)}`)
       abortConnection(connection, reason)
@@ -367,30 +329,24 @@ export class PeerChannels {
         `closed a channel of ${shortPeer(peer)}: protocol broken`,
       )
     }
-    const remote = this.#remotes.get(peer)
-    if (remote === undefined || !remote.channels.includes(channel)) return
-    const channels = remote.channels.filter(other => other !== channel)
-    if (channels.length > 0) {
-      this.#remotes.set(peer, { ...remote, channels })
-      return
-    }
-    this.#remotes.delete(peer)
-    if (!this.#init.closing.aborted) this.#init.onChange(peer, 'closed')
+    const wasLast = this.#paths.remove(peer, channel)
+    if (this.#init.closing.aborted) return
+    if (wasLast) return this.#init.onChange(peer, 'closed')
+    const rest = this.#paths.best(peer)
+    if (rest?.hello.role === 'peer' && rest.connection !== connection)
+      restartGossip(this.#init.host, rest.connection)
   }
 
   #redial(): void {
-    const wanted = this.wanted?.() ?? this.#addresses.peers()
+    const wanted = this.wanted?.() ?? this.addresses.peers()
     for (const peer of wanted) {
-      if (this.#remotes.size + this.#dialling.size >= this.#init.limits.redialConnectionsMax) return
-      if (peer === this.#init.self || this.#remotes.has(peer) || this.#dialling.has(peer)) continue
-      if (!this.#addresses.has(peer)) continue
-      this.connect(peer).catch((error: unknown) =>
-        this.#init.logger.debug({ peer, error }, 'peer not reached'),
-      )
+      if (this.#paths.size + this.dialler.size >= this.#init.limits.redialConnectionsMax) return
+      if (peer !== this.#init.self && this.live(peer) === undefined && this.addresses.has(peer))
+        this.#dialUnasked(peer)
     }
   }
-}
 
-function asError(error: unknown): Error {
-  return error instanceof Error ? error : new Error(String(error))
+  #dialUnasked(peer: PeerId): void {
+    this.connect(peer).catch((error: unknown) => this.#init.logger.debug({ peer, error }, 'peer not reached'))
+  }
 }

@@ -3,6 +3,7 @@ import { asPeerId, bodyOf, pack, raceAbort, ShoalError, withDeadline } from '../
 import type {
   CallOptions,
   Handler,
+  Link,
   Logger,
   MeshId,
   MessageType,
@@ -62,7 +63,7 @@ const CLOSE_TIMEOUT_MS = 5_000
 /** The transport of peers, over libp2p: one frame channel for each pair of peers, dialled on demand, and gossip. */
 export class PeerTransport implements Transport, AsyncDisposable {
   readonly self: PeerId
-  readonly #host: Host
+  readonly host: Host
   readonly #refused: Set<string>
   readonly #logger: Logger
   readonly #limits: TransportLimits
@@ -76,7 +77,7 @@ export class PeerTransport implements Transport, AsyncDisposable {
   readonly #taken = Promise.withResolvers<ShoalError>()
 
   private constructor(host: Host, options: PeerTransportOptions, refused: Set<string>) {
-    this.#host = host
+    this.host = host
     this.#refused = refused
     this.self = asPeerId(host.peerId.toString())
     this.#logger = options.logger
@@ -151,9 +152,33 @@ export class PeerTransport implements Transport, AsyncDisposable {
     return this.#channels.remotes()
   }
 
-  /** The known addresses of a peer. */
+  /** The known addresses of a peer, the best last. */
   addressesOf(peer: PeerId): string[] {
-    return this.#channels.addressesOf(peer)
+    return this.#channels.addresses.of(peer)
+  }
+
+  /** The peer has these addresses no more. */
+  forgetAddresses(peer: PeerId, addresses: readonly string[]): void {
+    this.#channels.addresses.drop(peer, addresses)
+  }
+
+  linkTo(peer: PeerId): Link | undefined {
+    return peer === this.self ? { rttMs: 0 } : this.#channels.linkTo(peer)
+  }
+
+  /** True when the connection with the peer is silent, or there is none and the last dial failed. */
+  isUnreachable(peer: PeerId): boolean {
+    return this.#channels.isUnreachable(peer)
+  }
+
+  /** The peer is said to be dead. Drops its connections, unless they answer a ping at once. */
+  disconnect(peer: PeerId): void {
+    this.#channels.disconnect(peer)
+  }
+
+  /** Pings all peers, as after a change of this host's addresses. Connections that stay silent are replaced. */
+  checkConnections(): void {
+    this.#channels.checkAll()
   }
 
   /** Sets the peers to keep connected. Until then they are all peers whose addresses are known. */
@@ -169,23 +194,15 @@ export class PeerTransport implements Transport, AsyncDisposable {
     head: Request,
     options: CallOptions = {},
   ): Promise<Reply<ReplyHead>> {
-    const { timeoutMs = 10_000, signal, body } = options
+    const { timeoutMs = 10_000, signal } = options
     const packed = pack(head)
     if (to === this.self) {
       return parseReply(type, await this.#callSelf(type.name, packed, options))
     }
+    const channel =
+      this.#channels.live(to) ?? (await this.#dialBefore(to, `${type.name} to ${to}`, timeoutMs, signal))
     const bodyClass = type.bodyClass ?? 'fetch'
-    const live = this.#channels.live(to)
-    if (live !== undefined) {
-      return parseReply(type, await live.call(type.name, packed, { bodyClass, timeoutMs, signal, body }))
-    }
-    const startMs = performance.now()
-    const channel = await this.#dialBefore(to, `${type.name} to ${to}`, timeoutMs, signal)
-    const leftMs = Math.max(1, timeoutMs - (performance.now() - startMs))
-    return parseReply(
-      type,
-      await channel.call(type.name, packed, { bodyClass, timeoutMs: leftMs, signal, body }),
-    )
+    return parseReply(type, await channel.call(type.name, packed, { ...options, bodyClass, timeoutMs }))
   }
 
   #callSelf(type: string, head: Uint8Array, options: CallOptions): Promise<ChannelReply> {
@@ -241,7 +258,7 @@ export class PeerTransport implements Transport, AsyncDisposable {
    * @throws UNREACHABLE, NOT_ADMITTED, MESH_MISMATCH
    */
   async dialAddress(address: string, options: { signal?: AbortSignal | undefined } = {}): Promise<PeerId> {
-    return this.#channels.dialAddress(address, options)
+    return this.#channels.dialler.dialAddress(address, options.signal)
   }
 
   // ---- answering ----
@@ -288,7 +305,7 @@ export class PeerTransport implements Transport, AsyncDisposable {
   refuse(peers: readonly PeerId[]): void {
     this.#refused.clear()
     for (const peer of peers) this.#refused.add(peer)
-    for (const connection of this.#host.getConnections()) {
+    for (const connection of this.host.getConnections()) {
       const peer = connection.remotePeer.toString()
       if (this.#refused.has(peer))
         abortConnection(connection, new Error(`connections with ${peer} are refused`))
@@ -300,7 +317,7 @@ export class PeerTransport implements Transport, AsyncDisposable {
     this.#closing.abort(new ShoalError('CANCELLED', { what: 'transport' }, 'the transport is closed'))
     this.#channels.close()
     using deadline = withDeadline('stop of libp2p', CLOSE_TIMEOUT_MS)
-    await raceAbort(Promise.resolve(this.#host.stop()), deadline)
+    await raceAbort(Promise.resolve(this.host.stop()), deadline)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

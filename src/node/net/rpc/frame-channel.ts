@@ -1,5 +1,5 @@
 import { ShoalError } from '../../../base/index.ts'
-import type { BodyClass } from '../../../base/index.ts'
+import type { BodyClass, Link } from '../../../base/index.ts'
 import { BodyStreams } from './body-streams.ts'
 import type { BodyBudgets } from './body-streams.ts'
 import type { ChannelLimits } from '../config.ts'
@@ -41,6 +41,10 @@ export interface ChannelOptions {
   classOf(type: string): BodyClass
   budgets: BodyBudgets
   limits: ChannelLimits
+  /** True when the remote is a client, which may be silent for longer. @default false */
+  toClient?: boolean
+  /** Called every second while the remote is suspect, and with false when it is heard again. */
+  onSuspect?(isSuspect: boolean, channel: FrameChannel): void
   /** Called once. `reason` is undefined after `close()`. */
   onClose(reason: Error | undefined, channel: FrameChannel): void
 }
@@ -51,7 +55,7 @@ export interface ChannelOptions {
  * - Either end asks; a reply's head resolves the call, its body streams after it under credit.
  * - The answerer's exchange is over when its reply is out whole; what is left of the request's body is then cancelled.
  * - A body not read for `bodyIdleTimeoutMs` fails and frees its credit; leaving a `for await` early cancels it at once.
- * - The end of the stream, or a remote silent for `idleLimitMs` while something is under way, fails everything with
+ * - The end of the stream, or a remote that stays silent (`SilenceWatch`), fails everything with
  *   CONNECTION_LOST: a body ends cleanly only with its END frame.
  * - This file: the hello, the frames, one-way messages, the end. Exchanges: `OutboundRequests`, `InboundRequests`.
  * - Inbound bytes need no back-pressure below: requests, notes and credit bound what can come.
@@ -68,6 +72,7 @@ export class FrameChannel {
   readonly #helloTimer: NodeJS.Timeout
   #greeted = false
   #closed: ShoalError | undefined
+  #receivedBytes = 0
   #notesQueued = 0
   #notesHandled = 0
   /** Called when bytes of the remote arrive. */
@@ -87,7 +92,8 @@ export class FrameChannel {
     })
     port.onBytes(bytes => {
       if (this.#closed !== undefined) return
-      this.#watch.heard()
+      this.#receivedBytes += bytes.byteLength
+      this.#watch.heard(bytes.byteLength)
       for (const tell of this.#onHeard) tell()
       try {
         parser.push(bytes)
@@ -103,19 +109,16 @@ export class FrameChannel {
       onFailure: error => this.#giveUp(error),
     })
     this.#watch = new SilenceWatch({
-      intervalMs: limits.pingIntervalMs,
-      limitMs: limits.idleLimitMs,
-      isNeeded: () => this.exchanges > 0,
-      onQuiet: () => this.#writer.control(encodeFrame(FRAME.ping, 0)),
-      onSilent: () => {
-        this.#giveUp(
-          new ShoalError('TIMEOUT', { what: `a sign of ${remote}`, timeoutMs: limits.idleLimitMs }),
-        )
-      },
+      limits,
+      restLimitMs: options.toClient === true ? limits.clientRestLimitMs : limits.peerRestLimitMs,
+      isBusy: () => this.exchanges > 0,
+      ping: () => this.#writer.ping(),
+      onSuspect: isSuspect => options.onSuspect?.(isSuspect, this),
+      onSilent: limitMs => this.giveUpSilent(limitMs),
     })
     const writer = this.#writer
     const bodies = new BodyStreams({ writer, budgets, limits })
-    const onBegin = (): void => this.#watch.start()
+    const onBegin = (): void => this.#watch.begin()
     const { requestsMax, headBytesMax } = limits
     const firstId = options.dialler ? 1 : 2
     this.#outbound = new OutboundRequests({ writer, bodies, remote, firstId, requestsMax, onBegin })
@@ -149,6 +152,24 @@ export class FrameChannel {
     return this.#closed !== undefined
   }
 
+  /** True while the remote has owed a sign of life for `suspectMs`. */
+  get isSuspect(): boolean {
+    return this.#watch.isSuspect
+  }
+
+  /** Time since bytes of the remote last arrived. */
+  get silentMs(): number {
+    return performance.now() - this.#watch.heardMs
+  }
+
+  get receivedBytes(): number {
+    return this.#receivedBytes
+  }
+
+  get link(): Link {
+    return this.#writer.meter.link(performance.now())
+  }
+
   /** Number of requests under way, in both directions. */
   get exchanges(): number {
     return this.#outbound.size + this.#inbound.size
@@ -170,6 +191,7 @@ export class FrameChannel {
     if (misfit !== undefined) throw misfit
     if (this.#closed !== undefined || this.#notesQueued >= this.#limits.notesMax) return false
     this.#notesQueued += 1
+    this.#watch.noted()
     this.#writer.whenWritable(() => {
       this.#notesQueued -= 1
       this.#writer.write(encodeRequest(FRAME.note, 0, type, head, [], false))
@@ -177,13 +199,19 @@ export class FrameChannel {
     return true
   }
 
+  /** Asks the remote for a sign of life. Without one it becomes suspect. */
+  check(): void {
+    this.#watch.check()
+  }
+
   /** Asks the remote for a sign of life. @returns false when none comes in time, or the channel closes. */
   async isAlive(timeoutMs: number): Promise<boolean> {
     const heard = Promise.withResolvers<boolean>()
     const tell = (): void => heard.resolve(true)
-    const timer = setTimeout(() => heard.resolve(false), timeoutMs)
+    // After this process stood still, the answer may be there unread.
+    const timer = setTimeout(() => setImmediate(() => heard.resolve(false)), timeoutMs)
     this.#onHeard.add(tell)
-    if (this.#closed === undefined) this.#writer.control(encodeFrame(FRAME.ping, 0))
+    if (this.#closed === undefined) this.check()
     else heard.resolve(false)
     try {
       return (await heard.promise) && this.open
@@ -244,8 +272,10 @@ export class FrameChannel {
       case FRAME.cancel:
         return this.#exchanges(id).onCancel(id)
       case FRAME.ping:
+        this.#writer.meter.onPing(id)
         return this.#writer.control(encodeFrame(FRAME.pong, 0))
       case FRAME.pong:
+        return this.#writer.meter.onPong(performance.now())
       case FRAME.data: // The parser hands its bytes on as they come.
         return
     }
@@ -253,8 +283,9 @@ export class FrameChannel {
 
   #onHello(payload: Uint8Array): void {
     if (this.#greeted) throw violation('a second hello')
-    this.#options.onHello(payload, this)
+    // Before the callback, which may use the channel.
     this.#greeted = true
+    this.#options.onHello(payload, this)
     clearTimeout(this.#helloTimer)
     this.#opened.resolve()
   }
@@ -295,6 +326,12 @@ export class FrameChannel {
     this.#opened.reject(error)
     this.#lose(error instanceof Error ? error : new Error(String(error)))
     this.#port.close()
+  }
+
+  /** Closes the channel because the remote has been silent for so long. */
+  giveUpSilent(timeoutMs: number): void {
+    if (this.#closed !== undefined) return
+    this.#giveUp(new ShoalError('TIMEOUT', { what: `a sign of ${this.#options.remote}`, timeoutMs }))
   }
 
   /** Closes the channel because the remote is gone. */

@@ -23,6 +23,7 @@ export const FRAME = {
   credit: 8,
   /** From the asker: drop the whole exchange. From the answerer: send no more of the request's body. */
   cancel: 9,
+  /** Answered by a pong, in order. Its id is the rate that its sender has measured, in KiB/s, or 0. */
   ping: 10,
   pong: 11,
   /** One-way: no reply, no body. */

@@ -1,4 +1,5 @@
 import { encodeFrame, encodeHeader, FRAME } from './frame-codec.ts'
+import { LinkMeter } from './link-meter.ts'
 import { tooLarge } from './refusals.ts'
 
 /** The duplex byte stream under a channel. */
@@ -32,12 +33,15 @@ export interface FrameWriterOptions {
 /** Payloads below this are copied behind their header: one write is cheaper than two (above it two are: measured). */
 const COPY_BYTES_MAX = 16 * 1024
 
+const clock = (): number => performance.now()
+
 /**
  * The writing half of a channel. Heads and bodies wait in turn while the port is full; control frames go at once.
  * Small frames of one turn of the event loop are sent together, because each write costs a TLS record, a system call,
  * and a wake-up of the remote.
  */
 export class FrameWriter {
+  readonly meter = new LinkMeter()
   readonly #options: FrameWriterOptions
   readonly #port: DuplexPort
   /** Writes that wait for the port. Each call, answer, body or note has at most one. */
@@ -71,25 +75,24 @@ export class FrameWriter {
     if (at >= 0) this.#waiting.splice(at, 1)
   }
 
-  /** Called inside `whenWritable`. */
-  write(bytes: Uint8Array): void {
-    if (this.#closed) return
-    if (bytes.byteLength > COPY_BYTES_MAX) {
-      this.#flush()
-      this.#send(bytes)
-      return
-    }
-    this.#batch.push(bytes)
-    this.#batchBytes += bytes.byteLength
-    if (this.#batchBytes > COPY_BYTES_MAX) this.#flush()
-    else this.#flushing ??= setImmediate(() => this.#flush())
+  /** Writes a whole frame. Called inside `whenWritable`. */
+  write(frame: Uint8Array): void {
+    this.#put(frame)
+    this.#wrote(frame.byteLength)
   }
 
   /** Called inside `whenWritable`. */
   data(id: number, bytes: Uint8Array): void {
     if (bytes.byteLength <= COPY_BYTES_MAX) return this.write(encodeFrame(FRAME.data, id, bytes))
-    this.write(encodeHeader(FRAME.data, id, bytes.byteLength))
-    this.write(bytes)
+    this.#put(encodeHeader(FRAME.data, id, bytes.byteLength))
+    this.#put(bytes)
+    this.#wrote(bytes.byteLength)
+  }
+
+  /** Asks the remote for a pong, which confirms all that was written before. */
+  ping(): void {
+    const id = this.meter.ping(clock())
+    if (id !== undefined) this.#put(encodeFrame(FRAME.ping, id))
   }
 
   /** Sends a frame that must not wait. The channel closes when a remote causes many of them and reads nothing. */
@@ -107,6 +110,26 @@ export class FrameWriter {
     const waiting = this.#waiting
     this.#waiting = []
     for (const write of waiting) write()
+  }
+
+  #wrote(bytes: number): void {
+    if (!this.meter.wrote(bytes, clock)) return
+    this.ping()
+    // It shares the system call of the frame before it.
+    this.#flush()
+  }
+
+  #put(bytes: Uint8Array): void {
+    if (this.#closed) return
+    if (bytes.byteLength > COPY_BYTES_MAX) {
+      this.#flush()
+      this.#send(bytes)
+      return
+    }
+    this.#batch.push(bytes)
+    this.#batchBytes += bytes.byteLength
+    if (this.#batchBytes > COPY_BYTES_MAX) this.#flush()
+    else this.#flushing ??= setImmediate(() => this.#flush())
   }
 
   #flush(): void {

@@ -1,55 +1,137 @@
+import type { ChannelLimits } from '../config.ts'
+
 export interface SilenceWatchOptions {
-  /** How often the watch looks, and asks a silent remote for a sign of life. */
-  intervalMs: number
-  /** Silence after which the remote counts as gone. */
-  limitMs: number
-  /** False: nothing is under way, and it does not matter whether the remote lives. */
-  isNeeded(): boolean
-  /** Asks the remote for a sign of life. */
-  onQuiet(): void
-  onSilent(): void
+  limits: Pick<ChannelLimits, 'pingIntervalMs' | 'keepAliveMs' | 'suspectMs' | 'idleLimitMs'>
+  /** Silence after which the remote counts as gone although no request is under way. */
+  restLimitMs: number
+  /** True while requests are under way. */
+  isBusy(): boolean
+  ping(): void
+  /** Called at each look while the remote is suspect, and with false when it is heard again. */
+  onSuspect(isSuspect: boolean): void
+  onSilent(limitMs: number): void
 }
 
-/** Notices when a remote falls silent while requests are under way with it. */
+/** A read of this size is part of a transfer, behind which the remote's own pings may be queued. */
+const TRANSFER_BYTES = 4096
+
+/**
+ * Notices when a remote falls silent. It looks every second while requests are under way or a message is unanswered.
+ * Otherwise it costs one ping every `keepAliveMs`.
+ */
 export class SilenceWatch {
   readonly #options: SilenceWatchOptions
-  #timer: NodeJS.Timeout | undefined
+  #looking: NodeJS.Timeout | undefined
+  #keepAlive: NodeJS.Timeout | undefined
+  #isStopped = false
+  #isSuspect = false
   #heardMs = 0
+  #pingedMs = 0
   #lookedMs = 0
+  /** Since when a sign of life is awaited; undefined when one has come. */
+  #awaitedMs: number | undefined
+  /** Since when requests are under way. */
+  #busyMs: number | undefined
 
   constructor(options: SilenceWatchOptions) {
     this.#options = options
+    this.#keepAliveAfter(options.limits.pingIntervalMs)
+  }
+
+  /** True when the remote has owed a sign of life for `suspectMs`. */
+  get isSuspect(): boolean {
+    return this.#isSuspect
+  }
+
+  /** When bytes of the remote last arrived, by `performance.now()`. */
+  get heardMs(): number {
+    return this.#heardMs
   }
 
   /** Bytes of the remote have arrived. */
-  heard(): void {
+  heard(bytes: number): void {
     this.#heardMs = performance.now()
+    this.#awaitedMs = undefined
+    if (bytes >= TRANSFER_BYTES && this.#heardMs - this.#pingedMs >= this.#options.limits.pingIntervalMs)
+      this.#ping()
+    if (!this.#isSuspect) return
+    this.#isSuspect = false
+    this.#options.onSuspect(false)
   }
 
   /** A request is under way: watches the remote until none is. */
-  start(): void {
-    if (this.#timer !== undefined) return
-    this.#heardMs = performance.now()
-    this.#lookedMs = this.#heardMs
-    this.#timer = setInterval(() => this.#look(), this.#options.intervalMs)
-    this.#timer.unref()
+  begin(): void {
+    this.#busyMs ??= performance.now()
+    this.#startLooking()
+  }
+
+  /** A one-way message has left. Most are answers or get one, and then nothing more is sent. */
+  noted(): void {
+    if (this.#looking !== undefined) return
+    if (performance.now() - this.#heardMs > this.#options.limits.pingIntervalMs) this.#await()
+  }
+
+  /** Asks for a sign of life now. */
+  check(): void {
+    this.#await()
+    this.#ping()
   }
 
   stop(): void {
-    clearInterval(this.#timer)
-    this.#timer = undefined
+    this.#isStopped = true
+    clearTimeout(this.#keepAlive)
+    this.#stopLooking()
+  }
+
+  /** The first pings come sooner: they measure the round trip. */
+  #keepAliveAfter(delayMs: number): void {
+    this.#keepAlive = setTimeout(() => {
+      this.#keepAliveAfter(Math.min(delayMs * 4, this.#options.limits.keepAliveMs))
+      this.check()
+    }, delayMs).unref()
+  }
+
+  #ping(): void {
+    if (this.#isStopped) return
+    this.#pingedMs = performance.now()
+    this.#options.ping()
+  }
+
+  #await(): void {
+    this.#awaitedMs ??= performance.now()
+    this.#startLooking()
+  }
+
+  #startLooking(): void {
+    if (this.#looking !== undefined || this.#isStopped) return
+    this.#lookedMs = performance.now()
+    this.#looking = setInterval(() => this.#look(), this.#options.limits.pingIntervalMs).unref()
+  }
+
+  #stopLooking(): void {
+    clearInterval(this.#looking)
+    this.#looking = undefined
   }
 
   #look(): void {
-    const { intervalMs, limitMs } = this.#options
-    if (!this.#options.isNeeded()) return this.stop()
+    const { pingIntervalMs, suspectMs, idleLimitMs } = this.#options.limits
     const nowMs = performance.now()
+    if (!this.#options.isBusy()) this.#busyMs = undefined
+    if (this.#busyMs !== undefined) this.#awaitedMs ??= Math.max(this.#heardMs, this.#busyMs)
+    if (this.#awaitedMs === undefined) return this.#stopLooking()
     // When this process stood still, the remote's bytes may be unread. The remote is not to blame for that time.
-    const lateMs = nowMs - this.#lookedMs - intervalMs
+    const lateMs = nowMs - this.#lookedMs - pingIntervalMs
     this.#lookedMs = nowMs
-    if (lateMs > intervalMs) this.#heardMs += lateMs
-    const silentMs = nowMs - this.#heardMs
-    if (silentMs >= limitMs) this.#options.onSilent()
-    else if (silentMs >= intervalMs / 2) this.#options.onQuiet()
+    if (lateMs > pingIntervalMs / 2) this.#awaitedMs = Math.min(nowMs, this.#awaitedMs + lateMs)
+    const silentMs = nowMs - this.#awaitedMs
+    if (Math.min(silentMs, nowMs - (this.#busyMs ?? nowMs)) >= idleLimitMs)
+      return this.#options.onSilent(idleLimitMs)
+    const { restLimitMs } = this.#options
+    if (silentMs >= restLimitMs) return this.#options.onSilent(restLimitMs)
+    if (silentMs >= pingIntervalMs / 2) this.#ping()
+    // Timers may fire a little early, which must not cost a whole interval.
+    if (silentMs < suspectMs - pingIntervalMs / 10) return
+    this.#isSuspect = true
+    this.#options.onSuspect(true)
   }
 }

@@ -616,7 +616,8 @@ describe('frame channel', () => {
     expect(portA.closed).toBe(true)
     // It is told why.
     await until(() => portB.closed)
-    const last = received.at(-1)!
+    let last = Buffer.concat(received)
+    while (last.byteLength > 9 + last.readUInt32BE()) last = last.subarray(9 + last.readUInt32BE())
     expect(last[8]).toBe(FRAME.refuse)
     expect(decodeError(last.subarray(9)).code).toBe((reason as ShoalError).code)
   })
