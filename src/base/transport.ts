@@ -56,6 +56,16 @@ export type Handler<Request, ReplyHead> = (
   incoming: Incoming<Request>,
 ) => Promise<ReplyHead | { head: ReplyHead; body: AsyncIterable<Uint8Array> }> | ReplyHead
 
+/** What is known of the way to a connected peer. */
+export interface Link {
+  /** The least round trip of the connection. */
+  rttMs?: number
+  /** Seen on recent transfers with this peer, in the slower direction. Transfers with others take their share of it. */
+  bytesPerSecond?: number
+  /** The member through which the two talk, when they have no direct connection. */
+  relay?: PeerId
+}
+
 export interface Transport {
   readonly self: PeerId
   /**
@@ -84,6 +94,8 @@ export interface Transport {
    * membership decides by its own rules.
    */
   onConnection(listener: (peer: PeerId, state: 'open' | 'closed') => void): void
+  /** Undefined when there is no connection with the peer, or a silent one. */
+  linkTo(peer: PeerId): Link | undefined
   /** Adds addresses at which a peer may be dialled. */
   addAddresses(peer: PeerId, addresses: readonly string[]): void
 }

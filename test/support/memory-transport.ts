@@ -1,5 +1,13 @@
 import { asPeerId, bodyOf, pack, ShoalError } from '../../src/base/index.ts'
-import type { CallOptions, Handler, MessageType, PeerId, Reply, Transport } from '../../src/base/index.ts'
+import type {
+  CallOptions,
+  Handler,
+  Link,
+  MessageType,
+  PeerId,
+  Reply,
+  Transport,
+} from '../../src/base/index.ts'
 import { Dispatcher, parseHead } from '../../src/node/net/rpc/dispatcher.ts'
 import { localCall } from '../../src/node/net/rpc/local-call.ts'
 import { connectionLost } from '../../src/node/net/rpc/refusals.ts'
@@ -200,6 +208,11 @@ export class MemoryTransport implements Transport {
   }
 
   /** Names are addresses here. */
+  /** Nothing is measured in memory. */
+  linkTo(_peer: PeerId): Link | undefined {
+    return {}
+  }
+
   addAddresses(): void {}
 
   /** @internal */

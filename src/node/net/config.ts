@@ -27,7 +27,7 @@ export interface ChannelLimits {
   outboundBytesMax: number
   /** Until the remote has said who it is. @default 5000 */
   helloTimeoutMs: number
-  /** How long a channel may take to give a sign of life when a second process comes with the identity of its remote. @default 1000 */
+  /** How long a channel may take to give a sign of life when its remote is said to be dead, or a second process has its identity. @default 1000 */
   twinTimeoutMs: number
   /** A body neither fed nor read for this long fails with TIMEOUT and frees its credit. @default 60_000 */
   bodyIdleTimeoutMs: number
@@ -35,6 +35,14 @@ export interface ChannelLimits {
   pingIntervalMs: number
   /** Silence after which it counts as gone. Below 3 s a loaded mesh tears itself apart (measured). @default 5000 */
   idleLimitMs: number
+  /** Silence after which a new connection to a peer is dialled beside the old one. @default 3000 */
+  suspectMs: number
+  /** Silence after which a peer counts as gone when no request is under way: it may only lack processor time. @default 30_000 */
+  peerRestLimitMs: number
+  /** The same for a client, whose program may compute or wait in a debugger. @default 120_000 */
+  clientRestLimitMs: number
+  /** How often a connection is pinged when nothing is under way. @default 30_000 */
+  keepAliveMs: number
 }
 
 export const CHANNEL_LIMITS: ChannelLimits = {
@@ -49,6 +57,10 @@ export const CHANNEL_LIMITS: ChannelLimits = {
   bodyIdleTimeoutMs: 60_000,
   pingIntervalMs: 1_000,
   idleLimitMs: 5_000,
+  suspectMs: 3_000,
+  peerRestLimitMs: 30_000,
+  clientRestLimitMs: 120_000,
+  keepAliveMs: 30_000,
 }
 
 /** Credit of a body when there is room: enough to keep one TLS stream busy (measured: 1 MiB is a third slower without TLS). */

@@ -81,6 +81,8 @@ export async function createHost(options: HostOptions): Promise<Host> {
       connectionEncrypters: [secured, clientEntrance(secured)],
       streamMuxers: [
         yamux({
+          // Frame channels send their own pings.
+          enableKeepAlive: false,
           maxInboundStreams: STREAMS_MAX,
           maxOutboundStreams: STREAMS_MAX,
           streamOptions: { maxStreamWindowSize: STREAM_WINDOW_BYTES_MAX },
