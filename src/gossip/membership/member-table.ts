@@ -7,7 +7,7 @@ import { estimatedBytes } from './member-rumours.ts'
 /** What this peer believes of one member. */
 export interface Member extends MemberInfo {
   peerId: PeerId
-  /** Raised only by the member itself, to refute what is said of it. */
+  /** Raised only by the member itself, to refute what is said of it or to announce new addresses. */
   incarnation: number
   state: MemberState
   /** Of a dead one: its process was stopped on purpose, and may be started again. */

@@ -141,6 +141,11 @@ export class MembershipDriver implements AsyncDisposable {
     this.#step({ type: 'updates-published', updates: [update] })
   }
 
+  /** Tells the mesh that this peer has other addresses now. */
+  announceAddresses(addresses: readonly string[]): void {
+    this.#step({ type: 'addresses-changed', addresses: withinLimits(addresses) })
+  }
+
   /** Tells the mesh that this peer goes on purpose; afterwards it takes no part until it is started again. */
   leave(): void {
     this.#step({ type: 'leave-requested' })
@@ -196,10 +201,14 @@ export class MembershipDriver implements AsyncDisposable {
   }
 }
 
-/** A host may have more addresses than are told; names and labels that are too long are the operator's mistake. */
+/** A host may have more addresses than are told. */
+function withinLimits(addresses: readonly string[]): string[] {
+  return addresses.filter(address => address.length <= ADDRESS_MAX).slice(0, ADDRESSES_MAX)
+}
+
+/** Names and labels that are too long are the operator's mistake. */
 function tellable(info: MemberInfo): MemberInfo {
-  const addresses = info.addresses.filter(address => address.length <= ADDRESS_MAX).slice(0, ADDRESSES_MAX)
-  const checked = memberInfo.safeParse({ ...info, addresses })
+  const checked = memberInfo.safeParse({ ...info, addresses: withinLimits(info.addresses) })
   if (checked.success) return checked.data
   const issue = checked.error.issues[0]
   const option = issue?.path.join('.') ?? 'member info'

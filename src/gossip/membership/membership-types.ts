@@ -12,6 +12,8 @@ export type MembershipEvent =
   | { type: 'connection-closed'; peer: PeerId }
   /** Peers of the mesh to make oneself known to; asked again and again until one is alive. */
   | { type: 'join-requested'; peers: readonly PeerId[] }
+  /** This peer has other addresses now. */
+  | { type: 'addresses-changed'; addresses: readonly string[] }
   | { type: 'leave-requested' }
   /** The process of this peer is about to end, and may be started again. */
   | { type: 'stop-requested' }

@@ -125,6 +125,9 @@ export class Membership {
       case 'join-requested':
         this.#exchange.join(event.peers, nowMs)
         break
+      case 'addresses-changed':
+        this.#move(event.addresses)
+        break
       case 'leave-requested':
         this.#depart({ state: 'left' })
         break
@@ -558,6 +561,14 @@ export class Membership {
     this.#table.raise(this.#self, this.refutingIncarnation(update))
     // This peer was too slow to answer for somebody.
     if (update.state === 'suspect' || update.state === 'dead') this.#health.worsen()
+    this.#announceSelf()
+  }
+
+  /** A higher incarnation makes the new addresses replace the old ones everywhere. */
+  #move(addresses: readonly string[]): void {
+    if (this.#self.state === 'left') return
+    this.#self.info = { ...this.#self.info, addresses: [...addresses] }
+    this.#table.raise(this.#self, this.#self.incarnation + 1)
     this.#announceSelf()
   }
 

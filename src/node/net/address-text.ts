@@ -18,3 +18,16 @@ export function asMultiaddr(text: string): string {
 export function isAddress(text: string): boolean {
   return text.startsWith('/') || HOST_AND_PORT.test(text)
 }
+
+const LOOPBACK = /^\/(?:ip4\/127\.|ip6\/::1(?:\/|$)|dns[46]?\/localhost(?:\/|$))/
+
+/** True for a multiaddr that leads to the machine of whoever dials it. */
+export function isLoopback(address: string): boolean {
+  return LOOPBACK.test(address)
+}
+
+/** Those of a peer's multiaddrs to tell others and to show. Loopback addresses count only where it has no others. */
+export function advertisable(addresses: readonly string[]): string[] {
+  const routable = addresses.filter(address => !isLoopback(address))
+  return routable.length > 0 ? routable : [...addresses]
+}

@@ -4,6 +4,7 @@ import type { MemberRecord, MembershipDriver } from '../../gossip/index.ts'
 import { listJobs, peerStatus, type PeerStatus } from '../messages/log-messages.ts'
 import type { MeshLog } from '../log/mesh-log.ts'
 import { placedPartitions } from '../messages/history-messages.ts'
+import { advertisable } from '../net/client.ts'
 import { placementOf } from './placement-of.ts'
 
 export interface StatusParts {
@@ -103,7 +104,8 @@ export function memberStatus(
     host: labels.host,
     ...(labels.zone === '' ? {} : { zone: labels.zone }),
     ...(resources !== undefined && { resources }),
-    addresses,
+    // Peers of 0.2.0 advertise loopback addresses, too.
+    addresses: advertisable(addresses),
     state,
     liveness: seen ?? 'unknown',
     quarantined,

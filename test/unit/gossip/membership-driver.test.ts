@@ -87,6 +87,15 @@ describe('the membership driver', () => {
     expect(first!.member(asPeerId('p1'))).toEqual(before)
   })
 
+  it('new addresses of a member replace the old ones everywhere, as many as fit', async () => {
+    const [first, second, moved] = startMesh(3)
+    await until('all three know each other', agreed(['p0', 'p1', 'p2']))
+    const addresses = Array.from({ length: 20 }, (_, i) => `/memory/${i}/p2p/p2`)
+    moved!.announceAddresses(addresses)
+    const known = (): unknown[] => [first!, second!].map(driver => driver.member(asPeerId('p2'))?.addresses)
+    await expect.poll(known).toEqual([addresses.slice(0, 8), addresses.slice(0, 8)])
+  })
+
   it('a killed peer is told as dead, and as alive when it is back', async () => {
     const [first] = startMesh(3)
     await until('all three know each other', agreed(['p0', 'p1', 'p2']))

@@ -1,0 +1,108 @@
+import { toWire, type Logger, type PeerId } from '../../base/index.ts'
+import type { MemberCommand, MemberRecord, MembershipDriver } from '../../gossip/index.ts'
+import { PEER } from '../config.ts'
+import { advertisable, isLoopback } from '../net/client.ts'
+import type { PeerTransport } from '../net/index.ts'
+
+export interface AddressKeeperPorts {
+  transport: Pick<
+    PeerTransport,
+    'self' | 'addresses' | 'addAddresses' | 'forgetAddresses' | 'checkConnections'
+  >
+  membership: Pick<MembershipDriver, 'member' | 'announceAddresses'>
+  /** A member in the log. */
+  record(peer: PeerId): MemberRecord | undefined
+  propose(command: MemberCommand, signal: AbortSignal): Promise<unknown>
+  log: Logger
+}
+
+/**
+ * Keeps addresses current on machines that move. It announces this peer's when its interfaces change, and replaces those
+ * of other members in the address book.
+ */
+export class AddressKeeper implements Disposable {
+  readonly #ports: AddressKeeperPorts
+  /** What each member advertised last. Addresses from elsewhere, such as `--join`, are not among them, and stay. */
+  readonly #advertised = new Map<PeerId, readonly string[]>()
+  readonly #stopped = new AbortController()
+  #own: readonly string[]
+  #timer: NodeJS.Timeout | undefined
+  #isAdmitted = false
+  #isProposing = false
+
+  constructor(ports: AddressKeeperPorts) {
+    this.#ports = ports
+    this.#own = advertisable(ports.transport.addresses())
+  }
+
+  start(): void {
+    this.#timer = setInterval(() => this.#check(), PEER.addressCheckMs).unref()
+  }
+
+  /** The mesh has taken this process in. From now on it may correct its record in the log. */
+  admitted(): void {
+    this.#isAdmitted = true
+  }
+
+  /** Gossip or the log has news of a member. */
+  refresh(peer: PeerId): void {
+    const { transport, membership } = this.#ports
+    if (peer === transport.self) return
+    const seen = membership.member(peer)
+    const logged = this.#ports.record(peer)?.addresses ?? []
+    // Gossip is ahead of the log for a living member. For any other, either may be the newer.
+    const current = seen?.state === 'alive' ? seen.addresses : [...(seen?.addresses ?? []), ...logged]
+    const stale = this.#advertised.get(peer)?.filter(address => !current.includes(address)) ?? []
+    transport.addAddresses(peer, current)
+    if (stale.length > 0) transport.forgetAddresses(peer, stale)
+    if (current.length > 0) this.#advertised.set(peer, current)
+    else this.#advertised.delete(peer)
+  }
+
+  [Symbol.dispose](): void {
+    clearInterval(this.#timer)
+    this.#stopped.abort()
+  }
+
+  #check(): void {
+    const { transport, membership, log } = this.#ports
+    const addresses = advertisable(transport.addresses())
+    if (!areSame(addresses, this.#own)) {
+      this.#own = addresses
+      log.info({ addresses }, 'the addresses of this peer changed')
+      // Connections from an address that is gone stay open, and carry nothing.
+      transport.checkConnections()
+      // A machine that is offline has only loopback left. It may well return to the addresses that the others know.
+      const isOffline = addresses.every(isLoopback) && !this.#announced().every(isLoopback)
+      if (!isOffline) membership.announceAddresses(addresses)
+    }
+    if (this.#isAdmitted && !this.#isProposing) void this.#correctLog()
+  }
+
+  #announced(): string[] {
+    const { transport, membership } = this.#ports
+    return membership.member(transport.self)?.addresses ?? []
+  }
+
+  /** Compares at every check, so a proposal that was lost, or overtaken by an older one, is made again. */
+  async #correctLog(): Promise<void> {
+    const record = this.#ports.record(this.#ports.transport.self)
+    const addresses = this.#announced()
+    // Joining again would bring back a member that has left.
+    if (record === undefined || record.state === 'left' || areSame(record.addresses, addresses)) return
+    const { peerId, name, labels, directoryId } = record
+    this.#isProposing = true
+    try {
+      const command = { type: 'peer-join', peerId, name, addresses, labels, directoryId } as const
+      await this.#ports.propose(command, this.#stopped.signal)
+    } catch (error) {
+      this.#ports.log.debug({ error: toWire(error) }, 'the log does not have the new addresses yet')
+    } finally {
+      this.#isProposing = false
+    }
+  }
+}
+
+function areSame(some: readonly string[], others: readonly string[]): boolean {
+  return some.length === others.length && some.every(address => others.includes(address))
+}

@@ -1,0 +1,111 @@
+import { afterEach, expect, test, vi } from 'vitest'
+import { asPeerId, ShoalError, silentLogger } from '../../../src/base/index.ts'
+import type { Member, MemberRecord } from '../../../src/gossip/index.ts'
+import { PEER } from '../../../src/node/config.ts'
+import { AddressKeeper } from '../../../src/node/peer/address-keeper.ts'
+
+const SELF = asPeerId('self')
+const OTHER = asPeerId('other')
+const LOOPBACK = '/ip4/127.0.0.1/tcp/4001'
+const HOME = '/ip4/10.0.0.2/tcp/4001'
+const OFFICE = '/ip4/10.1.0.2/tcp/4001'
+const labels = { host: 'h', zone: '' }
+
+/** A keeper whose peer and one other member are both at HOME. */
+function setUp() {
+  vi.useFakeTimers()
+  const member = (peerId = SELF): Member => ({
+    peerId,
+    name: peerId,
+    addresses: [HOME],
+    labels,
+    incarnation: 1,
+    state: 'alive',
+  })
+  const record = (peerId = SELF): MemberRecord => ({
+    ...member(peerId),
+    directoryId: peerId,
+    weight: 1,
+    draining: false,
+    state: 'up',
+    sinceMs: 0,
+    joinedIndex: 1,
+  })
+  const world = {
+    interfaces: [LOOPBACK, HOME],
+    gossip: { self: member(), other: member(OTHER) },
+    log: { self: record(), other: record(OTHER) },
+    book: new Set<string>(),
+    hasLeader: true,
+  }
+  const keeper = new AddressKeeper({
+    transport: {
+      self: SELF,
+      addresses: () => world.interfaces,
+      addAddresses: (_, addresses) => addresses.forEach(address => world.book.add(address)),
+      forgetAddresses: (_, addresses) => addresses.forEach(address => world.book.delete(address)),
+      checkConnections: () => {},
+    },
+    membership: {
+      member: peer => world.gossip[peer === SELF ? 'self' : 'other'],
+      announceAddresses: addresses => void (world.gossip.self.addresses = [...addresses]),
+    },
+    record: peer => world.log[peer === SELF ? 'self' : 'other'],
+    async propose(command) {
+      if (!world.hasLeader) throw new ShoalError('NO_QUORUM', { term: 1, voters: [] })
+      if (command.type === 'peer-join') world.log.self.addresses = command.addresses
+    },
+    log: silentLogger,
+  })
+  keeper.start()
+  keeper.admitted()
+  return { world, keeper }
+}
+
+const check = (): Promise<unknown> => vi.advanceTimersByTimeAsync(PEER.addressCheckMs)
+
+afterEach(() => void vi.useRealTimers())
+
+test('new addresses are announced without loopback, and reach the log as soon as there is a leader', async () => {
+  const { world } = setUp()
+  Object.assign(world, { interfaces: [LOOPBACK, OFFICE], hasLeader: false })
+  await check()
+  expect([world.gossip.self.addresses, world.log.self.addresses]).toEqual([[OFFICE], [HOME]])
+  world.hasLeader = true
+  await check()
+  expect(world.log.self.addresses).toEqual([OFFICE])
+})
+
+test('a machine that is offline does not announce its loopback address', async () => {
+  const { world } = setUp()
+  world.interfaces = [LOOPBACK]
+  await check()
+  expect([world.gossip.self.addresses, world.log.self.addresses]).toEqual([[HOME], [HOME]])
+})
+
+test('a member that has left does not join again by moving', async () => {
+  const { world } = setUp()
+  world.log.self.state = 'left'
+  world.interfaces = [OFFICE]
+  await check()
+  expect(world.log.self.addresses).toEqual([HOME])
+})
+
+test('the old address of a member is forgotten although the log lags, and one that the user gave stays', () => {
+  const { world, keeper } = setUp()
+  const given = '/dns/name.example/tcp/4001'
+  world.book.add(given)
+  keeper.refresh(OTHER)
+  expect([...world.book]).toEqual([given, HOME])
+  world.gossip.other.addresses = [OFFICE]
+  keeper.refresh(OTHER)
+  expect([...world.book]).toEqual([given, OFFICE])
+})
+
+test('a dead member is looked for where gossip and where the log last saw it', () => {
+  const { world, keeper } = setUp()
+  world.gossip.other.state = 'dead'
+  world.log.other.addresses = [OFFICE]
+  keeper.refresh(OTHER)
+  expect([...world.book]).toEqual([HOME, OFFICE])
+})
