@@ -29,6 +29,10 @@ export class InProcessMesh implements AsyncDisposable {
     }
   }
 
+  dataDirectory({ name }: Peer): string {
+    return join(this.#directory, name)
+  }
+
   async #add(name: string, options: Omit<PeerOptions, 'dataDirectory'>): Promise<void> {
     const [first] = this.peers
     const joining =

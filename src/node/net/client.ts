@@ -1,5 +1,5 @@
 /** What clients need of this folder: no libp2p. */
-export { asMultiaddr, isAddress } from './address-text.ts'
+export { advertisable, asMultiaddr, isAddress, isLoopback } from './address-text.ts'
 export { dialFirst } from './dial-first.ts'
 export { ClientTransport } from './client/client-transport.ts'
 export { KeyRing } from './security/key-ring.ts'

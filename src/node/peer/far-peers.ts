@@ -1,11 +1,10 @@
+import { isLoopback } from '../net/client.ts'
+
 /** Where a member is: its host label and its addresses. */
 export interface Place {
   labels: { host: string }
   addresses: readonly string[]
 }
-
-/** Multiaddrs of the machine itself. */
-const LOOPBACK = /^\/(?:ip4\/127\.|ip6\/::1(?:\/|$)|dns[46]?\/localhost(?:\/|$))/
 
 /**
  * True when the other member is on another machine, so that it pays to compress what goes there. Peers of `shoal up`
@@ -14,5 +13,5 @@ const LOOPBACK = /^\/(?:ip4\/127\.|ip6\/::1(?:\/|$)|dns[46]?\/localhost(?:\/|$))
  */
 export function isFar(self: Place | undefined, other: Place | undefined): boolean {
   if (self === undefined || other === undefined || self.labels.host === other.labels.host) return false
-  return other.addresses.some(address => !LOOPBACK.test(address))
+  return !other.addresses.every(isLoopback)
 }

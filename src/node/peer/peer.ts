@@ -24,6 +24,7 @@ import {
   BLOCK_STORE_DEFAULTS,
 } from '../../dht/index.ts'
 import { MembershipDriver, type LeaderView } from '../../gossip/index.ts'
+import { AddressKeeper } from './address-keeper.ts'
 import { askToBeMember } from './admission.ts'
 import { bootstrap, type Bootstrapped } from './bootstrap.ts'
 import { ChaosOrders } from '../messages/chaos-orders.ts'
@@ -52,6 +53,7 @@ import { memoryBudget } from './memory-budget.ts'
 import { DirectoryGuard } from '../disk/directory-guard.ts'
 import { MeshLog } from '../log/mesh-log.ts'
 import { Mesh } from '../client/mesh.ts'
+import { advertisable } from '../net/client.ts'
 import type { PeerTransport } from '../net/index.ts'
 import { outputHandler } from '../log/output-commits.ts'
 import { storePart } from '../executor/results/part-files.ts'
@@ -70,9 +72,9 @@ export interface Peer extends AsyncDisposable {
   readonly id: PeerId
   readonly name: string
   readonly meshId: string
-  /** Multiaddrs at which it can be joined or attached to. */
+  /** Multiaddrs at which it can be joined or attached to now. Loopback addresses only where it has no others. */
   addresses(): string[]
-  /** Multiaddrs that it listens on. They differ from `addresses()` only where it was told to announce others. */
+  /** Multiaddrs that it listens on. They include loopback addresses, and none that it was told to announce. */
   listening(): string[]
   /** The mesh's secret as it is now: `shoal key rotate` replaces it. */
   meshKey(): Uint8Array
@@ -145,6 +147,7 @@ class RunningPeer implements Peer {
   readonly #meshLog: MeshLog
   readonly #membership: MembershipDriver
   readonly #members: MembersView
+  readonly #addresses: AddressKeeper
   readonly #files: FileService
   readonly #ports: FileServicePorts
   readonly #repair: RepairDriver
@@ -198,11 +201,18 @@ class RunningPeer implements Peer {
     this.meshId = base.meshId
     this.#membership = new MembershipDriver({
       transport,
-      info: { name: base.name, addresses: transport.addresses(), labels: this.#labels(), ...resources },
+      info: { name: base.name, addresses: this.addresses(), labels: this.#labels(), ...resources },
       ...(options.membership === undefined ? {} : { options: options.membership }),
       logger: log.child({ part: 'members' }),
     })
     this.#members = new MembersView(transport.self, meshLog, this.#membership)
+    this.#addresses = new AddressKeeper({
+      transport,
+      membership: this.#membership,
+      record: peer => meshLog.state.members.member(peer),
+      propose: (command, signal) => meshLog.proposeMember(command, { signal }),
+      log,
+    })
     this.#ports = filePorts({ transport, store, meshLog, members: this.#members, log })
     this.#files = new FileService(this.#ports, {
       ...options.files,
@@ -338,7 +348,10 @@ class RunningPeer implements Peer {
     this.#transport.onConnection((peer, change) => {
       if (change === 'closed') this.#jobs.leading?.executors.suspect(peer)
     })
-    this.#membership.onChange(change => {
+    this.#membership.onChange((change, { peerId, stopped }) => {
+      this.#addresses.refresh(peerId)
+      if (change === 'updated' || change === 'alive') this.#saveAddresses()
+      if (change === 'dead' && stopped !== true) this.#transport.disconnect(peerId)
       if (change === 'quarantined' || change === 'released') this.#onMembersChanged()
     })
     this.#onMembersChanged()
@@ -392,6 +405,7 @@ class RunningPeer implements Peer {
       log: this.#log,
     })
     this.mesh.start()
+    this.#addresses.start()
     this.#drainWatch.start()
     this.#sessions.start()
     this.#bundles.start()
@@ -400,7 +414,7 @@ class RunningPeer implements Peer {
   }
 
   addresses(): string[] {
-    return this.#transport.addresses()
+    return advertisable(this.#transport.addresses())
   }
 
   meshKey(): Uint8Array {
@@ -440,6 +454,7 @@ class RunningPeer implements Peer {
    * for one that still drains.
    */
   async #sayGoodbye(): Promise<void> {
+    this.#addresses[Symbol.dispose]()
     this.#membership.leave()
     await sleep(PEER.leaveLingerMs)
     using deadline = withDeadline('the log to name this peer as left', PEER.leaveLogMs, this.#closing.signal)
@@ -469,6 +484,7 @@ class RunningPeer implements Peer {
     if (this.#closing.signal.aborted) return
     this.#closing.abort(new ShoalError('CANCELLED', { what: 'this peer, which is stopping' }))
     this.#guard?.[Symbol.dispose]()
+    this.#addresses[Symbol.dispose]()
     this.#drainWatch[Symbol.dispose]()
     this.#reporter?.[Symbol.dispose]()
     this.#sessions.stop()
@@ -492,7 +508,8 @@ class RunningPeer implements Peer {
       {
         peerId: this.id,
         name: this.name,
-        addresses: this.#transport.addresses(),
+        // As gossip has them: no more than a record may hold.
+        addresses: this.#membership.member(this.id)?.addresses ?? [],
         labels: this.#labels(),
         ...(weight === undefined ? {} : { weight }),
         directoryId: this.#base.directoryId,
@@ -501,20 +518,24 @@ class RunningPeer implements Peer {
     )
     if (refusal !== undefined) this.#failure.resolve(refusal)
     else this.#admitted = !signal.aborted
+    if (this.#admitted) this.#addresses.admitted()
   }
 
   #onMembersChanged(): void {
-    const members = this.#meshLog.state.members.members()
-    const others = members.filter(({ peerId }) => peerId !== this.id)
-    for (const { peerId, addresses } of others) this.#transport.addAddresses(peerId, addresses)
+    for (const { peerId } of this.#meshLog.state.members.members()) this.#addresses.refresh(peerId)
+    this.#saveAddresses()
+    this.#meshLog.log.setPeers(this.#members.learners())
+    this.#repair.onMembers(this.#members.placed())
+  }
+
+  #saveAddresses(): void {
+    const others = this.#meshLog.state.members.members().filter(({ peerId }) => peerId !== this.id)
     const present = others.flatMap(({ peerId, state }) =>
       state === 'left' ? [] : [this.#transport.addressesOf(peerId)],
     )
     // Before the log has come, what an earlier process knew is all there is.
     const known = others.length === 0 ? this.#knownBefore.map(address => [address]) : present
     this.#known.save([...known, this.#transport.listening()])
-    this.#meshLog.log.setPeers(this.#members.learners())
-    this.#repair.onMembers(this.#members.placed())
   }
 
   #onLeader(view: LeaderView): void {

@@ -12,6 +12,7 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
 import { ShoalError } from '../../../base/index.ts'
 import type { Logger } from '../../../base/index.ts'
+import { isLoopback } from '../address-text.ts'
 import { admitted } from './admission.ts'
 import { makeCertificate } from '../security/certificate.ts'
 import { clientEntrance } from './client-entrance.ts'
@@ -76,7 +77,8 @@ export async function createHost(options: HostOptions): Promise<Host> {
       start: false,
       // Given with its public half, which libp2p would derive in slow JavaScript.
       privateKey: privateKeyFromRaw(rawKey(options.key)),
-      addresses: { listen },
+      // What identify tells. Peers learn where to dial from hellos, gossip and the log.
+      addresses: { listen, announceFilter: all => all.filter(address => !isLoopback(address.toString())) },
       transports: [tcp({ listenOpts: { noDelay: true }, dialOpts })],
       connectionEncrypters: [secured, clientEntrance(secured)],
       streamMuxers: [
