@@ -6,6 +6,7 @@ const { join } = require('node:path')
  * has JavaScript in `dist` instead, which `npm pack` makes of them.
  */
 const isCheckout = existsSync(join(__dirname, '../src/index.ts'))
+exports.isCheckout = isCheckout
 
 /** The file of a module of the program. @param {string} name its path in `src`, without an ending */
 exports.moduleFile = function moduleFile(name) {

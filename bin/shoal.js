@@ -1,5 +1,6 @@
 #!/usr/bin/env node
 // Plain JavaScript on purpose: an older Node must be able to read this file and say what it needs.
+import { compileCacheDirectory } from './compile-cache.js'
 import { nodeTooOld } from './node-version.cjs'
 
 const tooOld = nodeTooOld()
@@ -7,15 +8,12 @@ if (tooOld !== undefined) {
   console.error(`error ${tooOld.code}: ${tooOld.message}`)
   process.exit(1)
 }
-// Halves the time until a command begins: compiled code is kept where only this user writes. Worker threads and peers that
-// this process starts find the place in their environment.
-const { enableCompileCache } = await import('node:module')
-const { homedir } = await import('node:os')
-try {
-  process.env.NODE_COMPILE_CACHE ??= `${process.env.XDG_CACHE_HOME ?? `${homedir()}/.cache`}/shoal`
+// Halves the time until a command begins. Worker threads and peers that this process starts find the place in their environment.
+const cache = compileCacheDirectory()
+if (cache !== undefined) {
+  process.env.NODE_COMPILE_CACHE = cache
+  const { enableCompileCache } = await import('node:module')
   enableCompileCache()
-} catch {
-  // Users of containers may have no home directory. Their commands begin a little later.
 }
 
 await import('./quick-imports.js')
