@@ -1,6 +1,6 @@
 import * as fs from 'node:fs/promises'
 import type { StoreFs } from '../../src/dht/index.ts'
-import type { StoreFile } from '../../src/dht/store/store-fs.ts'
+import { WRITE_THROUGH, type OpenFlags, type StoreFile } from '../../src/dht/store/store-fs.ts'
 
 export type FsOperation = Exclude<keyof StoreFs | keyof StoreFile, symbol>
 
@@ -28,9 +28,9 @@ export class FaultyFs implements StoreFs {
     this.#freeBytes = bytes
   }
 
-  async open(path: string, flags: 'r' | 'wx'): Promise<StoreFile> {
+  async open(path: string, flags: OpenFlags): Promise<StoreFile> {
     this.#check('open', path)
-    const file = await fs.open(path, flags)
+    const file = await fs.open(path, flags === WRITE_THROUGH ? 'wx' : flags)
     return {
       read: async (bytes, offset, length, position) => {
         this.#check('read', path)

@@ -1,5 +1,7 @@
-import fs, { type FileHandle } from 'node:fs/promises'
+import fs from 'node:fs/promises'
 import { syncBuiltinESMExports } from 'node:module'
+import { WRITE_THROUGH, type StoreFile } from '../../src/dht/store/store-fs.ts'
+import { systemFs } from '../../src/dht/store/system-fs.ts'
 
 /** Of what lies below these, syncs fail. */
 let failing: readonly string[] = []
@@ -15,6 +17,9 @@ const RealDate = Date
 export function allowFaults(): void {
   const open = fs.open
   fs.open = async (path, ...rest) => withFaults(await open(path, ...rest), String(path))
+  const openOfStore = systemFs.open.bind(systemFs)
+  systemFs.open = async (path, flags) =>
+    withFaults(await openOfStore(path, flags === WRITE_THROUGH ? 'wx' : flags), path)
   // What others have imported by name.
   syncBuiltinESMExports()
   globalThis.Date = class extends RealDate {
@@ -43,7 +48,10 @@ export function failSyncs(paths: readonly string[]): void {
   failing = paths
 }
 
-function withFaults(handle: FileHandle, path: string): FileHandle {
+function withFaults<Handle extends Pick<StoreFile, 'datasync' | 'sync'>>(
+  handle: Handle,
+  path: string,
+): Handle {
   for (const operation of ['datasync', 'sync'] as const) {
     handle[operation] = async () => {
       if (failing.some(prefix => path.startsWith(prefix))) {

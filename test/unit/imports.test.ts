@@ -29,7 +29,7 @@ const FLOORS: Record<string, Record<string, string>[]> = {
     { transfer: 'block-reader block-service block-writer hedge-policy' },
     {
       namespace: 'namespace.machine namespace-commands',
-      store: 'block-store disk-block-store store-fs block-file block-paths',
+      store: 'block-store disk-block-store store-fs system-fs block-file block-paths',
     },
     { messages: '*', slots: '*' },
   ],

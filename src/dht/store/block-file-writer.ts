@@ -3,7 +3,7 @@ import { CHECKSUMS_SUFFIX, corruptReplica, encodeChecksums, type BlockChecksums 
 import type { BlockWriteOptions } from './block-store.ts'
 import { RunningChecksums } from './running-checksums.ts'
 import { writeAll, type StoreDisk } from './store-disk.ts'
-import type { StoreFile } from './store-fs.ts'
+import { WRITE_THROUGH, type OpenFlags, type StoreFile } from './store-fs.ts'
 
 export interface BlockFileOptions {
   expect: BlockWriteOptions['expect']
@@ -25,27 +25,40 @@ export async function writeBlockFiles(
   options: BlockFileOptions,
 ): Promise<BlockChecksums> {
   await disk.do('start', blockId, () => disk.needSpace(options.expect?.sizeBytes ?? 0))
-  const data = await disk.do('create', blockId, () => disk.fs.open(path, 'wx'))
-  try {
-    const checksums = await fill(disk, blockId, data, source, options)
-    check(blockId, disk.peer, checksums, options.expect)
-    await disk.do('sync', blockId, async () => {
-      await Promise.all([data.datasync(), writeChecksums(disk, path + CHECKSUMS_SUFFIX, checksums)])
+  await using files = new AsyncDisposableStack()
+  const create = async (name: string, flags: OpenFlags): Promise<StoreFile> =>
+    files.adopt(await disk.do('create', blockId, () => disk.fs.open(name, flags)), file =>
+      file.close().catch(() => undefined),
+    )
+  const complete = (file: StoreFile, rest: Uint8Array[]): Promise<void> =>
+    disk.do('write', blockId, async () => {
+      await writeAll(file, rest)
+      await file.datasync()
     })
-    return checksums
-  } finally {
-    await data.close().catch(() => undefined)
-  }
+  let large: StoreFile | undefined
+  const { checksums, rest } = await fill(disk, blockId, source, options, async batch => {
+    const file = (large ??= await create(path, 'wx'))
+    await disk.do('write', blockId, () => writeAll(file, batch))
+  })
+  check(blockId, disk.peer, checksums, options.expect)
+  const completing = [
+    async () => complete(large ?? (await create(path, WRITE_THROUGH)), rest),
+    async () => complete(await create(path + CHECKSUMS_SUFFIX, WRITE_THROUGH), [encodeChecksums(checksums)]),
+  ].map(start => start())
+  // Nobody may close a file under a write.
+  await Promise.allSettled(completing)
+  await Promise.all(completing)
+  return checksums
 }
 
-/** Writes one batch while the next one is gathered and hashed. */
+/** Writes one full batch while the next one is gathered and hashed. @returns also the last bytes, which it has not written */
 async function fill(
   disk: StoreDisk,
   blockId: BlockId,
-  data: StoreFile,
   source: AsyncIterable<Uint8Array>,
   { sizeBytesMax, signal }: BlockFileOptions,
-): Promise<BlockChecksums> {
+  write: (batch: Uint8Array[]) => Promise<void>,
+): Promise<{ checksums: BlockChecksums; rest: Uint8Array[] }> {
   const sums = new RunningChecksums()
   let batch: Uint8Array[] = []
   let batchBytes = 0
@@ -56,7 +69,7 @@ async function fill(
     const full = batch
     batch = []
     batchBytes = 0
-    underWay = disk.do('write', blockId, () => writeAll(data, full))
+    underWay = write(full)
     // Awaited by the next flush; until then a rejection must not count as unhandled.
     underWay.catch(() => undefined)
   }
@@ -80,13 +93,12 @@ async function fill(
       await disk.do('write', blockId, () => disk.needSpace(0))
     }
     signal.throwIfAborted()
-    if (batch.length > 0) await flush()
   } finally {
     // Nobody may close the file under a write.
     await underWay.catch(() => undefined)
   }
   await underWay
-  return sums.finish()
+  return { checksums: sums.finish(), rest: batch }
 }
 
 function check(
@@ -101,10 +113,4 @@ function check(
   if (expect?.sha256 !== undefined && expect.sha256 !== found.sha256) {
     throw corruptReplica(blockId, peer, 'the bytes that came have another SHA-256')
   }
-}
-
-async function writeChecksums(disk: StoreDisk, path: string, checksums: BlockChecksums): Promise<void> {
-  await using file = await disk.fs.open(path, 'wx')
-  await writeAll(file, [encodeChecksums(checksums)])
-  await file.datasync()
 }

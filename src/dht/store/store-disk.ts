@@ -3,7 +3,7 @@ import { asBlockId, freeBytesOf, ShoalError } from '../../base/index.ts'
 import { diskError } from './block-file.ts'
 import { BLOCK_ID_PATTERN } from '../block-id.ts'
 import { fanOf, fansOf } from './block-paths.ts'
-import type { StoreFile, StoreFs } from './store-fs.ts'
+import { CHANGED_DIRECTORY, type StoreFile, type StoreFs } from './store-fs.ts'
 import { systemFs } from './system-fs.ts'
 
 export interface StoreDiskOptions {
@@ -99,7 +99,7 @@ export class StoreDisk {
   }
 
   async syncDirectory(path: string): Promise<void> {
-    await using directory = await this.fs.open(path, 'r')
+    await using directory = await this.fs.open(path, CHANGED_DIRECTORY)
     await directory.sync()
   }
 

@@ -1,12 +1,22 @@
+import { constants } from 'node:fs'
 import type { DiskRoom } from '../../base/index.ts'
+
+const { O_CREAT, O_DIRECTORY, O_DSYNC, O_EXCL, O_RDONLY, O_WRONLY } = constants
+
+/** A new file whose writes are durable when they return. Only Linux promises of `O_DSYNC` what it does of `fdatasync`. */
+export const WRITE_THROUGH = process.platform === 'linux' ? O_WRONLY | O_CREAT | O_EXCL | O_DSYNC : 'wx'
+/** A directory that was just changed, to sync it. */
+export const CHANGED_DIRECTORY = O_RDONLY | O_DIRECTORY
+
+/** `r`: a file to read; `wx`: a new file, EEXIST when it is there; or one of the two above. */
+export type OpenFlags = 'r' | 'wx' | number
 
 /**
  * What the block store needs of the file system: `node:fs/promises` fits as it is, and so does a disk that fails, lies or
  * forgets. Errors are those of Node: `error.code` is `ENOENT`, `ENOSPC`, `EDQUOT`, `EIO`, `EROFS` …
  */
 export interface StoreFs {
-  /** `r`: a file or a directory (only to sync it); `wx`: a new file, EEXIST when it is there. */
-  open(path: string, flags: 'r' | 'wx'): Promise<StoreFile>
+  open(path: string, flags: OpenFlags): Promise<StoreFile>
   mkdir(path: string, options: { recursive: boolean }): Promise<unknown>
   /** Names, in any order. */
   readdir(path: string): Promise<string[]>

@@ -1,7 +1,7 @@
-import { close, closeSync, fdatasync, fsync, open, read, writev } from 'node:fs'
+import { close, closeSync, fdatasync, fsync, open, openSync, read, writev } from 'node:fs'
 import * as promises from 'node:fs/promises'
 import { promisify } from 'node:util'
-import type { StoreFile, StoreFs } from './store-fs.ts'
+import { CHANGED_DIRECTORY, WRITE_THROUGH, type StoreFile, type StoreFs } from './store-fs.ts'
 
 const calls = {
   open: promisify(open),
@@ -18,30 +18,38 @@ const calls = {
  */
 export const systemFs: StoreFs = {
   ...promises,
-  open: async (path, flags) => new OpenFile(await calls.open(path, flags)),
+  async open(path, flags) {
+    // The kernel has it in memory, so this does not wait for the disk.
+    if (flags === CHANGED_DIRECTORY) return new OpenFile(openSync(path, flags), false)
+    return new OpenFile(await calls.open(path, flags), flags === WRITE_THROUGH && flags !== 'wx')
+  },
 }
 
 /** Must not be closed while a call is under way. */
 class OpenFile implements StoreFile {
   /** Negative once closed: the number may be another file's by then. */
   #descriptor: number
+  readonly #writesThrough: boolean
   #isSynced = false
 
-  constructor(descriptor: number) {
+  constructor(descriptor: number, writesThrough: boolean) {
     this.#descriptor = descriptor
+    this.#writesThrough = writesThrough
   }
 
   read(bytes: Uint8Array, offset: number, length: number, position: number): Promise<{ bytesRead: number }> {
     return calls.read(this.#descriptor, bytes, offset, length, position)
   }
 
-  writev(chunks: Uint8Array[]): Promise<{ bytesWritten: number }> {
+  async writev(chunks: Uint8Array[]): Promise<{ bytesWritten: number }> {
     this.#isSynced = false
-    return calls.writev(this.#descriptor, chunks)
+    const written = await calls.writev(this.#descriptor, chunks)
+    this.#isSynced = this.#writesThrough
+    return written
   }
 
   async datasync(): Promise<void> {
-    await calls.fdatasync(this.#descriptor)
+    if (!this.#isSynced) await calls.fdatasync(this.#descriptor)
     this.#isSynced = true
   }
 

@@ -1,7 +1,6 @@
-import * as disk from 'node:fs/promises'
 import { z } from 'zod'
 import { asPeerId, message, type Logger, type PeerId, type Transport } from '../../base/index.ts'
-import type { StoreFs } from '../../dht/index.ts'
+import { systemFs, type StoreFs } from '../../dht/index.ts'
 
 /** Longest time that one order lasts. Whoever gave it may be gone. */
 const CHAOS_MS_MAX = 10 * 60_000
@@ -36,10 +35,10 @@ export class ChaosOrders implements Disposable {
 
   constructor() {
     this.fs = {
-      ...disk,
+      ...systemFs,
       statfs: async path => {
-        const { bavail, bsize, frsize } = await disk.statfs(path)
-        return { bavail: performance.now() < this.#fullUntilMs ? 0 : bavail, bsize, frsize }
+        const room = await systemFs.statfs(path)
+        return performance.now() < this.#fullUntilMs ? { ...room, bavail: 0 } : room
       },
     }
   }

@@ -5,6 +5,7 @@ import { join, sep } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { asFileId, ShoalError, type BlockId } from '../../../src/base/index.ts'
 import { blockIdOf, DiskBlockStore, readBlockFile, type StoreFs } from '../../../src/dht/index.ts'
+import { WRITE_THROUGH } from '../../../src/dht/store/store-fs.ts'
 import { CHUNK_BYTES } from '../../../src/dht/store/block-file.ts'
 import type { DiskBlockStoreOptions } from '../../../src/dht/store/disk-block-store.ts'
 import { fansOf } from '../../../src/dht/store/block-paths.ts'
@@ -286,7 +287,8 @@ describe('disk block store', () => {
       ...fs,
       open: async (path, flags) => {
         const handle = await fs.open(path, flags)
-        if (flags === 'wx') handle[operation] = () => Promise.reject(Object.assign(new Error(code), { code }))
+        if (flags === WRITE_THROUGH)
+          handle[operation] = () => Promise.reject(Object.assign(new Error(code), { code }))
         return handle
       },
     }
