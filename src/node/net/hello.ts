@@ -8,6 +8,8 @@ import type { Run } from './twins.ts'
 export const FRAME_PROTOCOL = '/shoal/frame/1'
 /** The way in for clients: the handshakes of peers, and then nothing but the frame channel. */
 export const CLIENT_PROTOCOL = '/shoal/client/1'
+/** In place of a muxer: the connection carries the large bodies of a frame channel. */
+export const BULK_PROTOCOL = '/shoal/bulk/1'
 
 /** A peer keeps data and can be a member; a client only asks. */
 export type Role = 'peer' | 'client'
@@ -27,6 +29,8 @@ export interface Hello {
   addresses: string[]
   /** Of a peer; older versions do not tell it. */
   run?: Run | undefined
+  /** Names this channel to a bulk connection. Without it the sender takes none. */
+  bulk?: string | undefined
 }
 
 export const HELLO_VERSION = 1
@@ -45,6 +49,7 @@ const helloSchema = z.object({
     .optional(),
   addresses: z.array(z.string().max(ADDRESS_CHARS_MAX)).max(ADDRESSES_MAX),
   run: z.object({ id: z.string().max(64), startedMs: z.number() }).optional(),
+  bulk: z.string().max(64).optional(),
 })
 
 export function encodeHello(hello: Hello): Uint8Array {

@@ -1,15 +1,18 @@
 import { randomBytes } from 'node:crypto'
 import type { Connection, Stream } from '@libp2p/interface'
-import { asPeerId, hasCode, raceAbort, ShoalError, shortPeer } from '../../../base/index.ts'
+import { asPeerId, hasCode, raceAbort, ShoalError, shortPeer, withDeadline } from '../../../base/index.ts'
 import type { Link, Logger, MeshId, PeerId } from '../../../base/index.ts'
 import { abortConnection, asError, closeConnection } from './abort-connection.ts'
 import { AddressBook, isLoopback, isOfThisHost, parseAddress, withPeer } from './address-book.ts'
 import { newBudgets } from '../rpc/body-budget.ts'
+import { BulkConnection } from '../rpc/bulk-connection.ts'
+import { dialBulk } from './bulk-entrance.ts'
 import type { ChannelLimits, TransportLimits } from '../config.ts'
 import type { Dispatcher } from '../rpc/dispatcher.ts'
 import { FrameChannel } from '../rpc/frame-channel.ts'
 import { encodeFrame, FRAME } from '../rpc/frame-codec.ts'
 import {
+  BULK_PROTOCOL,
   checkMesh,
   CLIENT_PROTOCOL,
   decodeHello,
@@ -164,6 +167,7 @@ export class PeerChannels {
     const used = new Set(this.#channels.values())
     return this.#init.host
       .getConnections()
+      .filter(each => each.multiplexer !== BULK_PROTOCOL)
       .find(each => each.status === 'open' && !used.has(each) && each.remotePeer.toString() === peer)
   }
 
@@ -183,6 +187,12 @@ export class PeerChannels {
 
   /** Serves a stream that a remote opened, unless a client is one too many. */
   take(stream: Stream, connection: Connection): void {
+    if (connection.multiplexer === BULK_PROTOCOL) {
+      // The dialler has taken its end already.
+      if (connection.direction === 'inbound')
+        this.#adoptBulk(asPeerId(connection.remotePeer.toString()), stream)
+      return
+    }
     const refusal = connection.multiplexer === CLIENT_PROTOCOL ? this.#tooManyClients() : undefined
     if (refusal === undefined) {
       this.#adopt(stream, connection)
@@ -198,6 +208,8 @@ export class PeerChannels {
   #adopt(stream: Stream, connection: Connection, dialler = false): FrameChannel {
     const peer = asPeerId(connection.remotePeer.toString())
     let role: Role = 'client'
+    const toClient = connection.multiplexer === CLIENT_PROTOCOL
+    const token = randomBytes(8).toString('hex')
     const isLocal = isOfThisHost(connection.remoteAddr.toString())
     /** Until then it is not known which of two processes is this peer. */
     let judged: Promise<void> | undefined
@@ -213,13 +225,14 @@ export class PeerChannels {
         meshId: this.#meshId,
         addresses: this.ownAddresses().filter(address => isLocal || !isLoopback(address)),
         run: this.#run,
+        bulk: token,
       }),
       onHello: (payload, opened) => {
         const hello = decodeHello(payload)
         checkMesh(this.#meshId, hello.meshId)
         this.#meshId ??= hello.meshId
         role = hello.role
-        judged = this.#admit({ peer, hello, channel: opened, connection }, isLocal)
+        judged = this.#admit({ peer, hello, channel: opened, connection, token }, isLocal)
       },
       onRequest: async request => {
         if (judged !== undefined) await judged
@@ -241,7 +254,8 @@ export class PeerChannels {
       classOf: type => dispatcher.typeOf(type)?.bodyClass ?? 'fetch',
       budgets: this.#budgets,
       limits: this.#init.channelLimits,
-      toClient: connection.multiplexer === CLIENT_PROTOCOL,
+      toClient,
+      paced: !toClient,
       onSuspect: (isSuspect, silent) => {
         if (role !== 'peer') return
         if (isSuspect) this.#onSuspect(peer, silent)
@@ -252,6 +266,29 @@ export class PeerChannels {
     // The first write may have failed already.
     if (!channel.closed) this.#channels.set(channel, connection)
     return channel
+  }
+
+  /** Without it, bodies stay on the control connection. */
+  async #dialBulk(path: Path): Promise<void> {
+    const { host, limits, closing, logger } = this.#init
+    using deadline = withDeadline(`bulk connection to ${path.peer}`, limits.bulkDialTimeoutMs, closing)
+    try {
+      const { transportManager } = host.services.internals()
+      this.#adoptBulk(path.peer, await dialBulk(transportManager, path.connection, deadline), path)
+    } catch (error) {
+      logger.debug({ peer: path.peer, error }, 'no bulk connection')
+    }
+  }
+
+  /** @param dialled the path that this peer has dialled it for */
+  #adoptBulk(peer: PeerId, stream: Stream, dialled?: Path): BulkConnection {
+    return new BulkConnection({
+      port: streamPort(stream),
+      remote: peer,
+      limits: this.#init.channelLimits,
+      token: dialled?.hello.bulk,
+      ownerOf: token => (dialled ?? this.#paths.of(peer).find(path => path.token === token))?.channel.bulk,
+    })
   }
 
   /** Undefined when there is room for one more client. */
@@ -285,6 +322,10 @@ export class PeerChannels {
     // It measures the new path. And the remote may have dialled because an older one is dead.
     this.#check(peer)
     if (hello.role === 'peer') this.addresses.announced(peer, hello.addresses, isLocal)
+    if (hello.bulk !== undefined)
+      channel.bulk.enable(
+        path.connection.direction === 'outbound' ? () => void this.#dialBulk(path) : undefined,
+      )
     this.dialler.onOpen(peer, channel)
     if (isFirst) this.#init.onChange(peer, 'open')
   }

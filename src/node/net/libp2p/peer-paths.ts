@@ -9,6 +9,8 @@ export interface Path {
   hello: Hello
   channel: FrameChannel
   connection: Connection
+  /** What this end's hello offered for a bulk connection. */
+  token: string
 }
 
 /** The paths to all remotes. A peer has several when both ends dialled at once, or while a silent one is replaced. */

@@ -2,18 +2,20 @@ import { bodyOf, WholeBody } from '../../../base/index.ts'
 import type { BodyClass } from '../../../base/index.ts'
 import type { BodyBudget } from './body-budget.ts'
 import type { ChannelLimits } from '../config.ts'
-import { encodeCredit, encodeFrame, FRAME } from './frame-codec.ts'
+import { encodeCredit } from './frame-codec.ts'
 import type { FrameWriter } from './frame-writer.ts'
 import { InboundBody } from './inbound-body.ts'
 import { OutboundBody } from './outbound-body.ts'
+import type { BodyCarrier } from './outbound-body.ts'
 import { violation } from './refusals.ts'
 import { keepable } from './tls-records.ts'
-import { encodeError } from './wire-error.ts'
 
 export type BodyBudgets = Record<BodyClass, BodyBudget>
 
 export interface BodyStreamsOptions {
   writer: FrameWriter
+  /** The way of one outbound body. */
+  carrier: (id: number, onDone: () => void) => BodyCarrier
   budgets: BodyBudgets
   limits: ChannelLimits
 }
@@ -43,19 +45,13 @@ export class BodyStreams {
 
   /** @param onDone when no more of it will be sent, whatever the reason. */
   send(id: number, what: string, source: AsyncIterable<Uint8Array>, onDone: () => void): OutboundBody {
-    const { writer, limits } = this.#options
+    const { carrier, limits } = this.#options
     const body = new OutboundBody({
       what,
       source,
       dataBytesMax: limits.dataBytesMax,
       idleTimeoutMs: limits.bodyIdleTimeoutMs,
-      carrier: {
-        whenWritable: write => writer.whenWritable(write),
-        data: bytes => writer.data(id, bytes),
-        end: () => writer.control(encodeFrame(FRAME.end, id)),
-        fail: error => writer.control(encodeFrame(FRAME.error, id, encodeError(error))),
-        onDone,
-      },
+      carrier: carrier(id, onDone),
     })
     body.start()
     return body

@@ -2,6 +2,7 @@ import { ShoalError } from '../../../base/index.ts'
 import type { BodyClass, Link } from '../../../base/index.ts'
 import { BodyStreams } from './body-streams.ts'
 import type { BodyBudgets } from './body-streams.ts'
+import { BulkLane } from './bulk-lane.ts'
 import type { ChannelLimits } from '../config.ts'
 import type { RawAnswer } from './dispatcher.ts'
 import {
@@ -41,6 +42,8 @@ export interface ChannelOptions {
   classOf(type: string): BodyClass
   budgets: BodyBudgets
   limits: ChannelLimits
+  /** True between peers, whose votes and probes must not queue behind data. @default false */
+  paced?: boolean
   /** True when the remote is a client, which may be silent for longer. @default false */
   toClient?: boolean
   /** Called every second while the remote is suspect, and with false when it is heard again. */
@@ -57,10 +60,12 @@ export interface ChannelOptions {
  * - A body not read for `bodyIdleTimeoutMs` fails and frees its credit; leaving a `for await` early cancels it at once.
  * - The end of the stream, or a remote that stays silent (`SilenceWatch`), fails everything with
  *   CONNECTION_LOST: a body ends cleanly only with its END frame.
+ * - Large bodies move to a second connection, where there is one (`BulkLane`). All else stays here, in order.
  * - This file: the hello, the frames, one-way messages, the end. Exchanges: `OutboundRequests`, `InboundRequests`.
  * - Inbound bytes need no back-pressure below: requests, notes and credit bound what can come.
  */
 export class FrameChannel {
+  readonly bulk: BulkLane
   readonly #options: ChannelOptions
   readonly #port: DuplexPort
   readonly #limits: ChannelLimits
@@ -93,8 +98,7 @@ export class FrameChannel {
     port.onBytes(bytes => {
       if (this.#closed !== undefined) return
       this.#receivedBytes += bytes.byteLength
-      this.#watch.heard(bytes.byteLength)
-      for (const tell of this.#onHeard) tell()
+      this.#heard(bytes.byteLength)
       try {
         parser.push(bytes)
       } catch (error) {
@@ -106,6 +110,7 @@ export class FrameChannel {
       port,
       remote,
       outboundBytesMax: limits.outboundBytesMax,
+      paced: options.paced ?? false,
       onFailure: error => this.#giveUp(error),
     })
     this.#watch = new SilenceWatch({
@@ -117,7 +122,18 @@ export class FrameChannel {
       onSilent: limitMs => this.giveUpSilent(limitMs),
     })
     const writer = this.#writer
-    const bodies = new BodyStreams({ writer, budgets, limits })
+    this.bulk = new BulkLane({
+      writer,
+      limits,
+      onProgress: bytes => {
+        this.#receivedBytes += bytes
+        this.#heard(0)
+      },
+      onBodyFrame: (kind, id, payload) => this.#onFrame(kind, id, payload),
+      onLoss: error => this.#giveUp(error),
+    })
+    const carrier = this.bulk.carrier.bind(this.bulk)
+    const bodies = new BodyStreams({ writer, carrier, budgets, limits })
     const onBegin = (): void => this.#watch.begin()
     const { requestsMax, headBytesMax } = limits
     const firstId = options.dialler ? 1 : 2
@@ -162,6 +178,7 @@ export class FrameChannel {
     return performance.now() - this.#watch.heardMs
   }
 
+  /** On both connections. */
   get receivedBytes(): number {
     return this.#receivedBytes
   }
@@ -192,7 +209,7 @@ export class FrameChannel {
     if (this.#closed !== undefined || this.#notesQueued >= this.#limits.notesMax) return false
     this.#notesQueued += 1
     this.#watch.noted()
-    this.#writer.whenWritable(() => {
+    this.#writer.whenWritableFirst(head.byteLength, () => {
       this.#notesQueued -= 1
       this.#writer.write(encodeRequest(FRAME.note, 0, type, head, [], false))
     })
@@ -237,6 +254,11 @@ export class FrameChannel {
 
   // ---- frames ----
 
+  #heard(bytes: number): void {
+    this.#watch.heard(bytes)
+    for (const tell of this.#onHeard) tell()
+  }
+
   #isOurs(id: number): boolean {
     return (id % 2 === 1) === this.#options.dialler
   }
@@ -272,12 +294,16 @@ export class FrameChannel {
       case FRAME.cancel:
         return this.#exchanges(id).onCancel(id)
       case FRAME.ping:
-        this.#writer.meter.onPing(id)
+        this.#writer.meter.rate.onPing(id)
         return this.#writer.control(encodeFrame(FRAME.pong, 0))
       case FRAME.pong:
-        return this.#writer.meter.onPong(performance.now())
-      case FRAME.data: // The parser hands its bytes on as they come.
-        return
+        return this.#writer.onPong()
+      case FRAME.moved:
+        return this.bulk.onMoved(decodeCredit(payload))
+      case FRAME.wantBulk:
+        return this.bulk.want()
+      case FRAME.data:
+        return this.#exchanges(id).onData(id, payload)
     }
   }
 
@@ -353,6 +379,7 @@ export class FrameChannel {
     this.#outbound.failAll(error)
     this.#inbound.failAll(error)
     this.#writer.close()
+    this.bulk.close()
     this.#options.onClose(reason, this)
   }
 }

@@ -28,6 +28,10 @@ export const FRAME = {
   pong: 11,
   /** One-way: no reply, no body. */
   note: 12,
+  /** On both connections: the rest of this body uses the bulk connection. It counts its sender's moves (u32). */
+  moved: 13,
+  /** Asks the end that dialled for a bulk connection. Like `moved`, only to a remote whose hello offered one. */
+  wantBulk: 14,
 } as const
 
 export type FrameKind = (typeof FRAME)[keyof typeof FRAME]
@@ -70,6 +74,8 @@ function payloadBounds(limits: PayloadLimits): (readonly [number, number] | unde
   bounds[FRAME.ping] = [0, 0]
   bounds[FRAME.pong] = [0, 0]
   bounds[FRAME.note] = [REQUEST_FIXED_BYTES, message]
+  bounds[FRAME.moved] = [4, 4]
+  bounds[FRAME.wantBulk] = [0, 0]
   return bounds
 }
 
@@ -181,12 +187,21 @@ function writeHeader(frame: Buffer, kind: FrameKind, id: number, payloadBytes: n
 }
 
 export function encodeCredit(id: number, bytes: number): Uint8Array {
+  return encodeNumber(FRAME.credit, id, bytes)
+}
+
+export function encodeMoved(id: number, count: number): Uint8Array {
+  return encodeNumber(FRAME.moved, id, count)
+}
+
+function encodeNumber(kind: FrameKind, id: number, value: number): Uint8Array {
   const frame = Buffer.allocUnsafe(FRAME_HEADER_BYTES + 4)
-  writeHeader(frame, FRAME.credit, id, 4)
-  frame.writeUInt32BE(bytes, FRAME_HEADER_BYTES)
+  writeHeader(frame, kind, id, 4)
+  frame.writeUInt32BE(value, FRAME_HEADER_BYTES)
   return frame
 }
 
+/** Also the count of a MOVED frame. */
 export function decodeCredit(payload: Uint8Array): number {
   return viewOf(payload).getUint32(0)
 }

@@ -26,6 +26,8 @@ export interface FrameWriterOptions {
   remote: string
   /** Bytes queued for a remote that does not read. Above it the channel is closed. */
   outboundBytesMax: number
+  /** Keeps the queues below the port short by a send window, as no note can overtake what is in them. @default false */
+  paced?: boolean
   /** Called when the port cannot be written to, or the remote does not read. */
   onFailure(error: Error): void
 }
@@ -33,10 +35,14 @@ export interface FrameWriterOptions {
 /** Payloads below this are copied behind their header: one write is cheaper than two (above it two are: measured). */
 const COPY_BYTES_MAX = 16 * 1024
 
+/** A paced writer cuts bodies into frames of at least this size. */
+const SLICE_BYTES_MIN = 32 * 1024
+
 const clock = (): number => performance.now()
 
 /**
- * The writing half of a channel. Heads and bodies wait in turn while the port is full; control frames go at once.
+ * The writing half of a channel. Heads and bodies wait in turn while the port or the send window is full. One-way messages
+ * wait before them, and control frames go at once.
  * Small frames of one turn of the event loop are sent together, because each write costs a TLS record, a system call,
  * and a wake-up of the remote.
  */
@@ -46,6 +52,7 @@ export class FrameWriter {
   readonly #port: DuplexPort
   /** Writes that wait for the port. Each call, answer, body or note has at most one. */
   #waiting: (() => void)[] = []
+  readonly #notes: (() => void)[] = []
   #blocked = false
   #closed = false
   /** Frames of this turn of the event loop, at most COPY_BYTES_MAX and the last one. */
@@ -61,12 +68,19 @@ export class FrameWriter {
 
   /** Runs `write` now, or in turn when the port takes more. @returns false when it runs later */
   whenWritable(write: () => void): boolean {
-    if (this.#closed || (!this.#blocked && this.#waiting.length === 0)) {
+    if (this.#closed || (this.#waiting.length + this.#notes.length === 0 && this.#hasRoom())) {
       write()
       return true
     }
     this.#waiting.push(write)
     return false
+  }
+
+  /** As `whenWritable`, for a one-way message. Votes, heartbeats and probes are small, and do not wait for the window. */
+  whenWritableFirst(bytes: number, write: () => void): void {
+    const fits = bytes <= COPY_BYTES_MAX ? !this.#blocked : this.#hasRoom()
+    if (this.#closed || (this.#notes.length === 0 && fits)) write()
+    else this.#notes.push(write)
   }
 
   /** Drops a waiting write. Else the cancelled calls of a remote that reads nothing would pile up. */
@@ -83,10 +97,21 @@ export class FrameWriter {
 
   /** Called inside `whenWritable`. */
   data(id: number, bytes: Uint8Array): void {
-    if (bytes.byteLength <= COPY_BYTES_MAX) return this.write(encodeFrame(FRAME.data, id, bytes))
-    this.#put(encodeHeader(FRAME.data, id, bytes.byteLength))
-    this.#put(bytes)
-    this.#wrote(bytes.byteLength)
+    if (this.#options.paced !== true || bytes.byteLength <= SLICE_BYTES_MIN) return this.#dataFrame(id, bytes)
+    const sliceBytes = Math.max(SLICE_BYTES_MIN, Math.floor(this.meter.windowBytes(clock()) / 4))
+    for (let at = 0; at < bytes.byteLength && !this.#closed; at += sliceBytes) {
+      if (at > 0 && !this.#hasRoom()) {
+        this.#waiting.unshift(() => this.data(id, bytes.subarray(at)))
+        return
+      }
+      this.#dataFrame(id, bytes.subarray(at, at + sliceBytes))
+    }
+  }
+
+  /** The remote's pong has arrived. */
+  onPong(): void {
+    this.meter.onPong(clock())
+    this.#writeWaiting()
   }
 
   /** Asks the remote for a pong, which confirms all that was written before. */
@@ -107,9 +132,24 @@ export class FrameWriter {
   close(): void {
     this.#closed = true
     this.#flush()
-    const waiting = this.#waiting
+    const waiting = [...this.#notes.splice(0), ...this.#waiting]
     this.#waiting = []
     for (const write of waiting) write()
+  }
+
+  #dataFrame(id: number, bytes: Uint8Array): void {
+    if (bytes.byteLength <= COPY_BYTES_MAX) return this.write(encodeFrame(FRAME.data, id, bytes))
+    this.#put(encodeHeader(FRAME.data, id, bytes.byteLength))
+    this.#put(bytes)
+    this.#wrote(bytes.byteLength)
+  }
+
+  /** When there is none, a drain or a pong will follow. */
+  #hasRoom(): boolean {
+    if (this.#blocked) return false
+    if (this.#options.paced !== true || !this.meter.isWindowFull(clock)) return true
+    if (this.meter.unpingedBytes >= COPY_BYTES_MAX) this.ping()
+    return false
   }
 
   #wrote(bytes: number): void {
@@ -153,10 +193,13 @@ export class FrameWriter {
 
   #onDrain(): void {
     this.#blocked = false
-    while (!this.#blocked) {
-      const write = this.#waiting.shift()
-      if (write === undefined) return
-      write()
+    this.#writeWaiting()
+  }
+
+  #writeWaiting(): void {
+    while (this.#notes.length + this.#waiting.length > 0 && this.#hasRoom()) {
+      const write = this.#notes.shift() ?? this.#waiting.shift()
+      write?.()
     }
   }
 }

@@ -14,6 +14,10 @@ const BURST_GAP_MS = 10
 const CONFIRM_MS = 25
 /** `#recentBytes` is what was confirmed in about this time. */
 const RECENT_MS = 100
+/** The send window when nothing is known. */
+const WINDOW_BYTES_MIN = 64 * 1024
+/** The window begins as if the link had this rate, 20 Mbit/s: on a long link it would else take many round trips to grow. */
+const ASSUMED_BYTES_PER_MS = 2_500
 /** Unanswered pings; more are not sent. */
 const PINGS_MAX = 1024
 
@@ -24,6 +28,47 @@ interface Ping {
   /** Bytes of the burst that it ends, and when that began. */
   burstBytes: number
   burstMs: number
+}
+
+/** The rate of a link, from the transfers on all of its connections. */
+export class LinkRate {
+  #timed = { bytes: 0, ms: 0, totalBytes: 0, atMs: 0 }
+  /** The rate towards this end, as the remote has measured it. */
+  #inbound: number | undefined
+
+  /** Of the slower direction. */
+  bytesPerSecond(nowMs: number): number | undefined {
+    const rate = Math.min(this.#outbound(nowMs) ?? Infinity, this.#inbound ?? Infinity)
+    return rate === Infinity ? undefined : Math.round(rate)
+  }
+
+  /** The id of a ping tells the remote the rate, in KiB/s. */
+  pingId(nowMs: number): number {
+    return Math.min(Math.ceil((this.#outbound(nowMs) ?? 0) / 1024), 0xffff_ffff)
+  }
+
+  /** The remote's ping has arrived. That of version 0.2.0 has the id 0. */
+  onPing(id: number): void {
+    this.#inbound = id === 0 ? undefined : id * 1024
+  }
+
+  /** So many bytes took so long. */
+  add(bytes: number, ms: number, nowMs: number): void {
+    const timed = this.#timed
+    const kept = nowMs - timed.atMs > RATE_EXPIRY_MS ? 0 : Math.exp(-ms / RATE_MEMORY_MS)
+    this.#timed = {
+      bytes: timed.bytes * kept + bytes,
+      ms: timed.ms * kept + ms,
+      totalBytes: timed.totalBytes + bytes,
+      atMs: nowMs,
+    }
+  }
+
+  #outbound(nowMs: number): number | undefined {
+    const { bytes, ms, totalBytes, atMs } = this.#timed
+    const isKnown = totalBytes >= KNOWN_BYTES && ms > 0 && nowMs - atMs <= RATE_EXPIRY_MS
+    return isKnown ? (bytes / ms) * 1000 : undefined
+  }
 }
 
 /**
@@ -39,24 +84,46 @@ export class LinkMeter {
   #pongMs = 0
   #burst = { bytes: 0, startMs: 0, lastMs: 0 }
   #rttMs: number | undefined
-  #timed = { bytes: 0, ms: 0, totalBytes: 0, atMs: 0 }
-  /** The rate towards this end, as the remote has measured it. */
-  #inboundRate: number | undefined
+  /** A bulk connection is given that of its control connection. */
+  rate = new LinkRate()
 
-  /** The least round trip, and the rate of the slower direction. */
+  get writtenBytes(): number {
+    return this.#writtenBytes
+  }
+
+  /** Written bytes that the remote is known to have read. */
+  get confirmedBytes(): number {
+    return this.#confirmedBytes
+  }
+
+  /** Written bytes that no ping follows yet. */
+  get unpingedBytes(): number {
+    return this.#writtenBytes - this.#pingedBytes
+  }
+
   link(nowMs: number): Link {
-    const rate = Math.min(this.#rate(nowMs) ?? Infinity, this.#inboundRate ?? Infinity)
+    const bytesPerSecond = this.rate.bytesPerSecond(nowMs)
     return {
       ...(this.#rttMs === undefined ? {} : { rttMs: this.#rttMs }),
-      ...(rate === Infinity ? {} : { bytesPerSecond: Math.round(rate) }),
+      ...(bytesPerSecond === undefined ? {} : { bytesPerSecond }),
     }
+  }
+
+  /** Unconfirmed bytes that keep the link busy, and hold up a message behind them for about `RECENT_MS`. */
+  windowBytes(nowMs: number): number {
+    return WINDOW_BYTES_MIN + Math.max(this.#recent(nowMs), (this.#rttMs ?? 0) * ASSUMED_BYTES_PER_MS)
+  }
+
+  isWindowFull(clock: () => number): boolean {
+    const bytes = this.#writtenBytes - this.#confirmedBytes
+    return bytes >= WINDOW_BYTES_MIN && bytes >= this.windowBytes(clock())
   }
 
   /** A whole frame was written. @returns true when a ping should follow it */
   wrote(bytes: number, clock: () => number): boolean {
     this.#writtenBytes += bytes
-    const unpingedBytes = this.#writtenBytes - this.#pingedBytes
-    if (bytes < CONFIRM_BYTES && unpingedBytes < CONFIRM_BYTES) return false
+    const { unpingedBytes } = this
+    if (unpingedBytes < CONFIRM_BYTES) return false
     const nowMs = clock()
     if (bytes >= CONFIRM_BYTES) {
       const burst = this.#burst
@@ -68,7 +135,7 @@ export class LinkMeter {
     return unpingedBytes >= (this.#recent(nowMs) * CONFIRM_MS) / RECENT_MS
   }
 
-  /** A ping is about to leave. @returns its id, which tells the rate in KiB/s; undefined when too many are unanswered */
+  /** A ping is about to leave. @returns its id; undefined when too many are unanswered */
   ping(nowMs: number): number | undefined {
     if (this.#pings.length >= PINGS_MAX) return undefined
     const { bytes, startMs, lastMs } = this.#burst
@@ -76,45 +143,25 @@ export class LinkMeter {
     this.#pings.push({ sentMs: nowMs, offset: this.#writtenBytes, burstBytes, burstMs: startMs })
     this.#pingedBytes = this.#writtenBytes
     this.#burst.bytes = 0
-    return Math.min(Math.ceil((this.#rate(nowMs) ?? 0) / 1024), 0xffff_ffff)
+    return this.rate.pingId(nowMs)
   }
 
-  /** The remote's ping has arrived. That of version 0.2.0 has the id 0. */
-  onPing(id: number): void {
-    this.#inboundRate = id === 0 ? undefined : id * 1024
-  }
-
-  onPong(nowMs: number): void {
+  /** @returns true when it confirms large frames */
+  onPong(nowMs: number): boolean {
     const ping = this.#pings.shift()
-    if (ping === undefined) return
+    if (ping === undefined) return false
     this.#rttMs = Math.min(this.#rttMs ?? Infinity, nowMs - ping.sentMs)
     // Neither the way there and back nor the time of earlier bytes counts.
     if (ping.burstBytes > 0)
-      this.#time(ping.burstBytes, nowMs - Math.max(this.#pongMs, ping.burstMs + this.#rttMs), nowMs)
-    if (ping.offset === this.#confirmedBytes) return
-    this.#recentBytes = this.#recent(nowMs) + ping.offset - this.#confirmedBytes
+      this.rate.add(ping.burstBytes, nowMs - Math.max(this.#pongMs, ping.burstMs + this.#rttMs), nowMs)
+    const bytes = ping.offset - this.#confirmedBytes
+    this.#recentBytes = this.#recent(nowMs) + bytes
     this.#confirmedBytes = ping.offset
     this.#pongMs = nowMs
+    return bytes >= CONFIRM_BYTES
   }
 
   #recent(nowMs: number): number {
     return this.#recentBytes * Math.exp((this.#pongMs - nowMs) / (RECENT_MS + (this.#rttMs ?? 0)))
-  }
-
-  #time(bytes: number, ms: number, nowMs: number): void {
-    const timed = this.#timed
-    const kept = nowMs - timed.atMs > RATE_EXPIRY_MS ? 0 : Math.exp(-ms / RATE_MEMORY_MS)
-    this.#timed = {
-      bytes: timed.bytes * kept + bytes,
-      ms: timed.ms * kept + ms,
-      totalBytes: timed.totalBytes + bytes,
-      atMs: nowMs,
-    }
-  }
-
-  #rate(nowMs: number): number | undefined {
-    const { bytes, ms, totalBytes, atMs } = this.#timed
-    const isKnown = totalBytes >= KNOWN_BYTES && ms > 0 && nowMs - atMs <= RATE_EXPIRY_MS
-    return isKnown ? (bytes / ms) * 1000 : undefined
   }
 }

@@ -8,7 +8,7 @@ export interface SilenceWatchOptions {
   isBusy(): boolean
   ping(): void
   /** Called at each look while the remote is suspect, and with false when it is heard again. */
-  onSuspect(isSuspect: boolean): void
+  onSuspect?(isSuspect: boolean): void
   onSilent(limitMs: number): void
 }
 
@@ -56,7 +56,7 @@ export class SilenceWatch {
       this.#ping()
     if (!this.#isSuspect) return
     this.#isSuspect = false
-    this.#options.onSuspect(false)
+    this.#options.onSuspect?.(false)
   }
 
   /** A request is under way: watches the remote until none is. */
@@ -132,6 +132,6 @@ export class SilenceWatch {
     // Timers may fire a little early, which must not cost a whole interval.
     if (silentMs < suspectMs - pingIntervalMs / 10) return
     this.#isSuspect = true
-    this.#options.onSuspect(true)
+    this.#options.onSuspect?.(true)
   }
 }

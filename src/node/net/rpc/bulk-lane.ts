@@ -1,0 +1,181 @@
+import type { BulkConnection, BulkOwner } from './bulk-connection.ts'
+import type { ChannelLimits } from '../config.ts'
+import { encodeFrame, encodeMoved, FRAME } from './frame-codec.ts'
+import type { FrameKind } from './frame-codec.ts'
+import type { FrameWriter } from './frame-writer.ts'
+import type { LinkRate } from './link-meter.ts'
+import type { BodyCarrier } from './outbound-body.ts'
+import { violation } from './refusals.ts'
+import { encodeError } from './wire-error.ts'
+
+export interface BulkLaneOptions {
+  /** Of the control connection. */
+  writer: FrameWriter
+  limits: ChannelLimits
+  /** Bytes of bodies have arrived on the bulk connection, or were confirmed there. */
+  onProgress(receivedBytes: number): void
+  /** A DATA, END or ERROR frame, in its body's order. */
+  onBodyFrame(kind: FrameKind, id: number, payload: Uint8Array): void
+  /** Bodies were lost with the bulk connection, so the channel cannot go on. */
+  onLoss(error: Error): void
+}
+
+/** Frames of a body that have overtaken its beginning on the control connection. */
+interface Held {
+  count: number
+  frames: { kind: FrameKind; payload: Uint8Array }[]
+}
+
+/** More than all credit that a process gives. */
+const HELD_BYTES_MAX = 128 << 20
+/** What a held frame costs beside its payload, about. */
+const HELD_FRAME_BYTES = 256
+
+/**
+ * Keeps large bodies off a channel's control connection. Every body begins there, and none waits for a dial. One that
+ * grows large moves to the bulk connection as soon as that is open. A MOVED frame on both connections marks the place, so
+ * that the reader gets the bytes in order.
+ */
+export class BulkLane implements BulkOwner {
+  readonly #options: BulkLaneOptions
+  /** The newest is last. An older one is finishing its bodies. */
+  #connections: BulkConnection[] = []
+  /** Undefined when the remote takes no bulk connection. */
+  #ask: (() => void) | undefined
+  #askedMs = -Infinity
+  /** Bytes of large bodies that had to use the control connection. */
+  #strayBytes = 0
+  #movedOut = 0
+  /** The remote's moves that the control connection has told of. */
+  #movedIn = 0
+  readonly #held = new Map<number, Held>()
+  #heldBytes = 0
+  #isClosed = false
+
+  constructor(options: BulkLaneOptions) {
+    this.#options = options
+  }
+
+  get rate(): LinkRate {
+    return this.#options.writer.meter.rate
+  }
+
+  /**
+   * Both ends take a bulk connection.
+   * @param dial of the end that dialled the control connection, which is known to get through. The other end asks for it
+   */
+  enable(dial: (() => void) | undefined): void {
+    this.#ask = dial ?? (() => this.#options.writer.control(encodeFrame(FRAME.wantBulk, 0)))
+  }
+
+  /** This end, or the remote, has large bodies to send. */
+  want(): void {
+    const nowMs = performance.now()
+    if (this.#ask === undefined || this.#usable !== undefined) return
+    if (nowMs - this.#askedMs < this.#options.limits.bulkRetryMs) return
+    this.#askedMs = nowMs
+    this.#ask()
+  }
+
+  /** The way of one outbound body. */
+  carrier(id: number, onDone: () => void): BodyCarrier {
+    let { writer } = this.#options
+    let bulk: BulkConnection | undefined
+    let sentBytes = 0
+    return {
+      whenWritable: write => writer.whenWritable(write),
+      data: bytes => {
+        sentBytes += bytes.byteLength
+        if (bulk === undefined && sentBytes > this.#options.limits.inlineBodyBytesMax) {
+          bulk = this.#move(id, bytes.byteLength)
+          writer = bulk?.writer ?? writer
+        }
+        writer.data(id, bytes)
+      },
+      end: () => writer.control(encodeFrame(FRAME.end, id)),
+      fail: error => writer.control(encodeFrame(FRAME.error, id, encodeError(error))),
+      onDone: () => {
+        bulk?.endBody()
+        onDone()
+      },
+    }
+  }
+
+  /** The control connection has brought all that the remote sent there of the bodies up to its `count`-th move. */
+  onMoved(count: number): void {
+    this.#movedIn = count
+    for (const [id, held] of this.#held) {
+      if (!this.#isTold(held.count)) continue
+      this.#held.delete(id)
+      this.#heldBytes -= HELD_FRAME_BYTES
+      for (const { kind, payload } of held.frames) {
+        this.#heldBytes -= payload.byteLength + HELD_FRAME_BYTES
+        this.#options.onBodyFrame(kind, id, payload)
+      }
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#held.clear()
+    for (const connection of this.#connections) connection.close()
+  }
+
+  // ---- the bulk connection ----
+
+  attach(connection: BulkConnection): void {
+    if (this.#isClosed || this.#connections.length > 1) return connection.close()
+    this.#connections = [...this.#connections, connection]
+    this.#askedMs = -Infinity
+    this.#strayBytes = 0
+  }
+
+  onProgress(receivedBytes: number): void {
+    this.#options.onProgress(receivedBytes)
+  }
+
+  onMovedIn(id: number, count: number): void {
+    if (this.#isTold(count)) return
+    this.#hold(0)
+    this.#held.set(id, { count, frames: [] })
+  }
+
+  onBodyFrame(kind: FrameKind, id: number, payload: Uint8Array): void {
+    const held = this.#held.get(id)
+    if (held === undefined) return this.#options.onBodyFrame(kind, id, payload)
+    this.#hold(payload.byteLength)
+    held.frames.push({ kind, payload })
+  }
+
+  onClosed(connection: BulkConnection, loss: Error | undefined): void {
+    this.#connections = this.#connections.filter(each => each !== connection)
+    if (loss !== undefined) this.#options.onLoss(loss)
+  }
+
+  get #usable(): BulkConnection | undefined {
+    return this.#connections.findLast(connection => connection.takesBodies)
+  }
+
+  #move(id: number, bytes: number): BulkConnection | undefined {
+    const bulk = this.#usable
+    if (bulk === undefined) {
+      this.#strayBytes += bytes
+      if (this.#strayBytes >= this.#options.limits.bulkAfterBytes) this.want()
+      return undefined
+    }
+    this.#movedOut = (this.#movedOut + 1) >>> 0
+    bulk.beginBody()
+    for (const { writer } of [this.#options, bulk]) writer.write(encodeMoved(id, this.#movedOut))
+    return bulk
+  }
+
+  /** Counts are u32, and begin anew after four billion. */
+  #isTold(count: number): boolean {
+    return ((count - this.#movedIn) | 0) <= 0
+  }
+
+  #hold(bytes: number): void {
+    this.#heldBytes += bytes + HELD_FRAME_BYTES
+    if (this.#heldBytes > HELD_BYTES_MAX) throw violation('more bytes of bodies than they have credit')
+  }
+}
