@@ -43,6 +43,14 @@ export interface ChannelLimits {
   clientRestLimitMs: number
   /** How often a connection is pinged when nothing is under way. @default 30_000 */
   keepAliveMs: number
+  /** Bytes of large bodies after which a pair opens its bulk connection: fewer do not pay for the handshake. @default 512 KiB */
+  bulkAfterBytes: number
+  /** A bulk connection that could not be opened is tried again after this. @default 10_000 */
+  bulkRetryMs: number
+  /** A bulk connection that has carried nothing for this long, or at most twice as long, is closed. @default 60_000 */
+  bulkIdleMs: number
+  /** Silence after which a bulk connection counts as gone. On a full link TCP may hold one back for seconds. @default 15_000 */
+  bulkSilenceLimitMs: number
 }
 
 export const CHANNEL_LIMITS: ChannelLimits = {
@@ -61,6 +69,10 @@ export const CHANNEL_LIMITS: ChannelLimits = {
   peerRestLimitMs: 30_000,
   clientRestLimitMs: 120_000,
   keepAliveMs: 30_000,
+  bulkAfterBytes: 512 * KIB,
+  bulkRetryMs: 10_000,
+  bulkIdleMs: 60_000,
+  bulkSilenceLimitMs: 15_000,
 }
 
 /** Credit of a body when there is room: enough to keep one TLS stream busy (measured: 1 MiB is a third slower without TLS). */
@@ -80,6 +92,8 @@ export const BODY_BUDGETS: Record<BodyClass, BodyBudgetLimits> = {
 export interface TransportLimits {
   /** One dial with TLS and admission (measured: p95 33 ms). @default 5000 */
   dialTimeoutMs: number
+  /** The dial of a bulk connection. Nobody waits for it, and its link is full. @default 10_000 */
+  bulkDialTimeoutMs: number
   /** A silent address holds up the next one of the same peer for so long (RFC 8305). @default 250 */
   nextAddressMs: number
   /** How often missing peers are dialled again: without it restarted peers stay an island. @default 1000 */
@@ -98,6 +112,7 @@ export interface TransportLimits {
 
 export const TRANSPORT_LIMITS: TransportLimits = {
   dialTimeoutMs: 5_000,
+  bulkDialTimeoutMs: 10_000,
   nextAddressMs: 250,
   redialIntervalMs: 1_000,
   redialConnectionsMax: 50,

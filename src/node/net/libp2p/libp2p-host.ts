@@ -5,6 +5,7 @@ import { privateKeyFromRaw } from '@libp2p/crypto/keys'
 import { identify } from '@libp2p/identify'
 import type { Identify } from '@libp2p/identify'
 import type { Libp2p } from '@libp2p/interface'
+import type { TransportManager } from '@libp2p/interface-internal'
 import { tcp } from '@libp2p/tcp'
 import type { TCPSocketOptions } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
@@ -14,6 +15,7 @@ import { ShoalError } from '../../../base/index.ts'
 import type { Logger } from '../../../base/index.ts'
 import { isLoopback } from '../address-text.ts'
 import { admitted } from './admission.ts'
+import { bulkMuxer, namingBulk } from './bulk-entrance.ts'
 import { makeCertificate } from '../security/certificate.ts'
 import { clientEntrance } from './client-entrance.ts'
 import { rawKey } from '../security/identity.ts'
@@ -38,6 +40,12 @@ export type HostServices = {
   identify: Identify
   pubsub: GossipSub
   listeners: Listeners
+  /** Parts of libp2p that its node does not show. A function, as libp2p would start and stop them as a service. */
+  internals: () => Internals
+}
+
+interface Internals {
+  transportManager: TransportManager
 }
 
 /** The sockets of this peer. Public addresses are among them, which `getMultiaddrs` leaves out until AutoNAT confirms them. */
@@ -80,7 +88,7 @@ export async function createHost(options: HostOptions): Promise<Host> {
       // What identify tells. Peers learn where to dial from hellos, gossip and the log.
       addresses: { listen, announceFilter: all => all.filter(address => !isLoopback(address.toString())) },
       transports: [tcp({ listenOpts: { noDelay: true }, dialOpts })],
-      connectionEncrypters: [secured, clientEntrance(secured)],
+      connectionEncrypters: [namingBulk(secured), clientEntrance(secured)],
       streamMuxers: [
         yamux({
           // Frame channels send their own pings.
@@ -89,6 +97,7 @@ export async function createHost(options: HostOptions): Promise<Host> {
           maxOutboundStreams: STREAMS_MAX,
           streamOptions: { maxStreamWindowSize: STREAM_WINDOW_BYTES_MAX },
         }),
+        () => bulkMuxer,
       ],
       connectionManager: {
         // All peers of a local mesh share one host name: the defaults (5 and 10) make its dials fail.
@@ -109,6 +118,7 @@ export async function createHost(options: HostOptions): Promise<Host> {
         identify: identify(),
         pubsub: gossip(),
         listeners: ({ transportManager }) => ({ addresses: () => transportManager.getAddrs() }),
+        internals: (components: Internals) => () => components,
       },
     })
     await host.start()
