@@ -21,18 +21,44 @@ export function withDeadline(
   timeoutMs: number,
   signal?: AbortSignal,
 ): AbortSignal & Disposable {
+  return withTimer(what, 'did not finish in', timeoutMs, signal)
+}
+
+export interface StallTimeout extends AbortSignal, Disposable {
+  /** Restarts the timeout. */
+  readonly onProgress: () => void
+}
+
+/** As `withDeadline`, for transfers: they may take any time, as long as `onProgress` is called. */
+export function withStallTimeout(what: string, timeoutMs: number, signal?: AbortSignal): StallTimeout {
+  return withTimer(what, 'made no progress for', timeoutMs, signal)
+}
+
+/** The same chunks. Each counts as progress. */
+export async function* withProgress<T>(
+  source: AsyncIterable<T>,
+  onProgress: () => void,
+): AsyncGenerator<T, undefined> {
+  for await (const chunk of source) {
+    onProgress()
+    yield chunk
+  }
+}
+
+function withTimer(what: string, failure: string, timeoutMs: number, signal?: AbortSignal): StallTimeout {
   const controller = new AbortController()
   const onAbort = (): void => controller.abort(signal?.reason)
-  const timer = setTimeout(() => {
-    controller.abort(
-      new ShoalError('TIMEOUT', { what, timeoutMs }, `${what} did not finish in ${timeoutMs} ms`),
-    )
+  let timer: NodeJS.Timeout | undefined = setTimeout(() => {
+    timer = undefined
+    controller.abort(new ShoalError('TIMEOUT', { what, timeoutMs }, `${what} ${failure} ${timeoutMs} ms`))
   }, timerMs(timeoutMs))
   if (signal?.aborted === true) onAbort()
   else signal?.addEventListener('abort', onAbort, { once: true })
   return Object.assign(controller.signal, {
+    onProgress: () => void timer?.refresh(),
     [Symbol.dispose]() {
       clearTimeout(timer)
+      timer = undefined
       signal?.removeEventListener('abort', onAbort)
     },
   })

@@ -3,7 +3,15 @@ import type { BodyClass } from '../../../base/index.ts'
 import { BODY_BUDGETS, BODY_WINDOW_BYTES, BODY_WINDOW_BYTES_MIN } from '../config.ts'
 import type { BodyBudgetLimits } from '../config.ts'
 
+/** Of one body, by the monotonic clock. Its receiver keeps it up to date. */
+export interface BodyActivity {
+  readonly openedMs: number
+  /** When it was last read, or moved up in the queue of its connection. */
+  readonly movedMs: number
+}
+
 interface Ticket {
+  activity: BodyActivity | undefined
   windowBytes: number
   onAdmit: (windowBytes: number) => void
 }
@@ -18,6 +26,8 @@ export class BodyBudget {
   readonly #admitted = new Set<Ticket>()
   readonly #waiting = new Set<Ticket>()
   #grantedBytes = 0
+  /** Of the body that ended last. Short bodies come and go between two looks. */
+  #released: BodyActivity | undefined
 
   /** @throws when the minimum windows of `bodiesMax` bodies do not fit in `bytesMax`. */
   constructor(limits: BodyBudgetLimits) {
@@ -37,16 +47,24 @@ export class BodyBudget {
    * Asks for a window. `onAdmit` may be called at once.
    * @returns a function that gives the window, or the place in the queue, back; it may be called twice
    */
-  admit(onAdmit: (windowBytes: number) => void): () => void {
-    const ticket: Ticket = { windowBytes: 0, onAdmit }
+  admit(onAdmit: (windowBytes: number) => void, activity?: BodyActivity): () => void {
+    const ticket: Ticket = { activity, windowBytes: 0, onAdmit }
     this.#waiting.add(ticket)
     this.#admitWaiting()
     return () => {
       if (this.#waiting.delete(ticket)) return
       if (!this.#admitted.delete(ticket)) return
+      this.#released = activity
       this.#grantedBytes -= ticket.windowBytes
       this.#admitWaiting()
     }
+  }
+
+  /** True when a body that is no newer than `openedByMs` has moved since `sinceMs`. */
+  hasMoved({ sinceMs, openedByMs }: { sinceMs: number; openedByMs: number }): boolean {
+    const counts = (activity: BodyActivity | undefined): boolean =>
+      activity !== undefined && activity.movedMs > sinceMs && activity.openedMs <= openedByMs
+    return counts(this.#released) || this.#admitted.values().some(({ activity }) => counts(activity))
   }
 
   #admitWaiting(): void {

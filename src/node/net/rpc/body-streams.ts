@@ -2,13 +2,10 @@ import { bodyOf, WholeBody } from '../../../base/index.ts'
 import type { BodyClass } from '../../../base/index.ts'
 import type { BodyBudget } from './body-budget.ts'
 import type { ChannelLimits } from '../config.ts'
-import { encodeCredit } from './frame-codec.ts'
 import type { FrameWriter } from './frame-writer.ts'
-import { InboundBody } from './inbound-body.ts'
+import { IncomingBodies, type IncomingBody, type IncomingBodyOptions } from './incoming-bodies.ts'
 import { OutboundBody } from './outbound-body.ts'
 import type { BodyCarrier } from './outbound-body.ts'
-import { violation } from './refusals.ts'
-import { keepable } from './tls-records.ts'
 
 export type BodyBudgets = Record<BodyClass, BodyBudget>
 
@@ -20,21 +17,16 @@ export interface BodyStreamsOptions {
   limits: ChannelLimits
 }
 
-/** A body that the remote sends, and how much of it the remote may still send. */
-export interface IncomingBody {
-  readonly body: InboundBody
-  /** @throws BAD_MESSAGE when the remote sends more than it may. */
-  push(bytes: Uint8Array): void
-}
-
 const NO_BODY = bodyOf()
 
 /** Makes the two ends of bodies on a channel. */
 export class BodyStreams {
   readonly #options: BodyStreamsOptions
+  readonly #incoming: IncomingBodies
 
   constructor(options: BodyStreamsOptions) {
     this.#options = options
+    this.#incoming = new IncomingBodies(options)
   }
 
   /** The chunks of a body that is at hand and small enough to ride with its head. */
@@ -57,46 +49,8 @@ export class BodyStreams {
     return body
   }
 
-  /**
-   * The remote has no credit until the class's budget admits the body.
-   * @param onCancel tells the remote that its bytes are not wanted any further.
-   */
-  receive(id: number, what: string, bodyClass: BodyClass, onCancel: () => void): IncomingBody {
-    const { writer, limits, budgets } = this.#options
-    let windowBytes = 0
-    let creditBytes = 0
-    let takenBytes = 0
-    const grant = (bytes: number): void => {
-      creditBytes += bytes
-      writer.control(encodeCredit(id, bytes))
-    }
-    let release = (): void => {}
-    const body = new InboundBody({
-      what,
-      idleTimeoutMs: limits.bodyIdleTimeoutMs,
-      onTake: bytes => {
-        takenBytes += bytes
-        // Credit is given back a quarter of the window at a time: that takes few frames, and the sender never has to
-        // wait.
-        if (takenBytes < windowBytes / 4 || !body.open) return
-        grant(takenBytes)
-        takenBytes = 0
-      },
-      onCancel,
-      onSettled: () => release(),
-    })
-    release = budgets[bodyClass].admit(bytes => {
-      windowBytes = bytes
-      grant(bytes)
-    })
-    return {
-      body,
-      push: bytes => {
-        if (bytes.byteLength > creditBytes) throw violation('more bytes of a body than it has credit')
-        creditBytes -= bytes.byteLength
-        body.push(keepable(bytes))
-      },
-    }
+  receive(id: number, options: IncomingBodyOptions): IncomingBody {
+    return this.#incoming.receive(id, options)
   }
 }
 

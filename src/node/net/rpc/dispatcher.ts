@@ -13,6 +13,8 @@ export interface RawRequest {
   fromClient: boolean
   body: AsyncIterable<Uint8Array>
   signal: AbortSignal
+  /** Undefined for one-way messages. */
+  onProgress?: () => void
 }
 
 export interface RawAnswer {
@@ -78,6 +80,7 @@ export class Dispatcher {
           fromClient: request.fromClient,
           head,
           body: request.body,
+          onProgress: request.onProgress ?? ignore,
           // A getter, because the channel makes a signal only for handlers that look at it.
           get signal() {
             return request.signal
@@ -126,6 +129,8 @@ export class Dispatcher {
     }
   }
 }
+
+function ignore(): void {}
 
 async function runWatched(entry: Entry, request: RawRequest, watch: RequestWatch): Promise<RawAnswer> {
   try {

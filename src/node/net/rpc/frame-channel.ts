@@ -137,13 +137,22 @@ export class FrameChannel {
     const onBegin = (): void => this.#watch.begin()
     const { requestsMax, headBytesMax } = limits
     const firstId = options.dialler ? 1 : 2
-    this.#outbound = new OutboundRequests({ writer, bodies, remote, firstId, requestsMax, onBegin })
+    this.#outbound = new OutboundRequests({
+      writer,
+      bodies,
+      remote,
+      firstId,
+      requestsMax,
+      onBegin,
+      receivedBytes: () => this.receivedBytes,
+    })
     this.#inbound = new InboundRequests({
       writer,
       bodies,
       remote,
       requestsMax,
       headBytesMax,
+      progressIntervalMs: limits.progressIntervalMs,
       classOf: type => options.classOf(type),
       onRequest: request => options.onRequest(request),
       onBegin,

@@ -50,6 +50,16 @@ export class InboundBody implements AsyncIterable<Uint8Array>, AsyncIterator<Uin
     return this.#state === 'open'
   }
 
+  /** True while the reader waits for the sender. */
+  get isAwaited(): boolean {
+    return this.#waiting !== undefined
+  }
+
+  /** The exchange makes progress, although no chunk is taken. */
+  restartTimeout(): void {
+    if (!this.#settled) this.#idle.refresh()
+  }
+
   push(chunk: Uint8Array): void {
     if (this.#state !== 'open') return
     this.#chunks.push(chunk)
@@ -130,7 +140,7 @@ export class InboundBody implements AsyncIterable<Uint8Array>, AsyncIterator<Uin
     const chunks = this.#chunks.splice(0, count)
     if (this.#chunks.length === 0 && this.#state === 'ended') this.#settle()
     this.#queuedBytes -= bytes
-    if (!this.#settled) this.#idle.refresh()
+    this.restartTimeout()
     this.#options.onTake(bytes)
     return chunks.length === 1 ? chunks[0]! : joined(chunks, bytes)
   }

@@ -1,11 +1,13 @@
 import { ShoalError } from '../../../base/index.ts'
 import type { BodyClass } from '../../../base/index.ts'
 import { discard, inlineBody } from './body-streams.ts'
-import type { BodyStreams, IncomingBody } from './body-streams.ts'
+import type { BodyStreams } from './body-streams.ts'
+import { ECHO } from './call-timer.ts'
 import type { RawAnswer } from './dispatcher.ts'
-import { encodeFrame, encodeReply, FRAME } from './frame-codec.ts'
+import { encodeCredit, encodeFrame, encodeReply, FRAME } from './frame-codec.ts'
 import type { FrameMessage } from './frame-codec.ts'
 import type { FrameWriter } from './frame-writer.ts'
+import type { IncomingBody } from './incoming-bodies.ts'
 import type { OutboundBody } from './outbound-body.ts'
 import { busy, tooLarge, violation } from './refusals.ts'
 import { encodeError } from './wire-error.ts'
@@ -15,6 +17,7 @@ export interface ChannelRequest {
   head: Uint8Array
   body: AsyncIterable<Uint8Array>
   readonly signal: AbortSignal
+  onProgress: () => void
 }
 
 export interface InboundRequestsOptions {
@@ -26,6 +29,8 @@ export interface InboundRequestsOptions {
   requestsMax: number
   /** Bytes of an answer's head. For a longer one the caller gets an error. */
   headBytesMax: number
+  /** The caller hears of a handler's progress at most this often. */
+  progressIntervalMs: number
   /** The class of bodies in requests of a type, and in their replies. */
   classOf(type: string): BodyClass
   onRequest(request: ChannelRequest): Promise<RawAnswer>
@@ -38,6 +43,8 @@ interface Served {
   controller: AbortController | undefined
   /** The reason for which the request was aborted, also when no handler has asked for a signal. */
   aborted: ShoalError | undefined
+  /** When the caller was last told of the handler's progress. */
+  toldMs: number
   requestBody?: IncomingBody
   replyBody?: OutboundBody
 }
@@ -75,21 +82,26 @@ export class InboundRequests {
       what: `${message.type} from ${remote}`,
       controller: undefined,
       aborted: undefined,
+      toldMs: -Infinity,
     }
     this.#served.set(id, served)
+    if (message.type === ECHO) return this.#answer(id, served, { head: new Uint8Array() })
     onBegin()
     let body: AsyncIterable<Uint8Array> = inlineBody(message.inline)
     if (message.bodyFollows) {
-      const bodyClass = this.#options.classOf(message.type)
-      served.requestBody = bodies.receive(id, `the body of ${served.what}`, bodyClass, () =>
-        writer.control(encodeFrame(FRAME.cancel, id)),
-      )
+      served.requestBody = bodies.receive(id, {
+        what: `the body of ${served.what}`,
+        bodyClass: this.#options.classOf(message.type),
+        isReadInTurn: false,
+        onCancel: () => writer.control(encodeFrame(FRAME.cancel, id)),
+      })
       body = served.requestBody.body
     }
     this.#handle(id, served, {
       type: message.type,
       head: message.head,
       body,
+      onProgress: () => this.#onProgress(id, served),
       // A getter, because most handlers never ask for a signal, and making one costs time.
       get signal() {
         served.controller ??= new AbortController()
@@ -135,6 +147,15 @@ export class InboundRequests {
         this.#answerError(id, served, error)
       },
     )
+  }
+
+  #onProgress(id: number, served: Served): void {
+    const { writer, progressIntervalMs } = this.#options
+    const nowMs = performance.now()
+    if (nowMs - served.toldMs < progressIntervalMs || this.#served.get(id) !== served) return
+    served.toldMs = nowMs
+    served.requestBody?.body.restartTimeout()
+    writer.control(encodeCredit(id, 0))
   }
 
   #answer(id: number, served: Served, answer: RawAnswer): void {

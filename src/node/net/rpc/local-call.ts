@@ -1,5 +1,6 @@
-import { bodyOf, fromWire, ShoalError, toWire, withDeadline } from '../../../base/index.ts'
+import { bodyOf, fromWire, ShoalError, toWire, WholeBody, withStallTimeout } from '../../../base/index.ts'
 import type { CallOptions, PeerId } from '../../../base/index.ts'
+import { CHANNEL_LIMITS } from '../config.ts'
 import type { Dispatcher } from './dispatcher.ts'
 import type { ChannelReply } from './outbound-requests.ts'
 import type { InboundBody } from './inbound-body.ts'
@@ -25,21 +26,32 @@ export interface LocalCall {
 export async function localCall(call: LocalCall): Promise<ChannelReply> {
   const { options, windowBytes, bodyIdleTimeoutMs } = call
   const what = `${call.type} to ${call.to}`
-  using deadline = withDeadline(what, options.timeoutMs ?? 10_000, options.signal)
+  using deadline = withStallTimeout(what, options.timeoutMs ?? 10_000, options.signal)
   const refused = abortReason(deadline, what)
   if (refused !== undefined) throw refused
   // Made only when it is needed: an error with its stack costs more than the rest of a local call.
   const cancelled = (): ShoalError => new ShoalError('CANCELLED', { what: `${call.type} from ${call.from}` })
   const handler = new AbortController()
   const answer = Promise.withResolvers<ChannelReply>()
+  const onProgress = (): void => {
+    deadline.onProgress()
+    request?.restartTimeout()
+    replyBody?.restartTimeout()
+    options.onProgress?.()
+  }
+  // As on the wire, a small body that is at hand arrives whole.
+  const isInline =
+    options.body instanceof WholeBody && options.body.sizeBytes <= CHANNEL_LIMITS.inlineBodyBytesMax
   const request =
-    options.body &&
-    pipedBody({
-      what: `the body of ${what}`,
-      source: options.body,
-      windowBytes,
-      idleTimeoutMs: bodyIdleTimeoutMs,
-    })
+    isInline || options.body === undefined
+      ? undefined
+      : pipedBody({
+          what: `the body of ${what}`,
+          source: options.body,
+          windowBytes,
+          idleTimeoutMs: bodyIdleTimeoutMs,
+          onProgress,
+        })
   let replyBody: InboundBody | undefined
   let settled = false
   const settle = (): void => {
@@ -71,8 +83,9 @@ export async function localCall(call: LocalCall): Promise<ChannelReply> {
       head: call.head,
       from: call.from,
       fromClient: call.fromClient,
-      body: request ?? bodyOf(),
+      body: request ?? options.body ?? bodyOf(),
       signal: handler.signal,
+      onProgress,
     })
     const source = raw.body
     if (source === undefined) return answer.resolve({ head: raw.head, body: bodyOf() })
@@ -81,6 +94,7 @@ export async function localCall(call: LocalCall): Promise<ChannelReply> {
       source,
       windowBytes,
       idleTimeoutMs: bodyIdleTimeoutMs,
+      onProgress: options.onProgress,
       onCancel: () => handler.abort(cancelled()),
       onSettled: settle,
     })

@@ -43,6 +43,7 @@ export class OutboundBody {
     this.#run().catch((error: unknown) => this.#give(error))
   }
 
+  /** Also 0 bytes restart the timeout: the remote makes progress. */
   grant(bytes: number): void {
     this.#creditBytes += bytes
     this.#onCredit?.()

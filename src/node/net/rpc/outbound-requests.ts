@@ -1,19 +1,22 @@
-import { ShoalError, timerMs } from '../../../base/index.ts'
+import { ShoalError } from '../../../base/index.ts'
 import type { BodyClass } from '../../../base/index.ts'
 import { inlineBody } from './body-streams.ts'
-import type { BodyStreams, IncomingBody } from './body-streams.ts'
+import type { BodyStreams } from './body-streams.ts'
+import { CallTimer, ECHO, type TimedLink } from './call-timer.ts'
 import { encodeFrame, encodeRequest, FRAME } from './frame-codec.ts'
 import type { FrameMessage } from './frame-codec.ts'
 import type { FrameWriter } from './frame-writer.ts'
+import type { IncomingBody } from './incoming-bodies.ts'
 import type { OutboundBody } from './outbound-body.ts'
 import { abortReason, busy, violation } from './refusals.ts'
 
 export interface ChannelCallOptions {
   bodyClass: BodyClass
-  /** Until the reply's head. */
+  /** How long the call may make no progress before the reply's head. */
   timeoutMs: number
   body?: AsyncIterable<Uint8Array> | undefined
   signal?: AbortSignal | undefined
+  onProgress?: (() => void) | undefined
 }
 
 export interface ChannelReply {
@@ -30,6 +33,8 @@ export interface OutboundRequestsOptions {
   firstId: 1 | 2
   /** Calls under way; more reject with BUSY. */
   requestsMax: number
+  /** All bytes that have come from the remote. */
+  receivedBytes: () => number
   /** Called when a call begins. */
   onBegin: () => void
 }
@@ -41,7 +46,8 @@ interface Asked {
   waiting: boolean
   resolve(reply: ChannelReply): void
   reject(error: Error): void
-  timer: NodeJS.Timeout
+  timer: CallTimer
+  onProgress: (() => void) | undefined
   unlisten: () => void
   /** Sends the request. It waits in the writer's queue while the remote takes no more. */
   write: () => void
@@ -56,11 +62,21 @@ const ID_MAX = 0xffff_fffd
 export class OutboundRequests {
   readonly #options: OutboundRequestsOptions
   readonly #asked = new Map<number, Asked>()
+  readonly #link: TimedLink
   #nextId: number
+  /** The echo that is out, who waits for it, and who waits for the next one. */
+  #echo: { id: number; waiting: (() => void)[]; next: (() => void)[] } | undefined
 
   constructor(options: OutboundRequestsOptions) {
     this.#options = options
     this.#nextId = options.firstId
+    this.#link = {
+      receivedBytes: options.receivedBytes,
+      echo: onEcho => {
+        if (this.#echo === undefined) this.#sendEcho([onEcho])
+        else this.#echo.next.push(onEcho)
+      },
+    }
   }
 
   get size(): number {
@@ -71,7 +87,7 @@ export class OutboundRequests {
     return new Promise((resolve, reject) => {
       const { remote, requestsMax, writer, onBegin } = this.#options
       if (this.#asked.size >= requestsMax) return reject(busy(`calls to ${remote}`, requestsMax))
-      const { signal, timeoutMs } = options
+      const { signal, timeoutMs, onProgress } = options
       const refusal = abortReason(signal, type)
       if (refusal !== undefined) return reject(refusal)
       const id = this.#takeId()
@@ -85,9 +101,15 @@ export class OutboundRequests {
         waiting: true,
         resolve,
         reject,
-        timer: setTimeout(() => {
-          giveUp(new ShoalError('TIMEOUT', { what, timeoutMs }, `${what} got no reply in ${timeoutMs} ms`))
-        }, timerMs(timeoutMs)),
+        timer: new CallTimer({
+          timeoutMs,
+          link: this.#link,
+          onQueued: () => onProgress?.(),
+          onTimeout: () => {
+            giveUp(new ShoalError('TIMEOUT', { what, timeoutMs }, `${what} got no reply in ${timeoutMs} ms`))
+          },
+        }),
+        onProgress,
         unlisten: () => signal?.removeEventListener('abort', onAbort),
         write: () => {
           if (this.#asked.get(id) === asked) this.#write(id, asked, type, head, options.body)
@@ -108,19 +130,22 @@ export class OutboundRequests {
 
   onReply(id: number, message: FrameMessage): void {
     const asked = this.#asked.get(id)
-    if (asked === undefined) return
+    if (asked === undefined) return this.#onEcho(id)
     if (!asked.waiting) throw violation('a second reply to one request')
     asked.waiting = false
-    clearTimeout(asked.timer)
+    asked.timer.stop()
     if (!message.bodyFollows) {
       this.#finish(id, asked)
       asked.resolve({ head: message.head, body: inlineBody(message.inline) })
       return
     }
-    const what = `the body of the reply to ${asked.what}`
-    asked.replyBody = this.#options.bodies.receive(id, what, asked.bodyClass, () =>
-      this.#giveUp(id, new ShoalError('CANCELLED', { what: asked.what })),
-    )
+    asked.replyBody = this.#options.bodies.receive(id, {
+      what: `the body of the reply to ${asked.what}`,
+      bodyClass: asked.bodyClass,
+      isReadInTurn: true,
+      onCancel: () => this.#giveUp(id, new ShoalError('CANCELLED', { what: asked.what })),
+      onProgress: asked.onProgress,
+    })
     asked.resolve({ head: message.head, body: asked.replyBody.body })
   }
 
@@ -138,16 +163,43 @@ export class OutboundRequests {
 
   onError(id: number, error: ShoalError): void {
     const asked = this.#asked.get(id)
-    if (asked !== undefined) this.#fail(id, asked, error)
+    // A peer of 0.2.0 answers an echo with UNKNOWN_MESSAGE, which serves as well.
+    if (asked === undefined) this.#onEcho(id)
+    else this.#fail(id, asked, error)
   }
 
+  /** Any credit, also of 0 bytes, says that the remote makes progress with the call. */
   onCredit(id: number, bytes: number): void {
-    this.#asked.get(id)?.requestBody?.grant(bytes)
+    const asked = this.#asked.get(id)
+    if (asked === undefined) return
+    asked.requestBody?.grant(bytes)
+    if (asked.waiting) asked.timer.restart()
+    else asked.replyBody?.body.restartTimeout()
+    asked.onProgress?.()
   }
 
   /** The remote needs no more of the request's body. Its reply may still come. */
   onCancel(id: number): void {
     this.#asked.get(id)?.requestBody?.stop()
+  }
+
+  // ---- echoes: one at a time, for all calls that want one ----
+
+  #sendEcho(waiting: (() => void)[]): void {
+    const { writer } = this.#options
+    const id = this.#takeId()
+    this.#echo = { id, waiting, next: [] }
+    writer.whenWritable(() =>
+      writer.write(encodeRequest(FRAME.request, id, ECHO, new Uint8Array(), [], false)),
+    )
+  }
+
+  #onEcho(id: number): void {
+    if (this.#echo?.id !== id) return
+    const { waiting, next } = this.#echo
+    this.#echo = undefined
+    if (next.length > 0) this.#sendEcho(next)
+    for (const onEcho of waiting) onEcho()
   }
 
   // ---- one request ----
@@ -192,7 +244,7 @@ export class OutboundRequests {
 
   #finish(id: number, asked: Asked): void {
     this.#asked.delete(id)
-    clearTimeout(asked.timer)
+    asked.timer.stop()
     asked.unlisten()
     this.#options.writer.forget(asked.write)
     asked.requestBody?.stop()

@@ -8,6 +8,8 @@ export interface PipedBodyOptions {
   /** Bytes pulled ahead of the reader. */
   windowBytes: number
   idleTimeoutMs: number
+  /** Called when the reader has taken bytes. */
+  onProgress?: (() => void) | undefined
   /** Called when the reader gave up, or the idle limit has passed. */
   onCancel?(): void
   /** Called when no chunk is held any more, however the body ended. */
@@ -27,6 +29,7 @@ export function pipedBody(options: PipedBodyOptions): InboundBody {
     idleTimeoutMs: options.idleTimeoutMs,
     onTake: bytes => {
       queuedBytes -= bytes
+      options.onProgress?.()
       wake?.()
     },
     onCancel: () => options.onCancel?.(),
