@@ -5,7 +5,6 @@ import {
   raceAbort,
   ShoalError,
   sleep,
-  withDeadline,
   type AbortOptions,
   type Clock,
   type ErrorCode,
@@ -36,7 +35,9 @@ export interface LeaderView {
 }
 
 export interface LeaderCallOptions extends AbortOptions {
-  body?: Uint8Array
+  /** Each try iterates it from its beginning. */
+  body?: Uint8Array | AsyncIterable<Uint8Array>
+  onProgress?: () => void
   /** How long to look for a leader before NO_QUORUM. @default LEADER_CALL.quorumWaitMs */
   waitMs?: number
   /**
@@ -69,7 +70,7 @@ export class LeaderCaller {
     head: Request,
     options: LeaderCallOptions = {},
   ): Promise<Reply> {
-    const untilMs = this.#clock.nowMs() + (options.waitMs ?? LEADER_CALL.quorumWaitMs)
+    let untilMs = this.#clock.nowMs() + (options.waitMs ?? LEADER_CALL.quorumWaitMs)
     let pauseMs: number = LEADER_CALL.retryMinMs
     let hint: PeerId | undefined
     let cause: unknown
@@ -88,9 +89,17 @@ export class LeaderCaller {
       // The leader fell silent and nobody leads yet. The caller should hear of it now.
       const isLost = (): boolean => leader === known && this.#view.leader() === undefined
       if (leader !== undefined) {
+        let movedMs = this.#clock.nowMs()
         try {
           return await this.#try(leader, type, head, {
             ...options,
+            // The time in which bytes move is no time without a leader.
+            onProgress: () => {
+              const nowMs = this.#clock.nowMs()
+              untilMs += nowMs - movedMs
+              movedMs = nowMs
+              options.onProgress?.()
+            },
             isGone: () => isSuperseded() || isLost(),
             guessMs:
               leader === known ? undefined : Math.max(untilMs - this.#clock.nowMs(), LEADER_CALL.retryMinMs),
@@ -146,7 +155,6 @@ export class LeaderCaller {
       guessMs: number | undefined
     },
   ): Promise<Reply> {
-    using deadline = withDeadline(`${type.name} at the leader`, LEADER_CALL.tryTimeoutMs, options.signal)
     const superseded = new AbortController()
     const unwatch = this.#view.onLeader?.(() => {
       if (!options.isGone()) return
@@ -165,14 +173,18 @@ export class LeaderCaller {
               }),
             )
           }, options.guessMs)
-    const signal = AbortSignal.any([deadline, superseded.signal])
+    const signal = AbortSignal.any([superseded.signal, ...(options.signal ? [options.signal] : [])])
     const { body } = options
     try {
       const reply = await raceAbort(
         this.#transport.call(leader, type, head, {
           signal,
           timeoutMs: LEADER_CALL.tryTimeoutMs,
-          ...(body === undefined ? {} : { body: bodyOf(body) }),
+          onProgress: () => {
+            guess?.refresh()
+            options.onProgress?.()
+          },
+          ...(body === undefined ? {} : { body: body instanceof Uint8Array ? bodyOf(body) : body }),
         }),
         signal,
       )

@@ -1,7 +1,7 @@
 import {
   asPeerId,
-  collect,
   ShoalError,
+  WholeBody,
   type MessageType,
   type PeerId,
   type Transport,
@@ -72,19 +72,19 @@ export class Relay {
   }
 
   start(): void {
-    this.#transport.handle(relayToLeader, async ({ head, body, signal }) => {
+    this.#transport.handle(relayToLeader, async ({ head, body, signal, onProgress }) => {
       const type = lookUp(TO_LEADER, head.type)
-      const bytes = await collect(body, JOBS.planBytesMax)
-      return { head: await this.#leader.call(type, head.head, { signal, body: bytes }) }
+      const options = { signal, onProgress, body: replayable(body, JOBS.planBytesMax) }
+      return { head: await this.#leader.call(type, head.head, options) }
     })
-    this.#transport.handle(relayToPeer, async ({ head, signal }) => {
+    this.#transport.handle(relayToPeer, async ({ head, signal, onProgress }) => {
       const type = lookUp(TO_PEER, head.type)
-      const reply = await this.#transport.call(asPeerId(head.peer), type, head.head, { signal })
+      const reply = await this.#transport.call(asPeerId(head.peer), type, head.head, { signal, onProgress })
       return { head: { head: reply.head }, body: reply.body }
     })
-    this.#transport.handle(relayToClient, async ({ head, signal }) => {
+    this.#transport.handle(relayToClient, async ({ head, signal, onProgress }) => {
       const type = lookUp(TO_CLIENT, head.type)
-      const reply = await this.#transport.call(asPeerId(head.client), type, head.head, { signal })
+      const reply = await this.#transport.call(asPeerId(head.client), type, head.head, { signal, onProgress })
       return { head: reply.head }
     })
   }
@@ -98,6 +98,27 @@ export class Relay {
       head,
     })
     return type.reply.parse(reply.head.head)
+  }
+}
+
+/**
+ * Passes a body on while it arrives, and keeps it, so that the next leader can have it from its beginning.
+ * Reading throws TOO_LARGE past the limit.
+ */
+function replayable(body: AsyncIterable<Uint8Array>, limitBytes: number): AsyncIterable<Uint8Array> {
+  if (body instanceof WholeBody) return body
+  const source = body[Symbol.asyncIterator]()
+  const steps: Promise<IteratorResult<Uint8Array>>[] = []
+  return {
+    async *[Symbol.asyncIterator]() {
+      for (let at = 0, bytes = 0; ; at++) {
+        const step = await (steps[at] ??= source.next())
+        if (step.done === true) return
+        bytes += step.value.byteLength
+        if (bytes > limitBytes) throw new ShoalError('TOO_LARGE', { what: 'request body', bytes, limitBytes })
+        yield step.value
+      }
+    },
   }
 }
 

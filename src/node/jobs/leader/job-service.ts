@@ -65,14 +65,8 @@ export class JobService {
   start(): void {
     const transport = this.#transport
     transport.handle(submitJob, async ({ head, body }) => {
-      this.#required()
-      const hash = createHash('sha256')
-      const plan = await collect(hashed(body, hash), JOBS.planBytesMax)
-      if (hash.digest('hex') !== head.planHash) {
-        throw new ShoalError('PLAN_INVALID', {
-          reason: 'the plan that arrived is not the plan that was sent',
-        })
-      }
+      const known = this.#required().jobs.get(head.jobId)
+      const plan = known?.planHash === head.planHash ? known.planBytes : await readPlan(body, head.planHash)
       await this.#required().executors.readyFor(plan)
       const warnings = await this.#required().checkPackages(head)
       const leader = this.#required()
@@ -162,6 +156,14 @@ export class JobService {
     const hint = this.#notLeader()
     throw new ShoalError('NOT_LEADER', hint, `this peer does not lead (term ${hint.term})`)
   }
+}
+
+/** @throws PLAN_INVALID, also for the empty body of a requester that only offers the hash */
+async function readPlan(body: AsyncIterable<Uint8Array>, planHash: string): Promise<Uint8Array> {
+  const hash = createHash('sha256')
+  const plan = await collect(hashed(body, hash), JOBS.planBytesMax)
+  if (hash.digest('hex') === planHash) return plan
+  throw new ShoalError('PLAN_INVALID', { reason: 'the plan that arrived is not the plan that was sent' })
 }
 
 /** Hashes a plan piece by piece as it arrives. Hashing a large one at once would hold up heartbeats. */

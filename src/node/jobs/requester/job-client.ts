@@ -1,6 +1,7 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { crc32 } from 'node:zlib'
 import { pipe } from 'it-pipe'
+import type { z } from 'zod'
 import {
   asPeerId,
   collect,
@@ -20,6 +21,7 @@ import {
   encodePlan,
   fetchResult,
   JOB_EVENT_VERSION,
+  JOBS,
   jobUpdate,
   listKept,
   partialOf,
@@ -45,6 +47,7 @@ import {
 import { CLOSED_TOO_EARLY } from '../../access/closable-access.ts'
 import { JOB_CLIENT } from '../../config.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
+import { InTurn } from './in-turn.ts'
 import { JobCloser } from './job-closer.ts'
 import { OutputClient } from './output-client.ts'
 import type { ProgramEnvironment } from './program-environment.ts'
@@ -71,6 +74,10 @@ interface OpenJob {
   isSmall: boolean
   /** Highest term of a leader that took the job. Messages of earlier leaders are ignored. */
   term: number
+  /** One at a time: a second one would share the link with the first, and slow it down. */
+  submissions: InTurn
+  /** A leader may have the plan. */
+  wasSent: boolean
 }
 
 /** How many connections may break while one sealed result is fetched. Then the leader has it computed again. */
@@ -178,6 +185,8 @@ export class JobClient implements JobRunner {
       progress: undefined,
       isSmall: false,
       term: 0,
+      submissions: new InTurn(() => this.#submit(job)),
+      wasSent: false,
     }
     if (partitions.length === 0) return
     this.#jobs.set(job.jobId, job)
@@ -189,7 +198,7 @@ export class JobClient implements JobRunner {
     let failure: Error | undefined
     let complete = false
     try {
-      await unlessFailed(job, this.#submit(job))
+      await unlessFailed(job, job.submissions.run())
       this.#shared
         .provide(plan.broadcasts ?? [], job.over.signal)
         .catch((error: unknown) => job.failed.abort(error))
@@ -289,27 +298,21 @@ export class JobClient implements JobRunner {
   async #submit(job: OpenJob): Promise<void> {
     await this.#gate.admit(job.planVersion, { signal: job.over.signal })
     const over = this.#closings.take()
-    const { term, warnings, ready } = await this.#access
-      .callLeader(
-        submitJob,
-        {
-          jobId: job.jobId,
-          name: job.name,
-          session: this.session,
-          planHash: job.planHash,
-          requester: this.#access.requester(),
-          accepted: job.results.accepted(),
-          ...(job.packages === undefined ? {} : { packages: job.packages }),
-          ...(job.bundle === undefined ? {} : { bundle: job.bundle }),
-          ...(over.length === 0 ? {} : { over }),
-          ...(job.progress === undefined ? {} : { earlier: earlierProgress(job.progress) }),
-        },
-        { body: job.plan, signal: job.over.signal },
-      )
-      .catch((error: unknown) => {
-        for (const jobId of over) this.#closings.say(jobId)
-        throw error
-      })
+    const { term, warnings, ready } = await this.#sendPlan(job, {
+      jobId: job.jobId,
+      name: job.name,
+      session: this.session,
+      planHash: job.planHash,
+      requester: this.#access.requester(),
+      accepted: job.results.accepted(),
+      ...(job.packages === undefined ? {} : { packages: job.packages }),
+      ...(job.bundle === undefined ? {} : { bundle: job.bundle }),
+      ...(over.length === 0 ? {} : { over }),
+      ...(job.progress === undefined ? {} : { earlier: earlierProgress(job.progress) }),
+    }).catch((error: unknown) => {
+      for (const jobId of over) this.#closings.say(jobId)
+      throw error
+    })
     if (ready !== undefined) {
       const taken = takeResults(job, ready)
       job.isSmall = !taken.includes(false) && job.results.accepted().length === job.partitions
@@ -323,10 +326,27 @@ export class JobClient implements JobRunner {
     }
   }
 
+  /** A large plan that the leader may have is first offered by its hash. */
+  async #sendPlan(
+    job: OpenJob,
+    head: z.infer<typeof submitJob.request>,
+  ): Promise<z.infer<typeof submitJob.reply>> {
+    const { signal } = job.over
+    if (job.wasSent && job.plan.byteLength > JOBS.inlinePlanBytes) {
+      try {
+        return await this.#access.callLeader(submitJob, head, { signal })
+      } catch (error) {
+        if (!hasCode(error, 'PLAN_INVALID')) throw error
+      }
+    }
+    job.wasSent = true
+    return await this.#access.callLeader(submitJob, head, { body: job.plan, signal })
+  }
+
   /** Sends the job to the present leader. The job fails when no leader takes it within the caller's patience. */
   async #tellLeader(job: OpenJob): Promise<void> {
     try {
-      await this.#submit(job)
+      await job.submissions.run()
       await this.#tellLost(job)
     } catch (error) {
       if (!this.#jobs.has(job.jobId)) return
@@ -350,6 +370,8 @@ export class JobClient implements JobRunner {
 
   /** Renews the lease, so that executors keep this session's map outputs and cached partitions for its next job. */
   async #renew(): Promise<void> {
+    // The leader cannot know a job whose plan is on its way.
+    const submitted = new Set(this.#jobs.values().filter(({ submissions }) => submissions.isIdle))
     try {
       const { unknown } = await this.#access.callLeader(renewLease, {
         session: this.session,
@@ -359,7 +381,8 @@ export class JobClient implements JobRunner {
       this.#heardMs = systemClock.nowMs()
       for (const jobId of unknown) {
         const job = this.#jobs.get(jobId)
-        if (job !== undefined && !job.results.complete()) await this.#tellLeader(job)
+        if (job === undefined || !submitted.has(job) || !job.submissions.isIdle) continue
+        if (!job.results.complete()) await this.#tellLeader(job)
       }
       for (const job of this.#jobs.values()) await this.#tellLost(job)
     } catch (error) {

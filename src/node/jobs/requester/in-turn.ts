@@ -1,0 +1,28 @@
+/** Runs one piece of work at a time. All who ask while it runs share one more run after it. */
+export class InTurn {
+  readonly #work: () => Promise<void>
+  #running: Promise<void> | undefined
+  #next: Promise<void> | undefined
+
+  constructor(work: () => Promise<void>) {
+    this.#work = work
+  }
+
+  get isIdle(): boolean {
+    return this.#running === undefined && this.#next === undefined
+  }
+
+  /** Settles as a run that begins after this call. */
+  run(): Promise<void> {
+    if (this.#running === undefined) return this.#next ?? this.#start()
+    const start = (): Promise<void> => this.#start()
+    this.#next ??= this.#running.then(start, start)
+    return this.#next
+  }
+
+  #start(): Promise<void> {
+    this.#next = undefined
+    this.#running = this.#work().finally(() => (this.#running = undefined))
+    return this.#running
+  }
+}
