@@ -153,7 +153,6 @@ class SeedRun {
       trailingEntries: small ? below(random, 10) : 1_000,
       appendEntriesMax: pick(random, [1, 3, 256])!,
       inflightMax: pick(random, [1, 2, 8])!,
-      snapshotTimeoutMs: 3_000,
     }
   }
 

@@ -1,4 +1,4 @@
-import { raceAbort, withDeadline } from '../../base/index.ts'
+import { raceAbort, withStallTimeout } from '../../base/index.ts'
 import type { AbortOptions, ApplyContext, Clock, ShoalError } from '../../base/index.ts'
 import { inSlices } from './in-slices.ts'
 import type { RaftEntry, Snapshot } from '../raft/raft-types.ts'
@@ -42,8 +42,8 @@ export class LogApplier {
   #index: number
   /** Results of the entries applied last, until those that proposed them are told. */
   #results = new Map<number, unknown>()
-  /** Each with the index that it waits for, and with a deadline of its own. */
-  #waiters = new Map<PromiseWithResolvers<void>, number>()
+  /** Each with the index that it waits for, and with a timeout of its own. */
+  #waiters = new Map<PromiseWithResolvers<void>, { wanted: number; onProgress: () => void }>()
 
   constructor({ stateMachine, appliedIndex, clock, signal }: LogApplierInit) {
     this.#stateMachine = stateMachine
@@ -92,12 +92,15 @@ export class LogApplier {
     this.#tellWaiters()
   }
 
-  /** Until that entry is applied here. Rejects with TIMEOUT, CANCELLED, or the reason of `failAll`. */
+  /**
+   * Until that entry is applied here. Rejects with TIMEOUT when this peer does not catch up at all for so long, CANCELLED, or
+   * the reason of `failAll`.
+   */
   async wait(index: number, timeoutMs: number, { signal }: AbortOptions): Promise<void> {
     if (index <= this.#index) return
-    using deadline = withDeadline(`applying log entry ${index}`, timeoutMs, signal)
+    using deadline = withStallTimeout(`applying log entry ${index}`, timeoutMs, signal)
     const waiter = Promise.withResolvers<void>()
-    this.#waiters.set(waiter, index)
+    this.#waiters.set(waiter, { wanted: index, onProgress: deadline.onProgress })
     try {
       await raceAbort(waiter.promise, deadline)
     } finally {
@@ -105,11 +108,19 @@ export class LogApplier {
     }
   }
 
+  /** A snapshot is coming in. */
+  onProgress(): void {
+    for (const { onProgress } of this.#waiters.values()) onProgress()
+  }
+
   failAll(reason: ShoalError): void {
     for (const waiter of this.#waiters.keys()) waiter.reject(reason)
   }
 
   #tellWaiters(): void {
-    for (const [waiter, wanted] of this.#waiters) if (wanted <= this.#index) waiter.resolve()
+    for (const [waiter, { wanted, onProgress }] of this.#waiters) {
+      if (wanted <= this.#index) waiter.resolve()
+      else onProgress()
+    }
   }
 }

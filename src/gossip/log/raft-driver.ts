@@ -144,6 +144,7 @@ export class ReplicatedLog implements AsyncDisposable {
       timeoutMs: this.#raft.snapshotTimeoutMs,
       signal: this.#stopped.signal,
       term: () => this.#machine.term,
+      onProgress: () => this.#applier.onProgress(),
       received: (from, term, snapshot) => {
         this.#step({ type: 'received', from, message: { type: 'snapshot', term, snapshot } })
       },

@@ -1,4 +1,4 @@
-import { ShoalError } from '../../base/index.ts'
+import { ShoalError, withProgress } from '../../base/index.ts'
 import type { Incoming, MeshId, PeerId, Transport } from '../../base/index.ts'
 import type { ReplicatedLogOptions } from '../config.ts'
 import type { LogStore } from '../disk/log-store.ts'
@@ -11,12 +11,14 @@ export interface SnapshotTransferPort {
   store: LogStore
   meshId: MeshId
   limits: ReplicatedLogOptions
-  /** A transfer that takes longer is given up. */
+  /** A transfer that makes no progress for so long is given up. */
   timeoutMs: number
   /** Ends all transfers. */
   signal: AbortSignal
   /** The term of this peer. */
   term(): number
+  /** Called for each chunk that comes in. */
+  onProgress: () => void
   /** A whole snapshot came in from a peer that says it leads in `term`. */
   received(from: PeerId, term: number, snapshot: Snapshot): void
 }
@@ -68,7 +70,8 @@ export class SnapshotTransfer {
     if (this.#receiving) throw new ShoalError('BUSY', { what: 'taking in a snapshot', limit: 1 })
     this.#receiving = true
     try {
-      this.#port.received(from, head.term, { ...snapshot, data: await collect(body, sizeBytes) })
+      const data = await collect(withProgress(body, this.#port.onProgress), sizeBytes)
+      this.#port.received(from, head.term, { ...snapshot, data })
       return {}
     } finally {
       this.#receiving = false

@@ -127,12 +127,7 @@ export class RaftLeader {
   // ---- Timers
 
   ticked(): void {
-    const { nowMs, options } = this.#context
-    for (const progress of this.#progress.values()) {
-      if (progress.state === 'snapshot' && nowMs - progress.snapshotSinceMs >= options.snapshotTimeoutMs) {
-        progress.abandonSnapshot()
-      }
-    }
+    const { nowMs } = this.#context
     if (nowMs >= this.#heartbeatAtMs) this.#sendHeartbeats()
     if (nowMs >= this.#announceAtMs) this.#announce()
   }
@@ -271,10 +266,10 @@ export class RaftLeader {
   }
 
   #sendSnapshot(peer: PeerId, progress: RaftProgress): boolean {
-    const { log, nowMs, out } = this.#context
+    const { log, out } = this.#context
     const { snapshot } = log
     invariant(snapshot !== undefined, 'what is compacted is in a snapshot')
-    progress.becomeSnapshot(snapshot.index, nowMs)
+    progress.becomeSnapshot(snapshot.index)
     out.late({ type: 'send-snapshot', to: peer, term: this.term, snapshot })
     return true
   }

@@ -26,9 +26,8 @@ export class RaftProgress {
   life: LogLife | undefined
   /** The peer has no room on its disk, so it should not lead. */
   unfit = false
-  /** In the state `snapshot`: index of the snapshot, and when sending began. */
+  /** In the state `snapshot`: index of the snapshot. Sending may take any time; the driver reports its end. */
   snapshotIndex = 0
-  snapshotSinceMs = 0
   /** The latest round of heartbeats that the peer answered. */
   #heardRound = 0
   /** The round that was the latest when the peer first refused an append after `match`. */
@@ -130,9 +129,8 @@ export class RaftProgress {
     this.#enter('replicate')
   }
 
-  becomeSnapshot(snapshotIndex: number, nowMs: number): void {
+  becomeSnapshot(snapshotIndex: number): void {
     this.snapshotIndex = snapshotIndex
-    this.snapshotSinceMs = nowMs
     this.#enter('snapshot')
   }
 

@@ -349,7 +349,7 @@ describe('election and log', () => {
     expect(machine.durableIndex).toBe(2)
   })
 
-  test('a peer in no reach gets no snapshot again and again', () => {
+  test('a snapshot is sent again only when its transfer has failed, however long that takes', () => {
     const machine = leaderOfThree({ snapshotEntries: 3, trailingEntries: 0, snapshotTimeoutMs: 5_000 })
     propose(machine, 3)
     machine.step({ type: 'persisted', seq: 3 }, 1_500)
@@ -368,12 +368,13 @@ describe('election and log', () => {
     const first = machine.step({ type: 'received', from: C, message: refusal }, 1_500)
     expect(of(first, 'send-snapshot')).toHaveLength(1)
     const heartbeat: RaftMessage = { type: 'heartbeat-reply', term: 2, round: 1 }
-    for (let nowMs = 1_600; nowMs < 2_600; nowMs += 100) {
+    for (let nowMs = 1_600; nowMs < 12_600; nowMs += 100) {
+      machine.step({ type: 'ticked' }, nowMs)
       const effects = machine.step({ type: 'received', from: C, message: heartbeat }, nowMs)
       expect(of(effects, 'send-snapshot')).toEqual([])
     }
-    machine.step({ type: 'snapshot-sent', to: C, ok: false }, 2_700)
-    const again = machine.step({ type: 'received', from: C, message: heartbeat }, 2_800)
+    machine.step({ type: 'snapshot-sent', to: C, ok: false }, 12_700)
+    const again = machine.step({ type: 'received', from: C, message: heartbeat }, 12_800)
     expect(of(again, 'send-snapshot')).toHaveLength(1)
   })
 })
