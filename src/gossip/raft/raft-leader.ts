@@ -1,6 +1,7 @@
 import type { PeerId } from '../../base/index.ts'
 import { invariant } from '../../base/index.ts'
 import type { RaftContext } from './raft-context.ts'
+import { entrySizeBytes } from './raft-log.ts'
 import { RaftProgress } from './raft-progress.ts'
 import { RaftProposals } from './raft-proposals.ts'
 import { hasMajority, majorityValue, votersDifference } from './raft-quorum.ts'
@@ -250,10 +251,13 @@ export class RaftLeader {
     const prevIndex = progress.next - 1
     const prevTerm = log.termAt(prevIndex)
     if (prevTerm === undefined) return this.#sendSnapshot(peer, progress)
-    const entries = log.slice(progress.next, options.appendEntriesMax, options.appendBytesMax)
+    // Heartbeats queue behind what is in flight. An empty append still finds out whether that was lost.
+    const isFull = progress.inflightBytes >= options.appendBytesMax
+    const entries = isFull ? [] : log.slice(progress.next, options.appendEntriesMax, options.appendBytesMax)
     if (entries.length === 0 && !evenEmpty) return false
     const commit = log.commitIndex
-    progress.sent(entries.length, prevIndex + entries.length)
+    const bytes = entries.reduce((sum, entry) => sum + entrySizeBytes(entry), 0)
+    progress.sent(bytes, prevIndex + entries.length)
     progress.commitTold = commit
     const prev = log.entryAt(prevIndex)
     const time = prev && { prevTimeMs: prev.timeMs }

@@ -33,8 +33,8 @@ export class RaftProgress {
   /** The round that was the latest when the peer first refused an append after `match`. */
   #deniedRound: number | undefined
   #probeSent = false
-  /** Last index of each append in flight, ascending. */
-  #inflight: number[] = []
+  /** The appends in flight, oldest first. */
+  #inflight: { lastIndex: number; bytes: number }[] = []
   readonly #inflightMax: number
 
   constructor(next: number, now: { nowMs: number; awakeMs: number }, inflightMax: number) {
@@ -54,13 +54,17 @@ export class RaftProgress {
     return this.state === 'snapshot' || this.#inflight.length >= this.#inflightMax
   }
 
-  /** An append that ends at `lastIndex` was sent; `count` entries long. */
-  sent(count: number, lastIndex: number): void {
+  get inflightBytes(): number {
+    return this.#inflight.reduce((sum, { bytes }) => sum + bytes, 0)
+  }
+
+  /** An append that ends at `lastIndex` was sent, with so many bytes of entries. */
+  sent(bytes: number, lastIndex: number): void {
     if (this.state === 'probe') {
       this.#probeSent = true
-    } else if (count > 0) {
+    } else if (bytes > 0) {
       this.next = lastIndex + 1
-      this.#inflight.push(lastIndex)
+      this.#inflight.push({ lastIndex, bytes })
     }
   }
 
@@ -72,7 +76,7 @@ export class RaftProgress {
     if (match >= this.match) this.#deniedRound = undefined
     if (news) this.match = match
     this.next = Math.max(this.next, match + 1)
-    while (this.#inflight.length > 0 && this.#inflight[0]! <= match) this.#inflight.shift()
+    while (this.#inflight.length > 0 && this.#inflight[0]!.lastIndex <= match) this.#inflight.shift()
     return news || answersProbe
   }
 
