@@ -5,6 +5,7 @@ import type { Member } from '../../src/gossip/membership/member-table.ts'
 import { Membership } from '../../src/gossip/membership/membership.machine.ts'
 import type { MembershipEvent, MembershipInit } from '../../src/gossip/membership/membership-types.ts'
 import type { MemberInfo, MembershipMessage, MemberUpdate } from '../../src/gossip/messages.ts'
+import { firstAddress } from './fake-addresses.ts'
 import type { MemberChecker } from './member-checker.ts'
 import type { Program, Surroundings } from './world.ts'
 
@@ -40,6 +41,7 @@ export class MemberProgram implements Program {
     )
     init.checker.started(self, this.machine)
     this.step({ type: 'join-requested', peers: init.join })
+    if (around.address() !== firstAddress(self)) this.moved()
   }
 
   tick(): void {
@@ -55,6 +57,10 @@ export class MemberProgram implements Program {
     this.step({ type: state === 'open' ? 'connection-opened' : 'connection-closed', peer })
   }
 
+  moved(): void {
+    this.step({ type: 'addresses-changed', addresses: [this.#around.address()] })
+  }
+
   /** Nothing of membership is on disk. */
   crashed(): void {}
 
@@ -67,7 +73,10 @@ export class MemberProgram implements Program {
     for (const effect of effects) {
       if (effect.type === 'send') this.#around.send(effect.to, { kind: 'direct', message: effect.message })
       else if (effect.type === 'publish') this.#around.gossip({ kind: 'topic', updates: effect.updates })
-      else if (effect.type === 'member-changed') this.#init.onChange?.(effect.change, effect.member)
+      else if (effect.type === 'member-changed') {
+        this.#around.learn(effect.member.peerId, effect.member.addresses)
+        this.#init.onChange?.(effect.change, effect.member)
+      }
     }
   }
 }
@@ -77,5 +86,5 @@ export type MemberPayload =
   | { kind: 'topic'; updates: MemberUpdate[] }
 
 function infoOf(peer: PeerId): MemberInfo {
-  return { name: peer, addresses: [`/memory/${peer}`], labels: { host: `host-${peer}`, zone: '' } }
+  return { name: peer, addresses: [firstAddress(peer)], labels: { host: `host-${peer}`, zone: '' } }
 }

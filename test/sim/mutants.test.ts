@@ -67,12 +67,12 @@ describe('random seeds', () => {
   // With the seed from which on to look, so that the search is short. The others need schedules that chance does not find in so
   // few seeds: that is what the directed ones are for.
   const FOUND_BY_CHANCE: Partial<Record<MutantName, number>> = {
-    'votes twice in a term': 40,
+    'votes twice in a term': 63,
     'forgets its vote in a crash': 1,
     'acknowledges before the disk has it': 1,
     'counts its own entries before its disk has them': 4,
     'changes voters before its own first entry is committed': 42,
-    'answers reads before its own first entry is committed': 2,
+    'answers reads before its own first entry is committed': 11,
   }
   for (const [name, from] of Object.entries(FOUND_BY_CHANCE)) {
     it(`find a peer that ${name}, within 300`, () => {

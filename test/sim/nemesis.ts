@@ -23,12 +23,19 @@ type Act =
   | 'pause'
   | 'resume'
   | 'slow-link'
+  | 'throttle'
+  | 'bulk'
+  | 'move'
   | 'isolate-leader'
   | 'crash-leader'
   | 'pause-leader'
 
 const LOSSY: LinkFaults = { loss: 0.05, duplication: 0.05, slow: 0.1, minMs: 0.5, maxMs: 20, slowMs: 400 }
 const HOSTILE: LinkFaults = { loss: 0.15, duplication: 0.1, slow: 0.2, minMs: 0.5, maxMs: 60, slowMs: 1_500 }
+
+/** 64 kbit/s, at which even the log queues up, to 20 Mbit/s. */
+const BYTES_PER_SECOND = [8_000, 125_000, 2_500_000]
+const BULK_BYTES = 30_000_000
 
 export const PROFILES: readonly Nemesis[] = [
   { name: 'calm', everyMs: 1_000, links: CLEAN_LINK, acts: {} },
@@ -69,6 +76,12 @@ export const PROFILES: readonly Nemesis[] = [
     everyMs: 1_500,
     links: { ...CLEAN_LINK, loss: 0.02, maxMs: 30 },
     acts: { 'isolate-leader': 3, 'crash-leader': 3, 'pause-leader': 3, mend: 4, start: 4, resume: 4 },
+  },
+  {
+    name: 'laptops',
+    everyMs: 1_000,
+    links: { ...CLEAN_LINK, minMs: 2, maxMs: 40 },
+    acts: { throttle: 4, bulk: 4, move: 2, 'one-way': 1, mend: 2, pause: 1, resume: 3, crash: 1, start: 2 },
   },
 ]
 
@@ -117,6 +130,16 @@ function perform(world: World, act: Act, leader: PeerId | undefined): void {
     }
     case 'slow-link':
       if (peers.length > 1) network.setLink(peers[0]!, peers[1]!, { ...HOSTILE, minMs: 200 })
+      break
+    case 'throttle':
+      network.setBandwidth(peers[0]!, pick(random, BYTES_PER_SECOND)!)
+      break
+    case 'bulk':
+      for (const other of peers.slice(1)) network.transfer(peers[0]!, other, random.next() * BULK_BYTES)
+      break
+    case 'move':
+      // One stays. Peers that have all moved need mDNS, which is not simulated.
+      if (peers[0] !== world.peers()[0]) world.move(peers[0]!)
       break
     case 'isolate-leader':
       if (leader !== undefined) network.partition([leader], peers)

@@ -41,6 +41,10 @@ export class PeerProgram implements Program {
     this.raft.connection(peer, state)
   }
 
+  moved(): void {
+    this.members.moved()
+  }
+
   crashed(): void {
     this.raft.crashed()
   }

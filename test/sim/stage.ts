@@ -83,6 +83,8 @@ export class Stage {
         this.#underway.push({ from: self, to, message: (payload as RaftPayload).message })
       },
       gossip: () => {},
+      address: () => name,
+      learn: () => {},
       after: (_delayMs: number, run: () => void) => {
         actor.pending.push(() => {
           if (actor.life === life) run()

@@ -9,6 +9,8 @@ export interface Program {
   tick(nowMs: number): void
   receive(from: PeerId, payload: unknown, nowMs: number): void
   connection(peer: PeerId, state: 'open' | 'closed', nowMs: number): void
+  /** The host has another address now. */
+  moved?(): void
   /** The process was killed: what its disk had not synced may be gone. */
   crashed(): void
 }
@@ -21,6 +23,10 @@ export interface Surroundings {
   nowMs(): number
   /** Its wall clock, which somebody may set forward or back. */
   wallMs(): number
+  /** Where the host is now. */
+  address(): string
+  /** Where another peer may be dialled. */
+  learn(peer: PeerId, addresses: readonly string[]): void
   send(to: PeerId, payload: unknown): void
   /** To everybody who can be reached, by way of others too. */
   gossip(payload: unknown): void
@@ -163,6 +169,14 @@ export class World {
     for (const run of held) if (process.life === life) run()
   }
 
+  /** The host gets another address, as a laptop that wakes in another network. Its connections die without a word. */
+  move(peer: PeerId): void {
+    const process = this.#process(peer)
+    this.network.addresses.move(peer, this.peers())
+    this.trace.add(this.time.nowMs, peer, 'move')
+    this.#whenRunning(process, () => process.program?.moved?.())
+  }
+
   /** Somebody sets the wall clock of one machine; its monotonic clock goes on undisturbed. */
   jumpClock(peer: PeerId, byMs: number): void {
     this.#process(peer).wallJumpMs += byMs
@@ -200,19 +214,21 @@ export class World {
       random: this.random,
       nowMs: () => this.#nowOf(process),
       wallMs: () => this.wallMsOf(self),
+      address: () => this.network.addresses.of(self),
+      learn: (peer, addresses) => this.network.addresses.learn(self, peer, addresses),
       exit: () => {
         if (!dead()) this.crash(self)
       },
       send: (to, payload) => {
         if (!dead() && this.#processes.has(to))
-          this.network.send(self, to, () => this.#deliver(self, to, payload))
+          this.network.send(self, to, () => this.#deliver(self, to, payload), payload)
       },
       gossip: payload => {
         freeze(payload)
         if (dead()) return
         for (const to of this.peers()) {
           if (to !== self)
-            this.network.gossip(self, to, this.running(), () => this.#deliver(self, to, payload))
+            this.network.gossip(self, to, this.running(), () => this.#deliver(self, to, payload), payload)
         }
       },
       after: (delayMs, run) => {
