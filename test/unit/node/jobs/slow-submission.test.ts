@@ -128,8 +128,8 @@ class Scene {
       }
     }
     const call = transport.call.bind(transport)
-    transport.call = (to, type, head, options = {}) =>
-      call(to, type, head, { ...options, ...(options.body && { body: trickled(options.body) }) })
+    transport.call = (to, type, head, options) =>
+      call(to, type, head, { ...options, ...(options?.body && { body: trickled(options.body) }) })
     return transport
   }
 }
