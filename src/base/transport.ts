@@ -29,8 +29,13 @@ export function message<Request, Reply>(
 }
 
 export interface CallOptions extends AbortOptions {
-  /** How long the reply's head may take. A body has its own idle limit. @default 10_000 */
+  /**
+   * How long the call may make no progress before the reply's head. The time restarts while its body moves or its handler
+   * reports progress, and stops while it is queued behind other bytes. A body has its own idle limit. @default 10_000
+   */
   timeoutMs?: number
+  /** Called a few times a second while the call or the body of its reply makes progress, or waits behind bytes that move. */
+  onProgress?: (() => void) | undefined
   /** Bytes that follow the request; pulled only as fast as the remote takes them. */
   body?: AsyncIterable<Uint8Array>
 }
@@ -50,6 +55,8 @@ export interface Incoming<Head> {
   body: AsyncIterable<Uint8Array>
   /** Aborts when the caller cancels or its connection is gone. */
   signal: AbortSignal
+  /** Restarts the caller's timeout. A handler that moves bytes for the request calls it, or passes it to its own calls. */
+  onProgress: () => void
 }
 
 export type Handler<Request, ReplyHead> = (

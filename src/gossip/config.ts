@@ -131,9 +131,12 @@ export interface RaftOptions {
   announceMs: number
   /** Entries of one append. @default 256 */
   appendEntriesMax: number
-  /** Bytes of one append (it holds at least one entry); with its heads it must fit a message head. @default 524_288 */
+  /**
+   * Bytes of one append (it holds at least one entry), and unanswered bytes from which a peer gets no more: heartbeats wait
+   * behind them on a slow link. It must fit a message head. @default 131_072
+   */
   appendBytesMax: number
-  /** Appends without a reply per peer; then the leader waits. Bounds the leader's send memory at 4 MiB a peer. @default 8 */
+  /** Appends without a reply per peer; then the leader waits. @default 8 */
   inflightMax: number
   /** A larger command is refused with TOO_LARGE: bulk belongs in blocks, and one entry must not delay heartbeats. @default 262_144 */
   entryBytesMax: number
@@ -149,7 +152,7 @@ export interface RaftOptions {
   snapshotBytes: number
   /** Entries kept before a snapshot, so that a peer that was away shortly needs no snapshot. @default 1_000 */
   trailingEntries: number
-  /** A snapshot in flight is given up after this. @default 60_000 */
+  /** A snapshot transfer that makes no progress for this long is given up. @default 60_000 */
   snapshotTimeoutMs: number
 }
 
@@ -165,7 +168,7 @@ export const raftDefaults: Readonly<RaftOptions> = {
   earlyElectionMs: 250,
   announceMs: 5_000,
   appendEntriesMax: 256,
-  appendBytesMax: 524_288,
+  appendBytesMax: 131_072,
   inflightMax: 8,
   entryBytesMax: 262_144,
   uncommittedMax: 4_096,

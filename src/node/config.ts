@@ -29,7 +29,7 @@ export const EXECUTOR = {
    * computed.
    */
   keptFetchTimeoutMs: 5_000,
-  /** How long sending a replica of a cached partition may take: some hundred megabytes over a slow network. */
+  /** How long sending a replica of a cached partition may make no progress. */
   copyTimeoutMs: 60_000,
   /** How long a result waits for others of its job that are computed beside it, so that one message offers all… */
   offerGatherMs: 25,
@@ -71,7 +71,7 @@ export const LEADER_CALL = {
   quorumWaitMs: 3_000,
   /** The same while a file is being stored: giving up would throw away what was sent. */
   storingWaitMs: 10_000,
-  /** Timeout of one try. */
+  /** How long one try may make no progress. */
   tryTimeoutMs: 10_000,
 } as const
 
@@ -112,7 +112,7 @@ export const JOB_LEADER = {
   packagesTimeoutMs: 2_000,
   /** Bytes of results in the answer to a submission: well below what a message head may have. */
   answerBytesMax: 256 * 1024,
-  /** How long an executor may take to accept tasks. Then it counts as gone. */
+  /** How long an executor may take to accept tasks that have reached it. Then it counts as gone. */
   runTimeoutMs: 10_000,
 } as const
 
@@ -184,7 +184,7 @@ export const MESH_LOG = {
    * peer.
    */
   whyTimeoutMs: 2_000,
-  /** How long a peer may take to apply an entry after the leader's answer. A learner may be catching up. */
+  /** How long a peer that waits for an entry after the leader's answer may make no progress in catching up. */
   applyTimeoutMs: 10_000,
 } as const
 

@@ -29,8 +29,10 @@ export interface ChannelLimits {
   helloTimeoutMs: number
   /** How long a channel may take to give a sign of life when its remote is said to be dead, or a second process has its identity. @default 1000 */
   twinTimeoutMs: number
-  /** A body neither fed nor read for this long fails with TIMEOUT and frees its credit. @default 60_000 */
+  /** A body that neither moves nor waits behind others for this long fails with TIMEOUT and frees its credit. @default 60_000 */
   bodyIdleTimeoutMs: number
+  /** How often the other end is told that an exchange makes progress, which restarts its timeouts. @default 250 */
+  progressIntervalMs: number
   /** How often a silent remote is asked for a sign of life while something is under way. @default 1000 */
   pingIntervalMs: number
   /** Silence after which it counts as gone. Below 3 s a loaded mesh tears itself apart (measured). @default 5000 */
@@ -63,6 +65,7 @@ export const CHANNEL_LIMITS: ChannelLimits = {
   helloTimeoutMs: 5_000,
   twinTimeoutMs: 1_000,
   bodyIdleTimeoutMs: 60_000,
+  progressIntervalMs: 250,
   pingIntervalMs: 1_000,
   idleLimitMs: 5_000,
   suspectMs: 3_000,

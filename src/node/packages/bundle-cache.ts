@@ -1,5 +1,5 @@
 import { LRUCache } from 'lru-cache'
-import { collect, raceAbort, ShoalError, sleep, withDeadline } from '../../base/index.ts'
+import { collect, raceAbort, ShoalError, sleep, withProgress, withStallTimeout } from '../../base/index.ts'
 import { humanBytes } from '../../base/units.ts'
 import { findPackage, type Bundle, type PackageNeed, type Packages } from '../../rdd/index.ts'
 import {
@@ -80,14 +80,17 @@ export class BundleCache {
 
   #manifestOf(bundle: Bundle): Promise<Manifest> {
     return shared(this.#manifests, bundle.hash, async () => {
-      using signal = withDeadline(
+      using signal = withStallTimeout(
         `reading ${bundle.path}`,
         BUNDLE_CACHE.manifestTimeoutMs,
         this.#options.signal,
       )
       try {
         return parseManifest(
-          await collect(this.#options.readFile(bundle.path, signal), BUNDLES.manifestBytesMax),
+          await collect(
+            withProgress(this.#options.readFile(bundle.path, signal), signal.onProgress),
+            BUNDLES.manifestBytesMax,
+          ),
           bundle,
         )
       } catch (error) {

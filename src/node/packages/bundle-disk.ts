@@ -2,7 +2,14 @@ import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { mkdir, readdir, rm, statfs } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
-import { freeBytesOf, hasCode, ShoalError, withDeadline } from '../../base/index.ts'
+import {
+  freeBytesOf,
+  hasCode,
+  ShoalError,
+  withProgress,
+  withStallTimeout,
+  type StallTimeout,
+} from '../../base/index.ts'
 import { humanBytes } from '../../base/units.ts'
 import { appendLocal } from '../files/local-file.ts'
 import { BUNDLE_CACHE, BUNDLES } from './config.ts'
@@ -83,7 +90,7 @@ export class BundleDisk {
   ): Promise<UnpackedBundle & { folder: string }> {
     const bytes = archives.reduce((sum, { diskBytes }) => sum + diskBytes, 0)
     const timeoutMs = BUNDLE_CACHE.unpackTimeoutMs + Math.ceil(bytes / BUNDLE_CACHE.bytesPerMsMin)
-    using signal = withDeadline("unpacking a job's packages", timeoutMs, this.#options.signal)
+    using signal = withStallTimeout("unpacking a job's packages", timeoutMs, this.#options.signal)
     await using thread = new UnpackThread(signal)
     await this.#removed
     await mkdir(this.#directory, { recursive: true, mode: 0o700 })
@@ -115,7 +122,7 @@ export class BundleDisk {
   async #fetchAll(
     archives: readonly Archive[],
     thread: UnpackThread,
-    signal: AbortSignal,
+    signal: StallTimeout,
   ): Promise<string[]> {
     const lanes: Promise<unknown>[] = []
     let fetched = 0
@@ -136,12 +143,13 @@ export class BundleDisk {
   async #fetch(
     { hash, sizeBytes, diskBytes }: Archive,
     thread: UnpackThread,
-    signal: AbortSignal,
+    signal: StallTimeout,
   ): Promise<string> {
     const path = `${BUNDLES.archives}/${hash}`
     const [file, folder] = [this.#newPath(), this.#newPath()]
     try {
-      await appendLocal(file, limited(this.#options.readFile(path, signal), sizeBytes, path), 'wx')
+      const chunks = withProgress(this.#options.readFile(path, signal), signal.onProgress)
+      await appendLocal(file, limited(chunks, sizeBytes, path), 'wx')
       const failure = await thread.run({ type: 'extract', file, hash, bytesMax: diskBytes, folder })
       if (failure === undefined) return folder
       throw failure.isOfDisk ? this.#diskFailed(failure.reason) : damaged(path, failure.reason)

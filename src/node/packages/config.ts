@@ -48,11 +48,11 @@ export const BUNDLE_CACHE = {
   blockBytes: 4_096,
   /** How long a bundle waits for running jobs to release theirs. It cannot wait forever: they may wait for it on another peer. */
   waitMs: 10_000,
-  /** How long reading a manifest may take… */
+  /** How long reading a manifest may make no progress… */
   manifestTimeoutMs: 30_000,
   /** …and how long the leader waits for a peer that has to read it to check its platform. */
   checkTimeoutMs: 5_000,
-  /** How long fetching and unpacking a bundle may take… */
+  /** How long a bundle's download may make no progress, and unpacking it may take… */
   unpackTimeoutMs: 300_000,
   /** …plus its size at this rate. */
   bytesPerMsMin: 1_000,

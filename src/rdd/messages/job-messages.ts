@@ -9,7 +9,10 @@ import { bundle, packageNeeds } from './plan-codec.ts'
  * (`node/peer/relay.ts`).
  */
 
-/** Starts a job, or tells a new leader of it. The plan is the body. Idempotent by job id. */
+/**
+ * Starts a job, or tells a new leader of it. The plan is the body. A leader that has the job does not read it, so it may be
+ * left out: then PLAN_INVALID asks for it. Idempotent by job id.
+ */
 export const submitJob = message({
   name: 'rdd.job.submit',
   from: 'everyone',
