@@ -2,8 +2,8 @@ import {
   pack,
   ShoalError,
   type Handler,
+  type Incoming,
   type MessageType,
-  type PeerId,
   type Resources,
   type Transport,
 } from '../../base/index.ts'
@@ -64,7 +64,7 @@ export class ExecutorEndpoint {
   listen({ name, workers, resources = {} }: { name: string; workers: number; resources?: Resources }): void {
     const { attempts, broadcasts, bundles, cached, jobs, packages, pool, results, shuffles, store } =
       this.#parts
-    this.#command(runTasks, (head, from) => attempts.launch(head, from))
+    this.#command(runTasks, (head, { from, onProgress }) => attempts.launch(head, from, onProgress))
     this.#command(cancelTasks, ({ jobId, ids }) => attempts.cancel(jobId, ids))
     this.#command(recallTasks, ({ jobId, ids }) => attempts.recall(jobId, ids))
     this.#command(moveRequester, ({ jobId, requester }) => {
@@ -131,10 +131,10 @@ export class ExecutorEndpoint {
   /** A message of the leader with an empty reply. */
   #command<Request extends { term: number }>(
     type: MessageType<Request, object>,
-    run: (head: Request, from: PeerId) => Promise<void> | void,
+    run: (head: Request, incoming: Incoming<Request>) => Promise<void> | void,
   ): void {
-    this.#fromLeader(type, async ({ head, from }) => {
-      await run(head, from)
+    this.#fromLeader(type, async incoming => {
+      await run(incoming.head, incoming)
       return {}
     })
   }

@@ -22,6 +22,8 @@ export interface ExecutorJob {
   /** Where its result tasks write part files, if they do. */
   save: z.infer<typeof runTasks.request>['save'] | undefined
   plan: Promise<Uint8Array>
+  /** Called while bytes of the plan arrive, so that the leader's commands that wait for it do not time out. */
+  planListeners: Set<() => void>
   environment: JobEnvironment
   /** Tasks that are at a worker or wait for one. */
   computing: number
@@ -90,10 +92,15 @@ export class ExecutorJobs {
   #begin(from: PeerId, head: z.infer<typeof runTasks.request>): ExecutorJob {
     const { jobId, planHash, session, requester, save, runtimeEnv, broadcasts = [], packages = [] } = head
     this.#requirePackages(installedNeeds(packages, runtimeEnv?.bundle))
-    const plan = head.plan === undefined ? this.#fetchPlan(from, jobId, planHash) : Promise.resolve(head.plan)
+    const planListeners = new Set<() => void>()
+    const onProgress = (): void => planListeners.forEach(listener => listener())
+    const plan =
+      head.plan === undefined
+        ? this.#fetchPlan(from, { jobId, planHash }, onProgress)
+        : Promise.resolve(head.plan)
     plan.catch(() => this.forget(jobId))
     const environment = new JobEnvironment(runtimeEnv, packages, this.#ports.bundles)
-    const job = { session, requester, broadcasts, save, plan, environment, computing: 0 }
+    const job = { session, requester, broadcasts, save, plan, planListeners, environment, computing: 0 }
     this.#jobs.set(jobId, job)
     return job
   }
@@ -104,8 +111,12 @@ export class ExecutorJobs {
     if (lack !== undefined) throw packageMissing(lack, packages.directory, { id: transport.self, name })
   }
 
-  async #fetchPlan(from: PeerId, jobId: string, planHash: string): Promise<Uint8Array> {
-    const { body } = await this.#ports.transport.call(from, fetchPlan, { jobId, planHash })
+  async #fetchPlan(
+    from: PeerId,
+    head: z.infer<typeof fetchPlan.request>,
+    onProgress: () => void,
+  ): Promise<Uint8Array> {
+    const { body } = await this.#ports.transport.call(from, fetchPlan, head, { onProgress })
     return await collect(body, JOBS.planBytesMax)
   }
 }

@@ -118,7 +118,17 @@ export class Executor {
       cached: () => cached.cache.entries(),
       log,
     }))
-    const attempts = new TaskAttempts({ jobs, broadcasts, pool, cached, output, outcomes, reports, log })
+    const attempts = new TaskAttempts({
+      jobs,
+      broadcasts,
+      pool,
+      cached,
+      output,
+      outcomes,
+      reports,
+      workers,
+      log,
+    })
     this.#attempts = attempts
     const endpointParts = { ...workerParts, attempts, broadcasts, bundles, pool, results, store, onTaken }
     this.#endpoint = new ExecutorEndpoint(transport, endpointParts)

@@ -7,7 +7,7 @@ import {
   type runTasks,
   type TaskId,
 } from '../../rdd/index.ts'
-import type { Broadcasts } from '../broadcast/index.ts'
+import type { Broadcasts, SharedBroadcast } from '../broadcast/index.ts'
 import { EXECUTOR } from '../config.ts'
 import type { CacheManager } from './cache/cache-manager.ts'
 import type { ExecutorJob, ExecutorJobs } from './executor-jobs.ts'
@@ -26,14 +26,25 @@ interface TaskAttemptsParts {
   output: TaskOutputSender
   outcomes: OutcomeHandler
   reports: TaskReports
+  workers: number
   log: Logger
+}
+
+interface Attempt {
+  jobId: string
+  id: TaskId
+  /** The plan of its job is here. */
+  started: boolean
+  cancelled: boolean
+  /** Set while it waits for the environment and the broadcasts of its job: ends that wait. */
+  interrupt?: (() => void) | undefined
 }
 
 /** The life of task attempts on this executor, from the leader's command to the report of their outcome. */
 export class TaskAttempts {
   readonly #parts: TaskAttemptsParts
-  /** Accepted and not ended. An attempt is `started` once the plan of its job is here. */
-  readonly #active = new Map<string, { jobId: string; id: TaskId; started: boolean; cancelled: boolean }>()
+  /** Accepted and not ended, the oldest first. */
+  readonly #active = new Map<string, Attempt>()
 
   constructor(parts: TaskAttemptsParts) {
     this.#parts = parts
@@ -48,8 +59,8 @@ export class TaskAttempts {
     return [...this.#active.values()].flatMap(({ jobId, id, cancelled }) => (cancelled ? [] : { jobId, id }))
   }
 
-  /** Starts the attempts that are not active already. */
-  async launch(head: z.infer<typeof runTasks.request>, from: PeerId): Promise<void> {
+  /** Starts the attempts that are not active already. @param onProgress called while bytes of the plan arrive */
+  async launch(head: z.infer<typeof runTasks.request>, from: PeerId, onProgress: () => void): Promise<void> {
     const shuffles = head.shuffles.map(unpackLocations)
     const job = this.#parts.jobs.take(from, head)
     const { jobId, stage } = head
@@ -58,11 +69,14 @@ export class TaskAttempts {
     for (const { id } of tasks)
       this.#active.set(keyOf(jobId, id), { jobId, id, started: false, cancelled: false })
     let plan: Uint8Array
+    job.planListeners.add(onProgress)
     try {
       plan = await job.plan
     } catch (error) {
       for (const { id } of tasks) this.#active.delete(keyOf(jobId, id))
       throw error
+    } finally {
+      job.planListeners.delete(onProgress)
     }
     for (const { id, holders, returned } of tasks) {
       const attempt = this.#active.get(keyOf(jobId, id))
@@ -75,7 +89,7 @@ export class TaskAttempts {
       if (stage.resources !== undefined) task.resources = stage.resources
       if (head.timeoutMs !== undefined) task.timeoutMs = head.timeoutMs
       if (returned !== undefined) task.shownAs = { ...id, attempt: id.attempt - returned }
-      void this.#run(job, task, plan, head.output)
+      void this.#run(job, attempt, task, plan, head.output)
     }
   }
 
@@ -85,6 +99,7 @@ export class TaskAttempts {
     for (const [key, attempt] of this.#active) {
       if (!matches(attempt.jobId, attempt.id)) continue
       attempt.cancelled = true
+      attempt.interrupt?.()
       if (!attempt.started) this.#active.delete(key)
     }
     this.#parts.pool.cancel(task => matches(task.jobId, task.input.id), EXECUTOR.cancelGraceMs)
@@ -93,19 +108,30 @@ export class TaskAttempts {
   /** Work stealing: attempts that no worker has begun go back to the leader. */
   recall(jobId: string, ids: readonly TaskId[]): void {
     const matches = matcher(jobId, ids)
-    this.#parts.pool.recall(task => matches(task.jobId, task.input.id))
+    const { pool, workers } = this.#parts
+    // One for each worker stays: elsewhere it would only wait for the same bytes.
+    for (const attempt of this.#active.values().drop(workers))
+      if (attempt.interrupt !== undefined && matches(attempt.jobId, attempt.id)) attempt.interrupt()
+    pool.recall(task => matches(task.jobId, task.input.id))
   }
 
-  async #run(job: ExecutorJob, task: RunningTask, plan: Uint8Array, shuffle?: string): Promise<void> {
-    const { broadcasts, output, cached, outcomes, reports, pool } = this.#parts
+  async #run(
+    job: ExecutorJob,
+    attempt: Attempt,
+    task: RunningTask,
+    plan: Uint8Array,
+    shuffle?: string,
+  ): Promise<void> {
+    const { output, cached, outcomes, reports, pool } = this.#parts
     const { jobId, input } = task
     let ended: EndedOutcome
     try {
-      task.environment = await job.environment.ready()
-      const values = await broadcasts.ready(job.broadcasts, job.session, () => job.requester)
+      const values = await unlessInterrupted(attempt, this.#prepare(job, task))
       const outcome: PoolOutcome = this.#isCancelled(task)
         ? { type: 'failed', error: toWire(new ShoalError('CANCELLED', { what: `a task of ${jobId}` })) }
-        : await this.#compute(job, task, plan, values)
+        : values === undefined
+          ? { type: 'returned' }
+          : await this.#compute(job, task, plan, values)
       // First, so that the requester has seen all printed lines when the job ends.
       await output.flush(jobId)
       await cached.copied(jobId)
@@ -122,6 +148,11 @@ export class TaskAttempts {
     // Resources stay unused until the leader hears of the end, so that report does not wait for others.
     const queued = task.resources === undefined ? pool.queued : 0
     reports.add({ jobId, id: input.id, outcome: ended }, cached.takeChanges(), queued)
+  }
+
+  async #prepare(job: ExecutorJob, task: RunningTask): Promise<SharedBroadcast[]> {
+    task.environment = await job.environment.ready()
+    return await this.#parts.broadcasts.ready(job.broadcasts, job.session, () => job.requester)
   }
 
   async #compute(
@@ -150,6 +181,17 @@ export class TaskAttempts {
 
   #isCancelled({ jobId, input }: RunningTask): boolean {
     return this.#active.get(keyOf(jobId, input.id))?.cancelled === true
+  }
+}
+
+async function unlessInterrupted<T>(attempt: Attempt, awaited: Promise<T>): Promise<T | undefined> {
+  const { promise, resolve, reject } = Promise.withResolvers<T | undefined>()
+  attempt.interrupt = () => resolve(undefined)
+  awaited.then(resolve, reject)
+  try {
+    return await promise
+  } finally {
+    attempt.interrupt = undefined
   }
 }
 

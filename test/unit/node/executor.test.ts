@@ -3,12 +3,14 @@ import { rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { collect, silentLogger, unpack, type PeerId } from '../../../src/base/index.ts'
+import type { z } from 'zod'
+import { collect, silentLogger, sleep, unpack, type PeerId } from '../../../src/base/index.ts'
 import { EXECUTOR } from '../../../src/node/config.ts'
 import { Executor } from '../../../src/node/executor/executor.ts'
 import {
   DatasetContext,
   encodePlan,
+  fetchPlan,
   forgetSession,
   cancelTasks,
   inventory,
@@ -53,9 +55,8 @@ async function startExecutor(pool: { workers: number; oldSpaceMb: number }): Pro
       readBlock: () => {
         throw new Error('no blocks here')
       },
-      readFile: () => {
-        throw new Error('no files here')
-      },
+      // No bundle ever arrives.
+      readFile: () => ({ [Symbol.asyncIterator]: () => ({ next: () => new Promise<never>(() => {}) }) }),
       putPart: () => Promise.reject(new Error('no files here')),
       replicaTargets: () => [],
       deliver: () => Promise.reject(new Error('the requester is away')),
@@ -122,18 +123,21 @@ function idOf(partition: number): TaskId {
 }
 
 async function hand(jobId: string, plan: Plan, partitions = [0]): Promise<void> {
+  await leader.call(EXECUTOR_ID, runTasks, { ...request(jobId, plan, partitions), plan: encodePlan(plan) })
+}
+
+function request(jobId: string, plan: Plan, partitions: number[]): z.infer<typeof runTasks.request> {
   const stage = planStages(plan).at(-1)!
-  await leader.call(EXECUTOR_ID, runTasks, {
+  return {
     term: TERM,
     jobId,
     session: jobId.slice(0, jobId.indexOf('/')),
     planHash: 'h',
-    plan: encodePlan(plan),
     requester: { client: 'client', relay: 'relay', epoch: 0 },
     stage: { ...stage, partitions: [] },
     shuffles: [],
     tasks: partitions.map(partition => ({ id: idOf(partition), holders: {} })),
-  })
+  }
 }
 
 async function listed(): Promise<Inventory> {
@@ -156,6 +160,44 @@ test('tasks that are called back come back, but for the one that has begun', asy
   await leader.call(EXECUTOR_ID, recallTasks, recall)
   await waitFor('all reports', () => ended.length === 3)
   expect(ended.map(({ type }) => type)).toEqual(['returned', 'returned', 'result'])
+})
+
+test('tasks that wait for what their job needs can be called back and cancelled; one for each worker stays', async () => {
+  const plan = await planOf(mesh => mesh.range(0, 4, 1, 4))
+  const runtimeEnv = { timeZone: 'UTC', bundle: { hash: '0'.repeat(64), path: '/bundle' } }
+  await leader.call(EXECUTOR_ID, runTasks, {
+    ...request('s/1', plan, [0, 1, 2, 3]),
+    plan: encodePlan(plan),
+    runtimeEnv,
+  })
+  await leader.call(EXECUTOR_ID, recallTasks, { term: TERM, jobId: 's/1', ids: [0, 1, 2].map(idOf) })
+  await waitFor('the reports', () => ended.length === 2)
+  expect((await listed()).running.map(({ id }) => id.partition)).toEqual([0, 3])
+  await leader.call(EXECUTOR_ID, cancelTasks, { term: TERM, jobId: 's/1', ids: [0, 3].map(idOf) })
+  await waitFor('the end of the others', () => executor.runningTasks === 0)
+  expect(ended).toEqual([{ type: 'returned' }, { type: 'returned' }])
+})
+
+test('every command that waits for a plan reports progress while the plan arrives', async () => {
+  const plan = await planOf(mesh => mesh.range(0, 2, 1, 2))
+  const moving = new Set<number>()
+  async function* slowly(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
+    let at = 0
+    for (; moving.size < 2 && at < bytes.length - 1; at++) {
+      await sleep(50)
+      yield bytes.subarray(at, at + 1)
+    }
+    yield bytes.subarray(at)
+  }
+  leader.handle(fetchPlan, async () => ({ head: {}, body: slowly(encodePlan(plan)) }))
+  await Promise.all(
+    [0, 1].map(partition =>
+      leader.call(EXECUTOR_ID, runTasks, request('s/1', plan, [partition]), {
+        onProgress: () => moving.add(partition),
+      }),
+    ),
+  )
+  expect(moving.size).toBe(2)
 })
 
 test('what a task throws reaches the leader, cut when it is huge', async () => {

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { asPeerId, pack, ShoalError, silentLogger } from '../../../src/base/index.ts'
+import { asPeerId, pack, ShoalError, silentLogger, sleep } from '../../../src/base/index.ts'
 import { JOB_LEADER } from '../../../src/node/config.ts'
 import { DeferredReplies } from '../../../src/node/jobs/leader/deferred-replies.ts'
 import { JobLeader } from '../../../src/node/jobs/leader/job-leader.ts'
@@ -191,6 +191,20 @@ test('an executor with more outputs than a message head can list is asked for th
   leader.start()
   submit()
   await vi.waitFor(() => expect(told.handed).toEqual([0]), PATIENCE)
+})
+
+test('an inventory may take longer than its timeout, as long as bytes arrive', async () => {
+  const bytes = pack({ sessions: [], kept: [], running: [], outputs: [] })
+  async function* slowly(): AsyncGenerator<Uint8Array> {
+    for (const byte of bytes) {
+      await sleep((1.1 * JOB_LEADER.inventoryTimeoutMs) / bytes.length)
+      yield Uint8Array.of(byte)
+    }
+  }
+  network.join('b').handle(inventory, async () => ({ head: { workers: 1 }, body: slowly() }))
+  leader = leaderOf(network.join('second'), ['b'])
+  await leader.executors.askNew()
+  expect(leader.executors.has('b')).toBe(true)
 })
 
 test.each(['before', 'after'])(

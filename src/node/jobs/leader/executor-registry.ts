@@ -5,7 +5,7 @@ import {
   sleep,
   toWire,
   unpack,
-  withDeadline,
+  withStallTimeout,
   type Logger,
   type PeerId,
   type Transport,
@@ -73,8 +73,8 @@ export class ExecutorRegistry {
   /**
    * Resolves when the scheduler may take the plan: when all executors have sent their inventory, or after
    * `inventoryWaitMs`. Before that, it would launch tasks that already ran under an earlier leader. A plan with cached
-   * partitions waits up to `inventoryTimeoutMs`: otherwise those on a slow executor would be recomputed, and those of
-   * a local checkpoint would count as lost.
+   * partitions waits until each inventory has arrived or stalled: otherwise those on a slow executor would be
+   * recomputed, and those of a local checkpoint would count as lost.
    */
   async readyFor(planBytes: Uint8Array): Promise<void> {
     await this.#begun.promise
@@ -124,8 +124,9 @@ export class ExecutorRegistry {
     const { transport, term, log } = this.#ports
     try {
       const timeoutMs = JOB_LEADER.inventoryTimeoutMs
-      using signal = withDeadline(`the inventory of ${peer}`, timeoutMs)
-      const { head, body } = await transport.call(peer, inventory, { term }, { timeoutMs, signal })
+      using signal = withStallTimeout(`the inventory of ${peer}`, timeoutMs)
+      const options = { timeoutMs, signal, onProgress: signal.onProgress }
+      const { head, body } = await transport.call(peer, inventory, { term }, options)
       const bytes = await raceAbort(collect(body, JOB_LEADER.inventoryBytesMax), signal)
       const has = inventoryBody.parse(unpack(bytes))
       const { workers, resources, meshVersion = 1 } = head
