@@ -82,6 +82,13 @@ export interface ScannedFile extends StoredFile {
   reading: number
   /** Its values of the scan's `constants`. */
   constants: (string | null)[]
+  /** Of Parquet, so that tasks need not read the last block. They do without Bloom filters then, which lie there too. */
+  footer?: Uint8Array
+}
+
+export interface ScannedRange extends FileRange {
+  /** Only its rows that meet this condition count, as SQL. Other tasks read the rest. */
+  where?: string
 }
 
 /** Stored files as a table. */
@@ -100,7 +107,7 @@ export interface Scan {
 
 export type InputSource =
   /** Of Parquet, a range stands for the row groups that begin in it. */
-  | { kind: 'files'; scan: Scan; ranges: ByPart<FileRange[]> }
+  | { kind: 'files'; scan: Scan; ranges: ByPart<ScannedRange[]> }
   /** Partitions of a parent, by its index. Their elements are pieces of Parquet files, and an empty piece ends a file. */
   | { kind: 'exchange'; parent: number; buckets: ByPart<number[]> }
 
@@ -188,6 +195,8 @@ export interface Fragment {
    * slice after the other.
    */
   splitBy?: { input: string; hash: string }[]
+  /** Where each task moves the fewest bytes. No result depends on it. */
+  peers?: string[]
   output: FragmentOutput
   settings: QuerySettings
 }

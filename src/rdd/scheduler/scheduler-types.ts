@@ -25,6 +25,8 @@ export interface JobSpec {
   preferred: Record<number, Record<number, string[]>>
   /** Stage id → partition → peers that keep the cached partition it reads; tasks wait a moment for them. */
   keptAt: Record<number, Record<number, string[]>>
+  /** Likewise, the peers that the SQL planner has chosen. A task waits for them as for one that keeps its input. */
+  plannedAt?: Record<number, Record<number, string[]>>
   /** Stage id → partition → blockId → holders, handed through to the task. */
   holders: Record<number, Record<number, Record<string, string[]>>>
   /** Tasks keep partitions that later jobs read: they are spread from the first, however short they are. */

@@ -9,10 +9,11 @@ import { withoutUrlSecrets, type NamedTables, type TableSource } from './named-t
 import { NeededColumns } from './rules/needed-columns.ts'
 import { planQuery, planSmall } from './rules/planner.ts'
 import { Catalog } from './rules/planning.ts'
-import type { Relation } from './steps/relation.ts'
-import type { Workers } from './steps/shares.ts'
+import type { Workers } from './steps/locality.ts'
+import { withFooters, type Relation } from './steps/relation.ts'
 import { StepRunner, type Occasion } from './steps/step-runner.ts'
 import { allOf, type SqlStep, type Step } from './steps/step.ts'
+import { budgetOf } from './steps/traffic.ts'
 import type { SqlTuning } from './steps/tuning.ts'
 import { Binder } from './syntax/binder.ts'
 import { isDeterministic } from './syntax/determinism.ts'
@@ -134,11 +135,18 @@ class QueryRun {
         catalog.relations.set(name, checkingOnly(needed, await this.#relationOf(source)))
       const small = await planSmall(tree, { binder, catalog, tuning })
       if (small !== undefined) return small
-      const [functions, workers] = await Promise.all([
+      const [functions, mesh] = await Promise.all([
         Functions.of(binder.database),
         this.#spec.workers(this.#occasion),
       ])
-      return await planQuery(tree, { binder, catalog, tuning, functions, workers, runner: this.#runner })
+      const overNetwork = mesh.size > 1 && (tuning.network ?? mesh.overNetwork === true)
+      const { taskBytes } = mesh
+      const workers = Object.assign(new Map(mesh), { overNetwork }, taskBytes !== undefined && { taskBytes })
+      const { relations } = catalog
+      if (overNetwork) for (const [name, relation] of relations) relations.set(name, withFooters(relation))
+      const budgetBytes = budgetOf([...relations.values()], tuning.joinBudget)
+      const runner = this.#runner
+      return await planQuery(tree, { binder, catalog, tuning, functions, workers, budgetBytes, runner })
     })
   }
 

@@ -53,12 +53,19 @@ export function checkOptions(options: QueryOptions): void {
   }
   const {
     values = [],
-    tuning: { parts = 1, wholeBytes = 0, broadcastBytes = 0, mergeRows = 0, taskBytes = 1 } = {},
+    tuning: {
+      parts = 1,
+      wholeBytes = 0,
+      broadcastBytes = 0,
+      mergeRows = 0,
+      taskBytes = 1,
+      joinBudget = 0,
+    } = {},
   } = options
   if (typeof values !== 'object') throw sqlInvalid('values is an array for $1, $2 …, or an object for $name')
   if (!Number.isInteger(parts) || parts < 1 || parts > PARTS_MAX)
     throw sqlInvalid(`tuning.parts is a whole number from 1 to ${PARTS_MAX}, not ${parts}`)
-  if (![wholeBytes, broadcastBytes, mergeRows].every(each => each >= 0))
+  if (![wholeBytes, broadcastBytes, mergeRows, joinBudget].every(each => each >= 0))
     throw sqlInvalid('the sizes in tuning are numbers from 0 on')
   if (!(taskBytes >= 1)) throw sqlInvalid(`tuning.taskBytes is a number from 1 on, not ${taskBytes}`)
 }

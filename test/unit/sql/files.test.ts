@@ -188,7 +188,7 @@ test.each([true, false])(
       blockId: `${at}`,
       holders: [peers[at % 6], peers[(at + 1) % 6]],
     }))
-    const shares = sharesOf(pieces, 12, new Map(peers.map(peer => [peer, 2])), keepsOrder)
+    const { pieces: shares } = sharesOf(pieces, 12, new Map(peers.map(peer => [peer, 2])), keepsOrder)
     for (const share of shares)
       expect(peers.some(peer => share.every(({ holders }) => holders.includes(peer)))).toBe(true)
     expect(keepsOrder ? shares.flat() : shares.flat().sort((a, b) => a.start - b.start)).toEqual(pieces)

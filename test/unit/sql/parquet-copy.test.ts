@@ -2,7 +2,7 @@ import { mkdtempDisposableSync, readdirSync, readFileSync, utimesSync } from 'no
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { ParquetCopy, sweepCopies } from '../../../src/rdd/duckdb/parquet/parquet-copy.ts'
+import { claimCopy, ParquetCopy, sweepCopies } from '../../../src/rdd/duckdb/parquet/parquet-copy.ts'
 
 test('workers share the columns that are complete, until the copy is too old or there is no room', async () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'shoal-copies-'))
@@ -24,4 +24,19 @@ test('workers share the columns that are complete, until the copy is too old or 
 
   await sweepCopies(shared, -1)
   expect(readdirSync(shared)).toEqual([])
+})
+
+test('a worker waits for the one that fills a copy, unless that has died', async () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'shoal-copies-'))
+  const shared = join(folder.path, 'shared', 'copy')
+  const { signal } = new AbortController()
+  const first = await claimCopy(shared, signal)
+  await expect(claimCopy(shared, AbortSignal.abort(new Error('it waits')))).rejects.toThrow('it waits')
+  const waiting = claimCopy(shared, signal)
+  first[Symbol.dispose]()
+  using _second = await waiting
+
+  utimesSync(`${shared}.claim`, 0, 0)
+  using third = await claimCopy(shared, AbortSignal.abort(new Error('it waits')))
+  expect(third).toBeDefined()
 })

@@ -1,8 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { answerOf, difference, Judge, type Answer } from '../../../scripts/bench/tpch/judge.ts'
-import { createLocal, type LocalDatasets } from '../../../src/rdd/index.ts'
+import type { LocalDatasets } from '../../../src/rdd/index.ts'
 import { nastyTables } from '../../support/sql/nasty-tables.ts'
 import { randomSelect } from '../../support/sql/random-select.ts'
+import { scattered } from '../../support/sql/scattered.ts'
 import { WAYS } from '../../support/sql/ways.ts'
 import { isFull, runs } from '../../support/thorough.ts'
 
@@ -12,6 +13,12 @@ const [FIRST = 0, LAST = FIRST] = (process.env['SHOAL_SQL_SEEDS'] ?? `10-${runs(
   .map(Number)
 const SEEDS = Array.from({ length: LAST - FIRST + 1 }, (_, at) => FIRST + at)
 const tables = { t: '/t', u: '/u', v: '/v' }
+const TUNINGS = {
+  ...WAYS,
+  'small tasks': { taskBytes: 200 },
+  'by key, from all replicas': { ...WAYS['by key'], network: true, joinBudget: 0 },
+  'by bytes': { wholeBytes: 0, broadcastBytes: 800, parts: 5, network: true, joinBudget: 0 },
+}
 
 describe.for([...Map.groupBy(SEEDS, seed => Math.floor(seed / 10))])(
   'nasty tables %i',
@@ -20,7 +27,7 @@ describe.for([...Map.groupBy(SEEDS, seed => Math.floor(seed / 10))])(
     let local: LocalDatasets
     beforeAll(async () => {
       judge = await Judge.open()
-      local = createLocal({ files: await nastyTables(judge, tablesSeed) })
+      local = scattered(await nastyTables(judge, tablesSeed), 5)
     })
     afterAll(() => judge[Symbol.dispose]())
 
@@ -32,9 +39,10 @@ describe.for([...Map.groupBy(SEEDS, seed => Math.floor(seed / 10))])(
         for (const way of [
           'in place',
           'by key',
-          ...(isFull ? (['by range', 'small tasks'] as const) : []),
+          'by key, from all replicas',
+          ...(isFull ? (['by range', 'small tasks', 'by bytes'] as const) : []),
         ] as const) {
-          const tuning = way === 'small tasks' ? { taskBytes: 200 } : WAYS[way]
+          const tuning = TUNINGS[way]
           const table = local.sql(query.sql, { tables, tuning, asText: true })
           const fault = await answerOf(table).then(given => difference(given, wanted, query), String)
           expect(fault, `${way}: ${query.sql}`).toBeUndefined()

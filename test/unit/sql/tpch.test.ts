@@ -1,10 +1,13 @@
 import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { answerOf, difference, type Judge } from '../../../scripts/bench/tpch/judge.ts'
-import { createLocal, type LocalDatasets } from '../../../src/rdd/index.ts'
+import type { LocalDatasets } from '../../../src/rdd/index.ts'
+import { scattered } from '../../support/sql/scattered.ts'
 import { QUESTIONS, smallTpch, tables } from '../../support/sql/small-tpch.ts'
 import { WAYS } from '../../support/sql/ways.ts'
 import { isFull } from '../../support/thorough.ts'
+
+const OVER_NETWORK = { wholeBytes: 0, broadcastBytes: 100_000, parts: 5, network: true, joinBudget: 0.1 }
 
 const stack = new AsyncDisposableStack()
 let judge: Judge
@@ -13,15 +16,18 @@ let local: LocalDatasets
 beforeAll(async () => {
   const tpch = await smallTpch(stack)
   judge = tpch.judge
-  local = createLocal({
-    files: Object.fromEntries(Object.values(tables).map(path => [path, readFileSync(tpch.folder + path)])),
-  })
+  local = scattered(
+    Object.fromEntries(Object.values(tables).map(path => [path, readFileSync(tpch.folder + path)])),
+    5,
+  )
 })
 afterAll(() => stack.disposeAsync())
 
 describe.for(QUESTIONS)('TPC-H $number, $about', ({ number, sql }) => {
   // The short run asks each question in one of the three ways.
-  const ways = Object.entries(WAYS).filter((_, at) => isFull || at === number % 3)
+  const ways = Object.entries({ ...WAYS, 'over a network': OVER_NETWORK }).filter(
+    (_, at) => isFull || at === number % 3,
+  )
 
   test.for(ways)('has the answer of one DuckDB: %s', async ([way, tuning]) => {
     const wanted = await judge.answer(sql)
@@ -30,7 +36,7 @@ describe.for(QUESTIONS)('TPC-H $number, $about', ({ number, sql }) => {
     expect(difference(await answerOf(table), wanted)).toBeUndefined()
 
     // In place, question 22 is cut by its customers, which are one row group here.
-    if (number === 22 && way === 'in place') return
+    if (number === 22 && way !== 'by key' && way !== 'by range') return
     expect(Math.max(...(await table.steps()).map(({ parts }) => parts))).toBeGreaterThan(1)
   })
 })

@@ -16,6 +16,7 @@ export function jobSpec(submission: JobIdentity, plan: Plan, places: InputPlaces
   const shuffles: JobSpec['shuffles'] = {}
   const preferred: JobSpec['preferred'] = {}
   const keptAt: JobSpec['keptAt'] = {}
+  const plannedAt: JobSpec['plannedAt'] = {}
   const holders: JobSpec['holders'] = {}
   for (const stage of stages) {
     if (stage.sink.kind === 'shuffle') {
@@ -29,24 +30,35 @@ export function jobSpec(submission: JobIdentity, plan: Plan, places: InputPlaces
       const inputs = partitionInputs(plan, stage.root, partition)
       const best = inputs.cached.flatMap(key => places.cache.peers(key.fingerprint, key.partition))
       if (best.length > 0) keptHere[partition] = [...best]
+      if (inputs.planned !== undefined) (plannedAt[stage.id] ??= {})[partition] = [inputs.planned]
       for (const blockId of inputs.blocks) {
         const peers = places.holdersOf(blockId)
         ;(holdersHere[partition] ??= {})[blockId] = peers
         best.push(...peers)
       }
       if (best.length > 0)
-        preferredHere[partition] = inputs.isShare ? holdingMost(holdersHere[partition] ?? {}) : best
+        preferredHere[partition] = inputs.share
+          ? holdingMost(inputs.share, holdersHere[partition] ?? {})
+          : best
     }
   }
   const fillsCache = plan.nodes.some(({ cached }) => cached)
   const runsOnce = runOnceStages(plan, stages)
-  const where = { preferred, keptAt, holders }
+  const where = { preferred, keptAt, plannedAt, holders }
   return { jobId, name, session, requester, stages, shuffles, ...where, fillsCache, runsOnce, accepted }
 }
 
-/** The peers that hold the greatest number of these blocks. */
-function holdingMost(holders: Readonly<Record<string, string[]>>): string[] {
-  const held = Map.groupBy(Object.values(holders).flat(), peer => peer)
-  const most = Math.max(...held.values().map(({ length }) => length))
-  return [...held].flatMap(([peer, { length }]) => (length === most ? [peer] : []))
+/** A peer that holds this part of what the best one holds is as good. */
+const NEARLY = 0.9
+
+/** The peers that hold most of these bytes. */
+function holdingMost(
+  share: readonly { blockId: string; bytes: number }[],
+  holders: Readonly<Record<string, string[]>>,
+): string[] {
+  const held = new Map<string, number>()
+  for (const { blockId, bytes } of share)
+    for (const peer of holders[blockId] ?? []) held.set(peer, (held.get(peer) ?? 0) + bytes)
+  const most = Math.max(...held.values())
+  return [...held].flatMap(([peer, bytes]) => (bytes >= NEARLY * most ? [peer] : []))
 }

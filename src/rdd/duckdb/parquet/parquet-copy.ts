@@ -1,6 +1,7 @@
-import { closeSync, linkSync, mkdirSync, openSync, readSync, writeSync } from 'node:fs'
-import { readdir, rm, stat } from 'node:fs/promises'
+import { closeSync, linkSync, mkdirSync, openSync, readSync, rmSync, statSync, writeSync } from 'node:fs'
+import { readdir, rm, stat, utimes } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { sleep } from '../../../base/deadline.ts'
 import { PARQUET_MAGIC } from './parquet-footer.ts'
 
 /** A copy has no checksums, so it is gone this long after its last column came. */
@@ -8,6 +9,8 @@ const LIFETIME_MS = 600_000
 const SWEEP_EVERY_MS = 15_000
 /** The unit of `Stats.blocks`. */
 const DISK_BLOCK_BYTES = 512
+/** A claim that is not renewed in time is that of a dead worker. */
+const CLAIM = { renewMs: 500, staleMs: 5_000, pollMs: 10 } as const
 
 interface CopyLayout {
   /** Of the original. */
@@ -20,7 +23,7 @@ interface CopyLayout {
  * Some row groups of a Parquet file, as a file with holes that gets its columns as queries need them. Behind the length of the
  * original it has one byte for each column, set when that is there, and then its footer.
  *
- * The workers of a peer share it without a lock. Each has a hard link of its own, so the shared name may go at any time, and
+ * The workers of a peer need no lock to share it. Each has a hard link of its own, so the shared name may go at any time, and
  * two that fill the same column write the same bytes.
  */
 export class ParquetCopy implements Disposable {
@@ -74,6 +77,34 @@ function tryLink(existing: string, path: string): boolean {
     return true
   } catch {
     return false
+  }
+}
+
+/**
+ * Waits until no other worker of the peer fills this shared copy, so that its bytes cross the network once. Where that fails, both
+ * fetch them.
+ */
+export async function claimCopy(shared: string, signal: AbortSignal): Promise<Disposable | undefined> {
+  const path = `${shared}.claim`
+  for (;;) {
+    try {
+      mkdirSync(dirname(path), { recursive: true })
+      closeSync(openSync(path, 'wx'))
+      break
+    } catch (error) {
+      if (!(error instanceof Error && 'code' in error && error.code === 'EEXIST')) return undefined
+    }
+    const renewedMs = statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? Date.now()
+    if (Math.abs(Date.now() - renewedMs) > CLAIM.staleMs) rmSync(path, { force: true })
+    else await sleep(CLAIM.pollMs, { signal })
+  }
+  const renew = (): void => void utimes(path, new Date(), new Date()).catch(() => undefined)
+  const timer = setInterval(renew, CLAIM.renewMs)
+  return {
+    [Symbol.dispose]: () => {
+      clearInterval(timer)
+      rmSync(path, { force: true })
+    },
   }
 }
 

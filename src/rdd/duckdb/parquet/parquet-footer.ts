@@ -70,12 +70,13 @@ export class ParquetFooter {
   /** Equal for files with equal columns. */
   schema = ''
   groups: RowGroup[] = []
-  readonly #bytes: Buffer
+  /** As it is stored, without its length and the magic. */
+  readonly bytes: Buffer
   #rowsAt: Extent = { start: 0, end: 0 }
   #groupsAt: Extent = { start: 0, end: 0 }
 
-  private constructor(bytes: Buffer) {
-    this.#bytes = bytes
+  private constructor(bytes: Buffer, keepsBloomFilters = true) {
+    this.bytes = bytes
     const reader = new ThriftReader(bytes)
     reader.struct(field => {
       const start = reader.at
@@ -86,12 +87,19 @@ export class ParquetFooter {
         reader.integer()
         this.#rowsAt = { start, end: reader.at }
       } else if (field === FILE.rowGroups) {
-        this.groups = reader.list(() => rowGroup(reader, bytes)).filter(({ rows }) => rows > 0)
+        this.groups = reader
+          .list(() => rowGroup(reader, bytes, keepsBloomFilters))
+          .filter(({ rows }) => rows > 0)
         this.#groupsAt = { start, end: reader.at }
       }
     })
     if (this.#rowsAt.end === 0 || this.#groupsAt.start < this.#rowsAt.end)
       throw new RangeError('it has no row groups')
+  }
+
+  /** Of the `bytes` of a footer that has been read. Its column chunks have no Bloom filters. */
+  static withoutBloomFilters(bytes: Uint8Array): ParquetFooter {
+    return new ParquetFooter(Buffer.from(bytes), false)
   }
 
   /** @throws BAD_CONTENT */
@@ -123,12 +131,12 @@ export class ParquetFooter {
   /** The end of a file that has only these of the row groups, each in its old place. */
   tailFor(groups: readonly RowGroup[]): Buffer {
     const tail = Buffer.concat([
-      this.#bytes.subarray(0, this.#rowsAt.start),
+      this.bytes.subarray(0, this.#rowsAt.start),
       integerBytes(groups.reduce((sum, { rows }) => sum + rows, 0)),
-      this.#bytes.subarray(this.#rowsAt.end, this.#groupsAt.start),
+      this.bytes.subarray(this.#rowsAt.end, this.#groupsAt.start),
       structListHead(groups.length),
       ...groups.map(({ encoded }) => encoded),
-      this.#bytes.subarray(this.#groupsAt.end),
+      this.bytes.subarray(this.#groupsAt.end),
       Buffer.alloc(TAIL_BYTES - PARQUET_MAGIC.length),
       PARQUET_MAGIC,
     ])
@@ -137,14 +145,14 @@ export class ParquetFooter {
   }
 }
 
-function rowGroup(reader: ThriftReader, bytes: Buffer): RowGroup {
+function rowGroup(reader: ThriftReader, bytes: Buffer, keepsBloomFilters: boolean): RowGroup {
   const from = reader.at
   const columns = new Map<string, number>()
   const chunks: ColumnChunk[] = []
   let rows = 0
   const readChunk = (): void =>
     reader.struct(field => {
-      if (field === CHUNK_METADATA) chunks.push(columnChunk(reader, columns))
+      if (field === CHUNK_METADATA) chunks.push(columnChunk(reader, columns, keepsBloomFilters))
     })
   reader.struct(field => {
     if (field === GROUP.chunks) reader.list(readChunk)
@@ -167,13 +175,18 @@ const NUMBERS: readonly number[] = [
 ]
 
 /** @param columns Those of the row group so far, by name. */
-function columnChunk(reader: ThriftReader, columns: Map<string, number>): ColumnChunk {
+function columnChunk(
+  reader: ThriftReader,
+  columns: Map<string, number>,
+  keepsBloomFilter: boolean,
+): ColumnChunk {
   const numbers: number[] = []
   let name = ''
   let statistics: Statistics = {}
   reader.struct(field => {
     const width = INTEGER_BYTES[numbers[METADATA.type] ?? 0]
-    if (NUMBERS.includes(field)) numbers[field] = reader.integer()
+    if (field === METADATA.bloom && !keepsBloomFilter) reader.clearInteger()
+    else if (NUMBERS.includes(field)) numbers[field] = reader.integer()
     else if (field === METADATA.path) name = String(reader.list(() => reader.binary())[0])
     else if (field === METADATA.statistics) statistics = statisticsOf(reader, width)
   })

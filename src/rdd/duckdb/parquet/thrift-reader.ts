@@ -47,6 +47,13 @@ export class ThriftReader {
     return zigzag % 2 === 0 ? zigzag / 2 : -(zigzag + 1) / 2
   }
 
+  /** Passes over an integer, and overwrites it with a 0 of the same length. */
+  clearInteger(): void {
+    const start = this.at
+    this.#unsigned()
+    this.#bytes.fill(128, start, this.at - 1)[this.at - 1] = 0
+  }
+
   binary(): Buffer {
     const length = this.#unsigned()
     this.at += length

@@ -100,8 +100,8 @@ export class InputViews {
   /** One SELECT for each run of ranges that are read in the same way. */
   async #stored({ scan, ranges }: Source<'files'>, columns: readonly Column[]): Promise<string[]> {
     const wanted = this.#wantedOf(scan)
-    const runs: { way: string; scan: CheckedScan }[] = []
-    for (const { file: index, ...range } of ofPart(ranges, this.#host.partition)) {
+    const runs: { way: string; where: string | undefined; scan: CheckedScan }[] = []
+    for (const { file: index, where, ...range } of ofPart(ranges, this.#host.partition)) {
       const file = scan.files[index]!
       const reading = scan.readings[file.reading]!
       const { names, headOptions, quoting, footerLines, mayHaveMore } = reading
@@ -144,12 +144,14 @@ export class InputViews {
       // A column of that name hides the number by which one reader tells its files apart.
       const isAlone = scan.constants.length > 0 && names.some(name => folded(name) === 'file_index')
       const way = `${file.reading} ${options.length} ${plain === undefined} ${isAlone ? runs.length : ''}`
-      if (runs.at(-1)?.way !== way)
-        runs.push({ way, scan: new CheckedScan(scan, plain ?? reading, options, columns) })
+      if (runs.at(-1)?.way !== way || runs.at(-1)?.where !== where)
+        runs.push({ way, where, scan: new CheckedScan(scan, plain ?? reading, options, columns) })
       runs.at(-1)!.scan.files.push({ ...staging, file })
     }
     for (const run of runs) this.#scans.push(run.scan)
-    return runs.map(run => run.scan.select())
+    return runs.map(run =>
+      run.where === undefined ? run.scan.select() : `FROM (${run.scan.select()}) WHERE ${run.where}`,
+    )
   }
 
   /** A query that wants all columns must not miss a key, and one that returns a struct should not miss a field. */

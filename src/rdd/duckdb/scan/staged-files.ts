@@ -1,17 +1,18 @@
 import { hash } from 'node:crypto'
-import { appendFileSync, linkSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { appendFileSync, existsSync, linkSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { pipe } from 'it-pipe'
 import { LRUCache } from 'lru-cache'
 import { isReadWhole, textBytes, utf8MarkBytes } from '../../../base/content/text-bytes.ts'
-import { sizeOf } from '../../plan/inputs/file-layout.ts'
+import { blocksWithin, sizeOf } from '../../plan/inputs/file-layout.ts'
 import type { Scan, ScannedFile } from '../../plan/fragment.ts'
+import { isRemoteBlock } from '../../plan/remote-access.ts'
 import type { StoredBlock } from '../../plan/stored-file.ts'
 import { blankEndBytes, withoutBlankEnd, withPlainLineEnds } from './clean-text.ts'
 import { checkRoom } from '../disk-room.ts'
 import type { FragmentHost } from '../fragment-host.ts'
 import { OddRows } from './odd-rows.ts'
-import { ParquetCopy } from '../parquet/parquet-copy.ts'
+import { claimCopy, ParquetCopy } from '../parquet/parquet-copy.ts'
 import { ParquetFooter, type ByteSource, type Extent } from '../parquet/parquet-footer.ts'
 
 /**
@@ -56,9 +57,15 @@ export async function stageParquet(staging: Staging, columns: ReadonlySet<number
     host.countRead(bytesOf(chunks))
     return
   }
-  const name = hash('sha256', JSON.stringify([file.blocks.at(-1), range.start, range.end]))
-  const { copiesDirectory } = host.native
-  using copy = new ParquetCopy(staging.path, copiesDirectory && join(copiesDirectory, name), {
+  const name = hash('sha256', JSON.stringify([footerKey(file), range.start, range.end]))
+  const { copiesDirectory, blocks } = host.native
+  const shared = copiesDirectory && join(copiesDirectory, name)
+  const isRemote = (): boolean =>
+    blocksWithin(file, range).some(
+      ({ blockId }) => isRemoteBlock(blockId) || !existsSync(blocks?.pathOf(blockId) ?? ''),
+    )
+  using _claim = shared && isRemote() ? await claimCopy(shared, signal) : undefined
+  using copy = new ParquetCopy(staging.path, shared, {
     sizeBytes: source.sizeBytes,
     columns: groups.reduce((most, group) => Math.max(most, group.chunks.length), 0),
     tail: () => footer.tailFor(groups),
@@ -86,10 +93,16 @@ function bytesOf(extents: readonly Extent[]): number {
 }
 
 async function footerOf(source: ByteSource, { file }: Staging): Promise<ParquetFooter> {
-  const key = JSON.stringify(file.blocks.at(-1))
-  const footer = footers.get(key) ?? (await ParquetFooter.read(source))
+  const key = footerKey(file)
+  const footer =
+    footers.get(key) ??
+    (file.footer ? ParquetFooter.withoutBloomFilters(file.footer) : await ParquetFooter.read(source))
   footers.set(key, footer)
   return footer
+}
+
+function footerKey({ blocks, footer }: ScannedFile): string {
+  return JSON.stringify([blocks.at(-1), footer === undefined])
 }
 
 /** Text arrives unpacked, in UTF-8, and with one kind of line end. */

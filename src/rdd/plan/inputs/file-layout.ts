@@ -61,15 +61,25 @@ export function partsOf(files: readonly FoundFile[], layout: FileLayout): FileRa
 }
 
 /** Blocks that a range is read from. The first block is read for the names of columns in it: last, as it does not decide where to run. */
-export function blocksRead({ blocks }: StoredFile, { start, end }: FileRange): string[] {
-  const read: string[] = []
+export function blocksRead(file: StoredFile, range: FileRange): string[] {
+  const read = blocksWithin(file, range).map(({ blockId }) => blockId)
+  const first = file.blocks[0]?.blockId
+  return first === undefined || read.includes(first) ? read : [...read, first]
+}
+
+/** The blocks in which a range lies, each with the bytes that the range has in it. */
+export function blocksWithin(
+  { blocks }: StoredFile,
+  { start, end }: Omit<FileRange, 'file'>,
+): { blockId: string; bytes: number }[] {
+  const within = []
   let at = 0
   for (const { blockId, bytes } of blocks) {
-    if (at < end && at + bytes > start) read.push(blockId)
+    if (at < end && at + bytes > start)
+      within.push({ blockId, bytes: Math.min(end, at + bytes) - Math.max(start, at) })
     at += bytes
   }
-  const first = blocks[0]?.blockId
-  return first === undefined || read.includes(first) ? read : [...read, first]
+  return within
 }
 
 function whole({ blocks }: StoredFile, file: number): FileRange {

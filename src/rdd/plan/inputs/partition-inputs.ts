@@ -1,5 +1,5 @@
 import { narrowInputs } from '../plan-graph.ts'
-import { blocksRead } from './file-layout.ts'
+import { blocksRead, blocksWithin } from './file-layout.ts'
 import { ofPart } from '../fragment.ts'
 import type { NodeId, Plan, StoredFile } from '../plan.ts'
 import { isRemoteBlock } from '../remote-access.ts'
@@ -8,8 +8,10 @@ import { piecesOf } from './text-splits.ts'
 export interface PartitionInputs {
   /** Ids of the blocks of the mesh that are read, in order. */
   blocks: string[]
-  /** The blocks were put together for a peer that holds them, so the task belongs where most of them are. */
-  isShare?: true
+  /** Of SQL, what it reads of each block. The task belongs where most of these bytes are. */
+  share?: { blockId: string; bytes: number }[]
+  /** The peer that the SQL planner has chosen for it. */
+  planned?: string
   /** Partitions that need not be computed where they are cached, outermost first. */
   cached: { fingerprint: string; partition: number }[]
 }
@@ -29,11 +31,14 @@ export function partitionInputs(plan: Plan, root: NodeId, partition: number): Pa
       for (const range of node.parts[index] ?? [])
         inputs.blocks.push(...blocksRead(node.files[range.file]!, range))
     }
+    const planned = node.op === 'fragment' ? node.fragment.peers?.[index] : undefined
+    if (planned !== undefined) inputs.planned ??= planned
     for (const { source } of node.op === 'fragment' ? node.fragment.inputs : []) {
       if (source.kind !== 'files') continue
-      inputs.isShare = true
+      inputs.share ??= []
       for (const range of ofPart(source.ranges, index)) {
         const file = source.scan.files[range.file]!
+        inputs.share.push(...blocksWithin(file, range))
         const footer = source.scan.format === 'parquet' ? file.blocks.slice(-1) : []
         inputs.blocks.push(...blocksRead(file, range), ...footer.map(({ blockId }) => blockId))
       }

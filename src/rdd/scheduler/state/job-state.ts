@@ -81,7 +81,7 @@ export class JobState {
 
   /** Peers that keep what the task would compute first. */
   keptAt({ stage, partition }: Task): readonly string[] {
-    return this.spec.keptAt[stage]?.[partition] ?? []
+    return this.spec.keptAt[stage]?.[partition] ?? this.spec.plannedAt?.[stage]?.[partition] ?? []
   }
 
   /** The peer keeps what the task would compute first, and gets on with such tasks: others leave them to it. */
@@ -91,13 +91,14 @@ export class JobState {
 
   /** Some of its tasks would compute first what a peer keeps. */
   get readsKept(): boolean {
-    return Object.values(this.spec.keptAt).some(partitions => !isEmpty(partitions))
+    const { keptAt, plannedAt = {} } = this.spec
+    return [...Object.values(keptAt), ...Object.values(plannedAt)].some(partitions => !isEmpty(partitions))
   }
 
   /** None of the stage's tasks has a place that is better than others. */
   runsAnywhere(stage: Stage): boolean {
-    const { preferred, keptAt } = this.spec
-    return isEmpty(preferred[stage.id]) && isEmpty(keptAt[stage.id])
+    const { preferred, keptAt, plannedAt } = this.spec
+    return isEmpty(preferred[stage.id]) && isEmpty(keptAt[stage.id]) && isEmpty(plannedAt?.[stage.id])
   }
 
   /** Nor those of any other. */

@@ -1,17 +1,28 @@
 import { DuckError } from '../../duckdb/sql-errors.ts'
 import { identifier, literalList, nameList } from '../../duckdb/sql-text.ts'
 import type { Column, Cut } from '../../plan/fragment.ts'
-import { bytesOf, type Exchange } from '../steps/relation.ts'
+import { peersHolding } from '../steps/locality.ts'
+import { bytesOf, weightOfAll, type Exchange } from '../steps/relation.ts'
+import type { Shares } from '../steps/shares.ts'
 import { allOf, type Input, type Step } from '../steps/step.ts'
+import { broadcastBytes } from '../steps/traffic.ts'
 import { truth } from '../syntax/nodes.ts'
 import { become, ownExpressions } from '../syntax/tree.ts'
 import type { Facts } from './facts.ts'
 import { NeededColumns } from './needed-columns.ts'
-import { dealtOut, type Planning } from './planning.ts'
+import { dealtOut, partsFor, type Planning } from './planning.ts'
 import type { Occurrence, Origin } from './scope.ts'
 
 /** A table sifts another one by its keys when it is at most this part of it. */
 const SIEVE_SHARE = 1 / 2
+/** A sieve that moves only this part of the sifted table is worth trying, whatever else the query moves. */
+const CHEAP_SIEVE_SHARE = 1 / 16
+
+interface ScanOptions {
+  keepsOrder?: boolean
+  /** @default those of `dealtOut` */
+  shares?: Shares | undefined
+}
 
 export function sizeOf({ relation, columns }: Occurrence): number {
   return bytesOf(relation, columns)
@@ -71,8 +82,8 @@ export class Extractor {
   }
 
   /** The query may lose conditions by this: from now on it must read what comes out here. */
-  async extract(occurrence: Occurrence, cut: Cut, keepsOrder = false): Promise<Exchange> {
-    const step = await this.scan(occurrence, keepsOrder)
+  async extract(occurrence: Occurrence, cut: Cut, options: ScanOptions = {}): Promise<Exchange> {
+    const step = await this.scan(occurrence, options)
     this.adopt(occurrence, step)
     return await this.#planning.runner.exchange(step, cut)
   }
@@ -83,9 +94,9 @@ export class Extractor {
   }
 
   /** The step that reads what the query needs of a table. */
-  async scan(occurrence: Occurrence, keepsOrder = false): Promise<Step> {
+  async scan(occurrence: Occurrence, { keepsOrder = false, shares }: ScanOptions = {}): Promise<Step> {
     const columns = this.#carried(occurrence)
-    const { input, parts } = dealtOut(occurrence, occurrence.relation, this.#planning, keepsOrder)
+    const { input, parts } = dealtOut(occurrence, occurrence.relation, this.#planning, keepsOrder, shares)
     const inputs = new Map<Occurrence, Input>([[occurrence, input]])
     const tests = await this.#printed(occurrence.conditions)
     for (const {
@@ -128,12 +139,26 @@ export class Extractor {
         other =>
           sizeOf(other) < bytesMax && (other.conditions.length > 0 || other.relation.kind === 'exchange'),
       )
+      .filter(other => this.#isAffordable(other, occurrence))
       .flatMap(other => other.columns.map(column => ({ occurrence: other, column })))
       .flatMap(by =>
         this.#facts
           .followersOf(by)
           .flatMap(each => (each.occurrence === occurrence ? [{ by, column: each.column }] : [])),
       )
+  }
+
+  /** Every task of a scan reads its sieves in full, and they may turn out to sift nothing. */
+  #isAffordable(sieve: Occurrence, sifted: Occurrence): boolean {
+    const { workers, budgetBytes } = this.#planning
+    if (workers.overNetwork !== true) return true
+    const tasks = partsFor(sizeOf(sifted), weightOfAll([sifted]), this.#planning)
+    const bytes = broadcastBytes(sieve, peersHolding(new Map(), tasks, workers), workers)
+    const spareBytes = this.#facts.occurrences.reduce((spare, each) => spare - sizeOf(each), budgetBytes)
+    return (
+      bytes <=
+      Math.max(CHEAP_SIEVE_SHARE * sizeOf(sifted), Math.min(SIEVE_SHARE * sizeOf(sifted), spareBytes))
+    )
   }
 
   #printed(conditions: Occurrence['conditions']): Promise<string[]> {

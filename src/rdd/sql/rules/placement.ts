@@ -1,23 +1,25 @@
-import { bytesOf, weightOf, weightOfAll, type Exchange } from '../steps/relation.ts'
-import { allOf, keyText, type Input, type Step, type View } from '../steps/step.ts'
+import { bytesOf, weightOfAll, type Exchange, type ReadTable } from '../steps/relation.ts'
+import { allOf, keyText, type Input, type Step } from '../steps/step.ts'
+import { broadcastBytes, firstAffordable, widthsOf, type Width } from '../steps/traffic.ts'
+import { PART_BYTES } from '../steps/tuning.ts'
 import { Unproven } from '../syntax/unproven.ts'
 import { sizeOf, titleOf, type Extractor } from './extractor.ts'
 import type { Facts } from './facts.ts'
-import { inputsByRange, rangesOf } from './key-ranges.ts'
-import { bucketsFor, byKey, dealtOut, exceedsTask, hashCut, partsFor, type Planning } from './planning.ts'
-import { isSameOrigin, type Occurrence, type Origin } from './scope.ts'
+import { bytesOfKeys, Layouts, partsOfKeys, weightOfKeys, type Cutting, type Layout } from './layouts.ts'
+import { bucketsFor, byKey, exceedsTask, hashCut, largest, partsFor, type Planning } from './planning.ts'
+import type { Occurrence, Origin } from './scope.ts'
 
 /** Which rows of which table each task of a SELECT gets. */
-export interface Placement extends Pick<Step, 'how' | 'what' | 'parts' | 'inputs'> {
-  /** Rows that are equal in the columns that were wished together are in one task. */
-  isTogether: boolean
-}
+export interface Placement extends Omit<Cutting, 'key'>, Pick<Step, 'what'> {}
 
 export interface Wishes {
   /** It helps when rows are in one task that are equal in any one of these. */
   together: readonly Origin[]
   keepsOrder: boolean
 }
+
+/** The layouts on a part of the mesh, or on all of it. The one that needs the least processor time comes first. */
+type Choices = (width?: Width) => (Layout | undefined)[]
 
 /** To write a byte into an exchange and read it there costs about as much as to read so many in place. */
 const CUT_COST = 3
@@ -26,156 +28,181 @@ const CUT_SHARE_MIN = 1 / 16
 
 /**
  * Places the tables of a SELECT. The largest one that it is linear in drives: each task gets a part of it. Tables that follow
- * a key of it may be cut alike; all others go to every task.
+ * a key of it may be cut alike; all others go to every task. On one machine processor time decides, and on several the bytes
+ * between them.
  */
 export class Placer {
   readonly #facts: Facts
   readonly #extractor: Extractor
   readonly #planning: Planning
+  readonly #layouts: Layouts
 
   constructor(facts: Facts, extractor: Extractor, planning: Planning) {
     this.#facts = facts
     this.#extractor = extractor
     this.#planning = planning
+    this.#layouts = new Layouts(facts, extractor, planning)
   }
 
   /** @throws Unproven */
   async place(wishes: Wishes): Promise<Placement> {
+    const layouts = this.#layouts
     const { linear, pairs } = this.#facts.rows
     const driving = largest(linear, sizeOf)
-    const pair = largest(pairs, bytesOfAll)
-    if (pair !== undefined && (driving === undefined || bytesOfAll(pair) > sizeOf(driving)))
-      return await this.byHash(
-        new Map(pair.map(({ occurrence, column }) => [occurrence, [keyText(column)]])),
-        pair[0].column.name,
-        false,
-      )
+    const pair = largest(pairs, bytesOfKeys)
+    if (pair !== undefined && (driving === undefined || bytesOfKeys(pair) > sizeOf(driving))) {
+      const told = { key: pair[0].column.name, isTogether: false }
+      return await this.#best(width => [layouts.byKey(pair, told, this.#sizesOf(pair), new Map(), width)])
+    }
     if (driving === undefined) throw new Unproven('its rows depend on all rows of each table')
     const families = driving.columns.map(column => this.#facts.followersOf({ occurrence: driving, column }))
-    const family = largest(families, bytesOfAll)!
+    const family = largest(families, bytesOfKeys)!
     // Ranges are taken unless they leave most of what a hash could cut to every task.
-    return (
-      (await this.byRange(families, wishes.together, bytesOfAll(family) / 2)) ??
-      (await this.#bySize(family, wishes))
+    const byRange = (width?: Width): Layout | undefined =>
+      layouts.byRange(families, wishes.together, bytesOfKeys(family) / 2, width)
+    const ranged = byRange()
+    if (ranged === undefined) return await this.#bySize(family, wishes)
+    const mayBroadcast = !this.#isTooLarge(
+      this.#facts.occurrences.filter(each => each !== driving && ranged.cut.includes(each.name)),
     )
+    return await this.#best(width => {
+      const narrow = width && byRange(width)
+      // The other tables may have been extracted by now.
+      const isSame = narrow?.cut.join() === ranged.cut.join()
+      return width === undefined || !mayBroadcast
+        ? [isSame ? narrow : ranged]
+        : [isSame ? narrow : undefined, layouts.inPlace(driving, wishes.keepsOrder, width)]
+    })
   }
 
   /** Undefined where no key has an order on disk that helps. @param families Keys, each with its followers. */
-  async byRange(
-    families: readonly Origin[][],
-    together: readonly Origin[],
-    bytesMin: number,
-    ready: readonly Input[] = [],
-  ): Promise<Placement | undefined> {
-    const choices = families.flatMap(family => {
-      const isTogether = this.#isTogether(family, together)
-      if (!this.#planning.tuning.ranges || (family.length === 1 && !isTogether)) return []
-      const ranges = rangesOf(
-        largest(family, ({ occurrence }) => sizeOf(occurrence))!,
-        this.#partsFor(family),
-      )
-      if (ranges === undefined) return []
-      const inputs = inputsByRange(family, ranges, isTogether)
-      const bytes = inputs.reduce((sum, { relation, columns }) => sum + bytesOf(relation, columns), 0)
-      return bytes >= bytesMin && inputs.length > (isTogether ? 0 : 1)
-        ? [{ key: family[0]!.column.name, inputs, bytes, isTogether, parts: ranges.length }]
-        : []
-    })
-    const best = largest(choices, ({ bytes, isTogether }) => (isTogether ? 2 : 1) * bytes)
-    return best && (await this.withOthers({ how: 'by range', ...best }, ready))
+  async byRange(families: readonly Origin[][], together: readonly Origin[]): Promise<Placement | undefined> {
+    const layout = this.#layouts.byRange(families, together, 0)
+    return layout && (await this.withOthers(await layout.run()))
   }
 
-  /** Cuts each of these tables by the hash of its expressions. @param key What people are told that they are. */
-  async byHash(
-    keys: ReadonlyMap<Occurrence, string[]>,
-    key: string,
-    isTogether: boolean,
-  ): Promise<Placement> {
+  /** Cuts one table by the hash of these expressions, so that rows which agree in them are in one task. */
+  async byHash(occurrence: Occurrence, texts: readonly string[]): Promise<Placement> {
     const planning = this.#planning
-    const tables = [...keys.keys()].map(occurrence => ({ occurrence }))
-    const parts = this.#partsFor(tables)
-    const buckets = bucketsFor(parts, weightOfTables(tables), planning)
-    const exchanges = await Promise.all(
-      [...keys].map(async ([occurrence, texts]) =>
-        extracted(
-          occurrence,
-          await this.#extractor.extract(occurrence, hashCut(texts, buckets, planning, false)),
-        ),
-      ),
-    )
-    return await this.withOthers({ ...byKey(exchanges, parts, planning), key, isTogether })
+    const { parts, buckets } = this.#sizesOf([{ occurrence }])
+    const relation = await this.#extractor.extract(occurrence, hashCut(texts, buckets, planning, false))
+    const view = { name: occurrence.name, columns: relation.columns }
+    const keyed = byKey([{ view, relation }], parts, planning)
+    return await this.withOthers({ ...keyed, key: texts.join(', '), isTogether: true })
   }
 
   /** Shrinks the followers first. What is left of them decides whether the driving table can stay in place. */
   async #bySize(family: readonly Origin[], { together, keepsOrder }: Wishes): Promise<Placement> {
     const planning = this.#planning
-    const { broadcastBytes, wholeBytes } = planning.tuning
+    const layouts = this.#layouts
     const [key, ...followers] = family
     const driving = key!.occurrence
-    const parts = this.#partsFor(family)
-    const buckets = bucketsFor(parts, weightOfTables(family), planning)
-    const isWorthCut = (tables: readonly Pick<Occurrence, 'relation' | 'columns'>[]): boolean => {
-      const bytes = tables.reduce((sum, { relation, columns }) => sum + bytesOf(relation, columns), 0)
-      return (
-        bytes > broadcastBytes ||
-        exceedsTask(weightOfAll(tables), planning) ||
-        (bytes > CUT_SHARE_MIN * broadcastBytes && bytes * (parts - 1) > CUT_COST * (bytes + sizeOf(driving)))
-      )
-    }
-    const cut = ({ occurrence, column }: Origin, mayBeFew: boolean): Promise<Exchange> =>
-      this.#extractor.extract(occurrence, hashCut([keyText(column)], buckets, planning, mayBeFew))
-    const large = isWorthCut(followers.map(({ occurrence }) => occurrence))
+    const sizes = this.#sizesOf(family)
+    const { parts, buckets } = sizes
+    const isNotable = (tables: readonly ReadTable[]): boolean =>
+      bytesOfAll(tables) > CUT_SHARE_MIN * planning.tuning.broadcastBytes
+    const isWorthCut = (tables: readonly ReadTable[]): boolean =>
+      this.#isTooLarge(tables) ||
+      (isNotable(tables) &&
+        bytesOfAll(tables) * (parts - 1) > CUT_COST * (bytesOfAll(tables) + sizeOf(driving)))
+    const mayCut = (tables: readonly ReadTable[]): boolean =>
+      isWorthCut(tables) || (planning.workers.overNetwork === true && !keepsOrder && isNotable(tables))
+    const large = mayCut(followers.map(({ occurrence }) => occurrence))
       ? followers.filter(
           ({ occurrence }) =>
-            sizeOf(occurrence) * parts >= wholeBytes || exceedsTask(weightOfAll([occurrence]), planning),
+            sizeOf(occurrence) * parts >= planning.tuning.wholeBytes ||
+            exceedsTask(weightOfAll([occurrence]), planning),
         )
       : []
-    const shrunk = await Promise.all(
-      large.map(async each =>
-        this.#extractor.isWorthIt(each.occurrence, parts) ? await cut(each, true) : undefined,
+    const shrinking = large
+      .filter(({ occurrence }) => this.#extractor.isWorthIt(occurrence, parts))
+      .map(async ({ occurrence, column }) => {
+        const cut = hashCut([keyText(column)], buckets, planning, true)
+        return [occurrence, await this.#extractor.extract(occurrence, cut)] as const
+      })
+    const shrunk = new Map(await Promise.all(shrinking))
+    const left = large.map(({ occurrence }) => ({
+      relation: shrunk.get(occurrence) ?? occurrence.relation,
+      columns: occurrence.columns,
+    }))
+    const told = { key: key!.column.name, isTogether: layouts.isTogether(family, together) }
+    const groups = together.filter(each => each.occurrence === driving).map(each => [each])
+    return await this.#best(
+      width => {
+        const keyed = (): Layout => layouts.byKey([...large, key!], told, sizes, shrunk, width)
+        if (width === undefined ? isWorthCut(left) : this.#isTooLarge(left)) return [keyed()]
+        return [
+          layouts.byRange(groups, together, 0, width),
+          layouts.inPlace(driving, keepsOrder, width),
+          width && mayCut(left) ? keyed() : undefined,
+        ]
+      },
+      new Map([...shrunk].map(([occurrence, exchange]) => [occurrence, allExtracted(occurrence, exchange)])),
+    )
+  }
+
+  /**
+   * Runs the first layout on one machine. On several it runs the one that moves the least, on as many workers as the query's
+   * budget allows.
+   * @param extracted All rows of tables that have been extracted already.
+   */
+  async #best(choices: Choices, extracted = new Map<Occurrence, Input>()): Promise<Placement> {
+    const planning = this.#planning
+    const { workers, tuning, budgetBytes } = planning
+    const { occurrences } = this.#facts
+    if (workers.overNetwork !== true)
+      return await this.withOthers(await choices().find(Boolean)!.run(), [...extracted.values()])
+    const widths = widthsOf(workers, bytesOfAll(occurrences)).slice(
+      0,
+      tuning.parts === undefined ? undefined : 1,
+    )
+    const widest = choices(widths[0]).filter(layout => layout !== undefined)
+    // Filters come first: only what they leave has to be weighed.
+    const readers = partsFor(bytesOfAll(occurrences), weightOfAll(occurrences), planning)
+    const wholes = new Map(
+      await Promise.all(
+        occurrences.map(async each => {
+          const mayBeCut = widest.some(({ cut }) => cut.includes(each.name))
+          const ready = extracted.get(each) ?? (mayBeCut ? allOf(each, each.relation) : undefined)
+          return [each, ready ?? (await this.entire(each, readers))] as const
+        }),
       ),
     )
-    if (
-      isWorthCut(
-        large.map(({ occurrence: { relation, columns } }, index) => ({
-          relation: shrunk[index] ?? relation,
-          columns,
-        })),
+    const weigh = (layout: Layout): { layout: Layout; others: Input[]; bytes: number } => {
+      const others = occurrences
+        .filter(({ name }) => !layout.cut.includes(name))
+        .map(each => this.#nearer(each, wholes.get(each)!, layout.peers))
+      const bytes = others.reduce(
+        (sum, each) => sum + broadcastBytes(each, layout.peers, workers),
+        layout.bytes,
       )
-    ) {
-      const exchanges = await Promise.all(
-        [...large, key!].map(async (each, index) =>
-          extracted(each.occurrence, shrunk[index] ?? (await cut(each, false))),
-        ),
-      )
-      return await this.withOthers({
-        ...byKey(exchanges, parts, planning),
-        key: key!.column.name,
-        isTogether: this.#isTogether(family, together),
-      })
+      return { layout, others, bytes }
     }
-    const ready = shrunk.flatMap((exchange, index) =>
-      exchange === undefined ? [] : [allExtracted(large[index]!.occurrence, exchange)],
-    )
-    const ranged = await this.byRange(
-      together.filter(each => each.occurrence === driving).map(each => [each]),
-      together,
-      0,
-      ready,
-    )
-    if (ranged !== undefined) return ranged
-    const dealt = dealtOut(driving, driving.relation, planning, keepsOrder)
-    const isTogether =
-      dealt.parts === 1 && !exceedsTask(weightOf(driving.relation, driving.columns), planning)
-    return await this.withOthers(
-      { how: 'in place', parts: dealt.parts, inputs: [dealt.input], isTogether },
-      ready,
-    )
+    const plans = widths.values().flatMap((width, at) => {
+      const weighed = (at === 0 ? widest : choices(width)).flatMap(layout => (layout ? [weigh(layout)] : []))
+      // Ranges also spare later steps a shuffle.
+      const isFirst = ({ layout }: { layout: Layout }): number => Number(layout.how === 'by range')
+      return weighed.sort((a, b) => isFirst(b) - isFirst(a) || a.bytes - b.bytes)
+    })
+    const { layout, others } = firstAffordable(plans, occurrences.length > 1 ? budgetBytes : Infinity)
+    return await this.withOthers(await layout.run(), others)
+  }
+
+  /** A filter may leave more to fetch than the peers lack of the Parquet files themselves. */
+  #nearer(occurrence: Occurrence, whole: Input, peers: readonly string[]): Input {
+    const { relation, columns } = occurrence
+    // With fewer columns extracted, the query has lost the filter.
+    if (relation.kind !== 'stored' || !relation.shares || whole.columns !== columns) return whole
+    const { workers } = this.#planning
+    const savedBytes = broadcastBytes(whole, peers, workers) - broadcastBytes(occurrence, peers, workers)
+    return savedBytes > PART_BYTES.min && !this.#isTooLarge([occurrence])
+      ? allOf(occurrence, relation)
+      : whole
   }
 
   /** Gives every task all that it needs of the tables that are not cut. @param ready Those that are extracted already. */
   async withOthers(
-    { how, key, parts, inputs, isTogether }: Omit<Placement, 'what'> & { key?: string },
+    { how, key, parts, inputs, isTogether }: Cutting,
     ready: readonly Input[] = [],
   ): Promise<Placement> {
     const { cut = [], others = [] } = Object.groupBy(this.#facts.occurrences, ({ name }) =>
@@ -197,40 +224,26 @@ export class Placer {
   /** All rows of a table that matter, in their order, for each of so many tasks. */
   async entire(occurrence: Occurrence, readers: number): Promise<Input> {
     if (!this.#extractor.isWorthIt(occurrence, readers)) return allOf(occurrence, occurrence.relation)
-    return allExtracted(occurrence, await this.#extractor.extract(occurrence, { by: 'nothing' }, true))
+    const exchange = await this.#extractor.extract(occurrence, { by: 'nothing' }, { keepsOrder: true })
+    return allExtracted(occurrence, exchange)
   }
 
-  /** A follower that an outer join fills with NULL has that value in every task. */
-  #isTogether(family: readonly Origin[], together: readonly Origin[]): boolean {
-    return family.some(
-      key =>
-        this.#facts.rows.linear.includes(key.occurrence) && together.some(each => isSameOrigin(each, key)),
-    )
+  /** For every task to get all of them. */
+  #isTooLarge(tables: readonly ReadTable[]): boolean {
+    const planning = this.#planning
+    return bytesOfAll(tables) > planning.tuning.broadcastBytes || exceedsTask(weightOfAll(tables), planning)
   }
 
-  #partsFor(some: readonly Pick<Origin, 'occurrence'>[]): number {
-    return partsFor(bytesOfAll(some), weightOfTables(some), this.#planning)
+  #sizesOf(keys: readonly Pick<Origin, 'occurrence'>[]): { parts: number; buckets: number } {
+    const parts = partsOfKeys(keys, this.#planning)
+    return { parts, buckets: bucketsFor(parts, weightOfKeys(keys), this.#planning) }
   }
-}
-
-function extracted({ name }: Occurrence, relation: Exchange): { view: View; relation: Exchange } {
-  return { view: { name, columns: relation.columns }, relation }
 }
 
 function allExtracted({ name }: Occurrence, exchange: Exchange): Input {
   return allOf({ name, columns: exchange.columns }, exchange)
 }
 
-function weightOfTables(some: readonly Pick<Origin, 'occurrence'>[]): number {
-  return weightOfAll(some.map(({ occurrence }) => occurrence))
-}
-
-function bytesOfAll(some: readonly Pick<Origin, 'occurrence'>[]): number {
-  return some.reduce((sum, { occurrence }) => sum + sizeOf(occurrence), 0)
-}
-
-/** The first one, of several that are as large. */
-export function largest<T>(items: readonly T[], measure: (item: T) => number): T | undefined {
-  const sizes = items.map(measure)
-  return items[sizes.indexOf(Math.max(...sizes))]
+function bytesOfAll(tables: readonly ReadTable[]): number {
+  return tables.reduce((sum, { relation, columns }) => sum + bytesOf(relation, columns), 0)
 }

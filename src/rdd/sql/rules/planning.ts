@@ -1,7 +1,8 @@
 import { identifier } from '../../duckdb/sql-text.ts'
 import { FRAGMENT_BYTES_MIN, type Column, type Cut } from '../../plan/fragment.ts'
 import { bytesOf, weightOf, type Exchange, type Relation } from '../steps/relation.ts'
-import { evenRuns, sharesOf, type Workers } from '../steps/shares.ts'
+import { countOf, type Workers } from '../steps/locality.ts'
+import { evenRuns, sharesOf, type Shares } from '../steps/shares.ts'
 import type { StepRunner } from '../steps/step-runner.ts'
 import { bucketOf, hashOf, type Input, type Step, type View } from '../steps/step.ts'
 import { BUCKET_BYTES, BUCKETS_MAX, PART_BYTES, type SqlTuning } from '../steps/tuning.ts'
@@ -40,6 +41,8 @@ export interface Planning {
   runner: StepRunner
   tuning: SqlTuning
   workers: Workers
+  /** What a join may move between peers before it runs on fewer of them. */
+  budgetBytes: number
 }
 
 /** Where the workers are not known yet, tasks are taken to have the least memory. */
@@ -78,10 +81,7 @@ export function bucketsFor(parts: number, weight: number, planning: Planning): n
 /** Tasks for so many stored bytes: one for each worker where that is worth it, or as many rounds as it takes. */
 export function partsFor(bytes: number, weight: number, planning: Planning): number {
   const { tuning, workers } = planning
-  const all = Math.max(
-    1,
-    workers.values().reduce((sum, count) => sum + count, 0),
-  )
+  const all = Math.max(1, countOf(workers))
   const rounds = Math.ceil(bytes / Math.min(PART_BYTES.max, taskBytesOf(planning)) / all)
   // Only a step of several tasks is planned so that each can be split.
   const least = exceedsTask(weight, planning) ? 2 : 1
@@ -103,12 +103,13 @@ export function hashCut(
   return { by: 'hash', hash: hashOf(keys), buckets, rowsMin }
 }
 
-/** Deals a relation out to tasks as it lies. */
+/** Deals a relation out to tasks as it lies. @param given Its shares, where they are known. */
 export function dealtOut(
   { name, columns }: View,
   relation: Relation,
   planning: Planning,
   keepsOrder: boolean,
+  given?: Shares,
 ): { input: Input; parts: number } {
   const count = partsFor(bytesOf(relation, columns), weightOf(relation, columns), planning)
   const view = {
@@ -121,8 +122,13 @@ export function dealtOut(
     const buckets = atLeastOne(evenRuns(relation.filled, count, () => 1))
     return { input: { ...view, relation, buckets }, parts: buckets.length }
   }
-  const pieces = atLeastOne(sharesOf(relation.pieces, count, planning.workers, keepsOrder))
-  return { input: { ...view, relation, pieces }, parts: pieces.length }
+  const shares = given ?? sharesOf(relation.pieces, count, planning.workers, keepsOrder)
+  const pieces = atLeastOne(shares.pieces)
+  const isPlaced = planning.workers.overNetwork === true && shares.peers.length > 0
+  return {
+    input: { ...view, relation, pieces, ...(isPlaced && { peers: shares.peers }) },
+    parts: pieces.length,
+  }
 }
 
 /**
@@ -143,4 +149,10 @@ export function byKey(
 /** Whether one task is to merge all these partial results. */
 export function isFew(parts: Exchange, planning: Planning): boolean {
   return parts.rows <= planning.tuning.mergeRows && weightOf(parts, parts.columns) <= fitBytes(planning)
+}
+
+/** The first one, of several that are as large. */
+export function largest<T>(items: readonly T[], measure: (item: T) => number): T | undefined {
+  const sizes = items.map(measure)
+  return items[sizes.indexOf(Math.max(...sizes))]
 }

@@ -10,8 +10,8 @@ import { Extractor, sizeOf, titleOf } from './extractor.ts'
 import { Facts } from './facts.ts'
 import { Grouping } from './grouping.ts'
 import { formulaOf } from './merge-formulas.ts'
-import { largest, Placer, type Placement } from './placement.ts'
-import type { Planning } from './planning.ts'
+import { Placer, type Placement } from './placement.ts'
+import { largest, type Planning } from './planning.ts'
 import { rangedWindows } from './ranged-windows.ts'
 import { originOf, overOneTable } from './scope.ts'
 
@@ -90,11 +90,10 @@ async function placeWindows(
   const ranged = await placer.byRange(
     origins.map(origin => facts.followersOf(origin)),
     origins,
-    0,
   )
   if (ranged !== undefined) return ranged
   const texts = await Promise.all(keys.map(({ own }) => binder.printExpression(own)))
-  return await placer.byHash(new Map([[driving, texts]]), texts.join(', '), true)
+  return await placer.byHash(driving, texts)
 }
 
 /** Answers `FROM t LIMIT 10` from the first piece of the table. Undefined when that has too few rows. */

@@ -4,7 +4,7 @@ import { isWideEncoding } from '../../../base/content/text-bytes.ts'
 import type { Piece } from '../steps/relation.ts'
 import { csvColumns, type Kind } from './csv-columns.ts'
 import { sniffDialect } from './csv-dialect.ts'
-import { blockPieces, ofEachFile, type FileLook, type Findings } from './file-look.ts'
+import { blockPieces, ofEachFile, pieceAcross, type FileLook, type Findings } from './file-look.ts'
 import { headOf, sampleOf } from './text-sample.ts'
 
 /** Of each file's beginning so much is kept, beside its first line, until the files are sorted by their headers. */
@@ -50,7 +50,9 @@ export async function csvTable(look: FileLook): Promise<Findings> {
 /** A footer may begin in the last block but one. */
 function withWholeFooter(pieces: readonly Piece[]): Piece[] {
   const [before, last] = pieces.slice(-2)
-  return before && last ? [...pieces.slice(0, -2), { ...before, end: last.end }] : [...pieces]
+  return before && last
+    ? [...pieces.slice(0, -2), pieceAcross([before, last], before.start, last.end)]
+    : [...pieces]
 }
 
 async function kindOfFirst(left: readonly number[], heads: readonly string[], look: FileLook): Promise<Kind> {

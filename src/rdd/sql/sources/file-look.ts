@@ -17,7 +17,7 @@ export interface FileLook {
 /** What it finds. */
 export interface Findings extends Pick<
   StoredTable,
-  'columns' | 'pieces' | 'shares' | 'weights' | 'warnings' | 'readingsFor'
+  'columns' | 'pieces' | 'shares' | 'weights' | 'footers' | 'warnings' | 'readingsFor'
 > {
   readings: Reading[]
   /** For each file, the index of its reading. */
@@ -46,7 +46,19 @@ export function blockPieces({ blocks, holders = [] }: FoundFile, file: number, m
     blockId,
     holders: holders[index] ?? [],
   }))
-  return mayCut ? pieces : pieces.slice(0, 1).map(first => ({ ...first, end }))
+  return mayCut ? pieces : pieces.slice(0, 1).map(() => pieceAcross(pieces, 0, end))
+}
+
+/** Bytes [start, end) of a file as one piece. @param blocks Those in which they lie. */
+export function pieceAcross(blocks: readonly Piece[], start: number, end: number): Piece {
+  const first = blocks[0]!
+  if (blocks.length === 1) return { ...first, start, end }
+  const spans = blocks.map(({ holders, ...block }) => ({
+    bytes: Math.min(end, block.end) - Math.max(start, block.start),
+    holders,
+  }))
+  const holders = first.holders.filter(peer => blocks.every(block => block.holders.includes(peer)))
+  return { ...first, start, end, holders, spans }
 }
 
 /** Tells what DuckDB has against the sample of a file as an error of that file, or of the options. */

@@ -4,8 +4,11 @@ import { folded, reader } from '../../duckdb/sql-text.ts'
 import type { Column } from '../../plan/fragment.ts'
 import { commonColumns, mixedTypeWarnings, wideningChecks } from '../inference/common-columns.ts'
 import { bytesOfPieces, RANGED_TYPE, VALUE_BYTES, type Piece } from '../steps/relation.ts'
-import { blockPieces, ofEachFile, ofSample, type FileLook, type Findings } from './file-look.ts'
+import { blockPieces, ofEachFile, ofSample, pieceAcross, type FileLook, type Findings } from './file-look.ts'
 import { passedOn } from './reader-options.ts'
+
+/** Footers of one table that a plan carries. A task's own first read of a footer has as much. */
+const PLANNED_FOOTER_BYTES_MAX = 64 * 1024
 
 /** Reads the footers of all files. DuckDB names the columns once for each schema among them. */
 export async function parquetTable(look: FileLook): Promise<Findings> {
@@ -79,7 +82,12 @@ export async function parquetTable(look: FileLook): Promise<Findings> {
     reader: 'read_parquet',
   })
   const types = new Map(common.columns.map(({ name, type }) => [folded(name), type]))
+  const apart = footers.flatMap(({ bytes }, index) =>
+    files[index]!.blocks.length > 1 ? [[index, bytes] as const] : [],
+  )
+  const footerBytes = apart.reduce((sum, [, { length }]) => sum + length, 0)
   return {
+    ...(footerBytes <= PLANNED_FOOTER_BYTES_MAX && { footers: new Map(apart) }),
     columns: common.columns,
     warnings: [...common.warnings, ...mixedTypeWarnings(schemas, common.columns)],
     readings: [...kinds.values()].map(kind => ({
@@ -107,6 +115,9 @@ function groupPieces(
       const { name = '', type = '' } = columns[column] ?? {}
       return bounds !== undefined && RANGED_TYPE.test(type) ? [[name, bounds] as const] : []
     })
-    return { ...blocks[block]!, start, end: groups[at + 1]?.start ?? end, bounds: new Map(known) }
+    const behind = groups[at + 1]?.start ?? end
+    let last = block
+    while (blocks[last]!.end < behind) last++
+    return { ...pieceAcross(blocks.slice(block, last + 1), start, behind), bounds: new Map(known) }
   })
 }

@@ -7,7 +7,12 @@ import type { FileRange } from '../../plan/stored-file.ts'
 export interface Piece extends FileRange {
   /** Of the block in which it begins. */
   blockId: string
+  /** Peers that have all of it. */
   holders: readonly string[]
+  /** Of a piece that lies in several blocks: its bytes in each, and their holders. */
+  spans?: readonly { bytes: number; holders: readonly string[] }[]
+  /** Only its rows that meet this condition count, as SQL. */
+  where?: string
   /** By folded name, of the columns of whole numbers and dates that have no NULL in it. */
   bounds?: ReadonlyMap<string, { min: bigint; max: bigint }>
 }
@@ -28,6 +33,8 @@ export interface StoredTable {
   shares?: ReadonlyMap<string, number>
   /** The bytes that each column takes in memory for each stored byte of the table. Absent for text. */
   weights?: ReadonlyMap<string, number>
+  /** Of Parquet files in several blocks, by their index. Absent if they are too large for a plan. */
+  footers?: ReadonlyMap<number, Uint8Array>
 }
 
 /** What a step has left at the peers that ran it. */
@@ -41,6 +48,12 @@ export interface Exchange extends ExchangeSizes {
 
 export type Relation = StoredTable | Exchange
 
+/** A table, and those of its columns that are read. */
+export interface ReadTable {
+  relation: Relation
+  columns: readonly Column[]
+}
+
 export function bytesOfPieces(pieces: readonly FileRange[]): number {
   return pieces.reduce((sum, { start, end }) => sum + end - start, 0)
 }
@@ -48,10 +61,25 @@ export function bytesOfPieces(pieces: readonly FileRange[]): number {
 /** What it costs to read these of its columns. */
 export function bytesOf(relation: Relation, columns: readonly Column[]): number {
   if (relation.kind === 'exchange') return relation.bytes
-  const { shares, pieces } = relation
-  const share =
-    shares === undefined ? 1 : columns.reduce((sum, { name }) => sum + (shares.get(folded(name)) ?? 0), 0)
-  return share * bytesOfPieces(pieces)
+  return shareOf(relation, columns) * bytesOfPieces(relation.pieces)
+}
+
+/** The part of its bytes that is read for these columns. */
+export function shareOf({ shares }: StoredTable, columns: readonly Column[]): number {
+  return shares === undefined
+    ? 1
+    : columns.reduce((sum, { name }) => sum + (shares.get(folded(name)) ?? 0), 0)
+}
+
+/** The same table for tasks that need not fetch its footers from the holders of last blocks. */
+export function withFooters(relation: Relation): Relation {
+  if (relation.kind !== 'stored' || relation.footers === undefined) return relation
+  const { scan, footers } = relation
+  const files = scan.files.map((file, index) => {
+    const footer = footers.get(index)
+    return footer === undefined ? file : { ...file, footer }
+  })
+  return { ...relation, scan: { ...scan, files } }
 }
 
 /** What a value takes in memory beside its encoded bytes. */
@@ -69,6 +97,6 @@ export function weightOf(relation: Relation, columns: readonly Column[]): number
   return columns.reduce((sum, each) => sum + ofColumn(each), 0) * bytesOfPieces(pieces)
 }
 
-export function weightOfAll(inputs: readonly { relation: Relation; columns: readonly Column[] }[]): number {
+export function weightOfAll(inputs: readonly ReadTable[]): number {
   return inputs.reduce((sum, { relation, columns }) => sum + weightOf(relation, columns), 0)
 }

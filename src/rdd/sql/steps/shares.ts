@@ -1,12 +1,16 @@
+import { countOf, heldBytes, peersFor, type Workers } from './locality.ts'
 import { bytesOfPieces, type Piece } from './relation.ts'
 
 /** Which pieces of a table one task reads: pure arithmetic over sizes and holders. */
 
-/** Workers of each peer that can run fragments. */
-export interface Workers extends ReadonlyMap<string, number> {
-  /** The memory of a task on the peer that has the least for each worker. */
-  readonly taskBytes?: number
+export interface Shares {
+  pieces: Piece[][]
+  /** Where each is best read. None if there are no workers. */
+  peers: string[]
 }
+
+/** A peer reads up to so many times its part of a table, rather than send the rest over a network. */
+const OVERLOAD_MAX = 2
 
 /** Cuts a list into so many runs of about the same weight, or fewer where it is too short. None is empty. */
 export function evenRuns<T>(items: readonly T[], count: number, weigh: (item: T) => number): T[][] {
@@ -24,7 +28,7 @@ export function evenPieces<T extends Piece>(pieces: readonly T[], count: number)
 }
 
 /**
- * About so many shares, each of which some peer holds entirely.
+ * About so many shares, each of which some peer holds entirely, as far as the pieces allow.
  * @param keepsOrder One share after the other has the rows in the order of the files. That may take more shares.
  */
 export function sharesOf(
@@ -32,44 +36,84 @@ export function sharesOf(
   count: number,
   workers: Workers,
   keepsOrder: boolean,
-): Piece[][] {
+): Shares {
+  const placed = (runs: Piece[][]): Shares => ({
+    pieces: runs,
+    peers: peersFor(
+      runs.map(run => heldBytes(run)),
+      workers,
+    ),
+  })
   const even = evenPieces(pieces, count)
-  const held = even.flatMap(heldRuns)
-  if (keepsOrder || held.length === even.length) return held
-  const totalBytes = bytesOfPieces(pieces)
-  return byPeer(pieces, workers).flatMap(own =>
-    evenPieces(own, Math.max(1, Math.round((count * bytesOfPieces(own)) / totalBytes))),
+  const runs = placed(even.flatMap(run => heldRuns(run, workers)))
+  if (
+    keepsOrder ||
+    workers.size === 0 ||
+    pieces.every(({ holders, spans }) => !spans && holders.length === 0)
   )
+    return runs
+  // On one machine it costs little if the holder of a share is busy, and another peer reads it.
+  const isHeld = (run: Piece[], at: number): boolean =>
+    workers.overNetwork !== true || run.every(({ holders }) => holders.includes(runs.peers[at]!))
+  if (runs.pieces.length === even.length && runs.pieces.every(isHeld)) return runs
+  const shareBytes = bytesOfPieces(pieces) / count
+  const rounds = Math.ceil(count / countOf(workers))
+  const shares = [...byPeer(pieces, shareBytes, workers)].flatMap(([peer, own]) => {
+    const tasks = Math.max(1, Math.round(bytesOfPieces(own) / shareBytes))
+    const room = rounds * workers.get(peer)!
+    const keepsAll = workers.overNetwork === true && tasks <= OVERLOAD_MAX * room
+    return evenPieces(own, keepsAll ? Math.min(tasks, room) : tasks).map(share => ({ share, peer }))
+  })
+  return { pieces: shares.map(({ share }) => share), peers: shares.map(({ peer }) => peer) }
 }
 
-/** Ends a run where no peer would hold all of it. */
-function heldRuns(pieces: readonly Piece[]): Piece[][] {
+/** Ends a run where no peer with workers would hold all of it. */
+function heldRuns(pieces: readonly Piece[], workers: Workers): Piece[][] {
   const runs: Piece[][] = []
-  let common: readonly string[] = []
+  let common: string[] = []
   for (const piece of pieces) {
-    common = common.filter(peer => piece.holders.includes(peer))
-    if (runs.length === 0 || (common.length === 0 && piece.holders.length > 0)) {
+    const holders = piece.holders.filter(peer => workers.has(peer))
+    common = common.filter(peer => holders.includes(peer))
+    if (runs.length === 0 || (common.length === 0 && holders.length > 0)) {
       runs.push([])
-      common = piece.holders
+      common = holders
     }
     runs.at(-1)!.push(piece)
   }
   return runs
 }
 
-/** Gives each block to the one of its holders that has the least for each worker so far. */
-function byPeer(pieces: readonly Piece[], workers: Workers): Piece[][] {
-  const given = new Map<string, { bytes: number; pieces: Piece[] }>()
-  for (const block of Map.groupBy(pieces, ({ blockId }) => blockId).values()) {
-    const bytes = bytesOfPieces(block)
-    const loadOf = (peer: string): number => ((given.get(peer)?.bytes ?? 0) + bytes) / workers.get(peer)!
-    const [peer = ''] = block[0]!.holders
-      .filter(each => workers.has(each))
-      .sort((a, b) => loadOf(a) - loadOf(b))
-    const own = given.get(peer) ?? { bytes: 0, pieces: [] }
-    own.bytes += bytes
-    own.pieces.push(...block)
-    given.set(peer, own)
+/** Gives each piece to one of the peers that hold most of it: to the one that has the least for each worker so far. */
+function byPeer(pieces: readonly Piece[], shareBytes: number, workers: Workers): Map<string, Piece[]> {
+  const loads = new Map<string, number>()
+  const readers = new Map<Piece, string>()
+  const groups = groupsOf(pieces, shareBytes, workers).map(group => {
+    const held = heldBytes(group)
+    const most = Math.max(...workers.keys().map(peer => held.get(peer) ?? 0))
+    return { group, peers: [...workers.keys()].filter(peer => (held.get(peer) ?? 0) === most) }
+  })
+  for (const { group, peers } of groups.sort((a, b) => a.peers.length - b.peers.length)) {
+    const loadOf = (peer: string): number => (loads.get(peer) ?? 0) + bytesOfPieces(group)
+    const reader = peers.reduce((least, peer) =>
+      loadOf(peer) / workers.get(peer)! < loadOf(least) / workers.get(least)! ? peer : least,
+    )
+    loads.set(reader, loadOf(reader))
+    for (const piece of group) readers.set(piece, reader)
   }
-  return [...given.values()].map(own => own.pieces)
+  return Map.groupBy(pieces, piece => readers.get(piece)!)
+}
+
+/** Pieces that go to one peer together: those of a block, unless they are too many for an even load. */
+function groupsOf(pieces: readonly Piece[], shareBytes: number, workers: Workers): Piece[][] {
+  // A row group across two blocks may have no holder. If such are few, only one task reads from other peers.
+  const split = pieces.filter(({ spans, holders }) => spans && !holders.some(peer => workers.has(peer)))
+  const together = new Set(bytesOfPieces(split) <= OVERLOAD_MAX * shareBytes ? split : [])
+  const blocks = Map.groupBy(
+    pieces.filter(piece => !together.has(piece)),
+    piece => (piece.spans ? piece : piece.blockId),
+  )
+  const groups = [...blocks.values()].flatMap(block =>
+    evenPieces(block, Math.ceil((2 * bytesOfPieces(block)) / shareBytes)),
+  )
+  return together.size === 0 ? groups : [split, ...groups]
 }

@@ -6,7 +6,7 @@ import { partials } from '../../lineage/requester.ts'
 import type { Column, Cut, ExchangeSizes, QuerySettings } from '../../plan/fragment.ts'
 import { Unproven } from '../syntax/unproven.ts'
 import { bytesOf, type Exchange } from './relation.ts'
-import { fragmentOf, type SqlStep, type Step } from './step.ts'
+import { fragmentOf, plannedPeers, type SqlStep, type Step } from './step.ts'
 
 /** Of the action that needs the query. */
 export type Occasion = Pick<Probe, 'runsJobs' | 'options'>
@@ -25,6 +25,8 @@ export class StepRunner {
   readonly #settings: QuerySettings
   readonly #occasion: Occasion
   #isSteady = true
+  /** Settles when the steps with planned peers have ended that were begun so far. */
+  #placed: Promise<unknown> = Promise.resolve()
 
   constructor(environment: FreezeEnvironment, settings: QuerySettings, occasion: Occasion) {
     this.#environment = environment
@@ -50,7 +52,9 @@ export class StepRunner {
         GUESSED.share * step.inputs.reduce((sum, input) => sum + bytesOf(input.relation, input.columns), 0)
       return { ...exchange, bytes, rows: bytes / GUESSED.rowBytes, filled: buckets }
     }
-    const sizes = await this.#collect<ExchangeSizes>(lineage, [sizesBucket], pairs.label)
+    const sizes = await this.#inTurn(step, () =>
+      this.#collect<ExchangeSizes>(lineage, [sizesBucket], pairs.label),
+    )
     told.rows = sizes.reduce((sum, { rows }) => sum + rows, 0)
     told.bytes = sizes.reduce((sum, { bytes }) => sum + bytes, 0)
     const filled = new Set(sizes.flatMap(each => each.filled))
@@ -89,6 +93,14 @@ export class StepRunner {
       Array.from({ length: parts }, (_, part) => part),
       lineage.label,
     )
+  }
+
+  /** Steps that each plan for all workers run one at a time. Else tasks would find their peers busy, and read from afar. */
+  #inTurn<T>(step: Step, run: () => Promise<T>): Promise<T> {
+    if (step.parts === 1 || plannedPeers(step) === undefined) return run()
+    const result = this.#placed.then(run)
+    this.#placed = result
+    return result
   }
 
   async #collect<Row>(lineage: Lineage, only: number[], name: string): Promise<Row[]> {

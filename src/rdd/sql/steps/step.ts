@@ -1,8 +1,14 @@
 import { fitsTable } from '../../duckdb/carried-types.ts'
 import { identifier } from '../../duckdb/sql-text.ts'
 import type { Lineage } from '../../lineage/lineage.ts'
-import type { ByPart, Column, FragmentInput, FragmentOutput, QuerySettings } from '../../plan/fragment.ts'
-import type { FileRange } from '../../plan/stored-file.ts'
+import type {
+  ByPart,
+  Column,
+  FragmentInput,
+  FragmentOutput,
+  QuerySettings,
+  ScannedRange,
+} from '../../plan/fragment.ts'
 import { weightOfAll, type Exchange, type Piece, type Relation, type StoredTable } from './relation.ts'
 
 /** A step of a query, as `explain()` tells it. */
@@ -26,6 +32,8 @@ export type Input = View & {
   where?: ByPart<string>
   /** The rows of the step stay the same when each task divides its inputs further by this expression. */
   hash?: string
+  /** Where the task of each part is to run. */
+  peers?: string[]
 } & ({ relation: StoredTable; pieces: ByPart<Piece[]> } | { relation: Exchange; buckets: ByPart<number[]> })
 
 /** A fragment that does not know yet where its rows go. */
@@ -78,6 +86,11 @@ export function keyText({ name, type }: Column): string {
   return `${identifier(name)}::${keyType(type)}`
 }
 
+/** Undefined where the planner leaves it to the scheduler. */
+export function plannedPeers({ inputs, parts }: Step): string[] | undefined {
+  return inputs.find(({ peers }) => peers?.length === parts)?.peers
+}
+
 export function fragmentOf(step: Step, output: FragmentOutput, settings: QuerySettings): Lineage {
   const parents: Lineage[] = []
   let fetchedBytes = 0
@@ -106,6 +119,7 @@ export function fragmentOf(step: Step, output: FragmentOutput, settings: QuerySe
     canSplit && input.hash !== undefined && isCut(input) ? [{ input: input.name, hash: input.hash }] : [],
   )
   const weightBytes = Math.ceil(weightOfAll(step.inputs))
+  const peers = plannedPeers(step)
   const fragment = {
     sql: step.sql,
     columns: step.columns,
@@ -113,6 +127,7 @@ export function fragmentOf(step: Step, output: FragmentOutput, settings: QuerySe
     fetchedBytes,
     weightBytes,
     splitBy,
+    ...(peers && { peers }),
     output,
     settings,
   }
@@ -135,12 +150,13 @@ function labelOf({ how, what }: SqlStep): string {
 }
 
 /** Neighbouring row groups of one block are one range. Most ranges are then the same in all queries, which share their copies. */
-function rangesOf(pieces: readonly Piece[]): FileRange[] {
-  const ranges: FileRange[] = []
-  for (const [index, { file, start, end, blockId }] of pieces.entries()) {
+function rangesOf(pieces: readonly Piece[]): ScannedRange[] {
+  const ranges: ScannedRange[] = []
+  for (const [index, { file, start, end, blockId, where }] of pieces.entries()) {
     const last = ranges.at(-1)
-    if (last?.file === file && last.end === start && pieces[index - 1]?.blockId === blockId) last.end = end
-    else ranges.push({ file, start, end })
+    const isNext = last?.file === file && last.end === start && last.where === where
+    if (isNext && pieces[index - 1]?.blockId === blockId) last.end = end
+    else ranges.push({ file, start, end, ...(where !== undefined && { where }) })
   }
   return ranges
 }

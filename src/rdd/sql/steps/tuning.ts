@@ -14,6 +14,10 @@ export interface SqlTuning {
   parts?: number
   /** Tables that are stored in the order of a key are joined and grouped by ranges of it. @default true */
   ranges: boolean
+  /** Plans for few bytes between peers, not for the least processor time. @default whether the peers are on several machines */
+  network?: boolean
+  /** Over a network, a join that would move more than this part of its tables' size runs on fewer workers. @default 0.68 */
+  joinBudget: number
   /** Steps that the session has run before, over the same files, do not run again. @default true */
   reuse: boolean
 }
@@ -23,6 +27,8 @@ export const TUNING: SqlTuning = {
   broadcastBytes: 64 * MIB,
   mergeRows: 100_000,
   ranges: true,
+  // With what protocols add, and the error of estimates, that is three quarters.
+  joinBudget: 0.68,
   reuse: true,
 }
 

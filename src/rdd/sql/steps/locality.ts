@@ -1,0 +1,63 @@
+import { shareOf, type Piece, type ReadTable } from './relation.ts'
+
+/** Which peer has how much of a table, and where tasks should run: pure arithmetic over sizes and holders. */
+
+/** Workers of each peer that can run fragments. */
+export interface Workers extends ReadonlyMap<string, number> {
+  /** The memory of a task on the peer that has the least for each worker. */
+  readonly taskBytes?: number
+  /** The peers are on several machines, so steps are planned for few bytes between them. */
+  readonly overNetwork?: boolean
+}
+
+/** Bytes by peer. */
+export type Held = Map<string, number>
+
+export function countOf(workers: Workers): number {
+  return workers.values().reduce((sum, count) => sum + count, 0)
+}
+
+/** @param share The part of the pieces that is read. */
+export function heldBytes(pieces: readonly Piece[], share = 1, held: Held = new Map()): Held {
+  for (const { start, end, holders, spans = [{ bytes: end - start, holders }] } of pieces) {
+    for (const span of spans)
+      for (const peer of span.holders) held.set(peer, (held.get(peer) ?? 0) + share * span.bytes)
+  }
+  return held
+}
+
+export function heldOfTables(tables: readonly ReadTable[]): Held {
+  const held: Held = new Map()
+  for (const { relation, columns } of tables)
+    if (relation.kind === 'stored') heldBytes(relation.pieces, shareOf(relation, columns), held)
+  return held
+}
+
+/** The peers with workers, those that hold the most first. */
+export function byHeld(held: Held, workers: Workers): string[] {
+  return [...workers.keys()].sort((a, b) => (held.get(b) ?? 0) - (held.get(a) ?? 0))
+}
+
+/** Peers for so many tasks that all want the same bytes. No worker gets a second one before each has one. */
+export function peersHolding(held: Held, tasks: number, workers: Workers): string[] {
+  const slots = byHeld(held, workers).flatMap(peer => Array.from({ length: workers.get(peer)! }, () => peer))
+  return slots.length === 0 ? [] : Array.from({ length: tasks }, (_, task) => slots[task % slots.length]!)
+}
+
+/** Gives each task the peer that holds most of its input, among those with a free worker. Tasks with little choice go first. */
+export function peersFor(tasks: readonly Held[], workers: Workers): string[] {
+  if (workers.size === 0) return []
+  const rounds = Math.ceil(tasks.length / countOf(workers))
+  const room = new Map([...workers].map(([peer, count]) => [peer, count * rounds]))
+  const peers = tasks.map(() => '')
+  for (const [task, held] of [...tasks.entries()].sort(([, a], [, b]) => a.size - b.size)) {
+    const bytesAt = (peer: string): number => held.get(peer) ?? 0
+    const [best] = [...room].reduce((most, each) =>
+      (bytesAt(each[0]) - bytesAt(most[0]) || each[1] - most[1]) > 0 ? each : most,
+    )
+    peers[task] = best
+    if (room.get(best) === 1) room.delete(best)
+    else room.set(best, room.get(best)! - 1)
+  }
+  return peers
+}
