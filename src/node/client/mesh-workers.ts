@@ -1,5 +1,6 @@
 import { withDeadline } from '../../base/index.ts'
 import type { DatasetOptions } from '../../rdd/index.ts'
+import { isFar } from '../far-peers.ts'
 import type { MeshOperations } from './mesh-control.ts'
 
 type WorkersOf = NonNullable<DatasetOptions['workers']>
@@ -17,17 +18,18 @@ export function meshWorkers(control: Pick<MeshOperations, 'status' | 'statusOf'>
     const living = own.members.filter(({ state, liveness }) => state === 'up' && liveness === 'alive')
     using deadline = withDeadline('asking peers for their workers', ANSWER_TIMEOUT_MS, signal)
     const entries = await Promise.all(
-      living.map(async ({ peerId }) => {
+      living.map(async ({ peerId, host, addresses }) => {
         // A peer that is slow to answer is taken to be like the attached one.
         const { workers, tasksBytes = Infinity } =
           peerId === own.peerId ? own : await control.statusOf(peerId, { signal: deadline }).catch(() => own)
-        return { peerId, workers, tasksBytes }
+        return { peerId, workers, tasksBytes, labels: { host }, addresses }
       }),
     )
     const working = entries.filter(({ workers }) => workers > 0)
     const counts = new Map(working.map(({ peerId, workers }) => [peerId, workers]))
     const taskBytes = Math.min(...working.map(({ workers, tasksBytes }) => tasksBytes / workers))
-    known = { workers: Object.assign(counts, { taskBytes }), atMs: performance.now() }
+    const overNetwork = working.some(other => isFar(working[0], other))
+    known = { workers: Object.assign(counts, { taskBytes, overNetwork }), atMs: performance.now() }
     return known.workers
   }
 }

@@ -78,6 +78,8 @@ const TUNING = {
   broadcastBytes: true,
   mergeRows: true,
   taskBytes: true,
+  network: true,
+  joinBudget: true,
   parts: true,
   ranges: true,
   reuse: true,

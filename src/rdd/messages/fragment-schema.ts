@@ -25,7 +25,13 @@ const valueCheck = z.object({
 const scan: z.ZodType<Scan> = z.object({
   format: z.enum(['parquet', 'csv', 'json']),
   encoding: text,
-  files: z.array(storedFile.extend({ reading: count, constants: z.array(text.nullable()) })),
+  files: z.array(
+    storedFile.extend({
+      reading: count,
+      constants: z.array(text.nullable()),
+      footer: z.instanceof(Uint8Array).exactOptional(),
+    }),
+  ),
   readings: z.array(
     z.object({
       names: texts,
@@ -46,7 +52,11 @@ const scan: z.ZodType<Scan> = z.object({
 })
 
 const source: z.ZodType<InputSource> = z.discriminatedUnion('kind', [
-  z.object({ kind: z.literal('files'), scan, ranges: z.array(z.array(fileRange)) }),
+  z.object({
+    kind: z.literal('files'),
+    scan,
+    ranges: z.array(z.array(fileRange.extend({ where: text.exactOptional() }))),
+  }),
   z.object({ kind: z.literal('exchange'), parent: count, buckets: z.array(z.array(count)) }),
 ])
 
@@ -79,6 +89,7 @@ export const fragment: z.ZodType<Fragment> = z.object({
   fetchedBytes: count,
   weightBytes: count.exactOptional(),
   splitBy: z.array(z.object({ input: text, hash: text })).exactOptional(),
+  peers: texts.exactOptional(),
   output,
   settings: z.object({ values: z.instanceof(Uint8Array), timeZone: text, version: text, nonce: text }),
 })
