@@ -3,6 +3,11 @@ export const SLOT_COUNT = 4096
 /** Copies of each block wanted when nobody asks for another number. Two can die before a third is needed. */
 export const REPLICATION = 3
 
+/** A block up to this size fits into the frame of its request, and goes to each owner directly: a pipeline would add round trips. */
+export const SMALL_BLOCK_BYTES = 65_536
+/** The version of the mesh from which all peers forward blocks. */
+export const PIPELINES_SINCE = 2
+
 export interface NamespaceLimits {
   /** Must equal the slot table's. @default 4096 */
   slotCount: number
@@ -89,7 +94,7 @@ export interface RepairOptions {
   scanBlocksMax: number
   /** Between two looks at every slot, in case a change was not noticed. @default 60_000 */
   rescanMs: number
-  /** Before a command without an answer (leader busy, no quorum) or a copy nobody reported on is given up and planned anew. @default 120_000 */
+  /** Before a command without an answer (leader busy, no quorum) or a copy without progress is given up and planned anew. @default 120_000 */
   effectTimeoutMs: number
   /** A copy that was read from end to end and found good counts as good for so long when another copy of the block is to go. @default 600_000 */
   checkedForMs: number
@@ -111,7 +116,7 @@ export const REPAIR_DEFAULTS: RepairOptions = {
   checkedForMs: 600_000,
 }
 
-/** A copy slower than this is given up: its source or its network is of no use. */
+/** What a copy is expected to do at least where its peer reports no progress, as in release 0.2.0. */
 const COPY_BYTES_PER_SECOND_MIN = 1024 * 1024
 
 /** How long the bytes of one copy may take, beside the fixed part: a large block at the slowest useful rate. */
@@ -140,27 +145,30 @@ export interface FileOptions {
   resumableLeaseMs: number
   /** Blocks of an upload that may be taken up again are recorded no later than this after they are safe. @default 1_000 */
   recordMs: number
-  /** Blocks of one put under way: one is streamed while the one before is being synced by its owners. @default 2 */
+  /** Blocks of one put under way: one is streamed while the one before is being synced by its owners. Blocks up to 1 MiB overlap three times as much. @default 2 */
   blocksInFlight: number
   /** Blocks recorded in one log entry of a long put. Keeps the entry near 16 KiB. @default 64 */
   blocksPerEntry: number
-  /** Bytes waiting for the slowest owner of a block before the source waits. @default 1_048_576 */
+  /** Bytes waiting for this peer's disk, or for an owner outside a pipeline, before the source waits. @default 1_048_576 */
   replicaQueueBytes: number
-  /** Start of a block kept so that another peer can take the place of an owner that fails early. @default 1_048_576 */
+  /**
+   * Bytes sent into a pipeline beyond its next acknowledgement. They are kept to rebuild it. The start of a block is kept as long, so
+   * that another peer can take the place of an owner that fails early. @default 4_194_304
+   */
   replayBytes: number
-  /** An owner that takes no byte for this long while the others wait is left behind. Longer than a bad fsync. @default 5_000 */
+  /** An owner that makes no progress for this long while others do is left behind. Longer than a bad fsync. @default 5_000 */
   replicaStallMs: number
-  /** How long the other owners are waited for once enough acknowledged. @default 2_000 */
+  /** The same once enough owners have synced the block. @default 2_000 */
   lateReplicaMs: number
-  /** From the last byte of a block until enough owners acknowledged; else UNDER_REPLICATED. @default 30_000 */
+  /** The same for an owner that is needed or is syncing. Also how long a broken pipeline waits to be rebuilt. @default 30_000 */
   ackTimeoutMs: number
-  /** Longest one block may take to come in from the client. The idle limit of the body ends a dead client much sooner. @default 3_600_000 */
+  /** Longest pause of a block's source. The idle limit of the body ends a dead client much sooner. @default 3_600_000 */
   blockWriteTimeoutMs: number
   /** Until a holder begins to answer a read; then the next one is asked. @default 3_000 */
   readHeadTimeoutMs: number
   /** Longest pause inside a read; then the next holder goes on from there. @default 5_000 */
   readIdleMs: number
-  /** A second holder is asked when the first lets wait longer than nineteen of twenty reads had to, but never sooner than this. @default 50 */
+  /** A second holder is asked when the first lets wait longer than nineteen of twenty reads had to, but never sooner than this, nor while bytes arrive. @default 50 */
   hedgeFloorMs: number
   /** Second holders asked, as a share of the reads. @default 0.05 */
   hedgeShareMax: number
@@ -170,7 +178,7 @@ export interface FileOptions {
   readRetryMs: number
   /** The next block is opened when no more than this is left of the current one. @default 1_048_576 */
   prefetchBytes: number
-  /** Longest one block copy or verification of repair, beside what its bytes take at the slowest useful rate. @default 120_000 */
+  /** How long a block copy or a verification may make no progress. @default 120_000 */
   copyTimeoutMs: number
   /**
    * Bytes per second that one peer pulls for repair and slot moves, all copies together: some of a disk's and a 1 Gbit/s
@@ -205,7 +213,7 @@ export const FILE_DEFAULTS: FileOptions = {
   blocksInFlight: 2,
   blocksPerEntry: 64,
   replicaQueueBytes: 2 ** 20,
-  replayBytes: 2 ** 20,
+  replayBytes: 4 * 2 ** 20,
   replicaStallMs: 5_000,
   lateReplicaMs: 2_000,
   ackTimeoutMs: 30_000,

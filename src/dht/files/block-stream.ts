@@ -5,7 +5,7 @@ import type { FileOptions } from '../config.ts'
 import { accepted, forget, type FileServicePorts } from '../file-ports.ts'
 import type { BlockReport } from '../namespace-types.ts'
 import type { SplitPiece } from './splitter.ts'
-import type { WriteOpening } from './write-opening.ts'
+import type { AppendOptions, WriteOpening } from './write-opening.ts'
 
 /** A file whose bytes are all safe, but which nobody sees yet: commit or abandon it before its lease ends. */
 export interface OpenFile {
@@ -19,12 +19,18 @@ export interface OpenFile {
   fullDisks: string[]
 }
 
+type StreamedFile = WriteOpening & Pick<AppendOptions, 'onProgress'>
+
+/** Blocks up to this size spend most of their time on the round trips of a pipeline, so more of them overlap. */
+const SHORT_BLOCK_BYTES = 2 ** 20
+const SHORT_BLOCKS_FACTOR = 3
+
 /** How long a failed write that may be taken up again tries to keep what it has; then its error is told. */
 const SALVAGE_TIMEOUT_MS = 3_000
 
 /** Brings the partitions of one file to their owners: one is being sent while the owners sync those before it. */
 export class BlockStream {
-  readonly #file: WriteOpening
+  readonly #file: StreamedFile
   readonly #ports: FileServicePorts
   readonly #options: FileOptions
   readonly #sink: ReplicaSink
@@ -39,7 +45,7 @@ export class BlockStream {
   /** Ends the waiting of blocks that are being synced when the file is given up. */
   readonly #stop = new AbortController()
 
-  constructor(file: WriteOpening, ports: FileServicePorts, options: FileOptions, sink: ReplicaSink) {
+  constructor(file: StreamedFile, ports: FileServicePorts, options: FileOptions, sink: ReplicaSink) {
     this.#file = file
     this.#ports = ports
     this.#options = options
@@ -56,7 +62,8 @@ export class BlockStream {
       if (bytes.length > 0) await raceAbort(this.#current.writer.write(bytes), signal)
       if (!cut) continue
       this.#close(this.#current, midLine)
-      await this.#settle(this.#options.blocksInFlight - 1, signal)
+      const factor = this.#file.partitionBytes <= SHORT_BLOCK_BYTES ? SHORT_BLOCKS_FACTOR : 1
+      await this.#settle((this.#options.blocksInFlight - 1) * factor, signal)
       if (this.#isTimeToRecord()) await this.#record(signal)
     }
   }

@@ -1,7 +1,14 @@
 import type { AbortOptions, PeerId } from '../../base/index.ts'
 import { BlockHealth } from '../health/block-health.ts'
 import { BlockReader, type BlockRange } from '../transfer/block-reader.ts'
-import { BlockService, type CopyRequest, type CopyResult } from '../transfer/block-service.ts'
+import {
+  BlockService,
+  type CopyOptions,
+  type CopyRequest,
+  type CopyResult,
+} from '../transfer/block-service.ts'
+import type { ReplicaSink } from '../transfer/block-writer.ts'
+import { ReplicaService } from '../transfer/replica-service.ts'
 import type { OpenFile } from './block-stream.ts'
 import { FILE_DEFAULTS, type FileOptions } from '../config.ts'
 import type { FileServicePorts } from '../file-ports.ts'
@@ -25,23 +32,26 @@ export class FileService implements AsyncDisposable {
   readonly #reader: FileReader
   readonly #blockReader: BlockReader
   readonly #blocks: BlockService
+  readonly #replicas: ReplicaService
   readonly #orphans: OrphanCollector
   readonly #health: BlockHealth
 
   constructor(ports: FileServicePorts, options: Partial<FileOptions> = {}) {
     const all = { ...FILE_DEFAULTS, ...options }
     this.#blocks = new BlockService(ports, all)
+    this.#replicas = new ReplicaService(ports, all)
+    const sink: ReplicaSink = { send: this.#replicas.send, askToCopy: this.askToCopy.bind(this) }
     this.#blockReader = new BlockReader(ports, all, (peer, block) => this.#health.reportBad(peer, block))
     this.#health = new BlockHealth(
       ports,
       all,
-      (request, signal) => this.#blocks.copy(request, { signal }),
+      (request, copyOptions) => this.#blocks.copy(request, copyOptions),
       () => this.#blockReader.counts,
     )
-    this.#writer = new FileWriter(ports, all, this.#blocks.sink, (path, block, range) =>
+    this.#writer = new FileWriter(ports, all, sink, (path, block, range) =>
       this.#blockReader.read(path, block, range),
     )
-    this.#staged = target => new StagedWriter(ports, all, this.#blocks.sink, this.#writer, target)
+    this.#staged = target => new StagedWriter(ports, all, sink, this.#writer, target)
     this.#reader = new FileReader(ports, all, this.#blockReader)
     this.#orphans = new OrphanCollector(ports, all, blockId => this.#blocks.isSurplus(blockId))
     this.#register(ports, new NamespaceService(ports))
@@ -87,7 +97,7 @@ export class FileService implements AsyncDisposable {
   }
 
   /** Has a peer check its copy of a block or fetch one. */
-  async askToCopy(peer: PeerId, request: CopyRequest, options: AbortOptions = {}): Promise<CopyResult> {
+  async askToCopy(peer: PeerId, request: CopyRequest, options: CopyOptions = {}): Promise<CopyResult> {
     return this.#blocks.askToCopy(peer, request, options)
   }
 
@@ -102,6 +112,8 @@ export class FileService implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    this.#replicas[Symbol.dispose]()
+    this.#blocks[Symbol.dispose]()
     await this.#health[Symbol.asyncDispose]()
     await this.#orphans[Symbol.asyncDispose]()
   }
@@ -110,12 +122,13 @@ export class FileService implements AsyncDisposable {
     const { transport } = ports
     namespace.register(transport)
     this.#blocks.register(transport)
+    this.#replicas.register(transport)
     this.#health.register(transport)
-    transport.handle(filePut, async ({ head: { path, ...options }, body, signal }) =>
-      this.#writer.put(path, body, { ...options, signal }),
+    transport.handle(filePut, async ({ head: { path, ...options }, body, signal, onProgress }) =>
+      this.#writer.put(path, body, { ...options, signal, onProgress }),
     )
-    transport.handle(fileAppend, async ({ head: { path }, body, signal }) =>
-      this.#writer.append(path, body, { signal }),
+    transport.handle(fileAppend, async ({ head: { path }, body, signal, onProgress }) =>
+      this.#writer.append(path, body, { signal, onProgress }),
     )
     transport.handle(fileGet, async ({ head: { path, ...options }, signal }) => {
       const asOf = options.consistency === 'stale' ? { asOf: ports.asOf() } : {}

@@ -1,4 +1,4 @@
-import { untilAborted, type AbortOptions, type FileId } from '../../base/index.ts'
+import { untilAborted, type FileId } from '../../base/index.ts'
 import { BlockStream, type OpenFile } from './block-stream.ts'
 import type { ReplicaSink } from '../transfer/block-writer.ts'
 import type { FileOptions } from '../config.ts'
@@ -8,6 +8,7 @@ import { abandonWrite, WriteLease } from './write-lease.ts'
 import {
   openAppend,
   openWrite,
+  type AppendOptions,
   type ReadBlock,
   type WriteOpening,
   type WriteOptions,
@@ -73,7 +74,7 @@ export class FileWriter {
   async append(
     path: string,
     source: AsyncIterable<Uint8Array>,
-    options: AbortOptions = {},
+    options: AppendOptions = {},
   ): Promise<AppendResult> {
     const opening = await openAppend(this.#ports, this.#options, this.#readBlock, path, options)
     const { fileId, lease, from, visibleBytes } = opening
@@ -119,12 +120,17 @@ export class FileWriter {
   async #write<Result>(
     opening: WriteOpening,
     source: AsyncIterable<Uint8Array>,
-    options: AbortOptions,
+    options: AppendOptions,
     commit: (file: OpenFile, signal: AbortSignal) => Promise<Result>,
   ): Promise<Result> {
     using lease = new WriteLease(this.#ports, opening)
     const signal = options.signal === undefined ? lease.lost : AbortSignal.any([options.signal, lease.lost])
-    const stream = new BlockStream(opening, this.#ports, this.#options, this.#sink)
+    const stream = new BlockStream(
+      { ...opening, onProgress: options.onProgress },
+      this.#ports,
+      this.#options,
+      this.#sink,
+    )
     const splitter = new Splitter(opening)
     const sources = opening.prefix === undefined ? [source] : [opening.prefix, source]
     try {

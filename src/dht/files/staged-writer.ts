@@ -1,4 +1,4 @@
-import { hexDigits, ShoalError, WholeBody, withDeadline, type FileId } from '../../base/index.ts'
+import { hexDigits, raceAbort, ShoalError, withDeadline, type FileId } from '../../base/index.ts'
 import { blockIdOf } from '../block-id.ts'
 import { REPLICATION, STAGED_FILES_PER_ENTRY, type FileOptions } from '../config.ts'
 import { accepted, type FileServicePorts } from '../file-ports.ts'
@@ -181,7 +181,13 @@ export class StagedWriter {
     signal.throwIfAborted()
     const blockId = blockIdOf(fileId, 0, hexDigits(this.#ports.random, 1))
     const plan = { path: name, fileId, index: 0, blockId, leaseIndex, replication: this.#target.replication }
-    const writer = new BlockWriter(plan, this.#options, this.#ports, this.#sink, new WholeBody(chunks))
+    const writer = new BlockWriter(plan, this.#options, this.#ports, this.#sink)
+    try {
+      for (const chunk of chunks) await raceAbort(writer.write(chunk), signal)
+    } catch (error) {
+      writer.abort(new ShoalError('CANCELLED', { what: `the write of ${blockId}` }))
+      throw error
+    }
     const { sizeBytes, sha256, holders } = await writer.finish(signal)
     return { index: 0, blockId, sizeBytes, sha256, holders }
   }

@@ -8,7 +8,12 @@ import { slotOf } from '../slots/ring.ts'
 import { Splitter } from './splitter.ts'
 import { abandonWrite, type WriteGrant } from './write-lease.ts'
 
-export interface WriteOptions extends AbortOptions {
+export interface AppendOptions extends AbortOptions {
+  /** Called while replicas make progress, during which the source may not be read. */
+  onProgress?: (() => void) | undefined
+}
+
+export interface WriteOptions extends AppendOptions {
   /** Replace the file that is there, at the moment the new one is whole. @default false: ALREADY_EXISTS */
   overwrite?: boolean | undefined
   /** Make missing directories. @default false: NOT_FOUND */

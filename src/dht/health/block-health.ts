@@ -42,11 +42,11 @@ export class BlockHealth implements AsyncDisposable {
   }
 
   register(transport: Transport): void {
-    transport.handle(blockCheck, async ({ head: { blockId }, signal }) => {
+    transport.handle(blockCheck, async ({ head: { blockId }, signal, onProgress }) => {
       if (this.mender.busy && !this.mender.isMending(blockId)) {
         throw new ShoalError('BUSY', { what: 'checks of replicas', limit: this.#options.mendsMax })
       }
-      return this.mender.check(blockId, { signal })
+      return this.mender.check(blockId, { signal, onProgress, pace: async () => onProgress() })
     })
     transport.handle(blockHealth, () => this.status())
     transport.handle(meshBlockHealth, ({ signal }) => this.ofMesh(signal))

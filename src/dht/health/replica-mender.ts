@@ -1,7 +1,7 @@
 import { asFileId, hasCode, withDeadline, type BlockId } from '../../base/index.ts'
 import { parseBlockId } from '../block-id.ts'
 import type { BlockVerifyOptions } from '../store/block-store.ts'
-import type { CopyRequest } from '../transfer/block-service.ts'
+import type { CopyOptions, CopyRequest } from '../transfer/block-service.ts'
 import { NAMESPACE_DEFAULTS, type FileOptions } from '../config.ts'
 import { accepted, type FileServicePorts } from '../file-ports.ts'
 import type { SlotBlock } from '../namespace-types.ts'
@@ -35,7 +35,7 @@ export interface DamagedReplica {
 }
 
 /** Fetches a block from the first of its sources that gives it, and writes it. */
-export type PullReplica = (request: CopyRequest, signal: AbortSignal) => Promise<unknown>
+export type PullReplica = (request: CopyRequest, options: CopyOptions) => Promise<unknown>
 
 /**
  * Mends this peer's own replicas that are not what the log says. It puts a bad one aside and fetches the block again
@@ -75,7 +75,7 @@ export class ReplicaMender {
    * Reads the replica whole, compares it with the log, and mends it when it is bad. A second caller shares the check under
    * way. Rejects with DISK_FAILED when the whole store has failed, or with the signal's reason.
    */
-  async check(blockId: BlockId, options: BlockVerifyOptions = {}): Promise<ReplicaVerdict> {
+  async check(blockId: BlockId, options: BlockVerifyOptions & CopyOptions = {}): Promise<ReplicaVerdict> {
     const running = this.#running.get(blockId)
     if (running !== undefined) return running
     const check = this.#check(blockId, options)
@@ -119,7 +119,7 @@ export class ReplicaMender {
       .find(block => block.blockId === blockId)
   }
 
-  async #check(blockId: BlockId, options: BlockVerifyOptions): Promise<ReplicaVerdict> {
+  async #check(blockId: BlockId, options: BlockVerifyOptions & CopyOptions): Promise<ReplicaVerdict> {
     const found = await this.#look(blockId, options)
     const block = this.recordOf(blockId)
     const expected = block?.holders.includes(this.#ports.transport.self) === true
@@ -132,7 +132,7 @@ export class ReplicaMender {
       return { found, now: 'good' }
     }
     this.#note(blockId, found)
-    return { found, now: await this.#mend(block, found, options.signal) }
+    return { found, now: await this.#mend(block, found, options) }
   }
 
   async #look(blockId: BlockId, options: BlockVerifyOptions): Promise<ReplicaVerdict['found']> {
@@ -157,22 +157,21 @@ export class ReplicaMender {
   async #mend(
     block: SlotBlock,
     found: DamagedReplica['state'],
-    signal: AbortSignal | undefined,
+    options: CopyOptions,
   ): Promise<ReplicaVerdict['now']> {
     const { log, transport } = this.#ports
     const { blockId, sizeBytes, sha256 } = block
     const from = block.holders.filter(peer => peer !== transport.self && this.#ports.isAlive(peer))
     log.warn({ block: blockId, found, others: from.length }, 'a replica on this disk is bad')
     if (!(await this.putAside(blockId, found, from.length))) return 'bad'
-    using deadline = withDeadline(`a good copy of block ${blockId}`, this.#options.copyTimeoutMs, signal)
     try {
-      await this.#pull({ blockId, bytes: sizeBytes, sha256, from }, deadline)
+      await this.#pull({ blockId, bytes: sizeBytes, sha256, from }, options)
       this.counts.repaired++
       this.#damaged.delete(blockId)
       log.info({ block: blockId }, 'a bad replica was rewritten from another copy')
       return 'good'
     } catch (error) {
-      signal?.throwIfAborted()
+      options.signal?.throwIfAborted()
       log.warn({ block: blockId, reason: String(error) }, 'a bad replica could not be rewritten')
     }
     return (await this.#report([block])) && !this.#damaged.has(blockId) ? 'reported' : 'bad'

@@ -22,6 +22,59 @@ export const blockWrite = message({
   reply: storedBlock.extend({ durable: z.literal(true) }),
 })
 
+/** A pipeline acknowledges the multiples of this. */
+export const ACK_BYTES = 2 ** 20
+/** Peers of one pipeline: the old and the new owners of a slot that moves, at the highest replication. */
+const PIPELINE_MAX = 32
+
+const pipeRequest = z.object({
+  blockId,
+  path,
+  leaseIndex: count,
+  /** Of the body's first byte in the block: more than 0 when a broken pipeline is rebuilt. */
+  offset,
+  /** The rest of the pipeline, in order. */
+  next: z.array(peerId).max(PIPELINE_MAX),
+  /** Replicas from the receiver on without which the block is not safe. */
+  needed: z.int().positive(),
+})
+export type PipeRequest = z.infer<typeof pipeRequest>
+
+const replicaOutcome = z.union([
+  z.object({ peer: peerId, bytes: count, sha256 }),
+  z.object({ peer: peerId, code: z.string().max(64), reason: z.string().max(1_000) }),
+])
+/** A replica that is durable, or why it is not. */
+export type ReplicaOutcome = z.infer<typeof replicaOutcome>
+
+/**
+ * Body: a block, which the receiver stores and forwards at once. The answer says what became of its own replica and of those
+ * behind it; the sender goes on with the peers that it does not name. Fenced like `dht.block.write`.
+ */
+export const blockPipe = message({
+  name: 'dht.block.pipe',
+  from: 'peers',
+  bodyClass: 'replica',
+  request: pipeRequest,
+  reply: z.object({ replicas: z.array(replicaOutcome).max(PIPELINE_MAX + 1) }),
+})
+
+/** To the predecessor in a pipeline: all peers from the sender on have received so many bytes. It does not mean durable. */
+export const blockAck = message({
+  name: 'dht.block.ack',
+  from: 'peers',
+  request: z.object({ blockId, bytes: count }),
+  reply: z.void(),
+})
+
+/** From the writer: the block is given up, so its pipeline will not be rebuilt. */
+export const blockAbort = message({
+  name: 'dht.block.abort',
+  from: 'peers',
+  request: z.object({ blockId }),
+  reply: z.void(),
+})
+
 /** Body of the reply: the bytes [start, end) of the block, each checked against its chunk's checksum by the holder. */
 export const blockRead = message({
   name: 'dht.block.read',

@@ -8,6 +8,7 @@ export interface Check {
   blockId: BlockId
   peer: PeerId
   sizeBytes: number
+  /** When it began, or last made progress. */
   sinceMs: number
 }
 
@@ -56,6 +57,11 @@ export class RepairChecks {
     this.#running.set(key, check)
     this.#perPeer.set(peer, ofPeer + 1)
     return true
+  }
+
+  onProgress(blockId: BlockId, peer: PeerId, nowMs: number): void {
+    const check = this.#running.get(copyKey(blockId, peer))
+    if (check !== undefined) check.sinceMs = nowMs
   }
 
   /** Undefined when nobody waits for it any more. */

@@ -9,6 +9,7 @@ export interface Copy {
   source: PeerId
   sizeBytes: number
   urgent: boolean
+  /** When it began, or last made progress. */
   sinceMs: number
   /** False when the copy is made and only its report is to come: it no longer burdens anyone. */
   running: boolean
@@ -79,6 +80,11 @@ export class RepairCopies {
   begin(copy: Copy): void {
     this.#copies.set(copyKey(copy.blockId, copy.to), copy)
     this.#counts(copy.urgent).count(copy, 1)
+  }
+
+  onProgress(blockId: BlockId, to: PeerId, nowMs: number): void {
+    const copy = this.get(blockId, to)
+    if (copy !== undefined) copy.sinceMs = nowMs
   }
 
   /** The copy is made; it stays known until `reported`. Undefined when nobody waits for it any more. */

@@ -1,13 +1,6 @@
-import {
-  asFileId,
-  toWire,
-  withDeadline,
-  type AbortOptions,
-  type BlockId,
-  type PeerId,
-} from '../../base/index.ts'
+import { asFileId, toWire, withDeadline, type BlockId, type PeerId } from '../../base/index.ts'
 import { parseBlockId } from '../block-id.ts'
-import type { CopyRequest, CopyResult } from '../transfer/block-service.ts'
+import type { CopyOptions, CopyRequest, CopyResult } from '../transfer/block-service.ts'
 import { REPAIR_DEFAULTS, TRASH_AGE_MS, type RepairOptions } from '../config.ts'
 import type { DhtCommand } from '../dht-commands.ts'
 import { forget, type FileServicePorts } from '../file-ports.ts'
@@ -17,7 +10,7 @@ import { slotOf } from '../slots/ring.ts'
 
 export interface RepairDriverPorts extends FileServicePorts {
   /** Has a peer check its copy of a block or fetch one (`FileService.askToCopy`). */
-  askToCopy(peer: PeerId, request: CopyRequest, options?: AbortOptions): Promise<CopyResult>
+  askToCopy(peer: PeerId, request: CopyRequest, options?: CopyOptions): Promise<CopyResult>
 }
 
 export interface RepairDriverOptions extends Partial<RepairOptions> {
@@ -192,11 +185,18 @@ export class RepairDriver implements Disposable {
     signal: AbortSignal,
   ): Promise<boolean> {
     const { slot, epoch, blockId, sizeBytes, sha256, to, from, urgent } = effect
+    const { clock } = this.#ports
+    let toldMs = clock.nowMs()
+    const onProgress = (): void => {
+      if (signal.aborted || clock.nowMs() - toldMs < this.#tickMs) return
+      toldMs = clock.nowMs()
+      this.#step({ type: 'copy-progress', blockId, peer: to })
+    }
     try {
       const { copied } = await this.#ports.askToCopy(
         to,
         { blockId, bytes: sizeBytes, sha256, from, fence: { slot, epoch }, urgent },
-        { signal },
+        { signal, onProgress },
       )
       this.#ports.log.debug({ block: blockId, to, copied }, 'a copy was made')
       return true

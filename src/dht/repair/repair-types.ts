@@ -14,6 +14,8 @@ export type RepairEvent =
   | { type: 'members-changed'; members: readonly RepairMember[] }
   /** Holders or files changed in these slots by somebody else's command. */
   | { type: 'blocks-changed'; slots: readonly number[] }
+  /** The copy or the check at this peer makes progress. */
+  | { type: 'copy-progress'; blockId: BlockId; peer: PeerId }
   /** The target has written, verified and synced the copy. */
   | { type: 'copy-finished'; blockId: BlockId; to: PeerId }
   | { type: 'copy-failed'; blockId: BlockId; to: PeerId }

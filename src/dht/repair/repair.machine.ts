@@ -86,6 +86,10 @@ export class Repair {
       case 'blocks-changed':
         this.#queue.add(event.slots)
         break
+      case 'copy-progress':
+        this.#copies.onProgress(event.blockId, event.peer, nowMs)
+        this.#checks.onProgress(event.blockId, event.peer, nowMs)
+        break
       case 'copy-finished': {
         const copy = this.#copies.finish(event.blockId, event.to)
         if (copy === undefined) break

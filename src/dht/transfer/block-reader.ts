@@ -1,18 +1,11 @@
 import { createHash, type Hash } from 'node:crypto'
-import {
-  hasCode,
-  ShoalError,
-  sleep,
-  timerMs,
-  untilAborted,
-  type AbortOptions,
-  type PeerId,
-} from '../../base/index.ts'
+import { hasCode, ShoalError, sleep, type AbortOptions, type PeerId } from '../../base/index.ts'
 import type { FileOptions } from '../config.ts'
 import type { FileServicePorts } from '../file-ports.ts'
 import { HedgePolicy, type ReadCounts } from './hedge-policy.ts'
 import { HedgedStream } from './hedged-stream.ts'
 import { HolderRanking } from './holder-ranking.ts'
+import { IdleLimit } from './idle-limit.ts'
 import { blockRead } from '../messages/block-messages.ts'
 import type { BlockStatus } from '../namespace-types.ts'
 import { isBadReplica } from '../store/block-store.ts'
@@ -31,7 +24,7 @@ export type BadReplicaListener = (peer: PeerId, block: BlockStatus) => void
 
 /**
  * Reads one block from its holders, the nearest first. When a holder fails, the next one goes on at the very next byte,
- * so the reader sees each byte once. When a holder is slow, a second one is asked too, and the faster goes on. Holders
+ * so the reader sees each byte once. When a holder stalls, a second one is asked too, and the faster goes on. Holders
  * check each 64 KiB against its checksum before they send it. A block that is read whole from another peer is also
  * checked here against the committed SHA-256, BEFORE its last chunk is handed out.
  */
@@ -147,9 +140,9 @@ export class BlockReader {
     const tried = new Set([peer])
     const parts = {
       policy: this.#policy,
-      open: (source: PeerId, at: number, ended: AbortSignal) => {
+      open: (source: PeerId, at: number, ended: AbortSignal, onProgress: () => void) => {
         const either = signal === undefined ? ended : AbortSignal.any([signal, ended])
-        return this.#open(source, block, at, progress.end, either)
+        return this.#open(source, block, at, progress.end, either, onProgress)
       },
       spare: (at: number) => {
         if (at >= progress.end) return undefined
@@ -166,6 +159,7 @@ export class BlockReader {
         if (spare !== undefined) tried.add(spare)
         return spare
       },
+      rttMs: (source: PeerId) => this.#ports.transport.linkTo(source)?.rttMs ?? 0,
       onSlow: (slow: PeerId) => this.#ranking.onSlow(slow),
       onFailed: (failed: PeerId, error: unknown) => this.#onFailed(failed, block, progress, error),
     }
@@ -186,20 +180,25 @@ export class BlockReader {
     start: number,
     end: number,
     signal: AbortSignal,
+    report: () => void,
   ): AsyncGenerator<Uint8Array, void> {
     using _reading = this.#ranking.begin(peer)
     const { transport, store } = this.#ports
     const { blockId } = block
     const { readHeadTimeoutMs, readIdleMs } = this.#options
-    const what = `block ${blockId} from ${this.#ports.nameOf(peer)}`
+    const idle = new IdleLimit(`block ${blockId} from ${this.#ports.nameOf(peer)}`, readIdleMs)
     if (peer === transport.self) {
       // A disk may hang too.
-      yield* withIdleLimit(store.read(blockId, { start, end, signal }), what, readIdleMs, signal)
+      yield* idle.watch(store.read(blockId, { start, end, signal }), signal)
       return
     }
-    const timeoutMs = readHeadTimeoutMs
-    const reply = await transport.call(peer, blockRead, { blockId, start, end }, { timeoutMs, signal })
-    yield* withIdleLimit(reply.body, what, readIdleMs, signal)
+    const onProgress = (): void => {
+      idle.onProgress()
+      report()
+    }
+    const options = { timeoutMs: readHeadTimeoutMs, signal, onProgress }
+    const reply = await transport.call(peer, blockRead, { blockId, start, end }, options)
+    yield* idle.watch(reply.body, signal)
   }
 
   #unavailable(path: string, block: BlockStatus, failures: ReadonlyMap<PeerId, string>): ShoalError {
@@ -239,31 +238,4 @@ function corrupt(block: BlockStatus, peer: PeerId, reason: string): ShoalError {
     { block: block.blockId, peer },
     `the replica of block ${block.blockId} on ${peer} is bad: ${reason}`,
   )
-}
-
-/** Passes a source's chunks on; fails with TIMEOUT when one does not come in time. */
-export async function* withIdleLimit(
-  source: AsyncIterable<Uint8Array>,
-  what: string,
-  idleMs: number,
-  signal: AbortSignal | undefined,
-): AsyncGenerator<Uint8Array, void> {
-  // One timer and one signal serve all chunks, of which a block has hundreds.
-  const idle = new AbortController()
-  let isWaiting = true
-  using timer = setTimeout(() => {
-    if (isWaiting)
-      idle.abort(
-        new ShoalError('TIMEOUT', { what, timeoutMs: idleMs }, `${what} did not finish in ${idleMs} ms`),
-      )
-  }, timerMs(idleMs))
-  for await (const chunk of untilAborted(
-    source,
-    signal === undefined ? idle.signal : AbortSignal.any([signal, idle.signal]),
-  )) {
-    isWaiting = false
-    yield chunk
-    isWaiting = true
-    timer.refresh()
-  }
 }

@@ -1,8 +1,9 @@
+import { setMaxListeners } from 'node:events'
 import { pipe } from 'it-pipe'
 import {
-  asFileId,
+  raceAbort,
   ShoalError,
-  withDeadline,
+  withStallTimeout,
   type AbortOptions,
   type BlockId,
   type Incoming,
@@ -10,13 +11,12 @@ import {
   type Transport,
 } from '../../base/index.ts'
 import { parseBlockId } from '../block-id.ts'
-import { withIdleLimit } from './block-reader.ts'
+import { IdleLimit } from './idle-limit.ts'
 import type { StoredBlock } from '../store/block-store.ts'
-import type { ReplicaSink } from './block-writer.ts'
 import { copyDeadlineMs, type FileOptions } from '../config.ts'
 import { CopyThrottle } from './copy-throttle.ts'
 import { forget, replicaTargets, type FileServicePorts } from '../file-ports.ts'
-import { blockCopy, blockDelete, blockRead, blockWrite } from '../messages/block-messages.ts'
+import { blockCopy, blockDelete, blockRead } from '../messages/block-messages.ts'
 
 export interface CopyRequest {
   blockId: BlockId
@@ -30,6 +30,16 @@ export interface CopyRequest {
   urgent?: boolean | undefined
 }
 
+export interface CopyOptions extends AbortOptions {
+  /** Called while the copy makes progress. */
+  onProgress?: () => void
+}
+
+interface RunningCopy {
+  result: Promise<CopyResult>
+  listeners: Set<() => void>
+}
+
 export interface CopyResult {
   blockId: BlockId
   bytes: number
@@ -38,12 +48,13 @@ export interface CopyResult {
   copied: boolean
 }
 
-/** Serves other peers with single blocks: takes, sends, copies and deletes replicas on this peer's disk. */
-export class BlockService {
+/** Serves other peers with single blocks: sends, copies and deletes replicas on this peer's disk. */
+export class BlockService implements Disposable {
   readonly #ports: FileServicePorts
   readonly #options: FileOptions
   /** Copies under way, so that two requests for one block share one transfer. */
-  readonly #copies = new Map<BlockId, Promise<CopyResult>>()
+  readonly #copies = new Map<BlockId, RunningCopy>()
+  readonly #stop = new AbortController()
   /**
    * Blocks that this peer said it has, with the time (monotonic) until which it must keep them, whatever it applies
    * meanwhile.
@@ -55,17 +66,16 @@ export class BlockService {
   constructor(ports: FileServicePorts, options: FileOptions) {
     this.#ports = ports
     this.#options = options
+    // Each copy under way listens, and repair bounds their number.
+    setMaxListeners(0, this.#stop.signal)
     this.#throttle = new CopyThrottle(options.copyBytesPerSecond, ports.clock)
   }
 
   register(transport: Transport): void {
-    transport.handle(blockWrite, async ({ head, body, signal }) => {
-      this.#checkLease(head.blockId, head.path, head.leaseIndex)
-      const stored = await this.#ports.store.write(head.blockId, body, { signal })
-      return { ...replyOf(stored), durable: true as const }
-    })
     transport.handle(blockRead, async incoming => this.#read(incoming))
-    transport.handle(blockCopy, async ({ head, signal }) => this.copy(head, { signal }))
+    transport.handle(blockCopy, async ({ head, signal, onProgress }) =>
+      this.copy(head, { signal, onProgress }),
+    )
     transport.handle(blockDelete, async ({ head: { blockId, appliedIndex } }) => {
       if (this.#ports.appliedIndex() < appliedIndex) return { deleted: false }
       // A block that no file needs any more is left to the orphan collector: readers of a removed file may still read it.
@@ -74,48 +84,38 @@ export class BlockService {
     })
   }
 
-  /** Brings a replica to a peer, which may be this one. */
-  readonly sink: ReplicaSink = async (peer, plan, body, signal) => {
-    const { blockId, path, leaseIndex } = plan
-    const { transport, store } = this.#ports
-    if (peer === transport.self) return replyOf(await store.write(blockId, body, { signal }))
-    const timeoutMs = this.#options.blockWriteTimeoutMs
-    const { head } = await transport.call(
-      peer,
-      blockWrite,
-      { blockId, path, leaseIndex },
-      { body, signal, timeoutMs },
-    )
-    return head
-  }
-
-  /** Makes sure that this peer has a good copy on disk; rejects with BLOCK_UNAVAILABLE when no source could give one. */
-  async copy(request: CopyRequest, options: AbortOptions = {}): Promise<CopyResult> {
+  /**
+   * Makes sure that this peer has a good copy on disk; rejects with BLOCK_UNAVAILABLE when no source could give one. The signal
+   * ends only the wait: the next leader asks for the same copy, and must not begin it again.
+   */
+  async copy(request: CopyRequest, { signal, onProgress }: CopyOptions = {}): Promise<CopyResult> {
     this.#checkEpoch(request.fence)
-    const running = this.#copies.get(request.blockId)
-    if (running !== undefined) return running
-    const copy = this.#copy(request, options.signal)
-    this.#copies.set(request.blockId, copy)
+    signal?.throwIfAborted()
+    const { result, listeners } = this.#copies.get(request.blockId) ?? this.#begin(request)
+    if (onProgress !== undefined) listeners.add(onProgress)
     try {
-      const copied = await copy
-      this.#vouch(request.blockId)
-      return copied
+      return await (signal === undefined ? result : raceAbort(result, signal))
     } finally {
-      this.#copies.delete(request.blockId)
+      if (onProgress !== undefined) listeners.delete(onProgress)
     }
   }
 
   /** Has a peer, which may be this one, check or fetch a block. */
-  async askToCopy(peer: PeerId, request: CopyRequest, options: AbortOptions = {}): Promise<CopyResult> {
+  async askToCopy(peer: PeerId, request: CopyRequest, options: CopyOptions = {}): Promise<CopyResult> {
     const { transport } = this.#ports
     if (peer === transport.self) return this.copy(request, options)
     const { head } = await transport.call(
       peer,
       blockCopy,
       { ...request, from: [...request.from] },
-      { timeoutMs: this.#copyTimeoutMs(request), signal: options.signal },
+      { ...options, timeoutMs: this.#copyTimeoutMs(request) },
     )
     return head
+  }
+
+  /** Ends the copies under way. */
+  [Symbol.dispose](): void {
+    this.#stop.abort(new ShoalError('CANCELLED', { what: 'copying a block: the peer is stopping' }))
   }
 
   /** True when, by the state applied here, nobody needs this peer's copy of the block. */
@@ -135,6 +135,25 @@ export class BlockService {
       !row.retiring.includes(self) &&
       !replicaTargets(this.#ports, block.slot, block.replication).includes(self)
     )
+  }
+
+  #begin(request: CopyRequest): RunningCopy {
+    const { blockId } = request
+    const listeners = new Set<() => void>()
+    const run = async (): Promise<CopyResult> => {
+      try {
+        const copied = await this.#copy(request, () => {
+          for (const listener of listeners) listener()
+        })
+        this.#vouch(blockId)
+        return copied
+      } finally {
+        this.#copies.delete(blockId)
+      }
+    }
+    const copy = { result: run(), listeners }
+    this.#copies.set(blockId, copy)
+    return copy
   }
 
   #vouch(blockId: BlockId): void {
@@ -164,22 +183,10 @@ export class BlockService {
     )
   }
 
-  /** The slower peers are told to be, the longer it may take; what waits for its turn in the throttle is included. */
+  /** A limit on standstill, but long enough for the whole copy at a peer of 0.2.0, which reports no progress. */
   #copyTimeoutMs({ bytes }: CopyRequest): number {
     const { copyTimeoutMs, copyBytesPerSecond } = this.#options
     return copyTimeoutMs + copyDeadlineMs(bytes) + Math.ceil((bytes * 8_000) / copyBytesPerSecond)
-  }
-
-  #checkLease(blockId: BlockId, path: string, leaseIndex: number): void {
-    // A peer that lags behind cannot know the lease yet; what it takes in vain the orphan collector removes.
-    if (this.#ports.appliedIndex() < leaseIndex) return
-    const fileId = asFileId(parseBlockId(blockId)?.fileId ?? '')
-    if (this.#ports.namespace().leaseOf(fileId) !== undefined) return
-    throw new ShoalError(
-      'LEASE_LOST',
-      { path },
-      `the write of ${path} was given up or committed; write it again`,
-    )
   }
 
   async #read({
@@ -197,18 +204,29 @@ export class BlockService {
     return { head: { bytes: end - start }, body: this.#ports.store.read(blockId, { start, end, signal }) }
   }
 
-  async #copy(request: CopyRequest, signal: AbortSignal | undefined): Promise<CopyResult> {
+  async #copy(request: CopyRequest, report: () => void): Promise<CopyResult> {
     const { blockId } = request
-    using deadline = withDeadline(`the copy of block ${blockId}`, this.#copyTimeoutMs(request), signal)
-    const present = await this.#goodCopy(request, deadline)
+    using stall = withStallTimeout(
+      `the copy of block ${blockId}`,
+      this.#copyTimeoutMs(request),
+      this.#stop.signal,
+    )
+    const onProgress = (): void => {
+      stall.onProgress()
+      report()
+    }
+    const present = await raceAbort(this.#goodCopy(request, stall, onProgress), stall)
     if (present !== undefined) return { ...replyOf(present), copied: false }
     const failures: string[] = []
     for (const source of request.from) {
       if (source === this.#ports.transport.self) continue
       try {
-        return { ...replyOf(await this.#pull(source, request, deadline)), copied: true }
+        return {
+          ...replyOf(await raceAbort(this.#pull(source, request, stall, onProgress), stall)),
+          copied: true,
+        }
       } catch (error) {
-        deadline.throwIfAborted()
+        stall.throwIfAborted()
         failures.push(
           `${this.#ports.nameOf(source)}: ${error instanceof Error ? error.message : String(error)}`,
         )
@@ -222,10 +240,17 @@ export class BlockService {
     )
   }
 
-  async #goodCopy(request: CopyRequest, signal: AbortSignal): Promise<StoredBlock | undefined> {
+  async #goodCopy(
+    request: CopyRequest,
+    signal: AbortSignal,
+    onProgress: () => void,
+  ): Promise<StoredBlock | undefined> {
     if (!this.#ports.store.has(request.blockId)) return undefined
     try {
-      const stored = await this.#ports.store.verify(request.blockId, { signal })
+      const stored = await this.#ports.store.verify(request.blockId, {
+        signal,
+        pace: async () => onProgress(),
+      })
       return stored.sha256 === request.sha256 && stored.sizeBytes === request.bytes ? stored : undefined
     } catch {
       signal.throwIfAborted()
@@ -233,19 +258,29 @@ export class BlockService {
     }
   }
 
-  async #pull(source: PeerId, request: CopyRequest, signal: AbortSignal): Promise<StoredBlock> {
+  async #pull(
+    source: PeerId,
+    request: CopyRequest,
+    signal: AbortSignal,
+    report: () => void,
+  ): Promise<StoredBlock> {
     const { blockId, bytes, sha256 } = request
     const { readHeadTimeoutMs, readIdleMs } = this.#options
+    const idle = new IdleLimit(`block ${blockId} from ${source}`, readIdleMs)
+    const onProgress = (): void => {
+      idle.onProgress()
+      report()
+    }
     const reply = await this.#ports.transport.call(
       source,
       blockRead,
       { blockId },
-      { timeoutMs: readHeadTimeoutMs, signal },
+      { timeoutMs: readHeadTimeoutMs, signal, onProgress },
     )
     try {
       return await pipe(
         reply.body,
-        body => withIdleLimit(body, `block ${blockId} from ${source}`, readIdleMs, signal),
+        body => idle.watch(body, signal, report),
         body => (request.urgent === true ? body : this.#throttle.paced(body, signal)),
         body => this.#ports.store.write(blockId, body, { signal, expect: { sizeBytes: bytes, sha256 } }),
       )

@@ -1,46 +1,44 @@
 import { createHash, type Hash } from 'node:crypto'
 import {
-  hasCode,
   raceAbort,
   ShoalError,
-  withDeadline,
+  withStallTimeout,
   type BlockId,
   type FileId,
   type PeerId,
-  type WholeBody,
 } from '../../base/index.ts'
-import type { FileOptions } from '../config.ts'
+import { PIPELINES_SINCE, SMALL_BLOCK_BYTES, type FileOptions } from '../config.ts'
 import { replicaTargets, type FileServicePorts } from '../file-ports.ts'
+import { blockAbort } from '../messages/block-messages.ts'
 import { Rendezvous, slotOf } from '../slots/ring.ts'
-import { Tee, type TeeBranch } from './tee.ts'
+import type { BlockService } from './block-service.ts'
+import { pipelineOrder } from './pipeline-order.ts'
+import {
+  failureOf,
+  Replicator,
+  type BlockFence,
+  type ReplicaFailure,
+  type SendReplica,
+  type StoredReplica,
+} from './replicator.ts'
 
 /** Copies that a block must have before it counts, when there are as many peers: one disk may die at any time. */
 const ACKS_MIN = 2
 
-export interface BlockPlan {
-  path: string
+export interface BlockPlan extends BlockFence {
   fileId: FileId
   index: number
-  blockId: BlockId
-  /** Log index at which the lease was granted: the fence of the writes. */
-  leaseIndex: number
   /** Copies wanted. */
   replication: number
+  /** Called while replicas make progress. */
+  onProgress?: (() => void) | undefined
 }
 
-/** What an owner says of the replica that it wrote and synced. */
-export interface ReplicaAck {
-  bytes: number
-  sha256: string
+/** The ways in which a replica gets to a peer's disk. */
+export interface ReplicaSink {
+  send: SendReplica
+  askToCopy: BlockService['askToCopy']
 }
-
-/** Brings one replica to a peer's disk; resolves when it is durable there. */
-export type ReplicaSink = (
-  peer: PeerId,
-  plan: BlockPlan,
-  body: AsyncIterable<Uint8Array>,
-  signal: AbortSignal,
-) => Promise<ReplicaAck>
 
 export interface WrittenBlock {
   blockId: BlockId
@@ -54,50 +52,31 @@ export interface WrittenBlock {
   fullDisks: string[]
 }
 
-interface Replica {
-  branch: TeeBranch | undefined
-  controller: AbortController
-  ack?: ReplicaAck
-}
-
 /**
- * Writes one block to all owners of its slot at once, while its bytes come in. The writer goes on without an owner that
- * fails or stands still, as long as enough others remain; while it still has the block's first bytes, another peer
- * takes the place of that owner. With too few owners left it fails with UNDER_REPLICATED, and the orphan collector
- * deletes what they have.
+ * Writes one block to the owners of its slot while its bytes come in: to this peer's disk if it is an owner, and through a
+ * pipeline of the others. A small block goes to each owner directly. When too few owners remain, other peers take their
+ * place. When that fails too it throws UNDER_REPLICATED, and the orphan collector deletes what was stored.
  */
 export class BlockWriter {
   readonly #plan: BlockPlan
   readonly #options: FileOptions
   readonly #ports: FileServicePorts
   readonly #sink: ReplicaSink
-  readonly #tee: Tee
-  readonly #whole: WholeBody | undefined
+  readonly #replicator: Replicator
   readonly #targets: PeerId[]
   /** Peers that could take the place of an owner, best first. */
   readonly #spares: PeerId[]
   readonly #wanted: number
   readonly #required: number
-  /** Running and acknowledged replicas; failed ones are taken out. */
-  readonly #replicas = new Map<PeerId, Replica>()
-  readonly #failures: string[] = []
-  readonly #fullDisks: string[] = []
-  /** An owner's disk refused the block. That owner will not get its copy later either, so other peers get it. */
-  #refused = false
+  /** Replicas below which a spare is asked. */
+  #enough: number
+  readonly #failures: ReplicaFailure[] = []
   /** Absent when this peer's own store computes the hash of the very same bytes. */
   readonly #hash: Hash | undefined
-  readonly #enough = Promise.withResolvers<void>()
-  readonly #settled = Promise.withResolvers<void>()
+  #isStarted = false
+  #pipeline: PeerId[] = []
 
-  /** @param whole All bytes of the block, in place of calls of `write`. A small block then travels inside its request. */
-  constructor(
-    plan: BlockPlan,
-    options: FileOptions,
-    ports: FileServicePorts,
-    sink: ReplicaSink,
-    whole?: WholeBody,
-  ) {
-    this.#whole = whole
+  constructor(plan: BlockPlan, options: FileOptions, ports: FileServicePorts, sink: ReplicaSink) {
     this.#plan = plan
     this.#options = options
     this.#ports = ports
@@ -116,153 +95,150 @@ export class BlockWriter {
       1,
       Math.min(ACKS_MIN, plan.replication, this.#targets.length + this.#spares.length),
     )
-    this.#tee = new Tee({
-      queueBytes: options.replicaQueueBytes,
-      replayBytes: options.replayBytes,
-      stallMs: options.replicaStallMs,
-    })
+    this.#enough = this.#required
     this.#hash = this.#targets.includes(ports.transport.self) ? undefined : createHash('sha256')
-    for (const chunk of whole?.chunks ?? []) this.#hash?.update(chunk)
-    for (const peer of this.#targets) this.#start(peer)
-    this.#topUp()
-  }
-
-  get bytes(): number {
-    return this.#whole?.sizeBytes ?? this.#tee.bytes
+    const { blockId, path, leaseIndex } = plan
+    this.#replicator = new Replicator({
+      block: { blockId, path, leaseIndex },
+      options,
+      send: sink.send,
+      needed: this.#required,
+      prefixBytes: Math.max(options.replayBytes, SMALL_BLOCK_BYTES),
+      onProgress: () => plan.onProgress?.(),
+      onFailed: (failure, isReported) => this.#onFailed(failure, isReported),
+    })
   }
 
   /** Resolves when every owner has room for more. The chunk must not change afterwards. */
   async write(chunk: Uint8Array): Promise<void> {
-    this.#throwIfTooFew()
     this.#hash?.update(chunk)
-    await this.#tee.push(chunk)
-    this.#throwIfTooFew()
+    if (this.#replicator.bytes + chunk.length > SMALL_BLOCK_BYTES) this.#start({ isSmall: false })
+    await this.#replicator.write(chunk)
+    const { live } = this.#replicator
+    if (this.#isStarted && (live === 0 || live + this.#spares.length < this.#required))
+      throw this.#underReplicated(0)
   }
 
-  /** The block has all its bytes. Waits for all owners, but not much longer than for enough of them. */
+  /** The block has all its bytes. Waits for every owner that makes progress. */
   async finish(signal: AbortSignal): Promise<WrittenBlock> {
-    this.#tee.end()
-    this.#onChange()
+    const replicator = this.#replicator
     try {
-      using deadline = withDeadline(
-        `the acknowledgements of ${this.#plan.blockId}`,
-        this.#options.ackTimeoutMs,
-        signal,
-      )
-      await raceAbort(this.#enough.promise, deadline).catch(() => signal.throwIfAborted())
-      if (this.#acks().length >= this.#required) await this.#waitForLate(signal)
-      return this.#result()
-    } finally {
-      if (this.#acks().length < this.#replicas.size)
-        this.abort(new ShoalError('CANCELLED', { what: `the write of ${this.#plan.blockId}` }))
+      signal.throwIfAborted()
+      replicator.end()
+      this.#start({ isSmall: true })
+      if (replicator.live === 0) throw this.#underReplicated(0)
+      const outcomes = await raceAbort(replicator.settled, signal)
+      const { sha256, holders } = this.#verified(outcomes.filter(outcome => 'sha256' in outcome))
+      await this.#copyToSpares(sha256, holders, signal)
+      if (holders.length < this.#required) throw this.#underReplicated(holders.length)
+      const order = new Map(this.#targets.map((peer, position) => [peer, position]))
+      holders.sort((a, b) => (order.get(a) ?? order.size) - (order.get(b) ?? order.size))
+      const { blockId } = this.#plan
+      const degraded = holders.length < this.#wanted
+      return { blockId, sizeBytes: replicator.bytes, sha256, holders, degraded, fullDisks: this.#fullDisks() }
+    } catch (error) {
+      this.abort(new ShoalError('CANCELLED', { what: `the write of ${this.#plan.blockId}` }))
+      throw error
     }
   }
 
   /** Gives up what is still under way. */
   abort(error: Error): void {
-    this.#tee.fail(error)
-    for (const replica of this.#replicas.values()) {
-      if (replica.ack === undefined) replica.controller.abort(error)
-    }
+    this.#replicator.abort(error)
+    // They would wait for the pipeline to be rebuilt.
+    for (const peer of this.#pipeline.splice(0))
+      this.#ports.transport.send(peer, blockAbort, { blockId: this.#plan.blockId })
   }
 
-  #start(peer: PeerId): void {
-    const branch = this.#whole === undefined ? this.#tee.branch() : undefined
-    const body = this.#whole ?? branch
-    if (body === undefined) return
-    const replica: Replica = { branch, controller: new AbortController() }
-    this.#replicas.set(peer, replica)
-    const written = this.#sink(peer, this.#plan, body, replica.controller.signal)
-    written.then(
-      ack => {
-        replica.ack = ack
-        this.#onChange()
-      },
-      (error: unknown) => this.#onFailed(peer, replica, error),
-    )
+  #start({ isSmall }: { isSmall: boolean }): void {
+    if (this.#isStarted) return
+    this.#isStarted = true
+    const others = this.#targets.filter(peer => peer !== this.#ports.transport.self)
+    if (!isSmall && others.length > 1 && this.#ports.meshVersion() >= PIPELINES_SINCE)
+      this.#pipeline = pipelineOrder(this.#ports, others)
+    for (const peer of this.#targets) if (!this.#pipeline.includes(peer)) this.#replicator.add([peer])
+    this.#replicator.add([...this.#pipeline], true)
+    this.#replayToSpares()
   }
 
-  #onFailed(peer: PeerId, replica: Replica, error: unknown): void {
-    void replica.branch?.return()
-    this.#replicas.delete(peer)
-    if (hasCode(error, 'DISK_FULL')) this.#fullDisks.push(this.#ports.nameOf(peer))
-    this.#refused ||= hasCode(error, 'DISK_FULL') || hasCode(error, 'DISK_FAILED')
-    const reason = error instanceof Error ? error.message : String(error)
-    this.#failures.push(`${this.#ports.nameOf(peer)}: ${reason}`)
+  #onFailed(failure: ReplicaFailure, isReported: boolean): void {
+    const { peer, code } = failure
+    this.#note(failure)
+    // An owner that only its neighbour in the pipeline cannot reach gets the block another way.
+    const isReachable = isReported && code === 'UNREACHABLE' && this.#ports.transport.linkTo(peer)
+    if (isReachable) this.#spares.unshift(peer)
+    // An owner whose disk refused the block will not get it from repair either.
+    if (isReachable || code === 'DISK_FULL' || code === 'DISK_FAILED')
+      this.#enough = Math.max(this.#wanted, this.#required)
+    this.#replayToSpares()
+  }
+
+  #note(failure: ReplicaFailure): void {
+    const { peer, reason } = failure
+    this.#failures.push(failure)
     this.#ports.log.warn(
       { block: this.#plan.blockId, peer, reason },
       'an owner did not take its replica; going on without it',
     )
-    this.#topUp()
-    this.#onChange()
   }
 
-  #topUp(): void {
-    const enough = this.#refused ? this.#wanted : this.#required
-    while (this.#replicas.size < enough && this.#tee.replayable) {
+  #replayToSpares(): void {
+    while (this.#replicator.live < this.#enough && this.#replicator.isReplayable) {
       const spare = this.#spares.shift()
       if (spare === undefined) return
-      this.#start(spare)
+      this.#replicator.add([spare])
     }
   }
 
-  #onChange(): void {
-    const acks = this.#acks().length
-    if (acks >= this.#required || this.#tooFew()) this.#enough.resolve()
-    if (acks === this.#replicas.size) {
-      this.#enough.resolve()
-      this.#settled.resolve()
+  /** The block's first bytes are no longer here, so spares fetch it from its holders. Adds them to these. */
+  async #copyToSpares(sha256: string, holders: PeerId[], signal: AbortSignal): Promise<void> {
+    const { blockId } = this.#plan
+    // Several peers of a pipeline may each have left a stalled replica behind, counting on the others.
+    const stalled = this.#failures.flatMap(({ peer, code }) =>
+      code === 'TIMEOUT' && this.#pipeline.length > 0 ? [peer] : [],
+    )
+    for (const peer of new Set([...this.#spares, ...stalled])) {
+      if (holders.length >= (stalled.includes(peer) ? this.#required : this.#enough)) return
+      if (!this.#ports.isAlive(peer)) continue
+      using stall = withStallTimeout(`a copy of block ${blockId}`, this.#options.ackTimeoutMs, signal)
+      const onProgress = (): void => {
+        stall.onProgress()
+        this.#plan.onProgress?.()
+      }
+      const request = { blockId, bytes: this.#replicator.bytes, sha256, from: [...holders], urgent: true }
+      try {
+        await this.#sink.askToCopy(peer, request, { signal: stall, onProgress })
+        holders.push(peer)
+      } catch (error) {
+        signal.throwIfAborted()
+        this.#note(failureOf(peer, error))
+      }
     }
   }
 
-  async #waitForLate(signal: AbortSignal): Promise<void> {
-    using deadline = withDeadline('the last owner', this.#options.lateReplicaMs, signal)
-    await raceAbort(this.#settled.promise, deadline).catch(() => signal.throwIfAborted())
-  }
-
-  #result(): WrittenBlock {
-    const sizeBytes = this.bytes
-    const own = this.#replicas.get(this.#ports.transport.self)?.ack?.sha256
-    const truth = this.#hash?.digest('hex') ?? own
-    const acks = this.#acks()
-    const sha256 = truth ?? acks[0]?.[1].sha256
-    const good = acks.filter(([, ack]) => ack.sha256 === sha256 && ack.bytes === sizeBytes)
+  /** The block's hash, and the peers that stored these very bytes. */
+  #verified(replicas: readonly StoredReplica[]): { sha256: string; holders: PeerId[] } {
+    const own = replicas.find(({ peer }) => peer === this.#ports.transport.self)
+    const truth = this.#hash?.digest('hex') ?? own?.sha256
+    const sha256 = truth ?? replicas[0]?.sha256
+    const good = replicas.filter(each => each.sha256 === sha256 && each.bytes === this.#replicator.bytes)
     // Without a hash of our own nobody can say which of two answers is the right one.
-    const contradictory = truth === undefined && good.length < acks.length
-    if (sha256 === undefined || good.length < this.#required || contradictory) {
-      throw this.#underReplicated(contradictory ? 0 : good.length)
-    }
-    const holders = good.map(([peer]) => peer)
-    const order = new Map(this.#targets.map((peer, position) => [peer, position]))
-    holders.sort((a, b) => (order.get(a) ?? Infinity) - (order.get(b) ?? Infinity))
-    return {
-      blockId: this.#plan.blockId,
-      sizeBytes,
-      sha256,
-      holders,
-      degraded: holders.length < this.#wanted,
-      fullDisks: this.#fullDisks,
-    }
+    const contradictory = truth === undefined && good.length < replicas.length
+    if (sha256 === undefined || good.length === 0 || contradictory) throw this.#underReplicated(0)
+    return { sha256, holders: good.map(({ peer }) => peer) }
   }
 
-  #acks(): [PeerId, ReplicaAck][] {
-    const acks: [PeerId, ReplicaAck][] = []
-    for (const [peer, { ack }] of this.#replicas) if (ack !== undefined) acks.push([peer, ack])
-    return acks
-  }
-
-  #tooFew(): boolean {
-    return this.#replicas.size < this.#required
-  }
-
-  #throwIfTooFew(): void {
-    if (this.#tooFew()) throw this.#underReplicated(this.#acks().length)
+  #fullDisks(): string[] {
+    return this.#failures.flatMap(({ peer, code }) =>
+      code === 'DISK_FULL' ? [this.#ports.nameOf(peer)] : [],
+    )
   }
 
   #underReplicated(acks: number): ShoalError {
     const { path, index } = this.#plan
-    const why = this.#failures.length === 0 ? 'too few peers are alive' : this.#failures.join('; ')
-    const advice = this.#fullDisks.length === 0 ? 'try again' : 'make room there, or start more peers'
+    const reasons = this.#failures.map(({ peer, reason }) => `${this.#ports.nameOf(peer)}: ${reason}`)
+    const why = reasons.join('; ') || 'too few peers are alive'
+    const advice = this.#fullDisks().length === 0 ? 'try again' : 'make room there, or start more peers'
     return new ShoalError(
       'UNDER_REPLICATED',
       { path, acks, wanted: this.#required },

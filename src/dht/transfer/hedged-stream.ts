@@ -2,14 +2,20 @@ import type { PeerId } from '../../base/index.ts'
 import { forget } from '../file-ports.ts'
 import type { HedgePolicy } from './hedge-policy.ts'
 
-/** Opens a block at a holder, from this byte on. The signal ends it for good. */
-export type OpenSource = (peer: PeerId, at: number, signal: AbortSignal) => AsyncIterator<Uint8Array, unknown>
+/** Opens a block at a holder, from this byte on. The signal ends it for good. `onProgress`: its bytes are on their way. */
+export type OpenSource = (
+  peer: PeerId,
+  at: number,
+  signal: AbortSignal,
+  onProgress: () => void,
+) => AsyncIterator<Uint8Array, unknown>
 
 export interface HedgedStreamParts {
   open: OpenSource
   policy: HedgePolicy
   /** Whom to ask from byte `at` on when the present holder lets wait. */
   spare(at: number): PeerId | undefined
+  rttMs(peer: PeerId): number
   /** The holder was overtaken by another one. */
   onSlow(peer: PeerId): void
   /** One of two holders that were asked failed, and the other goes on or fails too. */
@@ -22,12 +28,19 @@ interface Source {
   controller: AbortController
   /** The answer under way, if any. */
   answer: Promise<Answer> | undefined
+  /** When it last reported progress. */
+  movedMs: number
 }
+
+/** A holder that has made progress has stalled after this long without any. Longer than the pause between two reports of it. */
+const STALL_MS = 1_000
+/** A request, and the credit for its reply's body. */
+const FIRST_BYTES_ROUND_TRIPS = 2
 
 type Answer = { source: Source; chunk: Uint8Array | undefined } | { source: Source; error: unknown }
 
 /**
- * Reads a block from one holder, and asks a second one when the first is too slow. The holder that answers
+ * Reads a block from one holder, and asks a second one when the first is late to begin or stalls. The holder that answers
  * first goes on alone, and the other stream is cancelled.
  */
 export class HedgedStream implements Disposable {
@@ -49,7 +62,14 @@ export class HedgedStream implements Disposable {
   async next(at: number): Promise<Uint8Array | undefined> {
     const { policy } = this.#parts
     const beganMs = performance.now()
-    let answer = await this.#within(this.#ask(this.#source), policy.delayMs)
+    const source = this.#source
+    let waitMs =
+      policy.delayMs + (this.#first ? FIRST_BYTES_ROUND_TRIPS * this.#parts.rttMs(source.peer) : STALL_MS)
+    let answer: Answer | undefined
+    while (answer === undefined && waitMs > 0) {
+      answer = await this.#within(this.#ask(source), waitMs)
+      waitMs = source.movedMs + STALL_MS - performance.now()
+    }
     answer ??= await this.#hedge(at)
     if (this.#first) policy.observe(performance.now() - beganMs)
     this.#first = false
@@ -102,8 +122,11 @@ export class HedgedStream implements Disposable {
 
   #open(peer: PeerId, at: number): Source {
     const controller = new AbortController()
-    const iterator = this.#parts.open(peer, at, controller.signal)
-    return { peer, iterator, controller, answer: undefined }
+    const iterator = this.#parts.open(peer, at, controller.signal, () => {
+      source.movedMs = performance.now()
+    })
+    const source: Source = { peer, iterator, controller, answer: undefined, movedMs: -Infinity }
+    return source
   }
 
   /** Never rejects. While an answer is under way nothing more is asked. */

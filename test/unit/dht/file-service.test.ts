@@ -2,7 +2,7 @@ import * as fc from 'fast-check'
 import { afterEach, describe, expect, it } from 'vitest'
 import { hasCode, sleep, type ErrorCode } from '../../../src/base/index.ts'
 import type { FileOptions } from '../../../src/dht/index.ts'
-import { blockRead, blockWrite } from '../../../src/dht/messages/block-messages.ts'
+import { blockPipe, blockRead, blockWrite } from '../../../src/dht/messages/block-messages.ts'
 import { bytesOf, chunked, DhtMesh, eventually } from '../../support/dht-mesh.ts'
 import { runs } from '../../support/thorough.ts'
 
@@ -204,9 +204,9 @@ describe('file service: owners that fail during a put', () => {
   })
 
   it('leaves an owner behind that takes no bytes', async () => {
-    const { namespace } = await start(THREE, { ...QUICK, replicaStallMs: 200, lateReplicaMs: 200 })
+    const { namespace } = await start(THREE, { ...QUICK, replicaStallMs: 500 })
     const never = Promise.withResolvers<never>()
-    mesh.peer('cyd').transport.handle(blockWrite, () => never.promise)
+    mesh.peer('cyd').transport.handle(blockPipe, () => never.promise)
     // More than queue and window hold, so that the stuck one is noticed while the bytes still come.
     const bytes = patterned(6_000_000)
     await mesh.client('ada').put('/f', chunked(bytes, 64 * 1024), { format: 'binary' })

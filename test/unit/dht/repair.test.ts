@@ -220,6 +220,24 @@ describe('repair', () => {
     mesh.expectHealthy()
   })
 
+  it('gives up a copy that is silent, but none that reports progress', () => {
+    const mesh = settledMesh({ effectTimeoutMs: 2_000, copiesPerPeerMax: 256 })
+    mesh.setState(asPeerId('peer0'), 'left')
+    while (mesh.copying().length < 2) {
+      mesh.perform()
+      mesh.step({ type: 'tick' })
+    }
+    const [moving, silent] = mesh.copying()
+    for (let seconds = 0; seconds < 60; seconds++) {
+      mesh.nowMs += 1_000
+      mesh.step({ type: 'copy-progress', blockId: moving!.blockId, peer: moving!.to })
+    }
+    const asked = (copy: typeof moving): number =>
+      mesh.copying().filter(({ blockId, to }) => blockId === copy?.blockId && to === copy.to).length
+    expect(asked(moving)).toBe(1)
+    expect(asked(silent)).toBeGreaterThan(1)
+  })
+
   it('keeps within its bounds of copies and moving slots', () => {
     const mesh = settledMesh({ copiesMax: 3, copiesPerPeerMax: 2, movingShareMax: 0.125 })
     mesh.setState(asPeerId('peer0'), 'left')

@@ -1,0 +1,42 @@
+import { ShoalError, timerMs, untilAborted } from '../../base/index.ts'
+
+/** Limits how long a reader waits for its next chunk while nothing moves. The reader's own pauses do not count. */
+export class IdleLimit {
+  readonly #what: string
+  readonly #idleMs: number
+  #timer: NodeJS.Timeout | undefined
+
+  constructor(what: string, idleMs: number) {
+    this.#what = what
+    this.#idleMs = idleMs
+  }
+
+  /** Bytes move that the next chunk waits behind. */
+  onProgress(): void {
+    this.#timer?.refresh()
+  }
+
+  /** Passes the source's chunks on. @throws TIMEOUT, or the signal's reason */
+  async *watch(
+    source: AsyncIterable<Uint8Array>,
+    signal: AbortSignal,
+    onChunk?: () => void,
+  ): AsyncGenerator<Uint8Array, void> {
+    const [what, timeoutMs] = [this.#what, this.#idleMs]
+    // One timer and one signal serve all chunks, of which a block has hundreds.
+    const idle = new AbortController()
+    let isWaiting = true
+    using timer = setTimeout(() => {
+      if (isWaiting)
+        idle.abort(new ShoalError('TIMEOUT', { what, timeoutMs }, `${what} stalled for ${timeoutMs} ms`))
+    }, timerMs(timeoutMs))
+    this.#timer = timer
+    for await (const chunk of untilAborted(source, AbortSignal.any([signal, idle.signal]))) {
+      isWaiting = false
+      onChunk?.()
+      yield chunk
+      isWaiting = true
+      timer.refresh()
+    }
+  }
+}

@@ -1,0 +1,99 @@
+import { raceAbort, ShoalError, type Incoming, type PeerId, type Transport } from '../../base/index.ts'
+import type { FileOptions } from '../config.ts'
+import { ACK_BYTES, blockAck, type PipeRequest, type ReplicaOutcome } from '../messages/block-messages.ts'
+import { Replicator, type SendReplica } from './replicator.ts'
+
+/** A request that brings the block's bytes. */
+interface Feed {
+  from: PeerId
+  ackedBytes: number
+  onProgress: () => void
+}
+
+/**
+ * One owner's part in the pipeline of a block: it stores the bytes, forwards them, and acknowledges them to its predecessor.
+ * It outlives a request, because another peer goes on when the predecessor fails. All requests bring the same bytes, so it
+ * takes each byte from the first that has it, and need not decide who the predecessor is.
+ */
+export class PipelineHop {
+  readonly #transport: Transport
+  readonly #head: PipeRequest
+  readonly #replicator: Replicator
+  readonly #feeds = new Set<Feed>()
+
+  constructor(head: PipeRequest, transport: Transport, options: FileOptions, send: SendReplica) {
+    const { blockId, path, leaseIndex, next, needed } = head
+    this.#transport = transport
+    this.#head = head
+    this.#replicator = new Replicator({
+      block: { blockId, path, leaseIndex },
+      options,
+      send,
+      needed,
+      prefixBytes: 0,
+      onProgress: () => this.#onProgress(),
+      onAck: () => this.#acknowledge(),
+    })
+    this.#replicator.add([transport.self])
+    this.#replicator.add(next, true)
+  }
+
+  get settled(): Promise<ReplicaOutcome[]> {
+    return this.#replicator.settled
+  }
+
+  get isFed(): boolean {
+    return this.#feeds.size > 0
+  }
+
+  /** Takes the bytes of a request. Resolves with what became of the replicas from this peer on. */
+  async feed(incoming: Incoming<PipeRequest>): Promise<ReplicaOutcome[]> {
+    const { from, head, signal, onProgress } = incoming
+    if (head.offset > this.#replicator.bytes) throw bytesMissing(head)
+    const feed = { from, ackedBytes: 0, onProgress }
+    this.#feeds.add(feed)
+    try {
+      this.#acknowledge()
+      await raceAbort(Promise.race([this.#take(incoming), this.settled]), signal)
+      return await raceAbort(this.settled, signal)
+    } finally {
+      this.#feeds.delete(feed)
+    }
+  }
+
+  abort(): void {
+    this.#replicator.abort(new ShoalError('CANCELLED', { what: `the write of ${this.#head.blockId}` }))
+  }
+
+  async #take({ head, body, signal, onProgress }: Incoming<PipeRequest>): Promise<void> {
+    let at = head.offset
+    for await (const chunk of body) {
+      onProgress()
+      const knownBytes = this.#replicator.bytes - at
+      at += chunk.length
+      if (knownBytes < chunk.length) await this.#replicator.write(chunk.subarray(knownBytes))
+    }
+    // A body also ends when its request is cancelled.
+    signal.throwIfAborted()
+    this.#replicator.end()
+  }
+
+  #onProgress(): void {
+    for (const feed of this.#feeds) feed.onProgress()
+  }
+
+  #acknowledge(): void {
+    const { ackedBytes } = this.#replicator
+    const bytes = ackedBytes - (ackedBytes % ACK_BYTES)
+    for (const feed of this.#feeds) {
+      if (bytes <= feed.ackedBytes) continue
+      feed.ackedBytes = bytes
+      this.#transport.send(feed.from, blockAck, { blockId: this.#head.blockId, bytes })
+    }
+  }
+}
+
+export function bytesMissing({ blockId, offset }: PipeRequest): ShoalError {
+  const message = `block ${blockId} cannot go on at byte ${offset}: the bytes before it are not here`
+  return new ShoalError('NOT_FOUND', { path: blockId }, message)
+}

@@ -1,0 +1,265 @@
+import { invariant, ShoalError, toWire, type BlockId, type PeerId } from '../../base/index.ts'
+import { SMALL_BLOCK_BYTES, type FileOptions } from '../config.ts'
+import { ACK_BYTES, type ReplicaOutcome } from '../messages/block-messages.ts'
+import { Tee } from './tee.ts'
+
+/** Names a block that is being written, and the lease that fences it. */
+export interface BlockFence {
+  blockId: BlockId
+  path: string
+  /** Log index at which the lease was granted. */
+  leaseIndex: number
+}
+
+/** One stream of a block: to this peer's disk, to one other peer, or into a pipeline. */
+export interface ReplicaStream {
+  block: BlockFence
+  to: PeerId
+  /** The peers that `to` forwards to. Absent when it is not part of a pipeline. */
+  next: PeerId[] | undefined
+  /** Of the body's first byte in the block. */
+  offset: number
+  /** How many of these peers must store the block. */
+  needed: number
+  body: AsyncIterable<Uint8Array>
+  signal: AbortSignal
+  onProgress: () => void
+  /** Every peer of the pipeline that has not failed has so many bytes. */
+  onAck: (bytes: number) => void
+}
+
+/** Resolves when the stream's peers have synced the block or failed. It may say nothing of some of them. */
+export type SendReplica = (stream: ReplicaStream) => Promise<ReplicaOutcome[]>
+
+export interface ReplicatorParts {
+  block: BlockFence
+  options: FileOptions
+  send: SendReplica
+  /** Replicas without which the block is not safe. Their peers are waited for longer. */
+  needed: number
+  /** All bytes are kept while there are no more than these, so that `add` can start at the first one. */
+  prefixBytes: number
+  onProgress: () => void
+  /** Called when `ackedBytes` may have grown. */
+  onAck?: () => void
+  /**
+   * Called for each replica that is lost. It may `add` another.
+   * @param isReported true when another peer of the pipeline met the failure
+   */
+  onFailed?: (failure: ReplicaFailure, isReported: boolean) => void
+}
+
+export type StoredReplica = Extract<ReplicaOutcome, { sha256: string }>
+export type ReplicaFailure = Exclude<ReplicaOutcome, StoredReplica>
+
+interface Route {
+  peers: PeerId[]
+  isPipeline: boolean
+  controller: AbortController
+  takenBytes: number
+  ackedBytes: number
+  /** How long it has had work and made no progress. */
+  stalledMs: number
+}
+
+const REASON_CHARS_MAX = 1_000
+/** Checks for stalls within the shortest limit. */
+const CHECKS = 4
+
+/**
+ * Passes the bytes of one block on as they come: at its writer, and at each peer of its pipeline. It keeps what is not
+ * acknowledged, so that the rest of a pipeline goes on from there when its first peer fails or stalls. A replica that makes
+ * progress is never given up.
+ */
+export class Replicator {
+  readonly #parts: ReplicatorParts
+  readonly #tee = new Tee()
+  readonly #routes = new Set<Route>()
+  readonly #outcomes: ReplicaOutcome[] = []
+  readonly #settled = Promise.withResolvers<ReplicaOutcome[]>()
+  #room: PromiseWithResolvers<void> | undefined
+  #timer: NodeJS.Timeout | undefined
+  #isOver = false
+
+  constructor(parts: ReplicatorParts) {
+    this.#parts = parts
+  }
+
+  /** Resolves when no replica is under way any more, which is before the end when all have failed. */
+  get settled(): Promise<ReplicaOutcome[]> {
+    return this.#settled.promise
+  }
+
+  get bytes(): number {
+    return this.#tee.bytes
+  }
+
+  /** What all replicas under way have received. */
+  get ackedBytes(): number {
+    let bytes = this.#routes.size === 0 ? 0 : Infinity
+    for (const route of this.#routes) bytes = Math.min(bytes, route.ackedBytes)
+    return bytes
+  }
+
+  /** Replicas that are stored or under way, as far as is known here. */
+  get live(): number {
+    let count = this.#stored
+    for (const route of this.#routes) count += route.peers.length
+    return count
+  }
+
+  /** True while a new replica can have every byte. */
+  get isReplayable(): boolean {
+    return this.#tee.start === 0 && !this.#isOver
+  }
+
+  /** Begins replicas on these peers. Several of them must be a pipeline. */
+  add(peers: PeerId[], isPipeline = false): void {
+    const { block, send, needed, options } = this.#parts
+    const [to, ...next] = peers
+    if (to === undefined || this.#isOver) return
+    const tee = this.#tee
+    const offset = tee.start
+    invariant(offset === 0 || isPipeline, 'only a pipeline is resumed')
+    const isWhole = tee.isEnded && tee.bytes <= SMALL_BLOCK_BYTES
+    const controller = new AbortController()
+    const { signal } = controller
+    const takenBytes = isWhole ? tee.bytes : offset
+    const route: Route = { peers, isPipeline, controller, takenBytes, ackedBytes: offset, stalledMs: 0 }
+    const onProgress = (): void => {
+      route.stalledMs = 0
+      this.#parts.onProgress()
+    }
+    const onAck = (bytes: number): void => {
+      route.ackedBytes = Math.max(route.ackedBytes, Math.min(bytes, tee.bytes))
+      onProgress()
+      this.#onAcked()
+    }
+    const onTake = (bytes: number): void => {
+      route.takenBytes = bytes
+      if (!isPipeline) onAck(bytes)
+    }
+    const stream = { block, to, next: isPipeline ? next : undefined, offset, signal, onProgress, onAck }
+    const body = isWhole ? tee.whole() : tee.read(signal, onTake)
+    const others = this.live
+    this.#routes.add(route)
+    send({ ...stream, body, needed: Math.max(1, needed - others) }).then(
+      outcomes => this.#onEnded(route, outcomes),
+      (error: unknown) => this.#onEnded(route, [failureOf(to, error)]),
+    )
+    const everyMs = Math.min(options.replicaStallMs, options.lateReplicaMs, options.ackTimeoutMs) / CHECKS
+    this.#timer ??= setInterval(() => this.#dropStalled(everyMs), everyMs)
+  }
+
+  /** Resolves when there is room for more. The chunk must not change afterwards. */
+  async write(chunk: Uint8Array): Promise<void> {
+    if (this.#isOver) return
+    this.#tee.push(chunk)
+    while (this.#isFull()) await (this.#room ??= Promise.withResolvers()).promise
+  }
+
+  /** The block has all its bytes. */
+  end(): void {
+    this.#tee.end()
+  }
+
+  /** Gives up what is under way. */
+  abort(error: Error): void {
+    for (const { peers, isPipeline, controller } of this.#routes) {
+      controller.abort(error)
+      // Nothing is said of a pipeline: when only this peer stops, its predecessor goes on with it.
+      if (!isPipeline) this.#outcomes.push(...peers.map(peer => failureOf(peer, error)))
+    }
+    this.#routes.clear()
+    this.#settle()
+  }
+
+  get #stored(): number {
+    return this.#outcomes.filter(outcome => 'sha256' in outcome).length
+  }
+
+  /** A pipeline acknowledges only multiples of `ACK_BYTES`, so it must be sent that much whatever the options say. */
+  #isFull(): boolean {
+    const { replayBytes, replicaQueueBytes } = this.#parts.options
+    for (const { isPipeline, ackedBytes } of this.#routes) {
+      if (this.bytes - ackedBytes >= (isPipeline ? replayBytes + ACK_BYTES : replicaQueueBytes)) return true
+    }
+    return false
+  }
+
+  #onAcked(): void {
+    // A resumed pipeline acknowledges bytes that it had before they are sent again.
+    let offset = this.ackedBytes
+    for (const { takenBytes } of this.#routes) offset = Math.min(offset, takenBytes)
+    if (this.bytes > this.#parts.prefixBytes) this.#tee.release(offset)
+    this.#wake()
+    this.#parts.onAck?.()
+  }
+
+  #onEnded(route: Route, said: readonly ReplicaOutcome[]): void {
+    if (!this.#routes.delete(route)) return
+    const [first] = route.peers
+    const outcomes = route.peers.flatMap(peer => said.find(outcome => outcome.peer === peer) ?? [])
+    if (first !== undefined && outcomes[0]?.peer !== first)
+      outcomes.unshift({ peer: first, code: 'BAD_MESSAGE', reason: 'its reply says nothing of its replica' })
+    this.#outcomes.push(...outcomes)
+    for (const other of this.#routes) other.stalledMs = 0
+    // Closes the gap: those behind it have all that was acknowledged, and wait for the rest.
+    const rest = route.peers.filter(peer => !outcomes.some(outcome => outcome.peer === peer))
+    this.add(rest, true)
+    for (const outcome of outcomes) {
+      if ('code' in outcome) this.#parts.onFailed?.(outcome, outcome.peer !== first)
+    }
+    this.#parts.onProgress()
+    if (this.#routes.size === 0) this.#settle()
+    else this.#onAcked()
+  }
+
+  /** Counts checks, not time: a pause of this process is nobody else's fault. */
+  #dropStalled(elapsedMs: number): void {
+    for (const route of this.#routes) {
+      const dueBytes = route.isPipeline ? this.bytes - (this.bytes % ACK_BYTES) : this.bytes
+      route.stalledMs = this.#tee.isEnded || route.ackedBytes < dueBytes ? route.stalledMs + elapsedMs : 0
+    }
+    const route = this.#routes.values().find(each => each.stalledMs > this.#patienceMs(each))
+    if (route === undefined) return
+    const timeoutMs = this.#patienceMs(route)
+    const what = `a replica of ${this.#parts.block.blockId}`
+    const error = new ShoalError('TIMEOUT', { what, timeoutMs }, `it made no progress for ${timeoutMs} ms`)
+    route.controller.abort(error)
+    this.#onEnded(
+      route,
+      route.peers.slice(0, 1).map(peer => failureOf(peer, error)),
+    )
+  }
+
+  /** A pipeline gets the time once for each of its peers, so that the one next to a stalled peer acts first. */
+  #patienceMs(route: Route): number {
+    const { needed, options } = this.#parts
+    const { length } = route.peers
+    if (this.#stored >= needed) return options.lateReplicaMs * length
+    const isSyncing = this.#tee.isEnded && route.takenBytes === this.bytes
+    // When nobody makes progress the fault may be here, and nobody holds another up.
+    const isGeneral = this.#routes.size > 1 && this.#routes.values().every(({ stalledMs }) => stalledMs > 0)
+    const stallMs = options.replicaStallMs * length
+    return isSyncing || isGeneral || this.live <= needed ? Math.max(options.ackTimeoutMs, stallMs) : stallMs
+  }
+
+  #settle(): void {
+    this.#isOver = true
+    clearInterval(this.#timer)
+    this.#tee.release(Infinity)
+    this.#wake()
+    this.#settled.resolve(this.#outcomes)
+  }
+
+  #wake(): void {
+    this.#room?.resolve()
+    this.#room = undefined
+  }
+}
+
+export function failureOf(peer: PeerId, error: unknown): ReplicaFailure {
+  const { code, message } = toWire(error)
+  return { peer, code, reason: message.slice(0, REASON_CHARS_MAX) }
+}
