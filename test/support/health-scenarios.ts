@@ -131,8 +131,8 @@ export const HEALTH_SCENARIOS = {
 } satisfies Record<string, Scenario>
 
 export function menderOf(parts: HealthParts, peer: MeshPeer, options: FileOptions): ReplicaMender {
-  return new parts.Mender(peer.ports, options, (request, signal) =>
-    peer.service.askToCopy(peer.id, request, { signal }),
+  return new parts.Mender(peer.ports, options, (request, copy) =>
+    peer.service.askToCopy(peer.id, request, copy),
   )
 }
 

@@ -12,6 +12,7 @@ const KINDS: Readonly<Record<string, string>> = {
   'dht.file.append': 'file',
   'dht.file.get': 'file',
   'dht.block.write': 'block',
+  'dht.block.pipe': 'block',
   'dht.block.read': 'block',
   'rdd.shuffle.fetch': 'shuffle',
   'rdd.cache.fetch': 'kept',
