@@ -8,6 +8,7 @@ import { CacheManager } from './cache/cache-manager.ts'
 import { ExecutorEndpoint } from './executor-endpoint.ts'
 import { ExecutorJobs } from './executor-jobs.ts'
 import type { ExecutorOptions, ExecutorPorts } from './executor-options.ts'
+import { LinkReports } from './link-reports.ts'
 import type { WorkerUsage } from './pool/task-host.ts'
 import { WorkerPool, type TaskTally } from './pool/worker-pool.ts'
 import { AccumulatorSender } from './results/accumulator-sender.ts'
@@ -100,10 +101,12 @@ export class Executor {
       putPart: (part, source) => ports.putPart(part, source),
     })
     const outcomes = (this.#outcomes = new OutcomeHandler({ peer, store, parts, results, updates, tellKept }))
+    const links = new LinkReports(ports)
     const reports = new TaskReports({
       transport,
       leader: () => ports.leader(),
       term: () => this.#endpoint.term,
+      takeRates: term => links.takeChanges(term),
       workers,
       signal,
       log,

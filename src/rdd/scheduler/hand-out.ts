@@ -1,8 +1,10 @@
 import { SCHEDULER } from '../config.ts'
+import type { Stage } from '../plan/task.ts'
 import type { ExecutorRoom } from './state/executor-rooms.ts'
 import type { JobState, Waiting } from './state/job-state.ts'
 import type { SchedulerBooks } from './state/scheduler-books.ts'
 import type { SchedulerEffect } from './scheduler-types.ts'
+import { withoutSlowPeers } from './slow-peers.ts'
 import { TaskBatches } from './task-batches.ts'
 
 interface Queue {
@@ -130,23 +132,32 @@ export class HandOut {
   ): (Waiting & { peer: string }) | undefined {
     const { executors, outputs, waitsForKept } = this.#ports
     const { job, elsewhere } = queue
-    const waiting = (queue.waiting ??= job.waiting(outputs, ({ resources }) =>
-      executors.hasFree(resources, roomOf),
-    ))
+    const suited = (some: readonly string[], stage: Stage): readonly string[] =>
+      withoutSlowPeers(this.#ports, some, { job, stage, nowMs })
+    // Otherwise all tasks of a stage would be looked through for the room of a slow peer that none may take.
+    const isOpen = (stage: Stage): boolean =>
+      executors.hasFree(stage.resources, roomOf) &&
+      (this.#ports.rates.slowCount === 0 ||
+        !job.runsAnywhere(stage) ||
+        this.#roomFor(suited(peers, stage), roomOf) > 0)
+    const waiting = (queue.waiting ??= job.waiting(outputs, isOpen))
     while (elsewhere.length < SCHEDULER.lookAheadMax) {
       const { done, value: each } = waiting.next()
       if (done === true) break
       if (job.runsAnywhere(each.stage)) {
         if (each.task.isRunning) continue
-        const anywhere = executors.roomiest(peers, each.task, roomOf)
+        const anywhere = executors.roomiest(suited(peers, each.stage), each.task, roomOf)
         if (anywhere !== undefined) return { ...each, peer: anywhere }
         continue
       }
       const kept = job.keptAt(each.task)
-      const near = kept.length > 0 ? kept : job.spec.preferred[each.stage.id]?.[each.task.partition]
+      const holders = job.spec.preferred[each.stage.id]?.[each.task.partition] ?? []
+      const fastHolders = suited(holders, each.stage)
+      // An input that only a slow peer has would cross its link, too.
+      const near = kept.length > 0 ? kept : fastHolders.length > 0 ? fastHolders : holders
       // One that was called back from there is not to wait there again.
       const mayWait = kept.length > 0 && each.task.returned === 0
-      const peer = executors.roomiest(near ?? [], each.task, mayWait ? keptRoomOf : roomOf)
+      const peer = executors.roomiest(near, each.task, mayWait ? keptRoomOf : roomOf)
       if (peer === undefined) {
         elsewhere.push(each)
         continue
@@ -157,7 +168,7 @@ export class HandOut {
     for (let each = elsewhere.shift(); each !== undefined; each = elsewhere.shift()) {
       // It may be in the queue twice, when it has failed before.
       if (each.task.isRunning || waitsForKept(job, each, nowMs)) continue
-      const peer = executors.roomiest(peers, each.task, roomOf)
+      const peer = executors.roomiest(suited(peers, each.stage), each.task, roomOf)
       if (peer !== undefined) return { ...each, peer }
     }
     return undefined

@@ -64,6 +64,12 @@ export type EndedOutcome =
   /** It was called back before it began. */
   | { type: 'returned' }
 
+/** The rate of transfers between an executor and another peer. */
+export interface LinkRate {
+  peer: string
+  bytesPerSecond: number
+}
+
 export type SchedulerEvent =
   | {
       type: 'executor-joined'
@@ -86,6 +92,8 @@ export type SchedulerEvent =
   /** `isResumed`: it began under an earlier leader. */
   | { type: 'job-submitted'; job: JobSpec; isResumed?: boolean }
   | { type: 'task-ended'; peer: string; jobId: string; id: TaskId; outcome: EndedOutcome }
+  /** The executor has new samples of its links. */
+  | { type: 'rates-observed'; peer: string; rates: readonly LinkRate[] }
   | { type: 'result-accepted'; jobId: string; partitions: number[] }
   /** The requester could not fetch a result that is sealed at the peer. */
   | { type: 'result-lost'; jobId: string; partition: number; peer: string }

@@ -6,10 +6,11 @@ import { fatalError, type TaskFailure } from './fatal-error.ts'
 import { HandOut } from './hand-out.ts'
 import { JobEndings } from './job-endings.ts'
 import { JobState, type Waiting } from './state/job-state.ts'
+import { LinkRates } from './state/link-rates.ts'
 import { MissingResources } from './missing-resources.ts'
 import { NearJobs } from './near-jobs.ts'
 import { Orphans, type TaskEnded } from './orphans.ts'
-import { OutputRegistry } from './state/output-registry.ts'
+import { OutputRegistry, type MapOutput } from './state/output-registry.ts'
 import type { SchedulerBooks } from './state/scheduler-books.ts'
 import type { InheritedWork, SchedulerEffect, SchedulerEvent } from './scheduler-types.ts'
 import { SessionLeases } from './state/session-leases.ts'
@@ -32,6 +33,7 @@ import { attemptKey, type TaskId } from '../plan/task.ts'
  * - `executors`: removed by executor-gone.
  * - `jobs`: removed by job-closed, job-cancelled, failure, lease expiry.
  * - `outputs`: removed by executor-gone (per peer), forget-session.
+ * - `rates`: removed by executor-gone.
  * - `sessions`: removed by lease expiry.
  * - `#orphans`: removed by job-submitted, inventory-received, executor-gone, expiry.
  * - `#endings` (jobs that must not begin again): removed by lease expiry, oldest first beyond `endedMax`.
@@ -54,6 +56,7 @@ export class Scheduler {
       jobs: new Map(),
       executors: new ExecutorRooms(),
       outputs: new OutputRegistry(),
+      rates: new LinkRates(),
       sessions: new SessionLeases(),
       want: effect => this.#effects.push(effect),
       cancelAttempts: (job, attempts) => this.cancelAttempts(job, attempts),
@@ -110,6 +113,11 @@ export class Scheduler {
       case 'task-ended':
         this.#onTaskEnded(event, nowMs)
         break
+      case 'rates-observed': {
+        const rates = event.rates.filter(({ peer }) => executors.has(peer))
+        if (executors.has(event.peer)) this.#books.rates.observe(event.peer, rates, nowMs)
+        break
+      }
       case 'result-accepted':
         this.#onAccepted(event.jobId, event.partitions)
         break
@@ -183,8 +191,9 @@ export class Scheduler {
   }
 
   #onExecutorGone(peer: string): void {
-    const { executors, outputs, jobs } = this.#books
+    const { executors, outputs, jobs, rates } = this.#books
     if (!executors.leave(peer)) return
+    rates.drop(peer)
     this.dropOutputs(outputs, peer)
     this.#orphans.dropPeer(peer)
     for (const job of jobs.values()) job.losePeer(peer)
@@ -201,9 +210,9 @@ export class Scheduler {
     const over = new Set<string>()
     for (const output of event.outputs) {
       if (output.shuffle !== undefined) {
-        const { key, map } = output.shuffle
+        const { shuffle, checksum, sizeBytes } = output
         if (!this.#changed.isStale(output.jobId, output.id))
-          this.#addOutput(key, map, event.peer, output.checksum)
+          this.#addOutput(shuffle.key, shuffle.map, { peer: event.peer, checksum, sizeBytes })
         continue
       }
       const job = jobs.get(output.jobId)
@@ -281,9 +290,10 @@ export class Scheduler {
     if (outcome.type !== 'returned') executor.movedMs = nowMs
     // A map output is worth keeping even when its job is over: it belongs to the session.
     if (outcome.type === 'map-output') {
-      sessions.found(outcome.shuffle.slice(0, outcome.shuffle.lastIndexOf('/')), nowMs)
-      if (this.#changed.isStale(jobId, id)) this.#onStaleOutput(outcome.shuffle, id.partition, peer)
-      else this.#addOutput(outcome.shuffle, id.partition, peer, outcome.checksum)
+      const { shuffle, checksum, sizeBytes } = outcome
+      sessions.found(shuffle.slice(0, shuffle.lastIndexOf('/')), nowMs)
+      if (this.#changed.isStale(jobId, id)) this.#onStaleOutput(shuffle, id.partition, peer)
+      else this.#addOutput(shuffle, id.partition, { peer, checksum, sizeBytes })
     }
     const job = jobs.get(jobId)
     if (job === undefined) {
@@ -321,15 +331,15 @@ export class Scheduler {
         if (attempt === undefined) break
         executor.pauseMs = 0
         // Attempts of earlier leaders are not among those that this one counts.
-        if (id.term === term) job.countReturn(task)
+        if (id.term === term) job.countReturn(task, peer)
         job.again(task)
         break
     }
   }
 
   /** A map output that differs from what was there before: what was computed from that one is computed again, whole. */
-  #addOutput(shuffle: string, map: number, peer: string, checksum: number): void {
-    if (this.#books.outputs.add(shuffle, map, peer, checksum)) this.restartReaders(shuffle)
+  #addOutput(shuffle: string, map: number, output: MapOutput): void {
+    if (this.#books.outputs.add(shuffle, map, output)) this.restartReaders(shuffle)
   }
 
   /** Where a later attempt has put its output already, the stale one may have come on top of it. */
@@ -429,6 +439,7 @@ export class Scheduler {
     }
     executors.assertInvariants()
     outputs.assertInvariants(new Set(executors.peers))
+    this.#books.rates.assertInvariants(new Set(executors.peers))
   }
 
   /** Nothing is left when every job has ended and every session is gone. */

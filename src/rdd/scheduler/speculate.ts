@@ -1,5 +1,6 @@
 import type { SchedulerBooks } from './state/scheduler-books.ts'
 import type { SchedulerEffect } from './scheduler-types.ts'
+import { withoutSlowPeers } from './slow-peers.ts'
 import { TaskBatches } from './task-batches.ts'
 
 /** Slow tasks get a second attempt where a worker has nothing else to do. */
@@ -11,7 +12,8 @@ export function speculate(books: SchedulerBooks, nowMs: number): SchedulerEffect
     for (const slow of job.stragglers(outputs, nowMs)) {
       const [running] = slow.task.attempts.values()
       const others = executors.peers.filter(peer => peer !== running!.peer)
-      const peer = executors.roomiest(others, slow.task, ({ workers, running: busy }) => workers - busy.size)
+      const suited = withoutSlowPeers(books, others, { job, stage: slow.stage, nowMs })
+      const peer = executors.roomiest(suited, slow.task, ({ workers, running: busy }) => workers - busy.size)
       if (peer !== undefined) batches.begin(job, slow, peer, nowMs)
     }
   }

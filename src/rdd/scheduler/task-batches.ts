@@ -18,7 +18,7 @@ export class TaskBatches {
     const { term, executors } = this.#books
     const { jobId, holders } = job.spec
     const id: TaskId = { stage: stage.id, partition: task.partition, attempt: task.started, term }
-    job.countStart(task)
+    job.countStart(task, peer)
     job.begin(task, { id, peer, startedMs: nowMs })
     executors.give(peer, { jobId, id, resources: task.resources })
     const key = `${peer} ${jobId} ${stage.id}`

@@ -3,6 +3,7 @@ import { isFree, type ExecutorRoom } from './state/executor-rooms.ts'
 import type { JobState } from './state/job-state.ts'
 import type { SchedulerBooks } from './state/scheduler-books.ts'
 import type { SchedulerEffect } from './scheduler-types.ts'
+import { withoutSlowPeers } from './slow-peers.ts'
 import type { TaskId } from '../plan/task.ts'
 
 /** Who could use a worker: those that have nothing to do, and jobs of which nothing runs. */
@@ -108,7 +109,12 @@ export class WaitingElsewhere {
       const failedOn = executors.failedOn(task)
       const couldBeginAt = (idle: string): boolean =>
         !failedOn.has(idle) && isFree(executors.get(idle)!, task.resources)
-      if (!isWantedHere && !idlePeers.some(couldBeginAt)) continue
+      const suited = withoutSlowPeers(this.#books, idlePeers, {
+        job,
+        stage: job.spec.stages[id.stage]!,
+        nowMs,
+      })
+      if (!isWantedHere && !suited.some(couldBeginAt)) continue
       const ids = idsOf.get(jobId)
       if (ids === undefined) idsOf.set(jobId, [id])
       else ids.push(id)

@@ -88,6 +88,10 @@ export const JOB_MUTANTS: Record<string, { mutant: () => JobMutant; harm: RegExp
     mutant: () => ({ told: event => (event.type === 'job-cancelled' ? [] : [event]) }),
     harm: /after it ended/,
   },
+  'does not hear of slow links': {
+    mutant: () => ({ told: event => (event.type === 'rates-observed' ? [] : [event]) }),
+    harm: /through a slow link/,
+  },
   'forgets the leases': {
     mutant: () => ({ told: event => (event.type === 'lease-renewed' ? [] : [event]) }),
     // Of detached jobs the leader renews them.

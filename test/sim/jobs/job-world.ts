@@ -8,6 +8,7 @@ import { VirtualTime } from '../virtual-time.ts'
 import { DetachedJobs } from './detached-jobs.ts'
 import { JobNetwork } from './job-network.ts'
 import { SimLeader } from './sim-leader.ts'
+import { SimLinks } from './sim-links.ts'
 import { SimOutputs } from './sim-outputs.ts'
 import { SimPeer } from './sim-peer.ts'
 import { SimRequester } from './sim-requester.ts'
@@ -66,6 +67,7 @@ export class JobWorld {
   readonly trace: Trace
   readonly mutant: JobMutant
   readonly peers: SimPeer[]
+  readonly links: SimLinks
   readonly requester: SimRequester
   readonly outputs = new SimOutputs()
   readonly detached = new DetachedJobs(this.outputs)
@@ -91,6 +93,10 @@ export class JobWorld {
     this.peers = Array.from(
       { length: count },
       (_, i) => new SimPeer(this, `p${i}`, 1 + below(this.random, 3)),
+    )
+    this.links = new SimLinks(
+      seed,
+      this.peers.map(({ name }) => name),
     )
     this.requester = new SimRequester(this)
     this.#elect()

@@ -39,6 +39,10 @@ export class SimLeader {
   readonly #handed = new Map<string, { peer: string; jobId: string; id: TaskId }>()
   /** Attempts of earlier leaders of which the end was heard, perhaps before the inventory that calls them running. */
   readonly #heard = new Set<string>()
+  /** A fast executor has reported its rates to all present ones, of which there are enough to tell which end is slow. */
+  #knowsSlowPeer = false
+  /** Jobs with tasks that belong where their input is cached. */
+  readonly #readingKept = new Set<string>()
   #wakeMs = Infinity
   #stopped = false
 
@@ -109,7 +113,9 @@ export class SimLeader {
       for (const partition of partitions) {
         const { cached } = partitionInputs(plan, root, partition)
         const peers = cached.flatMap(each => this.#keptAt.peers(each.fingerprint, each.partition))
-        if (peers.length > 0) here[partition] = peers
+        if (peers.length === 0) continue
+        here[partition] = peers
+        this.#readingKept.add(jobId)
       }
     }
     const runsOnce = runOnceStages(plan, stages)
@@ -125,6 +131,15 @@ export class SimLeader {
         this.#keptAt.change(peer.name, { fingerprint, partition, ...copy })
       }
     return true
+  }
+
+  hearRates({ name }: SimPeer): void {
+    const { links } = this.#world
+    const rates = links.ratesOf(name)
+    if (rates.length === 0) return
+    const names = Array.from(this.#executors, executor => executor.name)
+    this.#knowsSlowPeer ||= name !== links.slowPeer && names.includes(name) && names.length >= 3
+    this.step({ type: 'rates-observed', peer: name, rates })
   }
 
   #tellMoved(peer: SimPeer, jobId: string): void {
@@ -200,6 +215,7 @@ export class SimLeader {
         this.#asking.delete(peer)
         if (this.#stopped) return
         this.#executors.add(peer)
+        this.#knowsSlowPeer = false
         this.step({ type: 'executor-joined', peer: peer.name, workers })
         this.hearKept(peer, kept)
         for (const { jobId, id } of running)
@@ -214,6 +230,7 @@ export class SimLeader {
 
   #forget(peer: SimPeer): void {
     this.#executors.delete(peer)
+    this.#knowsSlowPeer = false
     this.#keptAt.dropPeer(peer.name)
     for (const jobId of this.#gates.keys()) this.#stepGate(jobId, { type: 'executor-gone', peer: peer.name })
     this.step({ type: 'executor-gone', peer: peer.name })
@@ -234,6 +251,12 @@ export class SimLeader {
           effect.tasks.length <= SCHEDULER.queueDepthMax * peer.workers,
           `${effect.tasks.length} tasks at once for ${peer.workers} workers`,
         )
+        const readsBuckets = effect.shuffles.some(({ peers }) => peers.length > 0)
+        if (this.#knowsSlowPeer && readsBuckets && !this.#readingKept.has(effect.jobId))
+          check(
+            effect.peer !== this.#world.links.slowPeer,
+            `${effect.jobId} reads a shuffle through a slow link`,
+          )
         const plan = this.#plans.get(effect.jobId)!
         const kept = this.#keptBefore.get(effect.jobId)
         if (effect.stage.sink.kind === 'result')

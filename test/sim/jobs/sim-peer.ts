@@ -13,6 +13,7 @@ import type { End } from './job-network.ts'
 import { bucketOf, valueOf, type ReadBucket } from './job-plans.ts'
 import type { JobWorld } from './job-world.ts'
 import type { SimLeader } from './sim-leader.ts'
+import { MAP_OUTPUT_BYTES } from './sim-links.ts'
 
 type RunTasks = Extract<SchedulerEffect, { type: 'run-tasks' }>
 
@@ -309,7 +310,7 @@ export class SimPeer implements End {
       return
     }
     const { sink } = task.run.stage
-    const sizeBytes = 8
+    const sizeBytes = sink.kind === 'shuffle' ? MAP_OUTPUT_BYTES : 8
     const session = jobId.slice(0, jobId.lastIndexOf('/'))
     const metrics = { ...METRICS, durationMs: task.durationMs }
     const saves = sink.kind === 'result' && task.plan.action.kind === 'saveText'
@@ -514,6 +515,7 @@ export class SimPeer implements End {
     const { reportsToAnybody } = this.#world.mutant
     if (leader.leading === undefined) return undefined
     if (leader.leading.term < term && reportsToAnybody !== true) return undefined
+    leader.leading.hearRates(this)
     leader.leading.step(event)
     return true
   }

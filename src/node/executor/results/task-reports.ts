@@ -7,7 +7,13 @@ import {
   type Transport,
   type WireError,
 } from '../../../base/index.ts'
-import { tasksEnded, type EndedOutcome, type KeptChange, type TaskId } from '../../../rdd/index.ts'
+import {
+  tasksEnded,
+  type EndedOutcome,
+  type KeptChange,
+  type LinkRate,
+  type TaskId,
+} from '../../../rdd/index.ts'
 import { EXECUTOR } from '../../config.ts'
 
 interface Report {
@@ -21,6 +27,8 @@ export interface TaskReportsParts {
   leader(): PeerId | undefined
   /** Highest term heard of. */
   term(): number
+  /** Rates to other peers that the leader of this term has not been told. */
+  takeRates(term: number): LinkRate[]
   /** How many tasks end here at about the same time. */
   workers: number
   /** Aborts when the executor closes. */
@@ -73,7 +81,9 @@ export class TaskReports {
         if (leader !== undefined) {
           const tasks = batch.map(({ task }) => task)
           const kept = batch.flatMap(report => report.kept)
-          await transport.call(leader, tasksEnded, { term: this.#parts.term(), tasks, kept })
+          const term = this.#parts.term()
+          const links = this.#parts.takeRates(term)
+          await transport.call(leader, tasksEnded, { term, tasks, kept, ...(links.length > 0 && { links }) })
           continue
         }
       } catch (error) {

@@ -127,7 +127,8 @@ export class JobService {
       head: {},
       body: bodyOf(this.#required().jobs.planOf(head.jobId, head.planHash)),
     }))
-    transport.handle(tasksEnded, ({ from, head: { term, tasks, kept } }) => {
+    transport.handle(tasksEnded, ({ from, head: { term, tasks, kept, links } }) => {
+      if (links !== undefined) this.#required(term).step({ type: 'rates-observed', peer: from, rates: links })
       this.#required(term).tasksEnded(from, tasks, kept)
       return {}
     })

@@ -110,6 +110,10 @@ export class JobState {
     return this.#stages[id.stage]?.tasks.get(id.partition)
   }
 
+  tasksOf({ id }: Stage): StageTasks {
+    return this.#stages[id]!
+  }
+
   *tasks(): Generator<Task> {
     for (const { tasks } of this.#stages) yield* tasks.values()
   }
@@ -125,17 +129,24 @@ export class JobState {
   }
 
   /** The task has one more attempt, which this leader hands out. */
-  countStart(task: Task): void {
+  countStart(task: Task, peer: string): void {
+    this.#countGiven(task, peer, 1)
     this.#started += 1
     if (task.hasBegun) this.#retried += 1
     task.started += 1
   }
 
   /** It came back before it began. */
-  countReturn(task: Task): void {
+  countReturn(task: Task, peer: string): void {
+    this.#countGiven(task, peer, -1)
     task.returned += 1
     this.#started -= 1
     if (task.hasBegun) this.#retried -= 1
+  }
+
+  #countGiven({ stage }: Task, peer: string, attempts: number): void {
+    const { given } = this.#stages[stage]!
+    given.set(peer, (given.get(peer) ?? 0) + attempts)
   }
 
   /** An attempt is over, however. The attempt, if it was under way. */

@@ -1,8 +1,16 @@
 import { invariant } from '../../../base/errors.ts'
 import type { ShuffleLocations } from '../../plan/task.ts'
 
+export interface MapOutput {
+  peer: string
+  checksum: number
+  sizeBytes: number
+}
+
 interface Shuffle {
-  outputs: Map<number, { peer: string; checksum: number }>
+  outputs: Map<number, MapOutput>
+  /** Of all `outputs`. */
+  sizeBytes: number
   /** Checksum of each map output that was ever there: what is made again must be the same. */
   first: Map<number, number>
   /** `locationsOf`, until an output comes or goes: a stage's readers are begun in many batches. */
@@ -23,14 +31,19 @@ export class OutputRegistry {
    * The first complete attempt counts: another one's output stays unread as long as that is there. True when it differs
    * from what was there before, so that what was computed from that is not consistent with it.
    */
-  add(shuffle: string, map: number, peer: string, checksum: number): boolean {
+  add(shuffle: string, map: number, output: MapOutput): boolean {
+    const { peer, checksum, sizeBytes } = output
     let known = this.#shuffles.get(shuffle)
     if (known === undefined) {
-      this.#shuffles.set(shuffle, (known = { outputs: new Map(), first: new Map(), locations: undefined }))
+      this.#shuffles.set(
+        shuffle,
+        (known = { outputs: new Map(), sizeBytes: 0, first: new Map(), locations: undefined }),
+      )
     }
     const there = known.outputs.get(map)
     if (there !== undefined && there.peer !== peer) return false
-    known.outputs.set(map, { peer, checksum })
+    known.outputs.set(map, output)
+    known.sizeBytes += sizeBytes - (there?.sizeBytes ?? 0)
     known.locations = undefined
     const first = known.first.get(map)
     known.first.set(map, checksum)
@@ -47,6 +60,12 @@ export class OutputRegistry {
 
   complete(shuffle: string, maps: number): boolean {
     return (this.#shuffles.get(shuffle)?.outputs.size ?? 0) >= maps
+  }
+
+  /** The average size of the map outputs that are there; undefined when there is none. */
+  meanBytes(shuffle: string): number | undefined {
+    const known = this.#shuffles.get(shuffle)
+    return known === undefined || known.outputs.size === 0 ? undefined : known.sizeBytes / known.outputs.size
   }
 
   /** Holder of each map partition, and what names the contents of all; only of a complete shuffle. */
@@ -85,6 +104,7 @@ export class OutputRegistry {
   }
 
   #lose(known: Shuffle, map: number): void {
+    known.sizeBytes -= known.outputs.get(map)!.sizeBytes
     known.outputs.delete(map)
     known.locations = undefined
     this.#losses += 1

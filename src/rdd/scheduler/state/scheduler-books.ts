@@ -1,5 +1,6 @@
 import type { ExecutorRooms } from './executor-rooms.ts'
 import type { JobState } from './job-state.ts'
+import type { LinkRates } from './link-rates.ts'
 import type { OutputRegistry } from './output-registry.ts'
 import type { SchedulerEffect } from '../scheduler-types.ts'
 import type { SessionLeases } from './session-leases.ts'
@@ -14,6 +15,7 @@ export interface SchedulerBooks {
   readonly jobs: Map<string, JobState>
   readonly executors: ExecutorRooms
   readonly outputs: OutputRegistry
+  readonly rates: LinkRates
   readonly sessions: SessionLeases
   /** Adds to the effects of this step. */
   readonly want: (effect: SchedulerEffect) => void

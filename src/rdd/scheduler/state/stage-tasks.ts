@@ -12,6 +12,10 @@ export class StageTasks {
   readonly stage: Stage
   /** By partition. */
   readonly tasks: ReadonlyMap<number, Task>
+  /** How many attempts each peer was given and did not return. */
+  readonly given = new Map<string, number>()
+  /** When its tasks were first to be handed out while a peer was slow. */
+  dueMs: number | undefined
   /** Name and size of the map outputs that it makes; undefined of the stage that makes the results. */
   readonly #shuffle: { key: string; maps: number } | undefined
   /** What may have to begin, in order; looked through from `#next`. Who is done or runs by then is passed over. */

@@ -32,6 +32,7 @@ beforeEach(() => {
     transport: network.join('executor'),
     leader: () => known,
     term: () => 1,
+    takeRates: () => [],
     workers: WORKERS,
     signal: closing.signal,
     log: silentLogger,

@@ -1,0 +1,37 @@
+import type { PeerId, Transport } from '../../base/index.ts'
+import { SCHEDULER, type LinkRate } from '../../rdd/index.ts'
+
+interface LinkReportsPorts {
+  transport: Pick<Transport, 'linkTo'>
+  peers(): readonly PeerId[]
+  isFar(peer: PeerId): boolean
+}
+
+/** Finds the rates to other hosts that the transport has observed since the leader was last told. */
+export class LinkReports {
+  readonly #ports: LinkReportsPorts
+  /** What the leader of `#term` was told, for living peers. */
+  #told = new Map<PeerId, number>()
+  #term = 0
+
+  constructor(ports: LinkReportsPorts) {
+    this.#ports = ports
+  }
+
+  /** An unchanged rate is an old sample, and must not count as a new one. */
+  takeChanges(term: number): LinkRate[] {
+    const before = term === this.#term ? this.#told : undefined
+    this.#term = term
+    this.#told = new Map()
+    const changes: LinkRate[] = []
+    for (const peer of this.#ports.peers()) {
+      const { bytesPerSecond, rttMs = 0 } = this.#ports.transport.linkTo(peer) ?? {}
+      if (bytesPerSecond === undefined || bytesPerSecond < 1) continue
+      // Within one host a rate tells how busy the processors are.
+      if (rttMs < SCHEDULER.roundTripMinMs && !this.#ports.isFar(peer)) continue
+      this.#told.set(peer, bytesPerSecond)
+      if (before?.get(peer) !== bytesPerSecond) changes.push({ peer, bytesPerSecond })
+    }
+    return changes
+  }
+}

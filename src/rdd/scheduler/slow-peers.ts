@@ -1,0 +1,57 @@
+import { SCHEDULER } from '../config.ts'
+import type { Stage } from '../plan/task.ts'
+import type { JobState } from './state/job-state.ts'
+import type { SchedulerBooks } from './state/scheduler-books.ts'
+
+type Books = Pick<SchedulerBooks, 'executors' | 'outputs' | 'rates'>
+
+/**
+ * Of these peers, those that may be given another task of the stage. What a task writes to a shuffle or reads from one
+ * crosses its peer's link, and the job waits for the slowest link. So a slow peer gets the part of the stage's bytes
+ * that its rate has of all rates, and more as time passes: where tasks compute much and move little it works like any other.
+ */
+export function withoutSlowPeers(
+  books: Books,
+  peers: readonly string[],
+  { job, stage, nowMs }: { job: JobState; stage: Stage; nowMs: number },
+): readonly string[] {
+  const { executors, rates } = books
+  if (rates.slowCount === 0 || (stage.sink.kind === 'result' && stage.reads.length === 0)) return peers
+  const isFast = (peer: string): boolean => rates.ofSlow(peer, nowMs) === undefined
+  if (!executors.peers.some(peer => isFast(peer) && executors.suits(peer, stage.resources))) return peers
+  const tasks = job.tasksOf(stage)
+  const runsMs = nowMs - (tasks.dueMs ??= nowMs)
+  const { readBytes, writtenBytes } = shuffleBytesPerTask(books, job, stage)
+  const taskBytes = readBytes + (writtenBytes ?? 0)
+  const fastRate = rates.typical * (executors.size - rates.slowCount)
+  const seconds = (stage.partitions.length * taskBytes) / fastRate + (SCHEDULER.slowLinkShare * runsMs) / 1000
+  return peers.filter(peer => {
+    const rate = rates.ofSlow(peer, nowMs)
+    if (rate === undefined) return true
+    const given = tasks.given.get(peer) ?? 0
+    // The first task that ends tells how much they write. If that takes long, no worker is left idle for it.
+    if (
+      writtenBytes === undefined &&
+      (runsMs < SCHEDULER.firstOutputWaitMs || given >= executors.get(peer)!.workers)
+    )
+      return false
+    return (given + 1) * taskBytes <= rate * seconds
+  })
+}
+
+/** On average. `writtenBytes` is undefined until a map output of the stage is there. */
+function shuffleBytesPerTask(
+  { outputs }: Books,
+  { spec }: JobState,
+  { reads, sink, partitions }: Stage,
+): { readBytes: number; writtenBytes: number | undefined } {
+  let readBytes = 0
+  for (const node of reads) {
+    const { key, maps } = spec.shuffles[node]!
+    readBytes += ((outputs.meanBytes(key) ?? 0) * maps) / partitions.length
+  }
+  return {
+    readBytes,
+    writtenBytes: sink.kind === 'result' ? 0 : outputs.meanBytes(spec.shuffles[sink.node]!.key),
+  }
+}
