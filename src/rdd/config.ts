@@ -56,6 +56,18 @@ export const SCHEDULER = {
   queueMs: 10,
   /** …and so many where the worker's peer keeps their input, which other peers would leave to it. */
   keptQueueMs: 100,
+  /** A shorter round trip is that of one busy host, and changes nothing. */
+  roundTripMinMs: 5,
+  /** A peer is slow when the median peer's link is so many times faster. Observed rates of equal links differ by less. */
+  slowLinkFactor: 4,
+  /** Beyond its share of a shuffle, a slow peer gets the bytes that its link carries in this part of the time that the stage has run. */
+  slowLinkShare: 0.5,
+  /** A slow peer gets no map task until another peer's has shown how much they write, or for so long. */
+  firstOutputWaitMs: 1_000,
+  /** Without a new sample, the rate expected of a slow peer doubles in this time, or in the time for which it has been slow… */
+  rateDoublingMs: 30_000,
+  /** …up to this. */
+  rateDoublingMaxMs: 300_000,
 } as const
 
 /** Functions of the user that wait: of `mapAsync`, `forEach`, … */

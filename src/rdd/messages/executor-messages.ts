@@ -118,6 +118,8 @@ export const tasksEnded = message({
     tasks: z.array(z.object({ jobId: z.string(), id: taskId, outcome: endedOutcome })),
     /** What has changed among the partitions that this peer keeps. */
     kept: z.array(keptChange),
+    /** Rates to other peers that it has observed since its last report. */
+    links: z.array(z.object({ peer: z.string(), bytesPerSecond: z.number().min(1) })).exactOptional(),
   }),
   reply: nothing,
 })
