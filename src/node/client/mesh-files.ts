@@ -1,16 +1,9 @@
 import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { isAbsolute } from 'node:path'
-import {
-  hasCode,
-  isReadWhole,
-  PACKING_HEAD_BYTES,
-  ShoalError,
-  type AbortOptions,
-  type FileId,
-} from '../../base/index.ts'
+import { hasCode, ShoalError, type AbortOptions, type FileId } from '../../base/index.ts'
 import { checkAppend } from '../../base/output-layout.ts'
-import { FileClient, type FileEntry, type Located } from '../../dht/client.ts'
+import type { FileClient } from '../../dht/client.ts'
 import {
   sizeOf,
   textSplits,
@@ -26,18 +19,16 @@ import {
   type TextSplit,
 } from '../../rdd/client.ts'
 import { PEER } from '../config.ts'
-import { hiddenFrom, isHidden, isPattern, unescaped } from '../../base/glob.ts'
+import { unescaped } from '../../base/glob.ts'
 import { isLocalPath } from '../files/local-paths.ts'
 import { inParallel } from '../files/parallel.ts'
-import type { SessionFiles, StoredLocal } from '../files/session-files.ts'
-import { expandPattern } from '../files/tree.ts'
+import type { SessionFiles } from '../files/session-files.ts'
 import { commitOutput, HELD_PARTS_MAX, holdOutput, mergeOutput } from '../messages/log-messages.ts'
 import { persistently } from '../access/persistently.ts'
 import { VersionGate } from '../jobs/version-gate.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
-
-/** Files looked up at the same time: a directory of thousands takes a second, not a minute. */
-const FIND_AT_ONCE = 16
+import { FileFinder } from './file-finder.ts'
+import { describe, FIND_AT_ONCE, visibleBelow, type MeshFile } from './file-search.ts'
 
 type OfSession = Pick<SessionFiles, 'local' | 'keep' | 'newResultPath' | 'discard'>
 
@@ -50,6 +41,7 @@ export class MeshFiles implements FileResolver {
   readonly #holdEveryMs: number
   /** Where the mesh has local files, which are known by their own names. */
   readonly #storedAt = new Map<string, string>()
+  readonly #finder: FileFinder
   readonly #gate: VersionGate
   #commits = 0
 
@@ -67,6 +59,7 @@ export class MeshFiles implements FileResolver {
     this.#holdEveryMs = holdEveryMs
     this.#files = files
     this.#access = access
+    this.#finder = new FileFinder(files, access)
     this.#gate = new VersionGate(access)
     this.#session = session
     this.#ofSession = ofSession
@@ -114,15 +107,19 @@ export class MeshFiles implements FileResolver {
   }
 
   async *readStored(
-    { path, fileId, blocks }: StoredFile,
+    file: StoredFile,
     start: number,
     end: number,
     options: AbortOptions = {},
   ): AsyncGenerator<Uint8Array, void> {
+    const { path, fileId, blocks } = file
+    const sampled = this.#finder.sampled(file, start, end)
+    const restAt = start + sampled.length
+    if (restAt > start) yield sampled
     const [{ offset = 0 } = {}] = blocks
     const stored = this.#storedAt.get(fileId) ?? path
-    const range = { start: offset + start, end: offset + end }
-    if (start < end) yield* this.#files.get(stored, { ...options, fileId: fileId as FileId, ...range })
+    const range = { start: offset + restAt, end: offset + end }
+    if (restAt < end) yield* this.#files.get(stored, { ...options, fileId: fileId as FileId, ...range })
   }
 
   async keep(content: Uint8Array, options: AbortOptions = {}): Promise<FoundFile> {
@@ -142,79 +139,52 @@ export class MeshFiles implements FileResolver {
     this.#ofSession.discard(path)
   }
 
-  /**
-   * Finds each file's version, blocks and compression. `midLine` is the first partition that begins in the middle of
-   * a line.
-   */
-  async #found(
-    paths: readonly string[],
-    { cut: localCut = 'binary', undividedBlocks = 0, ...options }: ResolveOptions,
-  ): Promise<(FoundFile & { midLine: number | undefined })[]> {
-    const entries: (Pick<FileEntry, 'path' | 'format'> & Partial<Pick<StoredLocal, 'shown' | 'within'>>)[] =
-      []
-    for (const path of paths) {
-      const ofPath = isLocalPath(path)
-        ? this.#ofSession.local(path, localCut, options)
-        : this.#filesOf(path, options)
-      entries.push(...(await ofPath))
-    }
-    const separate = entries.filter(({ within }) => within === undefined).map(({ path }) => path)
-    const small =
-      separate.length > 1 ? await FileClient.locateSmall(this.#files, separate, options) : undefined
-    const shared = new Map<string, Promise<Located>>()
-    const found: (FoundFile & { midLine: number | undefined })[] = []
-    await inParallel(
-      entries.entries(),
-      FIND_AT_ONCE,
-      options.signal,
-      async ([index, { path, format, shown, within }]) => {
-        if (within !== undefined) {
-          let located = shared.get(path)
-          if (located === undefined) shared.set(path, (located = this.#files.locate(path, options)))
-          const { fileId, partitions } = await located
-          this.#storedAt.set(fileId, path)
-          const { isReadWhole: packed, ...place } = within
-          const blocks = place.bytes === 0 ? [] : [{ blockId: partitions[0]!.blockId, ...place }]
-          found[index] = { path: shown ?? path, fileId, cut: localCut, packed, midLine: undefined, blocks }
-          return
-        }
-        const { fileId, sizeBytes, partitions } =
-          small?.get(path) ?? (await this.#files.locate(path, options))
-        if (shown !== undefined) this.#storedAt.set(fileId, path)
-        const midLine = partitions.find(place => place.midLine === true)?.index
-        const packed =
-          sizeBytes > 0 &&
-          partitions.length > undividedBlocks &&
-          (await this.#isReadWhole(path, fileId, options))
-        const cut = midLine === undefined ? (format ?? 'lines') : 'binary'
-        const blocks = partitions.map(({ blockId, bytes }) => ({ blockId, bytes }))
-        const holders = partitions.map(place => place.holders)
-        found[index] = { path: shown ?? path, fileId, cut, packed, midLine, blocks, holders }
-      },
-    )
-    return found
-  }
-
-  async #isReadWhole(path: string, fileId: FileId, options: AbortOptions): Promise<boolean> {
-    const head: Uint8Array[] = []
-    for await (const chunk of this.#files.get(path, { ...options, fileId, end: PACKING_HEAD_BYTES }))
-      head.push(chunk)
-    return isReadWhole(Buffer.concat(head))
-  }
-
-  async #filesOf(path: string, options: AbortOptions): Promise<FileEntry[]> {
-    const files = new Map<string, FileEntry>()
-    const entries = await expandPattern(this.#files, path, options).catch((error: unknown) => {
-      throw hasCode(error, 'NOT_FOUND') && existsSync(unescaped(path)) ? isHere(path) : error
+  async #found(paths: readonly string[], given: ResolveOptions): Promise<MeshFile[]> {
+    const { cut = 'binary', undividedBlocks = 0, isSampled = false, signal } = given
+    const found: MeshFile[][] = []
+    const inMesh = [...paths.entries()].filter(([, path]) => !isLocalPath(path))
+    await inParallel(inMesh, FIND_AT_ONCE, signal, async ([index, path]) => {
+      found[index] = await this.#finder
+        .find({ path, undividedBlocks, isSampled }, { signal })
+        .catch((error: unknown) => {
+          throw hasCode(error, 'NOT_FOUND') && existsSync(unescaped(path)) ? isHere(path) : error
+        })
     })
-    const isOut = isPattern(path) ? hiddenFrom(path) : () => false
-    for (const entry of entries) {
-      if (isOut(entry.path)) continue
-      if (entry.type === 'file') files.set(entry.path, entry)
-      else
-        for await (const below of visibleBelow(this.#files, entry.path, options)) files.set(below.path, below)
+    for (const [index, path] of paths.entries())
+      found[index] ??= await this.#foundLocal(path, cut, undividedBlocks, { signal })
+    return found.flat()
+  }
+
+  /** Files of this machine, which the session stores in the mesh. Small ones lie together in one block. */
+  async #foundLocal(
+    given: string,
+    cut: FoundFile['cut'],
+    undividedBlocks: number,
+    options: AbortOptions,
+  ): Promise<MeshFile[]> {
+    const entries = await this.#ofSession.local(given, cut, options)
+    const { alone = [], sharing = [] } = Object.groupBy(entries, ({ within }) =>
+      within ? 'sharing' : 'alone',
+    )
+    const stored = new Map<string, MeshFile>()
+    for (const [some, blocksMin] of [
+      [alone, undividedBlocks],
+      [sharing, Infinity],
+    ] as const) {
+      const distinct = [...new Map(some.map(entry => [entry.path, entry])).values()]
+      const how = { undividedBlocks: blocksMin, isSampled: false }
+      for (const file of (await describe(this.#files, distinct, how, options)).files)
+        stored.set(file.path, file)
     }
-    return [...files.values()]
+    return entries.map(({ path, shown, within }) => {
+      const file = stored.get(path)!
+      const { fileId } = file
+      this.#storedAt.set(fileId, path)
+      if (within === undefined) return { ...file, path: shown }
+      const { isReadWhole: packed, ...place } = within
+      const blocks = place.bytes === 0 ? [] : [{ blockId: file.blocks[0]!.blockId, ...place }]
+      return { path: shown, fileId, cut, packed, blocks }
+    })
   }
 
   async checkOutput(path: string, { append, ...options }: CheckOptions = {}): Promise<void> {
@@ -291,19 +261,6 @@ export class MeshFiles implements FileResolver {
     })
     const head = { path, winner: this.#newWinner(), suffix, overwrite, parts: written }
     await persistently(() => this.#access.callAttached(commitOutput, head, options), options)
-  }
-}
-
-/** The files below a directory, by name, but for hidden ones (`_…`, `.…`) and those in hidden directories. */
-async function* visibleBelow(
-  files: FileClient,
-  path: string,
-  options: AbortOptions,
-): AsyncGenerator<FileEntry, void> {
-  for (const entry of await files.ls(path, options)) {
-    if (isHidden(entry.name)) continue
-    if (entry.type === 'file') yield entry
-    else yield* visibleBelow(files, entry.path, options)
   }
 }
 

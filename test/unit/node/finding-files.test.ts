@@ -42,7 +42,8 @@ function resolver(unknown?: string): { files: MeshFiles; requests: Record<string
     handle: unused,
     onLeaderChange: unused,
     onReattached: unused,
-    callAttached: unused,
+    // The client then makes the requests that a newer peer makes of itself.
+    callAttached: ({ name }) => Promise.reject(new ShoalError('UNKNOWN_MESSAGE', { type: name })),
   }
   const ofSession = { local: unused, keep: unused, newResultPath: unused, discard: unused }
   return { files: new MeshFiles(client, access, 'session', ofSession), requests }

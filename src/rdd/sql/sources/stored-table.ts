@@ -10,7 +10,7 @@ import { sizeOf } from '../../plan/inputs/file-layout.ts'
 import type { Scan } from '../../plan/fragment.ts'
 import type { FileResolver } from '../../plan/job-runner.ts'
 import { isRemotePath, shownPath } from '../../plan/remote-access.ts'
-import { warnOfTableFormats } from '../../plan/table-formats.ts'
+import { listingAhead, warnOfTableFormats } from '../../plan/table-formats.ts'
 import type { StoredTable } from '../steps/relation.ts'
 import { withoutWorkbooks } from '../workbook/workbook-files.ts'
 import { csvTable } from './csv-table.ts'
@@ -58,7 +58,8 @@ export async function storedTable(
   for (const path of paths) refuseScheme(path)
   const expected = named.format ?? formatByName(shownPath(paths[0] ?? ''))
   const cut = expected === 'csv' ? 'csv' : expected === 'json' ? 'lines' : 'binary'
-  const listed = await resolver.resolveFiles(paths, { signal, cut })
+  const directories = cut === 'binary' ? listingAhead(paths, resolver, { signal }) : resolver
+  const listed = await resolver.resolveFiles(paths, { signal, cut, isSampled: true })
   const shown = paths.map(shownPath)
   if (listed.length === 0)
     throw new ShoalError('NOT_FOUND', { path: shown.join(',') }, `there is no file in ${shown.join(', ')}`)
@@ -68,7 +69,7 @@ export async function storedTable(
     signal,
     warn,
   })
-  if (cut === 'binary') await warnOfTableFormats(found, resolver, warn, { signal })
+  if (cut === 'binary') await warnOfTableFormats(found, directories, warn, { signal })
   const files = found.map(file => {
     const sizeBytes = sizeOf(file.blocks)
     return {

@@ -1,0 +1,101 @@
+import { LRUCache } from 'lru-cache'
+import { collect, hasCode, ShoalError, type AbortOptions } from '../../base/index.ts'
+import type { FileClient } from '../../dht/client.ts'
+import { sizeOf, type StoredFile } from '../../rdd/client.ts'
+import type { MeshAccess } from '../access/mesh-access.ts'
+import { persistently } from '../access/persistently.ts'
+import { findFiles, foundList } from '../messages/find-messages.ts'
+import { search, type Findings, type MeshFile, type Sample, type Search } from './file-search.ts'
+
+const MIB = 2 ** 20
+/** About a million files. A string cannot be much longer. */
+const REPLY_BYTES_MAX = 500 * MIB
+/** Longer than the mesh needs to find a new leader. */
+const TIMEOUT_MS = 30_000
+
+/** Finds the files of a path with one request to the attached peer, and caches what it has read of them. */
+export class FileFinder {
+  readonly #files: FileClient
+  readonly #access: Pick<MeshAccess, 'callAttached'>
+  /** By search; weighed by files. */
+  readonly #earlier = new LRUCache<string, { version: string; packed: boolean[] }>({
+    max: 1_000,
+    maxSize: 1_000_000,
+    sizeCalculation: ({ packed }) => packed.length + 1,
+  })
+  /** By the version of their file. */
+  readonly #samples = new LRUCache<string, Sample>({
+    max: 10_000,
+    maxSize: 16 * MIB,
+    sizeCalculation: ({ head, tail }) => head.length + tail.length + 1,
+  })
+
+  constructor(files: FileClient, access: Pick<MeshAccess, 'callAttached'>) {
+    this.#files = files
+    this.#access = access
+  }
+
+  /** @throws NOT_FOUND, INVALID_PATH */
+  async find(wanted: Omit<Search, 'known'>, options: AbortOptions): Promise<MeshFile[]> {
+    const key = JSON.stringify(wanted)
+    const earlier = this.#earlier.get(key)
+    const request = { ...wanted, ...(earlier && { known: earlier.version }) }
+    const { version, files, samples } = await persistently(() => this.#ask(request, options), options).catch(
+      (error: unknown) => {
+        if (!hasCode(error, 'UNKNOWN_MESSAGE')) throw error
+        return search(this.#files, request, options)
+      },
+    )
+    if (version === earlier?.version)
+      return files.map((file, index) => ({ ...file, packed: earlier.packed[index] === true }))
+    this.#earlier.set(key, { version, packed: files.map(({ packed }) => packed) })
+    for (const [index, sample] of samples.entries())
+      if (sample) this.#samples.set(keyOf(files[index]!), sample)
+    return files
+  }
+
+  /** A copy of as much of bytes [start, end) of a file as its sample has, from `start` on. */
+  sampled(file: StoredFile, start: number, end: number): Uint8Array {
+    const sample = this.#samples.get(keyOf(file))
+    if (sample === undefined) return new Uint8Array()
+    const { head, tail } = sample
+    const tailAt = sizeOf(file.blocks) - tail.length
+    return new Uint8Array(
+      start >= tailAt ? tail.subarray(start - tailAt, end - tailAt) : head.subarray(start, end),
+    )
+  }
+
+  async #ask(given: Search, { signal }: AbortOptions): Promise<Findings> {
+    const undividedBlocks = Math.min(given.undividedBlocks, Number.MAX_SAFE_INTEGER)
+    const request = { ...given, undividedBlocks }
+    const reply = await this.#access.callAttached(findFiles, request, { signal, timeoutMs: TIMEOUT_MS })
+    const { version, listBytes } = reply.head
+    const body = await collect(reply.body, REPLY_BYTES_MAX)
+    let at = listBytes
+    // Copied, so that one sample in the cache does not hold the whole reply.
+    const next = (bytes: number): Uint8Array => new Uint8Array(body.subarray(at, (at += bytes)))
+    const findings: Findings = { version, files: [], samples: [] }
+    for (const { headBytes, tailBytes, ...file } of listOf(body.subarray(0, listBytes))) {
+      findings.files.push(file)
+      findings.samples.push(headBytes === 0 ? undefined : { head: next(headBytes), tail: next(tailBytes) })
+    }
+    if (at !== body.length) throw badReply(`it has ${body.length} bytes, and its list names ${at}`)
+    return findings
+  }
+}
+
+function listOf(bytes: Uint8Array): ReturnType<typeof foundList.parse> {
+  try {
+    return foundList.parse(JSON.parse(new TextDecoder().decode(bytes)))
+  } catch (error) {
+    throw badReply(`its list of files cannot be read: ${String(error)}`)
+  }
+}
+
+function badReply(reason: string): ShoalError<'BAD_MESSAGE'> {
+  return new ShoalError('BAD_MESSAGE', { type: findFiles.name, reason })
+}
+
+function keyOf({ fileId, blocks }: StoredFile): string {
+  return JSON.stringify([fileId, blocks.length, blocks.at(-1)])
+}

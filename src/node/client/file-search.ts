@@ -1,0 +1,184 @@
+import { hash } from 'node:crypto'
+import { buffer } from 'node:stream/consumers'
+import { setImmediate } from 'node:timers/promises'
+import { hiddenFrom, isHidden, isPattern } from '../../base/glob.ts'
+import {
+  bodyOf,
+  isReadWhole,
+  PACKING_HEAD_BYTES,
+  type AbortOptions,
+  type FileId,
+  type Transport,
+} from '../../base/index.ts'
+import { FileClient, type FileEntry, type ReadOptions } from '../../dht/client.ts'
+import { sizeOf, type FoundFile } from '../../rdd/client.ts'
+import { inParallel } from '../files/parallel.ts'
+import { expandPattern } from '../files/tree.ts'
+import { findFiles } from '../messages/find-messages.ts'
+
+/** The many small requests that find the files of a path. A peer makes them of itself, where they cost no round trips. */
+
+/** Files looked up at the same time: a directory of thousands takes a second, not a minute. */
+export const FIND_AT_ONCE = 16
+
+const KIB = 1024
+/**
+ * What the SQL planner reads first: of a table's first text file its sample, of other text the header, and of Parquet the footer.
+ * Files beyond `allBytes` get no sample.
+ */
+const SAMPLE = {
+  firstTextBytes: 144 * KIB,
+  textBytes: 16 * KIB,
+  magicBytes: 128,
+  footerBytes: 64 * KIB,
+  allBytes: 8_192 * KIB,
+} as const
+
+export interface MeshFile extends FoundFile {
+  /** The first block that begins in the middle of a line. */
+  midLine?: number
+}
+
+/** The first and the last bytes of a file. Either may be empty. */
+export interface Sample {
+  head: Uint8Array
+  tail: Uint8Array
+}
+
+/** As in the request `findFiles`. */
+export interface Search {
+  path: string
+  undividedBlocks: number
+  isSampled: boolean
+  known?: string
+}
+
+export interface Findings {
+  /** Changes with the names and the content of the files, and not with their holders. */
+  version: string
+  files: MeshFile[]
+  /** By the index of the file. */
+  samples: (Sample | undefined)[]
+}
+
+type SearchOptions = ReadOptions & { onProgress?: () => void }
+
+export function answerFindFiles(
+  transport: Transport,
+  readBarrier: (options: AbortOptions) => Promise<void>,
+): void {
+  const own = new FileClient({
+    async call(type, head, options) {
+      // Heartbeats must get their turn during a search of many thousand files.
+      await setImmediate()
+      return await transport.call(transport.self, type, head, options)
+    },
+  })
+  transport.handle(findFiles, async ({ head, signal, onProgress }) => {
+    await readBarrier({ signal })
+    const { version, files, samples } = await search(own, head, { signal, onProgress, consistency: 'stale' })
+    const listed = files.map((file, index) => ({
+      ...file,
+      headBytes: samples[index]?.head.length ?? 0,
+      tailBytes: samples[index]?.tail.length ?? 0,
+    }))
+    const list = Buffer.from(JSON.stringify(listed))
+    const bytes = Buffer.concat([list, ...samples.flatMap(each => (each ? [each.head, each.tail] : []))])
+    return { head: { version, listBytes: list.length }, body: bodyOf(bytes) }
+  })
+}
+
+/**
+ * A directory stands for the files below it in the order of their names, without hidden ones (`_…`, `.…`). A pattern stands for
+ * what it matches, each file once.
+ */
+export async function search(client: FileClient, given: Search, options: SearchOptions): Promise<Findings> {
+  const { onProgress, ...read } = options
+  const { path } = given
+  const entries = new Map<string, FileEntry>()
+  const isOut = isPattern(path) ? hiddenFrom(path) : () => false
+  for (const entry of await expandPattern(client, path, read)) {
+    if (isOut(entry.path)) continue
+    for await (const file of entry.type === 'file' ? [entry] : visibleBelow(client, entry.path, read)) {
+      entries.set(file.path, file)
+      onProgress?.()
+    }
+  }
+  return await describe(client, [...entries.values()], given, options)
+}
+
+/** Finds each file's version, blocks and compression. */
+export async function describe(
+  client: FileClient,
+  entries: readonly Pick<FileEntry, 'path' | 'format'>[],
+  { undividedBlocks, isSampled, known }: Omit<Search, 'path'>,
+  { onProgress, ...read }: SearchOptions,
+): Promise<Findings> {
+  const paths = entries.map(({ path }) => path)
+  const small = paths.length > 1 ? await FileClient.locateSmall(client, paths, read) : undefined
+  const files: MeshFile[] = []
+  await inParallel(entries.entries(), FIND_AT_ONCE, read.signal, async ([index, { path, format }]) => {
+    const { fileId, partitions } = small?.get(path) ?? (await client.locate(path, read))
+    const midLine = partitions.find(place => place.midLine === true)?.index
+    files[index] = {
+      path,
+      fileId,
+      cut: midLine === undefined ? (format ?? 'lines') : 'binary',
+      packed: false,
+      ...(midLine !== undefined && { midLine }),
+      blocks: partitions.map(({ blockId, bytes }) => ({ blockId, bytes })),
+      holders: partitions.map(place => place.holders),
+    }
+    onProgress?.()
+  })
+  const version = hash(
+    'sha256',
+    JSON.stringify(files.map(({ path, fileId, blocks }) => [path, fileId, blocks])),
+  )
+  const samples: Findings['samples'] = []
+  if (version === known) return { version, files, samples }
+  let roomBytes = isSampled ? SAMPLE.allBytes : 0
+  await inParallel(files.entries(), FIND_AT_ONCE, read.signal, async ([index, file]) => {
+    const sizeBytes = sizeOf(file.blocks)
+    const bytesAt = (start: number, end: number): Promise<Buffer> =>
+      buffer(client.get(file.path, { ...read, fileId: file.fileId as FileId, start, end }))
+    if (sizeBytes > 0 && roomBytes > 0) {
+      roomBytes -= Math.min(sizeBytes, SAMPLE.footerBytes)
+      const sample = await sampleOf(file.path, sizeBytes, index === 0, bytesAt)
+      samples[index] = sample
+      file.packed = isReadWhole(sample.head)
+    } else if (sizeBytes > 0 && file.blocks.length > undividedBlocks)
+      file.packed = isReadWhole(await bytesAt(0, PACKING_HEAD_BYTES))
+    onProgress?.()
+  })
+  return { version, files, samples }
+}
+
+async function sampleOf(
+  path: string,
+  sizeBytes: number,
+  isFirst: boolean,
+  bytesAt: (start: number, end: number) => Promise<Buffer>,
+): Promise<Sample> {
+  const footer = (): Promise<Buffer> => bytesAt(Math.max(0, sizeBytes - SAMPLE.footerBytes), sizeBytes)
+  if (/\.(?:parquet|pq)$/i.test(path)) {
+    const [head, tail] = await Promise.all([bytesAt(0, SAMPLE.magicBytes), footer()])
+    return { head, tail }
+  }
+  const head = await bytesAt(0, isFirst ? SAMPLE.firstTextBytes : SAMPLE.textBytes)
+  if (head.toString('latin1', 0, 4) !== 'PAR1') return { head, tail: new Uint8Array() }
+  return { head: head.subarray(0, SAMPLE.magicBytes), tail: await footer() }
+}
+
+/** The files below a directory, by name, but for hidden ones (`_…`, `.…`) and those in hidden directories. */
+export async function* visibleBelow(
+  files: FileClient,
+  path: string,
+  options: ReadOptions,
+): AsyncGenerator<FileEntry, void> {
+  for (const entry of await files.ls(path, options)) {
+    if (isHidden(entry.name)) continue
+    if (entry.type === 'file') yield entry
+    else yield* visibleBelow(files, entry.path, options)
+  }
+}

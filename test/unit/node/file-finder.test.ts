@@ -1,0 +1,103 @@
+import { gzipSync } from 'node:zlib'
+import { readFile } from 'node:fs/promises'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { collect, ShoalError } from '../../../src/base/index.ts'
+import { FileClient } from '../../../src/dht/index.ts'
+import { answerFindFiles } from '../../../src/node/client/file-search.ts'
+import { MeshFiles } from '../../../src/node/client/mesh-files.ts'
+import { Database } from '../../../src/rdd/duckdb/database.ts'
+import { loadLibrary } from '../../../src/rdd/duckdb/library.ts'
+import { storedTable } from '../../../src/rdd/sql/sources/stored-table.ts'
+import { DhtMesh } from '../../support/dht-mesh.ts'
+
+const LONG = Buffer.from(Array.from({ length: 60_000 }, (_, line) => `${line}\n`).join(''))
+let mesh, database, barriers
+
+beforeAll(async () => {
+  mesh = await DhtMesh.start(['ada'])
+  database = await Database.open(loadLibrary(), {})
+  const { transport, ports } = mesh.peers.get('ada')
+  barriers = vi.spyOn(ports, 'readBarrier')
+  answerFindFiles(transport, ports.readBarrier)
+  const client = mesh.client('ada')
+  const parquet = database.newPath()
+  await database.run(`COPY (SELECT hash(range) AS h FROM range(20000)) TO '${parquet}' (format parquet)`)
+  for (const name of ['a.parquet', 'b', '_hidden'])
+    await client.put(`/parts/${name}`, await readFile(parquet), { parents: true, format: 'binary' })
+  await client.put('/tiny.csv', 'a,b\n1,2\n3,4\n')
+  await client.put('/text/long', LONG, { parents: true, partitionBytes: 100_000 })
+  await client.put('/text/packed', gzipSync('some text\n'), { format: 'binary' })
+  await client.put('/text/void', '')
+})
+
+afterAll(async () => {
+  await database[Symbol.asyncDispose]()
+  await mesh[Symbol.asyncDispose]()
+})
+
+/** @param unknown A message that the peer is too old for. */
+function connect(unknown) {
+  const requests = []
+  const port = mesh.port('ada')
+  const call = async (type, head, options) => {
+    if (type.name === unknown) throw new ShoalError('UNKNOWN_MESSAGE', { type: unknown })
+    requests.push(type.name)
+    return await port.call(type, head, options)
+  }
+  return {
+    requests,
+    resolver: new MeshFiles(new FileClient({ call }), { callAttached: call }, 'session', {}),
+  }
+}
+
+test('a query finds and samples a small file with one request, behind one barrier', async () => {
+  const { resolver, requests } = connect()
+  barriers.mockClear()
+  const { columns } = await storedTable({ paths: ['/tiny.csv'] }, { resolver, database, warn: vi.fn() })
+  expect(columns.map(({ name }) => name)).toEqual(['a', 'b'])
+  expect(requests).toEqual(['node.files.find'])
+  expect(barriers).toHaveBeenCalledOnce()
+})
+
+test('nothing is asked after the lookup of a folder of Parquet', async () => {
+  const { resolver, requests } = connect()
+  const { scan } = await storedTable({ paths: ['/parts'] }, { resolver, database, warn: vi.fn() })
+  expect(scan.files.map(({ path }) => path)).toEqual(['/parts/a.parquet', '/parts/b'])
+  expect(requests.slice(requests.indexOf('node.files.find'))).toEqual(['node.files.find'])
+})
+
+test('a read goes on where the sample ends', async () => {
+  const { resolver } = connect()
+  const [file] = await resolver.resolveFiles(['/text/long'], { isSampled: true })
+  for (const [start, end] of [
+    [0, 9],
+    [100_000, 200_000],
+    [200_000, LONG.length],
+  ]) {
+    const read = await collect(resolver.readStored(file, start, end), Infinity)
+    expect(LONG.subarray(start, end).equals(read)).toBe(true)
+  }
+})
+
+test('files that have not changed are not read again, and a replaced one is', async () => {
+  const { resolver } = connect()
+  const first = await resolver.resolveFiles(['/text'])
+  expect(first.map(({ packed }) => packed)).toEqual([false, true, false])
+  using reads = vi.spyOn(mesh.peers.get('ada').store, 'read')
+  expect(await resolver.resolveFiles(['/text'])).toEqual(first)
+  expect(reads).not.toHaveBeenCalled()
+  await mesh.client('ada').put('/text/packed', 'plain\n', { overwrite: true })
+  expect((await resolver.resolveFiles(['/text'])).map(({ packed }) => packed)).toEqual([false, false, false])
+})
+
+test('a peer of 0.2.0 leads to the same files, and to the same errors', async () => {
+  const [old, current] = [connect('node.files.find').resolver, connect().resolver]
+  const paths = ['/text/*', '/parts', '/tiny.csv']
+  expect(await old.resolveFiles(paths)).toEqual(await current.resolveFiles(paths))
+  for (const resolver of [old, current]) {
+    await expect(resolver.resolveFiles(['/gone/*'])).rejects.toThrow('nothing matches /gone/*')
+    await expect(resolver.resolveFiles([import.meta.filename])).rejects.toThrow(
+      'there is one on this machine',
+    )
+  }
+})
