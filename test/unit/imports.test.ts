@@ -95,7 +95,8 @@ const FLOORS: Record<string, Record<string, string>[]> = {
     { peer: 'create-peer peer peer-meter' },
     { leader: 'leader-role drain-watch placement-orders session-sweeper' },
     {
-      client: 'mesh mesh-control attach connect client-access patient-access find-mesh rotate-key',
+      client:
+        'file-search mesh mesh-control attach connect client-access patient-access find-mesh rotate-key',
       status: 'members-view peer-reporter peer-status worries',
     },
     {

@@ -35,6 +35,7 @@ import { diskId } from '../disk/disk-id.ts'
 import { DataDirectory } from '../disk/data-directory.ts'
 import { answerWhy } from '../log/election-view.ts'
 import { replicaTargets } from '../executor/cache/replica-targets.ts'
+import { answerFindFiles } from '../client/file-search.ts'
 import { isFar } from '../far-peers.ts'
 import { callToJoin } from './join-calls.ts'
 import { Executor } from '../executor/executor.ts'
@@ -361,6 +362,7 @@ class RunningPeer implements Peer {
     this.#files.start()
     outputHandler(this.#transport, this.#meshLog)
     answerDetached({ transport: this.#transport, meshLog: this.#meshLog })
+    answerFindFiles(this.#transport, barrier => this.#ports.readBarrier(barrier))
     answerWhy({ transport: this.#transport, meshLog: this.#meshLog, name: this.name })
     const statusParts = {
       transport: this.#transport,

@@ -96,6 +96,8 @@ export interface ResolveOptions extends AbortOptions {
    * each. @default 0
    */
   undividedBlocks?: number
+  /** The caller may go on to read the first bytes of text and the footers of Parquet, so they may come along. @default false */
+  isSampled?: boolean
 }
 
 export interface FileResolver {

@@ -1,5 +1,8 @@
 import type { AbortOptions } from '../../base/deadline.ts'
+import { isPattern } from '../../base/glob.ts'
 import type { FileResolver } from './job-runner.ts'
+
+type Lister = Pick<FileResolver, 'namesIn'>
 
 /** Formats that store Parquet files beside metadata which says which of their rows are current. */
 const FORMATS = [
@@ -14,10 +17,25 @@ const DIRECTORIES_MAX = 32
 /** One listing rules out all formats in most directories. In larger ones, each folder is looked up. */
 const LISTED_MAX = 32
 
+/** Begins the listings that `warnOfTableFormats` is likely to ask for, so that they run beside the lookup of these paths. */
+export function listingAhead(paths: readonly string[], resolver: Lister, options: AbortOptions): Lister {
+  const list = async (directory: string, limit: number): Promise<string[]> =>
+    (await resolver.namesIn?.(directory, limit, options)) ?? []
+  const inMesh = paths.filter(path => path.startsWith('/')).map(path => ({ path: path.replace(/\/*$/, '/') }))
+  const roots = possibleRoots(inMesh).filter(root => !isPattern(root) && !/\.parquet$/i.test(root))
+  const begun = new Map(roots.map(root => [root || '/', list(root || '/', LISTED_MAX)]))
+  // Whoever asks for a listing gets its error.
+  for (const listing of begun.values()) listing.catch(() => undefined)
+  return {
+    namesIn: (directory, limit) =>
+      (limit === LISTED_MAX ? begun.get(directory) : undefined) ?? list(directory, limit),
+  }
+}
+
 /** Warns of each Delta Lake, Hudi or Iceberg table that holds some of these files. */
 export async function warnOfTableFormats(
   files: readonly { path: string }[],
-  resolver: FileResolver,
+  resolver: Lister,
   warn: (message: string) => void,
   options: AbortOptions,
 ): Promise<void> {
