@@ -1,9 +1,7 @@
 import { open, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { BROADCAST, chunkCount, isChunkGood, type BroadcastRef } from '../../rdd/index.ts'
+import { BROADCAST, isPieceGood, pieceCount, pieceRange, type BroadcastRef } from '../../rdd/index.ts'
 import { spillFailure } from '../disk/spill-failure.ts'
-
-export type SharedMemory = Uint8Array<SharedArrayBuffer>
 
 export interface StoredBroadcast {
   ref: BroadcastRef
@@ -13,8 +11,8 @@ export interface StoredBroadcast {
 }
 
 interface Entry extends StoredBroadcast {
-  /** The bytes, in memory that all threads share; undefined while they are only in `file`. */
-  bytes: SharedMemory | undefined
+  /** Undefined while they are only in `file`. Those of a whole value are in memory that all threads share. */
+  bytes: Uint8Array | undefined
   file: string | undefined
 }
 
@@ -57,7 +55,7 @@ export class BroadcastStore {
   }
 
   /** Stores a verified broadcast, unless the store has a newer generation of it. @throws DISK_FULL, DISK_FAILED */
-  async keep(stored: StoredBroadcast, bytes: SharedMemory): Promise<void> {
+  async keep(stored: StoredBroadcast, bytes: Uint8Array): Promise<void> {
     const { id } = stored.ref
     const known = this.#entries.get(id)
     if (this.#destroyed.has(id) || (known !== undefined && known.generation >= stored.generation)) return
@@ -69,7 +67,7 @@ export class BroadcastStore {
   }
 
   /** The bytes of a broadcast, read from disk if need be; undefined when it is not here, or its file has rotted. */
-  async bytes(id: string): Promise<SharedMemory | undefined> {
+  async bytes(id: string): Promise<Uint8Array | undefined> {
     const entry = this.#entries.get(id)
     if (entry === undefined) return undefined
     this.#entries.delete(id)
@@ -88,21 +86,14 @@ export class BroadcastStore {
     return bytes
   }
 
-  /** Gives copies of its pieces from `first` on. Ends early when the broadcast is dropped meanwhile. */
-  async *pieces(id: string, first: number): AsyncGenerator<Uint8Array, void, undefined> {
-    const sizeBytes = this.#entries.get(id)?.ref.sizeBytes ?? 0
-    for (let at = first * BROADCAST.chunkBytes; at < sizeBytes; at += PIECE_BYTES) {
-      const entry = this.#entries.get(id)
-      if (entry === undefined) return
-      const end = Math.min(at + PIECE_BYTES, sizeBytes)
-      // Sockets and ciphers do not take memory that threads share.
-      const piece =
-        entry.bytes === undefined
-          ? await readPart(entry.file, at, end)
-          : new Uint8Array(entry.bytes.subarray(at, end))
-      if (piece === undefined) return
-      yield piece
-    }
+  /** One piece, without loading the others from disk; undefined as for `bytes`. */
+  async piece(id: string, piece: number): Promise<Uint8Array | undefined> {
+    const entry = this.#entries.get(id)
+    if (entry === undefined) return undefined
+    if (entry.bytes !== undefined) return unshared(entry.bytes.subarray(...pieceRange(entry.ref, piece)))
+    const bytes = await readPiece(entry, piece)
+    if (bytes === undefined && this.#entries.get(id) === entry) await this.#remove(id, entry)
+    return bytes
   }
 
   /** Resolves with true when the broadcast is here or known to be destroyed, with false after `waitMs`. */
@@ -206,19 +197,25 @@ export class BroadcastStore {
   }
 }
 
-/** Bytes sent at once: few enough that other streams of the connection get in between. */
-const PIECE_BYTES = 256 * 1024
+/** Sockets and ciphers do not take memory that threads share. */
+export function unshared(bytes: Uint8Array): Uint8Array {
+  return bytes.buffer instanceof SharedArrayBuffer ? new Uint8Array(bytes) : bytes
+}
 
-async function readWhole({ ref, file }: Entry): Promise<SharedMemory | undefined> {
+async function readWhole(entry: Entry): Promise<Uint8Array | undefined> {
+  const { ref } = entry
   const bytes = new Uint8Array(new SharedArrayBuffer(ref.sizeBytes))
-  for (let chunk = 0; chunk < chunkCount(ref); chunk++) {
-    const start = chunk * BROADCAST.chunkBytes
-    const part = await readPart(file, start, Math.min(start + BROADCAST.chunkBytes, ref.sizeBytes))
+  for (let piece = 0; piece < pieceCount(ref); piece++) {
+    const part = await readPiece(entry, piece)
     if (part === undefined) return undefined
-    bytes.set(part, start)
-    if (!isChunkGood(ref, bytes, chunk)) return undefined
+    bytes.set(part, pieceRange(ref, piece)[0])
   }
   return bytes
+}
+
+async function readPiece({ ref, file }: Entry, piece: number): Promise<Uint8Array | undefined> {
+  const part = await readPart(file, ...pieceRange(ref, piece))
+  return part !== undefined && isPieceGood(ref, piece, [part]) ? part : undefined
 }
 
 async function readPart(

@@ -1,72 +1,71 @@
-import { ShoalError, type PeerId } from '../../base/index.ts'
-import { BROADCAST, chunkCount, isChunkGood, type BroadcastRef, type Requester } from '../../rdd/index.ts'
-import { BroadcastFetcher, type BroadcastFetcherParts } from './broadcast-fetcher.ts'
-import { BroadcastStore, type SharedMemory } from './broadcast-store.ts'
-import { fetchBroadcast, haveBroadcast, putBroadcast } from './messages.ts'
+import type { z } from 'zod'
+import { hasCode, ShoalError, systemClock, toWire, type PeerId } from '../../base/index.ts'
+import { destroyed, pieceCount, type BroadcastRef, type Requester } from '../../rdd/index.ts'
+import { ArrivingBroadcast } from './arriving-broadcast.ts'
+import { BroadcastFetch, type BroadcastFetchPorts } from './broadcast-fetch.ts'
+import { BroadcastStore } from './broadcast-store.ts'
+import { BroadcastChain } from './chain.machine.ts'
+import { fetchBroadcast, putBroadcast, reportBroadcast } from './messages.ts'
 
 export interface SharedBroadcast {
   id: string
-  bytes: SharedMemory
+  /** In memory that all threads share. */
+  bytes: Uint8Array
 }
 
-export interface BroadcastsOptions extends Omit<BroadcastFetcherParts, 'store'> {
+export interface BroadcastsOptions extends BroadcastFetchPorts {
   /** Folder for broadcasts that do not fit into memory. Its owner empties it at start and end. */
   directory: string
   /** Bytes of broadcasts in memory. Beyond it the least recently used ones are in files. */
   memoryBytesMax: number
+  /** Aborts when the executor closes. */
+  signal: AbortSignal
+}
+
+interface Fetching {
+  fetch: BroadcastFetch
+  /** Resolves when the store has the broadcast. */
+  done: Promise<void>
 }
 
 /**
- * The broadcasts of a peer. It takes them from requesters and other peers, and gives them to its workers and to other
- * peers.
+ * The broadcasts of a peer. It fetches them for its workers, serves them to other peers, and is the tracker of those whose
+ * requester is attached to it.
  */
 export class Broadcasts {
   readonly store: BroadcastStore
   readonly #options: BroadcastsOptions
-  readonly #fetcher: BroadcastFetcher
-  /** Broadcast → peers that got it from this one, the latest last. */
-  readonly #holders = new Map<string, Set<PeerId>>()
-  /** Broadcast → number of peers that this one sends it to now. */
-  readonly #served = new Map<string, number>()
+  readonly #fetching = new Map<string, Fetching>()
+  readonly #chains = new Map<string, BroadcastChain>()
 
   constructor(options: BroadcastsOptions) {
     this.#options = options
     const { directory, memoryBytesMax, transport } = options
     this.store = new BroadcastStore({ directory, memoryBytesMax, peer: transport.self })
-    this.#fetcher = new BroadcastFetcher({ ...options, store: this.store })
   }
 
   start(): void {
     const { transport, signal } = this.#options
-    transport.handle(putBroadcast, async ({ head, body }) => {
-      const { ref, session, generation } = head
-      await this.store.keep({ ref, session, generation }, await received(ref, body))
-      return {}
-    })
+    transport.handle(reportBroadcast, ({ from, head }) => this.#track(from, head))
     transport.handle(fetchBroadcast, async ({ head, signal: gone }) => {
       const { id, chunk, waitMs, isQuestion } = head
-      if (waitMs > 0) await this.store.arrival(id, waitMs, AbortSignal.any([signal, gone]))
-      const stored = this.store.stored(id)
-      const destroyed = this.store.state(id) === 'destroyed'
-      const sources = [...(this.#holders.get(id) ?? [])]
-      const { session = '', generation = 0 } = stored ?? {}
-      const reply = { session, generation, sources }
-      if (stored === undefined) {
-        return { ...reply, state: destroyed ? ('destroyed' as const) : ('unknown' as const) }
-      }
-      if (isQuestion) return { ...reply, state: 'here' as const }
-      if ((this.#served.get(id) ?? 0) >= BROADCAST.servedMax) return { ...reply, state: 'busy' as const }
-      return { head: { ...reply, state: 'here' as const }, body: this.#serve(id, chunk) }
+      if (waitMs > 0 && !this.#fetching.has(id))
+        await this.store.arrival(id, waitMs, AbortSignal.any([signal, gone]))
+      const known = this.store.stored(id) ?? (isQuestion ? undefined : this.#arriving(id))
+      const { session = '', generation = 0 } = known ?? {}
+      const state = this.store.state(id) ?? (known === undefined ? ('unknown' as const) : ('here' as const))
+      const reply = { state, session, generation, sources: [] }
+      return known === undefined || isQuestion ? reply : { head: reply, body: this.#serve(known.ref, chunk) }
     })
-    transport.handle(haveBroadcast, ({ from, head }) => {
-      // Only noted for broadcasts that this peer has: anything else would let others fill its memory.
-      if (this.store.state(head.id) !== 'here') return {}
-      const holders = this.#holders.get(head.id) ?? new Set()
-      this.#holders.set(head.id, holders)
-      holders.delete(from)
-      holders.add(from)
-      const [oldest] = holders
-      if (holders.size > BROADCAST.sourcesMax && oldest !== undefined) holders.delete(oldest)
+    transport.handle(putBroadcast, async ({ from, head: { ref, session, generation }, body }) => {
+      const { fetch, done } = this.#fetch(ref, session, () => ({
+        client: from,
+        relay: transport.self,
+        epoch: 0,
+      }))
+      fetch.arriving.generation = generation
+      await fetch.arriving.fill(body, 0)
+      await done
       return {}
     })
   }
@@ -83,7 +82,10 @@ export class Broadcasts {
     return await Promise.all(
       refs.map(async ref => {
         for (;;) {
-          if (this.store.state(ref.id) !== 'here') await this.#fetcher.fetch(ref, session, requester)
+          this.#options.signal.throwIfAborted()
+          const state = this.store.state(ref.id)
+          if (state === 'destroyed') throw destroyed(ref.id)
+          if (state === undefined) await this.#fetch(ref, session, requester).done
           const bytes = await this.store.bytes(ref.id)
           if (bytes !== undefined) return { id: ref.id, bytes }
         }
@@ -91,64 +93,91 @@ export class Broadcasts {
     )
   }
 
-  async forget(id: string, generation: number, destroyed: boolean): Promise<void> {
-    this.#holders.delete(id)
-    await this.store.forget(id, generation, destroyed)
+  async forget(id: string, generation: number, isDestroyed: boolean): Promise<void> {
+    this.#chains.delete(id)
+    if (isDestroyed) this.#arriving(id)?.end(destroyed(id))
+    await this.store.forget(id, generation, isDestroyed)
   }
 
   /** Drops the broadcasts of a session. @returns their ids */
   async dropSession(session: string): Promise<string[]> {
+    this.#giveUp(arriving => arriving.session === session)
     const dropped = await this.store.dropSession(session)
-    for (const id of dropped) this.#holders.delete(id)
+    for (const id of dropped) this.#chains.delete(id)
     return dropped
   }
 
   async close(): Promise<void> {
+    this.#giveUp(() => true)
     await this.store.close()
   }
 
-  async *#serve(id: string, chunk: number): AsyncGenerator<Uint8Array, void, undefined> {
-    this.#served.set(id, (this.#served.get(id) ?? 0) + 1)
-    try {
-      yield* this.store.pieces(id, chunk)
-    } finally {
-      const left = (this.#served.get(id) ?? 1) - 1
-      if (left === 0) this.#served.delete(id)
-      else this.#served.set(id, left)
-    }
+  #giveUp(matches: (arriving: ArrivingBroadcast) => boolean): void {
+    for (const [id, { fetch }] of this.#fetching)
+      if (matches(fetch.arriving))
+        fetch.arriving.end(new ShoalError('CANCELLED', { what: `broadcast ${id}` }))
   }
-}
 
-/** @throws TOO_LARGE, BAD_MESSAGE for bytes that are not those of the reference */
-async function received(ref: BroadcastRef, body: AsyncIterable<Uint8Array>): Promise<SharedMemory> {
-  const { id, sizeBytes } = ref
-  if (sizeBytes > BROADCAST.valueBytesMax) {
-    throw new ShoalError('TOO_LARGE', {
-      what: 'broadcast',
-      bytes: sizeBytes,
-      limitBytes: BROADCAST.valueBytesMax,
+  #arriving(id: string): ArrivingBroadcast | undefined {
+    return this.#fetching.get(id)?.fetch.arriving
+  }
+
+  /** Starts a fetch, or joins the one under way. */
+  #fetch(ref: BroadcastRef, session: string, requester: () => Requester): Fetching {
+    const { id } = ref
+    const known = this.#fetching.get(id)
+    known?.fetch.follow(requester)
+    if (known !== undefined) return known
+    const fetch = new BroadcastFetch(this.#options, new ArrivingBroadcast(ref, session), requester)
+    const done = this.#keep(fetch).finally(() => this.#fetching.delete(id))
+    // A tracker may have no task that waits for it.
+    done.catch((error: unknown) => {
+      this.#options.log.debug({ broadcast: id, error: toWire(error) }, 'a broadcast could not be fetched')
     })
+    this.#fetching.set(id, { fetch, done })
+    return { fetch, done }
   }
-  const count = chunkCount(ref)
-  const bytes = new Uint8Array(new SharedArrayBuffer(sizeBytes))
-  let at = 0
-  let good = 0
-  for await (const part of body) {
-    if (at + part.byteLength > sizeBytes) throw wrong(id, 'more bytes than it has')
-    bytes.set(part, at)
-    at += part.byteLength
-    // Each piece is verified as it arrives. Verifying all at once would hold up this thread for seconds.
-    while (good < count && at >= Math.min((good + 1) * BROADCAST.chunkBytes, sizeBytes)) {
-      if (!isChunkGood(ref, bytes, good))
-        throw wrong(id, `bytes that differ from its checksum in piece ${good}`)
-      good += 1
+
+  async #keep(fetch: BroadcastFetch): Promise<void> {
+    const { ref, session, bytes } = fetch.arriving
+    try {
+      await fetch.run()
+    } catch (error) {
+      this.#chains.delete(ref.id)
+      if (hasCode(error, 'BROADCAST_DESTROYED')) this.store.destroyed(ref.id)
+      throw error
+    }
+    await this.store.keep({ ref, session, generation: fetch.arriving.generation }, bytes)
+  }
+
+  #track(
+    peer: PeerId,
+    { id, receivedBytes, failed, origin }: z.infer<typeof reportBroadcast.request>,
+  ): z.infer<typeof reportBroadcast.reply> {
+    const { self } = this.#options.transport
+    const state = this.store.state(id)
+    if (state === 'destroyed') return { state }
+    if (state === undefined && origin?.ref.id === id && peer !== self) {
+      const { ref, session, client, epoch } = origin
+      this.#fetch(ref, session, () => ({ client, relay: self, epoch }))
+    }
+    const arriving = this.#arriving(id)
+    const sizeBytes = (this.store.stored(id) ?? arriving)?.ref.sizeBytes
+    if (sizeBytes === undefined) return { state: 'unknown' }
+    const nowMs = systemClock.nowMs()
+    const chain =
+      this.#chains.get(id) ?? new BroadcastChain(self, sizeBytes, arriving?.receivedBytes ?? sizeBytes, nowMs)
+    this.#chains.set(id, chain)
+    const source = chain.step({ peer, receivedBytes, failed }, nowMs)
+    return { state: 'tracked', source, movedBytes: chain.movedBytes }
+  }
+
+  /** Ends early when this peer gives the broadcast up or drops it. */
+  async *#serve(ref: BroadcastRef, first: number): AsyncGenerator<Uint8Array, void, undefined> {
+    for (let piece = first; piece < pieceCount(ref); piece++) {
+      const bytes = await (this.#arriving(ref.id)?.piece(piece) ?? this.store.piece(ref.id, piece))
+      if (bytes === undefined) return
+      yield bytes
     }
   }
-  if (at < sizeBytes) throw wrong(id, `${at} of ${sizeBytes} bytes`)
-  return bytes
-}
-
-function wrong(id: string, what: string): ShoalError<'BAD_MESSAGE'> {
-  const reason = `${what} of broadcast ${id}`
-  return new ShoalError('BAD_MESSAGE', { type: putBroadcast.name, reason }, `there came ${reason}`)
 }

@@ -2,11 +2,63 @@ import { z } from 'zod'
 import { message } from '../../base/index.ts'
 import { BROADCAST, broadcastRef } from '../../rdd/client.ts'
 
-/** How a broadcast gets from its requester to one peer, and from there to all others. */
+/** How a broadcast gets from its requester to the attached peer, which is its tracker, and from there to all others. */
 
 const count = z.number().int().nonnegative()
 
-/** Requester → the peer that it is attached to: the bytes are the body. */
+/** Tracker → requester: the bytes from a piece on are the reply's body. Fails with BROADCAST_DESTROYED. */
+export const readBroadcast = message({
+  name: 'node.broadcast.read',
+  from: 'peers',
+  bodyClass: 'ingress',
+  request: z.object({ id: z.string(), piece: count }),
+  reply: z.object({ generation: count }),
+})
+
+/** Peer → tracker, repeatedly while it fetches, and once at the end: how far it is. The reply names its source. */
+export const reportBroadcast = message({
+  name: 'node.broadcast.report',
+  from: 'peers',
+  request: z.object({
+    id: z.string(),
+    receivedBytes: count,
+    /** Sources that it could not read from. */
+    failed: z.array(z.string()),
+    /** With the first report, and after 'unknown': lets the tracker fetch a broadcast that none of its own tasks needs. */
+    origin: z
+      .object({ ref: broadcastRef, session: z.string(), client: z.string(), epoch: count })
+      .exactOptional(),
+  }),
+  reply: z.discriminatedUnion('state', [
+    /** `movedBytes` grows while any peer receives bytes. */
+    z.object({ state: z.literal('tracked'), source: z.string(), movedBytes: count }),
+    z.object({ state: z.enum(['unknown', 'destroyed']) }),
+  ]),
+})
+
+/** Peer → peer: the bytes from piece `chunk` on, each piece as soon as the asked peer has verified it. */
+export const fetchBroadcast = message({
+  name: 'node.broadcast.fetch',
+  from: 'peers',
+  request: z.object({
+    id: z.string(),
+    chunk: count,
+    /** How long the asked peer waits for a 0.2.0 client to upload it. */
+    waitMs: count.max(BROADCAST.arrivalWaitMs),
+    /** True to ask only whether the peer has all of it. */
+    isQuestion: z.boolean(),
+  }),
+  reply: z.object({
+    /** Only peers of 0.2.0 are ever busy. */
+    state: z.enum(['here', 'busy', 'unknown', 'destroyed']),
+    session: z.string(),
+    generation: count,
+    /** Peers of 0.2.0 require the field. */
+    sources: z.array(z.string()),
+  }),
+})
+
+/** A requester of 0.2.0 → the peer that it is attached to: the bytes are the body. */
 export const putBroadcast = message({
   name: 'node.broadcast.put',
   from: 'everyone',
@@ -15,39 +67,7 @@ export const putBroadcast = message({
   reply: z.object({}),
 })
 
-/** Peer → peer: the bytes from piece `chunk` on, or who else may have them. */
-export const fetchBroadcast = message({
-  name: 'node.broadcast.fetch',
-  from: 'peers',
-  request: z.object({
-    id: z.string(),
-    chunk: count,
-    /** How long the asked peer waits when it does not have the broadcast yet, which may be on its way to it. */
-    waitMs: count.max(BROADCAST.arrivalWaitMs),
-    /** True to ask only whether the peer has it. */
-    isQuestion: z.boolean(),
-  }),
-  reply: z.object({
-    state: z.enum(['here', 'busy', 'unknown', 'destroyed']),
-    session: z.string(),
-    generation: count,
-    /** Other peers that have it, as far as the asked one knows. */
-    sources: z.array(z.string()).max(BROADCAST.sourcesMax),
-  }),
-})
-
-/** Peer → the peer that it got a broadcast from: now both have it. */
-export const haveBroadcast = message({
-  name: 'node.broadcast.have',
-  from: 'peers',
-  request: z.object({ id: z.string() }),
-  reply: z.object({}),
-})
-
-/**
- * Peer → requester: no peer has the broadcast any more. The requester sends it again, to the peer that it is attached
- * to.
- */
+/** Peer → a requester of 0.2.0: no peer has the broadcast any more, so it is to be put again. */
 export const wantBroadcast = message({
   name: 'node.broadcast.want',
   from: 'peers',

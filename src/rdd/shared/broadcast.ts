@@ -8,8 +8,10 @@ export interface BroadcastRef {
   /** Unique in the mesh, for ever. */
   id: string
   sizeBytes: number
-  /** SHA-256 of each piece of `BROADCAST.chunkBytes`, one after the other. */
+  /** SHA-256 of each piece, one after the other. */
   chunks: Uint8Array
+  /** Absent from clients of 0.2.0, whose pieces have `BROADCAST.pieceBytesMax`, and which upload a value unasked. */
+  pieceBytes?: number
 }
 
 /** What the requester has of it: the bytes, and how often they have been called back from the peers. */
@@ -47,7 +49,7 @@ export class Broadcast<T> extends SharedHandle {
     this.#owner = owner
     this.#value = value
     this.#bytes = bytes
-    this.#ref = { id, sizeBytes: bytes.byteLength, chunks: chunkHashes(bytes) }
+    this.#ref = refOf(id, bytes)
   }
 
   /** @throws BROADCAST_DESTROYED */
@@ -110,30 +112,46 @@ export function destroyed(id: string): ShoalError<'BROADCAST_DESTROYED'> {
 
 const HASH_BYTES = 32
 
-export function chunkHashes(bytes: Uint8Array): Uint8Array {
-  const count = Math.ceil(bytes.byteLength / BROADCAST.chunkBytes)
-  const hashes = new Uint8Array(count * HASH_BYTES)
-  for (let i = 0; i < count; i++) hashes.set(hashOfChunk(bytes, i), i * HASH_BYTES)
-  return hashes
+export function refOf(id: string, bytes: Uint8Array, pieceBytes = pieceBytesFor(bytes)): BroadcastRef {
+  const count = Math.ceil(bytes.byteLength / pieceBytes)
+  const ref = { id, sizeBytes: bytes.byteLength, chunks: new Uint8Array(count * HASH_BYTES), pieceBytes }
+  for (let i = 0; i < count; i++)
+    ref.chunks.set(hashOf([bytes.subarray(...pieceRange(ref, i))]), i * HASH_BYTES)
+  return ref
 }
 
-/** How many pieces it has. @throws BAD_MESSAGE when its hashes are not of as many */
-export function chunkCount({ id, sizeBytes, chunks }: BroadcastRef): number {
-  const count = Math.ceil(sizeBytes / BROADCAST.chunkBytes)
+function pieceBytesFor({ byteLength }: Uint8Array): number {
+  const { pieces, pieceBytesMin, pieceBytesMax } = BROADCAST
+  return Math.min(pieceBytesMax, Math.max(1, Math.ceil(byteLength / pieces / pieceBytesMin)) * pieceBytesMin)
+}
+
+/** @throws BAD_MESSAGE when the hashes are not of as many pieces */
+export function pieceCount({
+  id,
+  sizeBytes,
+  chunks,
+  pieceBytes = BROADCAST.pieceBytesMax,
+}: BroadcastRef): number {
+  const count = Math.ceil(sizeBytes / pieceBytes)
   if (chunks.byteLength === count * HASH_BYTES) return count
   const reason = `${chunks.byteLength} bytes of hashes for ${count} pieces`
   throw new ShoalError('BAD_MESSAGE', { type: 'broadcast', reason }, `broadcast ${id} has ${reason}`)
 }
 
-/** True when piece `chunk` of these bytes is what it should be. */
-export function isChunkGood(ref: BroadcastRef, bytes: Uint8Array, chunk: number): boolean {
-  const wanted = ref.chunks.subarray(chunk * HASH_BYTES, (chunk + 1) * HASH_BYTES)
-  return Buffer.compare(hashOfChunk(bytes, chunk), wanted) === 0
+/** Empty behind the last piece. */
+export function pieceRange(
+  { sizeBytes, pieceBytes = BROADCAST.pieceBytesMax }: BroadcastRef,
+  piece: number,
+): [start: number, end: number] {
+  return [Math.min(piece * pieceBytes, sizeBytes), Math.min((piece + 1) * pieceBytes, sizeBytes)]
 }
 
-function hashOfChunk(bytes: Uint8Array, chunk: number): Uint8Array {
-  const start = chunk * BROADCAST.chunkBytes
-  return createHash('sha256')
-    .update(bytes.subarray(start, start + BROADCAST.chunkBytes))
-    .digest()
+export function isPieceGood(ref: BroadcastRef, piece: number, parts: readonly Uint8Array[]): boolean {
+  return hashOf(parts).equals(ref.chunks.subarray(piece * HASH_BYTES, (piece + 1) * HASH_BYTES))
+}
+
+function hashOf(parts: readonly Uint8Array[]): Buffer {
+  const hash = createHash('sha256')
+  for (const part of parts) hash.update(part)
+  return hash.digest()
 }

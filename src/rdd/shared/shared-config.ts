@@ -3,22 +3,28 @@
 export const BROADCAST = {
   /** One value as bytes; larger ones are refused: that is data for a file. */
   valueBytesMax: 1024 * 1024 * 1024,
-  /** Piece with a hash of its own: what is received is checked so often, and goes on elsewhere from there. Spark's size. */
-  chunkBytes: 4 * 1024 * 1024,
-  /** Peers that one peer gives the same broadcast to at the same time; more are sent to those who have it already. */
-  servedMax: 2,
-  /** Peers that a peer remembers as having a broadcast. */
-  sourcesMax: 16,
-  /** Peers asked whether they have it, when none of the known ones answers. */
+  /** A value has about so many pieces, each with a hash. Every peer of a chain delays it by one piece. */
+  pieces: 128,
+  /** The smallest piece. A value of this size needs no chain: all peers fetch it from the tracker. */
+  pieceBytesMin: 64 * 1024,
+  /** The largest piece, and the only size of 0.2.0. */
+  pieceBytesMax: 4 * 1024 * 1024,
+  /** A peer that is fetching tells the tracker this often how far it is, and learns its source. */
+  reportMs: 500,
+  /** It loses its place in the chain when the tracker has not heard from it for so long… */
+  silentMs: 3_000,
+  /** …or when it receives so many times slower than its source did… */
+  slowTimes: 3,
+  /** …in so many reports in a row. */
+  slowReports: 3,
+  /** Peers that are asked for the whole value when the tracker names no source that works. */
   askedMax: 8,
-  /** A peer asked for a broadcast that is on its way to it answers when it is there, or after this. */
+  /** Longest wait for the upload of a 0.2.0 client to begin or continue. Then the client is asked for it. */
   arrivalWaitMs: 2_000,
-  /** Before a busy source, or a requester that cannot be reached, is asked again. */
-  againMs: 50,
-  /** Without a byte from anywhere for so long, the tasks that need it fail. */
+  /** Pause before sources that have failed, or are busy, are tried again. */
+  againMs: 100,
+  /** When no peer has received a byte of a value for so long, the tasks that need it fail. */
   patienceMs: 30_000,
-  /** The requester's upload to the peer that it is attached to, until that has all of it. */
-  putTimeoutMs: 600_000,
   /** Ids of destroyed broadcasts that a peer remembers, so that late tasks are told; the oldest go first. */
   destroyedMax: 10_000,
 } as const

@@ -199,9 +199,6 @@ export class JobClient implements JobRunner {
     let complete = false
     try {
       await unlessFailed(job, job.submissions.run())
-      this.#shared
-        .provide(plan.broadcasts ?? [], job.over.signal)
-        .catch((error: unknown) => job.failed.abort(error))
       yield* this.#results(job)
       complete = true
     } catch (error) {

@@ -1,15 +1,14 @@
-import { bodyOf, hasCode, ShoalError, toWire, type Logger } from '../../../base/index.ts'
+import { bodyOf, ShoalError, toWire, type Logger } from '../../../base/index.ts'
 import {
   ACCUMULATOR,
   accumulatorUpdates,
-  BROADCAST,
   destroyed,
   dropBroadcast,
+  pieceRange,
   type BroadcastRef,
-  type BroadcastSource,
   type SharedAtRequester,
 } from '../../../rdd/client.ts'
-import { putBroadcast, wantBroadcast } from '../../broadcast/messages.ts'
+import { readBroadcast } from '../../broadcast/messages.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
 
 interface Pieces {
@@ -17,26 +16,20 @@ interface Pieces {
   filled: number
 }
 
-/**
- * How many peers may die, one after the other, while they are sent a broadcast. More than that is the death of the
- * mesh.
- */
-const PUT_TRIES_MAX = 5
 /** How many updates may arrive in pieces at the same time. Above it the oldest one begins anew. */
 const ASSEMBLED_MAX = 64
 
 /**
- * The requester's side of shared variables. It sends a broadcast once, to the peer that it is attached to, and again
- * only when peers ask for it. It counts what map tasks added to accumulators.
+ * The requester's side of shared variables. It serves broadcasts to the peer that it is attached to, and
+ * counts what map tasks added to accumulators.
  */
 export class SharedClient {
   readonly #access: MeshAccess
   readonly #session: string
   readonly #log: Logger
   #variables: SharedAtRequester | undefined
-  /** Broadcast → the generation of it that a peer has been sent. */
-  readonly #sent = new Map<string, number>()
-  readonly #sending = new Map<string, Promise<void>>()
+  /** Broadcasts of which peers may have copies. */
+  readonly #sent = new Set<string>()
   readonly #pieces = new Map<string, Pieces>()
 
   constructor(access: MeshAccess, session: string, log: Logger) {
@@ -50,17 +43,12 @@ export class SharedClient {
   }
 
   start(): void {
-    this.#access.handle(wantBroadcast, ({ head: { id } }) => {
+    this.#access.handle(readBroadcast, ({ head: { id, piece } }) => {
       const source = this.#variables?.broadcast(id)
-      if (source === undefined) return { state: 'unknown' as const }
-      if (source === 'destroyed') return { state: 'destroyed' as const }
-      this.#send(source).catch((error: unknown) => {
-        this.#log.debug(
-          { broadcast: id, error: toWire(error) },
-          'a broadcast that peers want could not be sent',
-        )
-      })
-      return { state: 'coming' as const }
+      if (source === undefined || source === 'destroyed') throw destroyed(id)
+      this.#sent.add(id)
+      const { ref, generation, bytes } = source
+      return { head: { generation }, body: bodyOf(bytes.subarray(pieceRange(ref, piece)[0])) }
     })
     this.#access.handle(accumulatorUpdates, ({ head }) => {
       // The update may belong to any job of this session, as map outputs outlive their job.
@@ -71,60 +59,14 @@ export class SharedClient {
     })
   }
 
-  /**
-   * Sends those broadcasts that no peer has been sent yet.
-   * @throws BROADCAST_DESTROYED, and any error of the peer that refuses one
-   */
-  async provide(refs: readonly BroadcastRef[], signal: AbortSignal): Promise<void> {
-    await Promise.all(
-      refs.map(async ({ id }) => {
-        const source = this.#variables?.broadcast(id)
-        if (source === undefined || source === 'destroyed') throw destroyed(id)
-        if (this.#sent.get(id) === source.generation) return
-        await this.#send(source, signal)
-      }),
-    )
-  }
-
   drop({ id }: BroadcastRef, generation: number, isDestroyed: boolean): void {
-    if (!this.#sent.delete(id)) return
+    if (!this.#sent.has(id)) return
+    if (isDestroyed) this.#sent.delete(id)
     this.#access
       .callLeader(dropBroadcast, { id, generation, destroyed: isDestroyed })
       .catch((error: unknown) => {
         this.#log.debug({ error: toWire(error) }, 'replicas of a broadcast stay until their session ends')
       })
-  }
-
-  /** Sends one broadcast. A second call joins the one under way. */
-  async #send(source: BroadcastSource, signal?: AbortSignal): Promise<void> {
-    const { id } = source.ref
-    let sending = this.#sending.get(id)
-    if (sending === undefined) {
-      sending = this.#put(source, signal).finally(() => this.#sending.delete(id))
-      this.#sending.set(id, sending)
-    }
-    await sending
-  }
-
-  async #put({ ref, generation, bytes }: BroadcastSource, signal: AbortSignal | undefined): Promise<void> {
-    for (let tries = 1; ; tries++) {
-      try {
-        await this.#access.callAttached(
-          putBroadcast,
-          { session: this.#session, generation, ref },
-          {
-            body: bodyOf(bytes),
-            timeoutMs: BROADCAST.putTimeoutMs,
-            ...(signal === undefined ? {} : { signal }),
-          },
-        )
-        this.#sent.set(ref.id, generation)
-        return
-      } catch (error) {
-        const isGone = hasCode(error, 'UNREACHABLE') || hasCode(error, 'CONNECTION_LOST')
-        if (!isGone || tries === PUT_TRIES_MAX) throw error
-      }
-    }
   }
 
   /** Adds a piece. @returns the whole update after its last piece. @throws BAD_MESSAGE for pieces that do not fit */

@@ -2,242 +2,215 @@ import { mkdtempSync, readdirSync, truncateSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { asPeerId, bodyOf, silentLogger, type PeerId } from '../../../../src/base/index.ts'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { asPeerId, bodyOf, systemClock } from '../../../../src/base/index.ts'
 import { BroadcastStore } from '../../../../src/node/broadcast/broadcast-store.ts'
-import { Broadcasts } from '../../../../src/node/broadcast/index.ts'
-import { fetchBroadcast, putBroadcast } from '../../../../src/node/broadcast/messages.ts'
-import { SharedClient } from '../../../../src/node/jobs/requester/shared-client.ts'
-import type { MeshAccess } from '../../../../src/node/access/mesh-access.ts'
-import { BROADCAST, type BroadcastRef, type Requester } from '../../../../src/rdd/index.ts'
-import { chunkHashes } from '../../../../src/rdd/shared/broadcast.ts'
-import { SharedVariables } from '../../../../src/rdd/shared/shared-variables.ts'
-import { MemoryNetwork, type MemoryTransport } from '../../../support/memory-transport.ts'
+import { fetchBroadcast, putBroadcast, wantBroadcast } from '../../../../src/node/broadcast/messages.ts'
+import { BROADCAST, type BroadcastRef } from '../../../../src/rdd/index.ts'
+import { refOf } from '../../../../src/rdd/shared/broadcast.ts'
+import { waitFor } from '../../../support/wait-for.ts'
+import { SESSION, TestMesh, type TestPeer } from './test-mesh.ts'
 
-const SESSION = 'session'
-/** More than two pieces. */
-const LARGE_BYTES = 2 * BROADCAST.chunkBytes + 1_000
+const PIECE = BROADCAST.pieceBytesMin
 
 let directory: string
-let network: MemoryNetwork
-let peers: Map<string, TestPeer>
-let requester: TestRequester
-const closing = new AbortController()
+let mesh: TestMesh
 
 beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), 'shoal-broadcast-'))
-  network = new MemoryNetwork()
-  peers = new Map()
-  requester = new TestRequester('p1')
+  mesh = new TestMesh(directory)
 })
 
 afterEach(async () => {
-  for (const { broadcasts } of peers.values()) await broadcasts.close()
+  vi.restoreAllMocks()
+  await mesh.close()
   await rm(directory, { recursive: true, force: true })
 })
 
-class TestPeer {
-  readonly transport: MemoryTransport
-  readonly broadcasts: Broadcasts
-  /** Whom it asked for bytes, and from which piece on. */
-  readonly asked: { peer: PeerId; chunk: number }[] = []
-
-  constructor(name: string, memoryBytesMax = 1 << 30) {
-    this.transport = network.join(name)
-    const { transport } = this
-    const call = transport.call.bind(transport)
-    transport.call = async (to, type, head, options) => {
-      if (type.name === fetchBroadcast.name) {
-        const { isQuestion, chunk } = fetchBroadcast.request.parse(head)
-        if (!isQuestion) this.asked.push({ peer: to, chunk })
-      }
-      return await call(to, type, head, options)
-    }
-    this.broadcasts = new Broadcasts({
-      transport,
-      deliver: async (to, type, head) => (await transport.call(asPeerId(to.client), type, head)).head,
-      peers: () => [...peers.values()].map(peer => peer.transport.self),
-      directory,
-      memoryBytesMax,
-      signal: closing.signal,
-      log: silentLogger,
-    })
-    this.broadcasts.start()
-    peers.set(name, this)
-  }
-
-  async read(ref: BroadcastRef): Promise<Uint8Array> {
-    const [shared] = await this.broadcasts.ready([ref], SESSION, () => requester.place())
-    return new Uint8Array(shared!.bytes)
-  }
-
-  kill(): void {
-    peers.delete(this.transport.self)
-    network.kill(this.transport.self)
-  }
+function noise(sizeBytes: number): Uint8Array {
+  return new Uint8Array(sizeBytes).map((_, i) => (i * 31) % 251)
 }
 
-/** A client that is attached to one of the peers. */
-class TestRequester {
-  readonly transport = network.join('client', 'client')
-  readonly variables = new SharedVariables({ drop: (...drop) => this.client.drop(...drop) })
-  readonly client: SharedClient
-  relay: string
-  puts = 0
-
-  constructor(relay: string) {
-    this.relay = relay
-    const { transport } = this
-    const access: MeshAccess = {
-      requester: () => this.place(),
-      callLeader: () => Promise.reject(new Error('no leader here')),
-      callPeer: () => Promise.reject(new Error('nobody else is asked')),
-      callAttached: async (type, head, options) => {
-        if (type.name === putBroadcast.name) this.puts += 1
-        return await transport.call(asPeerId(this.relay), type, head, options)
-      },
-      handle: (type, handler) => transport.handle(type, handler),
-      onLeaderChange() {},
-      onReattached() {},
-    }
-    this.client = new SharedClient(access, SESSION, silentLogger)
-    this.client.share(this.variables)
-    this.client.start()
-  }
-
-  place(): Requester {
-    return { client: this.transport.self, relay: this.relay, epoch: 0 }
-  }
-
-  async provide(ref: BroadcastRef): Promise<void> {
-    await this.client.provide([ref], closing.signal)
-  }
+function tenPieces(): { ref: BroadcastRef; bytes: Uint8Array } {
+  return mesh.variables.makeBroadcast(noise(9.5 * PIECE)).source()!
 }
 
-function largeValue(): Uint8Array {
-  return new Uint8Array(LARGE_BYTES).map((_, i) => (i * 31) % 251)
+async function expectAll(readings: Promise<Uint8Array>[], bytes: Uint8Array): Promise<void> {
+  for (const read of await Promise.all(readings)) expect(Buffer.compare(read, bytes)).toBe(0)
+}
+
+async function haveReceived(peers: readonly TestPeer[], bytes: number): Promise<void> {
+  await waitFor('the pieces', () => peers.every(peer => peer.receivedBytes >= bytes))
 }
 
 describe('a broadcast', () => {
-  test('is sent by its requester once, and taken by every other peer from peers', async () => {
-    const all = ['p1', 'p2', 'p3', 'p4', 'p5'].map(name => new TestPeer(name))
-    const { ref } = requester.variables.makeBroadcast(largeValue())
-    const [bytes] = await Promise.all([...all.map(peer => peer.read(ref)), requester.provide(ref)])
-    for (const peer of all) expect(Buffer.compare(await peer.read(ref), bytes as Uint8Array)).toBe(0)
-    expect(requester.puts).toBe(1)
-    expect(all[0]!.asked).toEqual([])
-    await requester.provide(ref)
-    expect(requester.puts).toBe(1)
-  })
-
-  test('is taken from a peer that has it, when the one that it was sent to is dead and the requester silent', async () => {
-    const [first, second, third] = [new TestPeer('p1'), new TestPeer('p2'), new TestPeer('p3')]
-    const { ref } = requester.variables.makeBroadcast(largeValue())
-    await requester.provide(ref)
-    const bytes = await second.read(ref)
-    first.kill()
-    network.kill(requester.transport.self)
-    expect(Buffer.compare(await third.read(ref), bytes)).toBe(0)
-    expect(third.asked.map(({ peer }) => peer)).toContain(second.transport.self)
-  })
-
-  test('goes on from another source at the piece where the first one broke off', async () => {
-    const [second, third] = [new TestPeer('p2'), new TestPeer('p3')]
-    const { ref } = requester.variables.makeBroadcast(largeValue())
-    requester.relay = 'p2'
-    await requester.provide(ref)
-    const whole = await second.read(ref)
-    requester.relay = 'p1'
-    network.join('p1').handle(fetchBroadcast, async () => ({
-      head: { state: 'here' as const, session: SESSION, generation: 0, sources: [second.transport.self] },
-      body: (async function* () {
-        yield new Uint8Array(whole.subarray(0, BROADCAST.chunkBytes + 5))
-        throw new Error('killed')
-      })(),
-    }))
-    expect(Buffer.compare(await third.read(ref), whole)).toBe(0)
-    expect(third.asked).toEqual([
-      { peer: 'p1', chunk: 0 },
-      { peer: 'p2', chunk: 1 },
+  test('passes each link once, and reaches every peer piece by piece while the requester still sends', async () => {
+    const peers = mesh.peers(6)
+    const { ref, bytes } = tenPieces()
+    const resume = mesh.holdUploadAt(3 * PIECE)
+    // The tracker has no task.
+    const readings = peers.slice(1).map(peer => peer.read(ref))
+    await haveReceived(peers, 3 * PIECE)
+    resume()
+    await expectAll(readings, bytes)
+    expect(['client', 'p1', 'p2', 'p3', 'p4', 'p5', 'p6'].map(name => mesh.sentBytes(name))).toEqual([
+      ...Array.from({ length: 6 }, () => ref.sizeBytes),
+      0,
     ])
   })
 
-  test('is never taken from a peer that gives other bytes', async () => {
-    const [second, third] = [new TestPeer('p2'), new TestPeer('p3')]
-    const { ref } = requester.variables.makeBroadcast(largeValue())
-    requester.relay = 'p2'
-    await requester.provide(ref)
-    const whole = await second.read(ref)
-    requester.relay = 'p1'
-    network.join('p1').handle(fetchBroadcast, async () => ({
-      head: { state: 'here' as const, session: SESSION, generation: 0, sources: [second.transport.self] },
-      body: bodyOf(new Uint8Array(LARGE_BYTES)),
-    }))
-    expect(Buffer.compare(await third.read(ref), whole)).toBe(0)
-    expect(third.asked.filter(({ peer }) => peer === 'p1')).toHaveLength(1)
+  test('is waited for as long as the upload moves, and lost when nothing moves', async () => {
+    const [, second] = mesh.peers(2)
+    const { ref } = tenPieces()
+    let nowMs = 0
+    vi.spyOn(systemClock, 'nowMs').mockImplementation(() => nowMs)
+    let resume = mesh.holdUploadAt(100)
+    const reading = second!.read(ref)
+    let hasFailed = false
+    reading.catch(() => (hasFailed = true))
+    // Not one piece is whole in this time.
+    for (const sentBytes of [100, 200, 300]) {
+      await waitFor('the tracker to count the bytes', () => second!.movedBytes >= sentBytes - 100)
+      nowMs += 0.6 * BROADCAST.patienceMs
+      const before = resume
+      resume = mesh.holdUploadAt(sentBytes + 100)
+      before()
+    }
+    await waitFor('the tracker to count the bytes', () => second!.movedBytes >= 300)
+    expect(hasFailed).toBe(false)
+    vi.spyOn(systemClock, 'nowMs').mockImplementation(() => (nowMs += BROADCAST.patienceMs))
+    await expect(reading).rejects.toMatchObject({ code: 'BROADCAST_LOST' })
   })
 
-  test('is sent again by its requester when no peer has it any more', async () => {
-    const first = new TestPeer('p1')
-    const { ref } = requester.variables.makeBroadcast(largeValue())
-    await requester.provide(ref)
-    first.kill()
-    const other = new TestPeer('p4')
-    const second = new TestPeer('p2')
-    // The requester is attached to another peer by now.
-    requester.relay = 'p4'
-    await second.read(ref)
-    expect(requester.puts).toBe(2)
-    expect(other.broadcasts.store.state(ref.id)).toBe('here')
+  test('goes on at the same piece when a peer in the middle of the chain dies', async () => {
+    const [first, second, third, fourth] = mesh.peers(4)
+    const { ref, bytes } = tenPieces()
+    const resume = mesh.holdUploadAt(3 * PIECE)
+    second!.read(ref).catch(() => {})
+    const readings = [first!, third!, fourth!].map(peer => peer.read(ref))
+    await haveReceived([third!, fourth!], 3 * PIECE)
+    mesh.kill('p2')
+    resume()
+    await expectAll(readings, bytes)
+    expect([third!.receivedBytes, fourth!.receivedBytes]).toEqual([ref.sizeBytes, ref.sizeBytes])
+    expect(mesh.sentBytes('client')).toBe(ref.sizeBytes)
   })
 
-  test('that was destroyed is told as such, and one that nobody knows as lost', async () => {
-    const [first, second] = [new TestPeer('p1'), new TestPeer('p2')]
-    const broadcast = requester.variables.makeBroadcast('value')
-    await requester.provide(broadcast.ref)
-    await first.broadcasts.forget(broadcast.id, 0, true)
-    await expect(second.read(broadcast.ref)).rejects.toMatchObject({ code: 'BROADCAST_DESTROYED' })
-    await expect(first.read(broadcast.ref)).rejects.toMatchObject({ code: 'BROADCAST_DESTROYED' })
-    await expect(second.read({ ...broadcast.ref, id: 'nobody/1' })).rejects.toMatchObject({
-      code: 'BROADCAST_LOST',
-    })
+  test('goes on at the same piece when the tracker dies and the requester moves into the chain', async () => {
+    const peers = mesh.peers(4).slice(1)
+    const { ref, bytes } = tenPieces()
+    const resume = mesh.holdUploadAt(3 * PIECE)
+    const readings = peers.map(peer => peer.read(ref))
+    await haveReceived(peers, 3 * PIECE)
+    mesh.kill('p1')
+    mesh.attachTo('p3')
+    resume()
+    await expectAll(readings, bytes)
+    expect(mesh.sentBytes('client')).toBe(ref.sizeBytes)
+  })
+
+  test('is taken from a peer that has it, when tracker and requester are dead', async () => {
+    const [, second, third] = mesh.peers(3)
+    const { ref, bytes } = tenPieces()
+    await second!.read(ref)
+    mesh.kill('p1')
+    mesh.kill('client')
+    await expectAll([third!.read(ref)], bytes)
+  })
+
+  test('is never taken from a peer that sends other bytes', async () => {
+    const [, second, third] = mesh.peers(3)
+    const { ref, bytes } = tenPieces()
+    await second!.read(ref)
+    ;(await second!.broadcasts.store.bytes(ref.id))!.fill(0, 2 * PIECE)
+    await expectAll([third!.read(ref)], bytes)
+    expect(mesh.sentBytes('p1')).toBe(2 * ref.sizeBytes - 2 * PIECE)
+  })
+
+  test('that is destroyed fails those who wait for it, and those who come later', async () => {
+    const [first, second, third] = mesh.peers(3)
+    const { ref } = tenPieces()
+    mesh.holdUploadAt(PIECE)
+    const reading = second!.read(ref)
+    await haveReceived([second!], PIECE)
+    await first!.broadcasts.forget(ref.id, 0, true)
+    for (const failing of [
+      () => reading,
+      () => third!.read(ref),
+      () => third!.read({ ...ref, id: 'nobody/1' }),
+    ])
+      await expect(failing()).rejects.toMatchObject({ code: 'BROADCAST_DESTROYED' })
   })
 
   test('of a later generation stays when word comes late that an earlier one is to go', async () => {
-    const [first, second] = [new TestPeer('p1'), new TestPeer('p2')]
-    const broadcast = requester.variables.makeBroadcast('value')
-    await requester.provide(broadcast.ref)
-    await second.read(broadcast.ref)
+    const [first] = mesh.peers(1)
+    const broadcast = mesh.variables.makeBroadcast('value')
     broadcast.unpersist()
-    await requester.provide(broadcast.ref)
-    expect(requester.puts).toBe(2)
-    for (const { broadcasts } of [first, second]) await broadcasts.forget(broadcast.id, 0, false)
-    expect(first.broadcasts.store.state(broadcast.id)).toBe('here')
-    expect(second.broadcasts.store.state(broadcast.id)).toBeUndefined()
+    await first!.read(broadcast.ref)
+    await first!.broadcasts.forget(broadcast.id, 0, false)
+    expect(first!.broadcasts.store.state(broadcast.id)).toBe('here')
+    await first!.broadcasts.forget(broadcast.id, 1, false)
+    expect(first!.broadcasts.store.state(broadcast.id)).toBeUndefined()
   })
 
-  test('goes with its session', async () => {
-    const first = new TestPeer('p1')
-    const { ref } = requester.variables.makeBroadcast('value')
-    await requester.provide(ref)
-    expect(first.broadcasts.store.sessions()).toEqual([SESSION])
-    expect(await first.broadcasts.dropSession(SESSION)).toEqual([ref.id])
-    expect(first.broadcasts.store.state(ref.id)).toBeUndefined()
+  test('goes with its session, also while it arrives', async () => {
+    const [first] = mesh.peers(1)
+    const { ref } = mesh.variables.makeBroadcast('value')
+    await first!.read(ref)
+    mesh.holdUploadAt(0)
+    const arriving = first!.read(tenPieces().ref)
+    arriving.catch(() => {})
+    expect(first!.broadcasts.store.sessions()).toEqual([SESSION])
+    expect(await first!.broadcasts.dropSession(SESSION)).toEqual([ref.id])
+    await expect(arriving).rejects.toMatchObject({ code: 'CANCELLED' })
+    expect(first!.broadcasts.store.sessions()).toEqual([])
+  })
+})
+
+describe('a broadcast of a 0.2.0 client', () => {
+  const bytes = noise(BROADCAST.pieceBytesMax + 1_000)
+  const { pieceBytes: _, ...ref } = refOf('old/1', bytes, BROADCAST.pieceBytesMax)
+  const put = (body: Uint8Array): Promise<unknown> =>
+    mesh.client.call(
+      asPeerId('p1'),
+      putBroadcast,
+      { session: SESSION, generation: 0, ref },
+      { body: bodyOf(body) },
+    )
+
+  test('is put unasked, and refused when it differs from its hashes', async () => {
+    const readings = mesh.peers(3).map(peer => peer.read(ref))
+    await expect(put(new Uint8Array(ref.sizeBytes))).rejects.toMatchObject({ code: 'BAD_MESSAGE' })
+    await expect(put(bytes.subarray(0, 5))).rejects.toMatchObject({ code: 'BAD_MESSAGE' })
+    await put(bytes)
+    await expectAll(readings, bytes)
   })
 
-  test('that arrives otherwise than its hashes say is refused', async () => {
-    const first = new TestPeer('p1')
-    const { ref } = requester.variables.makeBroadcast(largeValue())
-    const sent = (bytes: Uint8Array): Promise<unknown> =>
-      requester.transport.call(
-        asPeerId('p1'),
-        putBroadcast,
-        { session: SESSION, generation: 0, ref },
-        { body: bodyOf(bytes) },
+  test('is asked for when it does not come', async () => {
+    const [, second] = mesh.peers(2)
+    const wanted = Promise.withResolvers<void>()
+    mesh.client.handle(wantBroadcast, () => {
+      wanted.resolve()
+      return { state: 'coming' as const }
+    })
+    const reading = second!.read(ref)
+    await wanted.promise
+    await put(bytes)
+    await expectAll([reading], bytes)
+  })
+
+  test('is fetched from a 0.2.0 peer, which tracks nothing and may be busy', async () => {
+    let asked = 0
+    const head = { session: SESSION, generation: 0, sources: [] }
+    mesh.network
+      .join('old')
+      .handle(fetchBroadcast, async () =>
+        ++asked < 3
+          ? { ...head, state: 'busy' as const }
+          : { head: { ...head, state: 'here' as const }, body: bodyOf(bytes) },
       )
-    await expect(sent(new Uint8Array(ref.sizeBytes))).rejects.toMatchObject({ code: 'BAD_MESSAGE' })
-    await expect(sent(new Uint8Array(5))).rejects.toMatchObject({ code: 'BAD_MESSAGE' })
-    expect(first.broadcasts.store.state(ref.id)).toBeUndefined()
+    mesh.attachTo('old')
+    await expectAll([mesh.peers(1)[0]!.read(ref)], bytes)
   })
 })
 
@@ -246,23 +219,19 @@ describe('the store', () => {
     return new Uint8Array(new SharedArrayBuffer(1_000)).fill(seed)
   }
 
-  function refOf(bytes: Uint8Array): BroadcastRef {
-    const { id } = requester.variables.makeBroadcast('for its id')
-    return { id, sizeBytes: bytes.byteLength, chunks: chunkHashes(bytes) }
-  }
-
   test('keeps what does not fit into memory on disk, gives the same bytes back, and loses what has rotted', async () => {
     const store = new BroadcastStore({ directory, memoryBytesMax: 1_500, peer: 'p' })
-    const stored = [1, 2, 3].map(seed => ({ bytes: shared(seed), ref: refOf(shared(seed)) }))
+    const stored = [1, 2, 3].map(seed => ({
+      bytes: shared(seed),
+      ref: refOf(`value/${seed}`, shared(seed), 600),
+    }))
     for (const { ref, bytes } of stored) await store.keep({ ref, session: SESSION, generation: 0 }, bytes)
     expect(store.memoryBytes).toBeLessThanOrEqual(1_500)
     expect(readdirSync(directory)).toHaveLength(2)
     for (const { ref, bytes } of stored) {
+      expect(await store.piece(ref.id, 1)).toEqual(new Uint8Array(bytes.subarray(600)))
       expect(Buffer.compare((await store.bytes(ref.id))!, bytes)).toBe(0)
       expect(store.memoryBytes).toBeLessThanOrEqual(1_500)
-      const pieces: Uint8Array[] = []
-      for await (const piece of store.pieces(ref.id, 0)) pieces.push(piece)
-      expect(Buffer.compare(Buffer.concat(pieces), bytes)).toBe(0)
     }
     for (const file of readdirSync(directory)) truncateSync(join(directory, file), 10)
     const [first] = stored

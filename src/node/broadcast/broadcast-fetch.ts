@@ -1,0 +1,247 @@
+import {
+  asPeerId,
+  hasCode,
+  raceAbort,
+  ShoalError,
+  sleep,
+  systemClock,
+  toWire,
+  type Logger,
+  type PeerId,
+  type Transport,
+} from '../../base/index.ts'
+import { BROADCAST, destroyed, type Requester } from '../../rdd/index.ts'
+import type { Deliver } from '../access/mesh-access.ts'
+import type { ArrivingBroadcast } from './arriving-broadcast.ts'
+import { fetchBroadcast, readBroadcast, reportBroadcast, wantBroadcast } from './messages.ts'
+
+export interface BroadcastFetchPorts {
+  transport: Transport
+  deliver: Deliver
+  /** The living peers, this one included. */
+  peers(): readonly PeerId[]
+  log: Logger
+}
+
+/** A transfer from one source. This peer's own id stands for the requester, which only the tracker reads from. */
+interface Transfer {
+  source: PeerId
+  stop: AbortController
+  /** Never rejects. */
+  done: Promise<void>
+}
+
+/**
+ * Fetches one broadcast from the source that the tracker names. Each new source continues with the first missing piece. Without
+ * a tracker, a running transfer goes on, or a peer that has the whole value is looked for.
+ */
+export class BroadcastFetch {
+  readonly arriving: ArrivingBroadcast
+  readonly #ports: BroadcastFetchPorts
+  #requesters: (() => Requester)[] = []
+  #transfer: Transfer | undefined
+  /** The tracker that knows of this peer. */
+  #tracker: PeerId | undefined
+  /** What all peers have received, as the tracker counts it. */
+  #movedBytes = 0
+  readonly #failed = new Set<PeerId>()
+  readonly #tried = new Set<PeerId>()
+
+  constructor(ports: BroadcastFetchPorts, arriving: ArrivingBroadcast, requester: () => Requester) {
+    this.#ports = ports
+    this.arriving = arriving
+    this.follow(requester)
+  }
+
+  /** Adds a view of where the requester is. Jobs and other peers hear of its moves at different times. */
+  follow(requester: () => Requester): void {
+    this.#requesters = [requester, ...this.#requesters].slice(0, REQUESTERS_MAX)
+  }
+
+  /** Resolves when the broadcast is complete. @throws BROADCAST_DESTROYED, BROADCAST_LOST, CANCELLED */
+  async run(): Promise<void> {
+    const { arriving } = this
+    try {
+      await raceAbort(this.#steer(), arriving.ended)
+    } catch (error) {
+      arriving.end(error)
+      if (!arriving.isComplete) {
+        this.#transfer?.stop.abort(error)
+        throw error
+      }
+    }
+    // So that the tracker does not take the silence for a death.
+    if (arriving.ref.sizeBytes > BROADCAST.pieceBytesMin) void this.#report()
+  }
+
+  get #requester(): Requester {
+    return this.#requesters.map(each => each()).reduce((a, b) => (b.epoch > a.epoch ? b : a))
+  }
+
+  async #steer(): Promise<void> {
+    const { arriving } = this
+    const { ended: signal } = arriving
+    let progress = { bytes: 0, atMs: systemClock.nowMs() }
+    for (;;) {
+      const source = await this.#chooseSource()
+      signal.throwIfAborted()
+      if (source !== undefined && source !== this.#transfer?.source) this.#readFrom(source)
+      const transfer = this.#transfer
+      if (transfer === undefined) await sleep(BROADCAST.againMs, { signal })
+      else await Promise.race([transfer.done, sleep(BROADCAST.reportMs, { signal })])
+      signal.throwIfAborted()
+      const bytes = arriving.receivedBytes + this.#movedBytes
+      if (bytes !== progress.bytes) progress = { bytes, atMs: systemClock.nowMs() }
+      if (systemClock.nowMs() - progress.atMs > BROADCAST.patienceMs) throw this.#lost()
+    }
+  }
+
+  /** @returns undefined to leave things as they are */
+  async #chooseSource(): Promise<PeerId | undefined> {
+    const named = await this.#report()
+    if (named !== undefined && !this.#failed.has(named)) return named
+    if (this.#transfer !== undefined) return undefined
+    const holder = await this.#findHolder()
+    if (holder !== undefined) return holder
+    this.#failed.clear()
+    if (this.arriving.ref.pieceBytes === undefined) await this.#askForPut()
+    return undefined
+  }
+
+  /** Never rejects. @returns the source that the tracker names; undefined when it does not answer */
+  async #report(): Promise<PeerId | undefined> {
+    const { transport, log } = this.#ports
+    const { ref, session, receivedBytes, isComplete } = this.arriving
+    const { client, relay, epoch } = this.#requester
+    const tracker = asPeerId(relay)
+    const isKnown = this.#tracker === tracker
+    // The requester is the tracker's source in any case, so its first read need not wait.
+    if (
+      tracker === transport.self &&
+      this.#transfer === undefined &&
+      !this.#failed.has(tracker) &&
+      !isComplete
+    )
+      return tracker
+    const origin = isKnown || isComplete ? {} : { origin: { ref, session, client, epoch } }
+    const request = { id: ref.id, receivedBytes, failed: [...this.#failed], ...origin }
+    try {
+      const { head } = await transport.call(tracker, reportBroadcast, request, {
+        timeoutMs: ANSWER_TIMEOUT_MS,
+      })
+      this.#tracker = head.state === 'tracked' ? tracker : undefined
+      if (head.state === 'destroyed') this.arriving.end(destroyed(ref.id))
+      if (head.state !== 'tracked') return undefined
+      this.#movedBytes = head.movedBytes
+      return asPeerId(head.source)
+    } catch (error) {
+      // A peer of 0.2.0 tracks nothing, and serves everybody itself.
+      if (hasCode(error, 'UNKNOWN_MESSAGE')) return tracker
+      log.debug({ broadcast: ref.id, error: toWire(error) }, 'the tracker of a broadcast does not answer')
+      return undefined
+    }
+  }
+
+  #readFrom(source: PeerId): void {
+    const { transport, log } = this.#ports
+    const { arriving } = this
+    this.#transfer?.stop.abort(new ShoalError('CANCELLED', { what: 'a replaced source of a broadcast' }))
+    this.#tried.add(source)
+    const stop = new AbortController()
+    const reading =
+      source === transport.self ? this.#readRequester(stop.signal) : this.#readPeer(source, stop.signal)
+    const done = reading.catch((error: unknown) => {
+      if (stop.signal.aborted || arriving.ended.aborted) return
+      if (hasCode(error, 'BROADCAST_DESTROYED')) return arriving.end(error)
+      this.#failed.add(source)
+      this.#transfer = undefined
+      log.debug(
+        { broadcast: arriving.ref.id, source, error: toWire(error) },
+        'a source of a broadcast failed',
+      )
+    })
+    this.#transfer = { source, stop, done }
+  }
+
+  async #readPeer(peer: PeerId, signal: AbortSignal): Promise<void> {
+    const { arriving } = this
+    const { id, pieceBytes } = arriving.ref
+    const waitMs = pieceBytes === undefined && peer === this.#requester.relay ? BROADCAST.arrivalWaitMs : 0
+    for (;;) {
+      const request = { id, chunk: arriving.nextPiece, waitMs, isQuestion: false }
+      const options = { signal, timeoutMs: waitMs + ANSWER_TIMEOUT_MS }
+      const { head, body } = await this.#ports.transport.call(peer, fetchBroadcast, request, options)
+      if (head.state === 'destroyed') throw destroyed(id)
+      if (head.state === 'unknown') throw this.#lost()
+      if (head.state === 'here') {
+        arriving.generation = Math.max(arriving.generation, head.generation)
+        return await arriving.fill(body, request.chunk)
+      }
+      await sleep(BROADCAST.againMs, { signal })
+      arriving.ended.throwIfAborted()
+    }
+  }
+
+  async #readRequester(signal: AbortSignal): Promise<void> {
+    const { arriving } = this
+    const { id, pieceBytes } = arriving.ref
+    if (pieceBytes === undefined) return await this.#watchPut()
+    const piece = arriving.nextPiece
+    const client = asPeerId(this.#requester.client)
+    const { head, body } = await this.#ports.transport.call(client, readBroadcast, { id, piece }, { signal })
+    arriving.generation = head.generation
+    await arriving.fill(body, piece)
+  }
+
+  /** A client of 0.2.0 uploads unasked. @throws when it does not */
+  async #watchPut(): Promise<never> {
+    const { arriving } = this
+    for (let before = -1; before < arriving.receivedBytes;) {
+      before = arriving.receivedBytes
+      await sleep(BROADCAST.arrivalWaitMs, { signal: arriving.ended })
+    }
+    throw this.#lost()
+  }
+
+  async #askForPut(): Promise<void> {
+    const { id } = this.arriving.ref
+    const reply = await this.#ports.deliver(this.#requester, wantBroadcast, { id }).catch(() => undefined)
+    if (reply?.state === 'destroyed') throw destroyed(id)
+    if (reply?.state === 'unknown') throw this.#lost()
+  }
+
+  /** The first of some living peers that says that it has the whole value. */
+  async #findHolder(): Promise<PeerId | undefined> {
+    const { transport } = this.#ports
+    const request = { id: this.arriving.ref.id, chunk: 0, waitMs: 0, isQuestion: true }
+    const options = { signal: this.arriving.ended, timeoutMs: QUESTION_TIMEOUT_MS }
+    const asked = this.#ports
+      .peers()
+      .filter(peer => peer !== transport.self && !this.#failed.has(peer))
+      .map(peer => ({ peer, order: Math.random() }))
+      .sort((a, b) => a.order - b.order)
+      .slice(0, BROADCAST.askedMax)
+      .map(async ({ peer }) => {
+        const { head } = await transport.call(peer, fetchBroadcast, request, options)
+        if (head.state === 'unknown') throw this.#lost()
+        return peer
+      })
+    return await Promise.any(asked).catch(() => undefined)
+  }
+
+  #lost(): ShoalError<'BROADCAST_LOST'> {
+    const { id, sizeBytes } = this.arriving.ref
+    return new ShoalError(
+      'BROADCAST_LOST',
+      { broadcast: id, tried: [...this.#tried] },
+      `broadcast ${id} (${sizeBytes} bytes) is unavailable: neither a peer nor the program that made it sends it`,
+    )
+  }
+}
+
+/** Longest wait for an answer that depends on nothing else. */
+const ANSWER_TIMEOUT_MS = 5_000
+/** Longest wait for a peer to say whether it has the broadcast. */
+const QUESTION_TIMEOUT_MS = 1_000
+/** Views of the requester that are kept; the oldest go first. */
+const REQUESTERS_MAX = 256

@@ -1,0 +1,133 @@
+import { invariant } from '../../base/index.ts'
+import { BROADCAST } from '../../rdd/index.ts'
+
+export interface ChainReport {
+  peer: string
+  receivedBytes: number
+  /** Sources that it could not read from. */
+  failed: readonly string[]
+}
+
+interface Member {
+  readonly peer: string
+  readonly joined: { atMs: number; receivedBytes: number }
+  heardMs: number
+  receivedBytes: number
+  /** What it was told last. */
+  source: Member | undefined
+  /** Reports in a row that found it slow. */
+  slowReports: number
+  /** The rate, in bytes per ms, of the last follower that was too slow behind this member. */
+  slowFollower: number | undefined
+}
+
+/**
+ * Decides who fetches a broadcast from whom. Peers form a chain behind the tracker in the order in which they ask, so each link
+ * carries the value once. A silent peer is taken out. A slow one becomes a leaf, which reads from the end of the chain and
+ * serves nobody.
+ */
+export class BroadcastChain {
+  readonly #tracker: string
+  readonly #sizeBytes: number
+  readonly #members = new Map<string, Member>()
+  /** The tracker first. Members that are not in it are leaves. */
+  #chain: Member[] = []
+  #movedBytes = 0
+
+  constructor(tracker: string, sizeBytes: number, receivedBytes: number, nowMs: number) {
+    this.#tracker = tracker
+    this.#sizeBytes = sizeBytes
+    this.#join(tracker, receivedBytes, nowMs)
+  }
+
+  /** Grows while any member receives bytes. */
+  get movedBytes(): number {
+    return this.#movedBytes
+  }
+
+  /** @returns the peer to read from; the tracker when there is no better one */
+  step({ peer, receivedBytes, failed }: ChainReport, nowMs: number): string {
+    this.#dropSilent(peer, nowMs)
+    const member = this.#members.get(peer) ?? this.#join(peer, receivedBytes, nowMs)
+    const gainedBytes = Math.max(0, receivedBytes - member.receivedBytes)
+    const elapsedMs = nowMs - member.heardMs
+    this.#movedBytes += gainedBytes
+    member.receivedBytes = receivedBytes
+    member.heardMs = nowMs
+    if (peer === this.#tracker || this.#sizeBytes <= BROADCAST.pieceBytesMin) return this.#tracker
+    if (elapsedMs >= BROADCAST.reportMs / 2) this.#judge(member, gainedBytes / elapsedMs)
+    const source = this.#sourceOf(member, failed)
+    if (source !== member.source) member.slowReports = 0
+    member.source = source
+    return source.peer
+  }
+
+  assertInvariants(): void {
+    invariant(this.#chain[0]?.peer === this.#tracker, 'the tracker leads the chain')
+    invariant(new Set(this.#chain).size === this.#chain.length, 'nobody is in the chain twice')
+    invariant(
+      this.#chain.every(member => this.#members.get(member.peer) === member),
+      'the chain consists of members',
+    )
+  }
+
+  #join(peer: string, receivedBytes: number, nowMs: number): Member {
+    const member: Member = {
+      peer,
+      joined: { atMs: nowMs, receivedBytes },
+      heardMs: nowMs,
+      receivedBytes,
+      source: undefined,
+      slowReports: 0,
+      slowFollower: undefined,
+    }
+    this.#members.set(peer, member)
+    this.#chain.push(member)
+    return member
+  }
+
+  #dropSilent(reporter: string, nowMs: number): void {
+    for (const member of this.#members.values()) {
+      const { peer, receivedBytes, heardMs } = member
+      if (peer === this.#tracker || peer === reporter || receivedBytes >= this.#sizeBytes) continue
+      if (nowMs - heardMs <= BROADCAST.silentMs) continue
+      this.#members.delete(peer)
+      this.#takeOut(member)
+    }
+  }
+
+  /** A slow hop is blamed on its receiver. When the next receiver does no better, it is the sender's uplink. */
+  #judge(member: Member, rate: number): void {
+    const { source } = member
+    if (source === undefined || !this.#chain.includes(member)) return
+    const isBehind = source.receivedBytes - member.receivedBytes > rate * BROADCAST.silentMs
+    const isSlow = isBehind && rate * BROADCAST.slowTimes < averageRate(source)
+    member.slowReports = isSlow ? member.slowReports + 1 : 0
+    if (member.slowReports < BROADCAST.slowReports) return
+    const before = source.slowFollower
+    if (before === undefined || rate > 2 * before || before > 2 * rate) {
+      source.slowFollower = rate
+      this.#takeOut(member)
+    } else if (source.peer !== this.#tracker) this.#takeOut(source)
+  }
+
+  #takeOut(member: Member): void {
+    this.#chain = this.#chain.filter(other => other !== member)
+    member.source = undefined
+  }
+
+  #sourceOf(member: Member, failed: readonly string[]): Member {
+    const place = this.#chain.indexOf(member)
+    const ahead = (place === -1 ? this.#chain : this.#chain.slice(0, place)).filter(
+      ({ peer }) => !failed.includes(peer),
+    )
+    // A leaf does not move to a newcomer, which has less than it.
+    if (place === -1 && member.source !== undefined && ahead.includes(member.source)) return member.source
+    return ahead.at(-1) ?? this.#chain[0]!
+  }
+}
+
+/** In bytes per ms. */
+function averageRate({ joined, heardMs, receivedBytes }: Member): number {
+  return (receivedBytes - joined.receivedBytes) / Math.max(1, heardMs - joined.atMs)
+}

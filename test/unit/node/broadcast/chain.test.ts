@@ -1,0 +1,90 @@
+import { expect, test } from 'vitest'
+import { BroadcastChain } from '../../../../src/node/broadcast/chain.machine.ts'
+import { BROADCAST } from '../../../../src/rdd/index.ts'
+
+const SIZE = 24e6
+/** Bytes per ms: 20 Mbit/s. */
+const RATE = 2_500
+const T = SIZE / RATE
+const TICK_MS = 10
+const PEERS = ['p1', 'p2', 'p3', 'p4', 'p5', 'p6', 'p7', 'p8', 'p9']
+
+interface Host {
+  up?: number
+  down?: number
+  startMs?: number
+  /** From then on it sends and says nothing. */
+  silentMs?: number
+}
+
+/** Runs a broadcast in virtual time. p1 is the tracker; the followers of a host share its uplink. */
+function spread(hosts: Record<string, Host> = {}): {
+  doneMs: Map<string, number>
+  sent: Map<string, number>
+} {
+  const chain = new BroadcastChain('p1', SIZE, 0, 0)
+  const have = new Map(PEERS.map(peer => [peer, 0]))
+  const sources = new Map<string, string>()
+  const doneMs = new Map<string, number>()
+  const sent = new Map<string, number>()
+  for (let nowMs = 0; nowMs < 30 * T; nowMs += TICK_MS) {
+    const isUp = (peer: string): boolean =>
+      nowMs >= (hosts[peer]?.startMs ?? 0) && nowMs < (hosts[peer]?.silentMs ?? Infinity)
+    const open = PEERS.filter(peer => isUp(peer) && !doneMs.has(peer))
+    const before = new Map(have)
+    for (const peer of open) {
+      const source = peer === 'p1' ? 'client' : sources.get(peer)
+      if (source !== undefined && isUp(source)) {
+        const sharers = Math.max(
+          1,
+          open.filter(other => other !== 'p1' && sources.get(other) === source).length,
+        )
+        const rate = Math.min((hosts[source]?.up ?? RATE) / sharers, hosts[peer]?.down ?? RATE)
+        const bytes = Math.max(0, Math.min(rate * TICK_MS, (before.get(source) ?? SIZE) - have.get(peer)!))
+        have.set(peer, have.get(peer)! + bytes)
+        sent.set(source, (sent.get(source) ?? 0) + bytes)
+      }
+      const receivedBytes = have.get(peer)!
+      if (receivedBytes >= SIZE) doneMs.set(peer, nowMs)
+      else if (nowMs % BROADCAST.reportMs !== 0) continue
+      sources.set(peer, chain.step({ peer, receivedBytes, failed: [] }, nowMs))
+      chain.assertInvariants()
+    }
+  }
+  return { doneMs, sent }
+}
+
+function lastMs(doneMs: ReadonlyMap<string, number>, ...except: string[]): number {
+  return Math.max(...PEERS.filter(peer => !except.includes(peer)).map(peer => doneMs.get(peer) ?? Infinity))
+}
+
+test('on equal links every peer sends the value once at most, also to those that come late', () => {
+  const { doneMs, sent } = spread({ p8: { startMs: 5_000 }, p9: { startMs: 20_000 } })
+  expect(lastMs(doneMs, 'p8', 'p9')).toBeLessThan(1.05 * T)
+  expect(doneMs.get('p9')).toBeLessThan(20_000 + 1.05 * T)
+  expect(Math.max(...sent.values())).toBe(SIZE)
+})
+
+test.each([
+  ['a slow peer', { p3: { up: RATE / 10, down: RATE / 10 } }, ['p3']],
+  ['a slow first follower', { p2: { down: RATE / 10 } }, ['p2']],
+  ['a slow uplink', { p3: { up: RATE / 10 } }, ['p3', 'p4']],
+  ['a peer that falls silent', { p3: { silentMs: 2_000 } }, ['p3']],
+])('%s does not hold up those behind it', (_, hosts, affected) => {
+  const { doneMs } = spread(hosts)
+  expect(lastMs(doneMs, ...affected)).toBeLessThan(1.6 * T)
+  if (!('p3' in hosts && 'silentMs' in hosts.p3)) expect(lastMs(doneMs)).toBeLessThan(11 * T)
+})
+
+test('a tracker that has its client on the same host does not end up serving everybody', () => {
+  const { doneMs, sent } = spread({ client: { up: 100 * RATE }, p1: { down: 100 * RATE } })
+  expect(lastMs(doneMs)).toBeLessThan(1.2 * T)
+  expect(sent.get('p1')).toBeLessThan(1.2 * SIZE)
+})
+
+test('a peer is told the nearest source that it has not failed to read from', () => {
+  const chain = new BroadcastChain('p1', SIZE, 0, 0)
+  const ask = (peer: string, ...failed: string[]): string => chain.step({ peer, receivedBytes: 0, failed }, 0)
+  expect([ask('p2'), ask('p3'), ask('p4')]).toEqual(['p1', 'p2', 'p3'])
+  expect([ask('p4', 'p3'), ask('p4', 'p3', 'p2', 'p1')]).toEqual(['p2', 'p1'])
+})
