@@ -17,7 +17,7 @@ interface Entry extends StoredBroadcast {
 }
 
 /**
- * Stores the broadcasts of this peer, each once: in shared memory up to a budget, the least recently used ones beyond
+ * Stores the broadcasts of this peer and the pieces of `parallelize` rows, each once: in memory up to a budget, the least recently used ones beyond
  * it in files. They go when their requester says so, or with its session. Nothing outlives the process.
  */
 export class BroadcastStore {
@@ -129,11 +129,11 @@ export class BroadcastStore {
     this.#wake(id)
   }
 
-  /** Drops the broadcasts of a session. @returns their ids */
-  async dropSession(session: string): Promise<string[]> {
+  /** @returns the ids of what it dropped */
+  async drop(matches: (stored: StoredBroadcast) => boolean): Promise<string[]> {
     const dropped: string[] = []
     for (const [id, entry] of this.#entries) {
-      if (entry.session !== session) continue
+      if (!matches(entry)) continue
       dropped.push(id)
       await this.#remove(id, entry)
     }

@@ -1,11 +1,12 @@
 import type { z } from 'zod'
 import { hasCode, ShoalError, systemClock, toWire, type PeerId } from '../../base/index.ts'
-import { destroyed, pieceCount, type BroadcastRef, type Requester } from '../../rdd/index.ts'
+import { destroyed, isProgramBlock, pieceCount, type BroadcastRef, type Requester } from '../../rdd/index.ts'
 import { ArrivingBroadcast } from './arriving-broadcast.ts'
 import { BroadcastFetch, type BroadcastFetchPorts } from './broadcast-fetch.ts'
 import { BroadcastStore } from './broadcast-store.ts'
 import { BroadcastChain } from './chain.machine.ts'
 import { fetchBroadcast, putBroadcast, reportBroadcast } from './messages.ts'
+import { RowFetcher, type RowFetcherPorts } from './row-fetcher.ts'
 
 export interface SharedBroadcast {
   id: string
@@ -13,7 +14,7 @@ export interface SharedBroadcast {
   bytes: Uint8Array
 }
 
-export interface BroadcastsOptions extends BroadcastFetchPorts {
+export interface BroadcastsOptions extends BroadcastFetchPorts, RowFetcherPorts {
   /** Folder for broadcasts that do not fit into memory. Its owner empties it at start and end. */
   directory: string
   /** Bytes of broadcasts in memory. Beyond it the least recently used ones are in files. */
@@ -34,6 +35,7 @@ interface Fetching {
  */
 export class Broadcasts {
   readonly store: BroadcastStore
+  readonly rows: RowFetcher
   readonly #options: BroadcastsOptions
   readonly #fetching = new Map<string, Fetching>()
   readonly #chains = new Map<string, BroadcastChain>()
@@ -42,10 +44,12 @@ export class Broadcasts {
     this.#options = options
     const { directory, memoryBytesMax, transport } = options
     this.store = new BroadcastStore({ directory, memoryBytesMax, peer: transport.self })
+    this.rows = new RowFetcher(options, this.store)
   }
 
   start(): void {
     const { transport, signal } = this.#options
+    this.rows.start()
     transport.handle(reportBroadcast, ({ from, head }) => this.#track(from, head))
     transport.handle(fetchBroadcast, async ({ head, signal: gone }) => {
       const { id, chunk, waitMs, isQuestion } = head
@@ -93,7 +97,9 @@ export class Broadcasts {
     )
   }
 
+  /** @param id of a broadcast, or of the rows of a `parallelize` */
   async forget(id: string, generation: number, isDestroyed: boolean): Promise<void> {
+    if (isProgramBlock(id)) return void (await this.store.drop(({ ref }) => ref.id.startsWith(`${id}/`)))
     this.#chains.delete(id)
     if (isDestroyed) this.#arriving(id)?.end(destroyed(id))
     await this.store.forget(id, generation, isDestroyed)
@@ -102,13 +108,15 @@ export class Broadcasts {
   /** Drops the broadcasts of a session. @returns their ids */
   async dropSession(session: string): Promise<string[]> {
     this.#giveUp(arriving => arriving.session === session)
-    const dropped = await this.store.dropSession(session)
+    this.rows.stop(session)
+    const dropped = await this.store.drop(stored => stored.session === session)
     for (const id of dropped) this.#chains.delete(id)
     return dropped
   }
 
   async close(): Promise<void> {
     this.#giveUp(() => true)
+    this.rows.stop()
     await this.store.close()
   }
 

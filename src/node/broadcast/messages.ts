@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { message } from '../../base/index.ts'
-import { BROADCAST, broadcastRef } from '../../rdd/client.ts'
+import { message, ShoalError } from '../../base/index.ts'
+import { BROADCAST, broadcastRef, ROWS } from '../../rdd/client.ts'
 
 /** How a broadcast gets from its requester to the attached peer, which is its tracker, and from there to all others. */
 
@@ -74,3 +74,33 @@ export const wantBroadcast = message({
   request: z.object({ id: z.string() }),
   reply: z.object({ state: z.enum(['coming', 'destroyed', 'unknown']) }),
 })
+
+/** The rows of `parallelize` take the same way, but each partition goes to one peer only. */
+
+const rowPieces = z.array(z.object({ blockId: z.string(), piece: count })).max(ROWS.requestPiecesMax)
+
+/** The pieces follow as the body, one after the other. */
+const rowHashes = z.object({ hashes: z.array(z.custom<Uint8Array>(hash => hash instanceof Uint8Array)) })
+
+/** Peer → the peer that `client` is attached to, which passes the pieces through; without `client`, → a peer that has them. */
+export const fetchRows = message({
+  name: 'node.rows.fetch',
+  from: 'peers',
+  request: z.object({ pieces: rowPieces, client: z.string().exactOptional() }),
+  reply: rowHashes,
+})
+
+/** Attached peer → requester. `reader` is the peer that will have the pieces. */
+export const readRows = message({
+  name: 'node.rows.read',
+  from: 'peers',
+  bodyClass: 'ingress',
+  request: z.object({ pieces: rowPieces, reader: z.string() }),
+  reply: rowHashes,
+})
+
+export type RowPiece = z.infer<typeof rowPieces>[number]
+
+export function rowsGone(blockId: string): ShoalError<'NOT_FOUND'> {
+  return new ShoalError('NOT_FOUND', { path: blockId }, `the rows ${blockId} are not here`)
+}

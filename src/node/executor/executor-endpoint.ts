@@ -23,7 +23,6 @@ import {
   runTasks,
   type Inventory,
 } from '../../rdd/index.ts'
-import type { Broadcasts } from '../broadcast/index.ts'
 import { MESH_VERSION } from '../log/mesh-version.machine.ts'
 import type { BundleCache } from '../packages/bundle-cache.ts'
 import { installedNeeds } from './executor-jobs.ts'
@@ -36,7 +35,6 @@ import type { WorkerParts } from './worker-setup.ts'
 
 interface ExecutorEndpointParts extends WorkerParts {
   attempts: TaskAttempts
-  broadcasts: Broadcasts
   bundles: BundleCache
   pool: WorkerPool
   results: ResultSender

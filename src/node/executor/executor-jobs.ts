@@ -64,6 +64,14 @@ export class ExecutorJobs {
     return [...this.#jobs].flatMap(([jobId, job]) => (job.session === session ? [jobId] : []))
   }
 
+  /** The latest place of a session's requester that any of its jobs knows. */
+  requesterOf(session: string): Requester | undefined {
+    let latest: Requester | undefined
+    for (const job of this.#jobs.values())
+      if (job.session === session && job.requester.epoch > (latest?.epoch ?? -1)) latest = job.requester
+    return latest
+  }
+
   /**
    * The job that tasks come of; its plan may still be on its way from who sent them.
    * @throws PACKAGE_MISSING before anything of the job runs

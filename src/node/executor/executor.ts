@@ -87,6 +87,7 @@ export class Executor {
       transport,
       deliver,
       peers: () => ports.peers(),
+      requesterOf: session => jobs.requesterOf(session),
       directory: options.outputDirectory,
       memoryBytesMax: options.broadcastBytes,
       signal,
@@ -112,7 +113,7 @@ export class Executor {
       log,
     })
 
-    const workerParts = { cached, jobs, output, packages, parts, shuffles }
+    const workerParts = { broadcasts, cached, jobs, output, packages, parts, shuffles }
     const hosts = setUpWorkers(ports, options, workerParts)
     const pool = (this.#pool = new WorkerPool({
       workers,
@@ -133,7 +134,7 @@ export class Executor {
       log,
     })
     this.#attempts = attempts
-    const endpointParts = { ...workerParts, attempts, broadcasts, bundles, pool, results, store, onTaken }
+    const endpointParts = { ...workerParts, attempts, bundles, pool, results, store, onTaken }
     this.#endpoint = new ExecutorEndpoint(transport, endpointParts)
   }
 

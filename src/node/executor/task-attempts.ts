@@ -68,6 +68,7 @@ export class TaskAttempts {
     const tasks = head.tasks.filter(({ id }) => !this.#active.has(keyOf(jobId, id)))
     for (const { id } of tasks)
       this.#active.set(keyOf(jobId, id), { jobId, id, started: false, cancelled: false })
+    this.#parts.broadcasts.rows.readAhead(tasks)
     let plan: Uint8Array
     job.planListeners.add(onProgress)
     try {

@@ -1,4 +1,5 @@
-import type { Packages } from '../../rdd/index.ts'
+import { isProgramBlock, type Packages } from '../../rdd/index.ts'
+import type { Broadcasts } from '../broadcast/index.ts'
 import { PEER } from '../config.ts'
 import type { CacheManager } from './cache/cache-manager.ts'
 import type { ExecutorJobs } from './executor-jobs.ts'
@@ -17,6 +18,7 @@ const STRAY_NOTE = 'unhandled error after its task had finished:'
 const STRAY_LINES_MAX = 10
 
 export interface WorkerParts {
+  broadcasts: Broadcasts
   cached: CacheManager
   jobs: ExecutorJobs
   output: TaskOutputSender
@@ -53,12 +55,14 @@ export function setUpWorkers(ports: ExecutorPorts, options: ExecutorOptions, par
 
 function workerServices(
   ports: ExecutorPorts,
-  { cached, jobs, output, parts, shuffles }: WorkerParts,
+  { broadcasts, cached, jobs, output, parts, shuffles }: WorkerParts,
 ): WorkerServices {
   const { cache } = cached
   return {
     readBlock: (blockId, start, end, holders, signal, onRemote) =>
-      ports.readBlock(blockId, { start, end, onRemote }, holders, signal),
+      isProgramBlock(blockId)
+        ? broadcasts.rows.read(blockId, holders, signal)
+        : ports.readBlock(blockId, { start, end, onRemote }, holders, signal),
     fetchBuckets: (locations, reduce, signal) => shuffles.fetch(locations, reduce, signal),
     keptRoom: (task, place, key, bytes) => cache.room(task, place, key, bytes),
     keepPartition: (task, content) => {

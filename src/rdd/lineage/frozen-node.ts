@@ -2,7 +2,7 @@ import { createHash, randomUUID } from 'node:crypto'
 import { pack } from '../../base/wire.ts'
 import type { ClosureLinks, JobModules, PackageNeed, SharedHandle } from '../closure/index.ts'
 import { isClosureRef } from '../plan/plan-graph.ts'
-import type { ClosureRef, PlanNode } from '../plan/plan.ts'
+import type { ClosureRef, PlanNode, Slice } from '../plan/plan.ts'
 import type { StorageLevel } from '../plan/storage-level.ts'
 
 /**
@@ -110,7 +110,7 @@ export function frozenNode(
   const runsUserCode = parents.some(parent => parent.runsUserCode) || hasUserCode(draft)
   // Equal text does not mean equal data: a function may read a clock or a file, or draw random numbers.
   const identity = runsUserCode ? (marks.id ??= randomUUID()) : null
-  const content = draft.op === 'parallelize' ? { ...draft, slices: draft.slices.map(sha256) } : draft
+  const content = draft.op === 'parallelize' ? { ...draft, slices: draft.slices.map(sliceHash) } : draft
   fingerprint ??= sha256(contentBytes([content, parents.map(parent => parent.fingerprint), identity])).slice(
     0,
     FINGERPRINT_DIGITS,
@@ -135,6 +135,16 @@ function hasUserCode(part: unknown): boolean {
   if (typeof part !== 'object' || part === null || ArrayBuffer.isView(part)) return false
   const isPipe = 'kind' in part && part.kind === 'builtin' && 'name' in part && part.name === 'pipe'
   return isPipe || isClosureRef(part) || Object.values(part).some(hasUserCode)
+}
+
+/** Each action freezes its lineage again, and rows may be many. */
+const sliceHashes = new WeakMap<Uint8Array, string>()
+
+function sliceHash(slice: Slice): unknown {
+  if (!(slice instanceof Uint8Array)) return slice
+  const hash = sliceHashes.get(slice) ?? sha256(slice)
+  sliceHashes.set(slice, hash)
+  return hash
 }
 
 function sha256(bytes: Uint8Array): string {

@@ -29,6 +29,22 @@ export const BROADCAST = {
   destroyedMax: 10_000,
 } as const
 
+/** The rows of `parallelize` that are too many for a plan. */
+export const ROWS = {
+  /** A partition is fetched, verified and stored in pieces of this size… */
+  pieceBytes: 1024 * 1024,
+  /** …so many at a time for each task. */
+  piecesAtOnce: 3,
+  /** Of tasks that are launched together, partitions up to this total are fetched before a worker asks… */
+  readAheadBytes: 256 * 1024,
+  /** …and at most so many. */
+  requestPiecesMax: 256,
+  /** A detached job stores its rows in files of this size. Each renews the time that the leader waits for the job. */
+  fileBytes: 16 * 1024 * 1024,
+  /** The blocks of those files: small, so that many peers can read locally. */
+  blockBytes: 4 * 1024 * 1024,
+} as const
+
 export const TASK_OUTPUT = {
   /** Lines that an attempt may print at once… */
   taskBurst: 200,

@@ -1,6 +1,6 @@
 import { hasCode, ShoalError, type PeerId } from '../../../base/index.ts'
 import type { FilePart } from '../worker/file-part.ts'
-import { wholeBatches } from '../worker/whole-batches.ts'
+import { wholeBatches } from '../../../rdd/worker.ts'
 
 /**
  * Buckets of one reduce partition on the wire: `[u32 map][u32 length][bytes]` each, in ascending map order, little

@@ -13,7 +13,7 @@ import {
 import { inChunks } from './chunks.ts'
 import type { OutputStore, StoredBucket } from './output-store.ts'
 import { compress, decompress } from './compression.ts'
-import { wholeBatches } from '../worker/whole-batches.ts'
+import { wholeBatches } from '../../../rdd/worker.ts'
 
 const NOTHING = new Uint8Array()
 /** What is smaller than a few packets is not compressed. */

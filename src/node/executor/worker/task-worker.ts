@@ -9,6 +9,7 @@ import {
   decodeValue,
   destroyed,
   failedOutcome,
+  isProgramBlock,
   TaskRunner,
   usePackagesOf,
   type KeptKey,
@@ -225,7 +226,7 @@ async function* readBlock(
 ): AsyncGenerator<Uint8Array> {
   let at = start
   let elsewhere = holders
-  if (holders.includes(settings.self)) {
+  if (holders.includes(settings.self) && !isProgramBlock(blockId)) {
     try {
       const path = blockPath(blockId)
       for (const chunk of readBlockFile(path, { start, end, block: blockId, peer: settings.self })) {

@@ -10,6 +10,7 @@ import {
   encodePlan,
   isResumable,
   JOBS,
+  oversizedNodes,
   partName,
   partsDirectory,
   readsStoredResult,
@@ -38,6 +39,7 @@ import { encryptVariables } from '../encrypted-variables.ts'
 import type { ProgramEnvironment } from '../requester/program-environment.ts'
 import { VersionGate } from '../version-gate.ts'
 import { changedInput } from './changed-inputs.ts'
+import { withStoredRows } from './stored-rows.ts'
 
 type Standing = Awaited<ReturnType<DetachedClient['standing']>>
 
@@ -86,7 +88,13 @@ export class DetachedClient implements Detacher {
         options,
       )
     const nodes: PlanNode[] = []
-    for (const node of plan.nodes) nodes.push(await this.#withOwnFiles(node, jobId, nodes.length, options))
+    const oversized = oversizedNodes(plan)
+    for (const [id, node] of plan.nodes.entries())
+      nodes.push(
+        node.op === 'parallelize' && oversized.includes(node)
+          ? await withStoredRows(node, `${detachedDirectory(jobId)}/rows-${id}`, this.#files, options)
+          : await this.#withOwnFiles(node, jobId, id, options),
+      )
     const bytes = encodePlan({ ...plan, nodes, runtimeEnv })
     const planHash = createHash('sha256').update(bytes).digest('hex')
     await this.#files.mkdir(partsDirectory({ jobId }), { parents: true, signal })

@@ -1,4 +1,11 @@
-import { partitionInputs, planStages, runOnceStages, type JobSpec, type Plan } from '../../../rdd/index.ts'
+import {
+  partitionInputs,
+  planStages,
+  runOnceStages,
+  SliceInputs,
+  type JobSpec,
+  type Plan,
+} from '../../../rdd/index.ts'
 import type { CacheTracker } from './cache-tracker.ts'
 
 export type JobIdentity = Pick<JobSpec, 'jobId' | 'name' | 'session' | 'requester' | 'accepted'>
@@ -13,6 +20,7 @@ export interface InputPlaces {
 export function jobSpec(submission: JobIdentity, plan: Plan, places: InputPlaces): JobSpec {
   const { jobId, name, session, requester, accepted } = submission
   const stages = planStages(plan)
+  const slices = new SliceInputs(plan)
   const shuffles: JobSpec['shuffles'] = {}
   const preferred: JobSpec['preferred'] = {}
   const keptAt: JobSpec['keptAt'] = {}
@@ -31,8 +39,8 @@ export function jobSpec(submission: JobIdentity, plan: Plan, places: InputPlaces
       const best = inputs.cached.flatMap(key => places.cache.peers(key.fingerprint, key.partition))
       if (best.length > 0) keptHere[partition] = [...best]
       if (inputs.planned !== undefined) (plannedAt[stage.id] ??= {})[partition] = [inputs.planned]
-      for (const blockId of inputs.blocks) {
-        const peers = places.holdersOf(blockId)
+      for (const blockId of inputs.blocks.concat(slices.blocksOf(stage.root, partition))) {
+        const peers = slices.holdersOf(blockId) ?? places.holdersOf(blockId)
         ;(holdersHere[partition] ??= {})[blockId] = peers
         best.push(...peers)
       }

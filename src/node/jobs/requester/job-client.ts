@@ -167,7 +167,8 @@ export class JobClient implements JobRunner {
 
   async *run(plan: Plan, options: RunOptions): AsyncGenerator<PartialResult> {
     const runtimeEnv = this.#environment && (await this.#environment.of(plan, this.session, options))
-    const bytes = encodePlan({ ...plan, ...(runtimeEnv && { runtimeEnv }) })
+    using offered = this.#shared.rows.offer(plan)
+    const bytes = encodePlan({ ...offered.plan, ...(runtimeEnv && { runtimeEnv }) })
     const last = plan.nodes.at(-1)!
     const partitions = plan.only ?? Array.from({ length: last.partitions }, (_, partition) => partition)
     const job: OpenJob = {

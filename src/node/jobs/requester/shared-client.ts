@@ -8,8 +8,9 @@ import {
   type BroadcastRef,
   type SharedAtRequester,
 } from '../../../rdd/client.ts'
-import { readBroadcast } from '../../broadcast/messages.ts'
+import { readBroadcast, readRows } from '../../broadcast/messages.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
+import { ProgramRows } from './program-rows.ts'
 
 interface Pieces {
   bytes: Uint8Array
@@ -20,10 +21,11 @@ interface Pieces {
 const ASSEMBLED_MAX = 64
 
 /**
- * The requester's side of shared variables. It serves broadcasts to the peer that it is attached to, and
+ * The requester's side of shared variables. It serves broadcasts and large rows to the peer that it is attached to, and
  * counts what map tasks added to accumulators.
  */
 export class SharedClient {
+  readonly rows: ProgramRows
   readonly #access: MeshAccess
   readonly #session: string
   readonly #log: Logger
@@ -36,6 +38,7 @@ export class SharedClient {
     this.#access = access
     this.#session = session
     this.#log = log
+    this.rows = new ProgramRows(session, rowsId => this.#drop(rowsId, 0, false))
   }
 
   share(variables: SharedAtRequester): void {
@@ -43,13 +46,14 @@ export class SharedClient {
   }
 
   start(): void {
-    this.#access.handle(readBroadcast, ({ head: { id, piece } }) => {
+    this.#access.handle(readBroadcast, async ({ head: { id, piece } }) => {
       const source = this.#variables?.broadcast(id)
       if (source === undefined || source === 'destroyed') throw destroyed(id)
       this.#sent.add(id)
       const { ref, generation, bytes } = source
       return { head: { generation }, body: bodyOf(bytes.subarray(pieceRange(ref, piece)[0])) }
     })
+    this.#access.handle(readRows, async ({ head }) => this.rows.read(head.pieces, head.reader))
     this.#access.handle(accumulatorUpdates, ({ head }) => {
       // The update may belong to any job of this session, as map outputs outlive their job.
       if (!head.jobId.startsWith(`${this.#session}/`)) return {}
@@ -62,10 +66,17 @@ export class SharedClient {
   drop({ id }: BroadcastRef, generation: number, isDestroyed: boolean): void {
     if (!this.#sent.has(id)) return
     if (isDestroyed) this.#sent.delete(id)
+    this.#drop(id, generation, isDestroyed)
+  }
+
+  #drop(id: string, generation: number, isDestroyed: boolean): void {
     this.#access
       .callLeader(dropBroadcast, { id, generation, destroyed: isDestroyed })
       .catch((error: unknown) => {
-        this.#log.debug({ error: toWire(error) }, 'replicas of a broadcast stay until their session ends')
+        this.#log.debug(
+          { error: toWire(error) },
+          'copies of a broadcast or of rows stay until their session ends',
+        )
       })
   }
 

@@ -237,7 +237,7 @@ describe('the store', () => {
     const [first] = stored
     expect(await store.bytes(first!.ref.id)).toBeUndefined()
     expect(store.state(first!.ref.id)).toBeUndefined()
-    await store.dropSession(SESSION)
+    await store.drop(() => true)
     expect(readdirSync(directory)).toEqual([])
     expect(store.memoryBytes).toBe(0)
   })

@@ -5,7 +5,7 @@ import type { MeshAccess } from '../../../../src/node/access/mesh-access.ts'
 import { Broadcasts } from '../../../../src/node/broadcast/index.ts'
 import { reportBroadcast } from '../../../../src/node/broadcast/messages.ts'
 import { SharedClient } from '../../../../src/node/jobs/requester/shared-client.ts'
-import type { BroadcastRef, Requester } from '../../../../src/rdd/index.ts'
+import { dropBroadcast, type BroadcastRef, type Requester } from '../../../../src/rdd/index.ts'
 import { SharedVariables } from '../../../../src/rdd/shared/shared-variables.ts'
 import { MemoryNetwork } from '../../../support/memory-transport.ts'
 
@@ -39,7 +39,12 @@ export class TestMesh {
     const unused = (): Promise<never> => Promise.reject(new Error('not part of this mesh'))
     const access: MeshAccess = {
       requester: () => this.#requester,
-      callLeader: unused,
+      // The leader's part: it passes drops on to all peers.
+      callLeader: async (type, head) => {
+        const { id, generation, destroyed } = dropBroadcast.request.parse(head)
+        for (const { broadcasts } of this.#peers.values()) await broadcasts.forget(id, generation, destroyed)
+        return type.reply.parse({})
+      },
       callPeer: unused,
       callAttached: unused,
       handle: (type, handler) => this.client.handle(type, handler),
@@ -98,6 +103,7 @@ export class TestMesh {
       transport,
       deliver: async (to, type, head) => (await call(asPeerId(to.client), type, head)).head,
       peers: () => Array.from(this.#peers.keys(), asPeerId),
+      requesterOf: () => this.#requester,
       directory,
       memoryBytesMax,
       signal: this.#closing.signal,

@@ -1,8 +1,8 @@
-import { wholeBatchBytes } from '../../../rdd/worker.ts'
+import { wholeBatchBytes } from './row-decoder.ts'
 
 /**
- * Bytes of a bucket in any chunking, as pieces that are whole batches, so that a reader needs no more memory than its
- * largest batch. A bucket that ends inside a batch ends with a piece that does not decode.
+ * Encoded rows in any chunking, as pieces that are whole batches, so that a reader needs no more memory than its
+ * largest batch. Bytes that end inside a batch end with a piece that does not decode.
  */
 export async function* wholeBatches(
   chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,

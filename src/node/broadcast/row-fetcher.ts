@@ -1,0 +1,250 @@
+import {
+  asPeerId,
+  raceAbort,
+  ShoalError,
+  sleep,
+  systemClock,
+  toWire,
+  type Logger,
+  type PeerId,
+  type Transport,
+} from '../../base/index.ts'
+import {
+  BROADCAST,
+  isPieceGood,
+  isProgramBlock,
+  KEPT_BLOCK,
+  parseProgramBlock,
+  ROWS,
+  type Requester,
+} from '../../rdd/index.ts'
+import type { BroadcastStore } from './broadcast-store.ts'
+import { fetchRows, readRows, rowsGone, type RowPiece } from './messages.ts'
+
+export interface RowFetcherPorts {
+  transport: Transport
+  /** The living peers, this one included. */
+  peers(): readonly PeerId[]
+  /** Where the requester of a session is; undefined when no job of it runs here. */
+  requesterOf(session: string): Requester | undefined
+  log: Logger
+}
+
+/** A request for pieces of one session. */
+interface Request {
+  session: string
+  stop: AbortController
+}
+
+/**
+ * Gives tasks the rows of `parallelize` that are outside their plan: from the store, from a peer that an earlier job sent them
+ * to, or from the program. Each piece is an entry of the broadcast store, so later jobs find it there.
+ */
+export class RowFetcher {
+  readonly #ports: RowFetcherPorts
+  readonly #store: BroadcastStore
+  /** By the id of the piece. */
+  readonly #arriving = new Map<string, Promise<Uint8Array>>()
+  readonly #requests = new Set<Request>()
+
+  constructor(ports: RowFetcherPorts, store: BroadcastStore) {
+    this.#ports = ports
+    this.#store = store
+  }
+
+  start(): void {
+    const { transport } = this.#ports
+    transport.handle(fetchRows, async ({ from, head: { pieces, client }, signal }) => {
+      if (client !== undefined)
+        return await transport.call(asPeerId(client), readRows, { pieces, reader: from }, { signal })
+      const hashes = pieces.map(piece => {
+        const stored = this.#store.stored(idOf(piece))
+        if (stored === undefined) throw rowsGone(piece.blockId)
+        return stored.ref.chunks
+      })
+      return { head: { hashes }, body: this.#serve(pieces) }
+    })
+  }
+
+  /** The verified bytes of a block. @throws UNREACHABLE when nobody sends them, the signal's reason */
+  async *read(blockId: string, holders: readonly string[], signal: AbortSignal): AsyncGenerator<Uint8Array> {
+    const count = Math.ceil(parseProgramBlock(blockId).sizeBytes / ROWS.pieceBytes)
+    const untried = new Set(this.#holder(holders))
+    const ahead: Promise<Uint8Array>[] = []
+    for (let next = 0; next < count || ahead.length > 0;) {
+      while (next < count && ahead.length < ROWS.piecesAtOnce) {
+        const piece = this.#piece({ blockId, piece: next++ }, untried, signal)
+        // The task may end before it reads so far.
+        piece.catch(() => {})
+        ahead.push(piece)
+      }
+      yield await ahead.shift()!
+    }
+  }
+
+  /** Fetches the small partitions of tasks that were just launched in one request, which saves each task a round trip. */
+  readAhead(tasks: readonly { holders: Readonly<Record<string, string[]>> }[]): void {
+    const wanted = new Map<string, { piece: RowPiece; holder: PeerId | undefined }>()
+    let leftBytes: number = ROWS.readAheadBytes
+    for (const { holders } of tasks) {
+      const blockIds = Object.keys(holders)
+      // A task that finds its partition cached reads no rows.
+      if (blockIds.some(id => id.startsWith(KEPT_BLOCK))) continue
+      for (const blockId of blockIds.filter(isProgramBlock)) {
+        const piece = { blockId, piece: 0 }
+        const id = idOf(piece)
+        if (wanted.has(id) || this.#arriving.has(id) || this.#store.state(id) === 'here') continue
+        leftBytes -= parseProgramBlock(blockId).sizeBytes
+        if (leftBytes >= 0 && wanted.size < ROWS.requestPiecesMax)
+          wanted.set(id, { piece, holder: this.#holder(holders[blockId] ?? [])[0] })
+      }
+    }
+    for (const [holder, group] of Map.groupBy(wanted.values(), each => each.holder))
+      this.#request(
+        group.map(({ piece }) => piece),
+        holder,
+      )
+  }
+
+  /** Ends the requests of a session, or of all. */
+  stop(session?: string): void {
+    for (const request of this.#requests)
+      if (session === undefined || request.session === session)
+        request.stop.abort(new ShoalError('CANCELLED', { what: `the rows of session ${request.session}` }))
+  }
+
+  /** The first other peer that lives, if there is one. */
+  #holder(holders: readonly string[]): PeerId[] {
+    const { transport } = this.#ports
+    if (holders.length === 0) return []
+    return this.#ports.peers().filter(peer => peer !== transport.self && holders.includes(peer))
+  }
+
+  async #piece(piece: RowPiece, holders: Set<PeerId>, signal: AbortSignal): Promise<Uint8Array> {
+    const id = idOf(piece)
+    for (let failedMs: number | undefined; ;) {
+      const stored = await this.#store.piece(id, 0)
+      if (stored !== undefined) return stored
+      signal.throwIfAborted()
+      const [holder] = holders
+      if (!this.#arriving.has(id)) {
+        // It may have arrived just now.
+        if (this.#store.state(id) === 'here') continue
+        this.#request([piece], holder)
+      }
+      try {
+        return await raceAbort(this.#arriving.get(id)!, signal)
+      } catch (error) {
+        failedMs ??= systemClock.nowMs()
+        if (systemClock.nowMs() - failedMs > BROADCAST.patienceMs) throw unreachable(error)
+        if (holder === undefined) await sleep(BROADCAST.againMs, { signal })
+        else holders.delete(holder)
+      }
+    }
+  }
+
+  /** Asks a holder, or else the requester. */
+  #request(pieces: readonly RowPiece[], holder: PeerId | undefined): void {
+    const { session } = parseProgramBlock(pieces[0]!.blockId)
+    const request = { session, stop: new AbortController() }
+    const received = this.#receive(pieces, holder, request)
+    this.#requests.add(request)
+    for (const [i, piece] of pieces.entries()) {
+      const arriving = received.then(all => all[i]!)
+      arriving.catch(() => {})
+      this.#arriving.set(idOf(piece), arriving)
+    }
+  }
+
+  async #receive(
+    pieces: readonly RowPiece[],
+    holder: PeerId | undefined,
+    request: Request,
+  ): Promise<Uint8Array[]> {
+    const { session } = request
+    const { signal } = request.stop
+    try {
+      const { head, body } = await this.#call([...pieces], holder, request)
+      const all = await cut(body, pieces.map(sizeOf))
+      for (const [i, bytes] of all.entries()) {
+        const chunks = new Uint8Array(head.hashes[i] ?? [])
+        const ref = { id: idOf(pieces[i]!), sizeBytes: bytes.byteLength, chunks, pieceBytes: ROWS.pieceBytes }
+        if (!isPieceGood(ref, 0, [bytes])) throw wrong('rows that differ from their checksum')
+        signal.throwIfAborted()
+        // With a full disk the task still gets the piece, and a later one fetches it again.
+        await this.#store
+          .keep({ ref, session, generation: 0 }, bytes)
+          .catch(() => this.#store.forget(ref.id, 0, false))
+      }
+      return all
+    } catch (error) {
+      this.#ports.log.debug(
+        { session, holder, error: toWire(error) },
+        'rows of parallelize could not be fetched',
+      )
+      throw error
+    } finally {
+      this.#requests.delete(request)
+      for (const piece of pieces) this.#arriving.delete(idOf(piece))
+    }
+  }
+
+  async #call(
+    pieces: RowPiece[],
+    holder: PeerId | undefined,
+    { session, stop: { signal } }: Request,
+  ): Promise<{ head: { hashes: Uint8Array[] }; body: AsyncIterable<Uint8Array> }> {
+    const { transport } = this.#ports
+    if (holder !== undefined) return await transport.call(holder, fetchRows, { pieces }, { signal })
+    const requester = this.#ports.requesterOf(session)
+    if (requester === undefined) throw new ShoalError('CANCELLED', { what: `the jobs of session ${session}` })
+    const { client, relay } = requester
+    return relay === transport.self
+      ? await transport.call(asPeerId(client), readRows, { pieces, reader: relay }, { signal })
+      : await transport.call(asPeerId(relay), fetchRows, { pieces, client }, { signal })
+  }
+
+  async *#serve(pieces: readonly RowPiece[]): AsyncGenerator<Uint8Array, void, undefined> {
+    for (const piece of pieces) {
+      const bytes = await this.#store.piece(idOf(piece), 0)
+      if (bytes === undefined) throw rowsGone(piece.blockId)
+      yield bytes
+    }
+  }
+}
+
+function idOf({ blockId, piece }: RowPiece): string {
+  return `${blockId}/${piece}`
+}
+
+function sizeOf({ blockId, piece }: RowPiece): number {
+  return Math.min(ROWS.pieceBytes, parseProgramBlock(blockId).sizeBytes - piece * ROWS.pieceBytes)
+}
+
+/** Reads a body into arrays of these sizes. @throws BAD_MESSAGE when it is longer */
+async function cut(body: AsyncIterable<Uint8Array>, sizes: readonly number[]): Promise<Uint8Array[]> {
+  const all = sizes.map(size => new Uint8Array(size))
+  let [index, at] = [0, 0]
+  for await (let rest of body) {
+    while (rest.byteLength > 0) {
+      const bytes = all[index]
+      if (bytes === undefined) throw wrong('more rows than were asked for')
+      const part = rest.subarray(0, bytes.byteLength - at)
+      bytes.set(part, at)
+      rest = rest.subarray(part.byteLength)
+      at += part.byteLength
+      if (at === bytes.byteLength) [index, at] = [index + 1, 0]
+    }
+  }
+  return all
+}
+
+function wrong(reason: string): ShoalError<'BAD_MESSAGE'> {
+  return new ShoalError('BAD_MESSAGE', { type: fetchRows.name, reason }, `received ${reason}`)
+}
+
+function unreachable(cause: unknown): ShoalError<'UNREACHABLE'> {
+  const { message: reason } = toWire(cause)
+  const text = `the rows of parallelize() could not be fetched from the program that has them: ${reason}`
+  return new ShoalError('UNREACHABLE', { peer: '', reason }, text, { cause })
+}

@@ -1,0 +1,69 @@
+import { bodyOf, type AbortOptions } from '../../../base/index.ts'
+import { isMovable, ROWS, type ParallelizeNode, type Slice, type StoredBlock } from '../../../rdd/client.ts'
+import { persistently } from '../../access/persistently.ts'
+import { DETACHED_CLIENT } from '../../config.ts'
+import type { FileSystem } from '../../files/file-system.ts'
+
+/**
+ * Stores the rows of a `parallelize` with replicas, in files whose paths begin with `prefix`.
+ * @returns the node with the blocks of those files in place of its rows
+ */
+export async function withStoredRows(
+  node: ParallelizeNode,
+  prefix: string,
+  files: Pick<FileSystem, 'put' | 'locate'>,
+  { signal }: AbortOptions,
+): Promise<ParallelizeNode> {
+  const blocks: StoredBlock[] = []
+  for (const [i, chunks] of inFiles(node.slices.filter(isMovable)).entries()) {
+    const path = `${prefix}-${i}`
+    const options = {
+      format: 'binary',
+      partitionBytes: ROWS.blockBytes,
+      parents: true,
+      overwrite: true,
+      signal,
+    } as const
+    await persistently(() => files.put(path, bodyOf(...chunks), options), {
+      signal,
+      triesMax: DETACHED_CLIENT.triesMax,
+      orAfter: 'UNKNOWN_OUTCOME',
+    })
+    const { partitions } = await files.locate(path, { signal })
+    for (const { blockId, bytes } of partitions) blocks.push({ blockId, bytes })
+  }
+  let [index, offset] = [0, 0]
+  const slices = node.slices.map((slice): Slice => {
+    if (!isMovable(slice)) return slice
+    const ranges: StoredBlock[] = []
+    for (let left = slice.byteLength; left > 0;) {
+      const { blockId, bytes: blockBytes } = blocks[index]!
+      const bytes = Math.min(left, blockBytes - offset)
+      ranges.push({ blockId, offset, bytes })
+      left -= bytes
+      offset += bytes
+      if (offset === blockBytes) [index, offset] = [index + 1, 0]
+    }
+    return ranges
+  })
+  return { ...node, slices }
+}
+
+/** The slices one after the other, cut every `ROWS.fileBytes`. */
+function inFiles(slices: readonly Uint8Array[]): Uint8Array[][] {
+  const files: Uint8Array[][] = []
+  let roomBytes = 0
+  for (let rest of slices) {
+    while (rest.byteLength > 0) {
+      if (roomBytes === 0) {
+        files.push([])
+        roomBytes = ROWS.fileBytes
+      }
+      const chunk = rest.subarray(0, roomBytes)
+      files.at(-1)!.push(chunk)
+      roomBytes -= chunk.byteLength
+      rest = rest.subarray(chunk.byteLength)
+    }
+  }
+  return files
+}

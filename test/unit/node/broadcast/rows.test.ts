@@ -1,0 +1,132 @@
+import { mkdtempSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { collect } from '../../../../src/base/index.ts'
+import { encodePlan, ROWS, SliceInputs, type Plan } from '../../../../src/rdd/index.ts'
+import { waitFor } from '../../../support/wait-for.ts'
+import { SESSION, TestMesh, type TestPeer } from './test-mesh.ts'
+
+const LARGE = 3.5 * ROWS.pieceBytes
+
+let directory: string
+let mesh: TestMesh
+
+beforeEach(() => {
+  directory = mkdtempSync(join(tmpdir(), 'shoal-rows-'))
+  mesh = new TestMesh(directory)
+})
+
+afterEach(async () => {
+  await mesh.close()
+  await rm(directory, { recursive: true, force: true })
+})
+
+function slice(sizeBytes: number, partition: number): Uint8Array {
+  return new Uint8Array(Buffer.alloc(sizeBytes, `partition ${partition}.`))
+}
+
+function planOf(sizes: readonly number[]): Plan {
+  const slices = sizes.map(slice)
+  const node = { partitions: slices.length, fingerprint: 'f', cached: false, label: 'parallelize' }
+  return {
+    version: 2,
+    nodes: [{ ...node, op: 'parallelize', slices }],
+    closures: [],
+    action: { kind: 'count' },
+  }
+}
+
+/** What the leader tells the task of a partition. */
+function holdersOf(plan: Plan, partition: number): Record<string, string[]> {
+  const inputs = new SliceInputs(plan)
+  return Object.fromEntries(inputs.blocksOf(0, partition).map(id => [id, inputs.holdersOf(id)!]))
+}
+
+async function expectRead(peer: TestPeer, plan: Plan, partition: number, sizeBytes = LARGE): Promise<void> {
+  const [blockId, holders] = Object.entries(holdersOf(plan, partition))[0]!
+  const bytes = await collect(
+    peer.broadcasts.rows.read(blockId, holders, new AbortController().signal),
+    Infinity,
+  )
+  expect(Buffer.compare(bytes, slice(sizeBytes, partition))).toBe(0)
+}
+
+test('few rows stay in the plan, and so do slices that are smaller than a reference', () => {
+  const few = planOf([30_000, 30_000])
+  expect(mesh.shared.rows.offer(few).plan).toEqual(few)
+  const { plan } = mesh.shared.rows.offer(planOf([LARGE, 10, 0]))
+  expect(encodePlan(plan).byteLength).toBeLessThan(500)
+  expect([0, 1, 2].map(partition => Object.keys(holdersOf(plan, partition)).length)).toEqual([1, 0, 0])
+})
+
+test('a partition leaves the client once, stays only where it is read, and serves later jobs from there', async () => {
+  const [first, second, third] = mesh.peers(3)
+  const source = planOf([LARGE, LARGE])
+  {
+    using job = mesh.shared.rows.offer(source)
+    await Promise.all([expectRead(second!, job.plan, 0), expectRead(second!, job.plan, 0)])
+  }
+  using job = mesh.shared.rows.offer(source)
+  expect(Object.values(holdersOf(job.plan, 0))).toEqual([['p2']])
+  await expectRead(second!, job.plan, 0)
+  await expectRead(third!, job.plan, 0)
+  expect([mesh.sentBytes('client'), mesh.sentBytes('p2')]).toEqual([LARGE, LARGE])
+  expect(first!.broadcasts.store.memoryBytes).toBe(0)
+})
+
+test('rows come from the client again when their holder is dead, and through its next peer when that dies', async () => {
+  const [, second, third] = mesh.peers(4)
+  const source = planOf([LARGE])
+  await expectRead(second!, mesh.shared.rows.offer(source).plan, 0)
+  mesh.kill('p2')
+  const resume = mesh.holdUploadAt(LARGE + 1_000)
+  const reading = expectRead(third!, mesh.shared.rows.offer(source).plan, 0)
+  await waitFor('the upload to begin', () => third!.receivedBytes > 0)
+  mesh.kill('p1')
+  mesh.attachTo('p4')
+  resume()
+  await reading
+})
+
+test('a partition larger than the memory budget passes, and is read from disk the next time', async () => {
+  const [peer] = mesh.peers(1, ROWS.pieceBytes)
+  const { plan } = mesh.shared.rows.offer(planOf([LARGE]))
+  await expectRead(peer!, plan, 0)
+  await expectRead(peer!, plan, 0)
+  expect(peer!.broadcasts.store.memoryBytes).toBeLessThanOrEqual(ROWS.pieceBytes)
+  expect(mesh.sentBytes('client')).toBe(LARGE)
+})
+
+test('small partitions are read ahead up to a bound, but not for tasks whose input is cached', async () => {
+  const [peer] = mesh.peers(1)
+  const sizeBytes = ROWS.readAheadBytes / 4
+  const { plan } = mesh.shared.rows.offer(planOf(Array.from({ length: 8 }, () => sizeBytes)))
+  const tasks = Array.from({ length: 8 }, (_, partition) => ({ holders: holdersOf(plan, partition) }))
+  tasks[0]!.holders['kept/g/0'] = ['p1']
+  peer!.broadcasts.rows.readAhead(tasks)
+  for (const partition of [4, 1]) await expectRead(peer!, plan, partition, sizeBytes)
+  expect(mesh.sentBytes('client')).toBe(ROWS.readAheadBytes)
+})
+
+test('peers drop the rows when the RDD is garbage, and with the session', async () => {
+  const [peer] = mesh.peers(1)
+  const { store } = peer!.broadcasts
+  const run = async (): Promise<void> => {
+    using job = mesh.shared.rows.offer(planOf([LARGE]))
+    await expectRead(peer!, job.plan, 0)
+    expect(store.memoryBytes).toBe(LARGE)
+  }
+  await run()
+  setFlagsFromString('--expose-gc')
+  await waitFor('the rows to be dropped', () => {
+    runInNewContext('gc()')
+    return store.memoryBytes === 0
+  })
+  await run()
+  await peer!.broadcasts.dropSession(SESSION)
+  expect(store.memoryBytes).toBe(0)
+})
