@@ -1,6 +1,5 @@
 import { JOBS } from '../config.ts'
-import { narrowInputs } from './plan-graph.ts'
-import type { NodeId, Plan, PlanNode, Slice } from './plan.ts'
+import type { Plan, PlanNode, Slice } from './plan.ts'
 
 /** The rows of `parallelize`: in the plan while they are few, else blocks that the plan refers to. */
 
@@ -22,13 +21,13 @@ export function isMovable(slice: Slice): slice is Uint8Array {
 }
 
 /** The nodes whose rows are to leave the plan: none while all rows together fit into a small plan. */
-export function oversizedNodes({ nodes }: Plan): ParallelizeNode[] {
+export function oversizedNodes({ nodes }: Plan, bytesMax: number = JOBS.inlinePlanBytes): ParallelizeNode[] {
   const sources = nodes.filter(
     (node): node is ParallelizeNode => node.op === 'parallelize' && node.slices.some(isMovable),
   )
   let bytes = 0
   for (const { slices } of sources) for (const slice of slices) bytes += sliceBytes(slice)
-  return bytes > JOBS.inlinePlanBytes ? sources : []
+  return bytes > bytesMax ? sources : []
 }
 
 /** Names the rows of a node. Equal rows have one name within a session. */
@@ -61,38 +60,18 @@ export function parseProgramBlock(blockId: string): {
   }
 }
 
-/** For the scheduler: the blocks of slices that tasks read, and the peers that earlier jobs sent them to. */
-export class SliceInputs {
-  readonly #plan: Plan
-  readonly #hasBlocks: boolean
-  readonly #holders = new Map<string, string[]>()
-
-  constructor(plan: Plan) {
-    this.#plan = plan
-    const sources = plan.nodes.filter(node => node.op === 'parallelize')
-    this.#hasBlocks = sources.some(({ slices }) => slices.some(slice => Array.isArray(slice)))
-    for (const { slices, holders = {} } of sources)
-      for (const [peer, partitions] of Object.entries(holders))
-        for (const partition of partitions)
-          for (const blockId of blockIdsOf(slices[partition])) this.#holders.set(blockId, [peer])
+/** By block of the program: the peer that an earlier job sent it to, if any. */
+export function programBlockHolders({ nodes }: Plan): Map<string, string[]> {
+  const byBlock = new Map<string, string[]>()
+  for (const { slices, holders = {} } of nodes.filter(node => node.op === 'parallelize')) {
+    for (const blockId of slices.flatMap(blockIdsOf).filter(isProgramBlock)) byBlock.set(blockId, [])
+    for (const [peer, partitions] of Object.entries(holders))
+      for (const partition of partitions)
+        for (const blockId of blockIdsOf(slices[partition])) byBlock.get(blockId)?.push(peer)
   }
-
-  /** Down to the next shuffles. */
-  blocksOf(id: NodeId, partition: number): string[] {
-    if (!this.#hasBlocks) return []
-    const node = this.#plan.nodes[id]!
-    if (node.op === 'parallelize') return blockIdsOf(node.slices[partition])
-    return narrowInputs(this.#plan, id, partition).flatMap(input =>
-      this.blocksOf(input.node, input.partition),
-    )
-  }
-
-  /** Undefined for a block of a file. */
-  holdersOf(blockId: string): string[] | undefined {
-    return isProgramBlock(blockId) ? (this.#holders.get(blockId) ?? []) : undefined
-  }
+  return byBlock
 }
 
-function blockIdsOf(slice: Slice | undefined): string[] {
+export function blockIdsOf(slice: Slice | undefined): string[] {
   return Array.isArray(slice) ? slice.map(({ blockId }) => blockId) : []
 }

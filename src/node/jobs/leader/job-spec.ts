@@ -1,8 +1,8 @@
 import {
   partitionInputs,
   planStages,
+  programBlockHolders,
   runOnceStages,
-  SliceInputs,
   type JobSpec,
   type Plan,
 } from '../../../rdd/index.ts'
@@ -20,7 +20,7 @@ export interface InputPlaces {
 export function jobSpec(submission: JobIdentity, plan: Plan, places: InputPlaces): JobSpec {
   const { jobId, name, session, requester, accepted } = submission
   const stages = planStages(plan)
-  const slices = new SliceInputs(plan)
+  const ofProgram = programBlockHolders(plan)
   const shuffles: JobSpec['shuffles'] = {}
   const preferred: JobSpec['preferred'] = {}
   const keptAt: JobSpec['keptAt'] = {}
@@ -39,8 +39,8 @@ export function jobSpec(submission: JobIdentity, plan: Plan, places: InputPlaces
       const best = inputs.cached.flatMap(key => places.cache.peers(key.fingerprint, key.partition))
       if (best.length > 0) keptHere[partition] = [...best]
       if (inputs.planned !== undefined) (plannedAt[stage.id] ??= {})[partition] = [inputs.planned]
-      for (const blockId of inputs.blocks.concat(slices.blocksOf(stage.root, partition))) {
-        const peers = slices.holdersOf(blockId) ?? places.holdersOf(blockId)
+      for (const blockId of inputs.blocks) {
+        const peers = ofProgram.get(blockId) ?? places.holdersOf(blockId)
         ;(holdersHere[partition] ??= {})[blockId] = peers
         best.push(...peers)
       }

@@ -24,6 +24,7 @@ import {
   JOBS,
   jobUpdate,
   listKept,
+  oversizedNodes,
   partialOf,
   renewLease,
   resultLost,
@@ -95,6 +96,7 @@ export class JobClient implements JobRunner {
   readonly #shared: SharedClient
   readonly #output: OutputClient
   readonly #environment: ProgramEnvironment | undefined
+  readonly #isOneMachine: (() => Promise<boolean>) | undefined
   readonly #log: Logger
   readonly #jobs = new Map<string, OpenJob>()
   readonly #listeners = new Set<(event: JobEvent) => void>()
@@ -112,11 +114,13 @@ export class JobClient implements JobRunner {
     options: {
       onTaskOutput?: ((output: TaskOutput) => void) | undefined
       environment?: ProgramEnvironment
+      isOneMachine?: () => Promise<boolean>
     } = {},
   ) {
     this.#access = access
     this.#gate = new VersionGate(access)
     this.#environment = options.environment
+    this.#isOneMachine = options.isOneMachine
     this.#log = log
     this.#closings = new JobCloser(access, log, events => void this.#emitAll(events))
     this.#shared = new SharedClient(access, this.session, log)
@@ -167,7 +171,8 @@ export class JobClient implements JobRunner {
 
   async *run(plan: Plan, options: RunOptions): AsyncGenerator<PartialResult> {
     const runtimeEnv = this.#environment && (await this.#environment.of(plan, this.session, options))
-    using offered = this.#shared.rows.offer(plan)
+    const isOneMachine = oversizedNodes(plan).length > 0 && (await this.#isOneMachine?.())
+    using offered = this.#shared.rows.offer(plan, isOneMachine)
     const bytes = encodePlan({ ...offered.plan, ...(runtimeEnv && { runtimeEnv }) })
     const last = plan.nodes.at(-1)!
     const partitions = plan.only ?? Array.from({ length: last.partitions }, (_, partition) => partition)

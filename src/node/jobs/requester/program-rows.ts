@@ -40,10 +40,9 @@ export class ProgramRows {
   }
 
   /** The plan as the leader gets it. Its rows are served until the result is disposed of. */
-  offer(plan: Plan): { plan: Plan } & Disposable {
-    const sent = new Map<unknown, ParallelizeNode>(
-      oversizedNodes(plan).map(node => [node, this.#offered(node)]),
-    )
+  offer(plan: Plan, isOneMachine = false): { plan: Plan } & Disposable {
+    const oversized = oversizedNodes(plan, isOneMachine ? ROWS.oneMachineBytes : undefined)
+    const sent = new Map<unknown, ParallelizeNode>(oversized.map(node => [node, this.#offered(node)]))
     return {
       plan: { ...plan, nodes: plan.nodes.map(node => sent.get(node) ?? node) },
       [Symbol.dispose]: () => {

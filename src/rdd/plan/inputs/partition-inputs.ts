@@ -3,6 +3,7 @@ import { blocksRead, blocksWithin } from './file-layout.ts'
 import { ofPart } from '../fragment.ts'
 import type { NodeId, Plan, StoredFile } from '../plan.ts'
 import { isRemoteBlock } from '../remote-access.ts'
+import { blockIdsOf } from '../slices.ts'
 import { piecesOf } from './text-splits.ts'
 
 export interface PartitionInputs {
@@ -22,6 +23,7 @@ export function partitionInputs(plan: Plan, root: NodeId, partition: number): Pa
   const walk = (id: NodeId, index: number): void => {
     const node = plan.nodes[id]!
     if (node.cached) inputs.cached.push({ fingerprint: node.fingerprint, partition: index })
+    if (node.op === 'parallelize') inputs.blocks.push(...blockIdsOf(node.slices[index]))
     if (node.op === 'textFile') {
       const split = node.splits[index]
       for (const { packed, blockId } of split === undefined ? [] : piecesOf(split))

@@ -6,7 +6,13 @@ import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { collect } from '../../../../src/base/index.ts'
-import { encodePlan, ROWS, SliceInputs, type Plan } from '../../../../src/rdd/index.ts'
+import {
+  encodePlan,
+  partitionInputs,
+  programBlockHolders,
+  ROWS,
+  type Plan,
+} from '../../../../src/rdd/index.ts'
 import { waitFor } from '../../../support/wait-for.ts'
 import { SESSION, TestMesh, type TestPeer } from './test-mesh.ts'
 
@@ -42,8 +48,8 @@ function planOf(sizes: readonly number[]): Plan {
 
 /** What the leader tells the task of a partition. */
 function holdersOf(plan: Plan, partition: number): Record<string, string[]> {
-  const inputs = new SliceInputs(plan)
-  return Object.fromEntries(inputs.blocksOf(0, partition).map(id => [id, inputs.holdersOf(id)!]))
+  const holders = programBlockHolders(plan)
+  return Object.fromEntries(partitionInputs(plan, 0, partition).blocks.map(id => [id, holders.get(id)!]))
 }
 
 async function expectRead(peer: TestPeer, plan: Plan, partition: number, sizeBytes = LARGE): Promise<void> {
@@ -58,6 +64,9 @@ async function expectRead(peer: TestPeer, plan: Plan, partition: number, sizeByt
 test('few rows stay in the plan, and so do slices that are smaller than a reference', () => {
   const few = planOf([30_000, 30_000])
   expect(mesh.shared.rows.offer(few).plan).toEqual(few)
+  const some = planOf([100_000])
+  expect(mesh.shared.rows.offer(some, true).plan).toEqual(some)
+  expect(mesh.shared.rows.offer(some, false).plan).not.toEqual(some)
   const { plan } = mesh.shared.rows.offer(planOf([LARGE, 10, 0]))
   expect(encodePlan(plan).byteLength).toBeLessThan(500)
   expect([0, 1, 2].map(partition => Object.keys(holdersOf(plan, partition)).length)).toEqual([1, 0, 0])
