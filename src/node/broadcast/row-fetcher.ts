@@ -54,9 +54,14 @@ export class RowFetcher {
 
   start(): void {
     const { transport } = this.#ports
-    transport.handle(fetchRows, async ({ from, head: { pieces, client }, signal }) => {
+    transport.handle(fetchRows, async ({ from, head: { pieces, client }, signal, onProgress }) => {
       if (client !== undefined)
-        return await transport.call(asPeerId(client), readRows, { pieces, reader: from }, { signal })
+        return await transport.call(
+          asPeerId(client),
+          readRows,
+          { pieces, reader: from },
+          { signal, onProgress },
+        )
       const hashes = pieces.map(piece => {
         const stored = this.#store.stored(idOf(piece))
         if (stored === undefined) throw rowsGone(piece.blockId)

@@ -6,6 +6,7 @@ import {
   sleep,
   toWire,
   withDeadline,
+  type StallTimeout,
   type WireError,
 } from '../../../base/index.ts'
 import {
@@ -241,7 +242,7 @@ export class DetachedDriver {
     })
   }
 
-  async #perform(duty: DetachedEffect, signal: AbortSignal): Promise<void> {
+  async #perform(duty: DetachedEffect, signal: StallTimeout): Promise<void> {
     switch (duty.type) {
       case 'take-up':
         await this.#takeUp(duty.job, signal)
@@ -291,12 +292,15 @@ export class DetachedDriver {
     this.#scheduling.letGo(runId, job?.status === 'done' ? undefined : { code, message, details: {} })
   }
 
-  async #takeUp(job: JobRecord, signal: AbortSignal): Promise<void> {
+  async #takeUp(job: JobRecord, signal: StallTimeout): Promise<void> {
     const { jobId } = job
     const runId = runIdOf(job)
     let plan: Uint8Array
     try {
-      plan = await this.#ports.read(`${detachedDirectory(jobId)}/plan`, { signal })
+      plan = await this.#ports.read(`${detachedDirectory(jobId)}/plan`, {
+        signal,
+        onProgress: signal.onProgress,
+      })
     } catch (error) {
       if (!hasCode(error, 'NOT_FOUND')) throw error
       this.#fail(runId, toWire(error))

@@ -9,7 +9,7 @@ export interface DetachedPorts {
   /** Lists a directory of the mesh from this peer's copy of the log; undefined when there is none. */
   list(path: string): FileStatus[] | undefined
   exists(path: string): boolean
-  read(path: string, options: AbortOptions): Promise<Uint8Array>
+  read(path: string, options: AbortOptions & { onProgress: () => void }): Promise<Uint8Array>
   record(command: JobsCommand, options: AbortOptions): Promise<JobsResult>
   /** Resolves with the log's answer, refusals included. Rejects when the outcome is unknown. */
   commitOutput(

@@ -1,14 +1,14 @@
-import { sleep, toWire, withDeadline, type Logger } from '../../../base/index.ts'
+import { sleep, toWire, withStallTimeout, type Logger, type StallTimeout } from '../../../base/index.ts'
 import { runIdOf } from '../../../rdd/index.ts'
 import { DETACHED_DRIVER } from '../../config.ts'
 import type { DetachedEffect } from './reconcile-detached.ts'
 
 interface Work {
   due(): DetachedEffect[]
-  perform(duty: DetachedEffect, signal: AbortSignal): Promise<void>
+  perform(duty: DetachedEffect, signal: StallTimeout): Promise<void>
 }
 
-/** Performs the duties of detached jobs: each with a deadline, never twice at once, and again for as long as it is due. */
+/** Performs the duties of detached jobs: each with a timeout, never twice at once, and again for as long as it is due. */
 export class DutyRunner {
   readonly #work: Work
   readonly #log: Logger
@@ -44,7 +44,11 @@ export class DutyRunner {
     this.#busy.set(key, tried.promise)
     const stopped = this.#stopped
     try {
-      using signal = withDeadline(`${duty.type} of a detached job`, DETACHED_DRIVER.dutyTimeoutMs, stopped)
+      using signal = withStallTimeout(
+        `${duty.type} of a detached job`,
+        DETACHED_DRIVER.dutyTimeoutMs,
+        stopped,
+      )
       await this.#work.perform(duty, signal)
       if (duty.type === 'expire') {
         this.look()
