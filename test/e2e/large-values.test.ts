@@ -4,12 +4,12 @@ import { useCluster } from '../support/use-cluster.ts'
 
 const cluster = useCluster(3, { throughProxies: true })
 
-const BYTES = 3e6
+const BYTES = 5e6
 const ENDS = ['client', 'p1', 'p2', 'p3']
 
 /** Numbered rows that do not compress. */
 function noise(): [number, string][] {
-  return Array.from({ length: 3_000 }, (_, i) => [i, randomBytes(750).toString('base64')])
+  return Array.from({ length: 5_000 }, (_, i) => [i, randomBytes(750).toString('base64')])
 }
 
 /** What the client and each peer send meanwhile, as multiples of the data. */
@@ -59,8 +59,8 @@ test('rows of parallelize leave the client once for all actions, and no host sen
 test('a detached job has its rows in replicated files, and needs its client no more', async () => {
   const mesh = await cluster().connect()
   // More than one block, and a slice that lies in two.
-  const rows = [...noise(), ...noise()]
-  const { jobId } = await mesh.parallelize(rows, 5).detached().collect()
+  const rows = noise()
+  const { jobId } = await mesh.parallelize(rows, 4).detached().collect()
   const stored = await mesh.fs.ls(`/.jobs/${jobId.replace('/', '-')}`)
   await mesh.close()
   expect(stored.find(({ name }) => name === 'plan')?.sizeBytes).toBeLessThan(10_000)

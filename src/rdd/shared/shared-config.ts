@@ -32,7 +32,7 @@ export const BROADCAST = {
 /** The rows of `parallelize` that are too many for a plan. */
 export const ROWS = {
   /** In a mesh on loopback, rows up to this size stay in the plan: there, pulling them costs more than copying them. */
-  oneMachineBytes: 2 * 1024 * 1024,
+  oneMachineBytes: 4 * 1024 * 1024,
   /** A partition is fetched, verified and stored in pieces of this size… */
   pieceBytes: 1024 * 1024,
   /** …so many at a time for each task. */
