@@ -306,7 +306,7 @@ export const PEER = {
 export const DETACHED_DRIVER = {
   /** How often the leader renews the sessions of detached jobs, which have no client. */
   renewEveryMs: 5_000,
-  /** How long one duty for a detached job may take. Reading its plan from slow disks takes longest. */
+  /** How long one duty for a detached job may take, or the reading of its plan may stall. */
   dutyTimeoutMs: 60_000,
   /** Pause before a failed duty is tried again… */
   againMs: 500,

@@ -25,6 +25,7 @@ export * from './messages/output-messages.ts'
 export { REASON_MAX, type KeptChange, type ResultOffer } from './messages/message-fields.ts'
 export * from './plan/plan.ts'
 export * from './plan/runtime-env.ts'
+export * from './plan/slices.ts'
 export { RemoteFiles } from './remote/remote-files.ts'
 export { RDD } from './dataset/rdd.ts'
 export { Table } from './dataset/table.ts'
@@ -33,9 +34,11 @@ export { duckdbVersion } from './duckdb/library.ts'
 export type { Column } from './plan/fragment.ts'
 export type { Accumulator, AccumulatorParam } from './shared/accumulator.ts'
 export {
-  chunkCount,
   destroyed,
-  isChunkGood,
+  isPieceGood,
+  pieceCount,
+  pieceRange,
+  refOf,
   type Broadcast,
   type BroadcastRef,
   type BroadcastSource,

@@ -128,7 +128,7 @@ const FLOORS: Record<string, Record<string, string>[]> = {
     { cache: '*', shuffle: '*' },
     {
       worker:
-        'worker-protocol worker-cells message-line watch-line file-part whole-batches kept-files memory-grants ' +
+        'worker-protocol worker-cells message-line watch-line file-part kept-files memory-grants ' +
         'partition-cache resident-bytes task-console',
     },
   ],

@@ -22,6 +22,7 @@ import { ClosableAccess } from '../access/closable-access.ts'
 import { MeshControl, type ControlOptions, type MeshOperations } from './mesh-control.ts'
 import { MeshFiles } from './mesh-files.ts'
 import { meshWorkers } from './mesh-workers.ts'
+import { oneMachine } from './one-machine.ts'
 import { checkFileOptions, CONTROL_OPTIONS } from './option-names.ts'
 import { patient } from './patient-access.ts'
 
@@ -69,7 +70,11 @@ export class Mesh extends DatasetContext implements MeshOperations, AsyncDisposa
     const runtimeEnv = checkedRuntimeEnv(options.runtimeEnv)
     const bundles = new BundleUploader(fs, { ...runtimeEnv, onProgress: onLocalFile })
     const environment = new ProgramEnvironment(bundles, runtimeEnv.envVars)
-    const client = new JobClient(access, log, { onTaskOutput, environment })
+    const client = new JobClient(access, log, {
+      onTaskOutput,
+      environment,
+      isOneMachine: oneMachine(control),
+    })
     const sessionFiles = new SessionFiles(fs, {
       session: client.session,
       onStored: () => client.holdSession(),

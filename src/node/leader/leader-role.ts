@@ -1,4 +1,12 @@
-import { asBlockId, collect, systemClock, toWire, type Logger, type Transport } from '../../base/index.ts'
+import {
+  asBlockId,
+  collect,
+  systemClock,
+  toWire,
+  withProgress,
+  type Logger,
+  type Transport,
+} from '../../base/index.ts'
 import type { FileService, RepairDriver } from '../../dht/index.ts'
 import type { MembershipDriver } from '../../gossip/index.ts'
 import { JOBS, type JobsResult } from '../../rdd/index.ts'
@@ -150,9 +158,9 @@ function detachedPorts(meshLog: MeshLog, files: FileService, log: Logger): Detac
     jobs: () => state.jobs.list(),
     exists: path => state.namespace.exists(path),
     list: path => (state.namespace.exists(path) ? state.namespace.list(path) : undefined),
-    read: async (path, { signal }) => {
+    read: async (path, { signal, onProgress }) => {
       const { body } = await files.open(path, { signal })
-      return await collect(body, JOBS.planBytesMax)
+      return await collect(withProgress(body, onProgress), JOBS.planBytesMax)
     },
     record: async (command, options) => (await meshLog.proposeJob(command, options)) as JobsResult,
     commitOutput: async ({ merge, gathered, overwrite, ...output }, options) => {

@@ -9,7 +9,6 @@ import { keptBlockId } from '../plan/task.ts'
 import {
   keptBlocks,
   pairDecoder,
-  rowBlocks,
   rowDecoder,
   type BlockSource,
   type PulledRows,
@@ -44,6 +43,7 @@ import { SpillingTable } from './tables/spilling-table.ts'
 import { streamedBlocks, type StreamFunction } from './stream-step.ts'
 import type { TaskContext } from './task-context.ts'
 import { sortedPairs, sortsPairs, sortTexts, takesValues } from './text/text-branch.ts'
+import { sliceSource } from './sources/slice-source.ts'
 import { textSource } from './sources/text-source.ts'
 
 type Node<Op extends PlanNode['op']> = Extract<PlanNode, { op: Op }>
@@ -203,7 +203,7 @@ export class BranchRunner {
       case 'parallelize': {
         const slice = node.slices[partition]
         if (slice === undefined) throw invalid(`parallelize has no slice ${partition}`)
-        return { kind: 'blocks', blocks: rowBlocks(slice) }
+        return sliceSource(this.#task, slice, operatorName(node))
       }
       case 'range': {
         const cut = (i: number): number => Math.floor((i * node.count) / node.partitions)

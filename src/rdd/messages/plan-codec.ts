@@ -116,7 +116,12 @@ const tolerance = z
   .exactOptional()
 
 const node: z.ZodType<PlanNode> = z.discriminatedUnion('op', [
-  z.object({ ...base, op: z.literal('parallelize'), slices: z.array(bytes) }),
+  z.object({
+    ...base,
+    op: z.literal('parallelize'),
+    slices: z.array(bytes.or(z.array(storedBlock))),
+    holders: z.record(text, z.array(count)).exactOptional(),
+  }),
   z.object({ ...base, op: z.literal('range'), start: integer, step: integer, count }),
   z.object({
     ...base,

@@ -8,6 +8,7 @@ import type { NodeId, PartitionerSpec, Plan, PlanNode } from './plan.ts'
 import type { KeptReport } from './job-runner.ts'
 import { levelText, MEMORY_LEVEL } from './storage-level.ts'
 import type { Stage } from './task.ts'
+import { sliceBytes } from './slices.ts'
 
 /** What is kept, by fingerprint. */
 type Kept = ReadonlyMap<string, KeptReport>
@@ -200,7 +201,7 @@ function describe(plan: Plan, id: NodeId): string {
   switch (node.op) {
     case 'parallelize':
       return `local data, ${counted(
-        node.slices.reduce((sum, slice) => sum + slice.byteLength, 0),
+        node.slices.reduce((sum, slice) => sum + sliceBytes(slice), 0),
         'byte',
       )}`
     case 'range':

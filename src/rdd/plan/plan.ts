@@ -118,6 +118,9 @@ export interface TolerantText {
   json?: { decimals?: 'number' | 'string'; folderColumns?: boolean; isStrict?: boolean }
 }
 
+/** Encoded rows, or the ranges of blocks that have them (slices.ts). */
+export type Slice = Uint8Array | StoredBlock[]
+
 interface NodeBase {
   /** How many partitions the node has: fixed in the plan, never from who is alive. */
   partitions: number
@@ -140,8 +143,9 @@ interface NodeBase {
 }
 
 export type PlanNode = NodeBase &
+  /** `holders`: by peer, the partitions that earlier jobs sent to it. */
   (
-    | { op: 'parallelize'; slices: Uint8Array[] }
+    | { op: 'parallelize'; slices: Slice[]; holders?: Record<string, number[]> }
     /** Slice i holds start + k·step for k in [floor(i·n/p), floor((i+1)·n/p)), n = count. */
     | { op: 'range'; start: number; step: number; count: number }
     | ({ op: 'textFile'; path: string; splits: TextSplit[] } & TextReading & TolerantText)

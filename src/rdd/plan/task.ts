@@ -241,9 +241,11 @@ export interface KeptPorts {
   readFile(content: { file: string; fileBytes: number }): Iterable<Uint8Array>
 }
 
+export const KEPT_BLOCK = 'kept/'
+
 /** The name of a kept partition among the blocks that a task reads. */
 export function keptBlockId({ fingerprint, partition }: KeptKey): string {
-  return `kept/${fingerprint}/${partition}`
+  return `${KEPT_BLOCK}${fingerprint}/${partition}`
 }
 
 /** A file of one attempt, read and written at once, without waiting. All but `close` throw DISK_FULL or DISK_FAILED. */

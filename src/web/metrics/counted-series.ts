@@ -19,6 +19,7 @@ const KINDS: Readonly<Record<string, string>> = {
   'rdd.cache.copy': 'kept',
   'rdd.result.fetch': 'result',
   'node.broadcast.put': 'broadcast',
+  'node.rows.fetch': 'broadcast',
   'node.broadcast.fetch': 'broadcast',
   'gossip.raft.snapshot': 'log',
 }

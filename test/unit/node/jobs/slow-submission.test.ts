@@ -26,10 +26,10 @@ const PLAN: Plan = {
       fingerprint: 'f',
       cached: false,
       label: 'rows',
-      slices: [new Uint8Array(600_000)],
+      slices: [new Uint8Array()],
     },
   ],
-  closures: [],
+  closures: [new Uint8Array(600_000)],
   action: { kind: 'count' },
 }
 const PLAN_BYTES = encodePlan(PLAN).byteLength
