@@ -26,3 +26,17 @@ export function parseBlockId(text: string): BlockName | undefined {
   if (match === null) return undefined
   return { fileId: asFileId(match[1]!), index: Number(match[2]), writeId: match[3]! }
 }
+
+/** Write ids of this length are log indices. The random ones of leased writes have eight digits. */
+const UNLEASED_DIGITS = 12
+
+/** Names the only block of a file that is written without a lease, by a peer that has applied the log up to this index. */
+export function unleasedBlockId(fileId: FileId, logIndex: number): BlockId {
+  return blockIdOf(fileId, 0, logIndex.toString(16).padStart(UNLEASED_DIGITS, '0'))
+}
+
+/** The log index in the name of a block that was written without a lease. Undefined for other blocks. */
+export function unleasedIndexOf(blockId: BlockId): number | undefined {
+  const writeId = parseBlockId(blockId)?.writeId
+  return writeId?.length === UNLEASED_DIGITS ? Number.parseInt(writeId, 16) : undefined
+}

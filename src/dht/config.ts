@@ -8,6 +8,9 @@ export const SMALL_BLOCK_BYTES = 65_536
 /** The version of the mesh from which all peers forward blocks. */
 export const PIPELINES_SINCE = 2
 
+/** The version of the mesh from which a small file takes one log entry. */
+export const SMALL_PUTS_SINCE = 2
+
 export interface NamespaceLimits {
   /** Must equal the slot table's. @default 4096 */
   slotCount: number

@@ -163,8 +163,13 @@ export interface NamespaceView {
   openWritesAt(path: string, token?: string): OpenWriteStatus[]
   /** Open writes; an expired one is among them until an `expire-leases` entry drops it. */
   openWrites(): number
-  /** True while a visible file, a snapshot or an open write may need the block: what is false may be collected as garbage. */
+  /** True while a visible file, a snapshot or an open write may need the block: what is false is garbage, but see `fenceFor`. */
   isReferenced(blockId: BlockId): boolean
+  /**
+   * For a block that nothing references but that a `put-file` may still name: the index for the `fence-puts` that must be applied
+   * before it is deleted.
+   */
+  fenceFor(blockId: BlockId, appliedIndex: number): number | undefined
   /** Blocks of a slot, of visible files, of snapshots and of open writes. */
   blocksInSlot(slot: number): SlotBlock[]
   slotsWithData(): number[]

@@ -1,5 +1,12 @@
 import { contentBytes, type FileContent } from './file-content.ts'
-import { hasCode, invariant, type AbortOptions, type FileId, type Reply } from '../../base/index.ts'
+import {
+  hasCode,
+  invariant,
+  WholeBody,
+  type AbortOptions,
+  type FileId,
+  type Reply,
+} from '../../base/index.ts'
 import { firstLines, lastLines } from './file-lines.ts'
 import { FileRequests, type FileClientOptions, type FileClientPort } from './file-requests.ts'
 import { meshBlockHealth, replicationStatus, type MeshHealth } from '../messages/block-messages.ts'
@@ -30,6 +37,7 @@ import {
   type FileEntry,
 } from '../messages/namespace-messages.ts'
 import type { FileFormat, Usage } from '../namespace-types.ts'
+import { readAhead } from './read-ahead.ts'
 import { OperatorClient } from './operator-client.ts'
 import type { ReplicationHealth } from '../files/replication-health.ts'
 
@@ -97,7 +105,19 @@ export class FileClient extends OperatorClient {
     const { signal, ...head } = options
     const format = head.format ?? (/\.[ct]sv$/i.test(path) ? 'csv' : undefined)
     const request = { path, ...head, ...(format !== undefined && { format }) }
-    return this.#requests.send(filePut, request, contentBytes(path, content), signal)
+    const source = contentBytes(path, content)
+    try {
+      const body = await readAhead(source)
+      return await this.#requests.send(
+        filePut,
+        { ...request, ...(body instanceof WholeBody && { small: true }) },
+        body,
+        signal,
+      )
+    } finally {
+      // Not awaited: a source that hangs in `next` would hang in `return` too.
+      source.return().catch(() => undefined)
+    }
   }
 
   /**

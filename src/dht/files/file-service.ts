@@ -1,4 +1,4 @@
-import type { AbortOptions, PeerId } from '../../base/index.ts'
+import { collect, type AbortOptions, type PeerId } from '../../base/index.ts'
 import { BlockHealth } from '../health/block-health.ts'
 import { BlockReader, type BlockRange } from '../transfer/block-reader.ts'
 import {
@@ -10,7 +10,7 @@ import {
 import type { ReplicaSink } from '../transfer/block-writer.ts'
 import { ReplicaService } from '../transfer/replica-service.ts'
 import type { OpenFile } from './block-stream.ts'
-import { FILE_DEFAULTS, type FileOptions } from '../config.ts'
+import { FILE_DEFAULTS, SMALL_BLOCK_BYTES, type FileOptions } from '../config.ts'
 import type { FileServicePorts } from '../file-ports.ts'
 import { FileChecker } from './file-checker.ts'
 import { FileReader, type OpenedFile, type OpenOptions } from './file-reader.ts'
@@ -124,8 +124,10 @@ export class FileService implements AsyncDisposable {
     this.#blocks.register(transport)
     this.#replicas.register(transport)
     this.#health.register(transport)
-    transport.handle(filePut, async ({ head: { path, ...options }, body, signal, onProgress }) =>
-      this.#writer.put(path, body, { ...options, signal, onProgress }),
+    transport.handle(filePut, async ({ head: { path, small, ...options }, body, signal, onProgress }) =>
+      small === true
+        ? this.#writer.putSmall(path, await collect(body, SMALL_BLOCK_BYTES), { ...options, signal })
+        : this.#writer.put(path, body, { ...options, signal, onProgress }),
     )
     transport.handle(fileAppend, async ({ head: { path }, body, signal, onProgress }) =>
       this.#writer.append(path, body, { signal, onProgress }),

@@ -1,8 +1,9 @@
-import { untilAborted, type FileId } from '../../base/index.ts'
+import { bodyOf, untilAborted, type FileId } from '../../base/index.ts'
 import { BlockStream, type OpenFile } from './block-stream.ts'
 import type { ReplicaSink } from '../transfer/block-writer.ts'
 import type { FileOptions } from '../config.ts'
 import { accepted, type FileServicePorts } from '../file-ports.ts'
+import { putSmall } from './small-put.ts'
 import { Splitter } from './splitter.ts'
 import { abandonWrite, WriteLease } from './write-lease.ts'
 import {
@@ -65,6 +66,17 @@ export class FileWriter {
       )
       return this.#result(file)
     })
+  }
+
+  /** As `put`, for a file of at most `SMALL_BLOCK_BYTES`. It usually takes one log entry in place of three. */
+  async putSmall(path: string, bytes: Uint8Array, options: WriteOptions): Promise<PutResult> {
+    const file = await putSmall(
+      { ports: this.#ports, defaults: this.#options, sink: this.#sink },
+      path,
+      bytes,
+      options,
+    )
+    return file === undefined ? this.put(path, bodyOf(bytes), options) : this.#result(file)
   }
 
   /**

@@ -15,7 +15,8 @@ const SLICE = 500
 
 /**
  * Deletes blocks that no file, lease or move needs. The collector lists the disk BEFORE it waits for fresh replicated
- * state, so it knows every lease under which a listed block can have been written.
+ * state, so it knows every lease under which a listed block can have been written. A small file's block has no lease, and
+ * its log entry may come at any time, so the collector has the log refuse that entry first.
  */
 export class OrphanCollector implements AsyncDisposable {
   readonly #ports: FileServicePorts
@@ -84,10 +85,14 @@ export class OrphanCollector implements AsyncDisposable {
         return [blockId, { sinceMs: before.get(blockId)?.sinceMs ?? nowMs, graceMs }]
       }),
     )
+    const due = [...this.#since].flatMap(([id, { sinceMs, graceMs }]) =>
+      nowMs - sinceMs < graceMs ? [] : [id],
+    )
+    await this.#fence(due, signal)
     let deleted = 0
-    for (const [blockId, { sinceMs, graceMs }] of this.#since) {
-      if (nowMs - sinceMs < graceMs) continue
+    for (const blockId of due) {
       signal?.throwIfAborted()
+      if (this.#fenceFor(blockId) !== undefined) continue
       // Time has passed since the block was judged, and a move may have made this peer an owner.
       if (!this.#isRemoved(blockId) && !this.#isSurplus(blockId)) continue
       if (await this.#ports.store.delete(blockId)) deleted++
@@ -98,7 +103,21 @@ export class OrphanCollector implements AsyncDisposable {
     return { blocks: blocks.length, unneeded: unneeded.length, deleted }
   }
 
-  /** True when the log had the block or its lease, and has neither now. No name comes twice, so nobody will need it again. */
+  /** When it fails, the blocks that need it stay until the next sweep. */
+  async #fence(blocks: readonly BlockId[], signal: AbortSignal | undefined): Promise<void> {
+    const index = blocks.reduce((max, blockId) => Math.max(max, this.#fenceFor(blockId) ?? 0), 0)
+    if (index === 0) return
+    using deadline = withDeadline('fencing late writes', BARRIER_TIMEOUT_MS, signal)
+    await this.#ports.propose({ type: 'fence-puts', index }, { signal: deadline }).catch((error: unknown) => {
+      this.#ports.log.debug({ reason: String(error) }, 'unneeded blocks of small files stay for now')
+    })
+  }
+
+  #fenceFor(blockId: BlockId): number | undefined {
+    return this.#ports.namespace().fenceFor(blockId, this.#ports.appliedIndex())
+  }
+
+  /** True when the block came while this peer ran, and the log has neither it nor a lease. No name comes twice. */
   #isRemoved(blockId: BlockId): boolean {
     return !this.#unexplained.has(blockId) && !this.#ports.namespace().isReferenced(blockId)
   }

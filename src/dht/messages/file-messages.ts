@@ -59,6 +59,8 @@ const putRequest = z.object({
   from: count.optional(),
   /** Keep what is recorded for a day, not only while bytes come. */
   keep: z.boolean().optional(),
+  /** The sender has the whole body at hand, and it is at most 64 KiB. */
+  small: z.boolean().optional(),
 })
 const putReply = z.object({
   fileId,
@@ -74,7 +76,7 @@ const putReply = z.object({
 })
 export type PutReply = z.infer<typeof putReply>
 
-/** Body: the bytes of the file. Refused before any byte is read when the path will not do. */
+/** Body: the bytes of the file. Unless it is small, it is refused before any byte is read when the path will not do. */
 export const filePut = message({
   name: 'dht.file.put',
   from: 'everyone',

@@ -83,6 +83,29 @@ export interface CommitFile extends Mutation, Leased {
   from?: number
 }
 
+/**
+ * Makes a file of at most one block visible, without a lease. Its block was written before, under an `unleasedBlockId`. Refused with
+ * LEASE_LOST when `fence-puts` has passed that block: it may be deleted by now.
+ */
+export interface PutFile extends Mutation {
+  type: 'put-file'
+  path: string
+  fileId: FileId
+  overwrite: boolean
+  parents: boolean
+  format: FileFormat
+  replication: number
+  partitionBytes: number
+  /** Absent for an empty file. */
+  block?: BlockReport
+}
+
+/** Refuses from now on every `put-file` whose block names this log index or an earlier one. Proposed before such a block is deleted. */
+export interface FencePuts extends Mutation {
+  type: 'fence-puts'
+  index: number
+}
+
 export interface AbandonFile extends Mutation, Leased {
   type: 'abandon-file'
   fileId: FileId
@@ -298,6 +321,8 @@ export type NamespaceCommand =
   | BeginAppend
   | AddBlocks
   | CommitFile
+  | PutFile
+  | FencePuts
   | AbandonFile
   | ExtendLease
   | ExtendLeases
@@ -344,6 +369,8 @@ export interface NamespaceAnswers {
   }
   'add-blocks': { ok: true }
   'commit-file': { ok: true; sizeBytes: number; partitions: number; replaced?: FileId }
+  'put-file': { ok: true }
+  'fence-puts': { ok: true }
   'abandon-file': { ok: true; abandoned: boolean }
   'extend-lease': { ok: true; expiresAtMs: number }
   'extend-leases': { ok: true; extended: number }

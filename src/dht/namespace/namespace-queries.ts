@@ -1,5 +1,5 @@
 import type { BlockId, FileId, PeerId } from '../../base/index.ts'
-import { blockIdOf, parseBlockId } from '../block-id.ts'
+import { blockIdOf, parseBlockId, unleasedIndexOf } from '../block-id.ts'
 import { pageOf } from './tree/name-order.ts'
 import { entriesOf, lookUp } from './tree/lookup.ts'
 import {
@@ -148,6 +148,13 @@ export class NamespaceQueries implements NamespaceView {
     if (name === undefined) return false
     // A lease also covers blocks that were written but not reported yet.
     return this.#state.writes.has(name.fileId) || this.#state.block(blockId) !== undefined
+  }
+
+  fenceFor(blockId: BlockId, appliedIndex: number): number | undefined {
+    const index = unleasedIndexOf(blockId)
+    // An index that the log has not reached is of a log that was lost.
+    if (index === undefined || index <= this.#state.putFence || index > appliedIndex) return undefined
+    return this.isReferenced(blockId) ? undefined : index
   }
 
   blocksInSlot(slot: number): SlotBlock[] {

@@ -21,6 +21,8 @@ export interface NamespaceHead {
   /** As JSON. */
   attributes: string[]
   lastSeq: number
+  /** @default 0 */
+  putFence?: number
   trash: ReturnType<Trash['snapshot']>
 }
 

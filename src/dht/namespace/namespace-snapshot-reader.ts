@@ -62,7 +62,7 @@ export class NamespaceSnapshotReader {
     yield* this.#state.tree.sumUp(this.#directories)
   }
 
-  #head({ peers, groups, shapes, attributes, lastSeq, trash }: NamespaceHead): void {
+  #head({ peers, groups, shapes, attributes, lastSeq, putFence = 0, trash }: NamespaceHead): void {
     const state = this.#state
     this.#shapes = shapes.map(([format, replication, partitionBytes]) =>
       state.shapeOf({
@@ -74,6 +74,7 @@ export class NamespaceSnapshotReader {
     this.#attributes = attributes.map(text => state.attributesOf(JSON.parse(text) as Attributes))
     this.#holders = groups.map(group => group.map(peer => peers[peer]!))
     state.snapshots.restore(lastSeq)
+    state.putFence = putFence
     state.trash.restore(trash)
   }
 

@@ -77,6 +77,7 @@ class Writer {
         ]),
         attributes: [...this.#attributes.values()],
         lastSeq: snapshots.lastSeq,
+        ...(this.#state.putFence > 0 && { putFence: this.#state.putFence }),
         trash: trash.snapshot(),
       },
       ...inParts(rows, () => 1).map(part => ({ kind: 'directories' as const, rows: part })),

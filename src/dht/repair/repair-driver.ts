@@ -230,6 +230,8 @@ export class RepairDriver implements Disposable {
     switch (command.type) {
       case 'add-blocks':
         return command.blocks.map(block => slotOf(command.fileId, block.index, slotCount))
+      case 'put-file':
+        return [slotOf(command.fileId, 0, slotCount)]
       case 'stage-files':
         return command.files.map(({ fileId }) => slotOf(fileId, 0, slotCount))
       case 'report-holders':
@@ -248,6 +250,7 @@ export class RepairDriver implements Disposable {
       case 'mkdir':
       case 'begin-file':
       case 'commit-file':
+      case 'fence-puts':
       case 'abandon-file':
       case 'extend-lease':
       case 'extend-leases':

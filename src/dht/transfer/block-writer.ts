@@ -23,7 +23,7 @@ import {
 } from './replicator.ts'
 
 /** Copies that a block must have before it counts, when there are as many peers: one disk may die at any time. */
-const ACKS_MIN = 2
+export const ACKS_MIN = 2
 
 export interface BlockPlan extends BlockFence {
   fileId: FileId

@@ -6,7 +6,7 @@ import {
   type Incoming,
   type Transport,
 } from '../../base/index.ts'
-import { parseBlockId } from '../block-id.ts'
+import { parseBlockId, unleasedIndexOf } from '../block-id.ts'
 import type { FileOptions } from '../config.ts'
 import type { FileServicePorts } from '../file-ports.ts'
 import {
@@ -128,7 +128,7 @@ export class ReplicaService implements Disposable {
 
   #checkLease({ blockId, path, leaseIndex }: BlockFence): void {
     // A peer that lags behind cannot know the lease yet; what it takes in vain the orphan collector removes.
-    if (this.#ports.appliedIndex() < leaseIndex) return
+    if (this.#ports.appliedIndex() < leaseIndex || unleasedIndexOf(blockId) !== undefined) return
     const fileId = asFileId(parseBlockId(blockId)?.fileId ?? '')
     if (this.#ports.namespace().leaseOf(fileId) !== undefined) return
     throw new ShoalError(

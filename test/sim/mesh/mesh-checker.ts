@@ -86,7 +86,9 @@ export class MeshChecker {
   mayHarm(peer: PeerId, blockId: BlockId): boolean {
     const block = this.#visible(blockId)
     // What a writer has been told is safe counts, although the log does not know its holders yet.
-    if (block === undefined) return !this.truth.namespace.isReferenced(blockId)
+    const { namespace } = this.truth
+    if (block === undefined)
+      return !namespace.isReferenced(blockId) && namespace.fenceFor(blockId, this.truthIndex) === undefined
     const { slots, members } = this.truth
     const ports = { slots: () => slots, peers: () => members.members().map(member => repairMember(member)) }
     // A copy that is too many may be on its way out, and those that stay have been looked at by now.
@@ -250,8 +252,10 @@ export class MeshChecker {
 
   /** What becomes visible was written in full, and is what its writer wrote. */
   #agreed(command: LogCommand): void {
-    if (command.part !== 'dht' || command.command.type !== 'add-blocks') return
-    for (const { blockId, sha256 } of command.command.blocks)
+    if (command.part !== 'dht') return
+    const { command: change } = command
+    const small = change.type === 'put-file' && change.block !== undefined ? [change.block] : []
+    for (const { blockId, sha256 } of change.type === 'add-blocks' ? change.blocks : small)
       check(
         this.#written.get(blockId) === sha256,
         `${blockId} is reported with another checksum than it was written with`,

@@ -63,6 +63,11 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     profile: 'crashes',
     harm: /which an open write has under its lease|no disk has a good copy/,
   },
+  'collects the block of a small file without fencing its late log entry': {
+    mutant: { blocks: { collectsUnfenced: true } },
+    profile: 'calm',
+    harm: /no disk has a good copy|last good copy/,
+  },
   'collects garbage by an old view and without grace': {
     mutant: { blocks: { collectsWithoutBarrier: true } },
     profile: 'churn',

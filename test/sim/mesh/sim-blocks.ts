@@ -1,4 +1,4 @@
-import { parseBlockId } from '../../../src/dht/index.ts'
+import { parseBlockId, unleasedIndexOf } from '../../../src/dht/index.ts'
 import { asFileId } from '../../../src/base/index.ts'
 import type { BlockId, PeerId } from '../../../src/base/index.ts'
 import { replicaTargets } from '../../../src/dht/file-ports.ts'
@@ -21,6 +21,8 @@ export interface BlocksMutant {
   collectsSnapshots?: boolean
   /** The collector judges by what happens to be applied here, and at once. */
   collectsWithoutBarrier?: boolean
+  /** The collector deletes the block of a small file whose log entry may still come. */
+  collectsUnfenced?: boolean
   /** A copy is what the source sent, whatever was committed. */
   copiesUnverified?: boolean
   /** What the log says this peer holds is never compared with its disk. */
@@ -80,7 +82,7 @@ export class SimBlocks {
 
   *write({ blockId, bytes, leaseIndex }: SimCalls['block-write']['request']): Task<Reply<'block-write'>> {
     const { log } = this.#init
-    if (log.appliedIndex >= leaseIndex) {
+    if (log.appliedIndex >= leaseIndex && unleasedIndexOf(blockId) === undefined) {
       // A peer that lags behind cannot know the lease yet; what it takes in vain its collector removes.
       const fileId = asFileId(parseBlockId(blockId)?.fileId ?? '')
       if (log.state.namespace.leaseOf(fileId) === undefined) return { ok: false, code: 'LEASE_LOST' }
@@ -214,8 +216,15 @@ export class SimBlocks {
     const before = this.#unneededSince
     this.#unneededSince = new Map(unneeded.map(blockId => [blockId, before.get(blockId) ?? nowMs]))
     const hasty = mutant.collectsWithoutBarrier === true || mutant.collectsOpenWrites === true
-    for (const [blockId, sinceMs] of this.#unneededSince) {
-      if (nowMs - sinceMs < ORPHAN_GRACE_MS && !hasty) continue
+    const due = unneeded.filter(
+      blockId => hasty || nowMs - this.#unneededSince.get(blockId)! >= ORPHAN_GRACE_MS,
+    )
+    const fenceFor = (blockId: BlockId): number | undefined =>
+      mutant.collectsUnfenced === true ? undefined : log.state.namespace.fenceFor(blockId, log.appliedIndex)
+    const index = Math.max(0, ...due.map(blockId => fenceFor(blockId) ?? 0))
+    if (index > 0) yield* log.propose({ part: 'dht', command: { type: 'fence-puts', index } })
+    for (const blockId of due) {
+      if (fenceFor(blockId) !== undefined) continue
       this.#unneededSince.delete(blockId)
       if (this.#isSurplus(blockId)) this.#delete(blockId)
     }

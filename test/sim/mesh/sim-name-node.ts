@@ -243,6 +243,7 @@ export class SimNameNode {
 
 /** Slots whose blocks or holders a command touched. */
 function slotsOf(command: DhtCommand): number[] {
+  if (command.type === 'put-file') return [slotOf(command.fileId, 0, SIM_SLOTS)]
   if (command.type === 'add-blocks')
     return command.blocks.map(({ index }) => slotOf(command.fileId, index, SIM_SLOTS))
   if (command.type !== 'report-holders') return []

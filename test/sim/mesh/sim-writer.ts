@@ -1,7 +1,7 @@
 import { asFileId, below } from '../../../src/base/index.ts'
-import type { FileId, PeerId } from '../../../src/base/index.ts'
+import type { BlockId, FileId, PeerId } from '../../../src/base/index.ts'
 import type { Outcome } from '../../../src/chaos/operation.ts'
-import { blockIdOf, REPLICATION } from '../../../src/dht/index.ts'
+import { blockIdOf, REPLICATION, unleasedBlockId } from '../../../src/dht/index.ts'
 import type { BlockReport, DhtCommand } from '../../../src/dht/index.ts'
 import { replicaTargets } from '../../../src/dht/file-ports.ts'
 import { Rendezvous, slotOf } from '../../../src/dht/slots/ring.ts'
@@ -12,7 +12,7 @@ import type { MeshPeer } from './mesh-peer.ts'
 import { sha256Of } from './sim-block-store.ts'
 import { hexOf } from './sim-log.ts'
 import type { Outcome as LogOutcome } from './sim-log.ts'
-import { run, waitFor } from './task.ts'
+import { pause, run, waitFor } from './task.ts'
 import type { Task } from './task.ts'
 
 export interface WriterMutant {
@@ -27,6 +27,9 @@ const ACKS_MIN = 2
 const WRITE_MS = 3_000
 const LATE_MS = 2_000
 const LEASE_MS = 20_000
+/** Some writers of small files are held up between block and log entry, for longer than the collector waits. */
+const HELD_UP_SHARE = 0.1
+const HELD_UP_MS = 15_000
 
 /** Writes whole files from one peer, as FileWriter and BlockWriter do. */
 export class SimWriter {
@@ -40,6 +43,8 @@ export class SimWriter {
 
   *put(path: string, parts: readonly Uint8Array[], overwrite: boolean): Task<Outcome> {
     const { around, log } = this.#peer
+    const small = parts.length === 1 ? yield* this.#putSmall(path, parts[0]!, overwrite) : undefined
+    if (small !== undefined) return small
     const fileId = asFileId(hexOf(around.random, 4))
     const begun = yield* this.#propose({
       type: 'begin-file',
@@ -107,15 +112,45 @@ export class SimWriter {
     return { error: committed.code === 'NOT_FOUND' ? 'LEASE_LOST' : committed.code }
   }
 
+  /** As `putSmall`: undefined when the file must be written under a lease. */
+  *#putSmall(path: string, bytes: Uint8Array, overwrite: boolean): Task<Outcome | undefined> {
+    const { around, log } = this.#peer
+    const fileId = asFileId(hexOf(around.random, 4))
+    const { appliedIndex } = log
+    const block = yield* this.#writeBlock(
+      fileId,
+      0,
+      bytes,
+      appliedIndex,
+      unleasedBlockId(fileId, appliedIndex),
+    )
+    if (block === undefined || block.holders.length < Math.min(ACKS_MIN, log.state.members.members().length))
+      return undefined
+    if (around.random.next() < HELD_UP_SHARE) yield* pause(around, HELD_UP_MS)
+    const shape = { format: 'lines', replication: REPLICATION, partitionBytes: bytes.length } as const
+    const put = yield* this.#propose({
+      type: 'put-file',
+      path,
+      fileId,
+      overwrite,
+      parents: true,
+      ...shape,
+      block,
+    })
+    if (put.ok) return { ok: null }
+    if (put.code === 'LEASE_LOST') return undefined
+    return put.code === 'UNKNOWN_OUTCOME' ? null : { error: put.code }
+  }
+
   *#writeBlock(
     fileId: FileId,
     index: number,
     bytes: Uint8Array,
     leaseIndex: number,
+    blockId: BlockId = blockIdOf(fileId, index, hexOf(this.#peer.around.random, 1)),
   ): Task<BlockReport | undefined> {
     const { around, log, mutant } = this.#peer
     const { slots, members } = log.state
-    const blockId = blockIdOf(fileId, index, hexOf(around.random, 1))
     const sha256 = sha256Of(bytes)
     const slot = slotOf(fileId, index, SIM_SLOTS)
     const peers = members.members().map(member => repairMember(member))

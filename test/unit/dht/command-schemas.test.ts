@@ -7,12 +7,14 @@ import {
   isSlotCommand,
   Namespace,
   SlotTable,
+  unleasedBlockId,
   type DhtCommand,
 } from '../../../src/dht/index.ts'
 import { slotBatch } from '../../../src/dht/slots/slot-table.machine.ts'
 
 const fileId = asFileId('0123456789abcdef'.repeat(2))
 const otherId = asFileId('e'.repeat(32))
+const smallId = asFileId('d'.repeat(32))
 const session = { clientId: 'c', seq: 1 }
 const blockId = blockIdOf(fileId, 0, 'a1')
 const block = { index: 0, blockId, sizeBytes: 1, sha256: 'ab'.repeat(32), holders: [asPeerId('ada')] }
@@ -66,6 +68,18 @@ const commands: DhtCommand[] = [
   { type: 'undelete', path: '/d', deletedMs: 1, to: '/e' },
   { type: 'expunge', ageMs: 0 },
   { type: 'expire-leases' },
+  { type: 'fence-puts', index: 1 },
+  {
+    type: 'put-file',
+    path: '/small',
+    fileId: smallId,
+    overwrite: false,
+    parents: false,
+    format: 'csv',
+    replication: 3,
+    partitionBytes: 5,
+    block: { ...block, blockId: unleasedBlockId(smallId, 2) },
+  },
   ...(['slots-assign', 'slot-move-begin'] as const).map((type, epoch): DhtCommand => {
     return { type, batch: slotBatch([{ slot: 1, epoch, owners: [asPeerId(`peer${epoch}`)] }]) }
   }),

@@ -123,7 +123,7 @@ export function commitFile(context: CommandContext, command: CommitFile): Namesp
 }
 
 /** Where a file may become visible, and the file that it would replace; throws when it may not. */
-function placeFor(
+export function placeFor(
   context: CommandContext,
   write: Pick<OpenWrite, 'path' | 'overwrite' | 'parents'>,
   { bytes }: { bytes: number },

@@ -63,6 +63,8 @@ export class NamespaceState {
   readonly #shapes = new Interner<FileShape>()
   readonly #attributes = new Interner<Attributes>()
   tree = new NamespaceTree(this.snapshots)
+  /** Blocks that were written without a lease at this log index or before can no longer become files. */
+  putFence = 0
 
   constructor(slotCount: number) {
     this.blocks = new BlockIndex(slotCount)
@@ -237,6 +239,7 @@ export class NamespaceState {
   }
 
   clear(): void {
+    this.putFence = 0
     this.writes.clear()
     this.blocks.clear()
     this.files.clear()
