@@ -16,6 +16,8 @@ const ENTRIES_SINCE: Readonly<Record<string, number>> = {
   'dht.begin-files': 2,
   'dht.stage-files': 2,
   'dht.merge-output': 2,
+  'dht.put-file': 2,
+  'dht.fence-puts': 2,
 }
 
 const versionOf = (part: string, type: string): number => ENTRIES_SINCE[`${part}.${type}`] ?? 1

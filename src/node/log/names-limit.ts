@@ -3,7 +3,13 @@ import { MESH_LOG } from '../config.ts'
 import type { LogCommand } from './replicated-state.machine.ts'
 
 /** Commands that make files or directories. */
-const MAKING: ReadonlySet<string> = new Set(['mkdir', 'begin-file', 'begin-files', 'commit-output'])
+const MAKING: ReadonlySet<string> = new Set([
+  'mkdir',
+  'begin-file',
+  'begin-files',
+  'put-file',
+  'commit-output',
+])
 
 /** How many files and directories fit into the heap of a peer that has so many bytes for it. */
 export function namesThatFit(heapBytes: number): number {

@@ -330,7 +330,10 @@ class RunningPeer implements Peer {
     this.#meshLog.onApplied(command => {
       if (command.part === 'gossip') this.#onMembersChanged()
       if (command.part === 'dht') this.#repair.onApplied(command.command)
-      if (command.part === 'dht' && command.command.type === 'commit-file')
+      if (
+        command.part === 'dht' &&
+        (command.command.type === 'commit-file' || command.command.type === 'put-file')
+      )
         this.#onFile(command.command.fileId)
       if (
         command.part === 'dht' &&
