@@ -387,7 +387,9 @@ export class RaftLeader {
 
   #beginRead(read: Read): void {
     this.#sendHeartbeats()
-    this.#reads.begin(read, this.#context.log.commitIndex, this.#round)
+    const { from, confirms = false } = read
+    const counts = confirms && from !== undefined && this.#rules.mayCount(this.#progress.get(from)?.life)
+    this.#reads.begin(read, this.#context.log.commitIndex, this.#round, counts ? [from] : [])
     this.#answerReads()
   }
 

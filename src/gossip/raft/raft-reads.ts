@@ -4,6 +4,8 @@ export interface Read {
   id: string
   /** The peer that asked; undefined when it is this one. */
   from?: PeerId | undefined
+  /** That peer was in the leader's term after the read began, which is all that its answer to a heartbeat would prove. */
+  confirms?: boolean
 }
 
 interface Round {
@@ -17,7 +19,8 @@ interface Round {
 
 /**
  * Reads that the leader has not answered yet (ReadIndex, thesis §6.4). A read waits first for an entry of the
- * leader's own term to be committed, then for a majority to answer a heartbeat round that began after it.
+ * leader's own term to be committed, then for a majority to answer a heartbeat round that began after it. The peer that
+ * asked is one of that majority, so with three voters a follower's read takes one round trip.
  */
 export class RaftReads {
   #waiting: Read[] = []
@@ -37,8 +40,8 @@ export class RaftReads {
     return waiting
   }
 
-  begin(read: Read, index: number, round: number): void {
-    this.#rounds.push({ read, index, round, acks: new Set() })
+  begin(read: Read, index: number, round: number, acks: readonly PeerId[]): void {
+    this.#rounds.push({ read, index, round, acks: new Set(acks) })
   }
 
   acknowledged(from: PeerId, round: number): void {
@@ -46,9 +49,9 @@ export class RaftReads {
   }
 
   takeConfirmed(mayAnswer: (acks: ReadonlySet<PeerId>) => boolean): { read: Read; index: number }[] {
-    // Rounds are in order and a later one has no more acks than an earlier one, so the confirmed ones come first.
-    const open = this.#rounds.findIndex(pending => !mayAnswer(pending.acks))
-    return this.#rounds.splice(0, open === -1 ? this.#rounds.length : open)
+    const confirmed = new Set(this.#rounds.filter(pending => mayAnswer(pending.acks)))
+    if (confirmed.size > 0) this.#rounds = this.#rounds.filter(pending => !confirmed.has(pending))
+    return [...confirmed]
   }
 
   /** Takes all reads without an answer, and forgets them. */

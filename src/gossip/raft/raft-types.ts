@@ -139,8 +139,11 @@ export type RaftMessage =
   | ({ type: 'heartbeat-reply'; term: number; round: number; unfit?: boolean | undefined } & LifeTold)
   | { type: 'snapshot'; term: number; snapshot: Snapshot }
   | { type: 'timeout-now'; term: number }
-  /** How far must I have applied to read what was acknowledged before now? Carries no authority, hence obeys no term. */
-  | { type: 'read-index'; term: number; id: string }
+  /**
+   * How far must I have applied to read what was acknowledged before now? Carries no authority, hence obeys no term.
+   * `confirms`: I remember all my votes, so count me as one who follows you in this term. Peers of 0.2.0 do not say so.
+   */
+  | { type: 'read-index'; term: number; id: string; confirms?: boolean | undefined }
   /** Without `index`: refused, ask again (elsewhere). */
   | { type: 'read-index-reply'; term: number; id: string; index?: number | undefined }
   /** A hint on the gossip topic `leader`; never raises a term. */

@@ -412,7 +412,8 @@ export class RaftMachine {
     if (this.#leading !== undefined) {
       if (!this.#leading.read(read)) this.#refuseRead(read)
     } else if (read.from === undefined && this.leader !== undefined) {
-      this.#send(this.leader, { type: 'read-index', term: this.term, id: read.id })
+      const confirms = this.mayCount(this.#context.life)
+      this.#send(this.leader, { type: 'read-index', term: this.term, id: read.id, confirms })
     } else {
       this.#refuseRead(read)
     }
@@ -432,7 +433,11 @@ export class RaftMachine {
         this.#election.hinted(from, message.term)
         return
       case 'read-index':
-        this.#onReadRequested({ id: message.id, from })
+        this.#onReadRequested({
+          id: message.id,
+          from,
+          confirms: message.confirms === true && message.term === this.term,
+        })
         return
       case 'read-index-reply':
         if (message.index === undefined) this.#refuseRead({ id: message.id })

@@ -349,6 +349,24 @@ describe('election and log', () => {
     expect(machine.durableIndex).toBe(2)
   })
 
+  test.each([
+    ['a voter of its term', B, { term: 2, confirms: true }, true],
+    ['a voter of an earlier term', B, { term: 1, confirms: true }, false],
+    ['a voter of a later term', B, { term: 3, confirms: true }, false],
+    ['a voter that lost its log', B, { term: 2, confirms: false }, false],
+    ['a voter of 0.2.0', B, { term: 2 }, false],
+    ['a learner', asPeerId('learner'), { term: 2, confirms: true }, false],
+  ])('a leader of three and %s that asks for a read: a majority?', (_, from, said, isAnswered) => {
+    const machine = leaderOfThree()
+    // An earlier read that still waits does not hold it up.
+    machine.step({ type: 'read-requested', id: 'own' }, 1_500)
+    const message: RaftMessage = { type: 'read-index', id: 'r', ...said }
+    const effects = machine.step({ type: 'received', from, message }, 1_500)
+    const answers = of(effects, 'send').filter(sent => sent.message.type === 'read-index-reply')
+    expect(answers).toMatchObject(isAnswered ? [{ to: from, message: { id: 'r', index: 2 } }] : [])
+    expect(of(effects, 'read-ready')).toEqual([])
+  })
+
   test('a snapshot is sent again only when its transfer has failed, however long that takes', () => {
     const machine = leaderOfThree({ snapshotEntries: 3, trailingEntries: 0, snapshotTimeoutMs: 5_000 })
     propose(machine, 3)
