@@ -95,6 +95,15 @@ test('a job whose requester reaches no leader for a whole lease fails with what 
   await expect(first).rejects.toMatchObject({ code: 'NO_QUORUM' })
 })
 
+test('the first job of a client asks nothing before it is submitted', async () => {
+  const mesh = new FakeMesh()
+  const client = new JobClient(mesh.access, silentLogger)
+  void client.run({ ...PLAN, version: 2 }, { ordered: true }).next()
+  await submitted(mesh)
+  expect(mesh.asked).toEqual([submitJob.name])
+  expect(mesh.heads).toMatchObject([{ meshVersion: 2 }])
+})
+
 test('a lease that could not be renewed once does no harm', async () => {
   const mesh = new FakeMesh()
   const { first } = started(mesh)

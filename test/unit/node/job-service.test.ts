@@ -31,7 +31,7 @@ beforeEach(() => {
   const network = new MemoryNetwork()
   client = network.join('client', 'client')
   peer = network.join('peer')
-  service = new JobService({ transport: peer, notLeader: () => ({ term: 5 }) })
+  service = new JobService({ transport: peer, notLeader: () => ({ term: 5 }), meshVersion: () => 1 })
   service.start()
 })
 
@@ -58,9 +58,10 @@ function lead(): JobLeader {
 async function submit(
   plan: Uint8Array,
   planHash = createHash('sha256').update(PLAN).digest('hex'),
+  meshVersion = 1,
 ): Promise<number> {
   const requester = { client: 'client', relay: 'peer', epoch: 0 }
-  const head = { jobId: 's/1', name: 'job', session: 's', planHash, requester, accepted: [] }
+  const head = { jobId: 's/1', name: 'job', session: 's', planHash, meshVersion, requester, accepted: [] }
   const { head: reply } = await client.call(peer.self, submitJob, head, { body: bodyOf(plan) })
   return reply.term
 }
@@ -80,6 +81,13 @@ test('a plan that differs from its hash in one byte is refused, and so is one th
   const none = Buffer.from('no plan')
   const hash = createHash('sha256').update(none).digest('hex')
   await expect(submit(none, hash)).rejects.toMatchObject({ code: 'BAD_MESSAGE' })
+  expect(leader.list()).toEqual([])
+  service.lead(undefined)
+})
+
+test('a plan that needs a newer mesh is refused', async () => {
+  const leader = lead()
+  await expect(submit(PLAN, undefined, 2)).rejects.toMatchObject({ code: 'TOO_OLD' })
   expect(leader.list()).toEqual([])
   service.lead(undefined)
 })

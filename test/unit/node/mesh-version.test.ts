@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { silentLogger } from '../../../src/base/index.ts'
+import { ShoalError, silentLogger } from '../../../src/base/index.ts'
 import { VersionGate } from '../../../src/node/jobs/version-gate.ts'
 import { VersionKeeper } from '../../../src/node/leader/version-keeper.ts'
 import { MESH_VERSION, MeshVersion } from '../../../src/node/log/mesh-version.machine.ts'
@@ -66,6 +66,21 @@ test('a job is refused at once while a peer is outdated, and waits for a peer wh
     message: expect.stringContaining('upgrade p2.'),
   })
   await gate.admit(2, {})
+})
+
+test('a request that the leader checks goes first, and the version is asked for only when it is refused', async () => {
+  const taken = gateTo([2, 2])
+  expect(await taken.gate.send(2, {}, () => Promise.resolve('taken'))).toBe('taken')
+  await taken.gate.admit(2, {})
+  expect(taken.requests()).toBe(0)
+
+  const refusal = new ShoalError('BAD_MESSAGE', { type: 'plan', reason: 'not of this version' })
+  const { gate } = gateTo([2, 1], [2, 2])
+  await expect(gate.send(2, {}, () => Promise.reject(refusal))).rejects.toMatchObject({ code: 'TOO_OLD' })
+  let tries = 0
+  const refusedOnce = (): Promise<number> =>
+    ++tries === 1 ? Promise.reject(refusal) : Promise.resolve(tries)
+  expect(await gate.send(2, {}, refusedOnce)).toBe(2)
 })
 
 test('the version only rises, and a peer that does not know it says so, also after a snapshot', () => {

@@ -36,11 +36,17 @@ import type { JobLeader } from './job-leader.ts'
 export class JobService {
   readonly #transport: Transport
   readonly #notLeader: () => { leader?: PeerId; term: number }
+  readonly #meshVersion: () => number
   #leader: JobLeader | undefined
 
-  constructor(options: { transport: Transport; notLeader: () => { leader?: PeerId; term: number } }) {
+  constructor(options: {
+    transport: Transport
+    notLeader: () => { leader?: PeerId; term: number }
+    meshVersion: () => number
+  }) {
     this.#transport = options.transport
     this.#notLeader = options.notLeader
+    this.#meshVersion = options.meshVersion
   }
 
   get leading(): JobLeader | undefined {
@@ -66,6 +72,8 @@ export class JobService {
     const transport = this.#transport
     transport.handle(submitJob, async ({ head, body }) => {
       const known = this.#required().jobs.get(head.jobId)
+      const [version, needed = 1] = [this.#meshVersion(), head.meshVersion]
+      if (version < needed) throw new ShoalError('TOO_OLD', { what: 'the mesh', version, needed })
       const plan = known?.planHash === head.planHash ? known.planBytes : await readPlan(body, head.planHash)
       await this.#required().executors.readyFor(plan)
       const warnings = await this.#required().checkPackages(head)

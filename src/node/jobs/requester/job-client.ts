@@ -55,7 +55,7 @@ import type { ProgramEnvironment } from './program-environment.ts'
 import { earlierProgress } from '../repeated-work.ts'
 import { ResultQueue } from './result-queue.ts'
 import { SharedClient } from './shared-client.ts'
-import { VersionGate } from '../version-gate.ts'
+import { PLANS_SINCE, VersionGate } from '../version-gate.ts'
 
 interface OpenJob {
   jobId: string
@@ -299,13 +299,13 @@ export class JobClient implements JobRunner {
   }
 
   async #submit(job: OpenJob): Promise<void> {
-    await this.#gate.admit(job.planVersion, { signal: job.over.signal })
     const over = this.#closings.take()
     const { term, warnings, ready } = await this.#sendPlan(job, {
       jobId: job.jobId,
       name: job.name,
       session: this.session,
       planHash: job.planHash,
+      meshVersion: PLANS_SINCE[job.planVersion],
       requester: this.#access.requester(),
       accepted: job.results.accepted(),
       ...(job.packages === undefined ? {} : { packages: job.packages }),
@@ -329,13 +329,17 @@ export class JobClient implements JobRunner {
     }
   }
 
-  /** A large plan that the leader may have is first offered by its hash. */
+  /** A small plan leaves at once. A large one waits until the mesh can read it, and is offered by its hash if the leader may have it. */
   async #sendPlan(
     job: OpenJob,
     head: z.infer<typeof submitJob.request>,
   ): Promise<z.infer<typeof submitJob.reply>> {
     const { signal } = job.over
-    if (job.wasSent && job.plan.byteLength > JOBS.inlinePlanBytes) {
+    const send = () => this.#access.callLeader(submitJob, head, { body: job.plan, signal })
+    if (job.plan.byteLength <= JOBS.inlinePlanBytes)
+      return await this.#gate.send(job.planVersion, { signal }, send)
+    await this.#gate.admit(job.planVersion, { signal })
+    if (job.wasSent) {
       try {
         return await this.#access.callLeader(submitJob, head, { signal })
       } catch (error) {
@@ -343,7 +347,7 @@ export class JobClient implements JobRunner {
       }
     }
     job.wasSent = true
-    return await this.#access.callLeader(submitJob, head, { body: job.plan, signal })
+    return await send()
   }
 
   /** Sends the job to the present leader. The job fails when no leader takes it within the caller's patience. */

@@ -84,7 +84,7 @@ class Scene {
   elect(): JobLeader {
     const term = this.#services.length + 1
     const transport = this.#network.join(`leader${term}`)
-    const service = new JobService({ transport, notLeader: () => ({ term }) })
+    const service = new JobService({ transport, notLeader: () => ({ term }), meshVersion: () => 1 })
     service.start()
     this.#services.push(service)
     const leader = new JobLeader({

@@ -4,9 +4,11 @@ import { CHANNEL_LIMITS } from '../../../../src/node/net/config.ts'
 import { BodyBudget } from '../../../../src/node/net/rpc/body-budget.ts'
 import type { RawAnswer } from '../../../../src/node/net/rpc/dispatcher.ts'
 import { FrameChannel } from '../../../../src/node/net/rpc/frame-channel.ts'
+import { decodeRequest, encodeFrame, FRAME, FrameParser } from '../../../../src/node/net/rpc/frame-codec.ts'
 import type { DuplexPort } from '../../../../src/node/net/rpc/frame-writer.ts'
 import type { ChannelRequest } from '../../../../src/node/net/rpc/inbound-requests.ts'
 import type { ChannelCallOptions } from '../../../../src/node/net/rpc/outbound-requests.ts'
+import { encodeError } from '../../../../src/node/net/rpc/wire-error.ts'
 
 /** Channels over slow links, in virtual time. */
 
@@ -276,6 +278,24 @@ describe('what stalls times out', () => {
     const forgotten = await settled(link.open(4 * MIB))
     while (performance.now() < 8 * TIMEOUT_MS) await settled(link.open(MIB).then(sizeOf))
     await expect(settled(sizeOf(forgotten))).rejects.toMatchObject(TIMEOUT)
+  })
+
+  test('a handler of 0.2.0 that hangs, whose peer answers the echo with an error and is heard all the time', async () => {
+    const link = new Link(MIB)
+    const { down } = link
+    const parser = new FrameParser(CHANNEL_LIMITS, {
+      onData: () => {},
+      onFrame: (kind, id, payload) => {
+        if (kind !== FRAME.request) return
+        const { type } = decodeRequest(payload, CHANNEL_LIMITS)
+        if (type === 'hang') return
+        down.send(encodeFrame(FRAME.error, id, encodeError(new ShoalError('UNKNOWN_MESSAGE', { type }))))
+      },
+    })
+    await settled(link.call('ping'))
+    down.onBytes(chunk => parser.push(chunk))
+    setInterval(() => down.send(encodeFrame(FRAME.ping, 0)), STEP_MS)
+    await expect(settled(link.call('hang'), 2 * TIMEOUT_MS)).rejects.toMatchObject(TIMEOUT)
   })
 
   test('an upload whose link stops half way', async () => {
