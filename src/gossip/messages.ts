@@ -248,7 +248,7 @@ const raftMessage = z.discriminatedUnion('type', [
     unfit: z.boolean().optional(),
   }),
   z.object({ type: z.literal('timeout-now'), term }),
-  z.object({ type: z.literal('read-index'), term, id: readId }),
+  z.object({ type: z.literal('read-index'), term, id: readId, confirms: z.boolean().optional() }),
   z.object({ type: z.literal('read-index-reply'), term, id: readId, index: logIndex.optional() }),
   leaderHere,
 ])

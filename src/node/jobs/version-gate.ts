@@ -5,10 +5,13 @@ import type { MeshAccess } from '../access/mesh-access.ts'
 import { meshVersion, type VersionStatus } from '../messages/log-messages.ts'
 
 /** The version of the mesh that each version of a plan needs. */
-const PLANS_SINCE: Record<Plan['version'], number> = { 1: 1, 2: 2 }
+export const PLANS_SINCE: Record<Plan['version'], number> = { 1: 1, 2: 2 }
+
+/** How leaders refuse a plan that is too new: this version, and 0.2.0, which cannot parse it or find its packages. */
+const REFUSALS = ['TOO_OLD', 'BAD_MESSAGE', 'PACKAGE_MISSING'] as const
 
 /**
- * Keeps a plan in the client until all peers can read it. The client has to check, because a leader of 0.2.0 does not. The version
+ * Keeps a plan in the client until all peers can read it. The client has to check, because a leader of 0.2.0 gives no cause. The version
  * of a mesh only rises, so the gate asks no more once it is high enough.
  */
 export class VersionGate {
@@ -35,6 +38,25 @@ export class VersionGate {
       if (!isUndecided || performance.now() >= untilMs) throw tooOld(status, needed)
       await sleep(VERSION_GATE.pauseMs, { signal })
     }
+  }
+
+  /**
+   * For a request that every leader refuses while the mesh is too old. The version is asked for only after a refusal, which
+   * spares a program's first job two round trips.
+   * @throws TOO_OLD
+   */
+  async send<T>(planVersion: Plan['version'], options: AbortOptions, request: () => Promise<T>): Promise<T> {
+    const needed = PLANS_SINCE[planVersion]
+    if (this.#version >= needed) return await request()
+    try {
+      const reply = await request()
+      this.#version = Math.max(this.#version, needed)
+      return reply
+    } catch (error) {
+      if (!REFUSALS.some(code => hasCode(error, code))) throw error
+    }
+    await this.admit(planVersion, options)
+    return await request()
   }
 
   async #ask(): Promise<VersionStatus> {

@@ -228,7 +228,11 @@ class RunningPeer implements Peer {
       options.repair,
     )
     this.#relay = new Relay({ transport, leader: meshLog.leader })
-    this.#jobs = new JobService({ transport, notLeader: () => this.#leaderHint() })
+    this.#jobs = new JobService({
+      transport,
+      notLeader: () => this.#leaderHint(),
+      meshVersion: () => meshLog.state.version.number,
+    })
     const answers = new DeferredReplies()
     const machine = thisMachine()
     this.#workers = options.workers ?? defaultWorkers(machine, options)

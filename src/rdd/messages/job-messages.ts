@@ -22,6 +22,8 @@ export const submitJob = message({
     name: z.string(),
     session: z.string(),
     planHash: z.string(),
+    /** The version of the mesh that the plan needs. Below it the answer is TOO_OLD. */
+    meshVersion: count.exactOptional(),
     requester,
     accepted: z.array(count),
     /** Those of the plan. */
