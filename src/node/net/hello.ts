@@ -31,6 +31,8 @@ export interface Hello {
   run?: Run | undefined
   /** Names this channel to a bulk connection. Without it the sender takes none. */
   bulk?: string | undefined
+  /** True when the sender relays for members, and lets itself be reached through them. */
+  relays?: boolean | undefined
 }
 
 export const HELLO_VERSION = 1
@@ -50,6 +52,7 @@ const helloSchema = z.object({
   addresses: z.array(z.string().max(ADDRESS_CHARS_MAX)).max(ADDRESSES_MAX),
   run: z.object({ id: z.string().max(64), startedMs: z.number() }).optional(),
   bulk: z.string().max(64).optional(),
+  relays: z.boolean().optional(),
 })
 
 export function encodeHello(hello: Hello): Uint8Array {

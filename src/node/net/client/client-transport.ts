@@ -44,7 +44,8 @@ export class ClientTransport implements AsyncDisposable {
   readonly #dispatcher = new Dispatcher()
   readonly #budgets = newBudgets()
   readonly #channels = new Map<PeerId, FrameChannel>()
-  readonly #sockets = new Set<TLSSocket>()
+  /** All connections: a peer that was dialled twice has two. */
+  readonly #sockets = new Map<TLSSocket, { peer: PeerId; channel: FrameChannel }>()
   readonly #watchers: ((peer: PeerId, state: 'open' | 'closed') => void)[] = []
   readonly #closing = new AbortController()
   #meshId: MeshId | undefined
@@ -69,7 +70,7 @@ export class ClientTransport implements AsyncDisposable {
 
   /** Closes the connection with a peer, after everything that was written has left. */
   disconnect(peer: PeerId): void {
-    this.#channels.get(peer)?.close()
+    for (const each of this.#sockets.values()) if (each.peer === peer) each.channel.close()
   }
 
   /** Connects to the peer at an address. @throws UNREACHABLE, NOT_ADMITTED, MESH_MISMATCH, CONFIG_INVALID */
@@ -89,9 +90,10 @@ export class ClientTransport implements AsyncDisposable {
         secret: await this.#secret(),
         signal: deadline,
       })
-      this.#sockets.add(socket)
+      const channel = this.#open(peer, socket)
+      this.#sockets.set(socket, { peer, channel })
       socket.once('close', () => this.#sockets.delete(socket))
-      await this.#open(peer, socket).opened
+      await channel.opened
       return peer
     } catch (error) {
       throw dialError(address, [address], error)
@@ -125,8 +127,8 @@ export class ClientTransport implements AsyncDisposable {
   /** Closes the connection after everything that was written has left. */
   async close(): Promise<void> {
     this.#closing.abort(new ShoalError('CANCELLED', { what: 'transport' }, 'the transport is closed'))
-    const closed = [...this.#sockets].map(socket => once(socket, 'close'))
-    for (const channel of this.#channels.values()) channel.close()
+    const closed = [...this.#sockets.keys()].map(socket => once(socket, 'close'))
+    for (const { channel } of this.#sockets.values()) channel.close()
     await Promise.allSettled(closed)
   }
 

@@ -3,7 +3,7 @@ import { CODE_P2P, multiaddr } from '@multiformats/multiaddr'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { ShoalError } from '../../../base/index.ts'
 import type { PeerId } from '../../../base/index.ts'
-import { asMultiaddr } from '../address-text.ts'
+import { asMultiaddr, isLoopback } from '../address-text.ts'
 import { textOf } from '../security/secret-file.ts'
 
 interface Entry {
@@ -36,10 +36,10 @@ export class AddressBook {
     }
   }
 
-  /** Adds what the peer itself says, over a connection from this host or from another. */
-  announced(peer: PeerId, addresses: readonly string[], isLocal: boolean): void {
-    this.#entry(peer).isLocal = isLocal
-    this.#prefer(peer, isLocal ? addresses : addresses.filter(address => !isLoopback(address)))
+  /** Adds what the peer itself says, over a connection from this host, from another, or (undefined) through a relay. */
+  announced(peer: PeerId, addresses: readonly string[], isLocal: boolean | undefined): void {
+    if (isLocal !== undefined) this.#entry(peer).isLocal = isLocal
+    this.#prefer(peer, isLocal === true ? addresses : addresses.filter(address => !isLoopback(address)))
   }
 
   /** The peer has answered at this address. */
@@ -114,10 +114,6 @@ export function withPeer(address: Multiaddr, peer: PeerId): Multiaddr {
 /** The address alone: any peer may answer there. */
 export function withoutPeer(address: Multiaddr): Multiaddr {
   return address.decapsulateCode(CODE_P2P)
-}
-
-export function isLoopback(address: string): boolean {
-  return address.startsWith('/ip4/127.') || address.startsWith('/ip6/::1/')
 }
 
 /** True for a multiaddr on loopback or on one of this host's interfaces. */

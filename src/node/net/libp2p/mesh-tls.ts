@@ -1,4 +1,5 @@
 import { Socket } from 'node:net'
+import type { Duplex } from 'node:stream'
 import { connect, TLSSocket } from 'node:tls'
 import type {
   ConnectionEncrypter,
@@ -11,6 +12,7 @@ import type {
 import { peerIdFromString } from '@libp2p/peer-id'
 import { certifiedPeer, type Certificate } from '../security/certificate.ts'
 import { SecuredStream } from './secured-stream.ts'
+import { streamDuplex } from './stream-duplex.ts'
 import { TLS_OPTIONS } from '../security/tls-options.ts'
 
 /** As in the libp2p TLS specification: both ends speak what @libp2p/tls speaks. */
@@ -85,11 +87,10 @@ async function handshake(
 
 /**
  * Takes the TCP socket from below a connection, and puts back what has been read from it. libp2p's interface does not
- * have the socket, but all connections of @libp2p/tcp do.
+ * have the socket, but all connections of @libp2p/tcp do. A relayed connection has none.
  */
-async function takeSocket(connection: MessageStream): Promise<Socket> {
-  if (!('socket' in connection) || !(connection.socket instanceof Socket))
-    throw new Error('the connection has no socket to encrypt')
+async function takeSocket(connection: MessageStream): Promise<Duplex> {
+  if (!('socket' in connection) || !(connection.socket instanceof Socket)) return streamDuplex(connection)
   const { socket } = connection
   socket.pause()
   socket.removeAllListeners('data')

@@ -3,10 +3,13 @@ import type { Connection, Stream } from '@libp2p/interface'
 import { asPeerId, hasCode, raceAbort, ShoalError, shortPeer, withDeadline } from '../../../base/index.ts'
 import type { Link, Logger, MeshId, PeerId } from '../../../base/index.ts'
 import { abortConnection, asError, closeConnection } from './abort-connection.ts'
-import { AddressBook, isLoopback, isOfThisHost, parseAddress, withPeer } from './address-book.ts'
+import { AddressBook, isOfThisHost, parseAddress, withPeer } from './address-book.ts'
+import { isLoopback } from '../address-text.ts'
 import { newBudgets } from '../rpc/body-budget.ts'
 import { BulkConnection } from '../rpc/bulk-connection.ts'
 import { dialBulk } from './bulk-entrance.ts'
+import { relayOf } from '../circuit/relay-finder.ts'
+import type { RelayFinder } from '../circuit/relay-finder.ts'
 import type { ChannelLimits, TransportLimits } from '../config.ts'
 import type { Dispatcher } from '../rpc/dispatcher.ts'
 import { FrameChannel } from '../rpc/frame-channel.ts'
@@ -24,6 +27,7 @@ import {
 import { restartGossip } from './gossip-topics.ts'
 import type { Role } from '../hello.ts'
 import type { Host } from './libp2p-host.ts'
+import { PathKeeper } from './path-keeper.ts'
 import { PeerDialler } from './peer-dialler.ts'
 import { PeerPaths } from './peer-paths.ts'
 import type { Path } from './peer-paths.ts'
@@ -49,6 +53,8 @@ export interface PeerChannelsInit {
   limits: TransportLimits
   channelLimits: ChannelLimits
   dispatcher: Dispatcher
+  /** Undefined when this peer takes no part in relaying. */
+  relays: RelayFinder | undefined
   logger: Logger
   /** Aborts when the transport closes. */
   closing: AbortSignal
@@ -61,24 +67,19 @@ export interface PeerChannelsInit {
 /** How many streams this peer may have open on one connection: the live channel, and those that are closing. */
 export const CHANNEL_STREAMS_MAX = 8
 
-/**
- * The open channels to other peers. It dials peers when they are needed, keeps the wanted ones connected, and uses
- * one channel for each.
- */
+/** The channels to other peers and to clients: it makes them of connections, admits them, and ends them. */
 export class PeerChannels {
   readonly #init: PeerChannelsInit
   readonly #name: string
   readonly #run: Run = { id: randomBytes(8).toString('hex'), startedMs: Date.now() }
   readonly #budgets = newBudgets()
-  readonly #paths = new PeerPaths()
+  readonly paths = new PeerPaths()
   /** All channels with their connections, also those that have not said hello. */
   readonly #channels = new Map<FrameChannel, Connection>()
-  readonly #redialTimer: NodeJS.Timeout
   #meshId: MeshId | undefined
   readonly addresses: AddressBook
   readonly dialler: PeerDialler
-  /** The peers to keep connected; undefined: all whose addresses are known. */
-  wanted: (() => Iterable<PeerId>) | undefined
+  readonly keeper: PathKeeper
 
   constructor(init: PeerChannelsInit) {
     this.#init = init
@@ -91,7 +92,12 @@ export class PeerChannels {
       unused: peer => this.#unused(peer),
       open: (connection, signal) => this.#openChannel(connection, signal),
     })
-    this.#redialTimer = setInterval(() => this.#redial(), init.limits.redialIntervalMs).unref()
+    this.keeper = new PathKeeper({
+      ...init,
+      paths: this.paths,
+      addresses: this.addresses,
+      dialler: this.dialler,
+    })
   }
 
   /** The mesh that this peer belongs to. A new peer learns it from the first remote that knows it. */
@@ -120,47 +126,27 @@ export class PeerChannels {
   }
 
   remotes(): ConnectedPeer[] {
-    return this.#paths.newest().map(({ peer, hello }) => ({ peer, role: hello.role, name: hello.name }))
+    return this.paths.newest().map(({ peer, hello }) => ({ peer, role: hello.role, name: hello.name }))
   }
 
   close(): void {
-    clearInterval(this.#redialTimer)
+    this.keeper.close()
     for (const channel of this.#channels.keys()) channel.close()
   }
 
   /** The channel to use for a peer. */
   live(peer: PeerId): FrameChannel | undefined {
-    return this.#paths.best(peer)?.channel
-  }
-
-  /** Resolves with a new channel to the peer. */
-  connect(peer: PeerId): Promise<FrameChannel> {
-    return this.dialler.connect(peer)
+    return this.paths.best(peer)?.channel
   }
 
   linkTo(peer: PeerId): Link | undefined {
-    const channel = this.live(peer)
-    return channel === undefined || channel.isSuspect ? undefined : channel.link
+    const path = this.paths.best(peer)
+    if (path === undefined || path.channel.isSuspect) return undefined
+    return path.relay === undefined ? path.channel.link : { ...path.channel.link, relay: path.relay }
   }
 
   isUnreachable(peer: PeerId): boolean {
     return this.live(peer)?.isSuspect ?? this.dialler.hasFailed(peer)
-  }
-
-  /** Drops the connections with a peer that do not answer a ping. */
-  disconnect(peer: PeerId): void {
-    const timeoutMs = this.#init.channelLimits.twinTimeoutMs
-    for (const { channel } of this.#paths.of(peer)) {
-      void channel.isAlive(timeoutMs).then(isAlive => (isAlive ? undefined : channel.giveUpSilent(timeoutMs)))
-    }
-  }
-
-  checkAll(): void {
-    for (const { peer, hello } of this.#paths.newest()) if (hello.role === 'peer') this.#check(peer)
-  }
-
-  #check(peer: PeerId): void {
-    for (const { channel } of this.#paths.of(peer)) channel.check()
   }
 
   #unused(peer: PeerId): Connection | undefined {
@@ -210,7 +196,8 @@ export class PeerChannels {
     let role: Role = 'client'
     const toClient = connection.multiplexer === CLIENT_PROTOCOL
     const token = randomBytes(8).toString('hex')
-    const isLocal = isOfThisHost(connection.remoteAddr.toString())
+    const relay = relayOf(connection)
+    const isLocal = relay === undefined ? isOfThisHost(connection.remoteAddr.toString()) : undefined
     /** Until then it is not known which of two processes is this peer. */
     let judged: Promise<void> | undefined
     const { dispatcher, onNote } = this.#init
@@ -223,16 +210,21 @@ export class PeerChannels {
         role: 'peer',
         name: this.#name,
         meshId: this.#meshId,
-        addresses: this.ownAddresses().filter(address => isLocal || !isLoopback(address)),
+        addresses: this.ownAddresses().filter(address => isLocal === true || !isLoopback(address)),
         run: this.#run,
-        bulk: token,
+        // A second circuit would share the relay's connections with the first. The send window keeps their queues short.
+        bulk: relay === undefined ? token : undefined,
+        relays: this.#init.relays !== undefined,
       }),
       onHello: (payload, opened) => {
         const hello = decodeHello(payload)
         checkMesh(this.#meshId, hello.meshId)
         this.#meshId ??= hello.meshId
         role = hello.role
-        judged = this.#admit({ peer, hello, channel: opened, connection, token }, isLocal)
+        judged = this.#admit(
+          { peer, hello, channel: opened, connection, token, relay, openedMs: performance.now() },
+          isLocal,
+        )
       },
       onRequest: async request => {
         if (judged !== undefined) await judged
@@ -258,7 +250,7 @@ export class PeerChannels {
       paced: !toClient,
       onSuspect: (isSuspect, silent) => {
         if (role !== 'peer') return
-        if (isSuspect) this.#onSuspect(peer, silent)
+        if (isSuspect) this.keeper.onSuspect(peer, silent)
         else this.dialler.onRecovered(peer, silent)
       },
       onClose: (reason, closed) => this.#onClosed(peer, closed, connection, reason),
@@ -287,14 +279,14 @@ export class PeerChannels {
       remote: peer,
       limits: this.#init.channelLimits,
       token: dialled?.hello.bulk,
-      ownerOf: token => (dialled ?? this.#paths.of(peer).find(path => path.token === token))?.channel.bulk,
+      ownerOf: token => (dialled ?? this.paths.of(peer).find(path => path.token === token))?.channel.bulk,
     })
   }
 
   /** Undefined when there is room for one more client. */
   #tooManyClients(): ShoalError | undefined {
     const { clientsMax } = this.#init.limits
-    const clients = this.#paths.newest().filter(({ hello }) => hello.role === 'client').length
+    const clients = this.paths.newest().filter(({ hello }) => hello.role === 'client').length
     if (clients < clientsMax) return undefined
     return new ShoalError(
       'BUSY',
@@ -304,8 +296,8 @@ export class PeerChannels {
   }
 
   /** Makes a path usable. @returns a promise when it first has to be compared with those of another process */
-  #admit(path: Path, isLocal: boolean): Promise<void> | undefined {
-    const rivals = rivalsOf(path, this.#paths.of(path.peer))
+  #admit(path: Path, isLocal: boolean | undefined): Promise<void> | undefined {
+    const rivals = rivalsOf(path, this.paths.of(path.peer))
     if (rivals.length === 0) {
       this.#onOpen(path, isLocal)
       return undefined
@@ -316,31 +308,19 @@ export class PeerChannels {
     )
   }
 
-  #onOpen(path: Path, isLocal: boolean): void {
-    const { peer, hello, channel } = path
-    const isFirst = this.#paths.add(path)
+  #onOpen(path: Path, isLocal: boolean | undefined): void {
+    const { peer, hello, channel, relay } = path
+    if (relay !== undefined) this.#init.logger.info({ peer, relay }, `reaches ${hello.name} through a relay`)
+    const isFirst = this.paths.add(path)
     // It measures the new path. And the remote may have dialled because an older one is dead.
-    this.#check(peer)
+    this.keeper.check(peer)
     if (hello.role === 'peer') this.addresses.announced(peer, hello.addresses, isLocal)
     if (hello.bulk !== undefined)
       channel.bulk.enable(
         path.connection.direction === 'outbound' ? () => void this.#dialBulk(path) : undefined,
       )
-    this.dialler.onOpen(peer, channel)
+    this.dialler.onOpen(peer, channel, relay !== undefined)
     if (isFirst) this.#init.onChange(peer, 'open')
-  }
-
-  /**
-   * The connection may be dead, or the remote may only lack processor time. A new connection tells the two apart: the silent
-   * one is dropped when the remote answers on another.
-   */
-  #onSuspect(peer: PeerId, silent: FrameChannel): void {
-    const { suspectMs, pingIntervalMs } = this.#init.channelLimits
-    const others = this.#paths.of(peer).filter(({ channel }) => channel !== silent && !channel.isSuspect)
-    for (const { channel } of others) channel.check()
-    if (others.length === 0) this.#dialUnasked(peer)
-    else if (silent.exchanges === 0 && others.some(({ channel }) => channel.silentMs < 2 * pingIntervalMs))
-      silent.giveUpSilent(suspectMs)
   }
 
   #onClosed(peer: PeerId, channel: FrameChannel, connection: Connection, reason: Error | undefined): void {
@@ -370,24 +350,11 @@ export class PeerChannels {
         `closed a channel of ${shortPeer(peer)}: protocol broken`,
       )
     }
-    const wasLast = this.#paths.remove(peer, channel)
+    const wasLast = this.paths.remove(peer, channel)
     if (this.#init.closing.aborted) return
     if (wasLast) return this.#init.onChange(peer, 'closed')
-    const rest = this.#paths.best(peer)
+    const rest = this.paths.best(peer)
     if (rest?.hello.role === 'peer' && rest.connection !== connection)
       restartGossip(this.#init.host, rest.connection)
-  }
-
-  #redial(): void {
-    const wanted = this.wanted?.() ?? this.addresses.peers()
-    for (const peer of wanted) {
-      if (this.#paths.size + this.dialler.size >= this.#init.limits.redialConnectionsMax) return
-      if (peer !== this.#init.self && this.live(peer) === undefined && this.addresses.has(peer))
-        this.#dialUnasked(peer)
-    }
-  }
-
-  #dialUnasked(peer: PeerId): void {
-    this.connect(peer).catch((error: unknown) => this.#init.logger.debug({ peer, error }, 'peer not reached'))
   }
 }

@@ -4,6 +4,7 @@ import type { PeerId } from '../../../base/index.ts'
 import { closeConnection } from './abort-connection.ts'
 import { parseAddress, withoutPeer, withPeer } from './address-book.ts'
 import type { AddressBook } from './address-book.ts'
+import type { RelayFinder } from '../circuit/relay-finder.ts'
 import type { TransportLimits } from '../config.ts'
 import { dialError } from '../dial-error.ts'
 import { dialFirst } from '../dial-first.ts'
@@ -14,6 +15,8 @@ export interface PeerDiallerInit {
   host: Host
   addresses: AddressBook
   limits: TransportLimits
+  /** Undefined when this peer uses no relays. */
+  relays: RelayFinder | undefined
   /** Aborts when the transport closes. */
   closing: AbortSignal
   /** An open connection with the peer that carries no channel. */
@@ -28,13 +31,19 @@ interface Dial {
   cancel: AbortController
   tried: Set<string>
   attempts: number
+  /** Of the direct attempts. */
+  errors: unknown[]
+  /** Begins the search for a relay; undefined once that has happened. */
+  relayTimer: NodeJS.Timeout | undefined
 }
 
-/** Dials peers, each once at a time, and remembers which could not be reached. */
+/** Dials peers, each once at a time: directly, and through a relay when that fails or hangs. It remembers which could not be reached. */
 export class PeerDialler {
   readonly #init: PeerDiallerInit
   readonly #dials = new Map<PeerId, Dial>()
   readonly #failed = new Set<PeerId>()
+  /** Peers whose newest path was a relayed one. */
+  readonly #relayed = new Set<PeerId>()
 
   constructor(init: PeerDiallerInit) {
     this.#init = init
@@ -74,6 +83,11 @@ export class PeerDialler {
       cancel: new AbortController(),
       tried: new Set(),
       attempts: 0,
+      errors: [],
+      relayTimer: setTimeout(
+        () => this.#attemptRelay(peer, dial),
+        this.#relayed.has(peer) ? 0 : this.#init.limits.relayAfterMs,
+      ).unref(),
     }
     this.#dials.set(peer, dial)
     this.#attempt(peer, dial, this.#init.unused(peer))
@@ -86,17 +100,30 @@ export class PeerDialler {
     if (dial !== undefined && this.#untried(peer, dial).length > 0) this.#attempt(peer, dial, undefined)
   }
 
+  /** Dials a peer that is connected through a relay. A channel that opens is taken like any other. */
+  tryDirect(peer: PeerId): void {
+    const addresses = this.#init.addresses.of(peer).toReversed()
+    this.#dial(peer, addresses, undefined, this.#init.closing).catch(() => undefined)
+  }
+
   /** A channel has opened, whoever dialled. */
-  onOpen(peer: PeerId, channel: FrameChannel): void {
-    this.#failed.delete(peer)
-    this.#dials.get(peer)?.result.resolve(channel)
-    this.#dials.delete(peer)
+  onOpen(peer: PeerId, channel: FrameChannel, isRelayed: boolean): void {
+    if (isRelayed) this.#relayed.add(peer)
+    else this.#relayed.delete(peer)
+    this.#onConnected(peer, channel)
   }
 
   /** A channel that was silent is heard again, and needs no replacement. */
   onRecovered(peer: PeerId, channel: FrameChannel): void {
     this.#dials.get(peer)?.cancel.abort(new Error('the old connection answers again'))
-    this.onOpen(peer, channel)
+    this.#onConnected(peer, channel)
+  }
+
+  #onConnected(peer: PeerId, channel: FrameChannel): void {
+    this.#failed.delete(peer)
+    this.#init.relays?.onOpen(peer)
+    const dial = this.#dials.get(peer)
+    if (dial !== undefined) this.#end(peer, dial).resolve(channel)
   }
 
   /** The best first. */
@@ -110,21 +137,45 @@ export class PeerDialler {
   #attempt(peer: PeerId, dial: Dial, present: Connection | undefined): void {
     const addresses = this.#untried(peer, dial)
     for (const address of addresses) dial.tried.add(address)
+    const attempt = this.#dial(peer, addresses, present, dial.cancel.signal)
+    attempt.catch((error: unknown) => dial.errors.push(error))
+    this.#follow(peer, dial, attempt)
+  }
+
+  #attemptRelay(peer: PeerId, dial: Dial): void {
+    const { relays } = this.#init
+    if (dial.relayTimer === undefined) return
+    clearTimeout(dial.relayTimer)
+    dial.relayTimer = undefined
+    if (relays?.isDue(peer) === true) this.#follow(peer, dial, this.#dialRelayed(peer, relays, dial))
+  }
+
+  #follow(peer: PeerId, dial: Dial, attempt: Promise<FrameChannel>): void {
     dial.attempts += 1
-    this.#dial(peer, addresses, present, dial.cancel.signal).then(
+    attempt.then(
       channel => this.#end(peer, dial).resolve(channel),
-      (error: unknown) => {
+      () => {
         dial.attempts -= 1
+        if (dial.attempts === 0) this.#attemptRelay(peer, dial)
         if (dial.attempts > 0 || this.#dials.get(peer) !== dial) return
         if (this.#init.addresses.has(peer)) this.#failed.add(peer)
-        this.#end(peer, dial).reject(dialError(peer, [...dial.tried], error))
+        this.#end(peer, dial).reject(dialError(peer, [...dial.tried], dial.errors.at(-1)))
       },
     )
   }
 
   #end(peer: PeerId, dial: Dial): Dial['result'] {
     if (this.#dials.get(peer) === dial) this.#dials.delete(peer)
+    clearTimeout(dial.relayTimer)
+    dial.relayTimer = undefined
     return dial.result
+  }
+
+  async #dialRelayed(peer: PeerId, relays: RelayFinder, dial: Dial): Promise<FrameChannel> {
+    const { limits, closing } = this.#init
+    using deadline = withDeadline(`relayed dial of ${peer}`, limits.relayDialTimeoutMs, closing)
+    const connection = await relays.dial(peer, deadline, () => this.#dials.get(peer) === dial)
+    return await this.#init.open(connection, deadline)
   }
 
   async #dial(

@@ -11,6 +11,13 @@ export interface Path {
   connection: Connection
   /** What this end's hello offered for a bulk connection. */
   token: string
+  /** The member through which it goes; undefined for a direct path. */
+  relay: PeerId | undefined
+  openedMs: number
+}
+
+function isDirect({ relay, channel }: Path): boolean {
+  return relay === undefined && !channel.isSuspect
 }
 
 /** The paths to all remotes. A peer has several when both ends dialled at once, or while a silent one is replaced. */
@@ -32,10 +39,24 @@ export class PeerPaths {
     return [...this.#paths.values()].flatMap(paths => paths.slice(-1))
   }
 
-  /** The path to use: the newest that is not silent. An older one may belong to a process that is gone. */
+  relayed(): Path[] {
+    return [...this.#paths.values()].flat().filter(({ relay }) => relay !== undefined)
+  }
+
+  /** The working direct connections with peers that take part in relaying. */
+  direct(): Map<PeerId, Connection> {
+    const direct = new Map<PeerId, Connection>()
+    for (const peer of this.#paths.keys()) {
+      const path = this.of(peer).findLast(isDirect)
+      if (path?.hello.relays === true) direct.set(peer, path.connection)
+    }
+    return direct
+  }
+
+  /** The path to use: not silent, direct, and new, in this order. An older one may belong to a process that is gone. */
   best(peer: PeerId): Path | undefined {
     const paths = this.#paths.get(peer)
-    return paths?.findLast(({ channel }) => !channel.isSuspect) ?? paths?.at(-1)
+    return paths?.findLast(isDirect) ?? paths?.findLast(({ channel }) => !channel.isSuspect) ?? paths?.at(-1)
   }
 
   /** @returns true when it is the first path to its remote */

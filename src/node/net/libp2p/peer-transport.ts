@@ -13,6 +13,7 @@ import type {
 } from '../../../base/index.ts'
 import { abortConnection } from './abort-connection.ts'
 import { asMultiaddr } from '../address-text.ts'
+import { RelayFinder } from '../circuit/relay-finder.ts'
 import { BODY_WINDOW_BYTES, CHANNEL_LIMITS, TRANSPORT_LIMITS } from '../config.ts'
 import type { ChannelLimits, TransportLimits } from '../config.ts'
 import { Dispatcher, parseReply } from '../rpc/dispatcher.ts'
@@ -47,6 +48,8 @@ export interface PeerTransportOptions {
   dialFrom?: string
   /** Requests that come before `handlersComplete` is called wait for their handlers. @default false */
   handlersFollow?: boolean
+  /** False: this peer neither relays for others nor uses their relays. @default true */
+  relay?: boolean | undefined
   logger: Logger
   channelLimits?: Partial<ChannelLimits>
   limits?: Partial<TransportLimits>
@@ -70,6 +73,8 @@ export class PeerTransport implements Transport, AsyncDisposable {
   readonly #channelLimits: ChannelLimits
   readonly #dispatcher: Dispatcher
   readonly #channels: PeerChannels
+  readonly #relays: RelayFinder | undefined
+  #isMember: (peer: PeerId) => boolean = () => false
   readonly #notesWaiting = new Map<PeerId, WaitingNote[]>()
   readonly #gossip: GossipTopics
   readonly #watchers: ((peer: PeerId, state: 'open' | 'closed') => void)[] = []
@@ -85,7 +90,19 @@ export class PeerTransport implements Transport, AsyncDisposable {
     this.#limits = { ...TRANSPORT_LIMITS, ...options.limits }
     this.#channelLimits = { ...CHANNEL_LIMITS, ...options.channelLimits }
     this.#gossip = new GossipTopics(host.services.pubsub, this.#limits.gossipBytesMax, options.logger)
+    this.#relays =
+      options.relay === false
+        ? undefined
+        : new RelayFinder({
+            transport: this,
+            components: host.services.internals,
+            direct: () => this.#channels.paths.direct(),
+            isMember: peer => !refused.has(peer) && this.#isMember(peer),
+            limits: this.#limits,
+            logger: options.logger,
+          })
     this.#channels = new PeerChannels({
+      relays: this.#relays,
       host,
       self: this.self,
       name: options.name,
@@ -173,17 +190,22 @@ export class PeerTransport implements Transport, AsyncDisposable {
 
   /** The peer is said to be dead. Drops its connections, unless they answer a ping at once. */
   disconnect(peer: PeerId): void {
-    this.#channels.disconnect(peer)
+    this.#channels.keeper.disconnect(peer)
   }
 
   /** Pings all peers, as after a change of this host's addresses. Connections that stay silent are replaced. */
   checkConnections(): void {
-    this.#channels.checkAll()
+    this.#channels.keeper.checkAll()
   }
 
   /** Sets the peers to keep connected. Until then they are all peers whose addresses are known. */
   setWantedPeers(wanted: () => Iterable<PeerId>): void {
-    this.#channels.wanted = wanted
+    this.#channels.keeper.wanted = wanted
+  }
+
+  /** Says who may relay and be relayed. Until then nobody may. */
+  setMembers(isMember: (peer: PeerId) => boolean): void {
+    this.#isMember = isMember
   }
 
   // ---- asking ----
@@ -242,7 +264,7 @@ export class PeerTransport implements Transport, AsyncDisposable {
       return
     }
     this.#notesWaiting.set(to, [{ type: type.name, head: packed }])
-    this.#channels.connect(to).then(
+    this.#channels.dialler.connect(to).then(
       channel => {
         for (const note of this.#takeNotes(to)) channel.note(note.type, note.head)
       },
@@ -317,7 +339,7 @@ export class PeerTransport implements Transport, AsyncDisposable {
     this.#closing.abort(new ShoalError('CANCELLED', { what: 'transport' }, 'the transport is closed'))
     this.#channels.close()
     using deadline = withDeadline('stop of libp2p', CLOSE_TIMEOUT_MS)
-    await raceAbort(Promise.resolve(this.host.stop()), deadline)
+    await raceAbort(Promise.all([this.#relays?.close(), this.host.stop()]), deadline)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -332,7 +354,7 @@ export class PeerTransport implements Transport, AsyncDisposable {
   ): Promise<FrameChannel> {
     using deadline = withDeadline(what, timeoutMs, signal)
     try {
-      return await raceAbort(this.#channels.connect(peer), deadline)
+      return await raceAbort(this.#channels.dialler.connect(peer), deadline)
     } catch (error) {
       if (signal?.aborted !== true || error instanceof ShoalError) throw error
       throw new ShoalError('CANCELLED', { what }, `${what} was cancelled`, { cause: error })
