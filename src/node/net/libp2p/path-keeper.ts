@@ -61,9 +61,9 @@ export class PathKeeper {
     const { suspectMs, pingIntervalMs } = this.#init.channelLimits
     const others = this.#init.paths.of(peer).filter(({ channel }) => channel !== silent && !channel.isSuspect)
     for (const { channel } of others) channel.check()
-    if (others.length === 0) this.#dial(peer)
-    else if (silent.exchanges === 0 && others.some(({ channel }) => channel.silentMs < 2 * pingIntervalMs))
-      silent.giveUpSilent(suspectMs)
+    const silentMs = Math.min(...others.map(({ channel }) => channel.silentMs))
+    if (silentMs >= suspectMs) this.#dial(peer)
+    else if (silent.exchanges === 0 && silentMs < 2 * pingIntervalMs) silent.giveUpSilent(suspectMs)
   }
 
   #redial(): void {

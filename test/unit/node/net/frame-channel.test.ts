@@ -500,6 +500,13 @@ describe('frame channel', () => {
     expect(a.port.closed).toBe(true)
   })
 
+  test('a remote that falls silent is given up also when nothing is sent to it', async () => {
+    const limits = { pingIntervalMs: 20, keepAliveMs: 50, suspectMs: 60, peerRestLimitMs: 300 }
+    const { a, b } = await pair(echo, { limits })
+    b.port.frozen = true
+    expect(await Promise.race([a.closed, b.closed])).toEqual(coded('TIMEOUT'))
+  })
+
   test('one-way messages arrive in order, and are dropped, not queued without end, when the remote is stuck', async () => {
     const { a, b } = await pair(echo, { limits: { notesMax: 10 }, highWaterBytes: 1000 })
     a.port.frozen = true

@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import { z } from 'zod'
-import { asPeerId, bodyOf, collect, message } from '../../../../src/base/index.ts'
+import { asPeerId, bodyOf, collect, message, silentLogger } from '../../../../src/base/index.ts'
+import { ClientTransport } from '../../../../src/node/net/client/client-transport.ts'
 import { AddressBook } from '../../../../src/node/net/libp2p/address-book.ts'
 import type { PeerTransport } from '../../../../src/node/net/libp2p/peer-transport.ts'
 import { LinkedTransports } from '../../../support/linked-transports.ts'
@@ -91,6 +92,20 @@ test('both ends learn round trip and rate from a transfer', async () => {
       expect(link?.bytesPerSecond).toBeLessThan(2e6)
     }
   })
+})
+
+test('a peer drops a client that has fallen silent', async () => {
+  await using net = new LinkedTransports({
+    channelLimits: { pingIntervalMs: 50, keepAliveMs: 100, clientRestLimitMs: 1_000 },
+  })
+  const peer = await net.start('a')
+  await using client = new ClientTransport({ secret: net.secret, name: 'repl', logger: silentLogger })
+  await client.dialAddress(peer.addresses()[0]!)
+  await until(() => expect(peer.connections()).toHaveLength(1))
+  // The proxy has no name for the client's address.
+  net.links.between([''], ['a'], { stall: true })
+  await until(() => expect(peer.connections()).toEqual([]))
+  net.links.heal()
 })
 
 const [LOOPBACK, OLD, NEW] = ['127.0.0.1', '192.0.2.71', '192.0.2.72'].map(ip => `/ip4/${ip}/tcp/4001`)
