@@ -68,7 +68,7 @@ test('a relay is killed in mid-transfer: another takes over, and nothing acknowl
       await put('after')
       await mesh.close()
       const reader = await cluster().connect(far)
-      for (const [path, sum] of acknowledged) expect(await digest(await reader.fs.get(path))).toBe(sum)
+      for (const [path, sum] of acknowledged) expect(await digest(reader.fs.get(path))).toBe(sum)
       await reader.close()
       await load.stop()
       await cluster().heal()
