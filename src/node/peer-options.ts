@@ -30,6 +30,8 @@ export interface PeerOptions {
   announce?: readonly string[]
   /** Local IP address that its own connections come from, on a machine with several. @default the system's choice */
   dialFrom?: string
+  /** False: it neither relays for members that cannot reach each other, nor uses their relays. @default true */
+  relay?: boolean
   /** Replicas and voters are spread over hosts first. @default the machine's host name */
   host?: string
   /** Spread over zones before hosts. @default none */

@@ -16,7 +16,8 @@ const CREATORS = 20
 /** So many that no two creates meet. */
 const FILES_MANY = 2 ** 31
 
-const cluster = useCluster(5, { throughProxies: true })
+// Without relays, which would bridge the non-transitive partition before Raft sees it.
+const cluster = useCluster(5, { throughProxies: true, relay: false })
 const report = new ChaosRounds()
 let operations = 0
 

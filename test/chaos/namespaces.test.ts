@@ -19,7 +19,8 @@ describe.skipIf(!Namespaces.arePossible())('peers in network namespaces of their
 
   beforeAll(async () => {
     spaces = Namespaces.create(PEERS)
-    cluster = await LocalCluster.start(PEERS, { namespaces: spaces })
+    // Without relays, which would bridge the non-transitive partition before Raft sees it.
+    cluster = await LocalCluster.start(PEERS, { namespaces: spaces, relay: false })
   })
   afterAll(async () => {
     await cluster?.[Symbol.asyncDispose]()

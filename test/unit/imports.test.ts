@@ -115,6 +115,7 @@ const FLOORS: Record<string, Record<string, string>[]> = {
   ],
   'src/node/net': [
     { client: 'client-transport', libp2p: 'peer-transport' },
+    { circuit: 'circuits relay-finder' },
     { rpc: '*', security: '*' },
   ],
   'src/node/jobs': [

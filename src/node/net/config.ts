@@ -101,6 +101,16 @@ export interface TransportLimits {
   nextAddressMs: number
   /** How often missing peers are dialled again: without it restarted peers stay an island. @default 1000 */
   redialIntervalMs: number
+  /** A direct dial that is silent for so long gets the search for a relay beside it. @default 2000 */
+  relayAfterMs: number
+  /** How long a member may take to say whether it reaches a peer. @default 3000 */
+  relayAskMs: number
+  /** The search for a relay, and the dial through it. @default 15_000 */
+  relayDialTimeoutMs: number
+  /** The pause after a failed search doubles up to this. @default 8000 */
+  relayPauseMaxMs: number
+  /** How often a relayed pair tries a direct connection. @default 10_000 */
+  directRetryMs: number
   /** Connections beyond which missing peers are dialled on demand only. @default 50 */
   redialConnectionsMax: number
   /** One-way messages that wait for a dial, per target; the oldest are dropped. @default 64 */
@@ -118,6 +128,11 @@ export const TRANSPORT_LIMITS: TransportLimits = {
   bulkDialTimeoutMs: 10_000,
   nextAddressMs: 250,
   redialIntervalMs: 1_000,
+  relayAfterMs: 2_000,
+  relayAskMs: 3_000,
+  relayDialTimeoutMs: 15_000,
+  relayPauseMaxMs: 8_000,
+  directRetryMs: 10_000,
   redialConnectionsMax: 50,
   notesWaitingMax: 64,
   clientsMax: 1_000,

@@ -63,6 +63,7 @@ export async function bootstrap(
       name,
       listen,
       handlersFollow: true,
+      relay: options.relay,
       ...(options.announce === undefined ? {} : { announce: options.announce }),
       ...(options.dialFrom === undefined ? {} : { dialFrom: options.dialFrom }),
       logger: log,

@@ -17,6 +17,7 @@ export const PEER_OPTIONS = {
   listen: true,
   announce: true,
   dialFrom: true,
+  relay: true,
   host: true,
   zone: true,
   weight: true,

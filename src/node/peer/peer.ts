@@ -353,6 +353,12 @@ class RunningPeer implements Peer {
         .filter(member => member.state !== 'left')
         .map(member => member.peerId),
     )
+    // A peer that joins is alive in gossip before the log has it, and may need a relay to ask the leader.
+    this.#transport.setMembers(
+      peer =>
+        (state.members.member(peer)?.state ?? 'left') !== 'left' ||
+        this.#membership.member(peer)?.state === 'alive',
+    )
     this.#transport.onConnection((peer, change) => {
       if (change === 'closed') this.#jobs.leading?.executors.suspect(peer)
     })

@@ -5,7 +5,6 @@ import { privateKeyFromRaw } from '@libp2p/crypto/keys'
 import { identify } from '@libp2p/identify'
 import type { Identify } from '@libp2p/identify'
 import type { Libp2p } from '@libp2p/interface'
-import type { TransportManager } from '@libp2p/interface-internal'
 import { tcp } from '@libp2p/tcp'
 import type { TCPSocketOptions } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
@@ -17,6 +16,7 @@ import { isLoopback } from '../address-text.ts'
 import { admitted } from './admission.ts'
 import { bulkMuxer, namingBulk } from './bulk-entrance.ts'
 import { makeCertificate } from '../security/certificate.ts'
+import type { CircuitComponents } from '../circuit/circuits.ts'
 import { clientEntrance } from './client-entrance.ts'
 import { rawKey } from '../security/identity.ts'
 import { KeyRing } from '../security/key-ring.ts'
@@ -41,11 +41,7 @@ export type HostServices = {
   pubsub: GossipSub
   listeners: Listeners
   /** Parts of libp2p that its node does not show. A function, as libp2p would start and stop them as a service. */
-  internals: () => Internals
-}
-
-interface Internals {
-  transportManager: TransportManager
+  internals: () => CircuitComponents
 }
 
 /** The sockets of this peer. Public addresses are among them, which `getMultiaddrs` leaves out until AutoNAT confirms them. */
@@ -118,7 +114,7 @@ export async function createHost(options: HostOptions): Promise<Host> {
         identify: identify(),
         pubsub: gossip(),
         listeners: ({ transportManager }) => ({ addresses: () => transportManager.getAddrs() }),
-        internals: (components: Internals) => () => components,
+        internals: (components: CircuitComponents) => () => components,
       },
     })
     await host.start()
