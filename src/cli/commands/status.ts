@@ -5,7 +5,7 @@ import type { StatusOptions } from '../mesh/mesh-status.ts'
 export function statusCommand(): CommandType {
   const command = new Command('status')
     .description(
-      'Show the health of the mesh. Lists the peers, the leader, the replication state and any problems.',
+      'Show the health of the mesh. Lists the peers, the leader, the replication state, poor links and any problems.',
     )
     .option(
       '--watch [seconds]',

@@ -1,6 +1,6 @@
-import type { MeshReport } from '../../node/control.ts'
+import { connectivityOf, type MeshReport } from '../../node/control.ts'
 import { attached } from '../attached.ts'
-import { describeLeader, filesTrouble, health, worries } from './mesh-status.ts'
+import { describeLeader, filesTrouble, health, slowLinks, worries } from './mesh-status.ts'
 import type { Settings } from '../settings.ts'
 import { print, printJson } from '../terminal/terminal.ts'
 
@@ -11,6 +11,8 @@ export interface Check {
   state: keyof typeof EXITS
   /** What is not as it should be, the worst first. */
   reasons: string[]
+  /** Worth knowing, and no fault: slow links. Absent when there are none. */
+  notes?: string[]
 }
 
 /** `shoal status --check`: says only what is wrong. */
@@ -19,7 +21,7 @@ export async function showCheck(settings: Settings): Promise<void> {
     const check = checkOf(await mesh.report({ signal }))
     process.exitCode = EXITS[check.state]
     if (settings.json) printJson(check)
-    else print([check.state, ...check.reasons].join('\n'))
+    else print([check.state, ...check.reasons, ...(check.notes ?? [])].join('\n'))
   })
 }
 
@@ -31,10 +33,10 @@ export function checkOf(report: MeshReport): Check {
   const { members, leader, voters, files } = report.status
   const critical: string[] = []
   const degraded: string[] = []
-  const [leads, safety] = describeLeader(report.status)
+  const [leads, safety] = describeLeader(report)
+  const spare = voters.length - (Math.floor(voters.length / 2) + 1)
   if (leader === undefined) critical.push(leads!, safety!)
-  else if (voters.some(voter => members.find(({ peerId }) => peerId === voter)?.liveness !== 'alive'))
-    degraded.push(safety!)
+  else if (connectivityOf(report).mayBeLost < spare) degraded.push(safety!)
   for (const member of members) {
     const isWell = member.state === 'left' || (member.state === 'up' && member.liveness === 'alive')
     if (!isWell || member.quarantined) degraded.push(`${member.name} is ${health(member)}`)
@@ -43,5 +45,6 @@ export function checkOf(report: MeshReport): Check {
   if (trouble.length > 0) (files.missing > 0 ? critical : degraded).push(`replicas: ${trouble.join('; ')}`)
   degraded.push(...worries(report).filter(line => line !== ''))
   const state = critical.length > 0 ? 'critical' : degraded.length > 0 ? 'degraded' : 'well'
-  return { state, reasons: [...critical, ...degraded] }
+  const notes = slowLinks(report)
+  return { state, reasons: [...critical, ...degraded], ...(notes.length > 0 && { notes }) }
 }

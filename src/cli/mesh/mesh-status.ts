@@ -2,8 +2,11 @@ import { ShoalError } from '../../base/errors.ts'
 import { amountOf, resourcesText } from '../../base/resources.ts'
 import { byName } from '../../base/units.ts'
 import {
+  connectivityOf,
   copyWorries,
+  pairLines,
   peerWorries,
+  type Connectivity,
   type MeshReport,
   type PeerStatus,
   type PeerVitals,
@@ -46,8 +49,10 @@ export async function showStatus(options: StatusOptions, settings: Settings): Pr
 }
 
 /** The status with the reports of all peers beside it. */
-export function statusJson({ status, peers }: MeshReport): PeerStatus & { peers: MeshReport['peers'] } {
-  return { ...status, peers }
+export function statusJson(
+  report: MeshReport,
+): PeerStatus & { peers: MeshReport['peers']; connectivity: Connectivity } {
+  return { ...report.status, peers: report.peers, connectivity: connectivityOf(report) }
 }
 
 /** `shoal leader`. @throws NO_QUORUM when the attached peer knows none. */
@@ -74,11 +79,12 @@ export function describeReport(report: MeshReport): string {
   const vitals = vitalsOf(report)
   const page = vitals.get(status.peerId)?.http
   return [
-    ...describeLeader(status),
+    ...describeLeader(report),
     '',
     memberTable(status, vitals),
     '',
     ...describeFiles(report),
+    ...slowLinks(report),
     ...localProcesses(report),
     ...(page === undefined ? [] : [`web UI: ${page} (shoal open)`]),
     ...worries(report),
@@ -90,7 +96,8 @@ export function describeReport(report: MeshReport): string {
 }
 
 /** Who leads, and how many voters may still be lost. */
-export function describeLeader(status: PeerStatus): string[] {
+export function describeLeader(report: MeshReport): string[] {
+  const { status } = report
   const { members, term, voters, votersTarget } = status
   const { red, yellow, green, bold } = colors
   const nameOf = (peer: string): string =>
@@ -101,9 +108,7 @@ export function describeLeader(status: PeerStatus): string[] {
       : `${bold(nameOf(status.leader))} leads in term ${term}`
   const isHere = (peer: string): boolean =>
     members.some(({ peerId, liveness }) => peerId === peer && liveness === 'alive')
-  const here = voters.filter(isHere).length
-  const majority = Math.floor(voters.length / 2) + 1
-  const spare = here - majority
+  const { mayBeLost: spare, indispensable } = connectivityOf(report)
   const sets: string[] = []
   if (voters.length < votersTarget)
     sets.push(yellow(`${voters.length} of ${counted(votersTarget, 'voter')}, more are being added`))
@@ -112,6 +117,7 @@ export function describeLeader(status: PeerStatus): string[] {
   else if (voters.length >= votersTarget) sets.push(green('ready'))
   const more = gone.length > 0 ? ' more' : ''
   if (spare > 0) sets.push(`${spare}${more} may be lost`)
+  else if (indispensable.length > 0) sets.push(yellow(`${indispensable.join(', ')} may not be lost`))
   else if (spare === 0)
     sets.push(voters.length === 1 ? 'it may not be lost' : yellow(`no${more || 'ne'} may be lost`))
   else sets.push(red(`${counted(-spare, 'voter')} must come back`))
@@ -119,6 +125,10 @@ export function describeLeader(status: PeerStatus): string[] {
     leads,
     `${counted(voters.length, 'voter')} (${voters.map(nameOf).toSorted(byName).join(', ')}): ${sets.join('; ')}`,
   ]
+}
+
+export function slowLinks(report: MeshReport): string[] {
+  return pairLines(connectivityOf(report).pairs, 'slow')
 }
 
 /** What is stored, how safe it is, and how full the disks are. */

@@ -8,6 +8,18 @@ const count = z.int().nonnegative()
 /** Characters of texts that are for people only. The rest is cut. */
 const REASON_MAX = 1_000
 
+const poorLink = z.object({
+  peer: z.string().max(128),
+  state: z.enum(['broken', 'relayed', 'slow']),
+  /** Of a relayed link: the member in between. */
+  relay: z.string().max(128).optional(),
+  /** Of a slow link: whichever figure makes it slow. */
+  bytesPerSecond: count.optional(),
+  rttMs: count.optional(),
+})
+/** A peer's link to another living member that is not a good, direct one. */
+export type PoorLink = z.infer<typeof poorLink>
+
 const peerVitals = z.object({
   version: z.string(),
   /** The newest version of messages and log entries that it knows. Peers of 0.1.0 do not say so: they know 1. */
@@ -42,6 +54,9 @@ const peerVitals = z.object({
   /** Kept partitions of cached RDDs, and their bytes. */
   kept: z.object({ partitions: count, memoryBytes: count, diskBytes: count }),
   appliedIndex: count,
+  /** How long ago it last heard a leader. Peers before 0.3.0 report neither this nor `links`. */
+  leaderSilentMs: z.number().optional(),
+  links: z.array(poorLink).max(REPORT.linksMax).optional(),
   /** As in PeerStatus: `reserve` and `full` mean that it takes nothing but metadata, or nothing. */
   space: z.enum(['ok', 'low', 'reserve', 'full']),
   forgot: z.boolean(),
@@ -76,6 +91,11 @@ const peerVitals = z.object({
 })
 /** How one peer is: its load, its memory, its log, its disk. */
 export type PeerVitals = z.infer<typeof peerVitals>
+
+/** True when a peer has lately heard no leader, although it may know of one from gossip. */
+export function missesLeader(peer: Pick<PeerVitals, 'leaderSilentMs'> | undefined): boolean {
+  return (peer?.leaderSilentMs ?? 0) >= REPORT.leaderSilentMs
+}
 
 /** Asks a peer how it is. */
 export const vitals = message({

@@ -4,10 +4,18 @@ import { REPORT } from '../config.ts'
 import { MESH_VERSION } from '../log/mesh-version.machine.ts'
 import { CpuMeter, processorMs } from './cpu-meter.ts'
 import { PeerHistorian } from './peer-historian.ts'
-import type { StatusParts } from './peer-status.ts'
-import { meshVitals, vitals, type PeerVitals, type ReportedPeer } from '../messages/report-messages.ts'
+import { leaderSilence, type StatusParts } from './peer-status.ts'
+import { poorLinks, type LinkSource } from './poor-links.ts'
+import {
+  meshVitals,
+  vitals,
+  type PeerVitals,
+  type PoorLink,
+  type ReportedPeer,
+} from '../messages/report-messages.ts'
 
 export interface ReporterParts extends StatusParts {
+  transport: StatusParts['transport'] & LinkSource
   runningTasks(): number
   resourcesInUse(): Resources
   spilledBytes(): number
@@ -39,7 +47,11 @@ export class PeerReporter implements Disposable {
     transport.handle(meshVitals, async ({ head: { startAt }, signal }) => {
       const living = this.#living()
       const page = living.slice(startAt, startAt + REPORT.pagePeers)
-      return { peers: await this.#ask(page, signal), more: startAt + page.length < living.length }
+      let links = 0
+      const peers = (await this.#ask(page, signal)).filter(
+        peer => (links += peer.vitals?.links?.length ?? 0) <= REPORT.pageLinks,
+      )
+      return { peers, more: startAt + peers.length < living.length }
     })
     this.#cpu.start()
     this.#historian.start()
@@ -84,6 +96,17 @@ export class PeerReporter implements Disposable {
     }
   }
 
+  /** Voters come first, as the quorum is computed from their links. */
+  #poorLinks(): PoorLink[] {
+    const { transport, meshLog } = this.#parts
+    const { voters } = meshLog.log.status()
+    const others = this.#living()
+      .map(({ peerId }) => asPeerId(peerId))
+      .filter(peer => peer !== transport.self)
+      .sort((a, b) => Number(voters.includes(b)) - Number(voters.includes(a)))
+    return poorLinks(transport, others)
+  }
+
   async #vitals(): Promise<PeerVitals> {
     const { transport, meshLog, version, workers, resources, memoryBytes, clock, startedMs } = this.#parts
     const { space, forgot, appliedIndex } = meshLog.log.status()
@@ -119,6 +142,8 @@ export class PeerReporter implements Disposable {
       shuffles: this.#parts.shuffleTraffic(),
       kept: this.#parts.kept(),
       appliedIndex,
+      ...leaderSilence(this.#parts),
+      links: this.#poorLinks(),
       space,
       forgot,
       damagedLogs: damages.length,

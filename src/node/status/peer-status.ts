@@ -44,6 +44,12 @@ export function copyCounts(files: StatusParts['files']): ReplicaCounts {
   return files.namespace().replicaCounts(new Set(living))
 }
 
+/** Empty for a peer that lost its log: it is reported as that. */
+export function leaderSilence({ meshLog, clock, startedMs }: StatusParts): { leaderSilentMs?: number } {
+  if (meshLog.log.status().forgot) return {}
+  return { leaderSilentMs: Math.round(meshLog.log.asOf().ageMs ?? clock.nowMs() - startedMs) }
+}
+
 function snapshot(parts: StatusParts, storeHealth: StoreHealth): PeerStatus {
   const { transport, meshLog, meshId, name, workers, resources, version } = parts
   const log = meshLog.log.status()
@@ -65,6 +71,7 @@ function snapshot(parts: StatusParts, storeHealth: StoreHealth): PeerStatus {
     tasksBytes: parts.tasksBytes,
     rssBytes: process.memoryUsage.rss() + parts.workerUsage().residentBytes,
     ...(log.leader === undefined ? {} : { leader: log.leader }),
+    ...leaderSilence(parts),
     term: log.term,
     role: log.role,
     voters: log.voters,

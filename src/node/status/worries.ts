@@ -1,5 +1,7 @@
 import { byName } from '../../base/units.ts'
-import type { MeshReport, PeerVitals } from '../messages/report-messages.ts'
+import { missesLeader, type MeshReport, type PeerVitals } from '../messages/report-messages.ts'
+import { connectivityOf } from './connectivity.ts'
+import { pairLines, someNames } from './pair-lines.ts'
 
 /** One line about something that is wrong. Command line and web UI show the same ones. */
 export interface Worry {
@@ -10,7 +12,7 @@ export interface Worry {
 const warn = (text: string): Worry => ({ level: 'warn', text })
 const bad = (text: string): Worry => ({ level: 'bad', text })
 
-/** What is wrong with peers. */
+/** What is wrong with peers, and with the links between them. */
 export function peerWorries({ status, peers }: MeshReport): Worry[] {
   const found: Worry[] = []
   for (const { name, peerId, vitals, behind } of peers) {
@@ -21,9 +23,25 @@ export function peerWorries({ status, peers }: MeshReport): Worry[] {
       found.push(warn(`${name} did not report its state`))
   }
   return [
+    ...linkWorries({ status, peers }),
     ...found,
     ...mixedVersions(peers, 'version', 'an upgrade is not finished'),
     ...mixedVersions(peers, 'duckdb', 'SQL runs only on the peers that have the DuckDB of its program'),
+  ]
+}
+
+/** Slow links are not among them: nothing is at risk there. */
+function linkWorries(report: MeshReport): Worry[] {
+  const { pairs } = connectivityOf(report)
+  // Without a leader nobody hears one, and that is said already.
+  const cutOff = report.peers.filter(
+    ({ vitals }) => report.status.leader !== undefined && missesLeader(vitals),
+  )
+  const names = someNames(cutOff.map(({ name }) => name))
+  return [
+    ...(cutOff.length === 0 ? [] : [bad(`${names} cannot hear the leader`)]),
+    ...pairLines(pairs, 'broken').map(bad),
+    ...pairLines(pairs, 'relayed').map(warn),
   ]
 }
 

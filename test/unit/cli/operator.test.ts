@@ -12,12 +12,12 @@ import { count, describeBad, describeVerified, type VerifySums } from '../../../
 import { checkOf } from '../../../src/cli/mesh/mesh-check.ts'
 import { describePlan } from '../../../src/cli/mesh/mesh-plan.ts'
 import { describePeers } from '../../../src/cli/mesh/mesh-report.ts'
-import { describeReport, memberTable } from '../../../src/cli/mesh/mesh-status.ts'
+import { describeReport, memberTable, statusJson } from '../../../src/cli/mesh/mesh-status.ts'
 import { asBlockId, asPeerId } from '../../../src/base/index.ts'
 import type { CheckedBlock, CheckedFile, VerifiedBlock } from '../../../src/dht/index.ts'
 import { markBehind } from '../../../src/node/client/peers-behind.ts'
 import type { PeerStatus } from '../../../src/node/index.ts'
-import type { MeshReport, PeerVitals } from '../../../src/node/messages/report-messages.ts'
+import type { MeshReport, PeerVitals, PoorLink } from '../../../src/node/messages/report-messages.ts'
 
 type Member = PeerStatus['members'][number]
 
@@ -488,4 +488,111 @@ test('an upgrade that is not finished names the peers of each version', () => {
   expect(shown(withPeer(vitals({ version: '1.3.0' })))).toContain(
     'an upgrade is not finished: p1 with 1.3.0; p2, p10 with 1.2.3',
   )
+})
+
+describe('a mesh in which not everybody reaches everybody', () => {
+  type Gap = [from: number, to: number, link?: Partial<PoorLink>]
+  const relayed = { state: 'relayed', relay: 'id-1' } as const
+
+  /** The first five vote, and p1 leads. Each gap is reported by one of its ends. */
+  function meshOf(size: number, gaps: Gap[], voters = Math.min(size, 5)): MeshReport {
+    const members = Array.from({ length: size }, (_, i) => member(i + 1))
+    const ids = members.slice(0, voters).map(({ peerId }) => peerId)
+    const linksOf = (number: number): PoorLink[] =>
+      gaps.flatMap(([from, to, link]) =>
+        from === number ? [{ peer: `id-${to}`, state: 'broken', ...link }] : [],
+      )
+    return {
+      status: { ...STATUS, members, leader: 'id-1', voters: ids, votersTarget: voters },
+      peers: members.map(({ peerId, name }, i) => ({
+        peerId,
+        name,
+        vitals: vitals({ links: linksOf(i + 1) }),
+      })),
+    }
+  }
+  const reasonsOf = (report: MeshReport): string[] => checkOf(report).reasons.map(line => plain(line))
+
+  test('a pair is named once, by the worse of its two reports', () => {
+    const report = meshOf(5, [
+      [1, 3, { state: 'relayed', relay: 'id-2' }],
+      [3, 1],
+    ])
+    expect(checkOf(report).state).toBe('degraded')
+    expect(reasonsOf(report)).toEqual(['p1 has no connection to p3'])
+    expect(statusJson(report).connectivity).toEqual({
+      pairs: [{ peers: ['p1', 'p3'], state: 'broken' }],
+      mayBeLost: 2,
+      indispensable: [],
+    })
+  })
+
+  test('two voters behind routers depend on the third', () => {
+    expect(reasonsOf(meshOf(3, [[2, 3, relayed]]))).toEqual([
+      '3 voters (p1, p2, p3): ready; p1 may not be lost',
+      'p2 reaches p3 only through a relay (p1)',
+    ])
+  })
+
+  test('voters that have no direct majority depend on their relay', () => {
+    const through = { state: 'relayed', relay: 'id-4' } as const
+    expect(
+      shown(
+        meshOf(
+          4,
+          [
+            [1, 2, through],
+            [1, 3, through],
+            [2, 3, through],
+          ],
+          3,
+        ),
+      ),
+    ).toContain('ready; p4 may not be lost')
+  })
+
+  test('the worst choice of losses counts', () => {
+    expect(
+      shown(
+        meshOf(5, [
+          [3, 4],
+          [3, 5],
+          [4, 5],
+        ]),
+      ),
+    ).toContain('ready; 1 may be lost')
+  })
+
+  test('links to a peer that is not alive are not news', () => {
+    const report = meshOf(3, [[1, 3]])
+    report.status.members[2]!.liveness = 'dead'
+    expect(statusJson(report).connectivity.pairs).toEqual([])
+  })
+
+  test('it is not well while a peer cannot hear the leader, although gossip names one', () => {
+    expect(reasonsOf(withPeer(vitals({ leaderSilentMs: 2_500 })))).toEqual(['p1 cannot hear the leader'])
+    expect(checkOf(withPeer(vitals({ leaderSilentMs: 900 }))).state).toBe('well')
+  })
+
+  test('a slow peer is named, and is no fault', () => {
+    const slow = { state: 'slow', bytesPerSecond: 200 * 1024 } as const
+    const report = meshOf(3, [
+      [1, 3, slow],
+      [2, 3, slow],
+    ])
+    const line = 'p3 has slow links to p1, p2 (worst: 200 KiB/s)'
+    expect(checkOf(report)).toEqual({ state: 'well', reasons: [], notes: [line] })
+    expect(shown(report)).toContain(line)
+  })
+
+  test('with 50 peers, hundreds of pairs take a few short lines', () => {
+    const behindRouters = Array.from({ length: 30 }, (_, i) => 21 + i)
+    const gaps = behindRouters.flatMap(a =>
+      behindRouters.flatMap((b): Gap[] => (a < b ? [[a, b, relayed]] : [])),
+    )
+    const reasons = reasonsOf(meshOf(50, gaps))
+    expect(reasons).toHaveLength(5)
+    expect(reasons[0]).toBe('p21 reaches p22, p23, p24, p25, p26, p27 and 23 more only through a relay (p1)')
+    expect(reasons[4]).toBe('further relayed pairs: 325 (`shoal status --json` lists all)')
+  })
 })

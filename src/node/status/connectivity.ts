@@ -1,0 +1,79 @@
+import { byName } from '../../base/units.ts'
+import type { MeshReport, PoorLink } from '../messages/report-messages.ts'
+
+/** Two living members without a good direct link. All peers are given by name. */
+export interface PoorPair extends Omit<PoorLink, 'peer'> {
+  peers: [string, string]
+}
+
+/** Who reaches whom, and what that means for the quorum. */
+export interface Connectivity {
+  /** Pairs that are not listed have a direct link, or have not needed one yet. */
+  pairs: PoorPair[]
+  /** So many more voters may fail, whichever they are, and a majority is still connected directly. Negative: so many are missing. */
+  mayBeLost: number
+  /** Names of the peers that the quorum depends on only because other voters have no direct link. */
+  indispensable: string[]
+}
+
+interface Edge extends Omit<PoorLink, 'peer'> {
+  ends: [string, string]
+}
+
+/** Where the two ends disagree, the worse report counts. */
+const WORST_FIRST = ['broken', 'relayed', 'slow']
+
+export function connectivityOf(report: MeshReport): Connectivity {
+  const { members, voters } = report.status
+  const names = new Map(members.map(({ peerId, name }) => [peerId, name]))
+  const nameOf = (peer: string): string => names.get(peer) ?? peer.slice(-6)
+  const alive = new Set(members.flatMap(({ peerId, liveness }) => (liveness === 'alive' ? [peerId] : [])))
+  const edges = edgesOf(report).filter(({ ends }) => ends.every(peer => alive.has(peer)))
+  const pairs = edges
+    .map(({ ends: [a, b], relay, ...rest }): PoorPair => {
+      const [x, y] = [nameOf(a), nameOf(b)]
+      const peers: PoorPair['peers'] = byName(x, y) <= 0 ? [x, y] : [y, x]
+      return { peers, ...rest, ...(relay !== undefined && { relay: nameOf(relay) }) }
+    })
+    .sort((a, b) => byName(a.peers[0], b.peers[0]) || byName(a.peers[1], b.peers[1]))
+  const here = voters.filter(voter => alive.has(voter))
+  const gaps = edges.filter(({ ends, state }) => state !== 'slow' && ends.every(peer => here.includes(peer)))
+  const { mayBeLost, indispensable } = marginOf(here, Math.floor(voters.length / 2) + 1, gaps)
+  return { pairs, mayBeLost, indispensable: indispensable.map(nameOf).sort(byName) }
+}
+
+function edgesOf({ peers }: MeshReport): Edge[] {
+  const edges = new Map<string, Edge>()
+  for (const { peerId, vitals } of peers) {
+    for (const { peer, ...link } of vitals?.links ?? []) {
+      const key = [peerId, peer].sort().join()
+      const known = edges.get(key)
+      if (known === undefined || WORST_FIRST.indexOf(link.state) < WORST_FIRST.indexOf(known.state))
+        edges.set(key, { ends: [peerId, peer], ...link })
+    }
+  }
+  return [...edges.values()]
+}
+
+/** A quorum needs one voter with direct links to a majority, itself included. */
+function marginOf(
+  here: readonly string[],
+  majority: number,
+  gaps: readonly Edge[],
+): Omit<Connectivity, 'pairs'> {
+  const spare = here.length - majority
+  if (spare <= 0 || gaps.length === 0) return { mayBeLost: spare, indispensable: [] }
+  const apart = new Set(gaps.flatMap(({ ends: [a, b] }) => [`${a} ${b}`, `${b} ${a}`]))
+  const hasQuorum = (voters: readonly string[]): boolean =>
+    voters.some(leader => voters.filter(voter => !apart.has(`${leader} ${voter}`)).length >= majority)
+  /** Whether the quorum outlasts the loss of any so many of the voters from this index on. */
+  const outlasts = (voters: readonly string[], losses: number, from = 0): boolean =>
+    losses === 0
+      ? hasQuorum(voters)
+      : voters.every((_, at) => at < from || outlasts(voters.toSpliced(at, 1), losses - 1, at))
+  if (!hasQuorum(here))
+    return { mayBeLost: 0, indispensable: [...new Set(gaps.flatMap(({ relay }) => relay ?? []))] }
+  let mayBeLost = 0
+  while (mayBeLost < spare && outlasts(here, mayBeLost + 1)) mayBeLost++
+  return { mayBeLost, indispensable: here.filter((_, at) => !hasQuorum(here.toSpliced(at, 1))) }
+}

@@ -1,0 +1,42 @@
+import type { Link, PeerId } from '../../base/index.ts'
+import { REPORT } from '../config.ts'
+import type { PoorLink } from '../messages/report-messages.ts'
+
+export interface LinkSource {
+  linkTo(peer: PeerId): Link | undefined
+  /** A large mesh connects on demand, so a missing connection alone proves nothing. */
+  isUnreachable(peer: PeerId): boolean
+}
+
+/**
+ * This peer's links to others that are broken, relayed or slow, in that order. Slow is measured against its other links,
+ * so a slow peer is named by the others, and a mesh whose links are all alike has none.
+ * @param peers those that matter most come first, as the list may be cut
+ */
+export function poorLinks(source: LinkSource, peers: readonly PeerId[]): PoorLink[] {
+  const links = peers.map(peer => ({ peer, link: source.linkTo(peer) }))
+  const direct = links.flatMap(({ peer, link }) =>
+    link === undefined || link.relay !== undefined ? [] : [{ peer, ...link }],
+  )
+  const indirect = links.flatMap(({ peer, link }): PoorLink[] => {
+    if (link === undefined) return source.isUnreachable(peer) ? [{ peer, state: 'broken' }] : []
+    return link.relay === undefined ? [] : [{ peer, state: 'relayed', relay: link.relay }]
+  })
+  const rates = direct.flatMap(({ bytesPerSecond }) => bytesPerSecond ?? [])
+  const rtts = direct.flatMap(({ rttMs }) => rttMs ?? [])
+  const slowRate = Math.min(REPORT.slowBytesPerSecond, median(rates, (a, b) => b - a) / REPORT.slowFactor)
+  const slowRttMs = Math.max(REPORT.slowRttMs, median(rtts, (a, b) => a - b) * REPORT.slowFactor)
+  const slow = direct.flatMap(({ peer, bytesPerSecond = Infinity, rttMs = 0 }): PoorLink[] => {
+    const figures = {
+      ...(bytesPerSecond < slowRate && { bytesPerSecond: Math.round(bytesPerSecond) }),
+      ...(rttMs > slowRttMs && { rttMs: Math.round(rttMs) }),
+    }
+    return Object.keys(figures).length === 0 ? [] : [{ peer, state: 'slow', ...figures }]
+  })
+  return [...indirect, ...slow].slice(0, REPORT.linksMax)
+}
+
+/** Of two middle values, the better one. */
+function median(values: readonly number[], bestFirst: (a: number, b: number) => number): number {
+  return values.toSorted(bestFirst)[Math.floor((values.length - 1) / 2)] ?? 0
+}
