@@ -1,5 +1,6 @@
-import { hasCode, ShoalError, type PeerId } from '../../base/index.ts'
-import { peerStatus } from '../messages/log-messages.ts'
+import { hasCode, ShoalError, shuffled, systemRandom, withDeadline, type PeerId } from '../../base/index.ts'
+import { peerStatus, type PeerStatus } from '../messages/log-messages.ts'
+import { missesLeader } from '../messages/report-messages.ts'
 import { dialFirst, type ClientTransport } from '../net/client.ts'
 
 /** A program that has run for so long is likely to go on, and asks for other peers. */
@@ -21,26 +22,37 @@ const PROBE_TIMEOUT_MS = 3_000
 export const NEXT_PEER_MS = 1_500
 /** How many peers a client remembers. */
 const PEERS_MAX = 64
+/** Peers that are asked at once whether they have a leader. The next search draws others. */
+const SEARCH_PEERS = 4
+/** How long such a search may take. */
+const SEARCH_TIMEOUT_MS = 2_500
 
 export interface AttachmentOptions {
-  transport: Pick<ClientTransport, 'call' | 'connections' | 'dialAddress' | 'onConnection'>
-  /** The peer that answered first. */
+  transport: Pick<ClientTransport, 'call' | 'connections' | 'dialAddress' | 'disconnect' | 'onConnection'>
+  /** The peer that answered first, and where. */
   peer: PeerId
+  address: string
   /** Addresses of peers. The client learns more from the mesh. */
   addresses: readonly string[]
+  /** @default false */
+  staysWithoutLeader?: boolean
 }
 
 /**
- * The peer that a client is attached to. When its connection closes, or it stands still, the client attaches to
- * another one.
+ * The peer that a client is attached to. When its connection closes, it stands still, or it is cut off from the
+ * leader, the client attaches to another one.
  */
 export class Attachment implements Disposable {
   readonly #transport: AttachmentOptions['transport']
   readonly #given: readonly string[]
+  readonly #staysWithoutLeader: boolean
+  /** Who answered at given addresses, which need not name their peers. */
+  readonly #answered = new Map<string, PeerId>()
   #learnt: readonly (readonly string[])[] = []
   #peer: PeerId
   #isLost = false
   #moving: Promise<PeerId> | undefined
+  #searching: Promise<void> | undefined
   #timer: NodeJS.Timeout | undefined
   #epoch = 0
   #hasLearnt = false
@@ -48,7 +60,9 @@ export class Attachment implements Disposable {
   readonly #disposed = new AbortController()
   readonly #onMoved: (() => void)[] = []
 
-  constructor({ transport, peer, addresses }: AttachmentOptions) {
+  constructor({ transport, peer, address, addresses, staysWithoutLeader = false }: AttachmentOptions) {
+    this.#staysWithoutLeader = staysWithoutLeader
+    this.#answered.set(address, peer)
     this.#transport = transport
     this.#peer = peer
     this.#given = addresses
@@ -104,7 +118,9 @@ export class Attachment implements Disposable {
    */
   async probe(peer: PeerId): Promise<void> {
     try {
-      await this.#transport.call(peer, peerStatus, {}, { timeoutMs: PROBE_TIMEOUT_MS })
+      const { head } = await this.#transport.call(peer, peerStatus, {}, { timeoutMs: PROBE_TIMEOUT_MS })
+      // Running jobs must move before their lease ends, however long the open request takes to fail.
+      if (!hasLeader(head)) void this.findLeader()
     } catch (error) {
       if (peer === this.#peer && !this.#isLost) {
         this.#isLost = true
@@ -114,6 +130,18 @@ export class Attachment implements Disposable {
         cause: error,
       })
     }
+  }
+
+  /** Moves to a peer that hears the leader, if the attached one does not. Never rejects. */
+  async findLeader(): Promise<void> {
+    if (this.#staysWithoutLeader) return
+    this.#searching ??= this.#search()
+      // Nobody who answers has a leader, or the attached peer is gone, which is noticed elsewhere.
+      .catch(() => {})
+      .finally(() => {
+        this.#searching = undefined
+      })
+    await this.#searching
   }
 
   [Symbol.dispose](): void {
@@ -141,12 +169,7 @@ export class Attachment implements Disposable {
         signal: this.#disposed.signal,
         nextAfterMs: NEXT_PEER_MS,
       })
-      this.#peer = peer
-      this.#isLost = false
-      this.#epoch += 1
-      this.#learnRetryMs = LEARN_RETRY_MS
-      this.#learnLater(LEARN_AFTER_MS)
-      for (const listener of this.#onMoved) listener()
+      this.#attachTo(peer)
       return peer
     } catch (error) {
       last = error instanceof AggregateError ? error.errors.at(-1) : error
@@ -158,6 +181,65 @@ export class Attachment implements Disposable {
       `the peer is gone, and no other one that is known answers (${reason}); is the mesh up?`,
       { cause: last },
     )
+  }
+
+  #attachTo(peer: PeerId): void {
+    this.#peer = peer
+    this.#isLost = false
+    this.#epoch += 1
+    this.#learnRetryMs = LEARN_RETRY_MS
+    this.#learnLater(LEARN_AFTER_MS)
+    for (const listener of this.#onMoved) listener()
+  }
+
+  /** The connection to the peer that is left stays open, so that what is under way there can end. */
+  async #search(): Promise<void> {
+    const { peer: from, epoch } = this.current()
+    using deadline = withDeadline('a peer that has a leader', SEARCH_TIMEOUT_MS, this.#disposed.signal)
+    const statusOf = async (peer: PeerId): Promise<PeerStatus> =>
+      (await this.#transport.call(peer, peerStatus, {}, { signal: deadline })).head
+    const own = await statusOf(from)
+    if (hasLeader(own)) return
+    this.#remember(own)
+    const over = new AbortController()
+    const dialled = new Set<PeerId>()
+    const dial = async (address: string, signal: AbortSignal): Promise<PeerId> => {
+      const connected = this.#transport.connections().find(({ peer }) => this.#leadsTo(address, peer))
+      if (connected !== undefined) return connected.peer
+      const peer = await this.#transport.dialAddress(address, { signal })
+      if (this.#given.includes(address)) this.#answered.set(address, peer)
+      if (over.signal.aborted && peer !== this.#peer) this.#transport.disconnect(peer)
+      else dialled.add(peer)
+      return peer
+    }
+    const ask = async (addresses: readonly string[]): Promise<PeerId> => {
+      const signal = AbortSignal.any([deadline, over.signal])
+      const peer = await dialFirst(addresses, dial, { signal, nextAfterMs: NEXT_PEER_MS })
+      if (hasLeader(await statusOf(peer))) return peer
+      throw new Error(`${peer} has no leader either`)
+    }
+    try {
+      const found = await Promise.any(this.#others().map(ask))
+      // After an election the attached peer has a leader again, too.
+      if (!hasLeader(await statusOf(from)) && epoch === this.#epoch && !this.#isLost) this.#attachTo(found)
+    } finally {
+      over.abort()
+      for (const peer of dialled) if (peer !== this.#peer) this.#transport.disconnect(peer)
+    }
+  }
+
+  /** The addresses of some other peers, drawn at random: those that the attached one takes for dead may have the leader. */
+  #others(): (readonly string[])[] {
+    const learnt = new Set(this.#learnt.flat())
+    const given = this.#given.filter(address => !learnt.has(address)).map(address => [address])
+    const others = [...this.#learnt, ...given].filter(
+      addresses => !addresses.some(address => this.#leadsTo(address, this.#peer)),
+    )
+    return shuffled(systemRandom, others).slice(0, SEARCH_PEERS)
+  }
+
+  #leadsTo(address: string, peer: PeerId): boolean {
+    return address.endsWith(`/p2p/${peer}`) || this.#answered.get(address) === peer
   }
 
   /** Addresses to try. Those of the lost peer are last, as it may come back. */
@@ -177,12 +259,22 @@ export class Attachment implements Disposable {
     this.#hasLearnt = true
     try {
       const { head } = await this.#transport.call(this.#peer, peerStatus, {}, { timeoutMs: LEARN_TIMEOUT_MS })
-      const alive = head.members.filter(({ state, liveness }) => state === 'up' && liveness === 'alive')
-      this.#learnt = alive.slice(0, PEERS_MAX).map(({ addresses }) => addresses)
+      this.#remember(head)
     } catch {
       // The known addresses stay.
     }
     if (!this.#disposed.signal.aborted) this.#learnLater(this.#learnPauseMs())
+  }
+
+  /** Living members come first. The others count too, as a peer that is cut off takes everybody for dead. */
+  #remember({ members }: PeerStatus): void {
+    const up = members.filter(({ state }) => state === 'up')
+    // A peer that has just started knows no members until it has a leader.
+    if (up.length === 0) return
+    this.#learnt = up
+      .sort((a, b) => Number(b.liveness === 'alive') - Number(a.liveness === 'alive'))
+      .slice(0, PEERS_MAX)
+      .map(({ addresses }) => addresses)
   }
 
   #learnPauseMs(): number {
@@ -192,4 +284,8 @@ export class Attachment implements Disposable {
     this.#learnRetryMs = Math.min(pauseMs * 2, LEARN_AGAIN_MS)
     return pauseMs
   }
+}
+
+function hasLeader(status: PeerStatus): boolean {
+  return status.leader !== undefined && !missesLeader(status)
 }

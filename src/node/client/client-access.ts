@@ -1,5 +1,6 @@
 import {
   bodyOf,
+  hasCode,
   raceAbort,
   ShoalError,
   silentLogger,
@@ -9,6 +10,7 @@ import {
   type PeerId,
 } from '../../base/index.ts'
 import { Attachment, NEXT_PEER_MS } from './attachment.ts'
+import type { Patience } from './patient-access.ts'
 import { leaderChanged } from '../messages/log-messages.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { ClientTransport, dialFirst } from '../net/client.ts'
@@ -31,17 +33,23 @@ export interface ClientOptions {
 
 /**
  * Attaches to a mesh as a client. A client stores nothing and is no member. The peer that it is attached to relays
- * for it, and when that peer is gone, another one does.
+ * for it, and when that peer is gone or cut off from the leader, another one does.
  * @throws UNREACHABLE when none of the peers answers, NOT_ADMITTED when the secret is wrong
  */
 export async function openAccess(
-  options: ClientOptions,
+  options: ClientOptions & Pick<Patience, 'waitMs'>,
 ): Promise<{ access: MeshAccess; close: () => Promise<void> }> {
   const { meshKey: secret, keyFile, name = 'client', log: logger = silentLogger } = options
   const transport = new ClientTransport({ secret, keyFile, name, logger })
   try {
-    const peer = await firstThatAnswers(transport, options)
-    const attachment = new Attachment({ transport, peer, addresses: options.peers })
+    const { peer, address } = await firstThatAnswers(transport, options)
+    const attachment = new Attachment({
+      transport,
+      peer,
+      address,
+      addresses: options.peers,
+      staysWithoutLeader: options.waitMs === 0,
+    })
     return {
       access: attachedAccess(transport, attachment),
       close: async () => {
@@ -55,10 +63,17 @@ export async function openAccess(
   }
 }
 
-async function firstThatAnswers(transport: ClientTransport, options: ClientOptions): Promise<PeerId> {
+interface Answered {
+  address: string
+  peer: PeerId
+}
+
+async function firstThatAnswers(transport: ClientTransport, options: ClientOptions): Promise<Answered> {
   const { peers, timeoutMs = 5_000, signal = new AbortController().signal } = options
-  const dial = (address: string, ends: AbortSignal): Promise<PeerId> =>
-    transport.dialAddress(address, { signal: ends, timeoutMs: timerMs(timeoutMs) })
+  const dial = async (address: string, ends: AbortSignal): Promise<Answered> => ({
+    address,
+    peer: await transport.dialAddress(address, { signal: ends, timeoutMs: timerMs(timeoutMs) }),
+  })
   let last: unknown
   try {
     return await dialFirst(peers, dial, { signal, nextAfterMs: NEXT_PEER_MS })
@@ -78,6 +93,12 @@ async function firstThatAnswers(transport: ClientTransport, options: ClientOptio
 }
 
 function attachedAccess(transport: ClientTransport, attachment: Attachment): MeshAccess {
+  /** So that the next try goes to a peer with a leader, if there is one. */
+  const leaveIfLeaderless = async (error: unknown, signal: AbortSignal | undefined): Promise<void> => {
+    if (!hasCode(error, 'NO_QUORUM') && !hasCode(error, 'UNKNOWN_OUTCOME')) return
+    const search = attachment.findLeader()
+    await (signal === undefined ? search : raceAbort(search, signal))
+  }
   /**
    * Sends a request through the attached peer, and through the next one when that is gone. Only for requests that may
    * arrive twice.
@@ -96,7 +117,10 @@ function attachedAccess(transport: ClientTransport, attachment: Attachment): Mes
       try {
         return await ask(peer, AbortSignal.any([lost.signal, ...(signal === undefined ? [] : [signal])]))
       } catch (error) {
+        await leaveIfLeaderless(error, signal)
         const isLost = attachment.onError(peer, error)
+        // Whoever asks again after this one must know that the first try may have had an effect.
+        if (hasCode(error, 'UNKNOWN_OUTCOME')) throw error
         if (!isLost || tries === RELAY_TRIES_MAX || signal?.aborted === true) throw error
       } finally {
         clearTimeout(probe)
@@ -138,6 +162,7 @@ function attachedAccess(transport: ClientTransport, attachment: Attachment): Mes
         return await transport.call(asked, type, head, options)
       } catch (error) {
         attachment.onError(asked, error)
+        await leaveIfLeaderless(error, options?.signal)
         throw error
       }
     },

@@ -3,7 +3,10 @@ import { QUORUM_PATIENCE } from '../config.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 
 export interface Patience {
-  /** A call that no leader answered is put again for so long; 0: never. @default QUORUM_PATIENCE.waitMs */
+  /**
+   * A call that no leader answered is put again for so long, through another peer if that one has a leader. 0: never, and the
+   * client stays with its peer. @default QUORUM_PATIENCE.waitMs
+   */
   waitMs?: number
   /** Called once for each call that has to wait. */
   onWaiting?: () => void

@@ -32,6 +32,7 @@ beforeEach(() => {
         return { head: { peerId: peer, members } as never, body: bodyOf() }
       },
       connections: () => [],
+      disconnect: () => {},
       onConnection(listener) {
         lose = () => listener(GIVEN, 'closed')
       },
@@ -41,6 +42,7 @@ beforeEach(() => {
       },
     },
     peer: GIVEN,
+    address: addressOf(GIVEN),
     addresses: [addressOf(GIVEN)],
   })
 })
