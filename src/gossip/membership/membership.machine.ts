@@ -19,6 +19,8 @@ import { enoughAccusers, suspicionTimeoutMs } from './suspicion.ts'
  */
 const CHECK_FROM = 0.2
 const CHECK_TO = 0.55
+/** For so many shortest suspicions a peer that has lost an address accuses nobody. */
+const MOVE_GRACE = 2
 /** How often a peer looks for members to forget and for quarantines that end. */
 const SWEEP_INTERVAL_MS = 1_000
 /** So many peers, about, call a dead member in each `deadSyncIntervalMs`. */
@@ -59,7 +61,7 @@ export class Membership {
   #lastTickMs: number
   #probeAtMs: number
   #sweepAtMs: number
-  /** Until then a failed probe proves nothing: this process stood still, and acks may still lie unread. */
+  /** Until then a failed probe proves nothing: this process stood still or moved, and acks may be unread or lost. */
   #accuseNobodyUntilMs: number
   /** When this peer last saw as many members die within a short time as still live: then the fault may be its own. */
   #lonelyAtMs = -Infinity
@@ -283,11 +285,15 @@ export class Membership {
     this.#health.worsen()
     const factor = this.timeFactor()
     this.#probes.restart(this.#nowMs, factor)
-    this.#accuseNobodyUntilMs = this.#nowMs + this.#options.probeTimeoutMs * factor
+    this.#accuseNobodyFor(this.#options.probeTimeoutMs * factor)
     for (const entry of this.#table.entriesIn('suspect')) {
       entry.checkAtMs += lateMs
       entry.sinceMs = Math.min(this.#nowMs, entry.sinceMs + lateMs)
     }
+  }
+
+  #accuseNobodyFor(ms: number): void {
+    this.#accuseNobodyUntilMs = Math.max(this.#accuseNobodyUntilMs, this.#nowMs + ms)
   }
 
   #probe(target: PeerId): void {
@@ -567,6 +573,9 @@ export class Membership {
   /** A higher incarnation makes the new addresses replace the old ones everywhere. */
   #move(addresses: readonly string[]): void {
     if (this.#self.state === 'left') return
+    // Until the connections from a lost address are replaced, nobody answers, and the fault is this peer's.
+    if (this.#self.info.addresses.some(address => !addresses.includes(address)))
+      this.#accuseNobodyFor(MOVE_GRACE * this.#options.suspicionMs)
     this.#self.info = { ...this.#self.info, addresses: [...addresses] }
     this.#table.raise(this.#self, this.#self.incarnation + 1)
     this.#announceSelf()

@@ -91,6 +91,17 @@ describe('membership', () => {
     }
   })
 
+  it('a peer that has moved does not blame the others while its connections are replaced', () => {
+    const mesh = new Mesh(5)
+    const [moved, ...others] = mesh.peers
+    mesh.world.network.partition([moved!], others)
+    mesh.program(moved!).step({ type: 'addresses-changed', addresses: ['/memory/elsewhere'] })
+    mesh.run(4_000)
+    expect(mesh.changes.filter(({ at }) => at === moved)).toEqual([])
+    mesh.run(30_000)
+    expect(mesh.changesTo('suspect').some(({ at }) => at === moved)).toBe(true)
+  })
+
   it('in a calm mesh nobody is ever suspected', () => {
     const mesh = new Mesh(7)
     mesh.checker.calm = true
