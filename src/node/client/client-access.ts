@@ -79,7 +79,9 @@ async function firstThatAnswers(transport: ClientTransport, options: ClientOptio
     return await dialFirst(peers, dial, { signal, nextAfterMs: NEXT_PEER_MS })
   } catch (error) {
     signal.throwIfAborted()
-    last = error instanceof AggregateError ? error.errors.at(-1) : error
+    const errors: unknown[] = error instanceof AggregateError ? error.errors : [error]
+    // A refusal says more than a dead address beside it.
+    last = errors.find(each => hasCode(each, 'NOT_ADMITTED')) ?? errors.at(-1)
   }
   if (last instanceof ShoalError && last.code !== 'UNREACHABLE' && last.code !== 'TIMEOUT') throw last
   throw new ShoalError(

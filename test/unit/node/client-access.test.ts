@@ -1,0 +1,21 @@
+import { randomBytes } from 'node:crypto'
+import { expect, test } from 'vitest'
+import { silentLogger } from '../../../src/base/index.ts'
+import { openAccess } from '../../../src/node/client/client-access.ts'
+import { PeerTransport } from '../../../src/node/net/index.ts'
+import { passingIdentity } from '../../../src/node/net/security/identity.ts'
+
+function openPeer(): Promise<PeerTransport> {
+  const { key } = passingIdentity()
+  return PeerTransport.open({ key, secret: randomBytes(32), name: 'peer', logger: silentLogger })
+}
+
+test('a client with the wrong key is told so, also when the last of its addresses is dead', async () => {
+  await using living = await openPeer()
+  const gone = await openPeer()
+  const peers = [...living.addresses(), ...gone.addresses()]
+  await gone.close()
+  await expect(openAccess({ peers, meshKey: randomBytes(32) })).rejects.toMatchObject({
+    code: 'NOT_ADMITTED',
+  })
+})
