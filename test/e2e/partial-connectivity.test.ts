@@ -8,7 +8,7 @@ import { useCluster } from '../support/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
 
 /** Without relays, so that a cut pair stays broken. */
-const cluster = useCluster(3, { throughProxies: true })
+const cluster = useCluster(3, { throughProxies: true, relay: false })
 
 afterEach(async () => {
   await cluster().heal()
