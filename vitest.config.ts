@@ -67,6 +67,7 @@ const LONG = [
   'key-rotation',
   'operator',
   'package',
+  'partial-connectivity',
   'promises',
   'public-addresses',
   'rolling-upgrade',

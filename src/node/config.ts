@@ -193,6 +193,18 @@ export const REPORT = {
   peerTimeoutMs: 2_000,
   /** A living peer is behind when it takes longer than this to apply what the leader had applied at the start of a report. */
   catchUpMs: 3_000,
+  /** A peer that has not heard the leader for this long is cut off from it: more than two heartbeats to a learner. */
+  leaderSilentMs: 2_000,
+  /** Broken, relayed and slow links that one peer reports… */
+  linksMax: 64,
+  /** …and that one answer holds in all: up to 150 bytes each. */
+  pageLinks: 4_000,
+  /** A link is slow when it is so many times worse than the median link of its peer… */
+  slowFactor: 4,
+  /** …and carries less than this… */
+  slowBytesPerSecond: 2_000_000,
+  /** …or has a longer round trip than this. */
+  slowRttMs: 100,
   /** Peers asked at the same time. */
   parallel: 32,
   /** Peers in one answer: about half a kilobyte each. */

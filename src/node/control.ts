@@ -19,6 +19,8 @@ export { newMeshKey, writeMeshKey } from './net/client.ts'
 export type { TaskPlace } from './peer-options.ts'
 export type { DeathPlan, DrainProgress } from './messages/placement-messages.ts'
 export { isRunning, lockHolder, type ProcessRun } from './disk/process-lock.ts'
+export { connectivityOf, type Connectivity } from './status/connectivity.ts'
+export { pairLines } from './status/pair-lines.ts'
 export { copyWorries, peerWorries, type Worry } from './status/worries.ts'
 export type { MeshReport, PeerVitals } from './messages/report-messages.ts'
 

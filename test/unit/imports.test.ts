@@ -97,8 +97,8 @@ const FLOORS: Record<string, Record<string, string>[]> = {
     {
       client:
         'file-search mesh mesh-control attach connect client-access patient-access find-mesh rotate-key',
-      status: 'members-view peer-reporter peer-status worries',
     },
+    { status: 'members-view peer-reporter peer-status worries connectivity pair-lines' },
     {
       executor: 'executor cache/replica-targets results/part-files',
       jobs:

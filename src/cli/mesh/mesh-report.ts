@@ -52,7 +52,7 @@ export function describePeers(report: MeshReport): string {
     .filter(({ state }) => state !== 'left')
     .toSorted((a, b) => byName(a.name, b.name))
   const left = status.members.filter(({ state }) => state === 'left').map(({ name }) => name)
-  const lines = [...describeLeader(status), '', whole]
+  const lines = [...describeLeader(report), '', whole]
   for (const member of present) lines.push('', describePeer(member, vitals.get(member.peerId)))
   if (left.length > 0) lines.push('', colors.dim(`left: ${left.toSorted(byName).join(', ')}`))
   lines.push(...worries(report))

@@ -33,6 +33,7 @@ import {
   type DrainProgress,
 } from '../messages/placement-messages.ts'
 import { meshVitals, type MeshReport, type ReportedPeer } from '../messages/report-messages.ts'
+import { connectivityOf, type Connectivity } from '../status/connectivity.ts'
 
 /** Until a peer answers an order: longer than it looks for a leader that carries it out. */
 const CONTROL_TIMEOUT_MS = 30_000
@@ -69,10 +70,14 @@ export class MeshControl implements AsyncDisposable {
     return await this.#ask(peerStatus, {}, options)
   }
 
-  /** The status, and the load, memory, disk, log and blocks of each living peer. A peer that lags is given 3 s. */
-  async report(options: AbortOptions = {}): Promise<MeshReport> {
+  /** The status; the load, memory, disk, log and blocks of each living peer; and who reaches whom. A peer that lags is given 3 s. */
+  async report(options: AbortOptions = {}): Promise<MeshReport & { connectivity: Connectivity }> {
     const [status, peers] = await Promise.all([this.status(options), this.#vitals(options)])
-    return { status, peers: await markBehind({ status, peers }, () => this.#vitals(options), options) }
+    const report = {
+      status,
+      peers: await markBehind({ status, peers }, () => this.#vitals(options), options),
+    }
+    return { ...report, connectivity: connectivityOf(report) }
   }
 
   async #vitals(options: AbortOptions): Promise<ReportedPeer[]> {

@@ -1,12 +1,13 @@
 import { sleep, systemClock, type AbortOptions } from '../../base/index.ts'
 import { REPORT } from '../config.ts'
-import type { MeshReport, ReportedPeer } from '../messages/report-messages.ts'
+import { missesLeader, type MeshReport, type ReportedPeer } from '../messages/report-messages.ts'
 
 const FIRST_PAUSE_MS = 50
 
 /**
  * Marks the peers that stay behind the log. While the mesh is written to, most followers lack an entry at any moment.
  * So the goal is fixed at what the leader had applied at first, and those short of it are asked again for a while.
+ * So are those that miss the leader, as they may only have been busy.
  */
 export async function markBehind(
   { status, peers }: MeshReport,
@@ -17,10 +18,12 @@ export async function markBehind(
     all.find(({ peerId }) => peerId === status.leader)?.vitals?.appliedIndex ?? 0
   const goal = leaderAt(peers)
   const isShort = ({ vitals }: ReportedPeer): boolean => vitals !== undefined && vitals.appliedIndex < goal
+  const isInDoubt = (peer: ReportedPeer): boolean =>
+    isShort(peer) || (status.leader !== undefined && missesLeader(peer.vitals))
   const endMs = systemClock.nowMs() + catchUpMs
   let latest: ReportedPeer[] = peers
   let askedMs = systemClock.nowMs()
-  for (let pauseMs = FIRST_PAUSE_MS; latest.some(isShort) && askedMs < endMs; pauseMs *= 2) {
+  for (let pauseMs = FIRST_PAUSE_MS; latest.some(isInDoubt) && askedMs < endMs; pauseMs *= 2) {
     await sleep(Math.max(0, Math.min(pauseMs, endMs - systemClock.nowMs())), { signal })
     askedMs = systemClock.nowMs()
     latest = await askAgain()

@@ -91,6 +91,8 @@ export const peerStatus = message({
     tasksBytes: z.number().nonnegative().optional(),
     rssBytes: z.number(),
     leader: z.string().optional(),
+    /** How long ago it last heard a leader: `leader` may be known from gossip alone. Peers before 0.3.0 do not report it. */
+    leaderSilentMs: z.number().optional(),
     term: z.number(),
     role: z.string(),
     voters: z.array(z.string()),
