@@ -130,6 +130,7 @@ export class Executor {
       output,
       outcomes,
       reports,
+      shuffles,
       workers,
       log,
     })

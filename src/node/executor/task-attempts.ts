@@ -4,7 +4,9 @@ import {
   attemptKey,
   unpackLocations,
   type EndedOutcome,
+  type PartitionOf,
   type runTasks,
+  type ShuffleLocations,
   type TaskId,
 } from '../../rdd/index.ts'
 import type { Broadcasts, SharedBroadcast } from '../broadcast/index.ts'
@@ -16,6 +18,7 @@ import type { PoolOutcome, WorkerPool } from './pool/worker-pool.ts'
 import type { OutcomeHandler } from './results/outcome-handler.ts'
 import type { TaskOutputSender } from './results/task-output-sender.ts'
 import { shortened, type TaskReports } from './results/task-reports.ts'
+import type { ShuffleExchange } from './shuffle/shuffle-exchange.ts'
 import { decideRetry, FIRST_TRY } from './task-retry.ts'
 
 interface TaskAttemptsParts {
@@ -26,6 +29,7 @@ interface TaskAttemptsParts {
   output: TaskOutputSender
   outcomes: OutcomeHandler
   reports: TaskReports
+  shuffles: ShuffleExchange
   workers: number
   log: Logger
 }
@@ -79,7 +83,7 @@ export class TaskAttempts {
     } finally {
       job.planListeners.delete(onProgress)
     }
-    for (const { id, holders, returned } of tasks) {
+    for (const { id, holders, returned, prefetch } of tasks) {
       const attempt = this.#active.get(keyOf(jobId, id))
       if (attempt === undefined) continue
       attempt.started = true
@@ -90,8 +94,17 @@ export class TaskAttempts {
       if (stage.resources !== undefined) task.resources = stage.resources
       if (head.timeoutMs !== undefined) task.timeoutMs = head.timeoutMs
       if (returned !== undefined) task.shownAs = { ...id, attempt: id.attempt - returned }
-      void this.#run(job, attempt, task, plan, head.output)
+      const prefetched = prefetch && this.#prefetch(shuffles, prefetch)
+      void this.#run(job, attempt, task, plan, head.output).finally(() => prefetched?.[Symbol.dispose]())
     }
+  }
+
+  #prefetch(shuffles: readonly ShuffleLocations[], buckets: readonly PartitionOf[]): Disposable {
+    return this.#parts.shuffles.prefetch(
+      buckets.flatMap(({ node, partition }) =>
+        shuffles.filter(each => each.node === node).map(locations => ({ locations, reduce: partition })),
+      ),
+    )
   }
 
   /** Waiting attempts never start; running ones stop within a slice or lose their worker. @param ids default: all */

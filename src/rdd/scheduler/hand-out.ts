@@ -21,6 +21,8 @@ interface Round {
   roomOf: RoomOf
   /** For tasks whose kept input is there: no less. */
   keptRoomOf: RoomOf
+  /** For tasks that were called back, where their input is: no more. */
+  returnedRoomOf: RoomOf
   nowMs: number
 }
 
@@ -61,14 +63,21 @@ export class HandOut {
       // Nowhere else than at the leader.
       const peers = executors.peers.filter(peer => peer === self)
       const roomOf = roomAt(SCHEDULER.unknownDepthMax)
-      effects.push(...this.#empty(near, { peers, roomOf, keptRoomOf: roomOf, nowMs }))
+      effects.push(...this.#empty(near, { peers, roomOf, keptRoomOf: roomOf, returnedRoomOf: roomOf, nowMs }))
     }
     if (waitingTotal > 0) {
       // With one GPU, no job that waits for it runs a task. They take turns.
       queues.sort((a, b) => a.job.resourceTurn - b.job.resourceTurn)
       const depth = this.#queueDepth(queues, waitingTotal)
-      const keptDepth = Math.max(depth, this.#keptDepth(queues))
-      const round = { peers: executors.peers, roomOf: roomAt(depth), keptRoomOf: roomAt(keptDepth), nowMs }
+      const farDepth = Math.max(depth, this.#farDepth(queues, waitingTotal, depth))
+      const keptDepth = Math.max(farDepth, this.#keptDepth(queues))
+      const round = {
+        peers: executors.peers,
+        roomOf: roomAt(farDepth),
+        keptRoomOf: roomAt(keptDepth),
+        returnedRoomOf: roomAt(depth),
+        nowMs,
+      }
       effects.push(...this.#empty(queues, round))
     }
     return effects
@@ -113,22 +122,36 @@ export class HandOut {
     return Math.max(1, Math.min(unknownDepthMax, share), Math.min(queueDepthMax, quick))
   }
 
+  /** Between far peers a worker needs further tasks, for the time until the leader can send more; an even share at most. */
+  #farDepth(queues: readonly Queue[], waiting: number, depth: number): number {
+    const { executors } = this.#ports
+    const paceMs = this.#paceMs(queues)
+    if (!executors.areFarFor(paceMs)) return 0
+    const ahead = Math.ceil((SCHEDULER.queueRoundTrips * executors.roundTripMs) / paceMs)
+    const evenShare = Math.ceil((waiting + executors.running) / executors.workers)
+    return Math.min(depth + ahead, evenShare, SCHEDULER.queueDepthMax)
+  }
+
   /** Tasks whose input an executor keeps would wait for it in any case: they may as well wait there. */
   #keptDepth(queues: readonly Queue[]): number {
     if (!queues.some(({ job }) => job.readsKept)) return 0
     return Math.min(SCHEDULER.queueDepthMax, this.#doneIn(SCHEDULER.keptQueueMs, queues))
   }
 
-  /** Tasks that a worker does in that time, by the pace of the slowest of the sessions. */
+  /** Tasks that a worker does in that time. */
   #doneIn(ms: number, queues: readonly Queue[]): number {
-    const { sessions } = this.#ports
-    return Math.floor(ms / Math.max(...queues.map(({ job }) => sessions.paceMs(job.spec.session))))
+    return Math.floor(ms / this.#paceMs(queues))
+  }
+
+  /** How long a task of the slowest of the sessions takes. */
+  #paceMs(queues: readonly Queue[]): number {
+    return Math.max(...queues.map(({ job }) => this.#ports.sessions.paceMs(job.spec.session)))
   }
 
   /** A task with a place near its input if there is one, else any task with any place; those without wait. */
   #nextOf(
     queue: Queue,
-    { peers, roomOf, keptRoomOf, nowMs }: Round,
+    { peers, roomOf, keptRoomOf, returnedRoomOf, nowMs }: Round,
   ): (Waiting & { peer: string }) | undefined {
     const { executors, outputs, waitsForKept } = this.#ports
     const { job, elsewhere } = queue
@@ -156,8 +179,8 @@ export class HandOut {
       // An input that only a slow peer has would cross its link, too.
       const near = kept.length > 0 ? kept : fastHolders.length > 0 ? fastHolders : holders
       // One that was called back from there is not to wait there again.
-      const mayWait = kept.length > 0 && each.task.returned === 0
-      const peer = executors.roomiest(near, each.task, mayWait ? keptRoomOf : roomOf)
+      const nearRoomOf = each.task.returned > 0 ? returnedRoomOf : kept.length > 0 ? keptRoomOf : roomOf
+      const peer = executors.roomiest(near, each.task, nearRoomOf)
       if (peer === undefined) {
         elsewhere.push(each)
         continue

@@ -94,6 +94,8 @@ export type SchedulerEvent =
   | { type: 'task-ended'; peer: string; jobId: string; id: TaskId; outcome: EndedOutcome }
   /** The executor has new samples of its links. */
   | { type: 'rates-observed'; peer: string; rates: readonly LinkRate[] }
+  /** The longest round trip from the leader to an executor. */
+  | { type: 'round-trip-observed'; roundTripMs: number }
   | { type: 'result-accepted'; jobId: string; partitions: number[] }
   /** The requester could not fetch a result that is sealed at the peer. */
   | { type: 'result-lost'; jobId: string; partition: number; peer: string }
@@ -137,6 +139,8 @@ export type SchedulerEffect =
       shuffles: ShuffleLocations[]
       /** `returned`: earlier attempts that never began, of which people are not told. */
       tasks: { id: TaskId; holders: Record<string, string[]>; returned?: number }[]
+      /** The executor is to fetch the buckets of these tasks while they wait for a worker. */
+      prefetches?: true
     }
   | { type: 'cancel-tasks'; peer: string; jobId: string; ids: TaskId[] }
   /** Those that have not begun there are wanted back: others have nothing to do. */

@@ -118,6 +118,9 @@ export class Scheduler {
         if (executors.has(event.peer)) this.#books.rates.observe(event.peer, rates, nowMs)
         break
       }
+      case 'round-trip-observed':
+        executors.roundTripMs = event.roundTripMs < SCHEDULER.roundTripMinMs ? 0 : event.roundTripMs
+        break
       case 'result-accepted':
         this.#onAccepted(event.jobId, event.partitions)
         break

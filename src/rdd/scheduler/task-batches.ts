@@ -37,7 +37,10 @@ export class TaskBatches {
       const { key, maps } = spec.shuffles[node]!
       return { node, shuffle: key, ...this.#books.outputs.locationsOf(key, maps) }
     })
-    return { type: 'run-tasks', peer, jobId: spec.jobId, stage, shuffles, tasks: [] }
+    const batch: Batch = { type: 'run-tasks', peer, jobId: spec.jobId, stage, shuffles, tasks: [] }
+    const { executors, sessions } = this.#books
+    if (shuffles.length > 0 && executors.areFarFor(sessions.paceMs(spec.session))) batch.prefetches = true
+    return batch
   }
 
   get effects(): Batch[] {

@@ -37,7 +37,8 @@ export class WaitingElsewhere {
     }
     // Short tasks are over before they could be anywhere else.
     this.#sinceMs ??= nowMs
-    const waitMs = this.#sinceMs + SCHEDULER.idleMs - nowMs
+    const movingMs = SCHEDULER.recallRoundTrips * this.#books.executors.roundTripMs
+    const waitMs = this.#sinceMs + SCHEDULER.idleMs + movingMs - nowMs
     if (waitMs > 0) return [{ type: 'wake', afterMs: waitMs }]
     this.#sinceMs = nowMs
     const effects: SchedulerEffect[] = []

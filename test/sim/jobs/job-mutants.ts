@@ -92,6 +92,11 @@ export const JOB_MUTANTS: Record<string, { mutant: () => JobMutant; harm: RegExp
     mutant: () => ({ told: event => (event.type === 'rates-observed' ? [] : [event]) }),
     harm: /through a slow link/,
   },
+  'takes a bucket that it could not prefetch for empty': {
+    mutant: () => ({ trustsFailedPrefetches: true }),
+    harm: /\d+, not \d+|different computations/,
+    from: 780,
+  },
   'forgets the leases': {
     mutant: () => ({ told: event => (event.type === 'lease-renewed' ? [] : [event]) }),
     // Of detached jobs the leader renews them.
@@ -122,7 +127,7 @@ export const JOB_MUTANTS: Record<string, { mutant: () => JobMutant; harm: RegExp
       },
     }),
     harm: /did not end/,
-    from: 1_036,
+    from: 1_650,
   },
   'takes a kept partition for there that is lost': {
     mutant: () => ({ trustsWhatWasKept: true }),
@@ -131,7 +136,7 @@ export const JOB_MUTANTS: Record<string, { mutant: () => JobMutant; harm: RegExp
   'takes a kept partition that was computed from a map output that has changed since': {
     mutant: () => ({ takesAnyVersion: true }),
     harm: /different computations/,
-    from: 21_700,
+    from: 27_380,
   },
   'commits an output anew each time that it has no answer': {
     mutant: () => ({ winnerOf: (jobId, tries) => `${jobId}, try ${tries}` }),

@@ -35,6 +35,8 @@ export interface JobMutant {
   trustsWhatWasKept?: boolean
   /** An executor takes what it keeps, whatever that was computed from. */
   takesAnyVersion?: boolean
+  /** An executor takes a bucket that it could not prefetch for empty. */
+  trustsFailedPrefetches?: boolean
   /** A new leader begins detached jobs from their beginning. */
   forgetsWhatIsKept?: boolean
   /** The log is not asked before tasks of these stages read their shuffles. */

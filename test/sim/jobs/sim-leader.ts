@@ -55,6 +55,8 @@ export class SimLeader {
 
   start(): void {
     const { life } = this.#peer
+    const { roundTripMs } = this.#world.links
+    if (roundTripMs > 0) this.step({ type: 'round-trip-observed', roundTripMs })
     const tick = (): void => {
       if (this.#stopped || this.#peer.life !== life) return
       this.#askNew()

@@ -3,6 +3,8 @@ import type { LinkRate } from '../../../src/rdd/scheduler/scheduler-types.ts'
 
 /** Share of the worlds in which one peer has a slow link. */
 const WITH_SLOW_PEER = 0.25
+/** Share of those whose peers are far apart. */
+const FAR_APART = 0.25
 const FAST_BYTES_PER_SECOND = 10_000_000
 const SLOW_BYTES_PER_SECOND = 1_000
 
@@ -12,12 +14,14 @@ export const MAP_OUTPUT_BYTES = 10_000_000
 /** What the transports of a world observe. It has a source of chance of its own. */
 export class SimLinks {
   readonly slowPeer: string | undefined
+  readonly roundTripMs: number
   readonly #peers: readonly string[]
 
   constructor(seed: number, peers: readonly string[]) {
     const random = seededRandom(seed ^ 0x11a45)
     this.#peers = peers
     this.slowPeer = random.next() < WITH_SLOW_PEER ? pick(random, peers) : undefined
+    this.roundTripMs = random.next() < FAR_APART ? 300 * random.next() : 0
   }
 
   /** What the peer reports with its tasks. */

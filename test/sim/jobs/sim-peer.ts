@@ -28,6 +28,8 @@ interface Task {
   durationMs: number
   /** Cached partitions that it has computed. */
   kept: KeptKey[]
+  /** Buckets as they were when the task arrived, by node, map and reduce partition. */
+  prefetched: Map<string, number>
 }
 
 /** Where the requester is to be found. */
@@ -173,12 +175,41 @@ export class SimPeer implements End {
         isSuspect: false,
         durationMs: 0,
         kept: [],
+        prefetched: this.#prefetch(run, plan, id),
       }
       this.#running.set(key, task)
       this.#queue.push(task)
     }
     this.#next()
     return true
+  }
+
+  #prefetch(run: RunTasks, plan: Plan, { partition }: TaskId): Map<string, number> {
+    const prefetched = new Map<string, number>()
+    if (run.prefetches !== true) return prefetched
+    valueOf(plan, run.stage.root, partition, (node, map, reduce) => {
+      const { bucket = this.#world.mutant.trustsFailedPrefetches === true ? 0 : undefined } = this.#fetch(
+        run,
+        node,
+        map,
+        reduce,
+      )
+      if (bucket !== undefined) prefetched.set(`${node} ${map} ${reduce}`, bucket)
+      return 0
+    })
+    return prefetched
+  }
+
+  #fetch(
+    run: RunTasks,
+    node: NodeId,
+    map: number,
+    reduce: number,
+  ): { peer: string; bucket: number | undefined } {
+    const { peers, shuffle } = run.shuffles.find(each => each.node === node)!
+    const holder = this.#world.peer(peers[map]!)!
+    const isReached = this.#world.network.reaches(this, holder)
+    return { peer: holder.name, bucket: isReached ? holder.bucket(shuffle, map, reduce) : undefined }
   }
 
   moveRequester(term: number, jobId: string, place: Place): true | undefined {
@@ -434,11 +465,10 @@ export class SimPeer implements End {
       }
     let missing: { node: NodeId; map: number; peer: string } | undefined
     const read: ReadBucket = (node, map, reduce) => {
-      const locations = run.shuffles.find(each => each.node === node)!
-      const holder = this.#world.peer(locations.peers[map]!)!
-      const reached = this.#world.network.reaches(this, holder)
-      const bucket = reached ? holder.bucket(locations.shuffle, map, reduce) : undefined
-      if (bucket === undefined) missing ??= { node, map, peer: holder.name }
+      const prefetched = task.prefetched.get(`${node} ${map} ${reduce}`)
+      if (prefetched !== undefined) return prefetched
+      const { peer, bucket } = this.#fetch(run, node, map, reduce)
+      if (bucket === undefined) missing ??= { node, map, peer }
       return bucket ?? 0
     }
     const value = valueOf(plan, run.stage.root, id.partition, read, (node, partition, compute) => {

@@ -4,17 +4,20 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { z } from 'zod'
-import { collect, silentLogger, sleep, unpack, type PeerId } from '../../../src/base/index.ts'
+import { bodyOf, collect, silentLogger, sleep, unpack, type PeerId } from '../../../src/base/index.ts'
 import { EXECUTOR } from '../../../src/node/config.ts'
 import { Executor } from '../../../src/node/executor/executor.ts'
+import { bucketHeader } from '../../../src/node/executor/shuffle/bucket-stream.ts'
 import {
   DatasetContext,
   encodePlan,
+  fetchBuckets,
   fetchPlan,
   forgetSession,
   cancelTasks,
   inventory,
   inventoryBody,
+  packLocations,
   planStages,
   recallTasks,
   runTasks,
@@ -198,6 +201,27 @@ test('every command that waits for a plan reports progress while the plan arrive
     ),
   )
   expect(moving.size).toBe(2)
+})
+
+test('the buckets of a task are fetched while it waits for the worker, and not again when it runs', async () => {
+  const plan = await planOf(mesh => mesh.range(0, 1, 1, 1).keyBy(String).partitionBy(2))
+  const node = planStages(plan).at(-1)!.reads[0]!
+  const asked: number[] = []
+  const bothAsked = Promise.withResolvers<void>()
+  leader.handle(fetchBuckets, async ({ head }) => {
+    if (asked.push(head.reduce) === 2) bothAsked.resolve()
+    await bothAsked.promise
+    return { head: { packed: false, sizeBytes: 0 }, body: bodyOf(bucketHeader(0, 0)) }
+  })
+  await leader.call(EXECUTOR_ID, runTasks, {
+    ...request('s/1', plan, []),
+    plan: encodePlan(plan),
+    shuffles: [packLocations({ shuffle: 's/f', node, peers: [leader.self], version: 1 })],
+    tasks: [0, 1].map(partition => ({ id: idOf(partition), holders: {}, prefetch: [{ node, partition }] })),
+  })
+  await waitFor('both reports', () => ended.length === 2)
+  expect(ended).toMatchObject([{ type: 'result' }, { type: 'result' }])
+  expect(asked).toEqual([0, 1])
 })
 
 test('what a task throws reaches the leader, cut when it is huge', async () => {

@@ -9,6 +9,7 @@ import {
   encodePlan,
   forgetJob,
   inventory,
+  noMetrics,
   runTasks,
   SCHEDULER,
   type Inventory,
@@ -233,6 +234,45 @@ test('a job that ended without this leader leaves nothing at the executors', asy
   expect(() => leader.cancel('of-an-earlier-leader/2', 'stop')).toThrow('no job')
   await vi.waitFor(
     () => expect(told.forgotten).toEqual(['of-an-earlier-leader/1', 'of-an-earlier-leader/2']),
+    PATIENCE,
+  )
+})
+
+test('a far executor is told which buckets its tasks will read', async () => {
+  const local = createLocal()
+  const run = vi.spyOn(local.runner, 'run')
+  await local.range(0, 1, 1, 1).keyBy(String).partitionBy(4).coalesce(2).collect()
+  const [plan] = run.mock.lastCall!
+  const named: number[][] = []
+  const far = network.join('far')
+  const has = { sessions: [], kept: [], running: [], outputs: [] }
+  far.handle(inventory, async () => ({ head: { workers: 1 }, body: inPieces(pack(has)) }))
+  far.handle(runTasks, ({ head: { jobId, output, tasks } }) => {
+    const metrics = { ...noMetrics(), durationMs: 10 }
+    for (const { id, prefetch = [] } of tasks) {
+      if (output === undefined) named.push(prefetch.map(({ partition }) => partition))
+      else {
+        const outcome = { type: 'map-output', shuffle: output, checksum: 1, sizeBytes: 1, metrics } as const
+        leader.tasksEnded(far.self, [{ jobId, id, outcome }], [])
+      }
+    }
+    return {}
+  })
+  const transport = network.join('next')
+  vi.spyOn(transport, 'linkTo').mockReturnValue({ rttMs: 150 })
+  leader = leaderOf(transport, ['far'])
+  leader.start()
+  await vi.waitFor(() => expect(leader.executors.has('far')).toBe(true), PATIENCE)
+  await pass(JOB_LEADER.tickMs)
+  const requester = { client: 'client', relay: 'relay', epoch: 0 }
+  const submission = { jobId: 's/1', name: 'job', session: 's', planHash: 'h', requester, accepted: [] }
+  void leader.submit(submission, encodePlan(plan))
+  await vi.waitFor(
+    () =>
+      expect(named).toEqual([
+        [0, 1],
+        [2, 3],
+      ]),
     PATIENCE,
   )
 })

@@ -20,6 +20,8 @@ interface Report {
   task: { jobId: string; id: TaskId; outcome: EndedOutcome }
   kept: KeptChange[]
   tries: number
+  /** Counts the reports in the order in which their tasks ended. */
+  number: number
 }
 
 export interface TaskReportsParts {
@@ -37,14 +39,19 @@ export interface TaskReportsParts {
 }
 
 /**
- * Tells whoever leads how tasks ended; a new leader that asked for the inventory since has it from there. One message at a
- * time: what ends while it is on its way goes together with the next one, so that short tasks cost few messages.
+ * Tells whoever leads how tasks ended; a new leader that asked for the inventory since has it from there. What ends while a
+ * message is on its way goes together with the next one, so that short tasks cost few messages. A far leader's answer is
+ * not waited for: that would add a round trip to each stage.
  */
 export class TaskReports {
   readonly #parts: TaskReportsParts
   /** Bounded by the tasks that the leader lets this executor have, and by `reportTriesMax`. */
   #waiting: Report[] = []
+  #added = 0
   #isSending = false
+  #unanswered = 0
+  /** Pending for a while after a message has failed. */
+  #pause: Promise<void> = Promise.resolve()
   #gathering: NodeJS.Timeout | undefined
 
   constructor(parts: TaskReportsParts) {
@@ -53,7 +60,7 @@ export class TaskReports {
 
   /** @param queued other tasks that wait for a worker here: the leader need not know at once that this one is free */
   add(task: Report['task'], kept: KeptChange[], queued: number): void {
-    this.#waiting.push({ task, kept, tries: 0 })
+    this.#waiting.push({ task, kept, tries: 0, number: this.#added++ })
     if (this.#isSending) return
     const { refillTasks } = EXECUTOR
     const isLow =
@@ -71,30 +78,45 @@ export class TaskReports {
   }
 
   async #send(): Promise<void> {
-    const { signal, transport, log } = this.#parts
     // What ends in this turn of the event loop goes together.
-    await Promise.resolve()
-    while (this.#waiting.length > 0 && !signal.aborted) {
-      const batch = this.#take()
-      const leader = this.#parts.leader()
-      try {
-        if (leader !== undefined) {
-          const tasks = batch.map(({ task }) => task)
-          const kept = batch.flatMap(report => report.kept)
-          const term = this.#parts.term()
-          const links = this.#parts.takeRates(term)
-          await transport.call(leader, tasksEnded, { term, tasks, kept, ...(links.length > 0 && { links }) })
-          continue
-        }
-      } catch (error) {
-        log.debug({ leader, error: toWire(error) }, 'task reports did not reach the leader')
-      }
-      for (const report of batch) report.tries += 1
-      this.#waiting.unshift(...batch.filter(({ tries }) => tries < EXECUTOR.reportTriesMax))
-      await sleep(EXECUTOR.reportAgainMs, { signal }).catch(() => {})
+    await this.#pause
+    while (this.#waiting.length > 0 && !this.#parts.signal.aborted) {
+      const answered = this.#report(this.#take())
+      const { promise, resolve } = Promise.withResolvers<void>()
+      const mayOverlap = this.#unanswered < EXECUTOR.reportsUnansweredMax
+      const timer = mayOverlap ? setTimeout(resolve, EXECUTOR.reportGatherMs) : undefined
+      await Promise.race([answered, promise])
+      clearTimeout(timer)
+      await this.#pause
     }
     // In the same step as the last look at what waits: whoever adds after it begins anew.
     this.#isSending = false
+  }
+
+  /** Never rejects: what does not reach a leader waits again. */
+  async #report(batch: readonly Report[]): Promise<void> {
+    const { signal, transport, log } = this.#parts
+    const leader = this.#parts.leader()
+    this.#unanswered += 1
+    try {
+      if (leader !== undefined) {
+        const tasks = batch.map(({ task }) => task)
+        const kept = batch.flatMap(report => report.kept)
+        const term = this.#parts.term()
+        const links = this.#parts.takeRates(term)
+        await transport.call(leader, tasksEnded, { term, tasks, kept, ...(links.length > 0 && { links }) })
+        return
+      }
+    } catch (error) {
+      log.debug({ leader, error: toWire(error) }, 'task reports did not reach the leader')
+    } finally {
+      this.#unanswered -= 1
+    }
+    for (const report of batch) report.tries += 1
+    const again = batch.filter(({ tries }) => tries < EXECUTOR.reportTriesMax)
+    this.#waiting = [...again, ...this.#waiting].sort((a, b) => a.number - b.number)
+    this.#pause = sleep(EXECUTOR.reportAgainMs, { signal }).catch(() => {})
+    this.#begin()
   }
 
   /** The oldest, as many as fit into one message; at least one. */

@@ -99,12 +99,6 @@ export async function* mergeInMapOrder(
   peers: readonly string[],
   source: Source,
 ): AsyncGenerator<FetchedPiece> {
-  const mapsOf = new Map<string, number[]>()
-  peers.forEach((peer, map) => {
-    const maps = mapsOf.get(peer)
-    if (maps === undefined) mapsOf.set(peer, [map])
-    else maps.push(map)
-  })
   const streams = new Map<string, AsyncIterator<BucketPiece>>()
   const ahead = new Map<string, Promise<IteratorResult<BucketPiece>>>()
   /** The map that the stream of a peer has come to: what it left out before is empty. */
@@ -116,8 +110,8 @@ export async function* mergeInMapOrder(
     ahead.set(peer, next)
   }
   try {
-    for (const [peer, maps] of mapsOf) {
-      streams.set(peer, source.open(peer as PeerId, maps)[Symbol.asyncIterator]())
+    for (const [peer, maps] of mapsByHolder(peers)) {
+      streams.set(peer, source.open(peer, maps)[Symbol.asyncIterator]())
       advance(peer)
     }
     for (const [map, peer] of peers.entries()) {
@@ -144,6 +138,11 @@ export async function* mergeInMapOrder(
   } finally {
     for (const stream of streams.values()) void stream.return?.().catch(() => {})
   }
+}
+
+/** @param peers the holder of each map output */
+export function mapsByHolder(peers: readonly string[]): Map<PeerId, number[]> {
+  return Map.groupBy(peers.keys(), map => peers[map] as PeerId)
 }
 
 export function fetchFailed(shuffle: string, map: number, peer: string, cause: unknown): ShoalError {

@@ -1,10 +1,18 @@
 import { pipe } from 'it-pipe'
-import { ShoalError, type PeerId, type Transport } from '../../../base/index.ts'
+import { bodyOf, collect, ShoalError, type PeerId, type Transport } from '../../../base/index.ts'
 import { fetchBuckets, type ShuffleLocations } from '../../../rdd/index.ts'
+import { EXECUTOR } from '../../config.ts'
+import {
+  BucketPrefetcher,
+  type BucketFetch,
+  type BucketReply,
+  type BucketRequest,
+} from './bucket-prefetcher.ts'
 import {
   BUCKET_BYTES_MAX,
   bucketHeader,
   fetchFailed,
+  mapsByHolder,
   mergeInMapOrder,
   readBuckets,
   type BucketPiece,
@@ -19,19 +27,11 @@ const NOTHING = new Uint8Array()
 /** What is smaller than a few packets is not compressed. */
 const COMPRESS_BYTES_MIN = 8 * 1024
 
-interface BucketRequest {
-  shuffle: string
-  reduce: number
-  maps: number[]
-  mayPack?: boolean
-}
-
 /** Hands map outputs to the reducers that ask, and gets those that this peer's own reducers need. */
 export class ShuffleExchange {
   readonly #transport: Transport
   readonly #store: OutputStore
-
-  readonly #isFar: (peer: PeerId) => boolean
+  readonly #prefetcher: BucketPrefetcher
   #fetchedBytes = 0
   #wireBytes = 0
 
@@ -39,7 +39,9 @@ export class ShuffleExchange {
   constructor(transport: Transport, store: OutputStore, isFar: (peer: PeerId) => boolean) {
     this.#transport = transport
     this.#store = store
-    this.#isFar = isFar
+    this.#prefetcher = new BucketPrefetcher((peer, request, signal) =>
+      transport.call(peer, fetchBuckets, { ...request, ...(isFar(peer) && { mayPack: true }) }, { signal }),
+    )
   }
 
   /** Bytes of buckets that came from other peers since the start, and what of them was on the wire. */
@@ -48,14 +50,20 @@ export class ShuffleExchange {
   }
 
   /** The answer to `rdd.shuffle.fetch`. */
-  serve(head: BucketRequest): { head: { packed: boolean }; body: AsyncIterable<Uint8Array> } {
-    const body = this.#served(head)
-    if (head.mayPack !== true) return { head: { packed: false }, body }
-    let bytes = 0
-    for (const map of head.maps) bytes += this.#store.bucket(head.shuffle, map, head.reduce)?.sizeBytes ?? 0
-    return bytes < COMPRESS_BYTES_MIN
-      ? { head: { packed: false }, body }
-      : { head: { packed: true }, body: compress(body) }
+  async serve(request: BucketRequest): Promise<BucketReply> {
+    const { shuffle, reduce, maps, mayPack = false } = request
+    let sizeBytes = 0
+    let isOnDisk = false
+    for (const map of maps) {
+      const bucket = this.#store.bucket(shuffle, map, reduce)
+      sizeBytes += bucket?.sizeBytes ?? 0
+      isOnDisk ||= bucket?.file !== undefined
+    }
+    const head = { packed: mayPack && sizeBytes >= COMPRESS_BYTES_MIN, sizeBytes }
+    const body = head.packed ? compress(this.#served(request)) : this.#served(request)
+    // Reading thousands of files could take longer than the caller waits for the head.
+    if (isOnDisk || sizeBytes > EXECUTOR.wholeReplyBytesMax) return { head, body }
+    return { head, body: bodyOf(await collect(body, Infinity)) }
   }
 
   async *#served(head: BucketRequest): AsyncGenerator<Uint8Array> {
@@ -79,9 +87,20 @@ export class ShuffleExchange {
     }
   }
 
+  /** Begins to fetch what a waiting task will read from other peers. @returns drops what it has not read */
+  prefetch(buckets: readonly { locations: ShuffleLocations; reduce: number }[]): Disposable {
+    return this.#prefetcher.add(
+      buckets.flatMap(({ locations: { shuffle, peers, version }, reduce }) =>
+        [...mapsByHolder(peers)]
+          .filter(([peer]) => peer !== this.#transport.self)
+          .map(([peer, maps]) => ({ peer, request: { shuffle, reduce, maps }, version })),
+      ),
+    )
+  }
+
   /** One bucket of each map output, in map order, wherever they are. */
   fetch(
-    { shuffle, peers }: ShuffleLocations,
+    { shuffle, peers, version }: ShuffleLocations,
     reduce: number,
     signal: AbortSignal,
   ): AsyncIterable<FetchedPiece> {
@@ -90,7 +109,7 @@ export class ShuffleExchange {
       open: (peer, maps) =>
         peer === this.#transport.self
           ? this.#own(shuffle, reduce, maps)
-          : this.#remote(peer, shuffle, reduce, maps, signal),
+          : this.#remote({ peer, request: { shuffle, reduce, maps }, version }, signal),
     })
   }
 
@@ -126,15 +145,8 @@ export class ShuffleExchange {
     }
   }
 
-  async *#remote(
-    peer: PeerId,
-    shuffle: string,
-    reduce: number,
-    maps: number[],
-    signal: AbortSignal,
-  ): AsyncGenerator<BucketPiece> {
-    const request = { shuffle, reduce, maps, ...(this.#isFar(peer) && { mayPack: true }) }
-    const { head, body } = await this.#transport.call(peer, fetchBuckets, request, { signal })
+  async *#remote(fetch: BucketFetch, signal: AbortSignal): AsyncGenerator<BucketPiece> {
+    const { head, body } = await this.#prefetcher.take(fetch, signal)
     yield* pipe(
       body,
       counting(bytes => (this.#wireBytes += bytes)),

@@ -88,6 +88,13 @@ export class ExecutorRegistry {
     return { type: 'executors-awaited', names }
   }
 
+  /** Tells the scheduler how far away the farthest executor is. */
+  roundTrip(): SchedulerEvent {
+    const { transport } = this.#ports
+    const each = Array.from(this, peer => transport.linkTo(asPeerId(peer))?.rttMs ?? 0)
+    return { type: 'round-trip-observed', roundTripMs: Math.max(0, ...each) }
+  }
+
   has(peer: string): boolean {
     return this.#executors.has(peer)
   }

@@ -226,7 +226,7 @@ export class JobLeader {
   #tick(): void {
     void this.executors.askNew()
     this.detached?.tick(this.#clock.nowMs())
-    this.#stepAll([this.executors.awaited(), { type: 'tick' }])
+    this.#stepAll([this.executors.awaited(), this.executors.roundTrip(), { type: 'tick' }])
     const shuffles = this.cache.takeIdleExchanges(this.jobs, this.#ports.clock.nowMs())
     if (shuffles.length > 0) {
       this.step({ type: 'shuffles-dropped', shuffles })

@@ -2,11 +2,15 @@ import type { z } from 'zod'
 import {
   JOBS,
   keptBlockId,
+  narrowInputs,
   packLocations,
   partitionInputs,
+  type PartitionOf,
+  type Plan,
   type runTasks,
   type SchedulerEffect,
 } from '../../../rdd/index.ts'
+import { JOB_LEADER } from '../../config.ts'
 import type { CacheTracker } from './cache-tracker.ts'
 import type { ActiveJob } from './active-job.ts'
 
@@ -24,6 +28,7 @@ export function runRequest(
 ): RunRequest {
   const { stage } = effect
   const { plan, planBytes } = job
+  const tasks = withKept(job, effect, cache)
   const output = stage.sink.kind === 'shuffle' ? job.spec.shuffles[stage.sink.node]!.key : undefined
   return {
     term,
@@ -34,7 +39,7 @@ export function runRequest(
     // Only the leader needs the list of all partitions of the stage.
     stage: { ...stage, partitions: [] },
     shuffles: effect.shuffles.map(packLocations),
-    tasks: withKept(job, effect, cache),
+    tasks: effect.prefetches === true ? withPrefetch(plan, stage.root, tasks, cache) : tasks,
     ...(isFirst && planBytes.byteLength <= JOBS.inlinePlanBytes ? { plan: planBytes } : {}),
     ...(plan.packages === undefined ? {} : { packages: plan.packages }),
     ...(plan.runtimeEnv === undefined ? {} : { runtimeEnv: plan.runtimeEnv }),
@@ -56,6 +61,29 @@ function withKept({ plan }: ActiveJob, { stage, tasks }: RunTasks, cache: CacheT
     }
     return { ...task, holders: now }
   })
+}
+
+/** Names the buckets that the tasks will read: only a worker decodes the plan at the executor. */
+function withPrefetch(
+  plan: Plan,
+  root: number,
+  tasks: RunTasks['tasks'],
+  cache: CacheTracker,
+): RunRequest['tasks'] {
+  let left: number = JOB_LEADER.prefetchBucketsMax
+  return tasks.map(task => {
+    const prefetch = [...bucketsRead(plan, { node: root, partition: task.id.partition }, cache).take(left)]
+    left -= prefetch.length
+    return prefetch.length === 0 ? task : { ...task, prefetch }
+  })
+}
+
+/** The partitions of shuffles that a partition is computed from, but for those behind a cached one. */
+function* bucketsRead(plan: Plan, of: PartitionOf, cache: CacheTracker): Generator<PartitionOf, undefined> {
+  const { op, cached, fingerprint } = plan.nodes[of.node]!
+  if (cached && cache.peers(fingerprint, of.partition).length > 0) return
+  if (op === 'shuffle') yield of
+  for (const input of narrowInputs(plan, of.node, of.partition)) yield* bucketsRead(plan, input, cache)
 }
 
 /** Tells result tasks where and in which format to write their part files. */

@@ -1,5 +1,6 @@
 import { invariant } from '../../../base/errors.ts'
 import { resourcesFit, resourcesSum, resourcesWithout, type Resources } from '../../../base/resources.ts'
+import { SCHEDULER } from '../../config.ts'
 import type { Task } from './task-state.ts'
 import { attemptKey, type TaskId } from '../../plan/task.ts'
 
@@ -32,6 +33,8 @@ export interface ExecutorRoom {
 
 /** The executors that are there, and how much each of them has to do. */
 export class ExecutorRooms {
+  /** The longest from the leader to one of them; 0 within a host. It counts for all, since all fetch from each other. */
+  roundTripMs = 0
   readonly #rooms = new Map<string, ExecutorRoom>()
 
   join(peer: string, has: Pick<ExecutorRoom, 'name' | 'workers' | 'resources'>, nowMs: number): void {
@@ -93,6 +96,18 @@ export class ExecutorRooms {
     let workers = 0
     for (const room of this.#rooms.values()) workers += room.workers
     return workers
+  }
+
+  /** Attempts that they were given and have not reported. */
+  get running(): number {
+    let running = 0
+    for (const room of this.#rooms.values()) running += room.running.size
+    return running
+  }
+
+  /** Whether round trips would take a noticeable part of a worker's time between such tasks. */
+  areFarFor(taskMs: number): boolean {
+    return taskMs < SCHEDULER.shortTaskRoundTrips * this.roundTripMs
   }
 
   [Symbol.iterator](): IterableIterator<[string, ExecutorRoom]> {

@@ -1,5 +1,6 @@
 import { crc32 } from 'node:zlib'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { WholeBody } from '../../../../src/base/index.ts'
 import { OutputStore } from '../../../../src/node/executor/shuffle/output-store.ts'
 import { compress } from '../../../../src/node/executor/shuffle/compression.ts'
 import { ShuffleExchange } from '../../../../src/node/executor/shuffle/shuffle-exchange.ts'
@@ -60,7 +61,7 @@ async function fetched(
   bucket: Uint8Array,
 ): Promise<{ bytes: Buffer; wireBytes: number; fetchedBytes: number }> {
   const server = await exchange(there, bucket)
-  there.handle(fetchBuckets, async ({ head }) => server.serve(head))
+  there.handle(fetchBuckets, ({ head }) => server.serve(head))
   const client = await exchange(here)
   const pieces = await gather(
     client.fetch(
@@ -101,6 +102,15 @@ test('what is small travels as it is, also between hosts', async () => {
   expect(wireBytes).toBe(fetchedBytes)
 })
 
+test('small buckets can go with the head of their reply; large ones are streamed', async () => {
+  const request = { shuffle: SHUFFLE, reduce: 0, maps: [0] }
+  const small = await (await exchange(here, encodeRows([['a', 'b']]))).serve(request)
+  expect(small.body).toBeInstanceOf(WholeBody)
+  const large = await (await exchange(there, BUCKET)).serve(request)
+  expect(large.body).not.toBeInstanceOf(WholeBody)
+  expect(large.head.sizeBytes).toBe(BUCKET.length)
+})
+
 test('of many empty buckets only the last is sent', async () => {
   hosts('one', 'one')
   const store = new OutputStore({ directory: `${folder.path}/many`, memoryBytesMax: 1e9, peer: there.self })
@@ -120,7 +130,7 @@ test('of many empty buckets only the last is sent', async () => {
     await store.sealMapOutput(output, bytes.slice())
   }
   const server = new ShuffleExchange(there, store, () => false)
-  there.handle(fetchBuckets, async ({ head }) => server.serve(head))
+  there.handle(fetchBuckets, ({ head }) => server.serve(head))
   const locations = {
     shuffle: SHUFFLE,
     node: 0,
@@ -140,7 +150,7 @@ test('a compressed body that is damaged or cut off is a lost map output, never o
   const server = await exchange(there, BUCKET)
   const client = await exchange(here)
   const whole = Buffer.concat(
-    await gather(server.serve({ shuffle: SHUFFLE, reduce: 0, maps: [0], mayPack: true }).body),
+    await gather((await server.serve({ shuffle: SHUFFLE, reduce: 0, maps: [0], mayPack: true })).body),
   )
   const damaged = Buffer.from(whole)
   const middle = Math.floor(whole.length / 2)

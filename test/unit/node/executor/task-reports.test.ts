@@ -66,6 +66,19 @@ test('what ends while a report is on its way goes together with the next, in ord
   await waitFor('the last', () => messages.flat().includes(100))
 })
 
+test('a report does not wait for the answer to the one before, and those that fail are repeated in order', async () => {
+  const late = Promise.withResolvers<void>()
+  answer = () => late.promise
+  for (let partition = 0; partition < 3; partition++) {
+    add(partition)
+    await waitFor('its message', () => messages.length > partition)
+  }
+  answer = () => Promise.resolve()
+  late.reject(new ShoalError('NOT_LEADER', { term: 1 }))
+  await waitFor('the repetition', () => messages.length > 3)
+  expect(messages).toEqual([[0], [1], [2], [0, 1, 2]])
+})
+
 test('reports that are too long to go together go one after the other', async () => {
   const long = 'x'.repeat(EXECUTOR.reportBytesMax)
   for (let partition = 0; partition < 3; partition++) add(partition, long)

@@ -1,0 +1,123 @@
+import type { z } from 'zod'
+import { bodyOf, collect, type PeerId, type Reply } from '../../../base/index.ts'
+import type { fetchBuckets } from '../../../rdd/index.ts'
+import { EXECUTOR } from '../../config.ts'
+
+export type BucketRequest = z.infer<typeof fetchBuckets.request>
+export type BucketReply = Reply<z.infer<typeof fetchBuckets.reply>>
+type Ask = (peer: PeerId, request: BucketRequest, signal: AbortSignal) => Promise<BucketReply>
+
+/** The buckets of one reduce partition at one peer. */
+export interface BucketFetch {
+  peer: PeerId
+  request: BucketRequest
+  /** Of the shuffle's contents. */
+  version: number
+}
+
+interface Prefetch extends BucketFetch {
+  key: string
+  abort: AbortController
+  /** Set once the peer is asked. Resolves with undefined when the task has to ask again. */
+  reply?: Promise<BucketReply | undefined>
+  heldBytes: number
+}
+
+/**
+ * Fetches buckets into memory while their tasks wait for a worker. Large ones are left to their tasks: their time is
+ * that of their bytes, and a body that nobody reads would hold credit and time out.
+ */
+export class BucketPrefetcher {
+  readonly #ask: Ask
+  /** Not asked for yet, the oldest first. Bounded by the tasks that the leader lets this executor have. */
+  readonly #queued = new Map<string, Prefetch>()
+  /** Asked for, and not taken by a task. */
+  readonly #begun = new Map<string, Prefetch>()
+  #heldBytes = 0
+
+  constructor(ask: Ask) {
+    this.#ask = ask
+  }
+
+  /** @returns drops those that no task has taken by then */
+  add(fetches: readonly BucketFetch[]): Disposable {
+    const added: Prefetch[] = []
+    for (const fetch of fetches) {
+      const key = keyOf(fetch)
+      if (this.#queued.has(key) || this.#begun.has(key)) continue
+      const prefetch = { ...fetch, key, abort: new AbortController(), heldBytes: 0 }
+      this.#queued.set(key, prefetch)
+      added.push(prefetch)
+    }
+    this.#beginNext()
+    return {
+      [Symbol.dispose]: () => {
+        for (const prefetch of added) if (this.#remove(prefetch)) prefetch.abort.abort()
+        this.#beginNext()
+      },
+    }
+  }
+
+  /** The reply that has come or is on its way, or else a new one. */
+  async take(fetch: BucketFetch, signal: AbortSignal): Promise<BucketReply> {
+    const key = this.#begun.size + this.#queued.size === 0 ? '' : keyOf(fetch)
+    const prefetch = this.#begun.get(key) ?? this.#queued.get(key)
+    if (prefetch !== undefined) {
+      signal.throwIfAborted()
+      this.#remove(prefetch)
+      this.#beginNext()
+      signal.addEventListener('abort', () => prefetch.abort.abort(signal.reason), { once: true })
+    }
+    return (await prefetch?.reply) ?? (await this.#ask(fetch.peer, fetch.request, signal))
+  }
+
+  #beginNext(): void {
+    for (const [key, prefetch] of this.#queued) {
+      if (this.#begun.size >= EXECUTOR.prefetchesMax || !this.#hasRoomFor(EXECUTOR.prefetchBytesMax)) return
+      this.#queued.delete(key)
+      this.#begun.set(key, prefetch)
+      prefetch.reply = this.#fetch(prefetch)
+    }
+  }
+
+  async #fetch(prefetch: Prefetch): Promise<BucketReply | undefined> {
+    const { key, peer, request, abort } = prefetch
+    const isTaken = (): boolean => this.#begun.get(key) !== prefetch && !abort.signal.aborted
+    try {
+      const { head, body } = await this.#ask(peer, request, abort.signal)
+      if (isTaken()) return { head, body }
+      // Peers of 0.2.0 do not tell the size.
+      const { sizeBytes = Infinity } = head
+      if (sizeBytes <= EXECUTOR.prefetchBytesMax && this.#hasRoomFor(sizeBytes) && !abort.signal.aborted) {
+        prefetch.heldBytes = sizeBytes
+        this.#heldBytes += sizeBytes
+        // With the headers of the buckets, and compressed, it may be longer.
+        return { head, body: bodyOf(await collect(body, 2 * EXECUTOR.prefetchBytesMax)) }
+      }
+    } catch (error) {
+      // A second try would double the time until a dead peer is noticed.
+      if (isTaken()) throw error
+    }
+    abort.abort()
+    this.#remove(prefetch)
+    this.#beginNext()
+    return undefined
+  }
+
+  #hasRoomFor(bytes: number): boolean {
+    return this.#heldBytes + bytes <= EXECUTOR.prefetchedBytesMax
+  }
+
+  /** False when a task has taken it, or it was removed before. */
+  #remove(prefetch: Prefetch): boolean {
+    const from = prefetch.reply === undefined ? this.#queued : this.#begun
+    if (from.get(prefetch.key) !== prefetch) return false
+    from.delete(prefetch.key)
+    this.#heldBytes -= prefetch.heldBytes
+    return true
+  }
+}
+
+function keyOf({ peer, request: { shuffle, reduce, maps }, version }: BucketFetch): string {
+  return `${peer} ${shuffle} ${version} ${reduce} ${maps.join()}`
+}
