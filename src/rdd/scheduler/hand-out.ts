@@ -173,7 +173,7 @@ export class HandOut {
         if (anywhere !== undefined) return { ...each, peer: anywhere }
         continue
       }
-      const kept = job.keptAt(each.task)
+      const kept = this.#firstChoice(job, each, nowMs)
       const holders = job.spec.preferred[each.stage.id]?.[each.task.partition] ?? []
       const fastHolders = suited(holders, each.stage)
       // An input that only a slow peer has would cross its link, too.
@@ -190,11 +190,18 @@ export class HandOut {
     }
     for (let each = elsewhere.shift(); each !== undefined; each = elsewhere.shift()) {
       // It may be in the queue twice, when it has failed before.
-      if (each.task.isRunning || waitsForKept(job, each, nowMs)) continue
+      if (each.task.isRunning) continue
+      if (this.#firstChoice(job, each, nowMs).length > 0 && waitsForKept(job, each, nowMs)) continue
       const peer = executors.roomiest(suited(peers, each.stage), each.task, roomOf)
       if (peer !== undefined) return { ...each, peer }
     }
     return undefined
+  }
+
+  /** Peers that have the task's cached input, or else that the SQL planner has chosen without knowing of slow links. */
+  #firstChoice(job: JobState, { stage, task }: Waiting, nowMs: number): readonly string[] {
+    const cachedAt = job.spec.keptAt[stage.id]?.[task.partition]
+    return cachedAt ?? withoutSlowPeers(this.#ports, job.keptAt(task), { job, stage, nowMs })
   }
 }
 

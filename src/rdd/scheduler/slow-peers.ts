@@ -24,7 +24,8 @@ export function withoutSlowPeers(
   const { readBytes, writtenBytes } = shuffleBytesPerTask(books, job, stage)
   const taskBytes = readBytes + (writtenBytes ?? 0)
   const fastRate = rates.typical * (executors.size - rates.slowCount)
-  const seconds = (stage.partitions.length * taskBytes) / fastRate + (SCHEDULER.slowLinkShare * runsMs) / 1000
+  const spareMs = Math.max(SCHEDULER.slowLinkMinMs, SCHEDULER.slowLinkShare * runsMs)
+  const seconds = (stage.partitions.length * taskBytes) / fastRate + spareMs / 1000
   return peers.filter(peer => {
     const rate = rates.ofSlow(peer, nowMs)
     if (rate === undefined) return true

@@ -91,6 +91,15 @@ describe('a peer with a slow link', () => {
     ])
   })
 
+  test('does not get the readers of a large shuffle that the SQL planner has placed there', () => {
+    const planned = (): JobSpec => ({
+      ...jobOf({ stages: [4, 2] }),
+      plannedAt: { 1: { 0: ['c'], 1: ['a'] } },
+    })
+    expect(tasksAt('c', sceneWith({ c: FAST / 20 }), planned())).toEqual([0, 0])
+    expect(tasksAt('c', sceneWith({ c: FAST / 20 }), planned(), { sizeBytes: 100 })).toEqual([0, 1])
+  })
+
   test('runs tasks that need what only it has', () => {
     const scene = sceneWith({ c: FAST / 20 })
     scene.step({ type: 'executor-joined', peer: 'c', workers: 1, resources: { gpu: 1 } })
