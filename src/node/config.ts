@@ -19,6 +19,14 @@ export const EXECUTOR = {
   handMax: 32,
   /** Bytes of one piece of a bucket or result on the network. */
   chunkBytes: 256 * 1024,
+  /** Buckets up to this size are sent with the head of their reply: a streamed body costs a round trip more. */
+  wholeReplyBytesMax: 60 * 1024,
+  /** Requests for the buckets of waiting tasks that are under way or answered; further ones wait… */
+  prefetchesMax: 128,
+  /** …the bytes of each; a task fetches more by itself… */
+  prefetchBytesMax: 1024 * 1024,
+  /** …and of all. */
+  prefetchedBytesMax: 8 * 1024 * 1024,
   /**
    * How long a task's result waits until the leader has taken note of the partitions that the task keeps. Then it
    * leaves all the same.
@@ -48,6 +56,8 @@ export const EXECUTOR = {
   reportGatherMs: 25,
   /** …unless no more than so many tasks wait for each worker, and twice as many have ended: the leader has time to send others. */
   refillTasks: 4,
+  /** Unanswered messages with reports. A message waits for the answer to the last one for `reportGatherMs` only. */
+  reportsUnansweredMax: 16,
   /** Pause between tries to report an ended task while no leader answers… */
   reportAgainMs: 250,
   /** …and how many: 30 s, after which a leader has long asked for the inventory. */
@@ -112,6 +122,8 @@ export const JOB_LEADER = {
   packagesTimeoutMs: 2_000,
   /** Bytes of results in the answer to a submission: well below what a message head may have. */
   answerBytesMax: 256 * 1024,
+  /** Buckets that one batch of tasks names to be fetched ahead. Its other tasks fetch their own. */
+  prefetchBucketsMax: 1_024,
   /** How long an executor may take to accept tasks that have reached it. Then it counts as gone. */
   runTimeoutMs: 10_000,
 } as const

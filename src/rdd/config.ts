@@ -58,10 +58,18 @@ export const SCHEDULER = {
   keptQueueMs: 100,
   /** A shorter round trip is that of one busy host, and changes nothing. */
   roundTripMinMs: 5,
+  /** Tasks that take less than so many round trips are queued ahead at executors, which prefetch their buckets… */
+  shortTaskRoundTrips: 10,
+  /** …enough of them to last for so many round trips: the result to the requester, the report, and the next task. */
+  queueRoundTrips: 3,
+  /** Moving a queued task costs so many round trips, its recall and another fetch. An idle worker waits that much longer than `idleMs`. */
+  recallRoundTrips: 2,
   /** A peer is slow when the median peer's link is so many times faster. Observed rates of equal links differ by less. */
   slowLinkFactor: 4,
-  /** Beyond its share of a shuffle, a slow peer gets the bytes that its link carries in this part of the time that the stage has run. */
+  /** Beyond its share of a shuffle, a slow peer gets the bytes that its link carries in this part of the time that the stage has run… */
   slowLinkShare: 0.5,
+  /** …and at least in this time, which nobody notices. */
+  slowLinkMinMs: 20,
   /** A slow peer gets no map task until another peer's has shown how much they write, or for so long. */
   firstOutputWaitMs: 1_000,
   /** Without a new sample, the rate expected of a slow peer doubles in this time, or in the time for which it has been slow… */

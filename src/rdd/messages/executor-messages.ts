@@ -60,6 +60,8 @@ export const runTasks = message({
         holders: z.record(z.string(), z.array(z.string())),
         /** Earlier attempts that were called back before they began. */
         returned: count.exactOptional(),
+        /** Partitions of shuffles that it will read, to be fetched while it waits for a worker. */
+        prefetch: z.array(z.object({ node: count, partition: count })).exactOptional(),
       }),
     ),
   }),

@@ -16,8 +16,8 @@ export const fetchBuckets = message({
     /** The asker is on another host: the body may be one zstd stream. */
     mayPack: z.boolean().exactOptional(),
   }),
-  /** `packed`: the body is. */
-  reply: z.object({ packed: z.boolean() }),
+  /** `packed`: the body is. `sizeBytes`: of the buckets, unpacked; peers of 0.2.0 do not tell it. */
+  reply: z.object({ packed: z.boolean(), sizeBytes: count.exactOptional() }),
 })
 
 /** A kept partition: body of its chunks, each with its checksum. */
