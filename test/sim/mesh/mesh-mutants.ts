@@ -17,7 +17,7 @@ export interface PlantedBug {
  */
 export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
   'says that a block is durable before it is synced': {
-    from: 117,
+    from: 136,
     mutant: { store: { acksBeforeSync: true } },
     profile: 'crashes',
     harm: /no disk has a good copy|not healed|nobody has put/,
@@ -65,6 +65,7 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
   },
   'collects the block of a small file without fencing its late log entry': {
     mutant: { blocks: { collectsUnfenced: true } },
+    from: 10,
     profile: 'calm',
     harm: /no disk has a good copy|last good copy/,
   },
@@ -104,7 +105,7 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
   },
   'takes each try of a mutation for a new one': {
     mutant: { log: { newSessionEachTry: true } },
-    from: 19,
+    from: 72,
     profile: 'everything',
     harm: /not linearizable/,
   },
@@ -134,7 +135,7 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     harm: /leaves while it (owns|is a holder)|no disk has a good copy/,
   },
   'votes after losing its log': {
-    from: 30,
+    from: 37,
     mutant: { raft: MUTANTS['votes after losing its log'] },
     profile: 'amnesia',
     harm: /voted for|both lead|lacks|is lost|differs|no majority of disks/,
