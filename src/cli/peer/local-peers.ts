@@ -8,7 +8,7 @@ import { fromWire, ShoalError, type WireError } from '../../base/errors.ts'
 import { resourcesText, type Resources } from '../../base/resources.ts'
 import { rotate } from '../log/log-file.ts'
 import { fieldsOf, readableLine } from '../log/log-line.ts'
-import { keepStart } from './start-record.ts'
+import { keepStart, readStart } from './start-record.ts'
 import {
   isRunning,
   lockHolder,
@@ -39,6 +39,12 @@ export interface RunningPeer extends ProcessRun {
 export interface StartOptions {
   name: string
   workers: number
+  /** Host and port. This and the next three stay from one start to the next. @default loopback */
+  listen?: string
+  announce?: string[]
+  /** @default the host name with `listen`, else the peer's name */
+  host?: string
+  zone?: string
   /** @default none */
   resources?: Resources
   /** Where its tasks run. @default as PeerOptions */
@@ -67,13 +73,20 @@ export function crowding(peers: number): number {
 }
 
 /**
- * Starts a peer of the local mesh as a process of its own, and waits until it serves. It outlives this process. Its
- * host label is its name, so that copies are spread over local peers as they would be over machines.
+ * Starts a peer of the local mesh as a process of its own, and waits until it serves. It outlives this process. Unless
+ * it is told where to listen, its host label is its name, so that copies are spread over local peers as they would be over machines.
  * @throws the peer's own error when it ends instead, with the end of its log.
  */
 export async function startPeer(directory: MeshDirectory, options: StartOptions): Promise<LocalPeer> {
   const { name, workers, join, signal } = options
-  await keepStart(directory, name, options)
+  const { listen, announce, host, zone } = { ...(await readStart(directory, name)), ...options }
+  await keepStart(directory, name, {
+    ...options,
+    ...(listen === undefined ? {} : { listen }),
+    ...(announce === undefined ? {} : { announce }),
+    ...(host === undefined ? {} : { host }),
+    ...(zone === undefined ? {} : { zone }),
+  })
   const slowdown = crowding(options.peers ?? (await directory.names()).length)
   const logFile = directory.logFile(name)
   await mkdir(dirname(logFile), { recursive: true, mode: 0o700 })
@@ -82,7 +95,7 @@ export async function startPeer(directory: MeshDirectory, options: StartOptions)
   if (present !== undefined && present.size > LOG_BYTES_MAX) rotate(logFile)
   const log = await open(logFile, 'a', 0o600)
   const { size: logStart } = await log.stat()
-  const args = ['peer', '--data', directory.dataDirectory(name), '--name', name, '--host', name, '--json']
+  const args = ['peer', '--data', directory.dataDirectory(name), '--name', name, '--json']
   args.push(
     '--workers',
     String(workers),
@@ -92,6 +105,10 @@ export async function startPeer(directory: MeshDirectory, options: StartOptions)
     String(LOG_BYTES_MAX),
     ...join.flatMap(address => ['--join', address]),
   )
+  if (listen !== undefined) args.push('--listen', listen)
+  for (const address of announce ?? []) args.push('--announce', address)
+  if (host !== undefined || listen === undefined) args.push('--host', host ?? name)
+  if (zone !== undefined) args.push('--zone', zone)
   if (options.resources !== undefined) args.push('--resources', resourcesText(options.resources))
   if (options.tasks !== undefined) args.push('--tasks', options.tasks)
   if (options.memory !== undefined) args.push('--memory', String(options.memory))

@@ -8,6 +8,7 @@ import type { Resources } from '../../base/resources.ts'
 import { tuneForStreams } from '../../node/garbage-collection.ts'
 import {
   createPeer,
+  isLoopback,
   loadPeer,
   MESH_DIRECTORY,
   MeshDirectory,
@@ -20,6 +21,7 @@ import {
 import { Interrupted, EXIT_INTERRUPTED } from '../terminal/interrupt.ts'
 import { openPeerLog } from '../log/peer-log.ts'
 import { prepareHttpServer, type HttpSettings } from './http-server.ts'
+import { checkPeerName } from './peer-name.ts'
 import type { Settings } from '../settings.ts'
 import { print } from '../terminal/terminal.ts'
 
@@ -60,8 +62,6 @@ interface Home {
 /** A stop that takes longer is cut short. That loses nothing, as the peer's log is durable. */
 const STOP_TIMEOUT_MS = 8_000
 const DEFAULT_NAME = 'p1'
-/** Names of peers are used as file names. */
-const NAME_PATTERN = /^[A-Za-z0-9][\w.-]{0,63}$/
 
 /** Runs a peer until SIGINT or SIGTERM, or until it cannot go on. @throws what createPeer throws, and what made it fail. */
 export async function runPeer(options: PeerProcessOptions, settings: Settings): Promise<void> {
@@ -130,14 +130,7 @@ export async function runPeer(options: PeerProcessOptions, settings: Settings): 
 }
 
 function homeOf({ data, name = DEFAULT_NAME }: PeerProcessOptions): Home {
-  if (!NAME_PATTERN.test(name)) {
-    const reason = 'it must be of letters, digits, dots, dashes and underscores, at most 64'
-    throw new ShoalError(
-      'CONFIG_INVALID',
-      { option: '--name', reason },
-      `--name ${JSON.stringify(name)}: ${reason}`,
-    )
-  }
+  checkPeerName(name)
   if (data === undefined) {
     const local = MeshDirectory.find() ?? new MeshDirectory(MESH_DIRECTORY)
     return { name, data: local.dataDirectory(name), local }
@@ -149,7 +142,7 @@ function homeOf({ data, name = DEFAULT_NAME }: PeerProcessOptions): Home {
   return { name: basename(path), data: path, local: new MeshDirectory(folder) }
 }
 
-/** The running peers of the local mesh, so that nobody founds a second mesh beside it by mistake. */
+/** The running peers of the local mesh, or the peers of the joined one, so that nobody founds a second mesh beside it by mistake. */
 async function seedsOf(
   { join: given = [] }: PeerProcessOptions,
   { data, local, name }: Home,
@@ -160,6 +153,8 @@ async function seedsOf(
   }
   const others = running.filter(peer => peer.name !== name)
   if (others.length > 0) return others.flatMap(({ addresses }) => addresses)
+  const joined = await local?.joined()
+  if (joined !== undefined) return joined.addresses
   const isMember = existsSync(join(data, 'mesh.json'))
   const neighbours = ((await local?.names()) ?? []).filter(other => other !== name)
   if (!isMember && neighbours.length > 0) {
@@ -195,7 +190,7 @@ async function register(peer: Peer, { name, data, local }: Home, http?: string):
   })
 }
 
-function introduce(peer: Peer, { data }: Home, { json }: Settings): void {
+function introduce(peer: Peer, { data, local }: Home, { json }: Settings): void {
   const addresses = peer.addresses()
   if (json) {
     print(
@@ -206,6 +201,8 @@ function introduce(peer: Peer, { data }: Home, { json }: Settings): void {
   const key = join(data, 'mesh.key')
   print(`peer ${peer.name} serves at ${addresses.join(' and ')}`)
   print(`join it with: shoal peer --join ${addresses[0] ?? ''} --mesh-key ${key} --name NAME`)
+  const place = local === undefined ? ` --peer ${addresses[0] ?? ''} --key ${key}` : ''
+  if (!addresses.every(isLoopback)) print(`or, without copying the key: shoal invite${place}`)
 }
 
 async function aborted(signal: AbortSignal): Promise<void> {

@@ -7,6 +7,10 @@ import type { MeshDirectory } from '../../node/control.ts'
 /** How a local peer was started last. `shoal start` does it in the same way. */
 const record = z.object({
   workers: z.number(),
+  listen: z.string().exactOptional(),
+  announce: z.array(z.string()).exactOptional(),
+  host: z.string().exactOptional(),
+  zone: z.string().exactOptional(),
   resources: resourcesSchema.exactOptional(),
   tasks: z.enum(['processes', 'threads']).exactOptional(),
   memory: z.number().exactOptional(),

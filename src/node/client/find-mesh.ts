@@ -4,7 +4,7 @@ import { MeshDirectory } from '../disk/mesh-directory.ts'
 import { isAddress, readMeshKeyFile } from '../net/client.ts'
 
 export interface MeshPlace {
-  /** A multiaddr, host and port, or the name of a local peer. @default SHOAL_PEER, else the first peer of the nearest `.shoal` */
+  /** A multiaddr, host and port, or the name of a local peer. @default SHOAL_PEER, else the first peer of the nearest `.shoal`, or of the mesh that this machine has joined */
   peer?: string
   /** A `mesh.key` file. @default SHOAL_KEY, else that of the nearest `.shoal` */
   keyFile?: string
@@ -34,7 +34,7 @@ async function keyOf(directory: MeshDirectory | undefined, keyFile: string | und
   throw new ShoalError(
     'NOT_A_MESH',
     { directory: process.cwd() },
-    'no mesh here or in a folder above: start one with `shoal up`, or name a peer (--peer, SHOAL_PEER) and its key (--key, SHOAL_KEY)',
+    'no mesh here or in a folder above: start one with `shoal up`, join one with `shoal join CODE`, or name a peer (--peer, SHOAL_PEER) and its key (--key, SHOAL_KEY)',
   )
 }
 
@@ -44,7 +44,10 @@ async function addressesOf(
 ): Promise<string[]> {
   if (peer !== undefined && isAddress(peer)) return [peer]
   const local = (await directory?.peers()) ?? []
-  if (peer === undefined) return local.flatMap(({ addresses }) => addresses)
+  if (peer === undefined) {
+    const remote = (await directory?.joined())?.addresses ?? []
+    return [...new Set([...local.flatMap(({ addresses }) => addresses), ...remote])]
+  }
   const named = local.find(({ name }) => name === peer)
   if (named !== undefined) return named.addresses
   const names = local.map(({ name }) => name).join(', ')

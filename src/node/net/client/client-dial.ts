@@ -30,6 +30,21 @@ export async function dialAsClient(
   address: string,
   dial: ClientDial,
 ): Promise<{ peer: PeerId; socket: TLSSocket }> {
+  return await dialEntrance(address, { ...dial, protocol: CLIENT_PROTOCOL }, async (socket, peer, signal) => {
+    await beAdmitted(socket, peer, { ...dial, signal })
+    return { peer, socket }
+  })
+}
+
+/**
+ * Connects to an entrance of a peer, verifies the peer by TLS if the address names one, and only then calls `talk`. Closes the
+ * connection when anything fails.
+ */
+export async function dialEntrance<Result>(
+  address: string,
+  dial: { protocol: string; identity: Identity; signal: AbortSignal },
+  talk: (socket: TLSSocket, peer: PeerId, signal: AbortSignal) => Promise<Result>,
+): Promise<Result> {
   const { host, port, peer: expected } = parseTarget(address)
   const closed = new AbortController()
   const signal = AbortSignal.any([dial.signal, closed.signal])
@@ -38,12 +53,10 @@ export async function dialAsClient(
   let socket: TLSSocket | undefined
   try {
     await once(raw, 'connect', { signal })
-    await negotiate(raw, signal)
+    await negotiate(raw, dial.protocol, signal)
     socket = connectTls({ socket: raw, ...makeCertificate(dial.identity.key), ...TLS_OPTIONS })
     await once(socket, 'secure', { signal })
-    const peer = certifiedPeer(socket.getPeerX509Certificate(), expected)
-    await beAdmitted(socket, peer, { ...dial, signal })
-    return { peer, socket }
+    return await talk(socket, certifiedPeer(socket.getPeerX509Certificate(), expected), signal)
   } catch (error) {
     for (const each of [socket, raw]) each?.on('error', () => {}).destroy()
     throw signal.aborted && isAbort(error) ? signal.reason : error
@@ -70,13 +83,13 @@ export function parseTarget(address: string): Target {
  * multistream-select: each end sends a protocol's name with its length in front, and the other end agrees by sending
  * the same.
  */
-async function negotiate(socket: Socket, signal: AbortSignal): Promise<void> {
-  const wanted = [MULTISTREAM, CLIENT_PROTOCOL].map(line => Buffer.from(`${line}\n`))
+async function negotiate(socket: Socket, protocol: string, signal: AbortSignal): Promise<void> {
+  const wanted = [MULTISTREAM, protocol].map(line => Buffer.from(`${line}\n`))
   socket.write(Buffer.concat(wanted.flatMap(line => [Uint8Array.of(line.length), line])))
   for (const line of wanted) {
     const [length = 0] = await take(socket, 1, signal)
     const said = await take(socket, length, signal)
-    if (!said.equals(line)) throw new Error('what answers there is no peer that takes clients')
+    if (!said.equals(line)) throw new Error(`what answers there is no peer that speaks ${protocol}`)
   }
 }
 
@@ -95,7 +108,7 @@ async function beAdmitted(
 }
 
 /** Exactly so many bytes; what came behind them is put back. */
-async function take(socket: Socket, bytes: number, signal: AbortSignal): Promise<Buffer> {
+export async function take(socket: Socket, bytes: number, signal: AbortSignal): Promise<Buffer> {
   let taken = Buffer.alloc(0)
   while (taken.length < bytes) {
     const more: Buffer | null = socket.read()

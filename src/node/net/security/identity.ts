@@ -67,6 +67,15 @@ export function peerIdOf(protobuf: Uint8Array): PeerId {
   return asPeerId(base58btc.baseEncode(Uint8Array.of(0, protobuf.length, ...protobuf)))
 }
 
+/** The 32 bytes of the ed25519 key that a peer id holds. */
+export function publicKeyBytesOf(id: PeerId): Uint8Array {
+  return base58btc.baseDecode(id).subarray(-SECRET_BYTES)
+}
+
+export function peerIdOfPublicKey(bytes: Uint8Array): PeerId {
+  return peerIdOf(Buffer.concat([ED25519_PROTOBUF, bytes]))
+}
+
 /** RFC 8410: what stands before the seed, and before the public key. */
 const ED25519_PKCS8 = Buffer.from('302e020100300506032b657004220420', 'hex')
 const ED25519_SPKI = Buffer.from('302a300506032b6570032100', 'hex')

@@ -1,3 +1,5 @@
+import type { Redeem } from './invitation.ts'
+
 /** An encrypted connection whose remote has proved a key. */
 interface AdmittedConnection {
   abort(error: Error): void
@@ -10,6 +12,8 @@ export class KeyRing {
   current: Uint8Array
   /** The keys that others may dial with. */
   accepted: readonly Uint8Array[]
+  /** Exchanges an invitation for the current key. Undefined until the peer has its log. */
+  redeem: Redeem | undefined
   readonly #admitted = new Map<AdmittedConnection, { remote: string; key: Uint8Array }>()
 
   constructor(key: Uint8Array) {

@@ -1,0 +1,71 @@
+import { Command, Option } from 'commander'
+import { parseResources } from '../../base/resources.ts'
+import { PEER } from '../../node/config.ts'
+import type { JoinOptions } from '../mesh/mesh-join.ts'
+import { byteCount, settingsOf, several, shared, wholeNumber } from '../settings.ts'
+
+export function inviteCommand(): Command {
+  const command = new Command('invite')
+    .description('Print a line that adds another machine. Its code works once, for an hour.')
+    .option(
+      '--address <address>',
+      'host and port at which the new machine reaches this peer (repeatable; default: its advertised addresses)',
+      several,
+    )
+  return shared(command, 'shoal invite', 'ssh new-machine "$(shoal invite)"').action(
+    async ({ address }: { address?: string[] }, self: Command) => {
+      const { printInvitation } = await import('../mesh/mesh-invite.ts')
+      await printInvitation(address, settingsOf(self))
+    },
+  )
+}
+
+export function joinCommand(): Command {
+  const peerOptions = [
+    new Option('--name <name>', 'peer name (default: the hostname)'),
+    new Option('--data <dir>', 'data directory (default: ~/.shoal/peers/NAME)'),
+    new Option(
+      '--listen <address>',
+      'listen address (default: 0.0.0.0:4001, or a free port if that is taken)',
+    ),
+    new Option(
+      '--announce <address>',
+      'address to advertise instead, behind NAT or in a container (repeatable)',
+    ).argParser(several),
+    new Option('--host <label>', 'failure domain: replicas are spread across hosts (default: the hostname)'),
+    new Option('--zone <label>', 'wider failure domain, such as a rack'),
+    new Option(
+      '--workers <n>',
+      'number of task workers (default: one per core, fewer if memory is low)',
+    ).argParser(wholeNumber('--workers', 1, 1024)),
+    new Option('--memory <size>', 'memory budget, such as 512mb (default: based on system memory)').argParser(
+      byteCount('--memory', PEER.memoryBytesMin),
+    ),
+    new Option('--resources <labels>', 'counted labels, such as gpu=1,ssd=2 (repeatable)').argParser(
+      parseResources,
+    ),
+    new Option(
+      '--http <address>',
+      'HTTP server address (default: 127.0.0.1 and the first free port from 4040)',
+    ),
+    new Option('--no-http', 'disable the HTTP server'),
+  ]
+  const names = peerOptions.map(option => option.attributeName())
+  const command = new Command('join')
+    .description(
+      'Join a mesh with a code from `shoal invite`. Starts a peer in the background. Without a code, starts that peer again, as after a reboot.',
+    )
+    .argument('[code...]', 'the code')
+    .addOption(new Option('--client', 'only remember the mesh, and start no peer').conflicts(names))
+    .option('--dir <dir>', 'directory that contains .shoal (default: SHOAL_HOME, or the home directory)')
+  for (const option of peerOptions) command.addOption(option)
+  const own = new Set([...names, 'client', 'dir'])
+  return shared(command, 'shoal join CODE', 'shoal join CODE --client', 'shoal join').action(
+    async (words: string[], all: JoinOptions, self: Command) => {
+      const options: JoinOptions = Object.fromEntries(Object.entries(all).filter(([name]) => own.has(name)))
+      const { joinMesh } = await import('../mesh/mesh-join.ts')
+      // A code that was wrapped on its way arrives as several words.
+      await joinMesh(words.length === 0 ? undefined : words.join(''), options, settingsOf(self))
+    },
+  )
+}

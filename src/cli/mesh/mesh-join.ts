@@ -1,0 +1,146 @@
+import { join } from 'node:path'
+import { withDeadline } from '../../base/deadline.ts'
+import { hasCode, ShoalError } from '../../base/errors.ts'
+import {
+  attachControl,
+  MESH_DIRECTORY,
+  MeshDirectory,
+  type JoinedMesh,
+  type PeerStatus,
+} from '../../node/control.ts'
+import { acceptInvitation, isLoopback } from '../../node/invitations.ts'
+import {
+  checkPeerOptions,
+  isMember,
+  startJoinedPeer,
+  untilMember,
+  type JoinedPeerOptions,
+} from '../peer/joined-peer.ts'
+import type { Settings } from '../settings.ts'
+import { interruptible } from '../terminal/interrupt.ts'
+import { StatusLine } from '../terminal/status-line.ts'
+import { colors, note, print, printJson } from '../terminal/terminal.ts'
+import { memberTable } from './mesh-status.ts'
+
+export interface JoinOptions extends JoinedPeerOptions {
+  client?: boolean
+  dir?: string
+}
+
+/** How long the mesh is looked for. A member then starts without it. */
+const SURVEY_MS = 10_000
+/** How many addresses of members are remembered. One that answers is enough. */
+const ADDRESSES_MAX = 16
+
+/**
+ * `shoal join`. Every step looks at what is on disk and does what is missing, so the same line also continues after a failure,
+ * and starts the peer after a reboot.
+ */
+export async function joinMesh(
+  code: string | undefined,
+  options: JoinOptions,
+  settings: Settings,
+): Promise<void> {
+  const directory =
+    options.dir === undefined ? MeshDirectory.home() : new MeshDirectory(join(options.dir, MESH_DIRECTORY))
+  await checkPeerOptions(directory, options)
+  await interruptible(async signal => {
+    using line = new StatusLine()
+    line.show('contacting the mesh …')
+    const before =
+      code === undefined ? await joinedBefore(directory) : await acceptInvitation(directory, code, { signal })
+    const staysClient = code === undefined && before.client === true && (await directory.names()).length === 0
+    const client = options.client ?? staysClient
+    await directory.writeJoined({ ...before, client })
+    const mayBeAlone = !client && (await isMember(directory))
+    let status = await survey(directory, before, signal).catch((error: unknown) => {
+      // After a power cut, some machine has to be the first.
+      if (mayBeAlone && hasCode(error, 'UNREACHABLE')) return undefined
+      throw error
+    })
+    const addresses = status === undefined ? before.addresses : addressesOf(status, before)
+    await directory.writeJoined({ ...before, client, addresses })
+
+    line.show('starting the peer …')
+    const peer = client ? undefined : await startJoinedPeer(directory, { options, addresses, status, signal })
+    if (peer !== undefined && settings.wait && (status?.leader !== undefined || !mayBeAlone)) {
+      line.show(`waiting for ${peer.name} to be a member …`)
+      status = await untilMember(directory, peer, signal)
+    } else if (peer !== undefined) status = undefined
+    line[Symbol.dispose]()
+
+    if (settings.json) printJson({ directory: directory.path, client, ...peer })
+    else report(directory, peer, status)
+    if (MeshDirectory.find()?.path !== directory.path)
+      note(`Commands in this folder do not use that mesh: run them in ${join(directory.path, '..')}.`)
+  })
+}
+
+async function joinedBefore(directory: MeshDirectory): Promise<JoinedMesh> {
+  const joined = await directory.joined()
+  if (joined?.accepted !== undefined) return joined
+  throw new ShoalError(
+    'NOT_A_MESH',
+    { directory: directory.path },
+    'this machine has not joined a mesh: run `shoal invite` on a machine of the mesh, and the line that it prints here. ' +
+      'A mesh that was started here starts again with `shoal up`',
+  )
+}
+
+/** The mesh as one of the remembered peers sees it. @throws UNREACHABLE, NOT_ADMITTED */
+async function survey(
+  directory: MeshDirectory,
+  { addresses }: JoinedMesh,
+  interrupt: AbortSignal,
+): Promise<PeerStatus> {
+  using signal = withDeadline('the search for the mesh', SURVEY_MS, interrupt)
+  try {
+    const meshKey = await directory.meshKey()
+    await using mesh = await attachControl({ peers: addresses, meshKey, name: 'shoal join', signal })
+    return await mesh.status({ signal })
+  } catch (cause) {
+    const newCode = 'run `shoal invite` on a machine of the mesh, and the line that it prints here'
+    if (hasCode(cause, 'NOT_ADMITTED')) {
+      const reason = 'the mesh key was rotated without this machine'
+      throw new ShoalError('NOT_ADMITTED', { reason }, `${reason}: ${newCode}`, { cause })
+    }
+    if (!hasCode(cause, 'UNREACHABLE') && !hasCode(cause, 'TIMEOUT')) throw cause
+    throw new ShoalError(
+      'UNREACHABLE',
+      { peer: addresses[0] ?? '', addresses },
+      `no peer of the mesh answers. Run \`shoal join\` again when one is up; if all have new addresses, ${newCode}`,
+      { cause },
+    )
+  }
+}
+
+/**
+ * The address that has worked comes first: behind a forwarded port the mesh does not know it. Then the first address of each
+ * member, then the second ones.
+ */
+function addressesOf({ members }: PeerStatus, { addresses }: JoinedMesh): string[] {
+  const worked = addresses.slice(0, 1)
+  const isUseful = (address: string): boolean => !isLoopback(address) || worked.some(isLoopback)
+  const ranked = members
+    .filter(({ state }) => state !== 'left')
+    .flatMap(member => member.addresses.filter(isUseful).map((address, rank) => ({ address, rank })))
+    .toSorted((a, b) => a.rank - b.rank)
+  return [...new Set([...worked, ...ranked.map(({ address }) => address)])].slice(0, ADDRESSES_MAX)
+}
+
+function report(
+  directory: MeshDirectory,
+  peer: { name: string; started: boolean } | undefined,
+  status: PeerStatus | undefined,
+): void {
+  if (peer === undefined) print(`This machine is a client of the mesh. Its key is in ${directory.path}.\n`)
+  else if (status === undefined)
+    print(`${peer.name} runs. \`shoal status\` shows when it has found a leader.`)
+  else print(`${peer.name} ${peer.started ? 'has joined the mesh' : 'is in the mesh, and ran already'}.\n`)
+  if (status !== undefined) print(memberTable(status))
+  const { cyan } = colors
+  print(`\n${cyan('shoal status')}   see the mesh\n${cyan('shoal repl')}     compute on it`)
+  if (peer === undefined) return
+  print(`${cyan('shoal down')}     stop the peer; its data stays in ${directory.dataDirectory(peer.name)}`)
+  print(`${cyan('shoal join')}     start it again, as after a reboot`)
+}

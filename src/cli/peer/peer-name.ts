@@ -1,0 +1,23 @@
+import { ShoalError } from '../../base/errors.ts'
+
+/** Names of peers are used as file names. */
+const NAME_PATTERN = /^[A-Za-z0-9][\w.-]{0,63}$/
+
+/** @throws CONFIG_INVALID */
+export function checkPeerName(name: string): void {
+  if (NAME_PATTERN.test(name)) return
+  const reason = 'it must be of letters, digits, dots, dashes and underscores, at most 64'
+  throw new ShoalError(
+    'CONFIG_INVALID',
+    { option: '--name', reason },
+    `--name ${JSON.stringify(name)}: ${reason}`,
+  )
+}
+
+/** The host name without its domain, with a number where another peer has that name. */
+export function nameFromHost(host: string, taken: readonly string[]): string {
+  const [base = 'peer'] = /[A-Za-z0-9][\w-]{0,55}/.exec(host) ?? []
+  let name = base
+  for (let number = 2; taken.includes(name); number++) name = `${base}-${number}`
+  return name
+}

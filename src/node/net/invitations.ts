@@ -1,0 +1,10 @@
+/** What `shoal invite` and `shoal join` need of this folder: no libp2p. */
+export { parseTarget } from './client/client-dial.ts'
+export { endpointText, redeemInvitation, type Redeemed } from './client/invitation-dial.ts'
+export {
+  decodeInvitation,
+  encodeInvitation,
+  meshTagOf,
+  type Endpoint,
+  type Invitation,
+} from './security/invitation-code.ts'
