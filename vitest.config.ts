@@ -11,6 +11,9 @@ process.env['NODE_COMPILE_CACHE'] ??= fileURLToPath(new URL('node_modules/.cache
 /** Archives of the packages that tests send stay out of the user's cache. */
 process.env['XDG_CACHE_HOME'] ??= fileURLToPath(new URL('node_modules/.cache', import.meta.url))
 
+/** No test finds a mesh that the user has joined. */
+process.env['SHOAL_HOME'] = fileURLToPath(new URL('node_modules/.cache/home', import.meta.url))
+
 /** Nothing hangs for long unnoticed, and nothing fails for want of a processor. */
 const UNIT_TEST_MS = 60_000
 

@@ -5,6 +5,7 @@
 export interface ErrorDetails {
   // Who may talk
   NOT_ADMITTED: { peer?: string; reason: string }
+  INVITATION_REFUSED: { reason: 'unknown' | 'used' | 'expired' | 'limited' | 'unavailable' }
   MESH_MISMATCH: { mine: string; theirs: string }
   PEER_AMNESIA: { peer: string }
   IDENTITY_TAKEN: { peer: string; address: string }

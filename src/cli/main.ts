@@ -8,6 +8,7 @@ import { chaosCommand } from './commands/chaos.ts'
 import { downCommand } from './commands/down.ts'
 import { drainCommand, forgetCommand, weighCommand } from './commands/drain.ts'
 import { fsCommand } from './commands/fs.ts'
+import { inviteCommand, joinCommand } from './commands/invite.ts'
 import { keyCommand } from './commands/key.ts'
 import { leaderCommand } from './commands/leader.ts'
 import { jupyterCommand, notebookCommand } from './commands/notebook.ts'
@@ -82,7 +83,15 @@ export function program(): Command {
     .option('--stale', 'allow stale reads')
     .option('--debug', 'show stack traces')
   const groups = {
-    'Start and stop:': [upCommand(), downCommand(), startCommand(), stopCommand(), peerCommand()],
+    'Start and stop:': [
+      upCommand(),
+      downCommand(),
+      startCommand(),
+      stopCommand(),
+      inviteCommand(),
+      joinCommand(),
+      peerCommand(),
+    ],
     'Files and queries:': [fsCommand(), sqlCommand(), replCommand(), notebookCommand()],
     'Jobs:': [runCommand(), jobsCommand(), jobCommand(), cancelCommand()],
     'Monitor:': [statusCommand(), reportCommand(), leaderCommand(), logsCommand(), openCommand()],

@@ -13,7 +13,7 @@ export { finishedParts, isOrdinary, JobViewer, partsDirectory, resumeAdvice, vie
 export type { JobEvent, JobView, Skew, Span, StageView } from '../rdd/watch.ts'
 export type { ElectionView, JobListing, LeaderWhy, PeerStatus } from './messages/log-messages.ts'
 export type { MeshOperations } from './client/mesh-control.ts'
-export { MESH_DIRECTORY, MeshDirectory, type LocalPeer } from './disk/mesh-directory.ts'
+export { MESH_DIRECTORY, MeshDirectory, type JoinedMesh, type LocalPeer } from './disk/mesh-directory.ts'
 export { defaultWorkers, thisMachine } from './machine.ts'
 export { newMeshKey, writeMeshKey } from './net/client.ts'
 export type { TaskPlace } from './peer-options.ts'

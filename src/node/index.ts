@@ -7,7 +7,7 @@ export type { MeshEvent, MeshHistory, PeerSample, Placement } from './messages/h
 export type { PeerStatus } from './messages/log-messages.ts'
 export { MESH_DIRECTORY, MeshDirectory } from './disk/mesh-directory.ts'
 export { Mesh, type MeshOptions } from './client/mesh.ts'
-export { readMeshKey, readMeshKeyFile, writeMeshKey } from './net/client.ts'
+export { isLoopback, readMeshKey, readMeshKeyFile, writeMeshKey } from './net/client.ts'
 export type { PeerOptions, TaskPlace } from './peer-options.ts'
 export { createPeer, loadPeer } from './peer/create-peer.ts'
 export type { Peer } from './peer/peer.ts'

@@ -26,10 +26,10 @@ export interface CommandOptions {
   timeoutMs?: number
 }
 
-/** Like a user's: without what this test run itself has set, but for the place of compiled code. */
+/** Like a user's: without what this test run itself has set, but for the places of compiled code and of a joined mesh. */
 export function commandEnvironment(env: Record<string, string> = {}): Record<string, string> {
-  const { PATH = '', HOME = '', NODE_COMPILE_CACHE = '' } = process.env
-  return { PATH, HOME, NODE_COMPILE_CACHE, ...env }
+  const { PATH = '', HOME = '', NODE_COMPILE_CACHE = '', SHOAL_HOME = '' } = process.env
+  return { PATH, HOME, NODE_COMPILE_CACHE, SHOAL_HOME, ...env }
 }
 
 /** `shoal …` as a process of its own, to its end. @throws when it does not end. */

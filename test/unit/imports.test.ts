@@ -14,7 +14,7 @@ const FLOORS: Record<string, Record<string, string>[]> = {
   src: [
     { cli: 'main' },
     { web: 'door door-token hadoop-token http-address' },
-    { chaos: 'index', node: 'index control config garbage-collection disk/recover files/*' },
+    { chaos: 'index', node: 'index control invitations config garbage-collection disk/recover files/*' },
     {
       dht: 'index client worker',
       gossip: 'index',
@@ -96,7 +96,7 @@ const FLOORS: Record<string, Record<string, string>[]> = {
     { leader: 'leader-role drain-watch placement-orders session-sweeper' },
     {
       client:
-        'file-search mesh mesh-control attach connect client-access patient-access find-mesh rotate-key',
+        'file-search mesh mesh-control attach connect client-access patient-access find-mesh rotate-key invite accept-invitation',
     },
     { status: 'members-view peer-reporter peer-status worries connectivity pair-lines' },
     {
@@ -111,10 +111,10 @@ const FLOORS: Record<string, Record<string, string>[]> = {
       log: 'mesh-log mesh-version.machine leader-caller election-view output-commits store-failure',
     },
     { access: '*', disk: '*', files: '*', messages: '*' },
-    { net: 'index client security/identity security/secret-file' },
+    { net: 'index client config invitations security/invitation security/identity security/secret-file' },
   ],
   'src/node/net': [
-    { client: 'client-transport', libp2p: 'peer-transport' },
+    { client: 'client-transport client-dial invitation-dial', libp2p: 'peer-transport' },
     { circuit: 'circuits relay-finder' },
     { rpc: '*', security: '*' },
   ],
@@ -143,7 +143,10 @@ const FLOORS: Record<string, Record<string, string>[]> = {
     { notebook: 'kernel-process kernel-spec open-notebook' },
     { repl: 'repl completion evaluator operator-commands snippet-parser snippet-runtime' },
     { chaos: 'run-chaos check-history names', mesh: '*' },
-    { peer: 'local-peers one-peer peer-process recover', sql: 'run-sql show-rows list-tables' },
+    {
+      peer: 'local-peers joined-peer listen-address one-peer peer-process recover',
+      sql: 'run-sql show-rows list-tables',
+    },
     { files: '*', job: '*', log: '*' },
     { terminal: '*' },
   ],

@@ -7,12 +7,16 @@ import type { UpOptions } from '../mesh/mesh-up.ts'
 export function upCommand(): CommandType {
   const command = new Command('up')
     .description(
-      'Start a mesh on this machine. If one exists, start its stopped peers. Each peer counts as a separate host for replica placement.',
+      'Start a mesh on this machine. If one exists, start its stopped peers. Without --listen, each peer counts as a separate host for replica placement.',
     )
     .option(
       '--peers <n>',
-      'number of peers (default: the previous number, or 3)',
+      'number of peers (default: the previous number, or 3; with --listen, 1)',
       wholeNumber('--peers', 1, 64),
+    )
+    .option(
+      '--listen <address>',
+      'listen address, such as 0.0.0.0, so that other machines can join; ports count up from 4001 (default: the previous address, or 127.0.0.1)',
     )
     .option(
       '--workers <n>',
@@ -62,10 +66,13 @@ export function upCommand(): CommandType {
     .option('--no-http', 'disable the HTTP server')
     .option('--allow-chaos', 'let `shoal chaos` inject network partitions and full disks')
     .option('--foreground', 'stay in the foreground, and stop all peers on Ctrl-C')
-  return shared(command, 'shoal up --peers 5', 'shoal up --peers 2 --memory 512mb').action(
-    async (options: UpOptions, self: CommandType) => {
-      const { up } = await import('../mesh/mesh-up.ts')
-      await up(options, settingsOf(self))
-    },
-  )
+  return shared(
+    command,
+    'shoal up --peers 5',
+    'shoal up --peers 2 --memory 512mb',
+    'shoal up --listen 0.0.0.0',
+  ).action(async (options: UpOptions, self: CommandType) => {
+    const { up } = await import('../mesh/mesh-up.ts')
+    await up(options, settingsOf(self))
+  })
 }

@@ -19,6 +19,7 @@ import { hostAndPort, parseHttpAddress } from '../../web/http-address.ts'
 import { EXIT_FAILED } from '../terminal/error-report.ts'
 import { interruptible } from '../terminal/interrupt.ts'
 import { crowding, runningPeers, startPeer, stopPeers, type StartOptions } from '../peer/local-peers.ts'
+import { listenAddress } from '../peer/listen-address.ts'
 import { memberTable } from './mesh-status.ts'
 import type { Settings } from '../settings.ts'
 import { StatusLine } from '../terminal/status-line.ts'
@@ -28,7 +29,15 @@ import { counted, humanMs } from '../terminal/units.ts'
 /** What `up` passes on to each peer that it starts. */
 type PeerFlags = Pick<
   StartOptions,
-  'resources' | 'tasks' | 'memory' | 'cacheMemory' | 'cacheDisk' | 'packages' | 'packagesDisk' | 'http'
+  | 'resources'
+  | 'tasks'
+  | 'memory'
+  | 'cacheMemory'
+  | 'cacheDisk'
+  | 'packages'
+  | 'packagesDisk'
+  | 'http'
+  | 'listen'
 >
 
 export interface UpOptions extends PeerFlags {
@@ -66,7 +75,9 @@ export async function up(options: UpOptions, settings: Settings): Promise<void> 
   const directory = place(options)
   const present = await directory.names()
   const running = await runningPeers(directory)
-  const names = namesOf(present, options.peers)
+  const names = namesOf(present, options)
+  if (options.listen !== undefined) listenAddress(options.listen)
+  if (names.length > present.length) await refuseJoined(directory)
   const isMember = (name: string): boolean => existsSync(join(directory.dataDirectory(name), 'mesh.json'))
   const missing = names
     .filter(name => !running.some(peer => peer.name === name))
@@ -97,6 +108,7 @@ export async function up(options: UpOptions, settings: Settings): Promise<void> 
         ...(options.packagesDisk === undefined ? {} : { packagesDisk: options.packagesDisk }),
         ...(options.packages === undefined ? {} : { packages: resolve(options.packages) }),
         ...(options.http === undefined ? {} : { http: options.http }),
+        ...(options.listen === undefined ? {} : { listen: options.listen }),
         allowChaos: options.allowChaos === true,
         line,
         signal,
@@ -114,15 +126,17 @@ export async function up(options: UpOptions, settings: Settings): Promise<void> 
         names: well,
         missing: missing.filter(isWell),
         sick,
+        mayInvite: options.listen !== undefined,
         status,
         tookMs,
         settings,
       })
-      if (options.resources !== undefined && running.length > 0)
-        note(
-          `--resources does not change the peers that already ran (${running.map(({ name }) => name).join(', ')}): ` +
-            'stop them with `shoal stop NAME` or `shoal down` first',
-        )
+      for (const option of ['resources', 'listen'] as const)
+        if (options[option] !== undefined && running.length > 0)
+          note(
+            `--${option} does not change the peers that already ran (${running.map(({ name }) => name).join(', ')}): ` +
+              'stop them with `shoal stop NAME` or `shoal down` first',
+          )
       if (options.peers !== undefined && options.peers < names.length)
         note(
           `this mesh has ${names.length} peers, not ${options.peers}, and all of them run: \`shoal drain NAME\` takes one out`,
@@ -143,10 +157,19 @@ function place({ dir }: UpOptions): MeshDirectory {
   return MeshDirectory.find() ?? new MeshDirectory(MESH_DIRECTORY)
 }
 
+/** New local peers would be part of the joined mesh, or found a second one with its key. */
+async function refuseJoined(directory: MeshDirectory): Promise<void> {
+  if ((await directory.joined()) === undefined) return
+  const reason = `this machine has joined a mesh (${directory.path})`
+  const text = `${reason}. \`shoal join\` starts its peer; \`shoal up --dir DIR\` starts a separate mesh in another directory`
+  throw new ShoalError('CONFIG_INVALID', { option: '--dir', reason }, text)
+}
+
 /** p1 … pN, and all other peers that have data here: without them the mesh may lack its quorum. */
-function namesOf(present: readonly string[], count: number | undefined): string[] {
+function namesOf(present: readonly string[], { peers, listen }: UpOptions): string[] {
   const names = [...present]
-  const wanted = count ?? (present.length === 0 ? PEERS_DEFAULT : present.length)
+  const fresh = listen === undefined ? PEERS_DEFAULT : 1
+  const wanted = peers ?? (present.length === 0 ? fresh : present.length)
   for (let i = 1; names.length < wanted; i++) {
     if (!names.includes(`p${i}`)) names.push(`p${i}`)
   }
@@ -176,7 +199,7 @@ interface StartParts extends PeerFlags {
  * @returns those that could not be started. @throws the first one's error when no peer serves
  */
 async function start(directory: MeshDirectory, parts: StartParts): Promise<Sick[]> {
-  const { names, missing, isMember, workersOf, http, line, signal, ...how } = parts
+  const { names, missing, isMember, workersOf, http, listen, line, signal, ...how } = parts
   let serving = names.length - missing.length
   const show = (): void => line.show(`starting peers: ${serving} of ${names.length} …`)
   show()
@@ -190,6 +213,7 @@ async function start(directory: MeshDirectory, parts: StartParts): Promise<Sick[
         workers: workersOf(name),
         ...how,
         ...door,
+        ...(listen === undefined ? {} : { listen: listenAddress(listen, names.indexOf(name)) }),
         join,
         peers: names.length,
         signal,
@@ -307,13 +331,24 @@ interface Report {
   names: readonly string[]
   missing: readonly string[]
   sick: readonly Sick[]
+  mayInvite: boolean
   status: PeerStatus | undefined
   tookMs: number
   page: string | undefined
   settings: Settings
 }
 
-function report({ directory, page, names, missing, sick, status, tookMs, settings }: Report): void {
+function report({
+  directory,
+  page,
+  names,
+  missing,
+  sick,
+  mayInvite,
+  status,
+  tookMs,
+  settings,
+}: Report): void {
   for (const { name, error } of sick) {
     process.exitCode = EXIT_FAILED
     note(`error ${error.code}: ${error.message}`)
@@ -346,7 +381,8 @@ function report({ directory, page, names, missing, sick, status, tookMs, setting
   const { cyan } = colors
   const browse =
     page === undefined ? '' : `\n${cyan('shoal open')}                    open the web UI, at ${page}`
-  print(`
+  const invite = mayInvite ? `\n${cyan('shoal invite')}                  add another machine` : ''
+  print(`${invite}
 ${cyan('shoal fs put FILE /file.txt')}   store a file, with ${counted(Math.min(3, names.length), 'replica')}
 ${cyan('shoal repl')}                    compute on it
 ${cyan('shoal status')}                  see the mesh${browse}

@@ -53,7 +53,7 @@ export async function openNotebook(
     await up(LECTURE_MESH, settings)
     await runLab(words, { ...env, SHOAL_PEER: undefined, SHOAL_KEY: undefined })
     note(`\`shoal down --dir ${LECTURE_MESH.dir}\` stops the peers of the lecture.`)
-  } else if (env['SHOAL_PEER'] === undefined) {
+  } else if (env['SHOAL_PEER'] === undefined && (await MeshDirectory.find()?.joined()) === undefined) {
     if (!(await meshRuns())) await up({}, settings)
     await runLab(words, env)
     if (await meshRuns()) note('The mesh still runs: `shoal down` stops it.')

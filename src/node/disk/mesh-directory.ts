@@ -1,9 +1,11 @@
 import { existsSync } from 'node:fs'
 import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import { homedir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import { z } from 'zod'
 import { ShoalError } from '../../base/index.ts'
 import { MESH_KEY_FILE, readMeshKey } from '../net/client.ts'
+import { isErrno, replaceSecretFile } from '../net/security/secret-file.ts'
 import { lockHolder } from './process-lock.ts'
 
 /** Name of the folder of a local mesh, in the folder in which the mesh was started. */
@@ -20,6 +22,21 @@ const peerRecord = z.object({
 })
 export type LocalPeer = z.infer<typeof peerRecord>
 
+const JOINED_FILE = 'joined.json'
+
+const joinedRecord = z.object({
+  /** The beginning of the mesh's id. */
+  meshTag: z.string(),
+  /** Of members, as they were at the last `shoal join`. */
+  addresses: z.array(z.string()).min(1),
+  /** The SHA-256 of the secret of the last invitation whose key has been stored. */
+  accepted: z.string().exactOptional(),
+  /** True when `shoal join` is to start no peer. */
+  client: z.boolean().exactOptional(),
+})
+/** What `shoal join` remembers of a mesh on other machines. */
+export type JoinedMesh = z.infer<typeof joinedRecord>
+
 /**
  * The directory of a local mesh, `.shoal`: the secret (`mesh.key`), one file for each running peer (`run/NAME.json`), and
  * the peers' data (`peers/NAME`). A peer writes its own file when it serves and removes it when it stops.
@@ -31,13 +48,38 @@ export class MeshDirectory {
     this.path = resolve(path)
   }
 
-  /** The nearest `.shoal`, here or above. */
+  /** The nearest `.shoal`, here or above; else the one with which this user has joined a mesh. */
   static find(from = process.cwd()): MeshDirectory | undefined {
     for (let folder = resolve(from); ; folder = dirname(folder)) {
       const path = join(folder, MESH_DIRECTORY)
       if (existsSync(path)) return new MeshDirectory(path)
-      if (dirname(folder) === folder) return undefined
+      if (dirname(folder) === folder) break
     }
+    const home = MeshDirectory.home()
+    return existsSync(join(home.path, JOINED_FILE)) ? home : undefined
+  }
+
+  /** Where `shoal join` stores its mesh by default. */
+  static home(): MeshDirectory {
+    return new MeshDirectory(join(process.env['SHOAL_HOME'] || homeDirectory(), MESH_DIRECTORY))
+  }
+
+  /** @returns undefined unless `shoal join` has made this directory. @throws DATA_DIR_INVALID */
+  async joined(): Promise<JoinedMesh | undefined> {
+    try {
+      return joinedRecord.parse(JSON.parse(await readFile(join(this.path, JOINED_FILE), 'utf8')))
+    } catch (error) {
+      if (isErrno(error, 'ENOENT') || isErrno(error, 'ENOTDIR')) return undefined
+      const reason = `${JOINED_FILE} is damaged or cannot be read`
+      const text = `${this.path}: ${reason}. Remove it. A peer here then starts with \`shoal up\`; a client must remove the whole directory, and join again`
+      throw new ShoalError('DATA_DIR_INVALID', { directory: this.path, reason }, text, { cause: error })
+    }
+  }
+
+  /** Durable when this resolves, and never half written. */
+  async writeJoined(joined: JoinedMesh): Promise<void> {
+    await mkdir(this.path, { recursive: true, mode: 0o700 })
+    await replaceSecretFile(join(this.path, JOINED_FILE), JSON.stringify(joined, undefined, 2))
   }
 
   dataDirectory(name: string): string {
@@ -97,6 +139,15 @@ export class MeshDirectory {
       if ((await lockHolder(parsed.data.directory))?.pid === parsed.data.pid) found.push(parsed.data)
     }
     return found
+  }
+}
+
+/** The user of a container may have none. */
+function homeDirectory(): string {
+  try {
+    return homedir()
+  } catch {
+    return process.cwd()
   }
 }
 

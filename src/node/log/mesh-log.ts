@@ -30,6 +30,7 @@ import {
 } from '../../gossip/index.ts'
 import type { JobsCommand } from '../../rdd/index.ts'
 import { MESH_LOG } from '../config.ts'
+import type { InvitationCommand, InvitationResult } from './invitations.machine.ts'
 import { LeaderCaller } from './leader-caller.ts'
 import { checkNames } from './names-limit.ts'
 import { proposeCommand } from './propose-message.ts'
@@ -188,6 +189,10 @@ export class MeshLog implements AsyncDisposable {
 
   async proposeVersion(command: VersionCommand, options?: AbortOptions): Promise<unknown> {
     return await this.#propose({ part: 'mesh', command }, options)
+  }
+
+  async proposeInvitation(command: InvitationCommand, options?: AbortOptions): Promise<InvitationResult> {
+    return (await this.#propose({ part: 'invitations', command }, options)) as InvitationResult
   }
 
   async #propose(command: LogCommand, options: ProposeOptions = {}): Promise<unknown> {

@@ -18,6 +18,8 @@ const ENTRIES_SINCE: Readonly<Record<string, number>> = {
   'dht.merge-output': 2,
   'dht.put-file': 2,
   'dht.fence-puts': 2,
+  'invitations.invite': 2,
+  'invitations.redeem': 2,
 }
 
 const versionOf = (part: string, type: string): number => ENTRIES_SINCE[`${part}.${type}`] ?? 1

@@ -3,6 +3,7 @@ import { message } from '../../base/index.ts'
 import { dhtCommandSchema } from '../../dht/index.ts'
 import { memberCommand } from '../../gossip/index.ts'
 import { jobsCommand } from '../../rdd/index.ts'
+import { invitationCommand } from './invitations.machine.ts'
 import type { VersionCommand } from './mesh-version.machine.ts'
 import type { LogCommand } from './replicated-state.machine.ts'
 
@@ -21,6 +22,7 @@ const logCommand: z.ZodType<LogCommand> = z.discriminatedUnion('part', [
   z.object({ part: z.literal('dht'), command: dhtCommandSchema }),
   z.object({ part: z.literal('rdd'), command: jobsCommand }),
   z.object({ part: z.literal('mesh'), command: versionCommand }),
+  z.object({ part: z.literal('invitations'), command: invitationCommand }),
 ])
 
 /**

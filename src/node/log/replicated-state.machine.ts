@@ -2,6 +2,7 @@ import { toWire, type ApplyContext, type WireError } from '../../base/index.ts'
 import { isSlotCommand, Namespace, SlotTable, type DhtCommand, type DhtResult } from '../../dht/index.ts'
 import { Members, type MemberCommand, type MemberResult } from '../../gossip/index.ts'
 import { Jobs, type JobsCommand, type JobsResult } from '../../rdd/index.ts'
+import { Invitations, type InvitationCommand, type InvitationResult } from './invitations.machine.ts'
 import { MeshVersion, type VersionCommand, type VersionResult } from './mesh-version.machine.ts'
 
 /** A log entry: the command of one folder, under the folder's name. */
@@ -10,12 +11,14 @@ export type LogCommand =
   | { part: 'dht'; command: DhtCommand }
   | { part: 'rdd'; command: JobsCommand }
   | { part: 'mesh'; command: VersionCommand }
+  | { part: 'invitations'; command: InvitationCommand }
 
 export type LogResult =
   | MemberResult
   | DhtResult
   | JobsResult
   | VersionResult
+  | InvitationResult
   | { ok: false; error: WireError }
 
 /** Version of the snapshot; an older peer refuses a newer one instead of misreading it. */
@@ -30,6 +33,7 @@ export class ReplicatedState {
   readonly slots: SlotTable
   readonly jobs = new Jobs()
   readonly version = new MeshVersion()
+  readonly invitations = new Invitations()
   #namespace: Namespace
 
   constructor(options: { slotCount?: number } = {}) {
@@ -63,6 +67,8 @@ export class ReplicatedState {
           return this.jobs.apply(command.command, context)
         case 'mesh':
           return this.version.apply(command.command)
+        case 'invitations':
+          return this.invitations.apply(command.command, context)
       }
     } catch (error) {
       const { code, message } = toWire(error)
@@ -78,12 +84,14 @@ export class ReplicatedState {
   /** The state in parts. Each is small enough to be read at once. */
   snapshot(): unknown[] {
     const mesh = this.version.snapshot()
+    const invitations = this.invitations.snapshot()
     const first = {
       version: SNAPSHOT_VERSION,
       members: this.members.snapshot(),
       slots: this.slots.snapshot(),
       jobs: this.jobs.snapshot(),
       ...(mesh === undefined ? {} : { mesh }),
+      ...(invitations === undefined ? {} : { invitations }),
     }
     return [first, ...this.namespace.snapshot()]
   }
@@ -95,7 +103,10 @@ export class ReplicatedState {
   /** Reads a snapshot step by step. The last step replaces the old state as a whole. */
   *restoring(parts: Iterable<unknown>): Generator<undefined> {
     const iterator = parts[Symbol.iterator]()
-    const { version, members, slots, jobs, mesh } = (iterator.next().value ?? {}) as Record<string, unknown>
+    const { version, members, slots, jobs, mesh, invitations } = (iterator.next().value ?? {}) as Record<
+      string,
+      unknown
+    >
     if (version !== SNAPSHOT_VERSION)
       throw new Error(`a snapshot of version ${String(version)} cannot be read`)
     const namespace = this.#newNamespace()
@@ -104,6 +115,7 @@ export class ReplicatedState {
     this.slots.restore(slots)
     this.jobs.restore(jobs)
     this.version.restore(mesh)
+    this.invitations.restore(invitations)
     this.#namespace = namespace
   }
 
@@ -113,5 +125,6 @@ export class ReplicatedState {
     this.namespace.assertInvariants()
     this.jobs.assertInvariants()
     this.version.assertInvariants()
+    this.invitations.assertInvariants()
   }
 }

@@ -92,6 +92,25 @@ export const BODY_BUDGETS: Record<BodyClass, BodyBudgetLimits> = {
   result: { bodiesMax: 64, bytesMax: 16 * MIB },
 }
 
+export const INVITATIONS = {
+  /** How long the code of `shoal invite` works, in log time. */
+  validMs: 3_600_000,
+  /** Addresses of the inviter that a code holds, unless they are given. Each IPv4 address adds ten characters. */
+  addressesMax: 8,
+  /** Failed attempts of one IP address at one peer… */
+  attemptsMax: 10,
+  /** …in this time. */
+  windowMs: 60_000,
+  /** IP addresses that are counted each by itself. Further ones share one count. */
+  sourcesMax: 256,
+  /** How long the log may take to decide on a code. Then the joiner is told to try again. */
+  checkMs: 6_000,
+  /** The whole life of a connection to the entrance for invitations. libp2p allows no more. */
+  connectionMs: 10_000,
+  /** How long a joiner waits at one address, from the dial to the answer. */
+  dialMs: 12_000,
+} as const
+
 export interface TransportLimits {
   /** One dial with TLS and admission (measured: p95 33 ms). @default 5000 */
   dialTimeoutMs: number

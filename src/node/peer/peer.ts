@@ -37,6 +37,7 @@ import { answerWhy } from '../log/election-view.ts'
 import { replicaTargets } from '../executor/cache/replica-targets.ts'
 import { answerFindFiles } from '../client/file-search.ts'
 import { isFar } from '../far-peers.ts'
+import { serveInvitations } from './invitation-service.ts'
 import { callToJoin } from './join-calls.ts'
 import { Executor } from '../executor/executor.ts'
 import { filePorts } from './file-ports.ts'
@@ -376,6 +377,12 @@ class RunningPeer implements Peer {
     outputHandler(this.#transport, this.#meshLog)
     answerDetached({ transport: this.#transport, meshLog: this.#meshLog })
     answerFindFiles(this.#transport, barrier => this.#ports.readBarrier(barrier))
+    serveInvitations({
+      transport: this.#transport,
+      keys: this.#base.keys.ring,
+      meshLog: this.#meshLog,
+      log: this.#log,
+    })
     answerWhy({ transport: this.#transport, meshLog: this.#meshLog, name: this.name })
     const statusParts = {
       transport: this.#transport,

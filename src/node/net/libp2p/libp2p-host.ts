@@ -18,6 +18,7 @@ import { bulkMuxer, namingBulk } from './bulk-entrance.ts'
 import { makeCertificate } from '../security/certificate.ts'
 import type { CircuitComponents } from '../circuit/circuits.ts'
 import { clientEntrance } from './client-entrance.ts'
+import { invitationEntrance } from './invitation-entrance.ts'
 import { rawKey } from '../security/identity.ts'
 import { KeyRing } from '../security/key-ring.ts'
 import { meshTls } from './mesh-tls.ts'
@@ -74,7 +75,8 @@ export async function createHost(options: HostOptions): Promise<Host> {
   const { dialFrom, refuses = () => false } = options
   const dialOpts: DialOptions = dialFrom === undefined ? {} : { localAddress: dialFrom }
   const keys = options.secret instanceof KeyRing ? options.secret : new KeyRing(options.secret)
-  const secured = admitted(meshTls(makeCertificate(options.key)), keys, options.logger)
+  const tls = meshTls(makeCertificate(options.key))
+  const secured = admitted(tls, keys, options.logger)
   let host: Host | undefined
   try {
     host = await createLibp2p<HostServices>({
@@ -84,7 +86,7 @@ export async function createHost(options: HostOptions): Promise<Host> {
       // What identify tells. Peers learn where to dial from hellos, gossip and the log.
       addresses: { listen, announceFilter: all => all.filter(address => !isLoopback(address.toString())) },
       transports: [tcp({ listenOpts: { noDelay: true }, dialOpts })],
-      connectionEncrypters: [namingBulk(secured), clientEntrance(secured)],
+      connectionEncrypters: [namingBulk(secured), clientEntrance(secured), invitationEntrance(tls, keys)],
       streamMuxers: [
         yamux({
           // Frame channels send their own pings.
