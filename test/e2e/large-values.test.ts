@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { expect, test } from 'vitest'
+import { isFull } from '../support/thorough.ts'
 import { useCluster } from '../support/use-cluster.ts'
 
 const cluster = useCluster(3, { throughProxies: true })
@@ -54,6 +55,16 @@ test('rows of parallelize leave the client once for all actions, and no host sen
     expect(await rdd.sortBy(([n]) => -n).first()).toEqual(rows.at(-1))
   })
   expect(later).toBeLessThan(0.5)
+})
+
+test.runIf(isFull)('large rows serve as a table of SQL, and as the source of a persisted RDD', async () => {
+  const mesh = await cluster().connect()
+  const rows = noise().map(([n, text]) => ({ n, text }))
+  const table = mesh.parallelize(rows, 4)
+  const query = mesh.sql('select count(distinct text)::integer as texts from t', { tables: { t: table } })
+  expect(await query.collect()).toEqual([{ texts: rows.length }])
+  const persisted = table.map(({ n }) => n).persist()
+  for (const _ of [1, 2]) expect(await persisted.collect()).toEqual(rows.map(({ n }) => n))
 })
 
 test('a detached job has its rows in replicated files, and needs its client no more', async () => {
