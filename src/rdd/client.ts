@@ -41,7 +41,6 @@ export {
   refOf,
   type Broadcast,
   type BroadcastRef,
-  type BroadcastSource,
 } from './shared/broadcast.ts'
 export type { JobProgress, Requester } from './scheduler/scheduler-types.ts'
 export * from './shared/shared-config.ts'
