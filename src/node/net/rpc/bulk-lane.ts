@@ -87,7 +87,7 @@ export class BulkLane implements BulkOwner {
       data: bytes => {
         sentBytes += bytes.byteLength
         if (bulk === undefined && sentBytes > this.#options.limits.inlineBodyBytesMax) {
-          bulk = this.#move(id, bytes.byteLength)
+          bulk = this.#move(id, bytes.byteLength, sentBytes > bytes.byteLength)
           writer = bulk?.writer ?? writer
         }
         writer.data(id, bytes)
@@ -156,15 +156,17 @@ export class BulkLane implements BulkOwner {
     return this.#connections.findLast(connection => connection.takesBodies)
   }
 
-  #move(id: number, bytes: number): BulkConnection | undefined {
+  #move(id: number, bytes: number, hasBegun: boolean): BulkConnection | undefined {
     const bulk = this.#usable
     if (bulk === undefined) {
       this.#strayBytes += bytes
       if (this.#strayBytes >= this.#options.limits.bulkAfterBytes) this.want()
       return undefined
     }
-    this.#movedOut = (this.#movedOut + 1) >>> 0
     bulk.beginBody()
+    // Nothing can be overtaken then: the remote has given credit, so it has the head.
+    if (!hasBegun) return bulk
+    this.#movedOut = (this.#movedOut + 1) >>> 0
     for (const { writer } of [this.#options, bulk]) writer.write(encodeMoved(id, this.#movedOut))
     return bulk
   }
