@@ -17,6 +17,7 @@ import { memory, type MemoryOptions } from './memory.ts'
 import { packages } from './packages.ts'
 import { placement } from './placement.ts'
 import { namespace } from './namespace.ts'
+import { network } from './network/network.ts'
 import { notebook } from './notebook.ts'
 import { cores, growth, peers, RIVALS, type PeersOptions } from './peers/peers.ts'
 import { JOB_NAMES } from './peers/workloads.ts'
@@ -43,6 +44,7 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   membership,
   memory,
   namespace,
+  network,
   notebook,
   packages,
   placement,

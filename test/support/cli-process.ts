@@ -27,7 +27,7 @@ export interface CommandOptions {
 }
 
 /** Like a user's: without what this test run itself has set, but for the places of compiled code and of a joined mesh. */
-export function commandEnvironment(env: Record<string, string> = {}): Record<string, string> {
+export function commandEnvironment(env: NodeJS.ProcessEnv = {}): NodeJS.ProcessEnv {
   const { PATH = '', HOME = '', NODE_COMPILE_CACHE = '', SHOAL_HOME = '' } = process.env
   return { PATH, HOME, NODE_COMPILE_CACHE, SHOAL_HOME, ...env }
 }
