@@ -1,0 +1,61 @@
+import { execFileSync, spawn, spawnSync, type ChildProcess } from 'node:child_process'
+import { once } from 'node:events'
+
+/**
+ * Hosts on a switch that leads nowhere else: network namespaces in a user namespace, which needs no root. They have no
+ * default route. Each is held by a process that ends with this one.
+ */
+export class PrivateLan implements Disposable {
+  readonly #holders: ChildProcess[] = []
+
+  static isPossible(): boolean {
+    const script = 'ip link add name br0 type bridge && ip link add name v0 type veth && nsenter --version'
+    return spawnSync('unshare', ['-rn', 'sh', '-c', script], { timeout: 10_000 }).status === 0
+  }
+
+  /** The hosts are numbered from 1, and have no address yet. */
+  static async create(hosts: number): Promise<PrivateLan> {
+    const lan = new PrivateLan()
+    await lan.#hold(['unshare', '-rn'])
+    lan.#ip(0, 'link add name br0 up type bridge')
+    for (let host = 1; host <= hosts; host++) {
+      const pid = await lan.#hold([...lan.on(0), 'unshare', '-n'])
+      lan.#ip(0, `link add name h${host} up master br0 type veth peer name eth0 netns ${pid}`)
+      lan.#ip(host, 'link set lo up')
+      lan.#ip(host, 'link set eth0 up')
+    }
+    return lan
+  }
+
+  /** The words before a command that is to run on a host. */
+  on(host: number): string[] {
+    return ['nsenter', '-t', String(this.#holders[host]!.pid), '-U', '-n', '--preserve-credentials']
+  }
+
+  /** Replaces the address of a host, in a network of 256. */
+  setAddress(host: number, address: string): void {
+    this.#ip(host, '-4 address flush dev eth0')
+    this.#ip(host, `address add ${address}/24 dev eth0`)
+  }
+
+  /** Runs a command on a host. @returns what it prints */
+  run(host: number, command: readonly string[]): string {
+    const [program, ...words] = [...this.on(host), ...command]
+    return execFileSync(program!, words, { encoding: 'utf8', timeout: 10_000 })
+  }
+
+  [Symbol.dispose](): void {
+    for (const holder of this.#holders) holder.kill('SIGKILL')
+  }
+
+  #ip(host: number, command: string): void {
+    this.run(host, ['ip', ...command.split(' ')])
+  }
+
+  async #hold([program, ...words]: readonly string[]): Promise<number> {
+    const holder = spawn(program!, [...words, 'sh', '-c', 'echo; exec cat'])
+    this.#holders.push(holder)
+    await once(holder.stdout, 'data', { signal: AbortSignal.timeout(30_000) })
+    return holder.pid!
+  }
+}
