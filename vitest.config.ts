@@ -14,6 +14,9 @@ process.env['XDG_CACHE_HOME'] ??= fileURLToPath(new URL('node_modules/.cache', i
 /** No test finds a mesh that the user has joined. */
 process.env['SHOAL_HOME'] = fileURLToPath(new URL('node_modules/.cache/home', import.meta.url))
 
+/** No test multicasts on this machine's network. The test of mDNS turns it on in network namespaces of its own. */
+process.env['SHOAL_NO_MDNS'] = '1'
+
 /** Nothing hangs for long unnoticed, and nothing fails for want of a processor. */
 const UNIT_TEST_MS = 60_000
 
@@ -68,6 +71,7 @@ const LONG = [
   'habits',
   'job-events',
   'key-rotation',
+  'lan',
   'operator',
   'package',
   'partial-connectivity',

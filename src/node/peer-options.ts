@@ -32,6 +32,11 @@ export interface PeerOptions {
   dialFrom?: string
   /** False: it neither relays for members that cannot reach each other, nor uses their relays. @default true */
   relay?: boolean
+  /**
+   * Finds members on the LAN by mDNS when their addresses have changed. Only where the peer listens on a private IPv4 address.
+   * @default true, unless SHOAL_NO_MDNS is set
+   */
+  mdns?: boolean
   /** Replicas and voters are spread over hosts first. @default the machine's host name */
   host?: string
   /** Spread over zones before hosts. @default none */

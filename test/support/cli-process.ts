@@ -26,10 +26,10 @@ export interface CommandOptions {
   timeoutMs?: number
 }
 
-/** Like a user's: without what this test run itself has set, but for the places of compiled code and of a joined mesh. */
+/** Like a user's: without what this test run itself has set, but for the places of compiled code and of a joined mesh. No mDNS. */
 export function commandEnvironment(env: NodeJS.ProcessEnv = {}): NodeJS.ProcessEnv {
   const { PATH = '', HOME = '', NODE_COMPILE_CACHE = '', SHOAL_HOME = '' } = process.env
-  return { PATH, HOME, NODE_COMPILE_CACHE, SHOAL_HOME, ...env }
+  return { PATH, HOME, NODE_COMPILE_CACHE, SHOAL_HOME, SHOAL_NO_MDNS: '1', ...env }
 }
 
 /** `shoal …` as a process of its own, to its end. @throws when it does not end. */

@@ -114,6 +114,7 @@ const FLOORS: Record<string, Record<string, string>[]> = {
     { net: 'index client config invitations security/invitation security/identity security/secret-file' },
   ],
   'src/node/net': [
+    { lan: 'lan-discovery' },
     { client: 'client-transport client-dial invitation-dial', libp2p: 'peer-transport' },
     { circuit: 'circuits relay-finder' },
     { rpc: '*', security: '*' },

@@ -29,6 +29,7 @@ export function peerCommand(): CommandType {
       'address to advertise instead, behind NAT or in a container (repeatable)',
       several,
     )
+    .option('--no-mdns', 'do not look for members on the LAN by multicast DNS when addresses change')
     .option('--host <label>', 'failure domain: replicas are spread across hosts (default: the hostname)')
     .option('--zone <label>', 'wider failure domain, such as a rack: replicas are spread across zones first')
     .option(

@@ -32,6 +32,7 @@ export interface PeerProcessOptions extends HttpSettings {
   name?: string
   listen?: string[]
   announce?: string[]
+  mdns?: boolean
   host?: string
   zone?: string
   weight?: number
@@ -98,6 +99,7 @@ export async function runPeer(options: PeerProcessOptions, settings: Settings): 
     ...(allowChaos === undefined ? {} : { allowChaos }),
     ...(listen === undefined ? {} : { listen }),
     ...(announce === undefined ? {} : { announce }),
+    ...(options.mdns === undefined ? {} : { mdns: options.mdns }),
     ...(host === undefined ? {} : { host }),
     ...(zone === undefined ? {} : { zone }),
     ...(weight === undefined ? {} : { weight }),

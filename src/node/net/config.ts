@@ -158,3 +158,16 @@ export const TRANSPORT_LIMITS: TransportLimits = {
   addressesPerPeerMax: 16,
   gossipBytesMax: 64 * KIB,
 }
+
+export const MDNS = {
+  /** How often a peer looks whether it has moved or is out of touch with its mesh. */
+  checkMs: 1_000,
+  /** While it is out of touch, it asks again after this. The pause doubles… */
+  askAgainMs: 2_000,
+  /** …up to this. */
+  askAgainMaxMs: 30_000,
+  /** A peer that is in touch asks this rarely, as all members answer. */
+  askAlwaysMs: 3_600_000,
+  /** Interfaces on which a peer asks and answers, and addresses taken from one answer. */
+  addressesMax: 4,
+} as const

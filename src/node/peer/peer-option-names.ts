@@ -18,6 +18,7 @@ export const PEER_OPTIONS = {
   announce: true,
   dialFrom: true,
   relay: true,
+  mdns: true,
   host: true,
   zone: true,
   weight: true,

@@ -48,6 +48,7 @@ import { JobService } from '../jobs/leader/job-service.ts'
 import { KnownAddresses } from '../disk/known-addresses.ts'
 import { LeaderRole } from '../leader/leader-role.ts'
 import { leaderChanged } from '../messages/log-messages.ts'
+import { missesLeader } from '../messages/report-messages.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { MembersView } from '../status/members-view.ts'
 import { defaultTaskPlace, defaultWorkers, thisMachine } from '../machine.ts'
@@ -56,7 +57,7 @@ import { DirectoryGuard } from '../disk/directory-guard.ts'
 import { MeshLog } from '../log/mesh-log.ts'
 import { Mesh } from '../client/mesh.ts'
 import { advertisable } from '../net/client.ts'
-import type { PeerTransport } from '../net/index.ts'
+import { LanDiscovery, type PeerTransport } from '../net/index.ts'
 import { outputHandler } from '../log/output-commits.ts'
 import { storePart } from '../executor/results/part-files.ts'
 import { BundleSweeper } from '../packages/bundle-sweeper.ts'
@@ -64,7 +65,7 @@ import { SessionSweeper } from '../leader/session-sweeper.ts'
 import { METERS, PeerMeter } from './peer-meter.ts'
 import type { PeerOptions } from '../peer-options.ts'
 import { PeerReporter } from '../status/peer-reporter.ts'
-import { statusOf } from '../status/peer-status.ts'
+import { leaderSilence, statusOf } from '../status/peer-status.ts'
 import { Relay } from './relay.ts'
 import { giveUpFailedStore } from '../log/store-failure.ts'
 import { VERSION } from '../version.ts'
@@ -170,6 +171,7 @@ class RunningPeer implements Peer {
   readonly #sessions: SessionSweeper
   readonly #bundles: BundleSweeper
   #reporter: PeerReporter | undefined
+  #discovery: LanDiscovery | undefined
   readonly #leaderListeners = new Set<() => void>()
   readonly #startedMs = systemClock.nowMs()
   #admitted = false
@@ -426,6 +428,14 @@ class RunningPeer implements Peer {
       signal: this.#closing.signal,
       log: this.#log,
     })
+    if (this.#options.mdns ?? !/^(?:1|true|yes|on)$/i.test(process.env['SHOAL_NO_MDNS'] ?? '')) {
+      this.#discovery = new LanDiscovery({
+        transport: this.#transport,
+        meshId: this.#base.meshId,
+        isLost: () => log.leader() === undefined || missesLeader(leaderSilence(statusParts)),
+        log: this.#log,
+      })
+    }
     this.mesh.start()
     this.#addresses.start()
     this.#drainWatch.start()
@@ -511,6 +521,7 @@ class RunningPeer implements Peer {
     this.#reporter?.[Symbol.dispose]()
     this.#sessions.stop()
     this.#bundles.stop()
+    await this.#discovery?.[Symbol.asyncDispose]()
     await this.mesh.closeJobs()
     this.#role.resign()
     await this.#executor.close()

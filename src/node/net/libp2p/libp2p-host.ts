@@ -5,6 +5,7 @@ import { privateKeyFromRaw } from '@libp2p/crypto/keys'
 import { identify } from '@libp2p/identify'
 import type { Identify } from '@libp2p/identify'
 import type { Libp2p } from '@libp2p/interface'
+import type { MulticastDNSComponents } from '@libp2p/mdns'
 import { tcp } from '@libp2p/tcp'
 import type { TCPSocketOptions } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
@@ -41,6 +42,8 @@ export type HostServices = {
   identify: Identify
   pubsub: GossipSub
   listeners: Listeners
+  /** What mDNS needs of libp2p. It starts later, when the mesh is known. */
+  discovery: MulticastDNSComponents
   /** Parts of libp2p that its node does not show. A function, as libp2p would start and stop them as a service. */
   internals: () => CircuitComponents
 }
@@ -115,6 +118,7 @@ export async function createHost(options: HostOptions): Promise<Host> {
       services: {
         identify: identify(),
         pubsub: gossip(),
+        discovery: ({ addressManager, logger }) => ({ addressManager, logger }),
         listeners: ({ transportManager }) => ({ addresses: () => transportManager.getAddrs() }),
         internals: (components: CircuitComponents) => () => components,
       },
