@@ -234,6 +234,7 @@ export class PeerChannels {
           from: peer,
           fromClient: role !== 'peer',
           body: request.body,
+          onProgress: request.onProgress,
           get signal() {
             return request.signal
           },
