@@ -14,16 +14,23 @@ export const INVITATIONS_MAX = 1_024
 const REMEMBERED_MS = 24 * 3_600_000
 
 const hash = z.string().regex(/^[0-9a-f]{64}$/)
+/** The proposer's wall clock. Log time alone would not do: it stands still while the leader's machine sleeps. */
+const wallMs = z.number().exactOptional()
 
 export const invitationCommand = z.discriminatedUnion('type', [
-  z.object({ type: z.literal('invite'), hash, validMs: z.int().positive() }),
-  z.object({ type: z.literal('redeem'), hash, joiner: z.string().max(128) }),
+  z.object({ type: z.literal('invite'), hash, validMs: z.int().positive(), wallMs }),
+  z.object({ type: z.literal('redeem'), hash, joiner: z.string().max(128), wallMs }),
 ])
 export type InvitationCommand = z.infer<typeof invitationCommand>
 
 export type InvitationResult = { ok: true } | { ok: false; error: WireError }
 
-const record = z.object({ hash, expiresAtMs: z.number(), usedBy: z.string().exactOptional() })
+const record = z.object({
+  hash,
+  expiresAtMs: z.number(),
+  expiresAtWallMs: wallMs,
+  usedBy: z.string().exactOptional(),
+})
 type InvitationRecord = z.infer<typeof record>
 
 /**
@@ -35,11 +42,11 @@ export class Invitations implements SubMachine<InvitationCommand, InvitationResu
 
   apply(command: InvitationCommand, { timeMs }: ApplyContext): InvitationResult {
     const known = this.#records.get(command.hash)
-    if (command.type === 'invite')
-      return known === undefined ? this.#add(command.hash, command.validMs, timeMs) : { ok: true }
+    if (command.type === 'invite') return known === undefined ? this.#add(command, timeMs) : { ok: true }
     if (known === undefined) return refused('unknown')
     if ((known.usedBy ?? command.joiner) !== command.joiner) return refused('used')
-    if (timeMs >= known.expiresAtMs) return refused('expired')
+    if (timeMs >= known.expiresAtMs || (command.wallMs ?? 0) >= (known.expiresAtWallMs ?? Infinity))
+      return refused('expired')
     this.#records.set(known.hash, { ...known, usedBy: command.joiner })
     return { ok: true }
   }
@@ -63,7 +70,7 @@ export class Invitations implements SubMachine<InvitationCommand, InvitationResu
     for (const [key, each] of this.#records) invariant(key === each.hash, 'an invitation is under its hash')
   }
 
-  #add(hash: string, validMs: number, timeMs: number): InvitationResult {
+  #add({ hash, validMs, wallMs }: InvitationCommand & { type: 'invite' }, timeMs: number): InvitationResult {
     const forgetUntilMs = this.#records.size < INVITATIONS_MAX ? timeMs - REMEMBERED_MS : timeMs
     for (const each of this.#records.values())
       if (each.expiresAtMs <= forgetUntilMs) this.#records.delete(each.hash)
@@ -74,7 +81,8 @@ export class Invitations implements SubMachine<InvitationCommand, InvitationResu
         error: toWire(new ShoalError('BUSY', { what: 'invitations', limit: INVITATIONS_MAX }, text)),
       }
     }
-    this.#records.set(hash, { hash, expiresAtMs: timeMs + validMs })
+    const byWall = wallMs === undefined ? {} : { expiresAtWallMs: wallMs + validMs }
+    this.#records.set(hash, { hash, expiresAtMs: timeMs + validMs, ...byWall })
     return { ok: true }
   }
 }

@@ -33,7 +33,10 @@ export function serveInvitations(parts: InvitationParts): void {
     const secret = randomBytes(INVITATION_SECRET_BYTES)
     const { validMs } = INVITATIONS
     const hash = hashOf(secret, keys.current)
-    const result = await meshLog.proposeInvitation({ type: 'invite', hash, validMs }, { signal })
+    const result = await meshLog.proposeInvitation(
+      { type: 'invite', hash, validMs, wallMs: Date.now() },
+      { signal },
+    )
     if (!result.ok) throw fromWire(result.error)
     log.info({}, 'made an invitation')
     return { secret: secret.toString('hex'), validMs }
@@ -70,7 +73,10 @@ async function redeem(
   if (!meshLog.state.invitations.has(hash)) await meshLog.readBarrier({ signal })
   // Wrong secrets write nothing to the log.
   if (!meshLog.state.invitations.has(hash)) return { outcome: 'unknown' }
-  const result = await meshLog.proposeInvitation({ type: 'redeem', hash, joiner }, { signal })
+  const result = await meshLog.proposeInvitation(
+    { type: 'redeem', hash, joiner, wallMs: Date.now() },
+    { signal },
+  )
   if (result.ok) return { outcome: 'granted', meshKey }
   const refusal = fromWire(result.error)
   if (hasCode(refusal, 'INVITATION_REFUSED')) return { outcome: refusal.details.reason }
