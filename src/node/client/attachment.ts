@@ -2,6 +2,7 @@ import { hasCode, ShoalError, shuffled, systemRandom, withDeadline, type PeerId 
 import { peerStatus, type PeerStatus } from '../messages/log-messages.ts'
 import { missesLeader } from '../messages/report-messages.ts'
 import { dialFirst, type ClientTransport } from '../net/client.ts'
+import { CHANNEL_LIMITS } from '../net/config.ts'
 
 /** A program that has run for so long is likely to go on, and asks for other peers. */
 const LEARN_AFTER_MS = 1_000
@@ -56,6 +57,8 @@ export class Attachment implements Disposable {
   #timer: NodeJS.Timeout | undefined
   #epoch = 0
   #hasLearnt = false
+  /** By the wall clock, which goes on while the machine sleeps. */
+  #checked = { atMs: Date.now(), done: Promise.resolve() }
   #learnRetryMs = LEARN_RETRY_MS
   readonly #disposed = new AbortController()
   readonly #onMoved: (() => void)[] = []
@@ -95,6 +98,17 @@ export class Attachment implements Disposable {
       this.#moving = undefined
     })
     return await this.#moving
+  }
+
+  /**
+   * As `peer`, for calls that may not be repeated. A peer drops a client whose program has blocked or slept for minutes, and
+   * the client may not have noticed yet.
+   */
+  async checkedPeer(): Promise<PeerId> {
+    if (Date.now() - this.#checked.atMs >= CHANNEL_LIMITS.clientRestLimitMs / 2)
+      this.#checked = { atMs: Date.now(), done: this.probe(this.#peer).catch(() => {}) }
+    await this.#checked.done
+    return await this.peer()
   }
 
   /** A job begins. It must outlive the attached peer, so other peers are looked up now. */

@@ -158,7 +158,7 @@ function attachedAccess(transport: ClientTransport, attachment: Attachment): Mes
       return { head: type.reply.parse(reply.head.head), body: reply.body }
     },
     async callAttached(type, head, options) {
-      const waiting = attachment.peer()
+      const waiting = attachment.checkedPeer()
       const asked = await (options?.signal === undefined ? waiting : raceAbort(waiting, options.signal))
       try {
         return await transport.call(asked, type, head, options)
