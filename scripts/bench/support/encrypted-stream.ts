@@ -41,7 +41,7 @@ async function receive(bytes: number): Promise<number> {
         port.send(new Uint8Array(1))
       })
     })
-    const address = receiver.getMultiaddrs()[0]!.toString()
+    const address = receiver.services.listeners.addresses()[0]!.toString()
     const sender = run([SCRIPT, 'send', address, String(bytes)])
     const [tookMs] = await Promise.all([received.promise, sender])
     return tookMs
