@@ -150,8 +150,9 @@ export class JobLeader {
       this.#record({ type: 'job-start', jobId, name, requester: client, relay, planHash, agoMs: 0 })
     }
     this.#schedule({ ...job.spec, requester: job.requester, accepted }, isResumed)
-    // The requester sends broadcasts only after this reply, so it cannot be deferred for a job that needs some.
-    if (!this.#scheduler.isNear(jobId) || job.plan.broadcasts !== undefined) return []
+    // A requester of 0.2.0 sends broadcasts only after this reply, so it cannot be deferred for a job that needs some.
+    const sendsLater = job.plan.broadcasts?.some(({ pieceBytes }) => pieceBytes === undefined) === true
+    if (!this.#scheduler.isNear(jobId) || sendsLater) return []
     const received = new Set(accepted)
     const wanted = job.spec.stages.at(-1)!.partitions.filter(partition => !received.has(partition))
     return await this.#ports.answers.hold(jobId, wanted)
