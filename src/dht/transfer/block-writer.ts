@@ -72,7 +72,7 @@ export class BlockWriter {
   #enough: number
   readonly #failures: ReplicaFailure[] = []
   /** Absent when this peer's own store computes the hash of the very same bytes. */
-  readonly #hash: Hash | undefined
+  #hash: Hash | undefined
   #isStarted = false
   #pipeline: PeerId[] = []
 
@@ -164,6 +164,7 @@ export class BlockWriter {
   #onFailed(failure: ReplicaFailure, isReported: boolean): void {
     const { peer, code } = failure
     this.#note(failure)
+    if (peer === this.#ports.transport.self) this.#hashHere()
     // An owner that only its neighbour in the pipeline cannot reach gets the block another way.
     const isReachable = isReported && code === 'UNREACHABLE' && this.#ports.transport.linkTo(peer)
     if (isReachable) this.#spares.unshift(peer)
@@ -171,6 +172,13 @@ export class BlockWriter {
     if (isReachable || code === 'DISK_FULL' || code === 'DISK_FAILED')
       this.#enough = Math.max(this.#wanted, this.#required)
     this.#replayToSpares()
+  }
+
+  /** This peer's store gives no hash. That the peers of a pipeline agree proves little: all have the bytes of the first. */
+  #hashHere(): void {
+    if (this.#hash !== undefined || !this.#replicator.isReplayable) return
+    this.#hash = createHash('sha256')
+    for (const chunk of this.#replicator.chunks) this.#hash.update(chunk)
   }
 
   #note(failure: ReplicaFailure): void {

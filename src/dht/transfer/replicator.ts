@@ -113,6 +113,11 @@ export class Replicator {
     return this.#tee.start === 0 && !this.#isOver
   }
 
+  /** The bytes that are still here: all so far while `isReplayable`. */
+  get chunks(): readonly Uint8Array[] {
+    return this.#tee.whole().chunks
+  }
+
   /** Begins replicas on these peers. Several of them must be a pipeline. */
   add(peers: PeerId[], isPipeline = false): void {
     const { block, send, needed, options } = this.#parts
