@@ -171,7 +171,8 @@ export class JobClient implements JobRunner {
 
   async *run(plan: Plan, options: RunOptions): AsyncGenerator<PartialResult> {
     const runtimeEnv = this.#environment && (await this.#environment.of(plan, this.session, options))
-    const isOneMachine = oversizedNodes(plan).length > 0 && (await this.#isOneMachine?.())
+    const asked = oversizedNodes(plan).length > 0 ? this.#isOneMachine?.() : undefined
+    const isOneMachine = asked && (await (options.signal ? raceAbort(asked, options.signal) : asked))
     using offered = this.#shared.rows.offer(plan, isOneMachine)
     const bytes = encodePlan({ ...offered.plan, ...(runtimeEnv && { runtimeEnv }) })
     const last = plan.nodes.at(-1)!
