@@ -62,13 +62,10 @@ export class Lab implements Disposable {
     const host = this.peers + 1
     this.#addHost(host)
     const name = `p${host}`
-    const peer = this.start(host, [
-      SHOAL,
-      'peer',
-      ...['--data', join(this.directory, name), '--log', join(this.directory, `${name}.log`)],
-      ...['--name', name, '--host', name, '--workers', '1', '--listen', `0.0.0.0:${PORT}`],
-      ...(host === 1 ? [] : ['--join', `${addressOf(1)}:${PORT}`, '--mesh-key', this.#keyFile]),
-    ])
+    const files = ['--data', join(this.directory, name), '--log', join(this.directory, `${name}.log`)]
+    const options = ['--name', name, '--host', name, '--workers', '1', '--listen', `0.0.0.0:${PORT}`]
+    const joining = host === 1 ? [] : ['--join', `${addressOf(1)}:${PORT}`, '--mesh-key', this.#keyFile]
+    const peer = this.start(host, [SHOAL, 'peer', ...files, ...options, ...joining])
     await Promise.race([
       once(peer.stdout, 'data'),
       once(peer, 'exit').then(([code]) => Promise.reject(new Error(`${name} ended with ${code}`))),

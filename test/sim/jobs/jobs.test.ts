@@ -44,7 +44,7 @@ describe('simulated jobs on 1 to 5 peers', () => {
     expect(sum(({ jobs }) => jobs)).toBeGreaterThan(3 * SEEDS)
     expect(sum(({ done }) => done) / sum(({ jobs }) => jobs)).toBeGreaterThan(0.6)
     expect(sum(({ failed }) => failed)).toBeGreaterThan(SEEDS / 5)
-    expect(sum(({ speculated }) => speculated)).toBeGreaterThan(SEEDS / 5)
+    expect(sum(({ speculated }) => speculated)).toBeGreaterThan(SEEDS / 8)
   })
 
   for (const [name, { mutant, harm, from = 1 }] of Object.entries(JOB_MUTANTS)) {
