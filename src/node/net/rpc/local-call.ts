@@ -62,10 +62,11 @@ export async function localCall(call: LocalCall): Promise<ChannelReply> {
   }
   const stop = (callers: ShoalError, handlers: ShoalError): void => {
     if (settled) return
+    // Before `settle` cancels it, which would look to the handler like the end of the body.
+    request?.fail(handlers)
     settle()
     answer.reject(callers)
     replyBody?.fail(callers)
-    request?.fail(handlers)
     handler.abort(handlers)
   }
   const onCancel = (): void => stop(abortReason(options.signal, what)!, cancelled())
