@@ -9,7 +9,7 @@ import type { PeerId } from './ids.ts'
  */
 
 /** Bodies are budgeted by class, so that one kind can never starve another into a deadlock. */
-export type BodyClass = 'ingress' | 'replica' | 'fetch' | 'result'
+export type BodyClass = 'ingress' | 'pipeline-head' | 'pipeline-middle' | 'replica' | 'fetch' | 'result'
 
 export interface MessageType<Request, Reply> {
   /** `folder.noun.verb`, unique. */
@@ -20,6 +20,8 @@ export interface MessageType<Request, Reply> {
   readonly from: 'peers' | 'everyone'
   /** Class of the bodies that travel with it, in either direction. @default 'fetch' */
   readonly bodyClass?: BodyClass
+  /** In place of that, for a request whose handler may wait for another one of this type: the two need different classes. */
+  requestClass?(head: Request): BodyClass
 }
 
 export function message<Request, Reply>(

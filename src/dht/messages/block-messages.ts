@@ -55,6 +55,9 @@ export const blockPipe = message({
   name: 'dht.block.pipe',
   from: 'peers',
   bodyClass: 'replica',
+  // In one class, pipelines that run in opposite directions could take all places at both peers, and wait for each other.
+  requestClass: ({ next }) =>
+    next.length > 1 ? 'pipeline-head' : next.length > 0 ? 'pipeline-middle' : 'replica',
   request: pipeRequest,
   reply: z.object({ replicas: z.array(replicaOutcome).max(PIPELINE_MAX + 1) }),
 })

@@ -83,9 +83,12 @@ export const BODY_WINDOW_BYTES = 2 * MIB
 /** Least credit of an admitted body, whatever the others hold. */
 export const BODY_WINDOW_BYTES_MIN = 64 * KIB
 
-/** Together they bound what remotes can make this process hold: 80 MiB. */
+/** Together they bound what remotes can make this process hold: 100 MiB. */
 export const BODY_BUDGETS: Record<BodyClass, BodyBudgetLimits> = {
   ingress: { bodiesMax: 64, bytesMax: 16 * MIB },
+  // Each of these also holds bytes until its successor acknowledges them.
+  'pipeline-head': { bodiesMax: 32, bytesMax: 10 * MIB },
+  'pipeline-middle': { bodiesMax: 32, bytesMax: 10 * MIB },
   replica: { bodiesMax: 64, bytesMax: 16 * MIB },
   // A shuffle merge reads many buckets at once, and stalls when one of them is kept waiting.
   fetch: { bodiesMax: 256, bytesMax: 32 * MIB },

@@ -171,7 +171,7 @@ export class ClientTransport implements AsyncDisposable {
         if (this.#dispatcher.typeOf(type) === undefined) return
         await this.#dispatcher.dispatch({ type, head, ...from, body: bodyOf(), signal: this.#closing.signal })
       },
-      classOf: type => this.#dispatcher.typeOf(type)?.bodyClass ?? 'fetch',
+      classOf: (type, head) => this.#dispatcher.classOf(type, head),
       budgets: this.#budgets,
       limits: CHANNEL_LIMITS,
       onClose: (reason, closed) => {

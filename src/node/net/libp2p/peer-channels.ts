@@ -244,7 +244,7 @@ export class PeerChannels {
         if (judged !== undefined) await judged
         await onNote(peer, role, type, head)
       },
-      classOf: type => dispatcher.typeOf(type)?.bodyClass ?? 'fetch',
+      classOf: (type, head) => dispatcher.classOf(type, head),
       budgets: this.#budgets,
       limits: this.#init.channelLimits,
       toClient,

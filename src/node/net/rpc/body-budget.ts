@@ -89,6 +89,8 @@ export class BodyBudget {
 export function newBudgets(): Record<BodyClass, BodyBudget> {
   return {
     ingress: new BodyBudget(BODY_BUDGETS.ingress),
+    'pipeline-head': new BodyBudget(BODY_BUDGETS['pipeline-head']),
+    'pipeline-middle': new BodyBudget(BODY_BUDGETS['pipeline-middle']),
     replica: new BodyBudget(BODY_BUDGETS.replica),
     fetch: new BodyBudget(BODY_BUDGETS.fetch),
     result: new BodyBudget(BODY_BUDGETS.result),

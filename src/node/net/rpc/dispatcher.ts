@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { pack, raceAbort, ShoalError, unpack } from '../../../base/index.ts'
-import type { Handler, MessageType, PeerId, Reply } from '../../../base/index.ts'
+import type { BodyClass, Handler, MessageType, PeerId, Reply } from '../../../base/index.ts'
 import { discard } from './body-streams.ts'
 import type { ChannelReply } from './outbound-requests.ts'
 import { watchedBody, type RequestWatch, type RequestWatcher } from './request-watch.ts'
@@ -94,6 +94,17 @@ export class Dispatcher {
   /** The message type of that name; undefined without a handler for it. */
   typeOf(name: string): MessageType<unknown, unknown> | undefined {
     return this.#entries.get(name)?.type
+  }
+
+  /** The class of a request's body. */
+  classOf(name: string, head: Uint8Array): BodyClass {
+    const type = this.typeOf(name)
+    try {
+      return type?.requestClass?.(parseHead(name, type.request, head)) ?? type?.bodyClass ?? 'fetch'
+    } catch {
+      // `dispatch` refuses it.
+      return 'fetch'
+    }
   }
 
   /**

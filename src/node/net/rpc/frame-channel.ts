@@ -38,8 +38,8 @@ export interface ChannelOptions {
   onHello(payload: Uint8Array, channel: FrameChannel): void
   onRequest(request: ChannelRequest): Promise<RawAnswer>
   onNote(type: string, head: Uint8Array): Promise<void>
-  /** The class of bodies in requests of a type, and in their replies. */
-  classOf(type: string): BodyClass
+  /** The class of a request's body. */
+  classOf(type: string, head: Uint8Array): BodyClass
   budgets: BodyBudgets
   limits: ChannelLimits
   /** True between peers, whose votes and probes must not queue behind data. @default false */
@@ -153,7 +153,7 @@ export class FrameChannel {
       requestsMax,
       headBytesMax,
       progressIntervalMs: limits.progressIntervalMs,
-      classOf: type => options.classOf(type),
+      classOf: (type, head) => options.classOf(type, head),
       onRequest: request => options.onRequest(request),
       onBegin,
     })

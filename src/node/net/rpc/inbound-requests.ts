@@ -31,8 +31,8 @@ export interface InboundRequestsOptions {
   headBytesMax: number
   /** The caller hears of a handler's progress at most this often. */
   progressIntervalMs: number
-  /** The class of bodies in requests of a type, and in their replies. */
-  classOf(type: string): BodyClass
+  /** The class of a request's body. */
+  classOf(type: string, head: Uint8Array): BodyClass
   onRequest(request: ChannelRequest): Promise<RawAnswer>
   /** Called when a request arrives. */
   onBegin: () => void
@@ -91,7 +91,7 @@ export class InboundRequests {
     if (message.bodyFollows) {
       served.requestBody = bodies.receive(id, {
         what: `the body of ${served.what}`,
-        bodyClass: this.#options.classOf(message.type),
+        bodyClass: this.#options.classOf(message.type, message.head),
         isReadInTurn: false,
         onCancel: () => writer.control(encodeFrame(FRAME.cancel, id)),
       })
