@@ -47,9 +47,8 @@ export class ProcessorTime {
 
   #seconds(name: string): number {
     const peers = this.#ours.includes(name) ? this.#bench.peers : []
-    return peers.reduce(
-      (sum, { pid }) => sum + withWorkers(pid, cpuSeconds),
-      cpuSeconds(process.pid, { withChildren: true }),
-    )
+    // Workers that ran a program's own modules end with that program.
+    const withEnded = (pid: number): number => cpuSeconds(pid, { withChildren: true })
+    return peers.reduce((sum, { pid }) => sum + withWorkers(pid, withEnded), withEnded(process.pid))
   }
 }
