@@ -207,12 +207,12 @@ export class MemoryTransport implements Transport {
     this.#watchers.push(listener)
   }
 
-  /** Names are addresses here. */
   /** Nothing is measured in memory. */
   linkTo(_peer: PeerId): Link | undefined {
     return {}
   }
 
+  /** Names are addresses here. */
   addAddresses(): void {}
 
   /** @internal */

@@ -8,6 +8,7 @@ import {
   type WireError,
 } from '../../../base/index.ts'
 import {
+  SCHEDULER,
   tasksEnded,
   type EndedOutcome,
   type KeptChange,
@@ -83,7 +84,7 @@ export class TaskReports {
     while (this.#waiting.length > 0 && !this.#parts.signal.aborted) {
       const answered = this.#report(this.#take())
       const { promise, resolve } = Promise.withResolvers<void>()
-      const mayOverlap = this.#unanswered < EXECUTOR.reportsUnansweredMax
+      const mayOverlap = this.#isLeaderFar() && this.#unanswered < EXECUTOR.reportsUnansweredMax
       const timer = mayOverlap ? setTimeout(resolve, EXECUTOR.reportGatherMs) : undefined
       await Promise.race([answered, promise])
       clearTimeout(timer)
@@ -91,6 +92,13 @@ export class TaskReports {
     }
     // In the same step as the last look at what waits: whoever adds after it begins anew.
     this.#isSending = false
+  }
+
+  /** A near leader that answers late is busy, and more messages would make that worse. */
+  #isLeaderFar(): boolean {
+    const leader = this.#parts.leader()
+    const rttMs = leader === undefined ? undefined : this.#parts.transport.linkTo(leader)?.rttMs
+    return rttMs !== undefined && rttMs >= SCHEDULER.roundTripMinMs
   }
 
   /** Never rejects: what does not reach a leader waits again. */

@@ -16,7 +16,10 @@ let known: PeerId | undefined
 let messages: number[][]
 let answer: () => Promise<void>
 
+let rttMs: number
+
 beforeEach(() => {
+  rttMs = 0.2
   const network = new MemoryNetwork()
   leader = network.join('leader')
   known = leader.self
@@ -29,7 +32,7 @@ beforeEach(() => {
   })
   closing = new AbortController()
   reports = new TaskReports({
-    transport: network.join('executor'),
+    transport: Object.assign(network.join('executor'), { linkTo: () => ({ rttMs }) }),
     leader: () => known,
     term: () => 1,
     takeRates: () => [],
@@ -66,7 +69,8 @@ test('what ends while a report is on its way goes together with the next, in ord
   await waitFor('the last', () => messages.flat().includes(100))
 })
 
-test('a report does not wait for the answer to the one before, and those that fail are repeated in order', async () => {
+test('a report to a far leader does not wait for the answer to the one before, and those that fail are repeated in order', async () => {
+  rttMs = 150
   const late = Promise.withResolvers<void>()
   answer = () => late.promise
   for (let partition = 0; partition < 3; partition++) {
