@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { viewJob, type JobEvent, type JobView, type Mesh } from '../../src/node/index.ts'
 import { shoal } from '../support/cli-process.ts'
+import { gatedJob } from '../support/gated-job.ts'
 import { useCluster } from '../support/use-cluster.ts'
 import { ownPath } from '../support/own-path.ts'
 import { waitFor } from '../support/wait-for.ts'
@@ -150,36 +151,27 @@ test.runIf(isFull)(
         .running()
         .find(({ id }) => isVoter(id)),
     )
-    const busy = mesh
-      .range(0, 48, 1, 48)
-      .map(n => {
-        const untilMs = Date.now() + 150
-        while (Date.now() < untilMs);
-        return n
-      })
-      .map(n => [n % 4, n] as const)
-      .reduceByKey((a, b) => a + b, 4)
-      .values()
-      .sum({ name: 'hurt' })
-    const jobId = await idOf(mesh, 'hurt')
+    await using job = await gatedJob(mesh, 48)
+    const jobId = await idOf(mesh, job.name)
+    await job.letThrough(6)
     const followed: JobEvent[] = []
     let done = 0
     let isVictimKilled = false
-    let isLeaderKilled = false
+    let finished: Promise<void> | undefined
     for await (const event of mesh.jobEvents(jobId, { follow: true })) {
       followed.push(event)
       if (event.type === 'task-ended' && event.outcome === 'done') done += 1
       if (done >= 6 && !isVictimKilled) {
         isVictimKilled = true
         await victim.kill()
+        await job.letThrough(12)
       }
-      if (done >= 12 && !isLeaderKilled && followed.some(({ type }) => type === 'executor-lost')) {
-        isLeaderKilled = true
+      if (done >= 12 && finished === undefined && followed.some(({ type }) => type === 'executor-lost')) {
         await leader.kill()
+        finished = job.finish()
       }
     }
-    expect(await busy).toBe((48 * 47) / 2)
-    expect(isLeaderKilled).toBe(true)
+    await expect(finished).resolves.toBeUndefined()
     expect(followed.at(-1)).toMatchObject({ type: 'job-ended', status: 'done' })
     const terms = [...new Set(followed.map(({ term }) => term))]
     expect(terms.length).toBeGreaterThanOrEqual(2)
@@ -196,11 +188,11 @@ test.runIf(isFull)(
       running: [],
       stages: [
         { done: 48, running: 0 },
-        { done: 4, running: 0 },
+        { done: 2, running: 0 },
       ],
     })
     const listed = await waitFor('the end to be listed', async () =>
-      (await mesh.jobs()).find(job => job.jobId === jobId && job.status === 'done'),
+      (await mesh.jobs()).find(each => each.jobId === jobId && each.status === 'done'),
     )
     expect(listed.retried).toBeGreaterThan(0)
 
