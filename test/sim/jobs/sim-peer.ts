@@ -41,6 +41,8 @@ export interface Place {
 interface Sealed extends SealedOutput {
   session: string
   value: number
+  /** Of a map output: the versions of the shuffles that its task read. */
+  inputs?: string
 }
 
 export interface Inventory {
@@ -350,12 +352,18 @@ export class SimPeer implements End {
     if (task.kept.length > 0) this.#tellKept(task.kept)
     if (sink.kind === 'shuffle') {
       const shuffle = `${session}/${task.plan.nodes[sink.node]!.fingerprint}`
+      const inputs = task.run.shuffles.map(({ version }) => version).join()
+      const earlier = this.#store.get(`m ${shuffle} ${id.partition}`)
+      const checksum = earlier?.inputs === inputs ? earlier.checksum : made
       this.#store.set(`m ${shuffle} ${id.partition}`, {
         ...common,
+        checksum,
+        value: checksum,
+        inputs,
         shuffle: { key: shuffle, map: id.partition },
       })
       this.#running.delete(`${jobId} ${attemptKey(id)}`)
-      this.#report(jobId, id, { type: 'map-output', shuffle, checksum: made, sizeBytes, metrics })
+      this.#report(jobId, id, { type: 'map-output', shuffle, checksum, sizeBytes, metrics })
       return
     }
     if (detached.has(jobId)) {

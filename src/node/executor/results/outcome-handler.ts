@@ -60,13 +60,18 @@ export class OutcomeHandler {
           if (outcome.type === 'map-file') await this.#ports.store.discard(keptFileOf(task))
           throw error
         }
-        const sealed = { jobId, session: job.session, id, shuffle: output, offsets, checksum }
-        // Before sealing, which may free the bytes.
-        const sizeBytes = outcome.type === 'map-file' ? outcome.sizeBytes : outcome.bytes.byteLength
-        if (outcome.type === 'map-file')
-          await this.#ports.store.sealMapFile(sealed, { file: outcome.file, sizeBytes })
-        else await this.#ports.store.sealMapOutput(sealed, outcome.bytes)
-        return { type: 'map-output', shuffle: output, checksum, sizeBytes, metrics }
+        const inputs = task.input.shuffles.map(({ version }) => version).join()
+        const seal = { jobId, session: job.session, id, shuffle: output, inputs, offsets, checksum }
+        const stored = await (outcome.type === 'map-file'
+          ? this.#ports.store.sealMapFile(seal, outcome)
+          : this.#ports.store.sealMapOutput(seal, outcome.bytes))
+        return {
+          type: 'map-output',
+          shuffle: output,
+          checksum: stored.checksum,
+          sizeBytes: stored.sizeBytes,
+          metrics,
+        }
       }
       case 'result': {
         const made = job.save === undefined ? outcome : await this.#closePart(task, outcome)

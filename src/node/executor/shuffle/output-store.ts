@@ -11,6 +11,7 @@ interface Sealed {
   session: string
   id: TaskId
   shuffle?: { key: string; map: number }
+  inputs?: string
   /** Bucket r is bytes [offsets[r], offsets[r + 1]); a result is one bucket. */
   offsets: number[]
   checksum: number
@@ -53,9 +54,14 @@ interface MapOutputSeal {
   id: TaskId
   /** `<session>/<fingerprint of the shuffle node>`. */
   shuffle: string
+  /** Names the versions of the shuffles that its task read. */
+  inputs: string
   offsets: number[]
   checksum: number
 }
+
+/** The map output that the store has after a seal. */
+type StoredMapOutput = Pick<Sealed, 'checksum' | 'sizeBytes'>
 
 /**
  * Outputs of this executor's tasks, kept until their job (results) or session (map outputs) ends. The newest stay in
@@ -107,23 +113,48 @@ export class OutputStore {
   }
 
   /** @param bytes The store's from now on. */
-  async sealMapOutput(output: MapOutputSeal, bytes: Uint8Array): Promise<void> {
+  async sealMapOutput(output: MapOutputSeal, bytes: Uint8Array): Promise<StoredMapOutput> {
     const { shuffle, ...rest } = output
     const key = mapKey(shuffle, output.id.partition)
+    const earlier = this.#sealed.has(key) ? await this.#preferEarlier(key, output) : undefined
+    if (earlier !== undefined) return earlier
+    // Before sealing, which may free the bytes.
+    const sizeBytes = bytes.byteLength
     await this.#seal(key, { ...rest, shuffle: { key: shuffle, map: output.id.partition } }, bytes)
+    return { checksum: output.checksum, sizeBytes }
   }
 
   /** The same for one that its task wrote to a file of this store's directory; the file is the store's from now on. */
   async sealMapFile(
     output: MapOutputSeal,
     { file, sizeBytes }: { file: string; sizeBytes: number },
-  ): Promise<void> {
+  ): Promise<StoredMapOutput> {
     const { shuffle, ...rest } = output
     const map = output.id.partition
     const key = mapKey(shuffle, map)
+    const earlier = this.#sealed.has(key) ? await this.#preferEarlier(key, output) : undefined
+    if (earlier !== undefined) {
+      await rm(file, { force: true })
+      return earlier
+    }
     const replaced = this.#drop(key)
     this.#sealed.set(key, { ...rest, shuffle: { key: shuffle, map }, sizeBytes, bytes: undefined, file })
     await replaced
+    return { checksum: output.checksum, sizeBytes }
+  }
+
+  /**
+   * A second attempt with the same inputs may write other bytes. Tasks that are reading the first output would get them before any
+   * leader has heard of it, so the first one stays, unless it is damaged.
+   */
+  async #preferEarlier(
+    key: string,
+    { jobId, id, inputs, checksum }: MapOutputSeal,
+  ): Promise<Sealed | undefined> {
+    const earlier = this.#sealed.get(key)
+    if (earlier?.inputs !== inputs || earlier.checksum === checksum) return undefined
+    if (!(await isIntact(earlier)) || this.#sealed.get(key) !== earlier) return undefined
+    return Object.assign(earlier, { jobId, id })
   }
 
   /** Removes what an attempt that came to nothing may have left under this name. */
@@ -258,9 +289,9 @@ export class OutputStore {
     const sealed = this.#sealed.get(resultKey(jobId, partition))
     if (sealed === undefined) return undefined
     const { sizeBytes, checksum } = sealed
-    let found = 0
-    for await (const piece of piecesOf(sealed, 0, sizeBytes)) found = crc32(piece, found)
-    return found === checksum ? { sizeBytes, checksum, pieces: piecesOf(sealed, 0, sizeBytes) } : undefined
+    return (await isIntact(sealed))
+      ? { sizeBytes, checksum, pieces: piecesOf(sealed, 0, sizeBytes) }
+      : undefined
   }
 
   hasResult(jobId: string, partition: number): boolean {
@@ -325,6 +356,12 @@ function mapKey(shuffle: string, map: number): string {
 
 function resultKey(jobId: string, partition: number): string {
   return `r ${jobId} ${partition}`
+}
+
+async function isIntact(sealed: Sealed): Promise<boolean> {
+  let found = 0
+  for await (const piece of piecesOf(sealed, 0, sealed.sizeBytes)) found = crc32(piece, found)
+  return found === sealed.checksum
 }
 
 /** Read from disk at once. */

@@ -49,6 +49,7 @@ async function exchange(transport: MemoryTransport, bucket?: Uint8Array): Promis
       session: 's',
       id,
       shuffle: SHUFFLE,
+      inputs: '',
       offsets: [0, bucket.length],
       checksum: crc32(bucket),
     }
@@ -124,6 +125,7 @@ test('of many empty buckets only the last is sent', async () => {
       session: 's',
       id,
       shuffle: SHUFFLE,
+      inputs: '',
       offsets: [0, bytes.length],
       checksum: crc32(bytes),
     }
