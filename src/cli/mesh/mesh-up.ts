@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { sleep } from '../../base/deadline.ts'
-import { ShoalError, toWire } from '../../base/errors.ts'
+import { ShoalError } from '../../base/errors.ts'
 import {
   attachControl,
   defaultWorkers,
@@ -16,15 +16,14 @@ import {
   type PeerStatus,
 } from '../../node/control.ts'
 import { hostAndPort, parseHttpAddress } from '../../web/http-address.ts'
-import { EXIT_FAILED } from '../terminal/error-report.ts'
 import { interruptible } from '../terminal/interrupt.ts'
 import { crowding, runningPeers, startPeer, stopPeers, type StartOptions } from '../peer/local-peers.ts'
 import { listenAddress } from '../peer/listen-address.ts'
-import { memberTable } from './mesh-status.ts'
+import { report, type FailedPeer } from './up-report.ts'
 import type { Settings } from '../settings.ts'
 import { StatusLine } from '../terminal/status-line.ts'
-import { colors, note, print, printJson } from '../terminal/terminal.ts'
-import { counted, humanMs } from '../terminal/units.ts'
+import { note } from '../terminal/terminal.ts'
+import { counted } from '../terminal/units.ts'
 
 /** What `up` passes on to each peer that it starts. */
 type PeerFlags = Pick<
@@ -59,12 +58,6 @@ const PAGE_WAIT_MS = 1_000
 const POLL_MS = 50
 /** Pause between two looks at whether all peers still run. */
 const WATCH_MS = 300
-
-/** A peer that could not be started, and why. */
-interface Sick {
-  name: string
-  error: ShoalError
-}
 
 /**
  * Starts the missing peers of the local mesh, and waits until all agree. Those that cannot start are named, and the others
@@ -198,12 +191,12 @@ interface StartParts extends PeerFlags {
  * Starts peers one after the other until one serves, as it may have to found the mesh, and then all others at once.
  * @returns those that could not be started. @throws the first one's error when no peer serves
  */
-async function start(directory: MeshDirectory, parts: StartParts): Promise<Sick[]> {
+async function start(directory: MeshDirectory, parts: StartParts): Promise<FailedPeer[]> {
   const { names, missing, isMember, workersOf, http, listen, line, signal, ...how } = parts
   let serving = names.length - missing.length
   const show = (): void => line.show(`starting peers: ${serving} of ${names.length} …`)
   show()
-  const sick: Sick[] = []
+  const sick: FailedPeer[] = []
   const one = async (name: string): Promise<void> => {
     const join = (await directory.peers()).flatMap(({ addresses }) => addresses)
     try {
@@ -324,69 +317,6 @@ async function ended(directory: MeshDirectory, names: readonly string[]): Promis
     { peer: gone },
     `peer ${gone} has exited; see its log, ${directory.logFile(gone)}`,
   )
-}
-
-interface Report {
-  directory: MeshDirectory
-  names: readonly string[]
-  missing: readonly string[]
-  sick: readonly Sick[]
-  mayInvite: boolean
-  status: PeerStatus | undefined
-  tookMs: number
-  page: string | undefined
-  settings: Settings
-}
-
-function report({
-  directory,
-  page,
-  names,
-  missing,
-  sick,
-  mayInvite,
-  status,
-  tookMs,
-  settings,
-}: Report): void {
-  for (const { name, error } of sick) {
-    process.exitCode = EXIT_FAILED
-    note(`error ${error.code}: ${error.message}`)
-    note(
-      `The others go on without ${name}. \`shoal start ${name}\` tries again. To have a new peer in its place: ` +
-        `\`shoal forget ${name}\`, remove ${directory.dataDirectory(name)}, \`shoal up --peers ${names.length + sick.length}\`.\n`,
-    )
-  }
-  if (settings.json) {
-    const failed = sick.map(({ name, error }) => ({ name, error: toWire(error) }))
-    printJson({
-      directory: directory.path,
-      started: missing,
-      ...(failed.length > 0 && { failed }),
-      ...status,
-    })
-    return
-  }
-  if (status === undefined) {
-    print(
-      `${counted(names.length, 'peer')} started: ${names.join(', ')}. \`shoal status\` shows when they agree.`,
-    )
-    return
-  }
-  const leader = status.members.find(({ role }) => role === 'leader')?.name ?? '?'
-  const done = missing.length === 0 ? 'ran already' : `in ${humanMs(tookMs)}`
-  const agreeing = names.length === 1 ? '1 peer is ready' : `${names.length} peers agree`
-  print(`${agreeing} (${done}); ${leader} leads, term ${status.term}.\n`)
-  print(memberTable(status))
-  const { cyan } = colors
-  const browse =
-    page === undefined ? '' : `\n${cyan('shoal open')}                    open the web UI, at ${page}`
-  const invite = mayInvite ? `\n${cyan('shoal invite')}                  add another machine` : ''
-  print(`${invite}
-${cyan('shoal fs put FILE /file.txt')}   store a file, with ${counted(Math.min(3, names.length), 'replica')}
-${cyan('shoal repl')}                    compute on it
-${cyan('shoal status')}                  see the mesh${browse}
-${cyan('shoal down')}                    stop it; the data stays in ${directory.path}`)
 }
 
 /**

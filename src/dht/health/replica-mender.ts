@@ -132,7 +132,7 @@ export class ReplicaMender {
       return { found, now: 'good' }
     }
     this.#note(blockId, found)
-    return { found, now: await this.#mend(block, found, options) }
+    return { found, now: await this.#repair(block, found, options) }
   }
 
   async #look(blockId: BlockId, options: BlockVerifyOptions): Promise<ReplicaVerdict['found']> {
@@ -154,7 +154,7 @@ export class ReplicaMender {
     }
   }
 
-  async #mend(
+  async #repair(
     block: SlotBlock,
     found: DamagedReplica['state'],
     options: CopyOptions,

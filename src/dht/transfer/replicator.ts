@@ -226,9 +226,9 @@ export class Replicator {
       const dueBytes = route.isPipeline ? this.bytes - (this.bytes % ACK_BYTES) : this.bytes
       route.stalledMs = this.#tee.isEnded || route.ackedBytes < dueBytes ? route.stalledMs + elapsedMs : 0
     }
-    const route = this.#routes.values().find(each => each.stalledMs > this.#patienceMs(each))
+    const route = this.#routes.values().find(each => each.stalledMs > this.#stallTimeoutMs(each))
     if (route === undefined) return
-    const timeoutMs = this.#patienceMs(route)
+    const timeoutMs = this.#stallTimeoutMs(route)
     const what = `a replica of ${this.#parts.block.blockId}`
     const error = new ShoalError('TIMEOUT', { what, timeoutMs }, `it made no progress for ${timeoutMs} ms`)
     route.controller.abort(error)
@@ -239,7 +239,7 @@ export class Replicator {
   }
 
   /** A pipeline gets the time once for each of its peers, so that the one next to a stalled peer acts first. */
-  #patienceMs(route: Route): number {
+  #stallTimeoutMs(route: Route): number {
     const { needed, options } = this.#parts
     const { length } = route.peers
     if (this.#stored >= needed) return options.lateReplicaMs * length

@@ -10,7 +10,7 @@ import {
   type PeerId,
 } from '../../base/index.ts'
 import { Attachment, NEXT_PEER_MS } from './attachment.ts'
-import type { Patience } from './patient-access.ts'
+import type { LeaderWaitOptions } from './patient-access.ts'
 import { leaderChanged } from '../messages/log-messages.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { ClientTransport, dialFirst } from '../net/client.ts'
@@ -37,7 +37,7 @@ export interface ClientOptions {
  * @throws UNREACHABLE when none of the peers answers, NOT_ADMITTED when the secret is wrong
  */
 export async function openAccess(
-  options: ClientOptions & Pick<Patience, 'waitMs'>,
+  options: ClientOptions & Pick<LeaderWaitOptions, 'waitMs'>,
 ): Promise<{ access: MeshAccess; close: () => Promise<void> }> {
   const { meshKey: secret, keyFile, name = 'client', log: logger = silentLogger } = options
   const transport = new ClientTransport({ secret, keyFile, name, logger })

@@ -20,7 +20,7 @@ import {
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { placedPartitions, type MeshHistory, type Placement } from '../messages/history-messages.ts'
 import { meshHistory, type HistoryOptions } from './mesh-history.ts'
-import type { Patience } from './patient-access.ts'
+import type { LeaderWaitOptions } from './patient-access.ts'
 import { markBehind } from './peers-behind.ts'
 import { persistently } from '../access/persistently.ts'
 import {
@@ -38,7 +38,7 @@ import { connectivityOf, type Connectivity } from '../status/connectivity.ts'
 /** Until a peer answers an order: longer than it looks for a leader that carries it out. */
 const CONTROL_TIMEOUT_MS = 30_000
 
-export interface ControlOptions extends Patience {
+export interface ControlOptions extends LeaderWaitOptions {
   /** Called for each answer to a read with `consistency: 'stale'`, with how old the answer may be. */
   onStale?: (asOf: AsOf) => void
 }

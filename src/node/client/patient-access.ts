@@ -2,7 +2,7 @@ import { hasCode, sleep, type AbortOptions } from '../../base/index.ts'
 import { QUORUM_PATIENCE } from '../config.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 
-export interface Patience {
+export interface LeaderWaitOptions {
   /**
    * A call that no leader answered is put again for so long, through another peer if that one has a leader. 0: never, and the
    * client stays with its peer. @default QUORUM_PATIENCE.waitMs
@@ -18,7 +18,7 @@ export interface Patience {
  * then puts the same call again, quietly, until a leader answers it. That is safe: a change names itself, or is the same
  * when it is made twice. Calls with a stream are not put again, because their beginning may be gone.
  */
-export function patient(access: MeshAccess, patience: Patience = {}): MeshAccess {
+export function patient(access: MeshAccess, patience: LeaderWaitOptions = {}): MeshAccess {
   const { waitMs = QUORUM_PATIENCE.waitMs, onWaiting } = patience
   const again = async <T>(call: () => Promise<T>, { signal }: AbortOptions): Promise<T> => {
     const untilMs = performance.now() + waitMs

@@ -137,7 +137,7 @@ export class TaskPlacement<Task extends PoolTask> {
     }
   }
 
-  /** The next ones of one job; of those that read kept partitions one at a time, best what the worker has read before. */
+  /** The next ones of one job; of those that read cached partitions one at a time, best what the worker has read before. */
   #takeFor(worker: number): [Task, ...Task[]] {
     const { jobId } = this.#waiting.queue[0]!.task
     const isAlike = (other: Task): boolean => other.task.jobId === jobId && !needsResources(other)

@@ -1,0 +1,77 @@
+import { toWire, type ShoalError } from '../../base/errors.ts'
+import type { MeshDirectory, PeerStatus } from '../../node/control.ts'
+import type { Settings } from '../settings.ts'
+import { EXIT_FAILED } from '../terminal/error-report.ts'
+import { colors, note, print, printJson } from '../terminal/terminal.ts'
+import { counted, humanMs } from '../terminal/units.ts'
+import { memberTable } from './mesh-status.ts'
+
+/** A peer that could not be started, and why. */
+export interface FailedPeer {
+  name: string
+  error: ShoalError
+}
+
+interface Report {
+  directory: MeshDirectory
+  names: readonly string[]
+  missing: readonly string[]
+  sick: readonly FailedPeer[]
+  mayInvite: boolean
+  status: PeerStatus | undefined
+  tookMs: number
+  page: string | undefined
+  settings: Settings
+}
+
+/** Prints what `shoal up` has done, and the next steps. */
+export function report({
+  directory,
+  page,
+  names,
+  missing,
+  sick,
+  mayInvite,
+  status,
+  tookMs,
+  settings,
+}: Report): void {
+  for (const { name, error } of sick) {
+    process.exitCode = EXIT_FAILED
+    note(`error ${error.code}: ${error.message}`)
+    note(
+      `The others go on without ${name}. \`shoal start ${name}\` tries again. To have a new peer in its place: ` +
+        `\`shoal forget ${name}\`, remove ${directory.dataDirectory(name)}, \`shoal up --peers ${names.length + sick.length}\`.\n`,
+    )
+  }
+  if (settings.json) {
+    const failed = sick.map(({ name, error }) => ({ name, error: toWire(error) }))
+    printJson({
+      directory: directory.path,
+      started: missing,
+      ...(failed.length > 0 && { failed }),
+      ...status,
+    })
+    return
+  }
+  if (status === undefined) {
+    print(
+      `${counted(names.length, 'peer')} started: ${names.join(', ')}. \`shoal status\` shows when they agree.`,
+    )
+    return
+  }
+  const leader = status.members.find(({ role }) => role === 'leader')?.name ?? '?'
+  const done = missing.length === 0 ? 'ran already' : `in ${humanMs(tookMs)}`
+  const agreeing = names.length === 1 ? '1 peer is ready' : `${names.length} peers agree`
+  print(`${agreeing} (${done}); ${leader} leads, term ${status.term}.\n`)
+  print(memberTable(status))
+  const { cyan } = colors
+  const browse =
+    page === undefined ? '' : `\n${cyan('shoal open')}                    open the web UI, at ${page}`
+  const invite = mayInvite ? `\n${cyan('shoal invite')}                  add another machine` : ''
+  print(`${invite}
+${cyan('shoal fs put FILE /file.txt')}   store a file, with ${counted(Math.min(3, names.length), 'replica')}
+${cyan('shoal repl')}                    compute on it
+${cyan('shoal status')}                  see the mesh${browse}
+${cyan('shoal down')}                    stop it; the data stays in ${directory.path}`)
+}
