@@ -9,7 +9,17 @@ import type { TaskPlace } from '../../src/node/control.ts'
 import type { LocalPeer } from '../../src/node/disk/mesh-directory.ts'
 import { timeMs } from './figures.ts'
 
-const PROGRAM = fileURLToPath(new URL('../../bin/shoal.js', import.meta.url))
+/** A version of Shoal: its command and its client. */
+export interface Build {
+  program: string
+  attach: typeof attach
+}
+
+export const CHECKOUT: Build = {
+  program: fileURLToPath(new URL('../../bin/shoal.js', import.meta.url)),
+  attach,
+}
+
 /** Of Linux, where CPU time is counted in hundredths of a second. */
 const TICKS_PER_SECOND = 100
 
@@ -25,11 +35,13 @@ export class BenchMesh implements AsyncDisposable {
   readonly formedMs: number
   readonly #local: MeshDirectory
   readonly #up: string[]
+  readonly #build: Build
 
   private constructor(parts: {
     directory: string
     local: MeshDirectory
     up: string[]
+    build: Build
     peers: LocalPeer[]
     mesh: Mesh
     formedMs: number
@@ -37,6 +49,7 @@ export class BenchMesh implements AsyncDisposable {
     this.directory = parts.directory
     this.#local = parts.local
     this.#up = parts.up
+    this.#build = parts.build
     this.peers = parts.peers
     this.mesh = parts.mesh
     this.formedMs = parts.formedMs
@@ -49,24 +62,25 @@ export class BenchMesh implements AsyncDisposable {
     memory?: string
     tasks?: TaskPlace
     http?: boolean
+    build?: Build
   }): Promise<BenchMesh> {
     const directory = mkdtempSync(join(tmpdir(), 'shoal-bench-'))
     running.add(directory)
     try {
-      const { peers: count, workers, memory, tasks } = options
+      const { peers: count, workers, memory, tasks, build = CHECKOUT } = options
       const up = ['up', '--peers', String(count), '--workers', String(workers), '--dir', directory, '--json']
       if (tasks !== undefined) up.push('--tasks', tasks)
       if (memory !== undefined) up.push('--memory', memory)
       if (options.http === false) up.push('--no-http')
-      const formedMs = await timeMs(() => shoal(up))
+      const formedMs = await timeMs(() => shoal(up, build))
       const local = new MeshDirectory(join(directory, MESH_DIRECTORY))
       const peers = await local.peers()
-      const mesh = await attach({
+      const mesh = await build.attach({
         peers: peers.flatMap(({ addresses }) => addresses),
         meshKey: await local.meshKey(),
         name: 'bench',
       })
-      return new BenchMesh({ directory, local, up, peers, mesh, formedMs })
+      return new BenchMesh({ directory, local, up, build, peers, mesh, formedMs })
     } catch (error) {
       await stop(directory)
       throw error
@@ -84,7 +98,12 @@ export class BenchMesh implements AsyncDisposable {
 
   /** Starts the peers that were killed, as a user would. */
   async revive(): Promise<void> {
-    await shoal(this.#up)
+    await shoal(this.#up, this.#build)
+  }
+
+  /** Runs a `shoal` command against this mesh. */
+  async command(...args: string[]): Promise<void> {
+    await run([this.#build.program, ...args], process.env, this.directory)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -107,18 +126,22 @@ async function stop(directory: string): Promise<void> {
   await rm(directory, { recursive: true, force: true })
 }
 
-async function shoal(args: string[]): Promise<void> {
+async function shoal(args: string[], { program }: Build = CHECKOUT): Promise<void> {
   const profiles = process.env['SHOAL_BENCH_PROFILE']
   const env =
     profiles === undefined || args[0] !== 'up'
       ? process.env
       : { ...process.env, NODE_OPTIONS: `--cpu-prof --cpu-prof-dir=${profiles}` }
-  await run([PROGRAM, ...args], env)
+  await run([program, ...args], env)
 }
 
 /** Runs a Node script to its end and returns what it printed. */
-export async function run(args: string[], env: NodeJS.ProcessEnv = process.env): Promise<string> {
-  const child = spawn(process.execPath, args, { env, stdio: ['ignore', 'pipe', 'inherit'] })
+export async function run(
+  args: string[],
+  env: NodeJS.ProcessEnv = process.env,
+  cwd?: string,
+): Promise<string> {
+  const child = spawn(process.execPath, args, { env, cwd, stdio: ['ignore', 'pipe', 'inherit'] })
   const done = Promise.withResolvers<number | null>()
   child.on('error', done.reject)
   child.on('close', done.resolve)

@@ -26,10 +26,14 @@ import { scans } from './sql/scans.ts'
 import { sqlMemory, type SqlMemoryOptions } from './sql/sql-memory.ts'
 import { survival } from './failures/survival.ts'
 import { tables, tablesSurvival, type TablesOptions } from './sql/tables.ts'
+import type { ThroughputOptions } from './throughput/against-release.ts'
+import { saves } from './throughput/saves.ts'
+import { smallFiles, smallFilesGrowth } from './throughput/small-files.ts'
+import { wideShuffle } from './throughput/wide-shuffle.ts'
 import { thumbnails } from './thumbnails.ts'
 import { workers } from './workers.ts'
 
-type BenchOptions = MemoryOptions & PeersOptions & SqlMemoryOptions & TablesOptions
+type BenchOptions = MemoryOptions & PeersOptions & SqlMemoryOptions & TablesOptions & ThroughputOptions
 
 const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promise<void>> = {
   idle,
@@ -49,12 +53,16 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   packages,
   placement,
   restore,
+  saves,
   scans,
+  'small-files': smallFiles,
+  'small-files-growth': smallFilesGrowth,
   'sql-memory': sqlMemory,
   survival,
   tables,
   'tables-survival': tablesSurvival,
   thumbnails,
+  'wide-shuffle': wideShuffle,
   workers,
 }
 
@@ -80,6 +88,7 @@ const program = new Command('npm run bench --')
   .option('--tpch <folder>', 'keeps the tables of TPC-H for the next time')
   .addOption(new Option('--jobs <names...>', 'of peers, growth, cores').choices(JOB_NAMES).default(JOB_NAMES))
   .option('--part <factor>', 'of the data of these jobs', numberFrom('--part', 0.01, 100), 1)
+  .option('--no-baseline', 'leaves the last release out of saves, small-files and wide-shuffle')
   .addOption(
     new Option('--engines <names...>', 'that peers compares with; node always runs')
       .choices(['node', ...RIVALS])

@@ -43,7 +43,7 @@ export async function measured(pids: readonly number[], job: () => Promise<numbe
 }
 
 /** Of a process and its descendants. One that has exited counts in its parent, once that has waited for it. */
-function treeSeconds(pid: number): number {
+export function treeSeconds(pid: number): number {
   for (let attempt = 1; ; attempt++) {
     try {
       return treeOf(pid).reduce((sum, each) => sum + cpuSeconds(each, { withChildren: true }), 0)
