@@ -1,0 +1,108 @@
+import { addAbortListener } from 'node:events'
+import { hexDigits, ShoalError } from '../../base/index.ts'
+import { blockIdOf } from '../block-id.ts'
+import { SMALL_BLOCK_BYTES, type FileOptions } from '../config.ts'
+import { forget, type FileServicePorts } from '../file-ports.ts'
+import { slotOf } from '../slots/ring.ts'
+import { BlockWriter, type BlockPlan, type ReplicaSink, type WrittenBlock } from '../transfer/block-writer.ts'
+import type { ReadBlock } from './write-opening.ts'
+
+export interface PausableBlockParts {
+  ports: FileServicePorts
+  options: FileOptions
+  sink: ReplicaSink
+  readBlock: ReadBlock
+}
+
+/**
+ * Writes one block whose source may pause. An open pipeline holds memory and one of few places at each of its peers, so a pause
+ * closes it: the bytes so far are stored as a piece, a block that the log never names. The lease protects the pieces. At the
+ * end they are read back and written as one block, so no byte is written more than twice, however often the source pauses.
+ */
+export class PausableBlock {
+  readonly #plan: BlockPlan
+  readonly #parts: PausableBlockParts
+  readonly #pieces: Promise<WrittenBlock>[] = []
+  readonly #aborted = new AbortController()
+  #writer: BlockWriter | undefined
+  #writerBytes = 0
+  #isWriting = false
+  #pause: NodeJS.Timeout | undefined
+
+  constructor(plan: BlockPlan, parts: PausableBlockParts) {
+    this.#plan = plan
+    this.#parts = parts
+    this.#writer = new BlockWriter(plan, parts.options, parts.ports, parts.sink)
+  }
+
+  /** Resolves when every owner has room for more. The chunk must not change afterwards. */
+  async write(chunk: Uint8Array): Promise<void> {
+    this.#isWriting = true
+    if (this.#writer === undefined) await this.#pieces.at(-1)
+    this.#aborted.signal.throwIfAborted()
+    this.#writer ??= this.#newWriter()
+    this.#writerBytes += chunk.length
+    await this.#writer.write(chunk)
+    this.#isWriting = false
+    // Up to this size a writer has sent nothing, and only keeps the bytes.
+    if (this.#writerBytes <= SMALL_BLOCK_BYTES || this.#aborted.signal.aborted) return
+    this.#pause ??= setTimeout(() => this.#onPause(), this.#parts.options.pauseMs).unref()
+    this.#pause.refresh()
+  }
+
+  /** The block has all its bytes. Its id differs from the plan's if it was made of pieces. */
+  async finish(signal: AbortSignal): Promise<WrittenBlock> {
+    clearTimeout(this.#pause)
+    using _ = addAbortListener(signal, () => this.abort(this.#cancelled()))
+    this.#storePiece()
+    const pieces = await Promise.all(this.#pieces)
+    return pieces.length === 1 ? pieces[0]! : await this.#join(pieces, signal)
+  }
+
+  /** Gives up what is under way. */
+  abort(error: Error): void {
+    clearTimeout(this.#pause)
+    this.#writer?.abort(error)
+    this.#aborted.abort(error)
+  }
+
+  #onPause(): void {
+    if (!this.#isWriting && this.#writerBytes > SMALL_BLOCK_BYTES) this.#storePiece()
+  }
+
+  #storePiece(): void {
+    if (this.#writer === undefined) return
+    const piece = this.#writer.finish(this.#aborted.signal)
+    forget(piece)
+    this.#pieces.push(piece)
+    this.#writer = undefined
+    this.#writerBytes = 0
+  }
+
+  async #join(pieces: readonly WrittenBlock[], signal: AbortSignal): Promise<WrittenBlock> {
+    const { path, fileId, index, replication } = this.#plan
+    const slot = slotOf(fileId, index, this.#parts.ports.slots().slotCount)
+    const writer = this.#newWriter()
+    this.#writer = writer
+    try {
+      for (const { blockId, sizeBytes, sha256, holders } of pieces) {
+        const piece = { blockId, index, slot, sizeBytes, offset: 0, sha256, holders, replication }
+        for await (const chunk of this.#parts.readBlock(path, piece, { signal })) await writer.write(chunk)
+      }
+    } catch (error) {
+      writer.abort(this.#cancelled())
+      throw error
+    }
+    return await writer.finish(signal)
+  }
+
+  #newWriter(): BlockWriter {
+    const { ports, options, sink } = this.#parts
+    const blockId = blockIdOf(this.#plan.fileId, this.#plan.index, hexDigits(ports.random, 1))
+    return new BlockWriter({ ...this.#plan, blockId }, options, ports, sink)
+  }
+
+  #cancelled(): ShoalError {
+    return new ShoalError('CANCELLED', { what: `the write of ${this.#plan.blockId}` })
+  }
+}
