@@ -1,36 +1,73 @@
-import type { Mv, NamespaceAnswers } from '../namespace-commands.ts'
+import { ShoalError } from '../../../base/index.ts'
+import type { Mv, NamespaceAnswers, Rename } from '../namespace-commands.ts'
 import { changeable, makeable, type CommandContext } from './command-context.ts'
-import { upwards } from '../tree/nodes.ts'
+import { upwards, type DirectoryNode, type TreeNode } from '../tree/nodes.ts'
 import { needMoveRoom } from '../tree/quotas.ts'
-import { pruneTrash } from './removals.ts'
+import { pruneTrash, rm } from './removals.ts'
 import { needNoSnapshots } from './snapshot-changes.ts'
-import { alreadyExists, notFound } from '../tree/namespace-tree.ts'
+import { alreadyExists, isADirectory, notADirectory, notFound } from '../tree/namespace-tree.ts'
 import { invalidPath, joinNames, TRASH_NAME } from '../../paths.ts'
 
 export function mv(context: CommandContext, command: Mv): NamespaceAnswers['mv'] {
-  const { state, timeMs } = context
-  const { tree } = state
+  const { tree } = context.state
+  const source = sourceOf(context, command)
+  const there = tree.find(source.to)
+  const place =
+    there?.kind === 'directory' ? { parent: there, name: source.node.name } : tree.parentOf(source.to)
+  return move(context, source, place, false)
+}
+
+export function rename(context: CommandContext, command: Rename): NamespaceAnswers['rename'] {
+  const source = sourceOf(context, command)
+  return move(context, source, context.state.tree.parentOf(source.to), command.overwrite)
+}
+
+interface Source {
+  node: TreeNode
+  from: string[]
+  to: string[]
+}
+
+function sourceOf({ state }: CommandContext, command: Mv | Rename): Source {
   const from = changeable(command.from)
   const to = makeable(command.to)
   if (from.length === 0) throw invalidPath('/', 'the root cannot be moved')
-  const node = tree.find(from)
+  const node = state.tree.find(from)
   if (node === undefined) throw notFound(joinNames(from))
-  const there = tree.find(to)
-  const { parent, name } =
-    there?.kind === 'directory' ? { parent: there, name: node.name } : tree.parentOf(to)
+  return { node, from, to }
+}
+
+function move(
+  context: CommandContext,
+  { node, from, to }: Source,
+  { parent, name }: { parent: DirectoryNode; name: string },
+  overwrite: boolean,
+): NamespaceAnswers['mv'] {
+  const { state, timeMs } = context
+  const { tree } = state
   for (const above of upwards(parent)) {
     if (above === node)
       throw invalidPath(joinNames(to), `it lies inside ${joinNames(from)}, which is to be moved`)
   }
+  const path = joinNames([...tree.namesOf(parent), name])
   const occupant = parent.entries.get(name)
-  if (occupant !== undefined && occupant !== node) throw alreadyExists(tree.pathOf(occupant))
-  if (occupant === node) return { ok: true, path: tree.pathOf(node) }
+  if (occupant === node) return { ok: true, path }
+  if (occupant !== undefined && !overwrite) throw alreadyExists(path)
+  if (occupant !== undefined) needReplaceable(node, occupant, path)
   needNoSnapshots(context, node)
   needTrashWhole(from)
-  needMoveRoom(tree, node, parent, name)
+  needMoveRoom(tree, node, parent, name, [], occupant)
+  // The last step that can be refused, and the first that changes anything.
+  if (occupant !== undefined) rm(context, { type: 'rm', path, trash: true })
   state.move(node, parent, name, timeMs)
   if (from[0] === TRASH_NAME) pruneTrash(context, Number(from[1]))
-  return { ok: true, path: joinNames([...tree.namesOf(parent), name]) }
+  return { ok: true, path }
+}
+
+function needReplaceable(node: TreeNode, occupant: TreeNode, path: string): void {
+  if (occupant.kind !== node.kind) throw occupant.kind === 'file' ? notADirectory(path) : isADirectory(path)
+  if (occupant.kind === 'file' || occupant.entries.size === 0) return
+  throw new ShoalError('DIRECTORY_NOT_EMPTY', { path }, `${path} is not empty, so it cannot be replaced`)
 }
 
 /** The trash and the folders in it go only with what is in them. */
