@@ -13,8 +13,10 @@ export const DOOR = {
   headerBytes: 16 * 1024,
   /** How long a header may take to arrive; then the request gets status 408. */
   headerMs: 30_000,
-  /** How long a body that is wanted may stand still; then the request gets status 408, before the mesh gives up on it. */
-  bodyIdleMs: 55_000,
+  /** How long an admitted upload may send nothing, as a Parquet writer does until a row group is full. Then it gets status 408. */
+  bodyIdleMs: 3_600_000,
+  /** Silence after which TCP probes a connection, so that a vanished machine does not hold its uploads for an hour. */
+  probeAfterMs: 120_000,
   /** How long a reader may take nothing of an answer, as a program does that works on what it has. Then it is cut off. */
   readerIdleMs: 600_000,
   /** How long an unused connection stays open for the next request. */
@@ -36,8 +38,10 @@ export const DOOR = {
 } as const
 
 export const WEBHDFS = {
-  /** Files that one door reads or writes at a time, each with up to 4 MiB under way. Another one gets a RetriableException. */
-  transfersMax: 256,
+  /** Files that one peer sends at a time, each with up to 4 MiB under way. Another one gets a RetriableException. */
+  readsMax: 256,
+  /** The same for uploads. They count apart, so that paused ones do not keep readers out; these hold at most 64 KiB each. */
+  uploadsMax: 256,
   /** Entries in one batch of a listing, and in one piece of a whole one. */
   listedMax: 1_000,
   /** Smallest `blocksize`, as in HDFS: each block costs all peers memory. */

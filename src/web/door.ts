@@ -54,6 +54,8 @@ export async function openDoor(options: DoorOptions): Promise<Door> {
     headersTimeout: DOOR.headerMs,
     // Files take as long as they take. `RequestBody` sees to those that stand still.
     requestTimeout: 0,
+    keepAlive: true,
+    keepAliveInitialDelay: DOOR.probeAfterMs,
     keepAliveTimeout: DOOR.keepAliveMs,
     connectionsCheckingInterval: DOOR.headerMs / 10,
   }

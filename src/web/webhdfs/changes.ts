@@ -2,6 +2,7 @@ import { posix } from 'node:path'
 import { ShoalError } from '../../base/index.ts'
 import { invalidPath, normalisePath, REPLICATION } from '../../dht/index.ts'
 import { json, type Answer } from '../route.ts'
+import { planAttributes } from './attributes.ts'
 import { unless, type Call } from './call.ts'
 import { USUAL_MODE } from './file-status.ts'
 import { invalidParameter } from './parameters.ts'
@@ -10,22 +11,11 @@ import { invalidParameter } from './parameters.ts'
 
 const ABSENT = ['NOT_FOUND', 'NOT_A_DIRECTORY'] as const
 
-/** Owner and mode that a call wants for what it makes; undefined when there is nothing to note. */
-export function attributesOf(
-  { query }: Call,
-  type: 'file' | 'directory',
-): { mode: number; owner?: string } | undefined {
-  const { mode = USUAL_MODE[type] } = query
-  const owner = query.name('user.name')
-  if (owner !== undefined) return { mode, owner }
-  return mode === USUAL_MODE[type] ? undefined : { mode }
-}
-
 export async function mkdirs(call: Call): Promise<Answer> {
   const { fs, path, signal } = call
-  const attributes = attributesOf(call, 'directory')
+  const setAttributes = await planAttributes(call, 'directory')
   const { created } = await fs.mkdir(path, { parents: true, signal })
-  if (created && attributes !== undefined) await fs.setAttributes(path, attributes, { signal })
+  if (created) await setAttributes()
   return json({ boolean: true })
 }
 
@@ -40,12 +30,24 @@ export async function rename(call: Call): Promise<Answer> {
 }
 
 /** The rename of Hadoop's FileContext never moves into a directory, and fails with errors. */
-async function renameExactly({ fs, path, signal }: Call, to: string, overwrite: boolean): Promise<Answer> {
+async function renameExactly(call: Call, to: string, overwrite: boolean): Promise<Answer> {
+  const { fs, path, signal } = call
+  if (to === path) {
+    await fs.stat(path, { signal })
+    throw new ShoalError('ALREADY_EXISTS', { path }, `the source and the destination are both ${path}`)
+  }
+  if ((await unless(['TOO_OLD'], fs.rename(path, to, { overwrite, signal }))) === undefined)
+    await renameInSteps(call, to, overwrite)
+  return {}
+}
+
+/** Only while the mesh has peers of 0.2.0, whose log cannot do it in one step. */
+async function renameInSteps({ fs, path, signal }: Call, to: string, overwrite: boolean): Promise<void> {
   if (to.startsWith(posix.join(path, '/'))) throw invalidPath(to, `it lies inside ${path}`)
   const source = await fs.stat(path, { signal })
   const target = await unless(['NOT_FOUND'], fs.stat(to, { signal }))
   if (target !== undefined) {
-    if (!overwrite || to === path || target.type !== source.type)
+    if (!overwrite || target.type !== source.type)
       throw new ShoalError('ALREADY_EXISTS', { path: to }, `${to} already exists, and is a ${target.type}`)
     await fs.rm(to, { signal })
   }
@@ -56,7 +58,6 @@ async function renameExactly({ fs, path, signal }: Call, to: string, overwrite: 
     if (target !== undefined) await fs.undelete(to)
     throw error
   }
-  return {}
 }
 
 export async function remove({ fs, path, query, signal }: Call): Promise<Answer> {

@@ -116,6 +116,9 @@ export function getServerDefaults(): Answer {
       blockSize,
       replication: REPLICATION,
       ...checksums,
+      // As in HDFS. Hadoop's FileContext sizes its buffers by these.
+      fileBufferSize: 4096,
+      writePacketSize: 65_536,
       trashInterval: 0,
       keyProviderUri: '',
     },

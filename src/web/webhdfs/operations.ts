@@ -56,7 +56,7 @@ const UNSUPPORTED =
 /** Finds the operation that a request names, and carries it out. */
 export class Operations {
   readonly #mesh: Mesh
-  #transfers = 0
+  readonly #transfers = { reads: 0, uploads: 0 }
 
   constructor(mesh: Mesh) {
     this.#mesh = mesh
@@ -67,20 +67,20 @@ export class Operations {
     const op = call.query.required('op').toUpperCase()
     const operation = OPERATIONS[method][op]
     if (operation === undefined) return unknown(method, op)
-    if (isSecondStep(call)) this.#beginTransfer(visit.signal)
+    if (isSecondStep(call)) this.#beginTransfer(method === 'GET' ? 'reads' : 'uploads', visit.signal)
     return await operation(call)
   }
 
   /** @throws BUSY */
-  #beginTransfer(ended: AbortSignal): void {
+  #beginTransfer(kind: 'reads' | 'uploads', ended: AbortSignal): void {
     ended.throwIfAborted()
-    const limit = WEBHDFS.transfersMax
-    if (this.#transfers >= limit) {
-      const message = `this peer reads or writes ${limit} files over HTTP already; try again, or at another peer`
-      throw new ShoalError('BUSY', { what: 'transfers over HTTP', limit }, message)
+    const limit = kind === 'reads' ? WEBHDFS.readsMax : WEBHDFS.uploadsMax
+    if (this.#transfers[kind] >= limit) {
+      const message = `this peer has ${limit} open ${kind} over HTTP already; try again, or at another peer`
+      throw new ShoalError('BUSY', { what: `${kind} over HTTP`, limit }, message)
     }
-    this.#transfers += 1
-    ended.addEventListener('abort', () => (this.#transfers -= 1), { once: true })
+    this.#transfers[kind] += 1
+    ended.addEventListener('abort', () => (this.#transfers[kind] -= 1), { once: true })
   }
 }
 

@@ -32,7 +32,7 @@ export class Parameters {
 
   /** Java's clients send the largest 64-bit number for "all", so there is no upper bound unless one is given. */
   integer(name: string, min = 0, max = Infinity): number | undefined {
-    const value = this.matching(name, /^-?\d{1,19}$/, 'a whole number')
+    const value = this.#number(name, /^-?\d{1,19}$/, 'a whole number')
     if (value === undefined) return undefined
     if (Number(value) < min) throw invalidParameter(name, `${value} is less than ${min}`)
     if (Number(value) > max) throw invalidParameter(name, `${value} is more than ${max}`)
@@ -48,7 +48,7 @@ export class Parameters {
   }
 
   get mode(): number | undefined {
-    const value = this.matching('permission', /^0?[01]?[0-7]{1,3}$/, 'an octal mode such as 644')
+    const value = this.#number('permission', /^0?[01]?[0-7]{1,3}$/, 'an octal mode such as 644')
     return value === undefined ? undefined : Number.parseInt(value, 8)
   }
 
@@ -59,6 +59,11 @@ export class Parameters {
 
   get replication(): number | undefined {
     return this.integer('replication', 1, 16)
+  }
+
+  /** Hadoop writes `null` for a number that it leaves out. */
+  #number(name: string, form: RegExp, what: string): string | undefined {
+    return this.text(name) === 'null' ? undefined : this.matching(name, form, what)
   }
 
   matching(name: string, form: RegExp, what: string): string | undefined {

@@ -1,8 +1,8 @@
 import { ShoalError } from '../../base/index.ts'
 import { WEBHDFS } from '../config.ts'
 import type { Answer } from '../route.ts'
+import { planAttributes, wantedAttributes } from './attributes.ts'
 import { unless, type Call } from './call.ts'
-import { attributesOf } from './changes.ts'
 import { fileOf } from './file-status.ts'
 import { fileUri, isSecondStep, toSecondStep } from './second-step.ts'
 
@@ -13,13 +13,14 @@ export async function create(call: Call): Promise<Answer> {
   const parents = query.flag('createparent', true)
   const partitionBytes = query.integer('blocksize', WEBHDFS.blockBytesMin, WEBHDFS.blockBytesMax)
   const { replication } = query
-  const attributes = attributesOf(call, 'file')
   if (!isSecondStep(call)) {
     // Most clients read no answer before they have sent all bytes, so they hear it now.
+    wantedAttributes(call, 'file')
     if ((await unless(['NOT_FOUND'], fileOf(call))) !== undefined && !overwrite)
       throw new ShoalError('ALREADY_EXISTS', { path }, `${path} already exists; overwrite=true replaces it`)
     return toSecondStep(call, 'CREATE')
   }
+  const setAttributes = await planAttributes(call, 'file')
   await fs.put(path, visit.body, {
     overwrite,
     parents,
@@ -27,8 +28,7 @@ export async function create(call: Call): Promise<Answer> {
     ...(replication !== undefined && { replication }),
     signal,
   })
-  // Somebody may have moved the file since.
-  if (attributes !== undefined) await unless(['NOT_FOUND'], fs.setAttributes(path, attributes, { signal }))
+  await setAttributes()
   return { status: 201, headers: { location: fileUri(call) } }
 }
 

@@ -121,6 +121,7 @@ test('the address of CREATE becomes one for many appends, as fsspec makes it', a
 test('parts of a file are read by parameters and by ranges', async () => {
   expect(await read('OPEN&offset=2&length=3')).toBe('200 234')
   expect(await read('OPEN&offset=8&length=9223372036854775807')).toBe('200 89')
+  expect(await read('OPEN&offset=8&length=null')).toBe('200 89')
   expect(await read('OPEN&offset=10')).toBe('200 ')
   expect(await read('OPEN&offset=2', { range: 'bytes=1-2' })).toBe('206 34')
   expect(await read('OPEN', { range: 'bytes=-3' })).toBe('206 789')
@@ -294,13 +295,60 @@ test('a client that sends all before it reads hears why its upload was refused',
   expect(await text(socket)).toContain('FileAlreadyExistsException')
 })
 
-test('transfers beyond the limit are told to come again', async () => {
-  lower(WEBHDFS, { transfersMax: 1 })
+test('uploads and reads beyond their own limits are told to come again', async () => {
+  lower(WEBHDFS, { uploadsMax: 1, readsMax: 1 })
   const { body, status } = hdfs.upload(`${dir}/g`)
   body.write('g')
   await waitFor('the write to begin', async () => (await fs.openWrites(dir)).length === 1)
-  expect(await hdfs.failure('GET', file, 'OPEN')).toMatch(/^403 Retriable/)
+  expect(await hdfs.failure('POST', file, 'APPEND', { body: 'x' })).toMatch(/^403 Retriable.*1 open uploads/)
+  expect(await read('OPEN')).toBe('200 0123456789')
   body.end()
   expect(await status).toBe(201)
-  expect(await read('OPEN')).toBe('200 0123456789')
+  expect((await hdfs.ask('POST', file, 'APPEND', { body: 'x' })).status).toBe(200)
+  Object.assign(WEBHDFS, { readsMax: 0 })
+  expect(await hdfs.failure('GET', file, 'OPEN')).toMatch(/^403 Retriable.*0 open reads/)
+})
+
+test('what is created gets its user and its directory’s group, and so do implied parents', async () => {
+  await fs.setAttributes(dir, { owner: 'root', group: 'staff' })
+  await hdfs.ask('PUT', `${dir}/a/b/f`, 'CREATE&user.name=ann&permission=600', { body: 'f' })
+  await hdfs.ask('PUT', `${dir}/a/c/d`, 'MKDIRS&user.name=bob')
+  await hdfs.ask('PUT', `${dir}/g`, 'CREATE')
+  const owners = ['', '/a', '/a/b', '/a/b/f', '/a/c', '/a/c/d', '/g'].map(async path => {
+    const { owner = '', group } = await fs.stat(dir + path)
+    return `${owner}:${group}`
+  })
+  expect((await Promise.all(owners)).join(' ')).toBe(
+    'root:staff ann:staff ann:staff ann:staff bob:staff bob:staff :staff',
+  )
+  expect(await fs.stat(`${dir}/a/b`)).not.toHaveProperty('mode')
+})
+
+test('the server’s defaults have the sizes of buffers', async () => {
+  expect(await hdfs.json('GET', '/', 'GETSERVERDEFAULTS')).toMatchObject({
+    FsServerDefaults: { fileBufferSize: 4096, writePacketSize: 65_536 },
+  })
+})
+
+test('no reader misses a name that is being replaced', async () => {
+  const over = new AbortController()
+  const look = async (): Promise<void> => {
+    while (!over.signal.aborted) await fs.stat(file)
+  }
+  const replace = async (): Promise<void> => {
+    for (let round = 0; round < 5; round++) {
+      await fs.put(`${dir}/next`, `${round}`)
+      await hdfs.ask('PUT', `${dir}/next`, `RENAME&destination=${file}&renameoptions=OVERWRITE`)
+    }
+  }
+  await Promise.all([look(), replace().finally(() => over.abort())])
+  expect(await read('OPEN')).toBe('200 4')
+})
+
+test('a name is also replaced while the mesh has older peers', async () => {
+  const tooOld = new ShoalError('TOO_OLD', { what: 'the mesh', version: 1, needed: 2 })
+  using _ = vi.spyOn(fs, 'rename').mockRejectedValue(tooOld)
+  await fs.put(`${dir}/next`, 'next')
+  await hdfs.ask('PUT', `${dir}/next`, `RENAME&destination=${file}&renameoptions=OVERWRITE`)
+  expect(await read('OPEN')).toBe('200 next')
 })
