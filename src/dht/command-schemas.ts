@@ -94,6 +94,7 @@ const schema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('extend-lease'), fileId, leaseMs, lease, session }),
   z.object({ type: z.literal('extend-leases'), fileIds: z.array(fileId).max(1_000), leaseMs, session }),
   z.object({ type: z.literal('mv'), from: path, to: path, session }),
+  z.object({ type: z.literal('rename'), from: path, to: path, overwrite: z.boolean(), session }),
   z.object({
     type: z.literal('rm'),
     path,

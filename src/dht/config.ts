@@ -165,7 +165,13 @@ export interface FileOptions {
   lateReplicaMs: number
   /** The same for an owner that is needed or is syncing. Also how long a broken pipeline waits to be rebuilt. @default 30_000 */
   ackTimeoutMs: number
-  /** Longest pause of a block's source. The idle limit of the body ends a dead client much sooner. @default 3_600_000 */
+  /** A source that is silent for this long has paused: its pipeline is closed. Well below the idle limit of a body. @default 10_000 */
+  pauseMs: number
+  /** Longest pause of an upload; then it fails with TIMEOUT. A dead client is noticed much sooner, by its connection. @default 3_600_000 */
+  uploadIdleMs: number
+  /** Uploads of clients that may pause at one peer for longer than the idle limit of a body; another fails with BUSY. Half the `ingress` budget. @default 32 */
+  pausedUploadsMax: number
+  /** How long the request that carries a replica may make no progress. The limits above end it much sooner. @default 3_600_000 */
   blockWriteTimeoutMs: number
   /** Until a holder begins to answer a read; then the next one is asked. @default 3_000 */
   readHeadTimeoutMs: number
@@ -220,6 +226,9 @@ export const FILE_DEFAULTS: FileOptions = {
   replicaStallMs: 5_000,
   lateReplicaMs: 2_000,
   ackTimeoutMs: 30_000,
+  pauseMs: 10_000,
+  uploadIdleMs: 3_600_000,
+  pausedUploadsMax: 32,
   blockWriteTimeoutMs: 3_600_000,
   readHeadTimeoutMs: 3_000,
   readIdleMs: 5_000,

@@ -1,3 +1,4 @@
+import { posix } from 'node:path'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { attached } from '../attached.ts'
 import type { Settings } from '../settings.ts'
@@ -27,7 +28,12 @@ export async function makeDirectories(
 }
 
 /** `shoal fs mv`. */
-export async function move(from: readonly string[], to: string, settings: Settings): Promise<void> {
+export async function move(
+  from: readonly string[],
+  to: string,
+  { overwrite = false }: { overwrite?: boolean },
+  settings: Settings,
+): Promise<void> {
   await attached(settings, async (mesh, signal) => {
     const sources = await expandPaths(mesh, from, signal, settings)
     if (sources.length > 1) {
@@ -39,9 +45,20 @@ export async function move(from: readonly string[], to: string, settings: Settin
           `${to} is a file, and ${sources.length} entries go into a directory`,
         )
     }
+    const moveOne = async (source: string): Promise<{ path: string }> => {
+      if (!overwrite)
+        return await advised(mesh.fs.mv(source, to, { signal }), {
+          ALREADY_EXISTS: 'replace it with --overwrite',
+        })
+      const there = await mesh.fs.stat(to, { signal }).catch((error: unknown) => {
+        if (!hasCode(error, 'NOT_FOUND')) throw error
+      })
+      const target = there?.type === 'directory' ? posix.join(to, posix.basename(source)) : to
+      return await mesh.fs.rename(source, target, { overwrite, signal })
+    }
     const all = []
     for (const source of sources) {
-      const { path } = await mesh.fs.mv(source, to, { signal })
+      const { path } = await moveOne(source)
       all.push({ from: source, path })
       if (!settings.json) print(`${source} is ${path} now`)
     }

@@ -31,6 +31,7 @@ import {
   namespaceLs,
   namespaceMkdir,
   namespaceMv,
+  namespaceRename,
   namespaceRm,
   namespaceStat,
   namespaceUsage,
@@ -215,6 +216,20 @@ export class FileClient extends OperatorClient {
       { from, to, session: this.#requests.nextSession() },
       options.signal,
     )
+  }
+
+  /**
+   * Gives a file or directory exactly the path `to`, in one step. With `overwrite` a file replaces a file, and a directory an
+   * empty directory; what is replaced goes to the trash.
+   * Errors: NOT_FOUND, ALREADY_EXISTS, IS_A_DIRECTORY, NOT_A_DIRECTORY, DIRECTORY_NOT_EMPTY.
+   */
+  async rename(
+    from: string,
+    to: string,
+    { overwrite = false, signal }: AbortOptions & { overwrite?: boolean } = {},
+  ): Promise<{ path: string }> {
+    const request = { from, to, overwrite, session: this.#requests.nextSession() }
+    return this.#requests.ask(namespaceRename, request, signal)
   }
 
   /** Moves it to the trash, from where `undelete` brings it back for a day; with `skipTrash` it goes for good. */

@@ -1,11 +1,12 @@
 import { hexDigits, raceAbort, ShoalError, withDeadline, type FileId } from '../../base/index.ts'
 import { blockIdOf } from '../block-id.ts'
-import { BlockWriter, type ReplicaSink, type WrittenBlock } from '../transfer/block-writer.ts'
+import type { ReplicaSink, WrittenBlock } from '../transfer/block-writer.ts'
 import type { FileOptions } from '../config.ts'
 import { accepted, forget, type FileServicePorts } from '../file-ports.ts'
 import type { BlockReport } from '../namespace-types.ts'
+import { PausableBlock } from './pausable-block.ts'
 import type { SplitPiece } from './splitter.ts'
-import type { AppendOptions, WriteOpening } from './write-opening.ts'
+import type { AppendOptions, ReadBlock, WriteOpening } from './write-opening.ts'
 
 /** A file whose bytes are all safe, but which nobody sees yet: commit or abandon it before its lease ends. */
 export interface OpenFile {
@@ -19,7 +20,7 @@ export interface OpenFile {
   fullDisks: string[]
 }
 
-type StreamedFile = WriteOpening & Pick<AppendOptions, 'onProgress'>
+type StreamedFile = WriteOpening & Pick<AppendOptions, 'onProgress'> & { readBlock: ReadBlock }
 
 /** Blocks up to this size spend most of their time on the round trips of a pipeline, so more of them overlap. */
 const SHORT_BLOCK_BYTES = 2 ** 20
@@ -34,7 +35,7 @@ export class BlockStream {
   readonly #ports: FileServicePorts
   readonly #options: FileOptions
   readonly #sink: ReplicaSink
-  #current: { writer: BlockWriter; index: number } | undefined
+  #current: { writer: PausableBlock; index: number } | undefined
   #inFlight: Promise<BlockReport>[] = []
   #reports: BlockReport[] = []
   #next: number
@@ -94,15 +95,16 @@ export class BlockStream {
     this.#stop.abort(error)
   }
 
-  #open(): { writer: BlockWriter; index: number } {
+  #open(): { writer: PausableBlock; index: number } {
     const index = this.#next++
     const { fileId } = this.#file
     const writeId = hexDigits(this.#ports.random, 1)
     const plan = { ...this.#file, index, blockId: blockIdOf(fileId, index, writeId) }
-    return { index, writer: new BlockWriter(plan, this.#options, this.#ports, this.#sink) }
+    const parts = { ports: this.#ports, options: this.#options, sink: this.#sink }
+    return { index, writer: new PausableBlock(plan, { ...parts, readBlock: this.#file.readBlock }) }
   }
 
-  #close({ writer, index }: { writer: BlockWriter; index: number }, midLine: boolean): void {
+  #close({ writer, index }: { writer: PausableBlock; index: number }, midLine: boolean): void {
     this.#current = undefined
     const finished = writer.finish(this.#stop.signal).then(written => this.#report(written, index, midLine))
     forget(finished)

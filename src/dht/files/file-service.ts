@@ -19,6 +19,7 @@ import { fileAppend, fileGet, filePut } from '../messages/file-messages.ts'
 import { NamespaceService } from './namespace-service.ts'
 import type { BlockStatus } from '../namespace-types.ts'
 import { OrphanCollector, type SweepResult } from '../health/orphan-collector.ts'
+import { PausedUploads } from './paused-uploads.ts'
 import { StagedWriter, type StagedTarget } from './staged-writer.ts'
 import type { WriteOptions } from './write-opening.ts'
 
@@ -54,7 +55,7 @@ export class FileService implements AsyncDisposable {
     this.#staged = target => new StagedWriter(ports, all, sink, this.#writer, target)
     this.#reader = new FileReader(ports, all, this.#blockReader)
     this.#orphans = new OrphanCollector(ports, all, blockId => this.#blocks.isSurplus(blockId))
-    this.#register(ports, new NamespaceService(ports))
+    this.#register(ports, new NamespaceService(ports), new PausedUploads(ports.transport.self, all))
     new FileChecker(ports, this.#health).register(ports.transport)
   }
 
@@ -118,20 +119,27 @@ export class FileService implements AsyncDisposable {
     await this.#orphans[Symbol.asyncDispose]()
   }
 
-  #register(ports: FileServicePorts, namespace: NamespaceService): void {
+  #register(ports: FileServicePorts, namespace: NamespaceService, uploads: PausedUploads): void {
     const { transport } = ports
     namespace.register(transport)
     this.#blocks.register(transport)
     this.#replicas.register(transport)
     this.#health.register(transport)
-    transport.handle(filePut, async ({ head: { path, small, ...options }, body, signal, onProgress }) =>
-      small === true
+    transport.handle(filePut, async upload => {
+      const {
+        head: { path, small, ...options },
+        body,
+        signal,
+        onProgress,
+      } = upload
+      return small === true
         ? this.#writer.putSmall(path, await collect(body, SMALL_BLOCK_BYTES), { ...options, signal })
-        : this.#writer.put(path, body, { ...options, signal, onProgress }),
-    )
-    transport.handle(fileAppend, async ({ head: { path }, body, signal, onProgress }) =>
-      this.#writer.append(path, body, { signal, onProgress }),
-    )
+        : this.#writer.put(path, uploads.bodyOf(upload), { ...options, signal, onProgress })
+    })
+    transport.handle(fileAppend, async upload => {
+      const { head, signal, onProgress } = upload
+      return this.#writer.append(head.path, uploads.bodyOf(upload), { signal, onProgress })
+    })
     transport.handle(fileGet, async ({ head: { path, ...options }, signal }) => {
       const asOf = options.consistency === 'stale' ? { asOf: ports.asOf() } : {}
       const { body, ...head } = await this.#reader.open(path, { ...options, signal })

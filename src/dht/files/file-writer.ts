@@ -138,7 +138,7 @@ export class FileWriter {
     using lease = new WriteLease(this.#ports, opening)
     const signal = options.signal === undefined ? lease.lost : AbortSignal.any([options.signal, lease.lost])
     const stream = new BlockStream(
-      { ...opening, onProgress: options.onProgress },
+      { ...opening, onProgress: options.onProgress, readBlock: this.#readBlock },
       this.#ports,
       this.#options,
       this.#sink,

@@ -7,6 +7,7 @@ import {
   namespaceLs,
   namespaceMkdir,
   namespaceMv,
+  namespaceRename,
   namespaceRm,
   namespaceStat,
   namespaceUsage,
@@ -41,6 +42,11 @@ export class NamespaceService {
       const { path } = accepted(
         await this.#ports.propose({ type: 'mv', from, to, ...seqOf(session) }, { signal }),
       )
+      return { path, index: this.#ports.appliedIndex() }
+    })
+    transport.handle(namespaceRename, async ({ head: { session, ...names }, signal }) => {
+      const command = { type: 'rename' as const, ...names, ...seqOf(session) }
+      const { path } = accepted(await this.#ports.propose(command, { signal }))
       return { path, index: this.#ports.appliedIndex() }
     })
     transport.handle(namespaceRm, async ({ head: { path, recursive, skipTrash, session }, signal }) => {

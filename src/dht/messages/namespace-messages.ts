@@ -57,6 +57,13 @@ export const namespaceMv = message({
   reply: z.object({ path: z.string(), index: count }),
 })
 
+export const namespaceRename = message({
+  name: 'dht.namespace.rename',
+  from: 'everyone',
+  request: z.object({ from: path, to: path, overwrite: z.boolean(), session }),
+  reply: namespaceMv.reply,
+})
+
 export const namespaceRm = message({
   name: 'dht.namespace.rm',
   from: 'everyone',

@@ -132,6 +132,15 @@ export interface Mv extends Mutation {
   to: string
 }
 
+/** Gives something exactly the path `to`, in one step. */
+export interface Rename extends Mutation {
+  type: 'rename'
+  from: string
+  to: string
+  /** A file replaces a file, and a directory an empty directory. What is replaced goes to the trash. */
+  overwrite: boolean
+}
+
 export interface Rm extends Mutation {
   type: 'rm'
   path: string
@@ -327,6 +336,7 @@ export type NamespaceCommand =
   | ExtendLease
   | ExtendLeases
   | Mv
+  | Rename
   | Rm
   | Undelete
   | Expunge
@@ -376,6 +386,7 @@ export interface NamespaceAnswers {
   'extend-leases': { ok: true; extended: number }
   /** `path`: where it is now. */
   mv: { ok: true; path: string }
+  rename: { ok: true; path: string }
   /** `trash`: where it is now. */
   rm: { ok: true; files: number; directories: number; sizeBytes: number; trash?: string }
   undelete: { ok: true; path: string }

@@ -6,7 +6,7 @@ import type { NamespaceCommand, NamespaceResult } from './namespace-commands.ts'
 import { badCommand, type CommandContext } from './commands/command-context.ts'
 import * as leases from './commands/leases.ts'
 import { mergeOutput } from './commands/merged-outputs.ts'
-import { mv } from './commands/moves.ts'
+import { mv, rename } from './commands/moves.ts'
 import { commitOutput } from './commands/outputs.ts'
 import { NamespaceQueries } from './namespace-queries.ts'
 import * as removals from './commands/removals.ts'
@@ -173,6 +173,8 @@ function perform(context: CommandContext, command: NamespaceCommand): NamespaceR
       return mergeOutput(context, command)
     case 'mv':
       return mv(context, command)
+    case 'rename':
+      return rename(context, command)
     case 'rm':
       return removals.rm(context, command)
     case 'undelete':

@@ -255,6 +255,7 @@ export class RepairDriver implements Disposable {
       case 'extend-lease':
       case 'extend-leases':
       case 'mv':
+      case 'rename':
       case 'rm':
       case 'begin-append':
       case 'undelete':

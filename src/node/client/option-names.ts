@@ -45,6 +45,7 @@ const FILE_OPTIONS = {
   mkdir: [1, { ...ABORT, parents: true }],
   ls: [1, { ...READ, startAfter: true, limit: true }],
   mv: [2, ABORT],
+  rename: [2, { ...ABORT, overwrite: true }],
   rm: [1, { ...ABORT, recursive: true, skipTrash: true }],
   stat: [1, READ],
   usage: [1, READ],

@@ -13,6 +13,7 @@ const ENTRIES_SINCE: Readonly<Record<string, number>> = {
   'rdd.age-results': 2,
   'rdd.resume': 2,
   'rdd.read-shuffles': 2,
+  'dht.rename': 2,
   'dht.begin-files': 2,
   'dht.stage-files': 2,
   'dht.merge-output': 2,

@@ -22,12 +22,13 @@ function mv(): Command {
     .description('Move or rename files and directories. If the target is a directory, they move into it.')
     .usage('[options] <from...> <to>')
     .argument('<from...>', 'source paths, then the target')
+    .option('--overwrite', 'replace an existing file or empty directory atomically; it goes to the trash')
   const examples = ['shoal fs mv /data/draft.csv /data/final.csv', "shoal fs mv '/in/*.csv' /data"]
-  return on(command, examples, async (args, _options, settings) => {
+  return on(command, examples, async (args, options, settings) => {
     needTarget(args, '<to>')
     const { sources, target } = splitTarget(args)
     const { move } = await import('../../files/change.ts')
-    await move(sources, target, settings)
+    await move(sources, target, options, settings)
   })
 }
 

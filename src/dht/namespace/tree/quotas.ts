@@ -1,5 +1,5 @@
 import { ShoalError } from '../../../base/index.ts'
-import { upwards, type DirectoryNode, type TreeNode } from './nodes.ts'
+import { sumsOf, upwards, type DirectoryNode, type TreeNode } from './nodes.ts'
 import type { NamespaceTree } from './namespace-tree.ts'
 import { invalidPath, joinNames, PATH_BYTES_MAX, pathBytes } from '../../paths.ts'
 
@@ -42,14 +42,15 @@ export function needMoveRoom(
   parent: DirectoryNode,
   name: string,
   missing: readonly string[] = [],
+  replaced?: TreeNode,
 ): void {
   const target = joinNames([...tree.namesOf(parent), ...missing, name])
   if (tree.tooLongAt(node, pathBytes(target), PATH_BYTES_MAX)) {
     throw invalidPath(target, `it, or a path below it, would have more than ${PATH_BYTES_MAX} bytes`)
   }
-  const directory = node.kind === 'directory'
-  const names = missing.length + (directory ? node.sums.files + node.sums.directories + 1 : 1)
-  const bytes = directory ? node.sums.wantedBytes : node.sizeBytes * node.shape.replication
+  const [added, freed] = [sumsOf(node), replaced && sumsOf(replaced)]
+  const names = missing.length + added.files + added.directories - (freed === undefined ? 0 : 1)
+  const bytes = added.wantedBytes - (freed?.wantedBytes ?? 0)
   // What is above both gains nothing but the directories that are made.
   const shared = new Set(upwards(node.parent))
   needQuota(tree, parent, { names, bytes }, shared)
