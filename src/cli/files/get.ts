@@ -2,7 +2,13 @@ import { posix } from 'node:path'
 import { invalidPath, ShoalError } from '../../base/errors.ts'
 import { TRASH_NAME } from '../../dht/client.ts'
 import type { FileEntry } from '../../dht/index.ts'
-import { downloadFile, downloadTree } from '../../node/files/download.ts'
+import {
+  downloadFile,
+  downloadFiles,
+  downloadTree,
+  type Downloaded,
+  type Wanted,
+} from '../../node/files/download.ts'
 import { targetIn } from '../../node/files/local-file.ts'
 import type { MeshOperations } from '../../node/control.ts'
 import { isRemotePath, shownPath } from '../../rdd/plan/remote-access.ts'
@@ -63,28 +69,36 @@ export async function getFiles(
       resume: options.resume === true,
       onBytes: (bytes: number, before?: boolean) => progress.add(bytes, before),
     }
-    for (const [index, entry] of entries.entries()) {
-      const to = target(index)
-      if (entry.type === 'file') {
-        const got = await downloadFile(mesh.fs, entry.path, to, how)
-        moved.add(got)
-        if (isOne) {
-          progress[Symbol.dispose]()
-          if (settings.json) printJson(got)
-          else print(`${to}: ${humanBytes(got.bytes)}, ${humanMs(performance.now() - startedMs)}${kept(got)}`)
-          return
-        }
-      } else
-        await downloadTree(mesh.fs, entry.path, to, {
-          ...how,
-          ...(options.parallel !== undefined && { parallel: options.parallel }),
-          onFile: file => {
-            progress.fileDone()
-            moved.add(file)
-          },
-          onFailed: (path, error) => moved.fail(path, error),
-        })
+    if (isOne) {
+      const got = await downloadFile(mesh.fs, only.path, target(0), how)
+      progress[Symbol.dispose]()
+      if (settings.json) printJson(got)
+      else
+        print(`${got.local}: ${humanBytes(got.bytes)}, ${humanMs(performance.now() - startedMs)}${kept(got)}`)
+      return
     }
+    const onFile = (file: Downloaded): void => {
+      progress.fileDone()
+      moved.add(file)
+    }
+    const files: Wanted[] = []
+    // In order, because two of them may have the same name.
+    const getNamed = (): Promise<void> =>
+      downloadFiles(mesh.fs, files.splice(0), { ...how, parallel: 1, onFile })
+    for (const [index, { type, path, sizeBytes }] of entries.entries()) {
+      if (type === 'file') {
+        files.push({ path, sizeBytes, local: target(index) })
+        continue
+      }
+      await getNamed()
+      await downloadTree(mesh.fs, path, target(index), {
+        ...how,
+        ...(options.parallel !== undefined && { parallel: options.parallel }),
+        onFile,
+        onFailed: (failed, error) => moved.fail(failed, error),
+      })
+    }
+    await getNamed()
     progress[Symbol.dispose]()
     moved.report(local ?? target(0), performance.now() - startedMs, settings)
   })

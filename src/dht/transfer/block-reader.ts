@@ -6,6 +6,7 @@ import { HedgePolicy, type ReadCounts } from './hedge-policy.ts'
 import { HedgedStream } from './hedged-stream.ts'
 import { HolderRanking } from './holder-ranking.ts'
 import { IdleLimit } from './idle-limit.ts'
+import { SmallBlockReader, type BadReplicaListener } from './small-block-reader.ts'
 import { blockRead } from '../messages/block-messages.ts'
 import type { BlockStatus } from '../namespace-types.ts'
 import { isBadReplica } from '../store/block-store.ts'
@@ -19,9 +20,6 @@ export interface BlockRange extends AbortOptions {
   onRemote?: (peer: PeerId) => void
 }
 
-/** A replica that is not what it should be: gone, unreadable, short, or with other bytes. */
-export type BadReplicaListener = (peer: PeerId, block: BlockStatus) => void
-
 /**
  * Reads one block from its holders, the nearest first. When a holder fails, the next one goes on at the very next byte,
  * so the reader sees each byte once. When a holder stalls, a second one is asked too, and the faster goes on. Holders
@@ -29,6 +27,8 @@ export type BadReplicaListener = (peer: PeerId, block: BlockStatus) => void
  * checked here against the committed SHA-256, BEFORE its last chunk is handed out.
  */
 export class BlockReader {
+  /** Reads many small blocks at once, with the same ranking of holders. */
+  readonly small: SmallBlockReader
   readonly #ports: FileServicePorts
   readonly #options: FileOptions
   readonly #onBadReplica: BadReplicaListener
@@ -41,6 +41,7 @@ export class BlockReader {
     this.#onBadReplica = onBadReplica
     this.#ranking = new HolderRanking(ports)
     this.#policy = new HedgePolicy(options)
+    this.small = new SmallBlockReader(ports, options, this.#ranking, onBadReplica)
   }
 
   get counts(): ReadCounts {

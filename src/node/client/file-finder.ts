@@ -1,6 +1,6 @@
 import { LRUCache } from 'lru-cache'
 import { collect, hasCode, ShoalError, type AbortOptions } from '../../base/index.ts'
-import type { FileClient } from '../../dht/client.ts'
+import { FileClient, SMALL_BLOCK_BYTES } from '../../dht/client.ts'
 import { sizeOf, type StoredFile } from '../../rdd/client.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { persistently } from '../access/persistently.ts'
@@ -63,6 +63,26 @@ export class FileFinder {
     return new Uint8Array(
       start >= tailAt ? tail.subarray(start - tailAt, end - tailAt) : head.subarray(start, end),
     )
+  }
+
+  /** As `FileResolver.readSmall`. */
+  async *readSmall(
+    files: readonly StoredFile[],
+    { signal }: AbortOptions,
+  ): AsyncGenerator<Uint8Array | undefined, void> {
+    // Other paths are of this machine, or remote objects.
+    const isAsked = ({ path, blocks }: StoredFile): boolean =>
+      path.startsWith('/') && sizeOf(blocks) <= SMALL_BLOCK_BYTES
+    const paths = files.filter(isAsked).map(({ path }) => path)
+    const read = FileClient.readSmall(this.#files, paths, { signal })
+    for (const file of files) {
+      const { value } = isAsked(file) ? await read.next() : {}
+      const sizeBytes = sizeOf(file.blocks)
+      // What was appended since the file was found is left out.
+      yield value?.fileId === file.fileId && value.bytes.length >= sizeBytes
+        ? value.bytes.subarray(0, sizeBytes)
+        : undefined
+    }
   }
 
   async #ask(given: Search, { signal }: AbortOptions): Promise<Findings> {

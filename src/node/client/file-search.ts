@@ -10,7 +10,7 @@ import {
   type FileId,
   type Transport,
 } from '../../base/index.ts'
-import { FileClient, type FileEntry, type ReadOptions } from '../../dht/client.ts'
+import { FileClient, SMALL_BLOCK_BYTES, type FileEntry, type ReadOptions } from '../../dht/client.ts'
 import { sizeOf, type FoundFile } from '../../rdd/client.ts'
 import { inParallel } from '../files/parallel.ts'
 import { expandPattern } from '../files/tree.ts'
@@ -138,27 +138,65 @@ export async function describe(
   const samples: Findings['samples'] = []
   if (version === known) return { version, files, samples }
   let roomBytes = isSampled ? SAMPLE.allBytes : 0
-  await inParallel(files.entries(), FIND_AT_ONCE, read.signal, async ([index, file]) => {
-    const sizeBytes = sizeOf(file.blocks)
-    const bytesAt = (start: number, end: number): Promise<Buffer> =>
-      buffer(client.get(file.path, { ...read, fileId: file.fileId as FileId, start, end }))
+  const sampled: number[] = []
+  const probed: number[] = []
+  for (const [index, { blocks }] of files.entries()) {
+    const sizeBytes = sizeOf(blocks)
     if (sizeBytes > 0 && roomBytes > 0) {
       roomBytes -= Math.min(sizeBytes, SAMPLE.footerBytes)
-      const sample = await sampleOf(file.path, sizeBytes, index === 0, bytesAt)
-      samples[index] = sample
-      file.packed = isReadWhole(sample.head)
-    } else if (sizeBytes > 0 && file.blocks.length > undividedBlocks)
-      file.packed = isReadWhole(await bytesAt(0, PACKING_HEAD_BYTES))
+      sampled.push(index)
+    } else if (sizeBytes > 0 && blocks.length > undividedBlocks) probed.push(index)
+  }
+  await readEach(client, files, sampled, read, async (index, bytesAt) => {
+    const file = files[index]!
+    const sample = await sampleOf(file.path, sizeOf(file.blocks), index === 0, bytesAt)
+    samples[index] = sample
+    file.packed = isReadWhole(sample.head)
+    onProgress?.()
+  })
+  await readEach(client, files, probed, { ...read, end: PACKING_HEAD_BYTES }, async (index, bytesAt) => {
+    files[index]!.packed = isReadWhole(await bytesAt(0, PACKING_HEAD_BYTES))
     onProgress?.()
   })
   return { version, files, samples }
+}
+
+type BytesAt = (start: number, end: number) => Promise<Buffer>
+
+/**
+ * Lets `inspect` read each of the chosen files. Small ones are fetched many at once.
+ * @param options.end Nothing is read behind this byte.
+ */
+async function readEach(
+  client: FileClient,
+  files: readonly MeshFile[],
+  chosen: readonly number[],
+  options: ReadOptions & { end?: number },
+  inspect: (index: number, bytesAt: BytesAt) => Promise<void>,
+): Promise<void> {
+  const { small = [], alone = [] } = Object.groupBy(chosen, index =>
+    chosen.length > 1 && sizeOf(files[index]!.blocks) <= SMALL_BLOCK_BYTES ? 'small' : 'alone',
+  )
+  const paths = small.map(index => files[index]!.path)
+  let at = 0
+  for await (const read of FileClient.readSmall(client, paths, options)) {
+    const index = small[at++]!
+    if (read?.fileId !== files[index]!.fileId) alone.push(index)
+    else await inspect(index, (start, end) => Promise.resolve(Buffer.from(read.bytes.subarray(start, end))))
+  }
+  await inParallel(alone, FIND_AT_ONCE, options.signal, async index => {
+    const { path, fileId } = files[index]!
+    await inspect(index, (start, end) =>
+      buffer(client.get(path, { ...options, fileId: fileId as FileId, start, end })),
+    )
+  })
 }
 
 async function sampleOf(
   path: string,
   sizeBytes: number,
   isFirst: boolean,
-  bytesAt: (start: number, end: number) => Promise<Buffer>,
+  bytesAt: BytesAt,
 ): Promise<Sample> {
   const footer = (): Promise<Buffer> => bytesAt(Math.max(0, sizeBytes - SAMPLE.footerBytes), sizeBytes)
   if (/\.(?:parquet|pq)$/i.test(path)) {

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto'
 import { mkdir, stat, truncate } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { ShoalError } from '../../base/index.ts'
-import { TRASH_NAME } from '../../dht/client.ts'
-import type { FileClient, FileEntry, PartitionPlace, ReadOptions } from '../../dht/index.ts'
+import { FileClient, SMALL_BLOCK_BYTES, SMALL_READS, TRASH_NAME } from '../../dht/client.ts'
+import type { FileEntry, PartitionPlace, ReadOptions } from '../../dht/index.ts'
 import {
   appendLocal,
   draftOf,
@@ -14,6 +14,7 @@ import {
   writeLocal,
 } from './local-file.ts'
 import { inParallel } from './parallel.ts'
+import { writeSmall } from './small-local-file.ts'
 import { walkTree } from './tree.ts'
 
 export interface DownloadOptions extends ReadOptions {
@@ -114,7 +115,7 @@ export async function matchingBytes(
 }
 
 export interface TreeDownloadOptions extends DownloadOptions {
-  /** Files under way at a time. @default 8 */
+  /** Files, or batches of small files, under way at a time. @default 8 */
   parallel?: number
   /**
    * Told of each file that was copied; and of each file or directory that failed for a reason of its own, after which the
@@ -131,7 +132,7 @@ export async function downloadTree(
   local: string,
   options: TreeDownloadOptions = {},
 ): Promise<void> {
-  const { parallel = 8, onFile, onFailed, signal, ...rest } = options
+  const { onFailed, signal, consistency } = options
   const root = await files.stat(directory, { signal })
   const prefix = root.path === '/' ? 1 : root.path.length + 1
   const localOf = (entry: FileEntry): string => join(local, entry.path.slice(prefix))
@@ -141,13 +142,13 @@ export async function downloadTree(
     onFailed(path, error)
   }
   // The mesh lists folders before their entries, so each folder exists before its first file comes.
-  const found = async function* (): AsyncGenerator<FileEntry> {
+  const found = async function* (): AsyncGenerator<Wanted> {
     /** The directory that could not be made here; what is in it is listed right behind it. */
     let missing: string | undefined
-    for await (const entry of walkTree(files, directory, { ...rest, signal })) {
+    for await (const entry of walkTree(files, directory, { signal, ...(consistency && { consistency }) })) {
       if (root.path === '/' && `${entry.path}/`.startsWith(`/${TRASH_NAME}/`)) continue
       if (missing !== undefined && entry.path.startsWith(`${missing}/`)) continue
-      if (entry.type === 'file') yield entry
+      if (entry.type === 'file') yield { path: entry.path, sizeBytes: entry.sizeBytes, local: localOf(entry) }
       else
         await makeFolder(localOf(entry)).catch((error: unknown) => {
           missing = entry.path
@@ -155,17 +156,71 @@ export async function downloadTree(
         })
     }
   }
-  await inParallel(found(), parallel, signal, async (entry, stop) => {
-    try {
-      const target = localOf(entry)
-      await makeFolder(dirname(target))
-      const got = await downloadFile(files, entry.path, target, { ...rest, signal: stop })
-      onFile?.(got)
-    } catch (error) {
+  await downloadFiles(files, found(), { ...options, onFailed: fail })
+}
+
+/** A file of the mesh, and its local path. */
+export interface Wanted {
+  path: string
+  sizeBytes: number
+  local: string
+}
+
+/** Copies files into folders that exist. Small ones are fetched many at once. With `parallel: 1` they appear in their order. */
+export async function downloadFiles(
+  files: FileClient,
+  wanted: Iterable<Wanted> | AsyncIterable<Wanted>,
+  options: TreeDownloadOptions,
+): Promise<void> {
+  const { parallel = 8, onFile, onFailed, signal, ...rest } = options
+  const { consistency, overwrite = false, resume = false, onBytes } = rest
+  await inParallel(batches(wanted, parallel === 1), parallel, signal, async (batch, stop) => {
+    const paths = batch.length > 1 ? batch.map(({ path }) => path) : []
+    const read = FileClient.readSmall(files, paths, { signal: stop, ...(consistency && { consistency }) })
+    for (const { path, local } of batch) {
       stop.throwIfAborted()
-      fail(entry.path, error)
+      const { value: small } = await read.next()
+      try {
+        if (small) {
+          // The draft of an interrupted attempt is used up.
+          const draft = resume ? draftOf(local, small.fileId.slice(0, 8)) : undefined
+          await writeSmall(local, small.bytes, { overwrite, draft })
+          onBytes?.(small.bytes.length)
+        }
+        const got = small
+          ? { path, local, bytes: small.bytes.length }
+          : await downloadFile(files, path, local, { ...rest, signal: stop })
+        onFile?.(got)
+      } catch (error) {
+        stop.throwIfAborted()
+        if (onFailed === undefined) throw error
+        onFailed(path, error)
+      }
     }
   })
+}
+
+/** Small files together, as many as one request takes; others alone. */
+async function* batches(
+  wanted: Iterable<Wanted> | AsyncIterable<Wanted>,
+  isOrdered: boolean,
+): AsyncGenerator<Wanted[], void> {
+  const batch: Wanted[] = []
+  let bytes = 0
+  for await (const file of wanted) {
+    const isSmall = file.sizeBytes <= SMALL_BLOCK_BYTES
+    const isFull = batch.length === SMALL_READS.files || bytes + file.sizeBytes > SMALL_READS.bytes
+    if (batch.length > 0 && (isSmall ? isFull : isOrdered)) {
+      yield batch.splice(0)
+      bytes = 0
+    }
+    if (!isSmall) yield [file]
+    else {
+      batch.push(file)
+      bytes += file.sizeBytes
+    }
+  }
+  if (batch.length > 0) yield batch
 }
 
 async function makeFolder(path: string): Promise<void> {
