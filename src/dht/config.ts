@@ -5,6 +5,15 @@ export const REPLICATION = 3
 
 /** A block up to this size fits into the frame of its request, and goes to each owner directly: a pipeline would add round trips. */
 export const SMALL_BLOCK_BYTES = 65_536
+/** One request reads many small files or blocks… */
+export const SMALL_READS = {
+  /** …up to so many files, whose longest paths still fit into its head… */
+  files: 128,
+  /** …or so many blocks… */
+  blocks: 512,
+  /** …and so many bytes, which the peer has in memory at once. */
+  bytes: 1024 * 1024,
+} as const
 /** The version of the mesh from which all peers forward blocks. */
 export const PIPELINES_SINCE = 2
 

@@ -30,6 +30,7 @@ import {
   type FileOptions,
   type FileServicePorts,
   type ResultOf,
+  type StoredBlock,
   type StoreListener,
 } from '../../src/dht/index.ts'
 import type { FileClientPort } from '../../src/dht/file-client/file-requests.ts'
@@ -87,6 +88,11 @@ export class WatchedStore implements BlockStore {
     await ended.promise
     this.cancelled++
     yield* []
+  }
+  async readSmall(blocks: readonly StoredBlock[]) {
+    this.reads++
+    await (this.stalled ? new Promise(() => {}) : this.held)
+    return await this.disk.readSmall(blocks)
   }
   has(blockId: BlockId) {
     return this.disk.has(blockId)

@@ -31,6 +31,7 @@ export async function planOf(action: (context: DatasetContext) => Promise<unknow
 
 const services: WorkerServices = {
   async *readBlock() {},
+  readSmallBlocks: () => Promise.resolve([null]),
   async *fetchBuckets() {},
   keptRoom: () => Promise.resolve(true),
   keepPartition() {},

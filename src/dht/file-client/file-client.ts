@@ -39,6 +39,7 @@ import {
 } from '../messages/namespace-messages.ts'
 import type { FileFormat, Usage } from '../namespace-types.ts'
 import { readAhead } from './read-ahead.ts'
+import { readSmallFiles, type SmallFile, type SmallFileOptions } from './small-reads.ts'
 import { OperatorClient } from './operator-client.ts'
 import type { ReplicationHealth } from '../files/replication-health.ts'
 
@@ -296,6 +297,15 @@ export class FileClient extends OperatorClient {
       if (!hasCode(error, 'UNKNOWN_MESSAGE')) throw error
     }
     return located
+  }
+
+  /** Reads those of the paths that are files of at most 64 KiB, many with each request. Others give undefined, and need `get`. */
+  static readSmall(
+    client: FileClient,
+    paths: readonly string[],
+    options: SmallFileOptions = {},
+  ): AsyncGenerator<SmallFile | undefined, void> {
+    return readSmallFiles(client.#requests, paths, options)
   }
 
   /** How well each file under a path is kept, in the order of their names; a page is asked for at a time. */

@@ -20,6 +20,8 @@ import { NamespaceService } from './namespace-service.ts'
 import type { BlockStatus } from '../namespace-types.ts'
 import { OrphanCollector, type SweepResult } from '../health/orphan-collector.ts'
 import { PausedUploads } from './paused-uploads.ts'
+import { answerSmallGets } from './small-get.ts'
+import type { SmallBlockReader } from '../transfer/small-block-reader.ts'
 import { StagedWriter, type StagedTarget } from './staged-writer.ts'
 import type { WriteOptions } from './write-opening.ts'
 
@@ -97,6 +99,11 @@ export class FileService implements AsyncDisposable {
     return this.#blockReader.read(path, block, range)
   }
 
+  /** Reads many small blocks at once. */
+  get smallBlocks(): SmallBlockReader {
+    return this.#blockReader.small
+  }
+
   /** Has a peer check its copy of a block or fetch one. */
   async askToCopy(peer: PeerId, request: CopyRequest, options: CopyOptions = {}): Promise<CopyResult> {
     return this.#blocks.askToCopy(peer, request, options)
@@ -125,6 +132,8 @@ export class FileService implements AsyncDisposable {
     this.#blocks.register(transport)
     this.#replicas.register(transport)
     this.#health.register(transport)
+    this.smallBlocks.register(transport)
+    answerSmallGets(ports, this.smallBlocks)
     transport.handle(filePut, async upload => {
       const {
         head: { path, small, ...options },

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto'
 import { hasCode, type BlockId } from '../../base/index.ts'
 import {
   CHECKSUMS_SUFFIX,
@@ -8,7 +9,8 @@ import {
   READ_BYTES,
   type BlockChecksums,
 } from './block-file.ts'
-import type { BlockReadOptions } from './block-store.ts'
+import { blockDataPath } from './block-paths.ts'
+import type { BlockReadOptions, SmallReadProgress, StoredBlock } from './block-store.ts'
 import { readFully, type StoreDisk } from './store-disk.ts'
 import type { StoreFile } from './store-fs.ts'
 
@@ -49,6 +51,36 @@ export async function* readBlockFiles(
     await ahead?.catch(() => undefined)
     await file.close()
   }
+}
+
+/** Files that one call of `readSmallBlocks` has open at a time. */
+const SMALL_READS_AT_ONCE = 16
+
+/** As `BlockStore.readSmall`. With the SHA-256 at hand, no checksum file is opened. */
+export async function readSmallBlocks(
+  disk: StoreDisk,
+  blocks: readonly StoredBlock[],
+  { signal, onProgress }: SmallReadProgress,
+): Promise<(Uint8Array | undefined)[]> {
+  const read: (Uint8Array | undefined)[] = blocks.map(() => undefined)
+  const waiting = blocks.entries()
+  const lane = async (): Promise<void> => {
+    for (const [index, { blockId, sizeBytes, sha256 }] of waiting) {
+      signal?.throwIfAborted()
+      if (disk.failure !== undefined) return
+      const bytes = Buffer.allocUnsafe(sizeBytes)
+      const count = await disk
+        .do('read', blockId, async () => {
+          await using file = await disk.fs.open(blockDataPath(disk.directory, blockId), 'r')
+          return await readFully(file, bytes, 0)
+        })
+        .catch(() => undefined)
+      if (count === sizeBytes && hash('sha256', bytes) === sha256) read[index] = bytes
+      onProgress?.()
+    }
+  }
+  await Promise.all(Array.from({ length: SMALL_READS_AT_ONCE }, lane))
+  return read
 }
 
 /** Of the block at `path`; CORRUPT_REPLICA when they are damaged, or missing beside data; NOT_FOUND when both are gone. */

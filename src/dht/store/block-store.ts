@@ -22,6 +22,11 @@ export interface BlockReadOptions extends AbortOptions {
   end?: number
 }
 
+export interface SmallReadProgress extends AbortOptions {
+  /** Called as blocks are read. */
+  onProgress?: () => void
+}
+
 export interface BlockVerifyOptions extends AbortOptions {
   /** Awaited after each piece was read, with its length: whoever verifies in the background waits here. */
   pace?: (bytes: number) => Promise<void>
@@ -57,6 +62,8 @@ export interface BlockStore extends AsyncDisposable {
   ): Promise<StoredBlock>
   /** Verified bytes; each chunk was checked before it is yielded. The chunks are the caller's to keep. */
   read(blockId: BlockId, options?: BlockReadOptions): AsyncIterable<Uint8Array>
+  /** Whole small blocks, each verified against the given size and SHA-256; undefined for one that is missing, unreadable or corrupt. */
+  readSmall(blocks: readonly StoredBlock[], options?: SmallReadProgress): Promise<(Uint8Array | undefined)[]>
   has(blockId: BlockId): boolean
   /** From the checksum file; undefined when there is no such block. */
   stat(blockId: BlockId): Promise<StoredBlock | undefined>

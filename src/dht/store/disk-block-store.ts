@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { join } from 'node:path'
 import { asBlockId, ShoalError, type BlockId } from '../../base/index.ts'
-import { loadChecksums, readBlockFiles } from './block-file-reader.ts'
+import { loadChecksums, readBlockFiles, readSmallBlocks } from './block-file-reader.ts'
 import { writeBlockFiles } from './block-file-writer.ts'
 import { CHECKSUMS_SUFFIX, corruptReplica, type BlockChecksums } from './block-file.ts'
 import { BLOCK_ID_PATTERN } from '../block-id.ts'
@@ -11,6 +11,7 @@ import type {
   BlockStore,
   BlockVerifyOptions,
   BlockWriteOptions,
+  SmallReadProgress,
   StoredBlock,
   StoreListener,
   StoreUsage,
@@ -178,6 +179,18 @@ export class DiskBlockStore implements BlockStore {
     this.#busy++
     try {
       yield* this.#read(blockId, options)
+    } finally {
+      this.#busy--
+    }
+  }
+
+  async readSmall(
+    blocks: readonly StoredBlock[],
+    options: SmallReadProgress = {},
+  ): Promise<(Uint8Array | undefined)[]> {
+    this.#busy++
+    try {
+      return await readSmallBlocks(this.#disk, blocks, options)
     } finally {
       this.#busy--
     }

@@ -122,6 +122,10 @@ export class MeshFiles implements FileResolver {
     if (restAt < end) yield* this.#files.get(stored, { ...options, fileId: fileId as FileId, ...range })
   }
 
+  readSmall(files: readonly StoredFile[], options: AbortOptions = {}): AsyncIterable<Uint8Array | undefined> {
+    return this.#finder.readSmall(files, options)
+  }
+
   async keep(content: Uint8Array, options: AbortOptions = {}): Promise<FoundFile> {
     const path = await this.#ofSession.keep(content, options)
     const [found] = await this.#found([path], options)

@@ -16,6 +16,12 @@ export interface ExecutorPorts {
     holders: string[],
     signal: AbortSignal,
   ): AsyncIterable<Uint8Array>
+  /** The first of these blocks, at least one; null for those that need `readBlock`. */
+  readSmallBlocks(
+    blockIds: readonly string[],
+    signal: AbortSignal,
+    onRemote: (peer: string) => void,
+  ): Promise<(Uint8Array | null)[]>
   /** Reads a file of the mesh: a manifest or archive of packages. */
   readFile(path: string, signal: AbortSignal): AsyncIterable<Uint8Array>
   /** Stores a part file of a saved dataset, durably but not visible before the whole is committed. */

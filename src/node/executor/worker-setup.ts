@@ -63,6 +63,7 @@ function workerServices(
       isProgramBlock(blockId)
         ? broadcasts.rows.read(blockId, holders, signal)
         : ports.readBlock(blockId, { start, end, onRemote }, holders, signal),
+    readSmallBlocks: (blockIds, signal, onRemote) => ports.readSmallBlocks(blockIds, signal, onRemote),
     fetchBuckets: (locations, reduce, signal) => shuffles.fetch(locations, reduce, signal),
     keptRoom: (task, place, key, bytes) => cache.room(task, place, key, bytes),
     keepPartition: (task, content) => {

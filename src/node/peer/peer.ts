@@ -247,6 +247,8 @@ class RunningPeer implements Peer {
         leader: () => meshLog.log.leader()?.peerId,
         isFar: peer => isFar(meshLog.state.members.member(this.id), meshLog.state.members.member(peer)),
         readBlock: (blockId, range, holders, signal) => this.#readBlock(blockId, range, holders, signal),
+        readSmallBlocks: (blockIds, signal, onRemote) =>
+          this.#files.smallBlocks.readFirst(blockIds.map(asBlockId), { signal, onRemote }),
         readFile: (path, signal) => this.mesh.fs.get(path, { signal }),
         putPart: (part, source) => storePart(this.#files, part, source),
         replicaTargets: key => replicaTargets(this.id, this.#members.replicaTargets(), key),

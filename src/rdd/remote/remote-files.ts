@@ -67,6 +67,13 @@ export class RemoteFiles implements FileResolver {
       : this.#inner.readStored(file, start, end, options)
   }
 
+  async *readSmall(
+    files: readonly StoredFile[],
+    options: AbortOptions = {},
+  ): AsyncGenerator<Uint8Array | undefined, void> {
+    yield* this.#inner.readSmall?.(files, options) ?? files.map(() => undefined)
+  }
+
   /** Adds what the tasks of a plan need to read its remote objects. @param isStored For a detached job: no secrets. */
   async withAccess(plan: Plan, isStored: boolean, options: AbortOptions): Promise<Plan> {
     return (await this.#finder?.withAccess(plan, isStored, options)) ?? plan

@@ -58,6 +58,7 @@ async function startExecutor(pool: { workers: number; oldSpaceMb: number }): Pro
       readBlock: () => {
         throw new Error('no blocks here')
       },
+      readSmallBlocks: () => Promise.resolve([null]),
       // No bundle ever arrives.
       readFile: () => ({ [Symbol.asyncIterator]: () => ({ next: () => new Promise<never>(() => {}) }) }),
       putPart: () => Promise.reject(new Error('no files here')),

@@ -1,4 +1,4 @@
-import { ShoalError, toWire } from '../../../base/index.ts'
+import { pack, ShoalError, toWire } from '../../../base/index.ts'
 import type { PrintedLine, TaskOutcome } from '../../../rdd/index.ts'
 import type { RunningTask } from './task-host.ts'
 import { TaskStreams } from './task-streams.ts'
@@ -65,6 +65,9 @@ export class TaskRequestHandler {
         )
         break
       }
+      case 'read-small':
+        void this.#streams.feed(message.stream, signal => this.#smallBlocks(message.blockIds, signal))
+        break
       case 'fetch-buckets': {
         const { stream, locations, reduce } = message
         void this.#streams.feed(stream, signal => services.fetchBuckets(locations, reduce, signal))
@@ -103,6 +106,12 @@ export class TaskRequestHandler {
       else this.#printed += 1
     }
     this.#services.onPrinted(this.task, lines)
+  }
+
+  async *#smallBlocks(blockIds: string[], signal: AbortSignal): AsyncGenerator<{ bytes: Uint8Array }> {
+    const blocks = await this.#services.readSmallBlocks(blockIds, signal, peer => (this.#readFrom = peer))
+    // Memory of its own, because chunks are transferred.
+    yield { bytes: new Uint8Array(pack(blocks)) }
   }
 
   /** For the task, not the worker: what one was granted that died is free again. */

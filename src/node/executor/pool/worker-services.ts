@@ -12,6 +12,12 @@ export interface WorkerServices {
     signal: AbortSignal,
     onRemote: (peer: string) => void,
   ): AsyncIterable<Uint8Array>
+  /** The first of these blocks, at least one; null for those that need `readBlock`. */
+  readSmallBlocks(
+    blockIds: readonly string[],
+    signal: AbortSignal,
+    onRemote: (peer: string) => void,
+  ): Promise<(Uint8Array | null)[]>
   /** Buckets in map order. */
   fetchBuckets(locations: ShuffleLocations, reduce: number, signal: AbortSignal): AsyncIterable<FetchedPiece>
   keptRoom(task: RunningTask, place: 'memory' | 'disk', key: KeptKey, bytes: number): Promise<boolean>

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { isMainThread, type TransferListItem } from 'node:worker_threads'
-import { asBlockId, fromWire, invariant, ShoalError, toWire } from '../../../base/index.ts'
+import { asBlockId, fromWire, invariant, ShoalError, toWire, unpack } from '../../../base/index.ts'
 import { blockDataPath, readBlockFile } from '../../../dht/worker.ts'
 import {
   copiesDirectoryIn,
@@ -19,6 +19,7 @@ import {
   type TaskOutcome,
   type TaskPorts,
 } from '../../../rdd/worker.ts'
+import { BlockReadAhead } from './block-read-ahead.ts'
 import { enterEnvironment, returnHome, warnOfEnvironment } from './environment.ts'
 import { readKeptFile } from './kept-files.ts'
 import { readFilePart, type FilePart } from './file-part.ts'
@@ -85,6 +86,8 @@ const inbox = new StreamInbox({
 })
 /** The running task, or the last one: its number is that in the hand that it came with. */
 let running = { hand: 0, number: 0, jobId: '', input: undefined as TaskInput | undefined }
+/** Of the running task, from its first read through the peer on. */
+let readAhead: BlockReadAhead | undefined
 const output = new OutputCredit(OUTPUT_CREDIT_BYTES)
 /** What the running task's functions left to nobody. */
 let stray: { error: unknown } | undefined
@@ -226,7 +229,7 @@ async function* readBlock(
 ): AsyncGenerator<Uint8Array> {
   let at = start
   let elsewhere = holders
-  if (holders.includes(settings.self) && !isProgramBlock(blockId)) {
+  if (holders.includes(settings.self) && !isProgramBlock(blockId) && readAhead?.has(blockId) !== true) {
     try {
       const path = blockPath(blockId)
       for (const chunk of readBlockFile(path, { start, end, block: blockId, peer: settings.self })) {
@@ -241,9 +244,22 @@ async function* readBlock(
       elsewhere = holders.filter(holder => holder !== settings.self)
     }
   }
+  if (at === start && !isProgramBlock(blockId)) {
+    readAhead ??= new BlockReadAhead(Object.keys(running.input?.holders ?? {}), fetchSmall)
+    const bytes = await readAhead.read(blockId, start, end)
+    if (bytes !== undefined) return yield bytes
+  }
   const stream = inbox.open()
   post({ type: 'read-block', stream, blockId, start: at, end, holders: elsewhere })
   for await (const { bytes } of inbox.read(stream)) yield bytes
+}
+
+async function fetchSmall(blockIds: string[]): Promise<(Uint8Array | null)[]> {
+  const stream = inbox.open()
+  post({ type: 'read-small', stream, blockIds })
+  let blocks: (Uint8Array | null)[] = []
+  for await (const { bytes } of inbox.read(stream)) blocks = unpack(bytes) as (Uint8Array | null)[]
+  return blocks
 }
 
 async function runAll({ jobId, plan, inputs, hand }: Extract<ToWorker, { type: 'run' }>): Promise<void> {
@@ -281,6 +297,7 @@ async function run(jobId: string, input: TaskInput): Promise<void> {
     post({ type: 'ended', outcome: { type: 'failed', error: toWire(error) } })
   } finally {
     inbox.closeAll()
+    readAhead = undefined
     returnHome()
   }
 }

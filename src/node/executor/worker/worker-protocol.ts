@@ -130,6 +130,8 @@ export type FromWorker =
   /** An error that no code caught, of an attempt that was over or of nobody. */
   | { type: 'stray'; attempt: Attempt | undefined; text: string }
   | { type: 'read-block'; stream: number; blockId: string; start: number; end: number; holders: string[] }
+  /** The stream has one chunk: the packed list of what `readSmallBlocks` gives. */
+  | { type: 'read-small'; stream: number; blockIds: string[] }
   | { type: 'fetch-buckets'; stream: number; locations: ShuffleLocations; reduce: number }
   | { type: 'credit'; stream: number; bytes: number }
   /** The reader lost interest. */
