@@ -1,10 +1,12 @@
-import { hexDigits, raceAbort, ShoalError, withDeadline, type FileId } from '../../base/index.ts'
+import { hexDigits, invariant, raceAbort, ShoalError, withDeadline, type FileId } from '../../base/index.ts'
 import { blockIdOf } from '../block-id.ts'
-import type { ReplicaSink, WrittenBlock } from '../transfer/block-writer.ts'
+import type { BlockPlan, ReplicaSink, WrittenBlock } from '../transfer/block-writer.ts'
 import type { FileOptions } from '../config.ts'
+import type { DraftPiece } from './draft-writer.ts'
+import { DraftedBlock } from './drafted-block.ts'
 import { accepted, forget, type FileServicePorts } from '../file-ports.ts'
 import type { BlockReport } from '../namespace-types.ts'
-import { PausableBlock } from './pausable-block.ts'
+import { PausableBlock, type PausableBlockParts } from './pausable-block.ts'
 import type { SplitPiece } from './splitter.ts'
 import type { AppendOptions, ReadBlock, WriteOpening } from './write-opening.ts'
 
@@ -34,8 +36,9 @@ export class BlockStream {
   readonly #file: StreamedFile
   readonly #ports: FileServicePorts
   readonly #options: FileOptions
-  readonly #sink: ReplicaSink
-  #current: { writer: PausableBlock; index: number } | undefined
+  readonly #parts: PausableBlockParts
+  /** Has index `#next - 1`. */
+  #current: PausableBlock | DraftedBlock | undefined
   #inFlight: Promise<BlockReport>[] = []
   #reports: BlockReport[] = []
   #next: number
@@ -50,7 +53,7 @@ export class BlockStream {
     this.#file = file
     this.#ports = ports
     this.#options = options
-    this.#sink = sink
+    this.#parts = { ports, options, sink, readBlock: file.readBlock }
     this.#next = file.from
     this.#bytes = file.bytesBefore
     this.#recordedMs = ports.clock.nowMs()
@@ -59,18 +62,37 @@ export class BlockStream {
   async write(pieces: SplitPiece[], signal: AbortSignal): Promise<void> {
     for (const { bytes, cut, midLine } of pieces) {
       signal.throwIfAborted()
-      this.#current ??= this.#open()
-      if (bytes.length > 0) await raceAbort(this.#current.writer.write(bytes), signal)
-      if (!cut) continue
-      this.#close(this.#current, midLine)
-      const factor = this.#file.partitionBytes <= SHORT_BLOCK_BYTES ? SHORT_BLOCKS_FACTOR : 1
-      await this.#settle((this.#options.blocksInFlight - 1) * factor, signal)
-      if (this.#isTimeToRecord()) await this.#record(signal)
+      const block = (this.#current ??= new PausableBlock(this.#plan(), this.#parts))
+      invariant(block instanceof PausableBlock, 'a draft is dissolved before bytes follow it')
+      if (bytes.length > 0) await raceAbort(block.write(bytes), signal)
+      if (cut) await this.#close(block, midLine, signal)
     }
+  }
+
+  async writeDraft(piece: DraftPiece, signal: AbortSignal): Promise<void> {
+    signal.throwIfAborted()
+    this.#current ??= new DraftedBlock(piece.draft, this.#plan(), this.#parts)
+    const block = this.#current
+    invariant(block instanceof DraftedBlock, 'a draft begins a block')
+    await raceAbort(block.write(piece), signal)
+    if (piece.end !== undefined) await this.#close(block, piece.end.midLine, signal)
+  }
+
+  /** The bytes of a draft that its worker could not complete, if there is one. Its block is to be written again from them. */
+  dissolveDraft(): AsyncIterable<Uint8Array> | undefined {
+    const block = this.#current
+    if (!(block instanceof DraftedBlock)) return undefined
+    this.#current = undefined
+    this.#next--
+    const reason = new ShoalError('CANCELLED', { what: `a draft of ${this.#file.path}` })
+    // Nobody may come to read it.
+    this.#stop.signal.addEventListener('abort', () => block.abort(reason), { once: true })
+    return block.dissolve(reason)
   }
 
   /** Waits until all partitions are safe and recorded under the lease. */
   async end(signal: AbortSignal): Promise<OpenFile> {
+    invariant(this.#current === undefined, 'a file ends with a complete block')
     await this.#settle(0, signal)
     if (this.#reports.length > 0) await this.#record(signal)
     const { fileId } = this.#file
@@ -91,24 +113,26 @@ export class BlockStream {
 
   abort(): void {
     const error = new ShoalError('CANCELLED', { what: `the write of ${this.#file.path}` })
-    this.#current?.writer.abort(error)
+    this.#current?.abort(error)
     this.#stop.abort(error)
   }
 
-  #open(): { writer: PausableBlock; index: number } {
+  #plan(): BlockPlan {
     const index = this.#next++
     const { fileId } = this.#file
     const writeId = hexDigits(this.#ports.random, 1)
-    const plan = { ...this.#file, index, blockId: blockIdOf(fileId, index, writeId) }
-    const parts = { ports: this.#ports, options: this.#options, sink: this.#sink }
-    return { index, writer: new PausableBlock(plan, { ...parts, readBlock: this.#file.readBlock }) }
+    return { ...this.#file, index, blockId: blockIdOf(fileId, index, writeId) }
   }
 
-  #close({ writer, index }: { writer: PausableBlock; index: number }, midLine: boolean): void {
+  async #close(block: PausableBlock | DraftedBlock, midLine: boolean, signal: AbortSignal): Promise<void> {
+    const index = this.#next - 1
     this.#current = undefined
-    const finished = writer.finish(this.#stop.signal).then(written => this.#report(written, index, midLine))
+    const finished = block.finish(this.#stop.signal).then(written => this.#report(written, index, midLine))
     forget(finished)
     this.#inFlight.push(finished)
+    const factor = this.#file.partitionBytes <= SHORT_BLOCK_BYTES ? SHORT_BLOCKS_FACTOR : 1
+    await this.#settle((this.#options.blocksInFlight - 1) * factor, signal)
+    if (this.#isTimeToRecord()) await this.#record(signal)
   }
 
   #report(written: WrittenBlock, index: number, midLine: boolean): BlockReport {

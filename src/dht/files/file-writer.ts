@@ -2,6 +2,7 @@ import { bodyOf, untilAborted, type FileId } from '../../base/index.ts'
 import { BlockStream, type OpenFile } from './block-stream.ts'
 import type { ReplicaSink } from '../transfer/block-writer.ts'
 import type { FileOptions } from '../config.ts'
+import type { DraftPiece } from './draft-writer.ts'
 import { accepted, type FileServicePorts } from '../file-ports.ts'
 import { putSmall } from './small-put.ts'
 import { Splitter } from './splitter.ts'
@@ -14,6 +15,9 @@ import {
   type WriteOpening,
   type WriteOptions,
 } from './write-opening.ts'
+
+/** The content of a file. Drafts begin at its start, and only bytes follow bytes. */
+export type FileSource = AsyncIterable<Uint8Array | DraftPiece>
 
 export interface PutResult {
   fileId: FileId
@@ -53,7 +57,7 @@ export class FileWriter {
    * Errors: those of the path rules, UNDER_REPLICATED, LEASE_LOST, NO_QUORUM, UNKNOWN_OUTCOME (the commit may or may not have
    * happened), whatever the source throws.
    */
-  async put(path: string, source: AsyncIterable<Uint8Array>, options: WriteOptions = {}): Promise<PutResult> {
+  async put(path: string, source: FileSource, options: WriteOptions = {}): Promise<PutResult> {
     const opening = await openWrite(this.#ports, this.#options, path, options)
     const { fileId, lease } = opening
     return this.#write(opening, source, options, async (file, signal) => {
@@ -108,7 +112,7 @@ export class FileWriter {
    */
   async writeOpen(
     path: string,
-    source: AsyncIterable<Uint8Array>,
+    source: FileSource,
     options: WriteOptions & { leaseMs?: number } = {},
   ): Promise<OpenFile> {
     const opening = await openWrite(this.#ports, this.#options, path, options)
@@ -131,7 +135,7 @@ export class FileWriter {
 
   async #write<Result>(
     opening: WriteOpening,
-    source: AsyncIterable<Uint8Array>,
+    source: FileSource,
     options: AppendOptions,
     commit: (file: OpenFile, signal: AbortSignal) => Promise<Result>,
   ): Promise<Result> {
@@ -145,12 +149,17 @@ export class FileWriter {
     )
     const splitter = new Splitter(opening)
     const sources = opening.prefix === undefined ? [source] : [opening.prefix, source]
-    try {
-      for (const bytes of sources) {
-        for await (const chunk of untilAborted(bytes, signal)) {
-          await stream.write(splitter.push(chunk), signal)
-        }
+    const pour = async (pieces: FileSource): Promise<void> => {
+      for await (const piece of untilAborted(pieces, signal)) {
+        if (piece instanceof Uint8Array) {
+          const before = stream.dissolveDraft()
+          if (before !== undefined) await pour(before)
+          await stream.write(splitter.push(piece), signal)
+        } else await stream.writeDraft(piece, signal)
       }
+    }
+    try {
+      for (const each of sources) await pour(each)
       await stream.write(splitter.finish(), signal)
       return await commit(await stream.end(signal), signal)
     } catch (error) {

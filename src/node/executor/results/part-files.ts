@@ -1,8 +1,10 @@
+import { rm } from 'node:fs/promises'
 import { posix } from 'node:path'
 import { hasCode, ShoalError } from '../../../base/index.ts'
-import type { FileFormat, FileService } from '../../../dht/index.ts'
+import type { DraftPiece, FileFormat, FileService } from '../../../dht/index.ts'
 import { decodePieces, type FilePiece } from '../../../rdd/index.ts'
 import { PEER } from '../../config.ts'
+import { bytesOfPiece, type PartPiece } from '../worker/worker-protocol.ts'
 
 /** A part file that is stored durably; `file` is what commits it, unless it counts already (`PartTarget.kept`). */
 export interface StoredPart {
@@ -20,10 +22,15 @@ export interface PartTarget {
   kept: boolean
   /** The bytes are encoded `FilePiece`s, and the part is a directory of their files. It counts as a kept one does. */
   isNamed?: boolean
+  /** Its worker writes drafts. */
+  isLarge?: boolean
 }
 
+/** Stores a part file of a saved dataset, durably but not visible before the whole is committed. */
+export type PutPart = (target: PartTarget, source: AsyncIterable<PartPiece>) => Promise<StoredPart>
+
 interface Part {
-  push(chunk: Uint8Array): Promise<void>
+  push(chunk: PartPiece): Promise<void>
   end(): void
   fail(error: Error): void
   done: Promise<StoredPart>
@@ -31,18 +38,18 @@ interface Part {
 
 /** The part files that running tasks write into the mesh: streamed while the task runs, durable when it ends. */
 export class PartFiles {
-  readonly #putPart: (target: PartTarget, source: AsyncIterable<Uint8Array>) => Promise<StoredPart>
+  readonly #putPart: PutPart
   readonly #open = new Map<string, Part>()
 
-  constructor(putPart: (target: PartTarget, source: AsyncIterable<Uint8Array>) => Promise<StoredPart>) {
+  constructor(putPart: PutPart) {
     this.#putPart = putPart
   }
 
   /** Resolves when the next bytes may come. */
-  async write(key: string, target: PartTarget, bytes: Uint8Array): Promise<void> {
+  async write(key: string, target: PartTarget, piece: PartPiece): Promise<void> {
     let part = this.#open.get(key)
     if (part === undefined) this.#open.set(key, (part = openPart(source => this.#putPart(target, source))))
-    await part.push(bytes)
+    await part.push(piece)
   }
 
   /** Ends the file; an empty partition has an empty file. */
@@ -63,13 +70,13 @@ export class PartFiles {
 }
 
 /** A hand-over of one chunk at a time from `push` to the file's reader. */
-function openPart(put: (source: AsyncIterable<Uint8Array>) => Promise<StoredPart>): Part {
-  let chunk: Uint8Array | undefined
+function openPart(put: (source: AsyncIterable<PartPiece>) => Promise<StoredPart>): Part {
+  let chunk: PartPiece | undefined
   let ended = false
   let failure: Error | undefined
   let taken = Promise.withResolvers<void>()
   let offered = Promise.withResolvers<void>()
-  async function* source(): AsyncGenerator<Uint8Array> {
+  async function* source(): AsyncGenerator<PartPiece> {
     for (;;) {
       if (failure !== undefined) throw failure
       if (chunk !== undefined) {
@@ -118,15 +125,15 @@ function openPart(put: (source: AsyncIterable<Uint8Array>) => Promise<StoredPart
  */
 export async function storePart(
   files: Pick<FileService, 'put' | 'writeOpen' | 'writeStaged'>,
-  { path, format, replication, kept, isNamed = false }: PartTarget,
-  source: AsyncIterable<Uint8Array>,
+  { path, format, replication, kept, isNamed = false, isLarge }: PartTarget,
+  source: AsyncIterable<PartPiece>,
 ): Promise<StoredPart> {
   if (isNamed) {
     let bytes = 0
-    const pieces = async function* (): AsyncGenerator<FilePiece, void> {
+    const pieces = async function* (): AsyncGenerator<FilePiece | DraftPiece, void> {
       for await (const chunk of source) {
-        for (const piece of decodePieces(chunk)) {
-          if (piece instanceof Uint8Array) bytes += piece.length
+        for (const piece of chunk instanceof Uint8Array ? decodePieces(chunk) : [chunk]) {
+          if (!('file' in piece)) bytes += bytesOfPiece(piece)
           yield piece
         }
       }
@@ -136,18 +143,26 @@ export async function storePart(
     return { file: '', bytes }
   }
   if (!kept) {
-    const options = { format, replication, near: true, parents: true, leaseMs: PEER.partLeaseMs }
+    const options = { format, replication, near: true, isLarge, parents: true, leaseMs: PEER.partLeaseMs }
     const { fileId, blockCount, bytes } = await files.writeOpen(path, source, options)
     return { file: `${fileId} ${blockCount}`, bytes }
   }
   try {
-    const { fileId, partitions, bytes } = await files.put(path, source, { format, replication, near: true })
+    const { fileId, partitions, bytes } = await files.put(path, source, {
+      format,
+      replication,
+      near: true,
+      isLarge,
+    })
     return { file: `${fileId} ${partitions}`, bytes }
   } catch (error) {
     if (!hasCode(error, 'ALREADY_EXISTS')) throw error
     // The task may still be writing: it is let go on to its end, or until it is called off.
     let bytes = 0
-    for await (const chunk of source) bytes += chunk.byteLength
+    for await (const piece of source) {
+      bytes += bytesOfPiece(piece)
+      if ('end' in piece) await rm(piece.draft, { force: true })
+    }
     return { file: '', bytes }
   }
 }

@@ -1,38 +1,75 @@
+import { mkdtemp, rm } from 'node:fs/promises'
+import { draftsPrefixIn, type DraftPlace } from '../../../dht/index.ts'
 import { attemptKey, partName } from '../../../rdd/index.ts'
 import type { ExecutorJob } from '../executor-jobs.ts'
-import { PartFiles, type PartTarget, type StoredPart } from './part-files.ts'
+import { PartFiles, type PartTarget, type PutPart, type StoredPart } from './part-files.ts'
 import type { RunningTask } from '../pool/task-host.ts'
+import type { PartPiece } from '../worker/worker-protocol.ts'
 
 const NOWHERE: NonNullable<ExecutorJob['save']> = { path: '', format: 'lines' }
 
 export interface TaskPartsPorts {
   /** Of a job that is not over yet. */
   saveOf(jobId: string): ExecutorJob['save']
-  /** Stores a part file of a saved dataset, durably but not visible before the whole is committed. */
-  putPart(part: PartTarget, source: AsyncIterable<Uint8Array>): Promise<StoredPart>
+  putPart: PutPart
+  /** Of the block store. */
+  dataDirectory: string
+  /** Undefined while this peer takes no blocks. */
+  draftPartitionBytes(): number | undefined
 }
 
 /** The part files of tasks, by what each is called in its job's output. */
 export class TaskParts {
   readonly #ports: TaskPartsPorts
   readonly #files: PartFiles
+  /** The directory of each attempt that has asked for one. Undefined when the disk refused. */
+  readonly #drafts = new Map<string, Promise<string | undefined>>()
 
   constructor(ports: TaskPartsPorts) {
     this.#ports = ports
     this.#files = new PartFiles((part, source) => ports.putPart(part, source))
   }
 
+  /** A place for the attempt's drafts, until its part is closed or abandoned. Undefined when it is to send bytes. */
+  async openDrafts(task: RunningTask): Promise<DraftPlace | undefined> {
+    const partitionBytes = this.#ports.draftPartitionBytes()
+    if (partitionBytes === undefined) return undefined
+    const key = keyOf(task)
+    const made =
+      this.#drafts.get(key) ?? mkdtemp(draftsPrefixIn(this.#ports.dataDirectory)).catch(() => undefined)
+    this.#drafts.set(key, made)
+    const directory = await made
+    return directory === undefined
+      ? undefined
+      : { directory, format: this.#targetOf(task).format, partitionBytes }
+  }
+
   /** Resolves when the next bytes may come. */
-  async write(task: RunningTask, bytes: Uint8Array): Promise<void> {
-    await this.#files.write(keyOf(task), this.#targetOf(task), bytes)
+  async write(task: RunningTask, piece: PartPiece): Promise<void> {
+    const key = keyOf(task)
+    await this.#files.write(key, { ...this.#targetOf(task), isLarge: this.#drafts.has(key) }, piece)
   }
 
   async close(task: RunningTask): Promise<StoredPart> {
-    return await this.#files.close(keyOf(task), this.#targetOf(task))
+    try {
+      return await this.#files.close(keyOf(task), this.#targetOf(task))
+    } finally {
+      await this.#removeDrafts(keyOf(task))
+    }
   }
 
   async abandon(task: RunningTask): Promise<void> {
     await this.#files.abandon(keyOf(task))
+    await this.#removeDrafts(keyOf(task))
+  }
+
+  async #removeDrafts(key: string): Promise<void> {
+    const made = this.#drafts.get(key)
+    this.#drafts.delete(key)
+    const directory = await made
+    if (directory === undefined) return
+    // A worker that is being ended may still make a file. What a failing disk keeps goes when the peer starts.
+    await rm(directory, { recursive: true, force: true, maxRetries: 3 }).catch(() => undefined)
   }
 
   #targetOf({ jobId, input }: RunningTask): PartTarget {

@@ -21,7 +21,12 @@ test('a map output that goes to disk at once is reported with its size', async (
   const handler = new OutcomeHandler({
     peer: { id: self, name: 'p1' },
     store,
-    parts: new TaskParts({ saveOf: () => undefined, putPart: unwanted }),
+    parts: new TaskParts({
+      saveOf: () => undefined,
+      putPart: unwanted,
+      dataDirectory: '/nowhere',
+      draftPartitionBytes: () => undefined,
+    }),
     results: new ResultSender({
       ...common,
       self,

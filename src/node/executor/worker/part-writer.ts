@@ -1,0 +1,102 @@
+import { DraftWriter, type DraftPiece, type DraftPlace } from '../../../dht/worker.ts'
+import { decodePieces, encodePieces, type FilePiece } from '../../../rdd/worker.ts'
+import type { PartPiece } from './worker-protocol.ts'
+
+/** A file up to this size goes to the peer as bytes: a draft would cost more, and small named files are stored in batches. */
+const HELD_BYTES_MAX = 2 ** 20
+
+export interface PartWriterPorts {
+  /** The bytes are encoded `FilePiece`s. */
+  isNamed: boolean
+  /** Free space of the disk that drafts leave. */
+  reserveBytes: number
+  /** Undefined when the peer stores no blocks. */
+  openDrafts(): Promise<DraftPlace | undefined>
+  /** Resolves when more may be sent. Bytes are the receiver's from then on. */
+  send(piece: PartPiece): Promise<void>
+}
+
+/** Takes what one task saves. Large files go to drafts on the peer's disk. Small ones, and what that disk refuses, go to the peer. */
+export class PartWriter {
+  readonly #ports: PartWriterPorts
+  /** Undefined until a file is large; null when there is no disk for drafts. */
+  #drafts: DraftWriter | undefined | null
+  /** The beginning of the current file, until it is known to be large. */
+  #held: Uint8Array[] | undefined = []
+  #heldBytes = 0
+  /** To be sent, in order. Neighbouring pieces with bytes share a message. */
+  #outbox: (FilePiece[] | DraftPiece)[] = []
+
+  constructor(ports: PartWriterPorts) {
+    this.#ports = ports
+  }
+
+  /** The chunk is the caller's again afterwards. */
+  async write(chunk: Uint8Array): Promise<void> {
+    for (const piece of this.#ports.isNamed ? decodePieces(chunk) : [chunk]) {
+      if (!(piece instanceof Uint8Array)) {
+        this.#endFile()
+        this.#queue(piece)
+      } else if (this.#held === undefined) {
+        this.#pass(piece)
+      } else if (this.#heldBytes + piece.length <= HELD_BYTES_MAX) {
+        this.#held.push(new Uint8Array(piece))
+        this.#heldBytes += piece.length
+      } else {
+        if (this.#drafts === undefined) await this.#openDrafts()
+        for (const bytes of [...this.#held, piece]) this.#pass(bytes)
+        this.#held = undefined
+      }
+    }
+    if (this.#outbox.length > 0) await this.#flush()
+  }
+
+  /** The task has written all. */
+  async end(): Promise<void> {
+    this.#endFile()
+    await this.#flush()
+  }
+
+  close(): void {
+    this.#drafts?.close()
+    this.#drafts = null
+  }
+
+  async #openDrafts(): Promise<void> {
+    const place = await this.#ports.openDrafts()
+    this.#drafts =
+      place === undefined
+        ? null
+        : new DraftWriter(place, this.#ports.reserveBytes, piece => this.#outbox.push(piece))
+  }
+
+  #pass(bytes: Uint8Array): void {
+    const refused = this.#drafts instanceof DraftWriter ? this.#drafts.write(bytes) : bytes
+    if (refused === undefined) return
+    this.#drafts = null
+    this.#queue(refused)
+  }
+
+  #endFile(): void {
+    if (this.#held === undefined) this.#drafts?.endFile()
+    for (const bytes of this.#held ?? []) this.#queue(bytes)
+    this.#held = []
+    this.#heldBytes = 0
+  }
+
+  #queue(piece: FilePiece): void {
+    const last = this.#outbox.at(-1)
+    if (Array.isArray(last)) last.push(piece)
+    else this.#outbox.push([piece])
+  }
+
+  async #flush(): Promise<void> {
+    for (const entry of this.#outbox.splice(0))
+      await this.#ports.send(Array.isArray(entry) ? this.#joined(entry) : entry)
+  }
+
+  #joined(pieces: readonly FilePiece[]): Uint8Array {
+    if (this.#ports.isNamed) return encodePieces(pieces)
+    return Buffer.concat(pieces.filter(piece => piece instanceof Uint8Array))
+  }
+}
