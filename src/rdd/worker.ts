@@ -15,6 +15,7 @@ export {
 export type { Plan } from './plan/plan.ts'
 export { RateLimit } from './output/rate-limit.ts'
 export { wholeBatchBytes, wholeBatches } from './codec/index.ts'
+export { decodePieces, encodePieces, type FilePiece } from './plan/inputs/file-pieces.ts'
 export { isProgramBlock } from './plan/slices.ts'
 export { decodeValue } from './shared/shared-codec.ts'
 export { TASK_OUTPUT } from './shared/shared-config.ts'

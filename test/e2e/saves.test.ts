@@ -1,4 +1,4 @@
-import { existsSync, writeFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { beforeEach, describe, expect, test } from 'vitest'
@@ -64,6 +64,40 @@ test('binary files of all sizes are saved, and a duplicate name leaves nothing',
   )
 })
 
+/** What the peers have of blocks that are being written. */
+const unfinishedFiles = (): string[] =>
+  cluster().peers.flatMap(({ dataDirectory }) => readdirSync(join(dataDirectory, 'tmp')))
+
+const LINE = 'x'.repeat(1_399)
+
+/** 3 MB in one partition. Its first attempt meets the mishap at the last line, when the others are in a draft. */
+function linesWith(mishap: 'throws' | 'is killed' | 'hangs', marker: string) {
+  const folders = cluster().peers.map(({ dataDirectory }) => join(dataDirectory, 'tmp'))
+  return mesh.range(0, 2_100, 1, 1).map(id => {
+    if (id !== 2_099 || existsSync(marker)) return LINE
+    writeFileSync(marker, folders.flatMap(folder => readdirSync(folder, { recursive: true })).join())
+    if (mishap === 'is killed') process.kill(process.pid, 'SIGKILL')
+    if (mishap === 'hangs') Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0)
+    throw new Error('the first attempt fails')
+  })
+}
+
+test.each(isFull ? (['throws', 'is killed'] as const) : (['is killed'] as const))(
+  'an attempt that %s leaves no draft',
+  async mishap => {
+    const [path, marker] = [own('/out'), join(cluster().directory, mishap)]
+    await linesWith(mishap, marker).saveAsTextFile(path, { replication: 1 })
+    expect(readFileSync(marker, 'utf8')).toMatch(/drafts-\w+\/0/)
+    expect(
+      await mesh
+        .textFile(path)
+        .filter(line => line === LINE)
+        .count(),
+    ).toBe(2_100)
+    await waitFor('the drafts to go', async () => unfinishedFiles().length === 0)
+  },
+)
+
 test('an append has each row once when the leader is killed during it', async () => {
   const path = own('/out')
   const rows = mesh.range(0, 120, 1, 6).map(id => ({ id, key: id % 4 }))
@@ -81,6 +115,34 @@ test('an append has each row once when the leader is killed during it', async ()
 })
 
 describe.runIf(isFull)('in full', () => {
+  test('a cancelled save leaves no draft', async () => {
+    const marker = join(cluster().directory, 'hangs')
+    const stop = new AbortController()
+    const saved = linesWith('hangs', marker).saveAsTextFile(own('/out'), { signal: stop.signal })
+    await waitFor('the draft', async () => existsSync(marker))
+    stop.abort()
+    await expect(saved).rejects.toThrow()
+    await waitFor('the drafts to go', async () => unfinishedFiles().length === 0)
+  })
+
+  test.each([1, 3])(
+    'parts of several blocks are saved with %i replicas, also in folders',
+    async replication => {
+      const text = LINE.repeat(4)
+      const rows = mesh
+        .range(0, 8_000, 1, 1)
+        .map(id => ({ id, key: id < 7_000 ? 'large' : String(id % 20), text }))
+      await rows.saveAsCsv(own('/csv'), { replication, header: true })
+      await rows.saveAsJsonLines(own('/json'), { replication, partitionBy: 'key' })
+      for (const read of [
+        mesh.csv<{ id: unknown }>(own('/csv'), { header: true }),
+        mesh.jsonLines<{ id: unknown }>(own('/json')),
+      ])
+        expect(await read.map(({ id }) => Number(id)).sum()).toBe((7_999 * 8_000) / 2)
+      await waitFor('the drafts to go', async () => unfinishedFiles().length === 0)
+    },
+  )
+
   test('a table is saved in folders, and a detached save ignores nothing that is new', async () => {
     await mesh
       .sql('select range as id, range % 3 as key from range(9)')

@@ -73,6 +73,9 @@ export class WatchedStore implements BlockStore {
   write(blockId: BlockId, source: AsyncIterable<Uint8Array>, options?: BlockWriteOptions) {
     return this.disk.write(blockId, source, options)
   }
+  adopt(...args: Parameters<BlockStore['adopt']>) {
+    return this.disk.adopt(...args)
+  }
   read(blockId: BlockId, options?: BlockReadOptions) {
     this.reads++
     if (this.held !== undefined) return this.#late(this.held, blockId, options)

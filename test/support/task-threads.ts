@@ -38,6 +38,7 @@ const services: WorkerServices = {
   usedPartition() {},
   async *fetchKept() {},
   taskOver() {},
+  openDrafts: () => Promise.resolve(undefined),
   writeOutput: () => Promise.resolve(),
   onPrinted() {},
   onStray() {},

@@ -24,12 +24,12 @@ const FLOORS: Record<string, Record<string, string>[]> = {
   ],
   'src/dht': [
     { 'file-client': 'file-client' },
-    { files: 'file-service replication-health' },
+    { files: 'draft-writer file-service replication-health' },
     { health: 'block-health orphan-collector', repair: 'repair-driver repair.machine' },
     { transfer: 'block-reader block-service block-writer hedge-policy replica-service small-block-reader' },
     {
       namespace: 'namespace.machine namespace-commands',
-      store: 'block-store disk-block-store store-fs system-fs block-file block-paths',
+      store: 'block-store disk-block-store store-fs system-fs block-file block-paths running-checksums',
     },
     { messages: '*', slots: '*' },
   ],

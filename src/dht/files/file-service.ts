@@ -12,9 +12,10 @@ import { ReplicaService } from '../transfer/replica-service.ts'
 import type { OpenFile } from './block-stream.ts'
 import { FILE_DEFAULTS, SMALL_BLOCK_BYTES, type FileOptions } from '../config.ts'
 import type { FileServicePorts } from '../file-ports.ts'
+import type { DraftPiece } from './draft-writer.ts'
 import { FileChecker } from './file-checker.ts'
 import { FileReader, type OpenedFile, type OpenOptions } from './file-reader.ts'
-import { FileWriter, type PutResult } from './file-writer.ts'
+import { FileWriter, type FileSource, type PutResult } from './file-writer.ts'
 import { fileAppend, fileGet, filePut } from '../messages/file-messages.ts'
 import { NamespaceService } from './namespace-service.ts'
 import type { BlockStatus } from '../namespace-types.ts'
@@ -30,6 +31,8 @@ import type { WriteOptions } from './write-opening.ts'
  * (replicas). Answers from construction on; `start` begins the collection of garbage.
  */
 export class FileService implements AsyncDisposable {
+  /** The size of partitions in drafts. Undefined while this peer takes no blocks. */
+  readonly draftPartitionBytes: () => number | undefined
   readonly #writer: FileWriter
   readonly #staged: (target: StagedTarget) => StagedWriter
   readonly #reader: FileReader
@@ -41,6 +44,10 @@ export class FileService implements AsyncDisposable {
 
   constructor(ports: FileServicePorts, options: Partial<FileOptions> = {}) {
     const all = { ...FILE_DEFAULTS, ...options }
+    this.draftPartitionBytes = () => {
+      const self = ports.peers().find(({ peerId }) => peerId === ports.transport.self)
+      return (self?.weight ?? 0) > 0 && ports.store.failure === undefined ? all.partitionBytes : undefined
+    }
     this.#blocks = new BlockService(ports, all)
     this.#replicas = new ReplicaService(ports, all)
     const sink: ReplicaSink = { send: this.#replicas.send, askToCopy: this.askToCopy.bind(this) }
@@ -68,14 +75,14 @@ export class FileService implements AsyncDisposable {
   }
 
   /** Writes a file and makes it visible, whole, at once. */
-  async put(path: string, source: AsyncIterable<Uint8Array>, options: WriteOptions = {}): Promise<PutResult> {
+  async put(path: string, source: FileSource, options: WriteOptions = {}): Promise<PutResult> {
     return this.#writer.put(path, source, options)
   }
 
   /** Writes a file that nobody sees before it is named in a `commit-output`; the caller keeps its lease alive. */
   async writeOpen(
     path: string,
-    source: AsyncIterable<Uint8Array>,
+    source: FileSource,
     options: WriteOptions & { leaseMs?: number } = {},
   ): Promise<OpenFile> {
     return this.#writer.writeOpen(path, source, options)
@@ -84,7 +91,7 @@ export class FileService implements AsyncDisposable {
   /** Writes files, each behind a marker with its name, that become one part of a job for `merge-output`. */
   async writeStaged(
     target: StagedTarget,
-    source: AsyncIterable<Uint8Array | { file: string }>,
+    source: AsyncIterable<Uint8Array | DraftPiece | { file: string }>,
   ): Promise<void> {
     return this.#staged(target).write(source)
   }

@@ -5,7 +5,8 @@ import { accepted, type FileServicePorts } from '../file-ports.ts'
 import { attemptDirectory, type StagedFile } from '../namespace/namespace-commands.ts'
 import type { BlockReport, FileFormat } from '../namespace-types.ts'
 import { BlockWriter, type ReplicaSink } from '../transfer/block-writer.ts'
-import type { FileWriter } from './file-writer.ts'
+import type { DraftPiece } from './draft-writer.ts'
+import type { FileSource, FileWriter } from './file-writer.ts'
 import { nearFileId } from './write-opening.ts'
 
 /** Files up to this size wait in memory, and share log entries. Larger ones are streamed. */
@@ -30,7 +31,11 @@ export interface StagedTarget {
 }
 
 /** A marker that begins a file, or bytes of that file. */
-type Piece = Uint8Array | { file: string }
+type Piece = Uint8Array | DraftPiece | { file: string }
+
+function isContent(piece: Piece | void): piece is Uint8Array | DraftPiece {
+  return piece !== undefined && !('file' in piece)
+}
 
 interface SmallFile {
   name: string
@@ -90,13 +95,12 @@ export class StagedWriter {
 
   async #read(pieces: AsyncIterator<Piece, void>): Promise<void> {
     let piece = (await pieces.next()).value
-    async function* rest(head: readonly Uint8Array[]): AsyncGenerator<Uint8Array, void> {
+    async function* rest(head: readonly Uint8Array[]): FileSource {
       yield* head
-      for (; piece instanceof Uint8Array; piece = (await pieces.next()).value) yield piece
+      for (; isContent(piece); piece = (await pieces.next()).value) yield piece
     }
     while (piece !== undefined) {
-      if (piece instanceof Uint8Array)
-        throw new ShoalError('PLAN_INVALID', { reason: 'saved bytes have no file name' })
+      if (isContent(piece)) throw new ShoalError('PLAN_INVALID', { reason: 'saved bytes have no file name' })
       const name = piece.file
       const chunks: Uint8Array[] = []
       let bytes = 0
@@ -109,9 +113,9 @@ export class StagedWriter {
         bytes += piece.length
         if (piece.length > 0) chunks.push(piece)
       }
-      if (piece instanceof Uint8Array) {
+      if (isContent(piece)) {
         const { format, replication, leaseMs } = this.#target
-        const options = { format, replication, leaseMs, near: true, parents: true }
+        const options = { format, replication, leaseMs, near: true, isLarge: true, parents: true }
         const { fileId, blockCount } = await this.#writer.writeOpen(
           `${this.#directory}/${name}`,
           rest(chunks),

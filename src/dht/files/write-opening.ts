@@ -26,6 +26,8 @@ export interface WriteOptions extends AppendOptions {
   replication?: number | undefined
   /** A copy of the first partition is to be on this peer, so that it need not travel there. @default false: wherever chance has it */
   near?: boolean | undefined
+  /** With `near`: the file may have several partitions, and the next few are to be on this peer, too. @default false */
+  isLarge?: boolean | undefined
   /**
    * Names this upload, so that it can be taken up again when it was interrupted: what is recorded under its lease stays. 1–64 of
    * `[0-9A-Za-z_-]`. @default none: an interrupted write is called off
@@ -76,7 +78,8 @@ export async function openWrite(
   const { token, from = 0, keep = false, signal, partitionBytes = defaults.partitionBytes } = options
   signal?.throwIfAborted()
   const leaseMs = token !== undefined && keep ? defaults.resumableLeaseMs : defaults.leaseMs
-  const fileId = options.near === true ? nearFileId(ports, replication) : newFileId(ports.random)
+  const nearBlocks = options.isLarge === true ? NEAR_BLOCKS : 1
+  const fileId = options.near === true ? nearFileId(ports, replication, nearBlocks) : newFileId(ports.random)
   const propose = async (): Promise<{ fileId: FileId; lease: number; blocks: number }> => {
     const file = { path, fileId, leaseMs, overwrite, parents, format, replication, partitionBytes }
     const command = { type: 'begin-file' as const, ...file, ...(token !== undefined && { token }) }
@@ -120,17 +123,29 @@ export async function openWrite(
 
 /** Ids drawn for one that is near: enough for a mesh of hundreds of peers; a peer that takes no blocks finds none. */
 const NEAR_DRAWS_MAX = 1024
+/** 128 MiB by default, which HDFS also keeps on the writer's machine. The rest of a file is spread over all peers. */
+const NEAR_BLOCKS = 4
 
-/** An id whose first partition belongs to this peer, since where partitions lie follows from ids. */
-export function nearFileId(ports: FileServicePorts, replication: number): FileId {
+/** An id whose first partitions belong to this peer, as many of `blocks` as the draws give, since where partitions lie follows from ids. */
+export function nearFileId(ports: FileServicePorts, replication: number, blocks = 1): FileId {
   const { slotCount } = ports.slots()
   const { self } = ports.transport
-  let fileId = newFileId(ports.random)
-  for (let draws = 1; draws < NEAR_DRAWS_MAX; draws++) {
-    if (replicaTargets(ports, slotOf(fileId, 0, slotCount), replication).includes(self)) break
-    fileId = newFileId(ports.random)
+  const draw = (): { fileId: FileId; near: number } => {
+    const fileId = newFileId(ports.random)
+    let near = 0
+    while (
+      near < blocks &&
+      replicaTargets(ports, slotOf(fileId, near, slotCount), replication).includes(self)
+    )
+      near++
+    return { fileId, near }
   }
-  return fileId
+  let best = draw()
+  for (let draws = 1; draws < NEAR_DRAWS_MAX && best.near < blocks; draws++) {
+    const next = draw()
+    if (next.near > best.near) best = next
+  }
+  return best.fileId
 }
 
 /** Opens a file to be added to: behind its last partition, or with that one again when it is not full or does not end with its line. */

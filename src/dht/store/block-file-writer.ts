@@ -1,3 +1,4 @@
+import { constants } from 'node:fs'
 import { ShoalError, untilAborted, type BlockId } from '../../base/index.ts'
 import { CHECKSUMS_SUFFIX, corruptReplica, encodeChecksums, type BlockChecksums } from './block-file.ts'
 import type { BlockWriteOptions } from './block-store.ts'
@@ -48,6 +49,30 @@ export async function writeBlockFiles(
   // Nobody may close a file under a write.
   await Promise.allSettled(completing)
   await Promise.all(completing)
+  return checksums
+}
+
+/** As `writeBlockFiles`, of data that are in the file `draft` already: it moves them to `path`. */
+export async function adoptBlockFiles(
+  disk: StoreDisk,
+  blockId: BlockId,
+  path: string,
+  draft: string,
+  checksums: BlockChecksums,
+): Promise<BlockChecksums> {
+  const { fs } = disk
+  await disk.do('adopt', blockId, async () => {
+    await disk.needSpace(0)
+    await fs.rename(draft, path)
+    // Some systems sync only what is open for writing.
+    await using data = await fs.open(path, constants.O_RDWR)
+    await data.datasync()
+    const { size } = await fs.stat(path)
+    check(blockId, disk.peer, { ...checksums, sizeBytes: size }, checksums)
+    await using sums = await fs.open(path + CHECKSUMS_SUFFIX, WRITE_THROUGH)
+    await writeAll(sums, [encodeChecksums(checksums)])
+    await sums.datasync()
+  })
   return checksums
 }
 

@@ -11,6 +11,11 @@ export function blockDataPath(directory: string, blockId: BlockId): string {
   return join(fanOf(directory, blockId), blockId)
 }
 
+/** Begins the paths of directories whose files the store may adopt. It removes them when it opens. */
+export function draftsPrefixIn(directory: string): string {
+  return join(directory, 'tmp', 'drafts-')
+}
+
 /** The directory that holds the block's two files. */
 export function fanOf(directory: string, blockId: BlockId): string {
   // Only ids of this form ever become file names, whatever a remote peer calls its blocks.

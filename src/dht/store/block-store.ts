@@ -1,4 +1,5 @@
 import { ShoalError, type AbortOptions, type BlockId } from '../../base/index.ts'
+import type { BlockChecksums } from './block-file.ts'
 
 /** What a peer knows of a block on its disk. */
 export interface StoredBlock {
@@ -59,6 +60,16 @@ export interface BlockStore extends AsyncDisposable {
     blockId: BlockId,
     source: AsyncIterable<Uint8Array>,
     options?: BlockWriteOptions,
+  ): Promise<StoredBlock>
+  /**
+   * As `write`, of a complete data file under `tmp/` that another process has written: syncs it and moves it into place.
+   * CORRUPT_REPLICA when its size is not that of the checksums. The file may be gone after a failure.
+   */
+  adopt(
+    blockId: BlockId,
+    path: string,
+    checksums: BlockChecksums,
+    options?: AbortOptions,
   ): Promise<StoredBlock>
   /** Verified bytes; each chunk was checked before it is yielded. The chunks are the caller's to keep. */
   read(blockId: BlockId, options?: BlockReadOptions): AsyncIterable<Uint8Array>

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto'
 import { join } from 'node:path'
-import { asBlockId, ShoalError, type BlockId } from '../../base/index.ts'
+import { asBlockId, ShoalError, type AbortOptions, type BlockId } from '../../base/index.ts'
 import { loadChecksums, readBlockFiles, readSmallBlocks } from './block-file-reader.ts'
-import { writeBlockFiles } from './block-file-writer.ts'
+import { adoptBlockFiles, writeBlockFiles } from './block-file-writer.ts'
 import { CHECKSUMS_SUFFIX, corruptReplica, type BlockChecksums } from './block-file.ts'
 import { BLOCK_ID_PATTERN } from '../block-id.ts'
 import { blockDataPath, fanOf } from './block-paths.ts'
@@ -34,6 +34,9 @@ interface Entry {
   /** Wall clock, from the time of the checksum file. */
   verifiedMs: number
 }
+
+/** Makes the two synced files of a block at `tmp`. */
+type MakeFiles = (tmp: string, signal: AbortSignal) => Promise<BlockChecksums>
 
 /** Files looked at together while opening. */
 const SCAN_PARALLEL = 16
@@ -121,12 +124,28 @@ export class DiskBlockStore implements BlockStore {
     source: AsyncIterable<Uint8Array>,
     options: BlockWriteOptions = {},
   ): Promise<StoredBlock> {
+    const { expect, sizeBytesMax = this.#blockBytesMax } = options
+    return this.#store(blockId, options, (tmp, signal) =>
+      writeBlockFiles(this.#disk, blockId, tmp, source, { expect, sizeBytesMax, signal }),
+    )
+  }
+
+  async adopt(
+    blockId: BlockId,
+    path: string,
+    checksums: BlockChecksums,
+    options: AbortOptions = {},
+  ): Promise<StoredBlock> {
+    return this.#store(blockId, options, tmp => adoptBlockFiles(this.#disk, blockId, tmp, path, checksums))
+  }
+
+  async #store(blockId: BlockId, options: AbortOptions, make: MakeFiles): Promise<StoredBlock> {
     this.#disk.throwIfFailed()
     const signal = AbortSignal.any([
       this.#closing.signal,
       ...(options.signal === undefined ? [] : [options.signal]),
     ])
-    const writing = this.#write(blockId, source, { ...options, signal })
+    const writing = this.#write(blockId, make, signal)
     this.#writing.add(writing)
     this.#busy++
     try {
@@ -137,11 +156,7 @@ export class DiskBlockStore implements BlockStore {
     }
   }
 
-  async #write(
-    blockId: BlockId,
-    source: AsyncIterable<Uint8Array>,
-    options: BlockWriteOptions & { signal: AbortSignal },
-  ): Promise<StoredBlock> {
+  async #write(blockId: BlockId, make: MakeFiles, signal: AbortSignal): Promise<StoredBlock> {
     const { fs, directory } = this.#disk
     const path = this.pathOf(blockId)
     const tmp = join(directory, 'tmp', `${blockId}.${this.#tmpCount++}`)
@@ -152,12 +167,7 @@ export class DiskBlockStore implements BlockStore {
         await fs.rm(left, { force: true }).catch(() => undefined)
       }
     })
-    const { expect, signal, sizeBytesMax = this.#blockBytesMax } = options
-    const checksums = await writeBlockFiles(this.#disk, blockId, tmp, source, {
-      expect,
-      sizeBytesMax,
-      signal,
-    })
+    const checksums = await make(tmp, signal)
     signal.throwIfAborted()
     await this.#inTurn(blockId, async () => {
       await this.#disk.do('rename', blockId, async () => {

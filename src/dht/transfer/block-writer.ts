@@ -32,6 +32,8 @@ export interface BlockPlan extends BlockFence {
   replication: number
   /** Called while replicas make progress. */
   onProgress?: (() => void) | undefined
+  /** Gives the block's hash once it has all its bytes, where their producer computes it. */
+  sha256?: () => string
 }
 
 /** The ways in which a replica gets to a peer's disk. */
@@ -96,7 +98,8 @@ export class BlockWriter {
       Math.min(ACKS_MIN, plan.replication, this.#targets.length + this.#spares.length),
     )
     this.#enough = this.#required
-    this.#hash = this.#targets.includes(ports.transport.self) ? undefined : createHash('sha256')
+    const isHashed = plan.sha256 !== undefined || this.#targets.includes(ports.transport.self)
+    this.#hash = isHashed ? undefined : createHash('sha256')
     const { blockId, path, leaseIndex } = plan
     this.#replicator = new Replicator({
       block: { blockId, path, leaseIndex },
@@ -107,6 +110,17 @@ export class BlockWriter {
       onProgress: () => plan.onProgress?.(),
       onFailed: (failure, isReported) => this.#onFailed(failure, isReported),
     })
+  }
+
+  /** No other peer needs the bytes, unless this one's disk refuses them. */
+  get isLocalOnly(): boolean {
+    const [first, ...others] = this.#targets
+    return (
+      first === this.#ports.transport.self &&
+      others.length === 0 &&
+      this.#wanted === 1 &&
+      this.#required === 1
+    )
   }
 
   /** Resolves when every owner has room for more. The chunk must not change afterwards. */
@@ -227,7 +241,7 @@ export class BlockWriter {
   /** The block's hash, and the peers that stored these very bytes. */
   #verified(replicas: readonly StoredReplica[]): { sha256: string; holders: PeerId[] } {
     const own = replicas.find(({ peer }) => peer === this.#ports.transport.self)
-    const truth = this.#hash?.digest('hex') ?? own?.sha256
+    const truth = this.#plan.sha256?.() ?? this.#hash?.digest('hex') ?? own?.sha256
     const sha256 = truth ?? replicas[0]?.sha256
     const good = replicas.filter(each => each.sha256 === sha256 && each.bytes === this.#replicator.bytes)
     // Without a hash of our own nobody can say which of two answers is the right one.

@@ -1,7 +1,7 @@
 import type { Logger, PeerId, Resources, Transport } from '../../base/index.ts'
 import type { Deliver } from '../access/mesh-access.ts'
 import type { TaskPlace } from '../peer-options.ts'
-import type { PartTarget, StoredPart } from './results/part-files.ts'
+import type { PutPart } from './results/part-files.ts'
 import type { WithAnswer } from './results/result-offers.ts'
 
 export interface ExecutorPorts {
@@ -24,8 +24,9 @@ export interface ExecutorPorts {
   ): Promise<(Uint8Array | null)[]>
   /** Reads a file of the mesh: a manifest or archive of packages. */
   readFile(path: string, signal: AbortSignal): AsyncIterable<Uint8Array>
-  /** Stores a part file of a saved dataset, durably but not visible before the whole is committed. */
-  putPart(part: PartTarget, source: AsyncIterable<Uint8Array>): Promise<StoredPart>
+  putPart: PutPart
+  /** The size of the blocks that workers write. Undefined while this peer takes no blocks. */
+  draftPartitionBytes(): number | undefined
   /** Peers for further copies of a kept partition, best first. */
   replicaTargets(key: string): PeerId[]
   deliver: Deliver

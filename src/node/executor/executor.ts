@@ -100,6 +100,8 @@ export class Executor {
     const parts = new TaskParts({
       saveOf: jobId => jobs.get(jobId)?.save,
       putPart: (part, source) => ports.putPart(part, source),
+      dataDirectory: options.dataDirectory,
+      draftPartitionBytes: () => ports.draftPartitionBytes(),
     })
     const outcomes = (this.#outcomes = new OutcomeHandler({ peer, store, parts, results, updates, tellKept }))
     const links = new LinkReports(ports)

@@ -75,7 +75,8 @@ function workerServices(
     usedPartition: (key, damaged) => (damaged ? cache.dropDamaged(key) : cache.touch(key)),
     fetchKept: (key, holders, signal) => cached.fetch(key, holders, signal),
     taskOver: task => cache.release(task),
-    writeOutput: (task, bytes) => parts.write(task, bytes),
+    openDrafts: task => parts.openDrafts(task),
+    writeOutput: (task, piece) => parts.write(task, piece),
     onPrinted: (task, lines) => {
       const job = jobs.get(task.jobId)
       if (job !== undefined) output.add(job, task.jobId, task.shownAs ?? task.input.id, lines)

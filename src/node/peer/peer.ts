@@ -251,6 +251,7 @@ class RunningPeer implements Peer {
           this.#files.smallBlocks.readFirst(blockIds.map(asBlockId), { signal, onRemote }),
         readFile: (path, signal) => this.mesh.fs.get(path, { signal }),
         putPart: (part, source) => storePart(this.#files, part, source),
+        draftPartitionBytes: () => this.#files.draftPartitionBytes(),
         replicaTargets: key => replicaTargets(this.id, this.#members.replicaTargets(), key),
         deliver: this.#relay.deliver,
         withAnswer: ready => answers.take(ready),

@@ -179,7 +179,7 @@ export class TaskRun {
     state.chunks = []
     const { plan, ports } = this.#task
     if (plan.action.kind === 'saveBytes' && plan.action.isNamed === true) {
-      if (chunks.length > 0) await ports.writeOutput(encodePieces(chunks))
+      if (chunks.length > 0) await ports.writeOutput(encodePieces(chunks), true)
       return
     }
     for (const chunk of chunks) {

@@ -167,8 +167,8 @@ export interface TaskPorts {
   kept: KeptPorts
   /** The value of a broadcast that the plan names, decoded once in the thread. Absent where plans have none. */
   broadcast?(id: string): unknown
-  /** Writes the next bytes of a saved part file; resolves when more may come. */
-  writeOutput(chunk: Uint8Array): Promise<void>
+  /** Writes the next bytes of a saved part, or its encoded `FilePiece`s if it is named. Resolves when more may come. */
+  writeOutput(chunk: Uint8Array, isNamed?: boolean): Promise<void>
   /** True once the attempt should stop; looked at once per slice. */
   cancelled(): boolean
   /** Bytes a task may hold in tables and buffers; what is more goes to disk. */

@@ -2,7 +2,7 @@ import { pack, ShoalError, toWire } from '../../../base/index.ts'
 import type { PrintedLine, TaskOutcome } from '../../../rdd/index.ts'
 import type { RunningTask } from './task-host.ts'
 import { TaskStreams } from './task-streams.ts'
-import type { FromWorker, ToWorker } from '../worker/worker-protocol.ts'
+import { bytesOfPiece, type FromWorker, type PartPiece, type ToWorker } from '../worker/worker-protocol.ts'
 import type { WorkerServices } from './worker-services.ts'
 
 /** Made once: an error with its stack for each task would cost more than a trivial task does. */
@@ -93,10 +93,16 @@ export class TaskRequestHandler {
       case 'printed':
         this.onPrinted(message.lines)
         break
-      case 'output':
-        // One chunk after the other.
-        this.#written = this.#written.then(() => this.#writeOutput(message.task, message.bytes))
+      case 'open-drafts':
+        void this.#openDrafts(message.task)
         break
+      case 'output':
+      case 'drafted': {
+        const piece = message.type === 'output' ? message.bytes : message.piece
+        // One piece after the other.
+        this.#written = this.#written.then(() => this.#writeOutput(message.task, piece))
+        break
+      }
     }
   }
 
@@ -121,12 +127,17 @@ export class TaskRequestHandler {
     if (!this.#isOver) this.#post({ type: 'room-made', request, granted })
   }
 
-  async #writeOutput(task: number, bytes: Uint8Array): Promise<void> {
-    const taken = { type: 'output-taken', task, bytes: bytes.byteLength } as const
+  async #openDrafts(task: number): Promise<void> {
+    if (this.#isOver) return
+    this.#post({ type: 'drafts-opened', task, place: await this.#services.openDrafts(this.task) })
+  }
+
+  async #writeOutput(task: number, piece: PartPiece): Promise<void> {
+    const taken = { type: 'output-taken', task, bytes: bytesOfPiece(piece) } as const
     // Behind the end of its attempt it would begin a part file that nobody closes.
     if (this.#isOver) return
     try {
-      await this.#services.writeOutput(this.task, bytes)
+      await this.#services.writeOutput(this.task, piece)
       this.#post(taken)
     } catch (error) {
       this.#post({ ...taken, error: toWire(error) })

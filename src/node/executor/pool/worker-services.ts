@@ -1,5 +1,7 @@
+import type { DraftPlace } from '../../../dht/index.ts'
 import type { KeptContent, KeptKey, PrintedLine, ShuffleLocations, TaskId } from '../../../rdd/index.ts'
 import type { FetchedPiece } from '../shuffle/bucket-stream.ts'
+import type { PartPiece } from '../worker/worker-protocol.ts'
 import type { RunningTask } from './task-host.ts'
 
 /** What a worker asks of the peer while it runs a task. */
@@ -27,8 +29,10 @@ export interface WorkerServices {
   fetchKept(key: KeptKey, holders: readonly string[], signal: AbortSignal): AsyncIterable<Uint8Array>
   /** No more of it will be asked. */
   taskOver(task: RunningTask): void
+  /** Where the task may write the blocks that it saves, if anywhere. Never rejects. */
+  openDrafts(task: RunningTask): Promise<DraftPlace | undefined>
   /** The next bytes of the file that the task saves. */
-  writeOutput(task: RunningTask, bytes: Uint8Array): Promise<void>
+  writeOutput(task: RunningTask, piece: PartPiece): Promise<void>
   /** Lines that a task printed, in order. */
   onPrinted(task: RunningTask, lines: PrintedLine[]): void
   /** An error that no code caught, of an attempt that was over or of nobody. */

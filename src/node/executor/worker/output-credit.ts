@@ -7,6 +7,8 @@ export class OutputCredit {
   /** Names the running task in messages: what comes late of an earlier one is not this one's. */
   #task = 0
   #aheadBytes = 0
+  /** A piece that only ends a draft has no bytes. */
+  #aheadPieces = 0
   #failure: Error | undefined
   #wake: (() => void) | undefined
 
@@ -23,6 +25,7 @@ export class OutputCredit {
   begin(): void {
     this.#task++
     this.#aheadBytes = 0
+    this.#aheadPieces = 0
     this.#failure = undefined
   }
 
@@ -30,19 +33,21 @@ export class OutputCredit {
   async take(bytes: number): Promise<void> {
     await this.#until(() => this.#aheadBytes < this.#bytesMax)
     this.#aheadBytes += bytes
+    this.#aheadPieces++
   }
 
   /** The peer has taken so many, or could not. */
   taken(task: number, bytes: number, failure?: Error): void {
     if (task !== this.#task) return
     this.#aheadBytes -= bytes
+    this.#aheadPieces--
     this.#failure ??= failure
     this.#wake?.()
   }
 
   /** All that was sent has been taken. */
   async drained(): Promise<void> {
-    await this.#until(() => this.#aheadBytes === 0)
+    await this.#until(() => this.#aheadPieces === 0)
   }
 
   async #until(isSo: () => boolean): Promise<void> {

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { isMainThread, type TransferListItem } from 'node:worker_threads'
 import { asBlockId, fromWire, invariant, ShoalError, toWire, unpack } from '../../../base/index.ts'
-import { blockDataPath, readBlockFile } from '../../../dht/worker.ts'
+import { blockDataPath, readBlockFile, type DraftPlace } from '../../../dht/worker.ts'
 import {
   copiesDirectoryIn,
   damaged,
@@ -26,6 +26,7 @@ import { readFilePart, type FilePart } from './file-part.ts'
 import { KeptHere } from './kept-here.ts'
 import { processPort } from './process-port.ts'
 import { OutputCredit } from './output-credit.ts'
+import { PartWriter } from './part-writer.ts'
 import { residentBytes } from './resident-bytes.ts'
 import { SpillFiles } from './spill-files.ts'
 import { StrayErrors } from './stray-errors.ts'
@@ -33,7 +34,13 @@ import { StreamInbox } from './stream-inbox.ts'
 import { TaskConsole } from './task-console.ts'
 import { isStopped, mayBegin, outputCounts } from './worker-cells.ts'
 import { threadPort } from './worker-port.ts'
-import { keptFileOf, OUTPUT_CREDIT_BYTES, type FromWorker, type ToWorker } from './worker-protocol.ts'
+import {
+  bytesOfPiece,
+  keptFileOf,
+  OUTPUT_CREDIT_BYTES,
+  type FromWorker,
+  type ToWorker,
+} from './worker-protocol.ts'
 
 /** A task whose functions left an error to nobody has so long to end by itself. */
 const STRAY_GRACE_MS = 200
@@ -89,6 +96,9 @@ let running = { hand: 0, number: 0, jobId: '', input: undefined as TaskInput | u
 /** Of the running task, from its first read through the peer on. */
 let readAhead: BlockReadAhead | undefined
 const output = new OutputCredit(OUTPUT_CREDIT_BYTES)
+/** Of the running task, once it saves. */
+let part: PartWriter | undefined
+let onDraftsOpened: ((place: DraftPlace | undefined) => void) | undefined
 /** What the running task's functions left to nobody. */
 let stray: { error: unknown } | undefined
 let isRetiring = false
@@ -131,11 +141,7 @@ const ports: TaskPorts = {
       return rows
     },
   },
-  async writeOutput(chunk) {
-    await output.take(chunk.byteLength)
-    const bytes = new Uint8Array(chunk)
-    post({ type: 'output', task: output.task, bytes }, [bytes.buffer])
-  },
+  writeOutput: (chunk, isNamed = false) => (part ??= openPart(isNamed)).write(chunk),
   broadcast(id) {
     const known = broadcasts.get(id)
     // Sent before the task began: it can only have been destroyed since.
@@ -167,6 +173,26 @@ const ports: TaskPorts = {
       read: block => readBlockFile(blockPath(block), { block, peer: settings.self }),
     },
   },
+}
+
+function openPart(isNamed: boolean): PartWriter {
+  const { task } = output
+  return new PartWriter({
+    isNamed,
+    reserveBytes: settings.diskReserveBytes,
+    openDrafts: () =>
+      new Promise(resolve => {
+        onDraftsOpened = resolve
+        post({ type: 'open-drafts', task })
+      }),
+    async send(piece) {
+      await output.take(bytesOfPiece(piece))
+      if (piece instanceof Uint8Array) {
+        const message = { type: 'output', task, bytes: piece } as const
+        post(message, transferable(message))
+      } else post({ type: 'drafted', task, piece })
+    },
+  })
 }
 
 function blockPath(blockId: string): string {
@@ -289,13 +315,18 @@ async function run(jobId: string, input: TaskInput): Promise<void> {
     taskConsole.begin()
     if (plan.closures.length > 0) warnOfEnvironment()
     const outcome = inFile(await compute(jobId, plan, input))
-    if (outcome.type !== 'failed') await output.drained()
+    if (outcome.type !== 'failed') {
+      await part?.end()
+      await output.drained()
+    }
     taskConsole.end()
     post({ type: 'ended', outcome }, transferable(outcome))
   } catch (error) {
     taskConsole.end()
     post({ type: 'ended', outcome: { type: 'failed', error: toWire(error) } })
   } finally {
+    part?.close()
+    part = undefined
     inbox.closeAll()
     readAhead = undefined
     returnHome()
@@ -381,6 +412,9 @@ port.listen(message => {
       break
     case 'error':
       inbox.fail(message.stream, fromWire(message.error))
+      break
+    case 'drafts-opened':
+      if (message.task === output.task) onDraftsOpened?.(message.place ?? undefined)
       break
     case 'output-taken':
       output.taken(

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { WireError } from '../../../base/index.ts'
+import type { DraftPiece, DraftPlace } from '../../../dht/worker.ts'
 import {
   attemptKey,
   type KeptContent,
@@ -23,6 +24,13 @@ export const STREAM_CREDIT_BYTES = 4 * 1024 * 1024
 
 /** Bytes of a saved part that a worker may be ahead of what its peer has taken, so that both work at the same time. */
 export const OUTPUT_CREDIT_BYTES = 4 * 1024 * 1024
+
+/** What a worker hands to its peer of a saved part: bytes, or how many it has added to a draft. */
+export type PartPiece = Uint8Array | DraftPiece
+
+export function bytesOfPiece(piece: PartPiece): number {
+  return piece instanceof Uint8Array ? piece.length : piece.addedBytes
+}
 
 /** A worker process that has lost the way to its peer exits with this. */
 export const LINE_LOST_CODE = 70
@@ -118,6 +126,7 @@ export type ToWorker =
   | { type: 'file-part'; stream: number; map: number; file: FilePart }
   | { type: 'end'; stream: number }
   | { type: 'error'; stream: number; error: WireError }
+  | { type: 'drafts-opened'; task: number; place: DraftPlace | undefined }
   /** `task` as the `output` had it. */
   | { type: 'output-taken'; task: number; bytes: number; error?: WireError }
 
@@ -145,3 +154,7 @@ export type FromWorker =
   | { type: 'used'; key: KeptKey; damaged: boolean }
   /** `task` numbers the tasks of the worker. */
   | { type: 'output'; task: number; bytes: Uint8Array }
+  /** The task saves a large file. */
+  | { type: 'open-drafts'; task: number }
+  /** Stands for an `output`, and is answered like one. */
+  | { type: 'drafted'; task: number; piece: DraftPiece }

@@ -52,3 +52,11 @@ test('late answers for an earlier task change nothing for the next one', async (
   credit.taken(credit.task, 50)
   await drained
 })
+
+test('a task does not end before its peer has taken a piece without bytes', async () => {
+  const credit = new OutputCredit(10)
+  await credit.take(0)
+  const drained = credit.drained()
+  credit.taken(credit.task, 0, new Error('the disk has failed'))
+  await expect(drained).rejects.toThrow('the disk has failed')
+})
