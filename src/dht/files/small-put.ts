@@ -1,69 +1,123 @@
-import { hasCode } from '../../base/index.ts'
+import { setMaxListeners } from 'node:events'
+import { hasCode, ShoalError } from '../../base/index.ts'
 import { newFileId, unleasedBlockId } from '../block-id.ts'
 import { REPLICATION, SMALL_PUTS_SINCE, type FileOptions } from '../config.ts'
 import { accepted, type FileServicePorts } from '../file-ports.ts'
-import type { PutFile } from '../namespace/namespace-commands.ts'
-import { ACKS_MIN, BlockWriter, type ReplicaSink, type WrittenBlock } from '../transfer/block-writer.ts'
+import { filePutMany, type PutOutcome } from '../messages/file-messages.ts'
+import type { SmallFile } from '../namespace/namespace-commands.ts'
+import { ACKS_MIN, BlockWriter, type ReplicaSink } from '../transfer/block-writer.ts'
+import { ReplicaBatch } from '../transfer/replica-batch.ts'
 import type { OpenFile } from './block-stream.ts'
 import { Splitter } from './splitter.ts'
 import { nearFileId, type WriteOptions } from './write-opening.ts'
 
+/** Files of at most `SMALL_BLOCK_BYTES` take one log entry: first their blocks are written, without a lease, and then their names. */
+
+interface Parts {
+  ports: FileServicePorts
+  defaults: FileOptions
+  sink: ReplicaSink
+}
+
 /** A peer that has not heard of a leader for longer may not know where the block belongs. */
 const STATE_AGE_MS_MAX = 3_000
 
-/**
- * Stores a file of at most `SMALL_BLOCK_BYTES` with one log entry: first its block, without a lease, and then its name.
- * @returns undefined when nothing became visible and the file must be written under a lease, which also finds the right error
- */
+/** @returns undefined when nothing became visible and the file must be written under a lease, which also finds the right error */
 export async function putSmall(
-  parts: { ports: FileServicePorts; defaults: FileOptions; sink: ReplicaSink },
+  parts: Parts,
   path: string,
   bytes: Uint8Array,
   options: WriteOptions,
 ): Promise<OpenFile | undefined> {
-  const { ports, defaults, sink } = parts
-  const { overwrite = false, parents = false, format = 'lines', replication = REPLICATION } = options
-  const { partitionBytes = defaults.partitionBytes, signal = new AbortController().signal } = options
-  const isFresh = (ports.asOf().ageMs ?? Infinity) <= STATE_AGE_MS_MAX
-  if (ports.meshVersion() < SMALL_PUTS_SINCE || !isFresh || options.token !== undefined) return undefined
-  if (!overwrite && ports.namespace().exists(path)) return undefined
-  if (new Splitter({ format, partitionBytes }).push(bytes).length > 1) return undefined
-
-  const fileId = options.near === true ? nearFileId(ports, replication) : newFileId(ports.random)
-  const command: PutFile = {
-    type: 'put-file',
-    path,
-    fileId,
-    overwrite,
-    parents,
-    format,
-    replication,
-    partitionBytes,
-  }
-  let written: WrittenBlock | undefined
+  const { signal = new AbortController().signal } = options
+  const written = await writeUnleased(parts, path, bytes, options, signal)
+  if (written === undefined) return undefined
   try {
-    if (bytes.length > 0) {
-      const leaseIndex = ports.appliedIndex()
-      const blockId = unleasedBlockId(fileId, leaseIndex)
-      const writer = new BlockWriter(
-        { path, fileId, index: 0, blockId, leaseIndex, replication },
-        defaults,
-        ports,
-        sink,
-      )
-      await writer.write(bytes)
-      written = await writer.finish(signal)
-      const { sizeBytes, sha256, holders } = written
-      // All others seem dead. Only a lease shows that it is not this peer that is cut off.
-      if (holders.length < Math.min(ACKS_MIN, replication, ports.peers().length)) return undefined
-      command.block = { index: 0, blockId, sizeBytes, sha256, holders }
-    }
-    accepted(await ports.propose(command, { signal, isStoring: true }))
+    accepted(await parts.ports.propose({ type: 'put-file', ...written.entry }, { signal, isStoring: true }))
   } catch (error) {
-    if (hasCode(error, 'UNDER_REPLICATED') || hasCode(error, 'LEASE_LOST')) return undefined
+    if (hasCode(error, 'LEASE_LOST')) return undefined
     throw error
   }
-  const blockCount = written === undefined ? 0 : 1
-  const fullDisks = written?.degraded === true ? written.fullDisks : []
-  return { fileId, bytes: bytes.length, blockCount, degraded: written?.degraded === true ? 1 : 0, fullDisks }
+  return written.file
+}
+
+/** Stores many files with one request to each owner, and one log entry. */
+export async function putMany(
+  { ports, defaults, sink }: Parts,
+  files: readonly { path: string; content: Uint8Array; options: WriteOptions }[],
+  { signal: given, onProgress }: { signal: AbortSignal; onProgress: () => void },
+): Promise<PutOutcome[]> {
+  if (ports.meshVersion() < SMALL_PUTS_SINCE)
+    throw new ShoalError('UNKNOWN_MESSAGE', { type: filePutMany.name })
+  const signal = AbortSignal.any([given])
+  setMaxListeners(0, signal)
+  const parts = { ports, defaults, sink: new ReplicaBatch(ports, defaults, sink) }
+  const all = await Promise.all(
+    files.map(({ path, content, options }) =>
+      writeUnleased(parts, path, content, { ...options, onProgress }, signal),
+    ),
+  )
+  const written = all.filter(each => each !== undefined)
+  const command = { type: 'put-files', files: written.map(({ entry }) => entry) } as const
+  // Without an entry of its own this peer may still see a file that was removed.
+  if (written.length === 0) await ports.readBarrier({ signal })
+  const refused =
+    written.length === 0 ? [] : accepted(await ports.propose(command, { signal, isStoring: true })).refused
+  const lost = new Set(refused.map(at => written[at]))
+  const index = ports.appliedIndex()
+  return files.map(({ path, options }, at) => {
+    const each = all[at]
+    if (each === undefined || lost.has(each))
+      return options.overwrite !== true && whatIsAt(ports, path) === 'file' ? 'exists' : 'alone'
+    const { fileId, bytes, blockCount, degraded, fullDisks } = each.file
+    const lacking = { ...(degraded > 0 && { degraded }), ...(fullDisks.length > 0 && { fullDisks }) }
+    return { fileId, bytes, partitions: blockCount, index, ...lacking }
+  })
+}
+
+/** Brings the file's block to its owners. Undefined when the file needs a lease. */
+async function writeUnleased(
+  { ports, defaults, sink }: Parts,
+  path: string,
+  bytes: Uint8Array,
+  options: WriteOptions,
+  signal: AbortSignal,
+): Promise<{ entry: SmallFile; file: OpenFile } | undefined> {
+  const { overwrite = false, parents = false, format = 'lines', replication = REPLICATION } = options
+  const { partitionBytes = defaults.partitionBytes, onProgress } = options
+  const isFresh = (ports.asOf().ageMs ?? Infinity) <= STATE_AGE_MS_MAX
+  if (ports.meshVersion() < SMALL_PUTS_SINCE || !isFresh || options.token !== undefined) return undefined
+  if (!overwrite && whatIsAt(ports, path) !== undefined) return undefined
+  if (bytes.length > partitionBytes && new Splitter({ format, partitionBytes }).push(bytes).length > 1)
+    return undefined
+
+  const fileId = options.near === true ? nearFileId(ports, replication) : newFileId(ports.random)
+  const entry: SmallFile = { path, fileId, overwrite, parents, format, replication, partitionBytes }
+  if (bytes.length === 0)
+    return { entry, file: { fileId, bytes: 0, blockCount: 0, degraded: 0, fullDisks: [] } }
+  const leaseIndex = ports.appliedIndex()
+  const blockId = unleasedBlockId(fileId, leaseIndex)
+  const plan = { path, fileId, index: 0, blockId, leaseIndex, replication, onProgress }
+  const writer = new BlockWriter(plan, defaults, ports, sink)
+  try {
+    await writer.write(bytes)
+    const { sizeBytes, sha256, holders, degraded, fullDisks } = await writer.finish(signal)
+    // All others seem dead. Only a lease shows that it is not this peer that is cut off.
+    if (holders.length < Math.min(ACKS_MIN, replication, ports.peers().length)) return undefined
+    entry.block = { index: 0, blockId, sizeBytes, sha256, holders }
+    const lacking = degraded ? { degraded: 1, fullDisks } : { degraded: 0, fullDisks: [] }
+    return { entry, file: { fileId, bytes: sizeBytes, blockCount: 1, ...lacking } }
+  } catch (error) {
+    if (hasCode(error, 'UNDER_REPLICATED')) return undefined
+    throw error
+  }
+}
+
+/** Never throws: one bad path must not fail the other files of its batch. */
+function whatIsAt(ports: FileServicePorts, path: string): 'file' | 'directory' | 'invalid' | undefined {
+  try {
+    return ports.namespace().exists(path) ? ports.namespace().stat(path).type : undefined
+  } catch {
+    return 'invalid'
+  }
 }

@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { message } from '../../base/index.ts'
+import { BATCH_FILES_MAX, SMALL_BLOCK_BYTES } from '../config.ts'
 import { blockId, count, offset, PAGE_MAX, path, peerId, sha256 } from './message-fields.ts'
 
 /** Damaged copies that one peer names; the rest is counted. */
@@ -20,6 +21,22 @@ export const blockWrite = message({
   bodyClass: 'replica',
   request: z.object({ blockId, path, leaseIndex: count }),
   reply: storedBlock.extend({ durable: z.literal(true) }),
+})
+
+/** Body: small replicas, one after the other. All are stored or none. Durable and fenced like `dht.block.write`. */
+export const blockWriteMany = message({
+  name: 'dht.block.write.many',
+  from: 'peers',
+  bodyClass: 'replica',
+  request: z.object({
+    blocks: z
+      .array(
+        z.object({ blockId, bytes: z.int().min(1).max(SMALL_BLOCK_BYTES), leaseIndex: count.optional() }),
+      )
+      .min(1)
+      .max(BATCH_FILES_MAX),
+  }),
+  reply: z.object({ blocks: z.array(z.object({ bytes: count, sha256 })).max(BATCH_FILES_MAX) }),
 })
 
 /** A pipeline acknowledges the multiples of this. */

@@ -5,6 +5,7 @@ import { REPAIR_DEFAULTS, TRASH_AGE_MS, type RepairOptions } from '../config.ts'
 import type { DhtCommand } from '../dht-commands.ts'
 import { forget, type FileServicePorts } from '../file-ports.ts'
 import { blockDelete } from '../messages/block-messages.ts'
+import type { SmallFile } from '../namespace/namespace-commands.ts'
 import { Repair, type RepairEffect, type RepairEvent, type RepairMember } from './repair.machine.ts'
 import { slotOf } from '../slots/ring.ts'
 
@@ -224,6 +225,20 @@ export class RepairDriver implements Disposable {
     }
   }
 
+  /** Leaves out a new block that is just where it belongs, for repair would look at all other blocks of its slot again. */
+  #unsettledSlots(files: readonly SmallFile[]): number[] {
+    return files.flatMap(({ fileId, replication, block }) => {
+      if (block === undefined) return []
+      const slot = slotOf(fileId, 0, this.#options.slotCount)
+      const { owners, pending, retiring } = this.#ports.slots().row(slot)
+      const isSettled =
+        pending.length + retiring.length === 0 &&
+        block.holders.length === replication &&
+        block.holders.every((peer, at) => peer === owners[at] && this.#ports.isAlive(peer))
+      return isSettled ? [] : [slot]
+    })
+  }
+
   /** Slots whose blocks or holders the command touched; removals need no repair. */
   #slotsOf(command: DhtCommand): number[] {
     const { slotCount } = this.#options
@@ -231,7 +246,9 @@ export class RepairDriver implements Disposable {
       case 'add-blocks':
         return command.blocks.map(block => slotOf(command.fileId, block.index, slotCount))
       case 'put-file':
-        return [slotOf(command.fileId, 0, slotCount)]
+        return this.#unsettledSlots([command])
+      case 'put-files':
+        return this.#unsettledSlots(command.files)
       case 'stage-files':
         return command.files.map(({ fileId }) => slotOf(fileId, 0, slotCount))
       case 'report-holders':

@@ -9,6 +9,12 @@ export interface StoredBlock {
   sha256: string
 }
 
+/** A block of 1 to `SMALL_BLOCK_BYTES` bytes. */
+export interface SmallBlock {
+  blockId: BlockId
+  bytes: Uint8Array
+}
+
 export interface BlockWriteOptions extends AbortOptions {
   /** What the block must turn out to be; anything else is refused with CORRUPT_REPLICA and leaves nothing. */
   expect?: { sizeBytes?: number; sha256?: string }
@@ -71,6 +77,10 @@ export interface BlockStore extends AsyncDisposable {
     checksums: BlockChecksums,
     options?: AbortOptions,
   ): Promise<StoredBlock>
+  /** Writes small blocks as one pack, and resolves when all are on the disk for good. A block that is there already stays as it is. */
+  writeMany(blocks: readonly SmallBlock[]): Promise<StoredBlock[]>
+  /** Whole verified blocks, with one read for each pack. Undefined for a block that is in no pack, or is bad: `read` says which. */
+  readPacked(blockIds: readonly BlockId[]): Promise<(Uint8Array | undefined)[]>
   /** Verified bytes; each chunk was checked before it is yielded. The chunks are the caller's to keep. */
   read(blockId: BlockId, options?: BlockReadOptions): AsyncIterable<Uint8Array>
   /** Whole small blocks, each verified against the given size and SHA-256; undefined for one that is missing, unreadable or corrupt. */
@@ -103,7 +113,7 @@ export interface BlockStore extends AsyncDisposable {
   probe(blockId: BlockId): Promise<boolean>
   readonly failure: ShoalError | undefined
   onFailure(listener: (failure: ShoalError) => void): void
-  /** Where the data file lies, for readers in worker threads (`readBlockFile`); the file may be gone by then. */
+  /** Where the data file lies, for readers in worker threads (`readBlockFile`); the file may be gone by then. A packed block has none. */
   pathOf(blockId: BlockId): string
 }
 

@@ -3,8 +3,9 @@ import { join } from 'node:path'
 import { asBlockId, ShoalError, type AbortOptions, type BlockId } from '../../base/index.ts'
 import { loadChecksums, readBlockFiles, readSmallBlocks } from './block-file-reader.ts'
 import { adoptBlockFiles, writeBlockFiles } from './block-file-writer.ts'
-import { CHECKSUMS_SUFFIX, corruptReplica, type BlockChecksums } from './block-file.ts'
+import { CHECKSUMS_SUFFIX, chunkSpan, corruptReplica, type BlockChecksums } from './block-file.ts'
 import { BLOCK_ID_PATTERN } from '../block-id.ts'
+import { BlockPacks } from './block-packs.ts'
 import { blockDataPath, fanOf } from './block-paths.ts'
 import type {
   BlockReadOptions,
@@ -12,11 +13,13 @@ import type {
   BlockVerifyOptions,
   BlockWriteOptions,
   SmallReadProgress,
+  SmallBlock,
   StoredBlock,
   StoreListener,
   StoreUsage,
 } from './block-store.ts'
 import { BLOCK_STORE_DEFAULTS, type BlockStoreOptions } from '../config.ts'
+import type { PackEntry } from './pack-file.ts'
 import { PROBE_PREFIX, StoreDisk } from './store-disk.ts'
 import type { StoreFs } from './store-fs.ts'
 
@@ -43,7 +46,7 @@ const SCAN_PARALLEL = 16
 
 /**
  * Blocks in `blocks/<two hex digits of the id's hash>/<block id>` with `….sum` beside each; bad ones in `bad/<block
- * id>`.
+ * id>`. Small blocks that were written together are in packs (block-packs.ts).
  *
  * The store writes a block to `tmp/`. When it has all bytes it syncs data and checksums, renames them into place
  * (checksums first, for a block exists when its data does) and syncs the directory. So a crash leaves at worst files in
@@ -52,6 +55,7 @@ const SCAN_PARALLEL = 16
  */
 export class DiskBlockStore implements BlockStore {
   readonly #disk: StoreDisk
+  readonly #packs: BlockPacks
   readonly #blockBytesMax: number
   readonly #entries = new Map<BlockId, Entry>()
   readonly #bad = new Set<BlockId>()
@@ -73,6 +77,7 @@ export class DiskBlockStore implements BlockStore {
   private constructor(options: DiskBlockStoreOptions) {
     const { blockBytesMax, ...disk } = { ...BLOCK_STORE_DEFAULTS, ...options }
     this.#disk = new StoreDisk(disk)
+    this.#packs = new BlockPacks(this.#disk)
     this.#blockBytesMax = blockBytesMax
     this.#disk.onFailure(() => {
       for (const blockId of this.#entries.keys()) this.#leave(blockId)
@@ -99,6 +104,8 @@ export class DiskBlockStore implements BlockStore {
         for (const fan of waiting) await this.#scan(fan)
       }),
     )
+    // After the block files: one of those replaces a packed replica that was corrupt.
+    await this.#packs.open((block, verifiedMs) => this.#admit(block, verifiedMs))
   }
 
   async #scan(fan: string): Promise<void> {
@@ -178,11 +185,39 @@ export class DiskBlockStore implements BlockStore {
       })
       this.#disk.throwIfFailed()
       this.#enter(blockId, checksums.sizeBytes, Date.now())
+      await this.#packs.remove(blockId)
       await this.release(blockId)
     })
     // Nothing is left to remove, and looking costs a small block much of its time.
     undo.move()
     return { blockId, sizeBytes: checksums.sizeBytes, sha256: checksums.sha256 }
+  }
+
+  async writeMany(blocks: readonly SmallBlock[]): Promise<StoredBlock[]> {
+    this.#disk.throwIfFailed()
+    this.#closing.signal.throwIfAborted()
+    const known = new Set<BlockId>()
+    const writing = this.#packs.write(blocks, (block, verifiedMs) => {
+      const isNew = this.#admit(block, verifiedMs)
+      if (!isNew) known.add(block.blockId)
+      return isNew
+    })
+    this.#writing.add(writing)
+    this.#busy++
+    try {
+      const stored = await writing
+      // The answer vouches for the copy that stays.
+      for (const [at, { blockId }] of stored.entries())
+        if (known.has(blockId)) stored[at] = await this.verify(blockId)
+      return stored
+    } finally {
+      this.#busy--
+      this.#writing.delete(writing)
+    }
+  }
+
+  readPacked(blockIds: readonly BlockId[]): Promise<(Uint8Array | undefined)[]> {
+    return this.#packs.readMany(blockIds)
   }
 
   async *read(blockId: BlockId, options: BlockReadOptions = {}): AsyncGenerator<Uint8Array, void> {
@@ -207,7 +242,16 @@ export class DiskBlockStore implements BlockStore {
   }
 
   #read(blockId: BlockId, options: BlockReadOptions): AsyncGenerator<Uint8Array, void> {
+    if (this.#packs.has(blockId)) return this.#readRecord(blockId, options)
     return readBlockFiles(this.#disk, blockId, this.pathOf(blockId), options)
+  }
+
+  async *#readRecord(blockId: BlockId, options: BlockReadOptions): AsyncGenerator<Uint8Array, void> {
+    options.signal?.throwIfAborted()
+    const record = await this.#packs.read(blockId)
+    if (record === undefined) return yield* this.#read(blockId, options)
+    const { start, end } = chunkSpan(record.checksums, options.start, options.end)
+    if (start < end) yield record.bytes.subarray(start, end)
   }
 
   has(blockId: BlockId): boolean {
@@ -232,7 +276,10 @@ export class DiskBlockStore implements BlockStore {
     }
     const { sizeBytes, sha256 } = await this.#checksums(blockId)
     const path = this.pathOf(blockId)
-    const { size } = await this.#disk.do('stat', blockId, () => this.#disk.fs.stat(path))
+    const isPacked = this.#packs.has(blockId)
+    const { size } = isPacked
+      ? { size: sizeBytes }
+      : await this.#disk.do('stat', blockId, () => this.#disk.fs.stat(path))
     if (hash.digest('hex') !== sha256 || size !== sizeBytes) {
       throw corruptReplica(blockId, this.#disk.peer, 'its size or SHA-256 is not that of the write')
     }
@@ -244,7 +291,8 @@ export class DiskBlockStore implements BlockStore {
     entry.verifiedMs = Date.now()
     const seconds = entry.verifiedMs / 1000
     // Only a note for the time after a restart: without it the block is verified sooner again.
-    await this.#disk.fs.utimes(path + CHECKSUMS_SUFFIX, seconds, seconds).catch(() => undefined)
+    if (isPacked) await this.#packs.noteVerified(blockId)
+    else await this.#disk.fs.utimes(path + CHECKSUMS_SUFFIX, seconds, seconds).catch(() => undefined)
     return { blockId, sizeBytes, sha256 }
   }
 
@@ -255,6 +303,10 @@ export class DiskBlockStore implements BlockStore {
   async delete(blockId: BlockId): Promise<boolean> {
     // The block is gone for all callers BEFORE the disk deletes it: nobody may vouch for it any more.
     if (!this.#leave(blockId)) return false
+    if (this.#packs.has(blockId)) {
+      await this.#packs.remove(blockId)
+      return true
+    }
     const path = this.pathOf(blockId)
     const { fs, directory } = this.#disk
     const trash = join(directory, 'trash', `${blockId}.${this.#tmpCount++}`)
@@ -274,6 +326,11 @@ export class DiskBlockStore implements BlockStore {
     if (!this.#leave(blockId)) return false
     const path = this.pathOf(blockId)
     const aside = join(this.#disk.directory, 'bad', blockId)
+    if (this.#packs.has(blockId)) {
+      this.#bad.add(blockId)
+      await this.#packs.remove(blockId, aside)
+      return true
+    }
     const { fs, directory } = this.#disk
     await this.#inTurn(blockId, async () => {
       if (this.has(blockId)) return
@@ -333,8 +390,16 @@ export class DiskBlockStore implements BlockStore {
     await Promise.allSettled(this.#writing)
   }
 
-  #checksums(blockId: BlockId): Promise<BlockChecksums> {
-    return loadChecksums(this.#disk, blockId, this.pathOf(blockId))
+  async #checksums(blockId: BlockId): Promise<BlockChecksums> {
+    const record = await this.#packs.read(blockId)
+    return record?.checksums ?? (await loadChecksums(this.#disk, blockId, this.pathOf(blockId)))
+  }
+
+  /** False when the block is there already. */
+  #admit({ blockId, sizeBytes }: PackEntry, verifiedMs: number): boolean {
+    if (this.has(blockId)) return false
+    this.#enter(blockId, sizeBytes, verifiedMs)
+    return true
   }
 
   /** Renames of one block never overlap. */

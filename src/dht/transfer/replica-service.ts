@@ -1,5 +1,6 @@
 import {
   asFileId,
+  collect,
   ShoalError,
   timerMs,
   type BlockId,
@@ -7,18 +8,20 @@ import {
   type Transport,
 } from '../../base/index.ts'
 import { parseBlockId, unleasedIndexOf } from '../block-id.ts'
-import type { FileOptions } from '../config.ts'
+import { BATCH_BYTES_MAX, type FileOptions } from '../config.ts'
 import type { FileServicePorts } from '../file-ports.ts'
 import {
   blockAbort,
   blockAck,
   blockPipe,
   blockWrite,
+  blockWriteMany,
   type PipeRequest,
   type ReplicaOutcome,
 } from '../messages/block-messages.ts'
 import type { StoredBlock } from '../store/block-store.ts'
 import { bytesMissing, PipelineHop } from './pipeline-hop.ts'
+import { splitBlocks } from './replica-batch.ts'
 import type { BlockFence, SendReplica } from './replicator.ts'
 
 /** Broken pipelines that wait to be rebuilt; beyond it the oldest is given up. */
@@ -44,6 +47,14 @@ export class ReplicaService implements Disposable {
       this.#checkLease(head)
       const { blockId, sizeBytes, sha256 } = await this.#ports.store.write(head.blockId, body, { signal })
       return { blockId, bytes: sizeBytes, sha256, durable: true as const }
+    })
+    transport.handle(blockWriteMany, async ({ head: { blocks }, body }) => {
+      for (const { blockId, leaseIndex = 0 } of blocks)
+        this.#checkLease({ blockId, path: blockId, leaseIndex })
+      const stored = await this.#ports.store.writeMany(
+        splitBlocks(blocks, await collect(body, BATCH_BYTES_MAX)),
+      )
+      return { blocks: stored.map(({ sizeBytes, sha256 }) => ({ bytes: sizeBytes, sha256 })) }
     })
     transport.handle(blockPipe, async incoming => ({ replicas: await this.#pipe(incoming) }))
     transport.handle(blockAck, ({ from, head }) => this.#onAcks.get(`${head.blockId} ${from}`)?.(head.bytes))

@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import type { Stats } from 'node:fs'
+import { closeSync, constants, fstatSync, openSync, readSync, statSync, type Stats } from 'node:fs'
 import { open, rename, rm, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { finished } from 'node:stream/promises'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { ShoalError } from '../../base/index.ts'
 
 /** Bytes read at once. */
@@ -56,6 +57,48 @@ export async function readLocal(path: string): Promise<LocalSource> {
     }
   } catch (error) {
     throw localFailure(path, 'read', error)
+  }
+}
+
+/** How long work with blocking calls keeps the event loop. */
+const SLICE_MS = 5
+
+/**
+ * Maps with a function that makes blocking calls, and lets others run in between. For a small file, a call through the
+ * thread pool costs several times the call itself.
+ */
+export async function mapBlocking<Item, Result>(
+  items: readonly Item[],
+  work: (item: Item) => Result,
+): Promise<Result[]> {
+  const results: Result[] = []
+  let sinceMs = performance.now()
+  for (const item of items) {
+    results.push(work(item))
+    if (performance.now() - sinceMs < SLICE_MS) continue
+    await nextTurn()
+    sinceMs = performance.now()
+  }
+  return results
+}
+
+/** The bytes of a small file, blocking. Undefined unless it is a plain, unchanging file of this size: `readLocal` deals with others. */
+export function readSmallLocal(path: string, sizeBytes: number): Uint8Array | undefined {
+  try {
+    // Even opening a pipe disturbs its writer.
+    if (sizeBytes === 0 && !statSync(path).isFile()) return undefined
+    const file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK)
+    try {
+      const found = fstatSync(file)
+      if (!found.isFile() || found.size !== sizeBytes) return undefined
+      const bytes = Buffer.allocUnsafe(sizeBytes + 1)
+      const isWhole = readSync(file, bytes, 0, bytes.length, 0) === sizeBytes
+      return isWhole && fstatSync(file).mtimeMs === found.mtimeMs ? bytes.subarray(0, sizeBytes) : undefined
+    } finally {
+      closeSync(file)
+    }
+  } catch {
+    return undefined
   }
 }
 

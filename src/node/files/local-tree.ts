@@ -1,8 +1,8 @@
-import { lstat, readdir, stat } from 'node:fs/promises'
+import { readdir, stat } from 'node:fs/promises'
 import { basename, join, resolve } from 'node:path'
-import type { Stats } from 'node:fs'
+import { lstatSync, type Stats } from 'node:fs'
 import type { ShoalError } from '../../base/index.ts'
-import { localFailure, type LocalSource } from './local-file.ts'
+import { localFailure, mapBlocking, type LocalSource } from './local-file.ts'
 
 /** One thing below a local folder; `relative` has slashes and begins with the folder's own name. */
 export interface LocalEntry {
@@ -60,19 +60,25 @@ export async function scanLocal(path: string, options: { signal?: AbortSignal } 
     }
     tree.folders.push(folder)
     const below: LocalEntry[] = []
-    for (const each of names.sort()) {
+    await mapBlocking(names.sort(), each => {
       const entry = { local: join(local, each), relative: `${folder.relative}/${each}` }
-      const found = await lstat(entry.local).catch((error: unknown) =>
-        localFailure(entry.local, 'read', misnamed(each) ?? error),
-      )
+      const found = statsOf(entry.local, each)
       if (found instanceof Error) tree.failed.push({ local: entry.local, error: found })
       else if (found.isDirectory()) below.push(entry)
       else if (found.isFile()) add(tree, entry, found.size)
       else tree.skipped.push({ local: entry.local, what: whatItIs(found) })
-    }
+    })
     pending.push(...below.reverse())
   }
   return tree
+}
+
+function statsOf(local: string, name: string): Stats | ShoalError {
+  try {
+    return lstatSync(local)
+  } catch (error) {
+    return localFailure(local, 'read', misnamed(name) ?? error)
+  }
 }
 
 /** Node puts a mark for each byte that is no UTF-8, and then does not find the file. */

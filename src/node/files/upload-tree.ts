@@ -1,13 +1,14 @@
 import { hasCode, ShoalError } from '../../base/index.ts'
-import { joinNames, pathNames, type FileClient, type FileEntry } from '../../dht/client.ts'
+import { joinNames, pathNames, SMALL_BLOCK_BYTES, type FileClient, type FileEntry } from '../../dht/client.ts'
 import { isOfOneFile } from './download.ts'
-import { readLocal } from './local-file.ts'
+import { mapBlocking, readLocal, readSmallLocal } from './local-file.ts'
 import type { LocalEntry, LocalTree } from './local-tree.ts'
 import { inParallel } from './parallel.ts'
+import { uploadInBatches } from './upload-batches.ts'
 import { uploadFile, type Uploaded, type UploadOptions } from './upload.ts'
 
 export interface TreeUploadOptions extends UploadOptions {
-  /** Files under way at a time, large ones no more than four. @default 64: small ones wait for the log and for disks, which take many at once */
+  /** Files under way at a time, large ones no more than four. @default 64, and 400 of those up to 64 KiB, which travel in batches */
   parallel?: number
   /**
    * Told of each file that is stored; and of each file or folder that failed for a reason of its own, after which the others
@@ -55,14 +56,14 @@ export async function uploadTrees(
       })
     }
   }
-  const store = async (
-    { local, path, isNested, source: given }: (typeof jobs)[number],
-    stop: AbortSignal,
-  ): Promise<void> => {
+  type Job = (typeof jobs)[number]
+  const parentsOf = ({ isNested }: Job): { parents?: true } => (isNested || into ? { parents: true } : {})
+  const store = async (job: Job, stop: AbortSignal, failed?: unknown): Promise<void> => {
+    const { local, path, source: given } = job
     try {
       const source = given ?? (await readLocal(local))
-      const parents = isNested || into ? { parents: true } : {}
-      const stored = await uploadFile(files, source, path, { ...put, ...parents, signal: stop })
+      const how = { ...put, ...parentsOf(job), signal: stop }
+      const stored = await uploadFile(files, source, path, how, failed)
       onFile?.(stored)
     } catch (error) {
       stop.throwIfAborted()
@@ -70,13 +71,32 @@ export async function uploadTrees(
     }
   }
   const large = jobs.filter(({ isLarge }) => isLarge)
-  const small = jobs.filter(({ isLarge }) => !isLarge)
+  const alone = jobs.filter(job => !job.isLarge && !job.isBatched)
+  // A batch that is interrupted leaves nothing to resume.
+  const { resume: _resume, onBytes, onRetry: _onRetry, ...each } = put
   await inParallel(large, Math.min(parallel, LARGE_PARALLEL), signal, store)
-  await inParallel(small, parallel, signal, store)
+  await inParallel(alone, parallel, signal, store)
+  await uploadInBatches(
+    files,
+    jobs.filter(({ isBatched }) => isBatched),
+    {
+      parallel: options.parallel,
+      parallelAlone: parallel,
+      signal,
+      read: batch => mapBlocking(batch, ({ local, sizeBytes }) => readSmallLocal(local, sizeBytes)),
+      optionsOf: job => ({ ...each, ...parentsOf(job) }),
+      onStored: ({ path }, reply) => {
+        onBytes?.(reply.bytes)
+        onFile?.({ path, ...reply })
+      },
+      alone: store,
+    },
+  )
 }
 
-function jobOf(file: LocalTree['files'][number]): typeof file & { isLarge: boolean } {
-  return { ...file, isLarge: file.sizeBytes >= LARGE_BYTES }
+function jobOf(file: LocalTree['files'][number]): typeof file & { isLarge: boolean; isBatched: boolean } {
+  const isBatched = file.sizeBytes <= SMALL_BLOCK_BYTES && file.source === undefined
+  return { ...file, isLarge: file.sizeBytes >= LARGE_BYTES, isBatched }
 }
 
 async function isInto(

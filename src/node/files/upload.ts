@@ -48,6 +48,7 @@ const RESUMABLE_BYTES_MIN = 2 ** 20
  * Stores a local file and makes it visible as a whole. When the peer that takes it dies, or the mesh has no leader
  * for a while, the upload continues with the first partition that is not stored. A source that can be read only once
  * is not tried again.
+ * @param failed the error of a first try that the caller has made
  * @throws what `FileClient.put` does, LOCAL_FILE
  */
 export async function uploadFile(
@@ -55,6 +56,7 @@ export async function uploadFile(
   source: LocalSource,
   path: string,
   options: UploadOptions = {},
+  failed?: unknown,
 ): Promise<Uploaded> {
   const { resume = false, onBytes = () => {}, onRetry, ...put } = options
   const { openAt } = source
@@ -73,6 +75,7 @@ export async function uploadFile(
   for (let tries = 0; ; tries++) {
     let start = NOTHING
     try {
+      if (tries === 0 && failed !== undefined) throw failed
       if (isResumable && (resume || tries > 0)) start = await storedOf(files, path, token, openAt, put.signal)
       if (start.bytes > furthest) {
         furthest = start.bytes

@@ -2,7 +2,7 @@ import { asFileId, ShoalError } from '../../../base/index.ts'
 import { FILE_ID_PATTERN, parseBlockId, unleasedBlockId, unleasedIndexOf } from '../../block-id.ts'
 import { joinNames } from '../../paths.ts'
 import type { BlockReport } from '../../namespace-types.ts'
-import type { FencePuts, NamespaceAnswers, PutFile } from '../namespace-commands.ts'
+import type { FencePuts, NamespaceAnswers, PutFile, PutFiles } from '../namespace-commands.ts'
 import type { OpenWrite } from '../tree/namespace-state.ts'
 import { ownText } from '../tree/packed-text.ts'
 import { badCommand, makeable, needReplication, type CommandContext } from './command-context.ts'
@@ -38,6 +38,19 @@ export function putFile(context: CommandContext, command: PutFile): NamespaceAns
   if (block !== undefined) state.addBlock(write, parseBlockId(block.blockId)!.writeId, block)
   state.show(write, state.tree.makeDirectories(names.slice(0, -1), timeMs), names.at(-1)!, timeMs)
   return { ok: true }
+}
+
+export function putFiles(context: CommandContext, { files }: PutFiles): NamespaceAnswers['put-files'] {
+  const refused: number[] = []
+  for (const [at, file] of files.entries()) {
+    try {
+      putFile(context, { type: 'put-file', ...file })
+    } catch (error) {
+      if (!(error instanceof ShoalError)) throw error
+      refused.push(at)
+    }
+  }
+  return { ok: true, refused }
 }
 
 export function fencePuts(

@@ -1,0 +1,329 @@
+import { randomBytes } from 'node:crypto'
+import { dirname, join } from 'node:path'
+import { hasCode, invariant, type BlockId } from '../../base/index.ts'
+import { CHUNK_BYTES, corruptReplica, encodeChecksums } from './block-file.ts'
+import type { SmallBlock, StoredBlock } from './block-store.ts'
+import {
+  decodePackHead,
+  decodeRecord,
+  encodePackHead,
+  PACK_PREFIX_BYTES,
+  packHeadBytes,
+  recordBytes,
+  type PackEntry,
+  type PackRecord,
+} from './pack-file.ts'
+import { RunningChecksums } from './running-checksums.ts'
+import { readFully, writeAll, type StoreDisk } from './store-disk.ts'
+import { WRITE_THROUGH, type StoreFile } from './store-fs.ts'
+
+interface Pack {
+  name: string
+  /** Its records that have no tombstone. */
+  live: Set<Place>
+  tombstones: string[]
+  deadBytes: number
+  /** Wall clock: since then all its blocks were written or verified. The time of its file. */
+  verifiedMs: number
+  /** Blocks that were verified later. */
+  verified?: Set<Place> | undefined
+}
+
+/** Where a block's record is. Compaction changes it. */
+interface Place extends PackEntry {
+  pack: Pack
+  offset: number
+}
+
+const PACK_NAME = /^[0-9a-f]{24}$/
+const TOMBSTONE_NAME = /^([0-9a-f]{24})\.\d+$/
+/** Packs read together while opening. */
+const SCAN_PARALLEL = 16
+
+/**
+ * Small blocks that came together, in `blocks/packs/<random name>`: one write and two syncs for all of them. A pack is written to `tmp/`,
+ * synced and renamed. A removed block gets the empty file `<pack>.<offset>` as its tombstone, and a pack that is half dead is
+ * written again without the dead. Like the deletion of a block file, a tombstone is not synced: a block that a crash brings back is
+ * an orphan, or is found corrupt again.
+ */
+export class BlockPacks {
+  readonly #disk: StoreDisk
+  readonly #directory: string
+  readonly #places = new Map<BlockId, Place>()
+  #changes: Promise<unknown> = Promise.resolve()
+
+  constructor(disk: StoreDisk) {
+    this.#disk = disk
+    this.#directory = join(disk.directory, 'blocks', 'packs')
+  }
+
+  /**
+   * Reads the indexes. A pack whose index is damaged goes to `bad/`, and its blocks are missing.
+   * @param admit false for a block that the store has already, which is then removed here
+   */
+  async open(admit: (block: PackEntry, verifiedMs: number) => boolean): Promise<void> {
+    const { fs, directory } = this.#disk
+    await fs.mkdir(this.#directory, { recursive: true })
+    await this.#disk.syncDirectory(dirname(this.#directory))
+    const names = new Set(await fs.readdir(this.#directory))
+    const waiting = [...names].filter(name => PACK_NAME.test(name)).values()
+    const scan = async (): Promise<void> => {
+      for (const name of waiting) {
+        const path = this.#pathOf(name)
+        const head = await this.#readHead(name)
+        if (head === undefined) {
+          await fs.rename(path, join(directory, 'bad', `pack-${name}`))
+          names.delete(name)
+          continue
+        }
+        const pack = newPack(name, (await fs.stat(path)).mtimeMs)
+        const surplus: Place[] = []
+        for (const place of placesIn(pack, head.entries, head.bytes)) {
+          if (names.has(tombstoneOf(place))) noteDead(place)
+          else if (admit(place, pack.verifiedMs)) this.#places.set(place.blockId, place)
+          else surplus.push(place)
+        }
+        if (surplus.length > 0 || pack.live.size === 0) await this.#bury(pack, surplus)
+      }
+    }
+    await Promise.all(Array.from({ length: SCAN_PARALLEL }, scan))
+    for (const name of names) {
+      const pack = TOMBSTONE_NAME.exec(name)?.[1]
+      if (pack !== undefined && !names.has(pack)) await fs.rm(this.#pathOf(name), { force: true })
+    }
+  }
+
+  has(blockId: BlockId): boolean {
+    return this.#places.has(blockId)
+  }
+
+  /** Writes one pack, durably. @param admit as for `open` */
+  async write(
+    blocks: readonly SmallBlock[],
+    admit: (block: PackEntry, verifiedMs: number) => boolean,
+  ): Promise<StoredBlock[]> {
+    const records: Uint8Array[] = []
+    const stored = blocks.map(({ blockId, bytes }): StoredBlock => {
+      invariant(bytes.length > 0 && bytes.length <= CHUNK_BYTES, 'a packed block has one chunk')
+      const sums = new RunningChecksums()
+      sums.add(bytes)
+      const checksums = sums.finish()
+      records.push(encodeChecksums(checksums), bytes)
+      return { blockId, sizeBytes: bytes.length, sha256: checksums.sha256 }
+    })
+    const head = encodePackHead(stored)
+    const pack = await this.#disk.do('write', blocks[0]?.blockId ?? '', async () => {
+      await this.#disk.needSpace(stored.reduce((sum, block) => sum + recordBytes(block), head.length))
+      return await this.#create([head, ...records])
+    })
+    this.#disk.throwIfFailed()
+    const surplus: Place[] = []
+    for (const place of placesIn(pack, stored, head.length)) {
+      if (admit(place, pack.verifiedMs)) this.#places.set(place.blockId, place)
+      else surplus.push(place)
+    }
+    if (surplus.length > 0) await this.#inTurn(() => this.#bury(pack, surplus))
+    return stored
+  }
+
+  /** Undefined when the block is in no pack. @throws CORRUPT_REPLICA, NOT_FOUND, DISK_FAILED */
+  async read(blockId: BlockId): Promise<PackRecord | undefined> {
+    for (;;) {
+      this.#disk.throwIfFailed()
+      const place = this.#places.get(blockId)
+      if (place === undefined) return undefined
+      const { pack } = place
+      try {
+        const [raw] = await this.#disk.do('read', blockId, () => this.#records(pack, [place]))
+        const record = decodeRecord(raw!)
+        if (record !== undefined) return record
+        throw corruptReplica(blockId, this.#disk.peer, `its record in pack ${pack.name} is damaged`)
+      } catch (error) {
+        // Compaction may have moved it meanwhile.
+        if (place.pack === pack) throw error
+      }
+    }
+  }
+
+  /** One read for each pack. Undefined for a block that is in no pack, or that `read` must look at. */
+  async readMany(blockIds: readonly BlockId[]): Promise<(Uint8Array | undefined)[]> {
+    const found = new Map<BlockId, Uint8Array | undefined>()
+    const places = blockIds.flatMap(blockId => this.#places.get(blockId) ?? [])
+    for (const [pack, some] of Map.groupBy(places, place => place.pack)) {
+      if (this.#disk.failure !== undefined || some.some(place => place.pack !== pack)) continue
+      for (const [at, raw] of (await this.#records(pack, some).catch(() => [])).entries()) {
+        const bytes = decodeRecord(raw)?.bytes
+        // Copied: a view would keep all that lies between the blocks in memory.
+        found.set(some[at]!.blockId, bytes && new Uint8Array(bytes))
+      }
+    }
+    return blockIds.map(blockId => found.get(blockId))
+  }
+
+  /** The block is gone at once. @param aside where its record is kept, if it can be read */
+  async remove(blockId: BlockId, aside?: string): Promise<void> {
+    const place = this.#places.get(blockId)
+    if (place === undefined) return
+    this.#places.delete(blockId)
+    await this.#inTurn(async () => {
+      if (aside !== undefined) await this.#copy(place, aside).catch(() => undefined)
+      await this.#bury(place.pack, [place])
+    })
+  }
+
+  /** When all blocks of a pack were found good, checks its index too, and notes the time for after a restart. */
+  async noteVerified(blockId: BlockId): Promise<void> {
+    await this.#inTurn(async () => {
+      const place = this.#places.get(blockId)
+      if (place === undefined) return
+      const { pack } = place
+      const verified = (pack.verified ??= new Set()).add(place)
+      if (verified.size < pack.live.size) return
+      pack.verified = undefined
+      pack.verifiedMs = Date.now()
+      if ((await this.#readHead(pack.name)) === undefined) await this.#compact(pack)
+      else await this.#stamp(pack)
+    }).catch(() => undefined)
+  }
+
+  /** Changes of existing packs never overlap. */
+  #inTurn(change: () => Promise<void>): Promise<void> {
+    const turn = this.#changes.then(change)
+    this.#changes = turn.catch(() => undefined)
+    return turn
+  }
+
+  async #bury(pack: Pack, places: readonly Place[]): Promise<void> {
+    for (const place of places) noteDead(place)
+    let liveBytes = 0
+    for (const place of pack.live) liveBytes += recordBytes(place)
+    try {
+      await this.#disk.do('delete', places[0]?.blockId ?? '', async () => {
+        if (liveBytes === 0) return await this.#unlink(pack)
+        for (const place of places)
+          await (await this.#disk.fs.open(this.#pathOf(tombstoneOf(place)), 'wx')).close()
+      })
+    } catch (error) {
+      // A full disk must be able to delete: the pack goes with its last block.
+      if (!hasCode(error, 'DISK_FULL')) throw error
+    }
+    // When it fails the pack stays as it is, and the next removal tries again.
+    if (liveBytes > 0 && liveBytes <= pack.deadBytes) await this.#compact(pack).catch(() => undefined)
+  }
+
+  /** Records are copied as they are, so a damaged one is still known as such. After a crash `open` may find both packs. */
+  async #compact(old: Pack): Promise<void> {
+    const places = [...old.live]
+    const head = encodePackHead(places)
+    const pack = await this.#create([head, ...(await this.#records(old, places))])
+    let offset = head.length
+    for (const place of places) {
+      pack.live.add(Object.assign(place, { pack, offset }))
+      offset += recordBytes(place)
+    }
+    pack.verifiedMs = old.verifiedMs
+    await this.#stamp(pack)
+    await this.#unlink(old)
+  }
+
+  async #create(chunks: Uint8Array[]): Promise<Pack> {
+    const { fs, directory } = this.#disk
+    const name = randomBytes(12).toString('hex')
+    const draft = join(directory, 'tmp', name)
+    try {
+      {
+        await using file = await fs.open(draft, WRITE_THROUGH)
+        await writeAll(file, [Buffer.concat(chunks)])
+        await file.datasync()
+      }
+      await fs.rename(draft, this.#pathOf(name))
+      await this.#disk.syncDirectory(this.#directory)
+    } catch (error) {
+      for (const left of [draft, this.#pathOf(name)])
+        await fs.rm(left, { force: true }).catch(() => undefined)
+      throw error
+    }
+    return newPack(name, Date.now())
+  }
+
+  /** The pack goes before its tombstones. */
+  async #unlink({ name, tombstones }: Pack): Promise<void> {
+    const remove = (file: string): Promise<void> =>
+      this.#disk.fs.unlink(this.#pathOf(file)).catch((error: NodeJS.ErrnoException) => {
+        if (error.code !== 'ENOENT') throw error
+      })
+    await remove(name)
+    await Promise.all(tombstones.map(remove))
+  }
+
+  async #stamp({ name, verifiedMs }: Pack): Promise<void> {
+    await this.#disk.fs
+      .utimes(this.#pathOf(name), verifiedMs / 1000, verifiedMs / 1000)
+      .catch(() => undefined)
+  }
+
+  async #copy(place: Place, path: string): Promise<void> {
+    const record = await this.#records(place.pack, [place])
+    await using file = await this.#disk.fs.open(path, 'wx')
+    await writeAll(file, record)
+  }
+
+  /** What lies behind the end of a file that was cut short is zeros, which no checksum accepts. */
+  async #records({ name }: Pack, places: readonly Place[]): Promise<Uint8Array[]> {
+    const spans = places.map(place => ({ start: place.offset, end: place.offset + recordBytes(place) }))
+    const first = Math.min(...spans.map(({ start }) => start))
+    const bytes = Buffer.alloc(Math.max(...spans.map(({ end }) => end)) - first)
+    await using file = await this.#disk.fs.open(this.#pathOf(name), 'r')
+    await readFully(file, bytes, first)
+    return spans.map(({ start, end }) => bytes.subarray(start - first, end - first))
+  }
+
+  /** Undefined when it is damaged, or lies on a bad sector. */
+  async #readHead(name: string): Promise<{ entries: PackEntry[]; bytes: number } | undefined> {
+    await using file = await this.#disk.fs.open(this.#pathOf(name), 'r')
+    const bytes = packHeadBytes(await firstBytes(file, PACK_PREFIX_BYTES))
+    if (bytes === undefined) return undefined
+    const entries = decodePackHead(await firstBytes(file, bytes))
+    return entries && { entries, bytes }
+  }
+
+  #pathOf(name: string): string {
+    return join(this.#directory, name)
+  }
+}
+
+function newPack(name: string, verifiedMs: number): Pack {
+  return { name, live: new Set(), tombstones: [], deadBytes: 0, verifiedMs }
+}
+
+/** Adds them to the pack. */
+function placesIn(pack: Pack, entries: readonly PackEntry[], headBytes: number): Place[] {
+  let offset = headBytes
+  return entries.map(({ blockId, sizeBytes }) => {
+    const place = { blockId, sizeBytes, pack, offset }
+    offset += recordBytes(place)
+    pack.live.add(place)
+    return place
+  })
+}
+
+function tombstoneOf({ pack, offset }: Place): string {
+  return `${pack.name}.${offset}`
+}
+
+function noteDead(place: Place): void {
+  const { pack } = place
+  pack.live.delete(place)
+  pack.verified?.delete(place)
+  pack.tombstones.push(tombstoneOf(place))
+  pack.deadBytes += recordBytes(place)
+}
+
+async function firstBytes(file: StoreFile, length: number): Promise<Buffer> {
+  const bytes = Buffer.alloc(length)
+  const count = await readFully(file, bytes, 0).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'EIO') throw error
+    return 0
+  })
+  return bytes.subarray(0, count)
+}
