@@ -5,6 +5,7 @@ import { REPLICATION, SMALL_PUTS_SINCE, type FileOptions } from '../config.ts'
 import { accepted, type FileServicePorts } from '../file-ports.ts'
 import { filePutMany, type PutOutcome } from '../messages/file-messages.ts'
 import type { SmallFile } from '../namespace/namespace-commands.ts'
+import type { NamespaceView } from '../namespace-types.ts'
 import { ACKS_MIN, BlockWriter, type ReplicaSink } from '../transfer/block-writer.ts'
 import { ReplicaBatch } from '../transfer/replica-batch.ts'
 import type { OpenFile } from './block-stream.ts'
@@ -68,7 +69,7 @@ export async function putMany(
   return files.map(({ path, options }, at) => {
     const each = all[at]
     if (each === undefined || lost.has(each))
-      return options.overwrite !== true && whatIsAt(ports, path) === 'file' ? 'exists' : 'alone'
+      return options.overwrite !== true && isFile(ports.namespace(), path) ? 'exists' : 'alone'
     const { fileId, bytes, blockCount, degraded, fullDisks } = each.file
     const lacking = { ...(degraded > 0 && { degraded }), ...(fullDisks.length > 0 && { fullDisks }) }
     return { fileId, bytes, partitions: blockCount, index, ...lacking }
@@ -87,7 +88,7 @@ async function writeUnleased(
   const { partitionBytes = defaults.partitionBytes, onProgress } = options
   const isFresh = (ports.asOf().ageMs ?? Infinity) <= STATE_AGE_MS_MAX
   if (ports.meshVersion() < SMALL_PUTS_SINCE || !isFresh || options.token !== undefined) return undefined
-  if (!overwrite && whatIsAt(ports, path) !== undefined) return undefined
+  if (!overwrite && ports.namespace().exists(path)) return undefined
   if (bytes.length > partitionBytes && new Splitter({ format, partitionBytes }).push(bytes).length > 1)
     return undefined
 
@@ -113,11 +114,6 @@ async function writeUnleased(
   }
 }
 
-/** Never throws: one bad path must not fail the other files of its batch. */
-function whatIsAt(ports: FileServicePorts, path: string): 'file' | 'directory' | 'invalid' | undefined {
-  try {
-    return ports.namespace().exists(path) ? ports.namespace().stat(path).type : undefined
-  } catch {
-    return 'invalid'
-  }
+function isFile(namespace: NamespaceView, path: string): boolean {
+  return namespace.exists(path) && namespace.stat(path).type === 'file'
 }
