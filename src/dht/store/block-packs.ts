@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { dirname, join } from 'node:path'
 import { hasCode, invariant, type BlockId } from '../../base/index.ts'
 import { CHUNK_BYTES, corruptReplica, encodeChecksums } from './block-file.ts'
-import type { SmallBlock, StoredBlock } from './block-store.ts'
+import type { SmallBlock, SmallReadProgress, StoredBlock } from './block-store.ts'
 import {
   decodePackHead,
   decodeRecord,
@@ -134,7 +134,7 @@ export class BlockPacks {
       if (place === undefined) return undefined
       const { pack } = place
       try {
-        const [raw] = await this.#disk.do('read', blockId, () => this.#records(pack, [place]))
+        const [raw] = await this.#disk.do('read', blockId, () => this.#records([place]))
         const record = decodeRecord(raw!)
         if (record !== undefined) return record
         throw corruptReplica(blockId, this.#disk.peer, `its record in pack ${pack.name} is damaged`)
@@ -145,19 +145,27 @@ export class BlockPacks {
     }
   }
 
-  /** One read for each pack. Undefined for a block that is in no pack, or that `read` must look at. */
-  async readMany(blockIds: readonly BlockId[]): Promise<(Uint8Array | undefined)[]> {
+  /** Those of the blocks that are packed and good, with one read for each pack. */
+  async readMany(
+    blocks: readonly StoredBlock[],
+    { signal, onProgress }: SmallReadProgress,
+  ): Promise<Map<BlockId, Uint8Array | undefined>> {
     const found = new Map<BlockId, Uint8Array | undefined>()
-    const places = blockIds.flatMap(blockId => this.#places.get(blockId) ?? [])
-    for (const [pack, some] of Map.groupBy(places, place => place.pack)) {
-      if (this.#disk.failure !== undefined || some.some(place => place.pack !== pack)) continue
-      for (const [at, raw] of (await this.#records(pack, some).catch(() => [])).entries()) {
-        const bytes = decodeRecord(raw)?.bytes
+    const hashes = new Map(blocks.map(({ blockId, sha256 }) => [blockId, sha256]))
+    const places = blocks.flatMap(({ blockId }) => this.#places.get(blockId) ?? [])
+    for (const some of Map.groupBy(places, place => place.pack).values()) {
+      signal?.throwIfAborted()
+      if (this.#disk.failure !== undefined) break
+      for (const [at, raw] of (await this.#records(some).catch(() => [])).entries()) {
+        const { blockId } = some[at]!
+        const record = decodeRecord(raw)
         // Copied: a view would keep all that lies between the blocks in memory.
-        found.set(some[at]!.blockId, bytes && new Uint8Array(bytes))
+        if (record && record.checksums.sha256 === hashes.get(blockId))
+          found.set(blockId, Buffer.from(record.bytes))
       }
+      onProgress?.()
     }
-    return blockIds.map(blockId => found.get(blockId))
+    return found
   }
 
   /** The block is gone at once. @param aside where its record is kept, if it can be read */
@@ -215,7 +223,7 @@ export class BlockPacks {
   async #compact(old: Pack): Promise<void> {
     const places = [...old.live]
     const head = encodePackHead(places)
-    const pack = await this.#create([head, ...(await this.#records(old, places))])
+    const pack = await this.#create([head, ...(await this.#records(places))])
     let offset = head.length
     for (const place of places) {
       pack.live.add(Object.assign(place, { pack, offset }))
@@ -263,13 +271,14 @@ export class BlockPacks {
   }
 
   async #copy(place: Place, path: string): Promise<void> {
-    const record = await this.#records(place.pack, [place])
+    const record = await this.#records([place])
     await using file = await this.#disk.fs.open(path, 'wx')
     await writeAll(file, record)
   }
 
-  /** What lies behind the end of a file that was cut short is zeros, which no checksum accepts. */
-  async #records({ name }: Pack, places: readonly Place[]): Promise<Uint8Array[]> {
+  /** Of one pack. What lies behind the end of a file that was cut short is zeros, which no checksum accepts. */
+  async #records(places: readonly Place[]): Promise<Uint8Array[]> {
+    const { name } = places[0]!.pack
     const spans = places.map(place => ({ start: place.offset, end: place.offset + recordBytes(place) }))
     const first = Math.min(...spans.map(({ start }) => start))
     const bytes = Buffer.alloc(Math.max(...spans.map(({ end }) => end)) - first)

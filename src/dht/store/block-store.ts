@@ -79,8 +79,6 @@ export interface BlockStore extends AsyncDisposable {
   ): Promise<StoredBlock>
   /** Writes small blocks as one pack, and resolves when all are on the disk for good. A block that is there already stays as it is. */
   writeMany(blocks: readonly SmallBlock[]): Promise<StoredBlock[]>
-  /** Whole verified blocks, with one read for each pack. Undefined for a block that is in no pack, or is bad: `read` says which. */
-  readPacked(blockIds: readonly BlockId[]): Promise<(Uint8Array | undefined)[]>
   /** Verified bytes; each chunk was checked before it is yielded. The chunks are the caller's to keep. */
   read(blockId: BlockId, options?: BlockReadOptions): AsyncIterable<Uint8Array>
   /** Whole small blocks, each verified against the given size and SHA-256; undefined for one that is missing, unreadable or corrupt. */

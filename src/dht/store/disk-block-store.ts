@@ -216,10 +216,6 @@ export class DiskBlockStore implements BlockStore {
     }
   }
 
-  readPacked(blockIds: readonly BlockId[]): Promise<(Uint8Array | undefined)[]> {
-    return this.#packs.readMany(blockIds)
-  }
-
   async *read(blockId: BlockId, options: BlockReadOptions = {}): AsyncGenerator<Uint8Array, void> {
     this.#busy++
     try {
@@ -235,7 +231,11 @@ export class DiskBlockStore implements BlockStore {
   ): Promise<(Uint8Array | undefined)[]> {
     this.#busy++
     try {
-      return await readSmallBlocks(this.#disk, blocks, options)
+      const unpacked = blocks.filter(({ blockId }) => !this.#packs.has(blockId))
+      const found = await this.#packs.readMany(blocks, options)
+      for (const [at, bytes] of (await readSmallBlocks(this.#disk, unpacked, options)).entries())
+        found.set(unpacked[at]!.blockId, bytes)
+      return blocks.map(({ blockId }) => found.get(blockId))
     } finally {
       this.#busy--
     }

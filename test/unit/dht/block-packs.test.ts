@@ -134,6 +134,10 @@ describe('a pack', () => {
     for (const at of [0, 7]) {
       const { blockId, bytes } = BLOCKS[at]!
       await expect(bytesOf(store.read(blockId))).rejects.toMatchObject({ code: 'CORRUPT_REPLICA' })
+      const wanted = BLOCKS.map(block => ({ ...block, sizeBytes: 800, sha256: hash('sha256', block.bytes) }))
+      expect(await store.readSmall(wanted)).toEqual(
+        BLOCKS.map((block, other) => (other === at || other === 7 ? undefined : block.bytes)),
+      )
       if (at === 0) {
         await store.quarantine(blockId)
         expect((await open()).quarantined()).toEqual([blockId])
