@@ -1,5 +1,6 @@
 /** What clients of the mesh's files need of this folder, and nothing that only peers do. */
 export * from './messages/block-messages.ts'
+export { BATCH_BYTES_MAX, BATCH_FILES_MAX, BATCH_PATHS_BYTES_MAX } from './config.ts'
 export * from './file-client/file-client.ts'
 export * from './messages/file-messages.ts'
 export { asOfSchema, type AsOf } from './messages/message-fields.ts'

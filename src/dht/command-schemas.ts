@@ -3,7 +3,7 @@ import { asBlockId, asFileId, asPeerId } from '../base/index.ts'
 import { SAVED_NAME_BYTES_MAX } from '../base/output-layout.ts'
 import { outputMerge } from '../base/output-merge-schema.ts'
 import { BLOCK_ID_PATTERN, FILE_ID_PATTERN } from './block-id.ts'
-import { NAMESPACE_DEFAULTS, STAGED_FILES_PER_ENTRY } from './config.ts'
+import { BATCH_FILES_MAX, NAMESPACE_DEFAULTS, STAGED_FILES_PER_ENTRY } from './config.ts'
 import type { DhtCommand } from './dht-commands.ts'
 import { PATH_BYTES_MAX } from './paths.ts'
 
@@ -35,6 +35,16 @@ const block = z.object({
   sha256: z.string().max(64),
   holders: peerIds,
   midLine: z.boolean().exactOptional(),
+})
+const smallFile = z.object({
+  path,
+  fileId,
+  overwrite: z.boolean(),
+  parents: z.boolean(),
+  format: z.enum(['lines', 'csv', 'binary']),
+  replication: z.int().positive(),
+  partitionBytes: z.int().positive(),
+  block: block.exactOptional(),
 })
 const lease = count.exactOptional()
 const token = z.string().min(1).max(64).exactOptional()
@@ -77,18 +87,8 @@ const schema = z.discriminatedUnion('type', [
     lease,
     session,
   }),
-  z.object({
-    type: z.literal('put-file'),
-    path,
-    fileId,
-    overwrite: z.boolean(),
-    parents: z.boolean(),
-    format: z.enum(['lines', 'csv', 'binary']),
-    replication: z.int().positive(),
-    partitionBytes: z.int().positive(),
-    block: block.exactOptional(),
-    session,
-  }),
+  smallFile.extend({ type: z.literal('put-file'), session }),
+  z.object({ type: z.literal('put-files'), files: z.array(smallFile).max(BATCH_FILES_MAX), session }),
   z.object({ type: z.literal('fence-puts'), index: count, session }),
   z.object({ type: z.literal('abandon-file'), fileId, lease, session }),
   z.object({ type: z.literal('extend-lease'), fileId, leaseMs, lease, session }),

@@ -20,6 +20,15 @@ export const PIPELINES_SINCE = 2
 /** The version of the mesh from which a small file takes one log entry. */
 export const SMALL_PUTS_SINCE = 2
 
+/** Small files in one request of a client and in one log entry, and small blocks in one request to their owner. */
+export const BATCH_FILES_MAX = 100
+/** Their bytes. */
+export const BATCH_BYTES_MAX = 1_048_576
+/** The bytes of their paths, so that the log entry fits with 16 holders for each file. */
+export const BATCH_PATHS_BYTES_MAX = 65_536
+/** Fewer blocks for one peer travel alone and get files of their own, which workers read without asking their peer. */
+export const PACK_BLOCKS_MIN = 4
+
 export interface NamespaceLimits {
   /** Must equal the slot table's. @default 4096 */
   slotCount: number

@@ -76,6 +76,9 @@ export class WatchedStore implements BlockStore {
   adopt(...args: Parameters<BlockStore['adopt']>) {
     return this.disk.adopt(...args)
   }
+  writeMany(blocks: Parameters<BlockStore['writeMany']>[0]) {
+    return this.disk.writeMany(blocks)
+  }
   read(blockId: BlockId, options?: BlockReadOptions) {
     this.reads++
     if (this.held !== undefined) return this.#late(this.held, blockId, options)

@@ -26,7 +26,10 @@ const FLOORS: Record<string, Record<string, string>[]> = {
     { 'file-client': 'file-client' },
     { files: 'draft-writer file-service replication-health' },
     { health: 'block-health orphan-collector', repair: 'repair-driver repair.machine' },
-    { transfer: 'block-reader block-service block-writer hedge-policy replica-service small-block-reader' },
+    {
+      transfer:
+        'block-reader block-service block-writer hedge-policy replica-batch replica-service small-block-reader',
+    },
     {
       namespace: 'namespace.machine namespace-commands',
       store: 'block-store disk-block-store store-fs system-fs block-file block-paths running-checksums',

@@ -1,5 +1,6 @@
 import { contentBytes, type FileContent } from './file-content.ts'
 import {
+  bodyOf,
   hasCode,
   invariant,
   WholeBody,
@@ -17,12 +18,14 @@ import {
   fileLocate,
   fileLocateSmall,
   filePut,
+  filePutMany,
   fileVerify,
   LOCATE_SMALL_MAX,
   type AppendReply,
   type CheckedFile,
   type GetReply,
   type PartitionPlace,
+  type PutOutcome,
   type PutReply,
   type VerifiedBlock,
 } from '../messages/file-messages.ts'
@@ -88,6 +91,10 @@ export interface Located {
 const VERIFY_PAGE = 4
 const VERIFY_TIMEOUT_MS = 600_000
 
+function formatOf(path: string): FileFormat | undefined {
+  return /\.[ct]sv$/i.test(path) ? 'csv' : undefined
+}
+
 /** The mesh's files as clients use them: the command line, the REPL and programs call the same methods. */
 export class FileClient extends OperatorClient {
   readonly #requests: FileRequests
@@ -105,7 +112,7 @@ export class FileClient extends OperatorClient {
    */
   async put(path: string, content: FileContent, options: ClientPutOptions = {}): Promise<PutReply> {
     const { signal, ...head } = options
-    const format = head.format ?? (/\.[ct]sv$/i.test(path) ? 'csv' : undefined)
+    const format = head.format ?? formatOf(path)
     const request = { path, ...head, ...(format !== undefined && { format }) }
     const source = contentBytes(path, content)
     try {
@@ -120,6 +127,20 @@ export class FileClient extends OperatorClient {
       // Not awaited: a source that hangs in `next` would hang in `return` too.
       source.return().catch(() => undefined)
     }
+  }
+
+  /** Writes small files with one request. Static, so that it is no part of `mesh.fs`. */
+  static async putMany(
+    client: FileClient,
+    files: readonly { path: string; content: Uint8Array; options: ClientPutOptions }[],
+    { signal }: AbortOptions,
+  ): Promise<PutOutcome[]> {
+    const heads = files.map(({ path, content, options: { signal: _signal, ...head } }) => {
+      const format = head.format ?? formatOf(path)
+      return { path, bytes: content.length, ...head, ...(format !== undefined && { format }) }
+    })
+    const body = bodyOf(Buffer.concat(files.map(({ content }) => content)))
+    return (await client.#requests.send(filePutMany, { files: heads }, body, signal)).files
   }
 
   /**

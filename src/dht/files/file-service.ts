@@ -10,19 +10,21 @@ import {
 import type { ReplicaSink } from '../transfer/block-writer.ts'
 import { ReplicaService } from '../transfer/replica-service.ts'
 import type { OpenFile } from './block-stream.ts'
-import { FILE_DEFAULTS, SMALL_BLOCK_BYTES, type FileOptions } from '../config.ts'
+import { splitBody } from '../transfer/replica-batch.ts'
+import { BATCH_BYTES_MAX, FILE_DEFAULTS, SMALL_BLOCK_BYTES, type FileOptions } from '../config.ts'
 import type { FileServicePorts } from '../file-ports.ts'
 import type { DraftPiece } from './draft-writer.ts'
 import { FileChecker } from './file-checker.ts'
 import { FileReader, type OpenedFile, type OpenOptions } from './file-reader.ts'
 import { FileWriter, type FileSource, type PutResult } from './file-writer.ts'
-import { fileAppend, fileGet, filePut } from '../messages/file-messages.ts'
+import { fileAppend, fileGet, filePut, filePutMany } from '../messages/file-messages.ts'
 import { NamespaceService } from './namespace-service.ts'
 import type { BlockStatus } from '../namespace-types.ts'
 import { OrphanCollector, type SweepResult } from '../health/orphan-collector.ts'
 import { PausedUploads } from './paused-uploads.ts'
 import { answerSmallGets } from './small-get.ts'
 import type { SmallBlockReader } from '../transfer/small-block-reader.ts'
+import { putMany } from './small-put.ts'
 import { StagedWriter, type StagedTarget } from './staged-writer.ts'
 import type { WriteOptions } from './write-opening.ts'
 
@@ -65,6 +67,11 @@ export class FileService implements AsyncDisposable {
     this.#reader = new FileReader(ports, all, this.#blockReader)
     this.#orphans = new OrphanCollector(ports, all, blockId => this.#blocks.isSurplus(blockId))
     this.#register(ports, new NamespaceService(ports), new PausedUploads(ports.transport.self, all))
+    ports.transport.handle(filePutMany, async ({ head, body, signal, onProgress }) => {
+      const contents = splitBody(filePutMany.name, head.files, await collect(body, BATCH_BYTES_MAX))
+      const files = head.files.map((options, at) => ({ path: options.path, content: contents[at]!, options }))
+      return { files: await putMany({ ports, defaults: all, sink }, files, { signal, onProgress }) }
+    })
     new FileChecker(ports, this.#health).register(ports.transport)
   }
 

@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { message } from '../../base/index.ts'
+import { BATCH_FILES_MAX, SMALL_BLOCK_BYTES } from '../config.ts'
 import {
   asOf,
   blockId,
@@ -84,6 +85,28 @@ export const filePut = message({
   request: putRequest,
   reply: putReply,
 })
+
+/**
+ * Body: small files, one after the other. `exists`: another file has the path. `alone`: the file is not visible, and `dht.file.put`
+ * stores it or says why not. Refused with UNKNOWN_MESSAGE while the mesh has peers of 0.2.0.
+ */
+export const filePutMany = message({
+  name: 'dht.file.put.many',
+  from: 'everyone',
+  bodyClass: 'ingress',
+  request: z.object({
+    files: z
+      .array(
+        putRequest
+          .omit({ token: true, from: true, keep: true, small: true })
+          .extend({ bytes: count.max(SMALL_BLOCK_BYTES) }),
+      )
+      .max(BATCH_FILES_MAX),
+  }),
+  reply: z.object({ files: z.array(z.union([putReply, z.enum(['exists', 'alone'])])).max(BATCH_FILES_MAX) }),
+})
+
+export type PutOutcome = z.infer<typeof filePutMany.reply>['files'][number]
 
 /** Body: the bytes to add. Refused before any byte is read when the path will not do, or another append is open. */
 export const fileAppend = message({

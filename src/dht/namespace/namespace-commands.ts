@@ -87,8 +87,17 @@ export interface CommitFile extends Mutation, Leased {
  * Makes a file of at most one block visible, without a lease. Its block was written before, under an `unleasedBlockId`. Refused with
  * LEASE_LOST when `fence-puts` has passed that block: it may be deleted by now.
  */
-export interface PutFile extends Mutation {
+export interface PutFile extends Mutation, SmallFile {
   type: 'put-file'
+}
+
+/** A `put-file` for each of these, in order. One that is refused does not stop the others. */
+export interface PutFiles extends Mutation {
+  type: 'put-files'
+  files: SmallFile[]
+}
+
+export interface SmallFile {
   path: string
   fileId: FileId
   overwrite: boolean
@@ -331,6 +340,7 @@ export type NamespaceCommand =
   | AddBlocks
   | CommitFile
   | PutFile
+  | PutFiles
   | FencePuts
   | AbandonFile
   | ExtendLease
@@ -380,6 +390,8 @@ export interface NamespaceAnswers {
   'add-blocks': { ok: true }
   'commit-file': { ok: true; sizeBytes: number; partitions: number; replaced?: FileId }
   'put-file': { ok: true }
+  /** Positions of the files that did not become visible. */
+  'put-files': { ok: true; refused: number[] }
   'fence-puts': { ok: true }
   'abandon-file': { ok: true; abandoned: boolean }
   'extend-lease': { ok: true; expiresAtMs: number }

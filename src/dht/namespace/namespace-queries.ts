@@ -28,7 +28,7 @@ import type {
   Usage,
 } from '../namespace-types.ts'
 import { unpackHex } from './tree/packed-text.ts'
-import { joinNames, normalisePath } from '../paths.ts'
+import { joinNames, normalisePath, pathNames } from '../paths.ts'
 import { slotOf } from '../slots/ring.ts'
 import { SNAPSHOT_NAME } from './tree/snapshots.ts'
 import { trashNames } from './tree/trash.ts'
@@ -52,6 +52,9 @@ export class NamespaceQueries implements NamespaceView {
 
   exists(path: string): boolean {
     try {
+      const names = pathNames(path)
+      // Most often it does not, and an error costs more than the search.
+      if (!names.includes(SNAPSHOT_NAME)) return this.#state.tree.find(names) !== undefined
       lookUp(this.#state, path)
       return true
     } catch {

@@ -15,7 +15,7 @@ import { NamespaceState } from './tree/namespace-state.ts'
 import type { NamespacePart } from './namespace-snapshot-parts.ts'
 import { NamespaceSnapshotReader } from './namespace-snapshot-reader.ts'
 import { namespaceParts } from './namespace-snapshot-writer.ts'
-import { fencePuts, putFile } from './commands/small-files.ts'
+import { fencePuts, putFile, putFiles } from './commands/small-files.ts'
 import { beginFiles, stageFiles } from './commands/staged-files.ts'
 import * as writes from './commands/writes.ts'
 import { SessionTable, type SessionRow } from './session-table.ts'
@@ -153,6 +153,8 @@ function perform(context: CommandContext, command: NamespaceCommand): NamespaceR
       return writes.commitFile(context, command)
     case 'put-file':
       return putFile(context, command)
+    case 'put-files':
+      return putFiles(context, command)
     case 'fence-puts':
       return fencePuts(context, command)
     case 'abandon-file':

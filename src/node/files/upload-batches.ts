@@ -64,7 +64,8 @@ export async function uploadInBatches<File extends SmallUpload>(
     })
     for (const [at, { file, path }] of ready.entries()) {
       const outcome = outcomes[at]
-      if (outcome === 'exists') rest.set(file, new ShoalError('ALREADY_EXISTS', { path }, `${path} exists already`))
+      if (outcome === 'exists')
+        rest.set(file, new ShoalError('ALREADY_EXISTS', { path }, `${path} exists already`))
       if (typeof outcome !== 'object') continue
       rest.delete(file)
       upload.onStored(file, outcome)

@@ -18,6 +18,7 @@ const ENTRIES_SINCE: Readonly<Record<string, number>> = {
   'dht.stage-files': 2,
   'dht.merge-output': 2,
   'dht.put-file': 2,
+  'dht.put-files': 2,
   'dht.fence-puts': 2,
   'invitations.invite': 2,
   'invitations.redeem': 2,

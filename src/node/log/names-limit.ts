@@ -8,6 +8,7 @@ const MAKING: ReadonlySet<string> = new Set([
   'begin-file',
   'begin-files',
   'put-file',
+  'put-files',
   'commit-output',
 ])
 

@@ -345,6 +345,8 @@ class RunningPeer implements Peer {
         (command.command.type === 'commit-file' || command.command.type === 'put-file')
       )
         this.#onFile(command.command.fileId)
+      if (command.part === 'dht' && command.command.type === 'put-files')
+        for (const { fileId } of command.command.files) this.#onFile(fileId)
       if (
         command.part === 'dht' &&
         command.command.type === 'stage-files' &&

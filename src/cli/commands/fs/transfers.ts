@@ -32,8 +32,8 @@ function put(): Command {
     .option('--resume', 'keep an interrupted upload, and continue it on the next run')
     .option(
       '--parallel <n>',
-      'concurrent files (default: 64, large ones 4)',
-      wholeNumber('--parallel', 1, 256),
+      'concurrent files (default: 4 to 400, by their size)',
+      wholeNumber('--parallel', 1, 1_000),
     )
     .option(
       '--partition-bytes <n>',

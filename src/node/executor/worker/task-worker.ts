@@ -267,7 +267,8 @@ async function* readBlock(
       return
     } catch (error) {
       if (!(error instanceof ShoalError)) throw error
-      elsewhere = holders.filter(holder => holder !== settings.self)
+      // A packed block has no file of its own: this worker's peer reads it.
+      if (error.code !== 'NOT_FOUND') elsewhere = holders.filter(holder => holder !== settings.self)
     }
   }
   if (at === start && !isProgramBlock(blockId)) {
