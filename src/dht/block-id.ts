@@ -40,3 +40,35 @@ export function unleasedIndexOf(blockId: BlockId): number | undefined {
   const writeId = parseBlockId(blockId)?.writeId
   return writeId?.length === UNLEASED_DIGITS ? Number.parseInt(writeId, 16) : undefined
 }
+
+/** Write ids of appends: the log index of the lease, and a random part. */
+const LEASE_DIGITS = 10
+const APPEND_DIGITS = 16
+
+export function appendWriteId(lease: number, random: Random): string {
+  return (lease.toString(16).padStart(LEASE_DIGITS, '0') + hexDigits(random, 1)).slice(0, APPEND_DIGITS)
+}
+
+/** The lease in a write id that `appendWriteId` has made. */
+export function appendLeaseOf(writeId: string): number | undefined {
+  return writeId.length === APPEND_DIGITS ? Number.parseInt(writeId.slice(0, LEASE_DIGITS), 16) : undefined
+}
+
+const SPAN_DIGITS = 14
+const INDEX_LIMIT = 100_000_000
+
+/**
+ * Names a byte range of a file in the form of a block id, for the plans of jobs. No disk has such a block.
+ * The offset stands for the write id, and the length, as far as it fits, for the index.
+ */
+export function spanId(fileId: FileId, offset: number, bytes: number): BlockId {
+  return blockIdOf(fileId, bytes % INDEX_LIMIT, offset.toString(16).padStart(SPAN_DIGITS, '0'))
+}
+
+/** Undefined for the id of a stored block. */
+export function spanOf(blockId: BlockId): { fileId: FileId; offset: number; middle: number } | undefined {
+  const name = parseBlockId(blockId)
+  if (name?.writeId.length !== SPAN_DIGITS) return undefined
+  const offset = Number.parseInt(name.writeId, 16)
+  return { fileId: name.fileId, offset, middle: offset + Math.floor(name.index / 2) }
+}

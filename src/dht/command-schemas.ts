@@ -5,6 +5,7 @@ import { outputMerge } from '../base/output-merge-schema.ts'
 import { BLOCK_ID_PATTERN, FILE_ID_PATTERN } from './block-id.ts'
 import { BATCH_FILES_MAX, NAMESPACE_DEFAULTS, STAGED_FILES_PER_ENTRY } from './config.ts'
 import type { DhtCommand } from './dht-commands.ts'
+import { SEAMS } from './namespace-types.ts'
 import { PATH_BYTES_MAX } from './paths.ts'
 
 /**
@@ -85,6 +86,32 @@ const schema = z.discriminatedUnion('type', [
     blockCount: count,
     from: count.exactOptional(),
     lease,
+    session,
+  }),
+  z.object({
+    type: z.literal('commit-append'),
+    fileId,
+    lease: count,
+    from: count,
+    blockCount: count,
+    blocks: z.array(block).max(blocksPerCommandMax),
+    seam: z.enum(SEAMS).exactOptional(),
+    session,
+  }),
+  z.object({
+    type: z.literal('concat'),
+    path,
+    sources: z.array(path),
+    recordEnds: z.object({ format: z.enum(['lines', 'csv', 'binary']), blockIds: z.array(blockId) }),
+    session,
+  }),
+  z.object({
+    type: z.literal('truncate'),
+    path,
+    sizeBytes: count,
+    fileId,
+    skipTrash: z.boolean(),
+    cut: z.object({ of: fileId, lease: count, block }).exactOptional(),
     session,
   }),
   smallFile.extend({ type: z.literal('put-file'), session }),

@@ -29,6 +29,23 @@ export const BATCH_PATHS_BYTES_MAX = 65_536
 /** Fewer blocks for one peer travel alone and get files of their own, which workers read without asking their peer. */
 export const PACK_BLOCKS_MIN = 4
 
+/** The version of the mesh from which files are joined and truncated, and appends add small blocks. */
+export const SPLICES_SINCE = 2
+/** Sources of one `concat`: their paths must fit into a log entry. */
+export const CONCAT_SOURCES_MAX = 1_000
+/** Sources of `concat` whose new place is remembered for running jobs. */
+export const ABSORBED_FILES_MAX = 100_000
+
+/** When an append merges the small blocks at the end of a file. */
+export const TAIL_MERGES = {
+  /** A smaller block takes a page of the disk anyway, and is always merged. */
+  alwaysBytes: 4_096,
+  /** Below this size, opening a block costs a reader more than its bytes. A larger one is merged when as many bytes are behind it. */
+  smallBytes: 1_048_576,
+  /** A small block is merged when it is at most so many times as large as all behind it. */
+  smallRatio: 8,
+} as const
+
 export interface NamespaceLimits {
   /** Must equal the slot table's. @default 4096 */
   slotCount: number

@@ -3,6 +3,13 @@ import type { BlockId, FileId, PeerId } from '../base/index.ts'
 /** How a file was cut: at line ends, at line ends outside quotes, or at fixed sizes. */
 export type FileFormat = 'lines' | 'csv' | 'binary'
 
+/**
+ * Where in a record a block begins, when the one before it did not end with a record. All but `line` are of CSV: behind a delimiter,
+ * in a quoted value, and behind a quote there that either closes the value or is the first of two.
+ */
+export const SEAMS = ['line', 'field', 'quoted', 'quote'] as const
+export type Seam = (typeof SEAMS)[number]
+
 /** One stored partition as the writer reports it: every holder has acknowledged it as durable. */
 export interface BlockReport {
   index: number
@@ -49,6 +56,9 @@ export interface BlockStatus {
   offset: number
   sha256: string
   midLine?: boolean
+  seam?: Seam
+  /** An append wrote it, and a later one may merge it with its neighbours. */
+  tail?: boolean
   holders: readonly PeerId[]
   /** Copies its file wants. */
   replication: number
@@ -156,7 +166,11 @@ export interface NamespaceView {
   blocksOf(path: string): BlockStatus[]
   /** One visible partition by its id. */
   blockOf(blockId: BlockId): BlockStatus | undefined
+  /** The block that has a byte of a file now, and where in it that byte is. It follows the sources of `concat` into their target. */
+  blockAt(fileId: FileId, offset: number): { path: string; block: BlockStatus; start: number } | undefined
   pathOf(fileId: FileId): string | undefined
+  /** Names a file that has the block, for people. */
+  pathOfBlock(blockId: BlockId): string | undefined
   leaseOf(fileId: FileId): LeaseStatus | undefined
   openWrite(fileId: FileId): OpenWriteStatus | undefined
   /** Open writes of a path (appends by the file's present path), or those of all paths below a directory. */

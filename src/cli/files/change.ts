@@ -102,6 +102,6 @@ export async function remove(
 }
 
 /** One path has one answer, several have a list. */
-function oneOrAll<T>(answers: readonly T[]): T | readonly T[] {
+export function oneOrAll<T>(answers: readonly T[]): T | readonly T[] {
   return answers.length === 1 ? answers[0]! : answers
 }

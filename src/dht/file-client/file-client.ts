@@ -3,6 +3,7 @@ import {
   bodyOf,
   hasCode,
   invariant,
+  ShoalError,
   WholeBody,
   type AbortOptions,
   type FileId,
@@ -14,19 +15,23 @@ import { meshBlockHealth, replicationStatus, type MeshHealth } from '../messages
 import {
   fileAppend,
   fileCheck,
+  fileConcat,
   fileGet,
   fileLocate,
   fileLocateSmall,
   filePut,
   filePutMany,
+  fileTruncate,
   fileVerify,
   LOCATE_SMALL_MAX,
+  splicesTooNew,
   type AppendReply,
   type CheckedFile,
   type GetReply,
   type PartitionPlace,
   type PutOutcome,
   type PutReply,
+  type SpliceReply,
   type VerifiedBlock,
 } from '../messages/file-messages.ts'
 import { PAGE_MAX, type AsOf } from '../messages/message-fields.ts'
@@ -84,12 +89,15 @@ export interface ClientGetOptions extends ReadOptions {
 export interface Located {
   fileId: FileId
   sizeBytes: number
+  format?: FileFormat | undefined
   partitions: PartitionPlace[]
 }
 
 /** Partitions verified by one request, and how long that may take: each of them may be 2 GiB on a slow disk. */
 const VERIFY_PAGE = 4
 const VERIFY_TIMEOUT_MS = 600_000
+/** `truncate` copies a partition, and `concat` reads the last one of each CSV file. */
+const SPLICE_TIMEOUT_MS = 600_000
 
 function formatOf(path: string): FileFormat | undefined {
   return /\.[ct]sv$/i.test(path) ? 'csv' : undefined
@@ -148,7 +156,35 @@ export class FileClient extends OperatorClient {
    * Errors: NOT_FOUND, WRITE_CONFLICT while another append is open.
    */
   async append(path: string, content: FileContent, options: AbortOptions = {}): Promise<AppendReply> {
-    return this.#requests.send(fileAppend, { path }, contentBytes(path, content), options.signal)
+    return this.#requests.send(fileAppend, { path, seams: true }, contentBytes(path, content), options.signal)
+  }
+
+  /**
+   * Moves the content of the sources, in order, to the end of a file, and removes them. It is one atomic step, and copies no data.
+   * As in HDFS, the sources are distinct, not empty, and in the directory of the target.
+   * Errors: NOT_FOUND, INVALID_PATH, WRITE_CONFLICT while an append to one of the files is open.
+   */
+  async concat(path: string, sources: readonly string[], options: AbortOptions = {}): Promise<SpliceReply> {
+    if (typeof sources === 'string')
+      throw invalid('sources', `they are a list of paths, such as ['${String(sources)}']`)
+    const request = { path, sources: [...sources], session: this.#requests.nextSession() }
+    return knownToPeer('concat', this.#requests.ask(fileConcat, request, options.signal, SPLICE_TIMEOUT_MS))
+  }
+
+  /**
+   * Shortens a file to `sizeBytes`, in one atomic step. The file gets a new `fileId`. Its old version goes to the trash, where running
+   * jobs and reads still find it; with `skipTrash` it goes for good.
+   * Errors: NOT_FOUND, CONFIG_INVALID when the file is shorter, WRITE_CONFLICT while an append to it is open.
+   */
+  async truncate(
+    path: string,
+    sizeBytes: number,
+    { signal, skipTrash = false }: AbortOptions & { skipTrash?: boolean } = {},
+  ): Promise<SpliceReply> {
+    if (!Number.isSafeInteger(sizeBytes) || sizeBytes < 0)
+      throw invalid('length', `it is a whole number of bytes, 0 or more, not ${sizeBytes}`)
+    const request = { path, sizeBytes, skipTrash, session: this.#requests.nextSession() }
+    return knownToPeer('truncate', this.#requests.ask(fileTruncate, request, signal, SPLICE_TIMEOUT_MS))
   }
 
   /**
@@ -285,11 +321,18 @@ export class FileClient extends OperatorClient {
   async locate(path: string, options: ReadOptions = {}): Promise<Located> {
     const { signal, ...head } = options
     const partitions: PartitionPlace[] = []
-    for (;;) {
+    for (let fileId: FileId | undefined; ;) {
+      // Pages overlap by one partition, which shows whether the file's blocks have changed in between.
+      const last = partitions.pop()
       const page = await this.#requests.ask(fileLocate, { path, ...head, startAt: partitions.length }, signal)
+      if (last !== undefined && (page.fileId !== fileId || page.places[0]?.blockId !== last.blockId)) {
+        partitions.length = 0
+        continue
+      }
+      fileId = page.fileId
       partitions.push(...page.places)
-      if (!page.more || page.places.length === 0) {
-        return { fileId: page.fileId, sizeBytes: page.sizeBytes, partitions }
+      if (!page.more || page.places.length <= 1) {
+        return { fileId: page.fileId, sizeBytes: page.sizeBytes, format: page.format, partitions }
       }
     }
   }
@@ -386,4 +429,14 @@ export class FileClient extends OperatorClient {
   async blockHealth(options: AbortOptions = {}): Promise<MeshHealth> {
     return this.#requests.ask(meshBlockHealth, {}, options.signal)
   }
+}
+
+function invalid(option: string, reason: string): ShoalError<'CONFIG_INVALID'> {
+  return new ShoalError('CONFIG_INVALID', { option, reason }, `${option}: ${reason}`)
+}
+
+async function knownToPeer<Result>(operation: string, asked: Promise<Result>): Promise<Result> {
+  return asked.catch((error: unknown) => {
+    throw hasCode(error, 'UNKNOWN_MESSAGE') ? splicesTooNew(operation) : error
+  })
 }

@@ -1,4 +1,4 @@
-import { collect, type AbortOptions, type PeerId } from '../../base/index.ts'
+import { collect, type AbortOptions, type BlockId, type PeerId } from '../../base/index.ts'
 import { BlockHealth } from '../health/block-health.ts'
 import { BlockReader, type BlockRange } from '../transfer/block-reader.ts'
 import {
@@ -16,6 +16,8 @@ import type { FileServicePorts } from '../file-ports.ts'
 import type { DraftPiece } from './draft-writer.ts'
 import { FileChecker } from './file-checker.ts'
 import { FileReader, type OpenedFile, type OpenOptions } from './file-reader.ts'
+import { FileSplicer } from './file-splicer.ts'
+import { RangeReader } from './range-reader.ts'
 import { FileWriter, type FileSource, type PutResult } from './file-writer.ts'
 import { fileAppend, fileGet, filePut, filePutMany } from '../messages/file-messages.ts'
 import { NamespaceService } from './namespace-service.ts'
@@ -26,7 +28,7 @@ import { answerSmallGets } from './small-get.ts'
 import type { SmallBlockReader } from '../transfer/small-block-reader.ts'
 import { putMany } from './small-put.ts'
 import { StagedWriter, type StagedTarget } from './staged-writer.ts'
-import type { WriteOptions } from './write-opening.ts'
+import type { ReadBlock, WriteOptions } from './write-opening.ts'
 
 /**
  * Files as this peer serves them: to clients and to its own jobs (put, get, directories), and to the other peers
@@ -38,6 +40,7 @@ export class FileService implements AsyncDisposable {
   readonly #writer: FileWriter
   readonly #staged: (target: StagedTarget) => StagedWriter
   readonly #reader: FileReader
+  readonly #ranges: RangeReader
   readonly #blockReader: BlockReader
   readonly #blocks: BlockService
   readonly #replicas: ReplicaService
@@ -60,11 +63,12 @@ export class FileService implements AsyncDisposable {
       (request, copyOptions) => this.#blocks.copy(request, copyOptions),
       () => this.#blockReader.counts,
     )
-    this.#writer = new FileWriter(ports, all, sink, (path, block, range) =>
-      this.#blockReader.read(path, block, range),
-    )
+    const readBlock: ReadBlock = (path, block, range) => this.#blockReader.read(path, block, range)
+    this.#writer = new FileWriter(ports, all, sink, readBlock)
+    this.#ranges = new RangeReader(() => ports.namespace(), readBlock)
+    new FileSplicer(ports, all, sink, readBlock).register(ports.transport)
     this.#staged = target => new StagedWriter(ports, all, sink, this.#writer, target)
-    this.#reader = new FileReader(ports, all, this.#blockReader)
+    this.#reader = new FileReader(ports, all, this.#blockReader, this.#ranges)
     this.#orphans = new OrphanCollector(ports, all, blockId => this.#blocks.isSurplus(blockId))
     this.#register(ports, new NamespaceService(ports), new PausedUploads(ports.transport.self, all))
     ports.transport.handle(filePutMany, async ({ head, body, signal, onProgress }) => {
@@ -118,6 +122,14 @@ export class FileService implements AsyncDisposable {
     return this.#blockReader.small
   }
 
+  /** Streams a range of a block or span that the plan of a job names. */
+  readPlanned(
+    blockId: BlockId,
+    range: BlockRange & { start: number; end: number },
+  ): AsyncIterable<Uint8Array> {
+    return this.#ranges.readPlanned(blockId, range)
+  }
+
   /** Has a peer check its copy of a block or fetch one. */
   async askToCopy(peer: PeerId, request: CopyRequest, options: CopyOptions = {}): Promise<CopyResult> {
     return this.#blocks.askToCopy(peer, request, options)
@@ -161,7 +173,7 @@ export class FileService implements AsyncDisposable {
     })
     transport.handle(fileAppend, async upload => {
       const { head, signal, onProgress } = upload
-      return this.#writer.append(head.path, uploads.bodyOf(upload), { signal, onProgress })
+      return this.#writer.append(head.path, uploads.bodyOf(upload), { seams: head.seams, signal, onProgress })
     })
     transport.handle(fileGet, async ({ head: { path, ...options }, signal }) => {
       const asOf = options.consistency === 'stale' ? { asOf: ports.asOf() } : {}

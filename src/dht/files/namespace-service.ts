@@ -71,15 +71,16 @@ export class NamespaceService {
     transport.handle(replicationStatus, ({ head }) => replicationHealth(this.#ports, head.worstMax))
     handleRead(transport, this.#ports, fileLocate, (namespace, { head }) => {
       const { path, startAt = 0, limit = PAGE_MAX } = head
-      const { fileId, sizeBytes } = namespace.stat(path)
+      const { fileId, sizeBytes, format } = namespace.stat(path)
       const blocks = namespace.blocksOf(path)
       const page = blocks.slice(startAt, startAt + limit)
       return {
         // `blocksOf` refused what is no file.
         fileId: fileId!,
         sizeBytes,
+        format,
         partitions: blocks.length,
-        places: page.map(block => this.#place(block)),
+        places: page.map(block => this.#place(block, blocks[block.index + 1])),
         more: startAt + page.length < blocks.length,
       }
     })
@@ -93,7 +94,7 @@ export class NamespaceService {
     }))
   }
 
-  #place(block: BlockStatus): PartitionPlace {
+  #place(block: BlockStatus, next?: BlockStatus): PartitionPlace {
     const isAlive = (peer: PeerId): boolean => this.#ports.isAlive(peer)
     const livePeers = this.#ports.peers().filter(peer => isAlive(peer.peerId)).length
     const alive = block.holders.filter(isAlive)
@@ -110,7 +111,10 @@ export class NamespaceService {
       wanted: block.replication,
       healthy: alive.length >= Math.min(block.replication, livePeers),
     }
-    if (block.midLine === true) place.midLine = true
+    // Clients of release 0.2.0 know no seams: this keeps them from reading half a record.
+    if (block.midLine === true || next?.seam !== undefined) place.midLine = true
+    if (block.seam !== undefined) place.seam = block.seam
+    if (block.tail === true) place.tail = true
     return place
   }
 }

@@ -3,9 +3,8 @@ import { newFileId } from '../block-id.ts'
 import type { BlockRange } from '../transfer/block-reader.ts'
 import { REPLICATION, type FileOptions } from '../config.ts'
 import { accepted, replicaTargets, type FileServicePorts } from '../file-ports.ts'
-import type { BlockStatus, FileFormat } from '../namespace-types.ts'
+import type { BlockStatus, FileFormat, Seam } from '../namespace-types.ts'
 import { slotOf } from '../slots/ring.ts'
-import { Splitter } from './splitter.ts'
 import { abandonWrite, type WriteGrant } from './write-lease.ts'
 
 export interface AppendOptions extends AbortOptions {
@@ -53,19 +52,20 @@ export interface WriteOpening extends WriteGrant {
   bytesBefore: number
   /** Bytes of the file that readers see until the commit; of a new one none. */
   visibleBytes: number
-  /**
-   * Bytes that the first partition begins with: the last partition of a file that is added to, when that is written
-   * again.
-   */
+  /** Bytes that the first partition begins with: the last blocks of a file that is added to, when they are written again. */
   prefix?: AsyncIterable<Uint8Array>
+  /** Where in a record the first partition begins. */
+  seam?: Seam | undefined
+  /** Of all its blocks. @default a random one for each */
+  writeId?: string
+  /** The commit carries the last blocks, which saves a log entry. */
+  commitsBlocks?: boolean
   /** The writer records blocks often, and keeps the write open when it fails. */
   isResumable: boolean
 }
 
 /** Reads one partition of a file, from wherever it is. */
 export type ReadBlock = (path: string, block: BlockStatus, range: BlockRange) => AsyncIterable<Uint8Array>
-
-const NEWLINE = 0x0a
 
 /** Opens a new file, or goes on with the interrupted upload that its token names. */
 export async function openWrite(
@@ -146,64 +146,4 @@ export function nearFileId(ports: FileServicePorts, replication: number, blocks 
     if (next.near > best.near) best = next
   }
   return best.fileId
-}
-
-/** Opens a file to be added to: behind its last partition, or with that one again when it is not full or does not end with its line. */
-export async function openAppend(
-  ports: FileServicePorts,
-  defaults: FileOptions,
-  readBlock: ReadBlock,
-  path: string,
-  { signal }: AbortOptions,
-): Promise<WriteOpening> {
-  signal?.throwIfAborted()
-  const { leaseMs } = defaults
-  const begun = accepted(
-    await ports.propose({ type: 'begin-append', path, leaseMs }, { signal, isStoring: true }),
-  )
-  const { fileId, lease, format, replication, partitions, sizeBytes } = begun
-  const opening: WriteOpening = {
-    path,
-    fileId,
-    lease,
-    leaseMs,
-    leaseIndex: ports.appliedIndex(),
-    format,
-    partitionBytes: begun.partitionBytes ?? defaults.partitionBytes,
-    replication,
-    from: partitions,
-    bytesBefore: sizeBytes,
-    visibleBytes: sizeBytes,
-    isResumable: false,
-  }
-  try {
-    const namespace = ports.namespace()
-    const last = namespace.blocksOf(namespace.pathOf(fileId) ?? path).at(-1)
-    if (last === undefined || last.index !== partitions - 1 || last.midLine === true) return opening
-    const read = (start = 0): AsyncIterable<Uint8Array> => readBlock(path, last, { start, signal })
-    if (last.sizeBytes >= opening.partitionBytes && (await isCutAtEnd(opening, last, read))) return opening
-    return { ...opening, from: last.index, bytesBefore: last.offset, prefix: read() }
-  } catch (error) {
-    abandonWrite(ports, fileId, lease)
-    throw error
-  }
-}
-
-/** Whether a full partition ends with a record. */
-async function isCutAtEnd(
-  { format, partitionBytes }: WriteOpening,
-  { sizeBytes }: BlockStatus,
-  read: (start?: number) => AsyncIterable<Uint8Array>,
-): Promise<boolean> {
-  if (format === 'binary') return true
-  if (format === 'lines') {
-    let lastByte: number | undefined
-    for await (const chunk of read(sizeBytes - 1)) lastByte = chunk.at(-1) ?? lastByte
-    return lastByte === NEWLINE
-  }
-  // Whether a newline is between quotes, only the whole partition tells.
-  const splitter = new Splitter({ format, partitionBytes })
-  let isCut = false
-  for await (const chunk of read()) isCut = splitter.push(chunk).at(-1)?.cut ?? isCut
-  return isCut
 }

@@ -1,6 +1,7 @@
 import { z } from 'zod'
-import { message } from '../../base/index.ts'
-import { BATCH_FILES_MAX, SMALL_BLOCK_BYTES } from '../config.ts'
+import { message, ShoalError } from '../../base/index.ts'
+import { BATCH_FILES_MAX, SMALL_BLOCK_BYTES, SPLICES_SINCE } from '../config.ts'
+import { SEAMS } from '../namespace-types.ts'
 import {
   asOf,
   blockId,
@@ -12,6 +13,7 @@ import {
   PAGE_MAX,
   path,
   peerId,
+  session,
   sha256,
 } from './message-fields.ts'
 
@@ -27,8 +29,12 @@ const partitionPlace = z.object({
   /** Offset of its first byte in the file. */
   offset,
   bytes: count,
-  /** True when it ends inside a line that was too long for one partition. */
+  /** True when it may end inside a record: one that was too long for a partition, or the next one has a `seam`. */
   midLine: z.boolean().optional(),
+  /** It may begin inside a record, after an append or a `concat`. */
+  seam: z.enum(SEAMS).optional(),
+  /** An append wrote it, and a later one may merge it with its neighbours. */
+  tail: z.boolean().optional(),
   sha256,
   slot: count,
   /** Who should have it, in order. */
@@ -113,13 +119,42 @@ export const fileAppend = message({
   name: 'dht.file.append',
   from: 'everyone',
   bodyClass: 'ingress',
-  request: z.object({ path }),
+  request: z.object({
+    path,
+    /** The client can read files whose blocks begin inside records. */
+    seams: z.boolean().optional(),
+  }),
   reply: putReply.extend({
     /** Bytes that are new. */
     appended: count,
   }),
 })
 export type AppendReply = z.infer<typeof fileAppend.reply>
+
+const spliceReply = z.object({ sizeBytes: count, partitions: count })
+export type SpliceReply = z.infer<typeof spliceReply>
+
+export const fileConcat = message({
+  name: 'dht.file.concat',
+  from: 'everyone',
+  request: z.object({ path, sources: z.array(path), session }),
+  reply: spliceReply,
+})
+
+export const fileTruncate = message({
+  name: 'dht.file.truncate',
+  from: 'everyone',
+  request: z.object({ path, sizeBytes: count, skipTrash: z.boolean(), session }),
+  reply: spliceReply,
+})
+
+export function splicesTooNew(operation: string): ShoalError<'TOO_OLD'> {
+  return new ShoalError(
+    'TOO_OLD',
+    { what: 'the mesh', version: SPLICES_SINCE - 1, needed: SPLICES_SINCE },
+    `${operation} needs version ${SPLICES_SINCE} of the mesh, which it uses once all its peers are upgraded: \`shoal report\` says which are not`,
+  )
+}
 
 const getRequest = z.object({
   path,
@@ -168,6 +203,8 @@ export const fileLocate = message({
     fileId,
     sizeBytes: count,
     partitions: count,
+    /** Release 0.2.0 does not say it. */
+    format: format.optional(),
     places: z.array(partitionPlace),
     /** True when there are partitions behind the last of `places`. */
     more: z.boolean(),

@@ -1,6 +1,6 @@
 import type { BlockId, FileId, PeerId, WireError } from '../../base/index.ts'
 import type { OutputMerge } from '../../base/output-layout.ts'
-import type { BlockReport, FileFormat } from '../namespace-types.ts'
+import type { BlockReport, FileFormat, Seam } from '../namespace-types.ts'
 
 /** Names a client's mutation, so that sending it again gives the first answer instead of doing it twice. */
 export interface SessionSeq {
@@ -81,6 +81,40 @@ export interface CommitFile extends Mutation, Leased {
   blockCount: number
   /** The first partition that an append wrote: a new one after the last, or the last one, written anew and longer. */
   from?: number
+}
+
+/** Ends an append: the blocks `from` … `blockCount` − 1 take the place of the file's blocks from `from` on, whose bytes they begin with. */
+export interface CommitAppend extends Mutation {
+  type: 'commit-append'
+  fileId: FileId
+  lease: number
+  from: number
+  blockCount: number
+  /** Those that no `add-blocks` has recorded. */
+  blocks: BlockReport[]
+  /** At the start of block `from`. */
+  seam?: Seam
+}
+
+/** Moves the blocks of the sources to the end of a file in the same directory, and removes the sources. */
+export interface Concat extends Mutation {
+  type: 'concat'
+  path: string
+  sources: string[]
+  /** Last blocks of these files that were seen to end with a record of this format. Behind any other there is a seam. */
+  recordEnds: { format: FileFormat; blockIds: BlockId[] }
+}
+
+/** Replaces a file by one with its first bytes. That has a new id, so that the bytes of a file id never change. */
+export interface Truncate extends Mutation {
+  type: 'truncate'
+  path: string
+  sizeBytes: number
+  fileId: FileId
+  /** The old file goes for good. */
+  skipTrash: boolean
+  /** When the new end lies inside a block of the file `of`: what stays of that block, written under a lease on `fileId`. BUSY when it does not fit. */
+  cut?: { of: FileId; lease: number; block: BlockReport }
 }
 
 /**
@@ -339,6 +373,9 @@ export type NamespaceCommand =
   | BeginAppend
   | AddBlocks
   | CommitFile
+  | CommitAppend
+  | Concat
+  | Truncate
   | PutFile
   | PutFiles
   | FencePuts
@@ -389,6 +426,9 @@ export interface NamespaceAnswers {
   }
   'add-blocks': { ok: true }
   'commit-file': { ok: true; sizeBytes: number; partitions: number; replaced?: FileId }
+  'commit-append': { ok: true; sizeBytes: number; partitions: number }
+  concat: { ok: true; sizeBytes: number; partitions: number }
+  truncate: { ok: true; sizeBytes: number; partitions: number }
   'put-file': { ok: true }
   /** Positions of the files that did not become visible. */
   'put-files': { ok: true; refused: number[] }

@@ -1,11 +1,13 @@
 import type { BlockId, FileId, PeerId } from '../../base/index.ts'
-import { blockIdOf, parseBlockId, unleasedIndexOf } from '../block-id.ts'
+import { appendLeaseOf, parseBlockId, unleasedIndexOf } from '../block-id.ts'
+import { FILE_DEFAULTS } from '../config.ts'
 import { pageOf } from './tree/name-order.ts'
 import { entriesOf, lookUp } from './tree/lookup.ts'
 import {
+  idOf,
+  isNative,
   sumsOf,
   type Attributes,
-  type BlockRecord,
   type DirectoryNode,
   type FileNode,
   type TreeNode,
@@ -98,8 +100,8 @@ export class NamespaceQueries implements NamespaceView {
       throw isADirectory(joinNames(found.names))
     const { node } = found
     let offset = 0
-    return node.blocks.map(block => {
-      const status = this.#blockStatus(block, offset)
+    return node.blocks.map((block, position) => {
+      const status = this.#blockStatus(node, position, offset)
       offset += block.sizeBytes
       return status
     })
@@ -109,9 +111,30 @@ export class NamespaceQueries implements NamespaceView {
     const block = this.#state.block(blockId)
     const file = block === undefined ? undefined : this.#state.files.versionWith(block)
     if (block === undefined || file === undefined) return undefined
-    let offset = 0
-    for (let index = 0; index < block.index; index++) offset += file.blocks[index]!.sizeBytes
-    return this.#blockStatus(block, offset)
+    let [position, offset] = [0, 0]
+    while (file.blocks[position] !== block) offset += file.blocks[position++]!.sizeBytes
+    return this.#blockStatus(file, position, offset)
+  }
+
+  blockAt(fileId: FileId, offset: number): { path: string; block: BlockStatus; start: number } | undefined {
+    const { files, absorbed } = this.#state
+    let place: ReturnType<typeof absorbed.find> = { fileId, offset }
+    for (; place !== undefined; place = absorbed.find(place.fileId, place.offset)) {
+      const at = place.offset
+      const file =
+        files.visible(place.fileId) ?? files.versions(place.fileId).find(each => each.sizeBytes > at)
+      if (file === undefined || file.sizeBytes <= at) continue
+      let [position, start] = [0, at]
+      while (start >= file.blocks[position]!.sizeBytes) start -= file.blocks[position++]!.sizeBytes
+      return { path: this.#nameOf(file), block: this.#blockStatus(file, position, at - start), start }
+    }
+    return undefined
+  }
+
+  pathOfBlock(blockId: BlockId): string | undefined {
+    const block = this.#state.block(blockId)
+    const file = block && this.#state.files.versionWith(block)
+    return file && this.#nameOf(file)
   }
 
   pathOf(fileId: FileId): string | undefined {
@@ -149,8 +172,11 @@ export class NamespaceQueries implements NamespaceView {
   isReferenced(blockId: BlockId): boolean {
     const name = parseBlockId(blockId)
     if (name === undefined) return false
-    // A lease also covers blocks that were written but not reported yet.
-    return this.#state.writes.has(name.fileId) || this.#state.block(blockId) !== undefined
+    // A lease also covers blocks that were written but not reported yet. Those of earlier appends it must not: a file that is
+    // appended to without a pause would keep all that was merged.
+    const write = this.#state.writes.get(name.fileId)
+    const isLeased = write !== undefined && (appendLeaseOf(name.writeId) ?? Infinity) >= write.lease
+    return isLeased || this.#state.block(blockId) !== undefined
   }
 
   fenceFor(blockId: BlockId, appliedIndex: number): number | undefined {
@@ -186,9 +212,8 @@ export class NamespaceQueries implements NamespaceView {
       if (file === undefined) continue
       const wanted = Math.min(this.#state.replicationOf(block), live.size)
       if (holders >= wanted) continue
-      const path =
-        file.parent === undefined ? `${file.name} (only in snapshots)` : this.#state.tree.pathOf(file)
-      found.push({ path, blockId: idOf(block), index: block.index, live: holders, wanted })
+      const index = file.blocks.indexOf(block)
+      found.push({ path: this.#nameOf(file), blockId: idOf(block), index, live: holders, wanted })
       if (found.length >= limit) break
     }
     return found
@@ -285,10 +310,15 @@ export class NamespaceQueries implements NamespaceView {
     }
   }
 
-  #blockStatus(block: BlockRecord, offset: number): BlockStatus {
+  #nameOf(file: FileNode): string {
+    return file.parent === undefined ? `${file.name} (only in snapshots)` : this.#state.tree.pathOf(file)
+  }
+
+  #blockStatus(file: FileNode, position: number, offset: number): BlockStatus {
+    const block = file.blocks[position]!
     const status: BlockStatus = {
       blockId: idOf(block),
-      index: block.index,
+      index: position,
       slot: slotOf(block.fileId, block.index, this.#slotCount),
       sizeBytes: block.sizeBytes,
       offset,
@@ -297,6 +327,11 @@ export class NamespaceQueries implements NamespaceView {
       replication: this.#state.replicationOf(block),
     }
     if (block.midLine) status.midLine = true
+    const seam = file.seams?.get(position)
+    if (seam !== undefined) status.seam = seam
+    const { partitionBytes = FILE_DEFAULTS.partitionBytes } = file.shape
+    const isAppended = appendLeaseOf(block.writeId) !== undefined && isNative(file, position)
+    if (isAppended && block.sizeBytes < partitionBytes) status.tail = true
     return status
   }
 
@@ -333,10 +368,6 @@ export class NamespaceQueries implements NamespaceView {
       ...(partitionBytes !== undefined && { partitionBytes }),
     }
   }
-}
-
-function idOf(block: BlockRecord): BlockId {
-  return blockIdOf(block.fileId, block.index, block.writeId)
 }
 
 function folderOfSnapshots({ snapshots = [], modifiedMs }: DirectoryNode, path: string): FileStatus {

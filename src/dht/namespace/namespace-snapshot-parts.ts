@@ -1,16 +1,18 @@
 import type { FileId, PeerId } from '../../base/index.ts'
-import type { FileFormat } from '../namespace-types.ts'
+import type { FileFormat, Seam } from '../namespace-types.ts'
+import type { AbsorbedRow } from './tree/absorbed-files.ts'
 import type { Trash } from './tree/trash.ts'
 
 /**
  * A snapshot of the namespace is a list of parts, each small enough to be read in one go: whoever reads them does other
- * things in between. In this order: the head, directories, what is in them, open writes.
+ * things in between. In this order: the head, directories, what is in them, open writes, the sources of `concat`.
  */
 export type NamespacePart =
   | NamespaceHead
   | { kind: 'directories'; rows: DirectoryRow[] }
   | EntriesPart
   | { kind: 'writes'; rows: WriteRow[] }
+  | { kind: 'absorbed'; rows: AbsorbedRow[] }
 
 export interface NamespaceHead {
   kind: 'head'
@@ -40,6 +42,8 @@ export interface EntriesPart {
   fileIds: Uint8Array
   /** 32 bytes for each block of the files, in the order of the rows. */
   hashes: Uint8Array
+  /** Of the files that have any, by the position of the row. */
+  seams?: [row: number, seams: [position: number, seam: Seam][]][]
 }
 
 /** Stands for "none" in rows: msgpack has no undefined. */
@@ -54,7 +58,7 @@ export const HASH_BYTES = 32
 export const FILE_VALUES = 4
 export const BLOCK_VALUES = 4
 
-/** Four values for each block, flat, so that a file of one block costs no more than it must. */
+/** Four values for each block, flat, so that a file of one block costs no more than it must. A block that lies elsewhere than its id says has that whole id for `writeId`. */
 export type BlockRow = [writeId: string, sizeBytes: number, group: number, end: number]
 export type FileRow = [
   name: string,

@@ -1,4 +1,5 @@
 import { asFileId, invariant, type FileId, type PeerId } from '../../base/index.ts'
+import { blockIdOf, parseBlockId, type BlockName } from '../block-id.ts'
 import {
   newDirectory,
   type Attributes,
@@ -53,6 +54,16 @@ export class NamespaceSnapshotReader {
         break
       case 'writes':
         for (const row of part.rows) this.#openWrite(row)
+        break
+      case 'absorbed':
+        for (const [fileId, sizeBytes, into, offset, timeMs] of part.rows)
+          this.#state.absorbed.add([
+            asFileId(ownText(fileId)),
+            sizeBytes,
+            asFileId(ownText(into)),
+            offset,
+            timeMs,
+          ])
         break
     }
   }
@@ -110,7 +121,8 @@ export class NamespaceSnapshotReader {
     }
   }
 
-  #entries({ directory: position, version, names, rows, fileIds, hashes }: EntriesPart): void {
+  #entries({ directory: position, version, names, rows, fileIds, hashes, seams }: EntriesPart): void {
+    const seamsOfRow = new Map(seams)
     const directory = this.#directoryAt(position)
     const ids = bufferOf(fileIds)
     const sums = new Hashes(hashes)
@@ -122,6 +134,7 @@ export class NamespaceSnapshotReader {
       } else if (row !== null) {
         const idAt = files++ * FILE_ID_BYTES
         node = this.#file(asFileId(ids.toString('hex', idAt, idAt + FILE_ID_BYTES)), row, sums)
+        if (seamsOfRow.has(at)) node.seams = new Map(seamsOfRow.get(at))
       }
       if (version === NONE) {
         invariant(node !== null, 'a directory has no entry that is nothing')
@@ -142,13 +155,21 @@ export class NamespaceSnapshotReader {
 
   #file(fileId: FileId, row: FileRow, hashes: Hashes): FileNode {
     const [name, modifiedMs, shape, attributes] = row
+    // Files have blocks in common, and after `concat` one file may have a block twice.
+    const made = new Map<string, BlockRecord>()
     // Of its length from the start: an array that grows takes room for more.
     const blocks = Array.from({ length: (row.length - FILE_VALUES) / BLOCK_VALUES }, (_, index) => {
       const at = FILE_VALUES + index * BLOCK_VALUES
       const hash = hashes.next()
-      // Versions of one file have their blocks in common.
-      const known = this.#state.files.block(fileId, index, String(row[at]))
-      return known ?? this.#block(fileId, index, hash, row, at)
+      const text = String(row[at])
+      const name = parseBlockId(text) ?? { fileId, index, writeId: text }
+      const id = blockIdOf(name.fileId, name.index, name.writeId)
+      const block =
+        this.#state.files.block(name.fileId, name.index, name.writeId) ??
+        made.get(id) ??
+        this.#block(name, hash, row, at)
+      made.set(id, block)
+      return block
     })
     const node: FileNode = {
       kind: 'file',
@@ -156,6 +177,7 @@ export class NamespaceSnapshotReader {
       parent: undefined,
       fileId,
       blocks,
+      seams: undefined,
       sizeBytes: blocks.reduce((sum, block) => sum + block.sizeBytes, 0),
       modifiedMs,
       shape: this.#shapes[shape]!,
@@ -167,8 +189,7 @@ export class NamespaceSnapshotReader {
   }
 
   #block(
-    fileId: FileId,
-    index: number,
+    { fileId, index, writeId }: BlockName,
     hash: string,
     rows: readonly (string | number)[],
     at: number,
@@ -177,7 +198,7 @@ export class NamespaceSnapshotReader {
     const block: BlockRecord = {
       fileId,
       index,
-      writeId: ownText(String(rows[at])),
+      writeId: ownText(writeId),
       sizeBytes,
       hash,
       holders: this.#state.blocks.groupOf(this.#holders[group]!),
@@ -204,7 +225,10 @@ export class NamespaceSnapshotReader {
     ] = row
     const id = asFileId(ownText(fileId))
     const sums = new Hashes(hashes)
-    const blocks = indices.map((index, at) => this.#block(id, index, sums.next(), rows, at * BLOCK_VALUES))
+    const blocks = indices.map((index, position) => {
+      const at = position * BLOCK_VALUES
+      return this.#block({ fileId: id, index, writeId: String(rows[at]) }, sums.next(), rows, at)
+    })
     this.#state.writes.set(id, {
       fileId: id,
       path: ownText(path),

@@ -1,6 +1,15 @@
 import type { PeerId } from '../../base/index.ts'
 import type { HolderGroup } from './tree/holder-groups.ts'
-import type { Attributes, BlockRecord, DirectoryNode, FileNode, FileShape, TreeNode } from './tree/nodes.ts'
+import {
+  idOf,
+  isNative,
+  type Attributes,
+  type BlockRecord,
+  type DirectoryNode,
+  type FileNode,
+  type FileShape,
+  type TreeNode,
+} from './tree/nodes.ts'
 import {
   LINE_END,
   MID_LINE,
@@ -20,8 +29,10 @@ import type { NamespaceState, OpenWrite } from './tree/namespace-state.ts'
 const PART_ITEMS = 512
 
 /** Everything that `NamespaceSnapshotReader` needs, in an order that only the log decides. */
-export function namespaceParts(state: NamespaceState): NamespacePart[] {
-  return new Writer(state).write()
+export function namespaceParts(state: NamespaceState): { parts: NamespacePart[]; isSpliced: boolean } {
+  const writer = new Writer(state)
+  const parts = writer.write()
+  return { parts, isSpliced: writer.isSpliced }
 }
 
 /** Positions of values in the order in which they first came. */
@@ -42,6 +53,8 @@ class Positions<Value> {
 }
 
 class Writer {
+  /** It has written something that only version 5 has. */
+  isSpliced = false
   readonly #state: NamespaceState
   readonly #peers = new Positions<PeerId>()
   readonly #groups = new Positions<HolderGroup>()
@@ -64,6 +77,8 @@ class Writer {
       this.#entriesOf(directory)
     }
     const openWrites = [...writes.values()].map(write => this.#openWrite(write))
+    const absorbed = this.#state.absorbed.rows()
+    if (absorbed.length > 0) this.isSpliced = true
     const groups = [...this.#groups.values()].map(({ peers }) => peers.map(peer => this.#peers.of(peer)))
     return [
       {
@@ -83,6 +98,7 @@ class Writer {
       ...inParts(rows, () => 1).map(part => ({ kind: 'directories' as const, rows: part })),
       ...this.#entries,
       ...inParts(openWrites, row => 1 + row[9].length).map(part => ({ kind: 'writes' as const, rows: part })),
+      ...inParts(absorbed, () => 1).map(part => ({ kind: 'absorbed' as const, rows: part })),
     ]
   }
 
@@ -121,6 +137,10 @@ class Writer {
       const fileIds: string[] = []
       const hashes: string[] = []
       const rows = entries.map(([, node]) => (node === null ? null : this.#entry(node, fileIds, hashes)))
+      const seams = entries.flatMap(([, node], row): NonNullable<EntriesPart['seams']> =>
+        node?.kind === 'file' && node.seams !== undefined ? [[row, [...node.seams]]] : [],
+      )
+      if (seams.length > 0) this.isSpliced = true
       this.#entries.push({
         kind: 'entries',
         directory,
@@ -129,6 +149,7 @@ class Writer {
         rows,
         fileIds: Buffer.from(fileIds.join(''), 'hex'),
         hashes: Buffer.from(hashes.join(''), 'latin1'),
+        ...(seams.length > 0 && { seams }),
       })
     }
   }
@@ -139,11 +160,17 @@ class Writer {
     return this.#file(node, hashes)
   }
 
-  #file({ name, modifiedMs, shape, attributes, blocks }: FileNode, hashes: string[]): FileRow {
+  #file(node: FileNode, hashes: string[]): FileRow {
+    const { name, modifiedMs, shape, attributes, blocks } = node
     const row: FileRow = [name, modifiedMs, this.#shapes.of(shape), this.#attributesOf(attributes)]
-    for (const block of blocks) {
+    for (const [position, block] of blocks.entries()) {
       hashes.push(block.hash)
-      row.push(...this.#block(block))
+      const values = this.#block(block)
+      if (!isNative(node, position)) {
+        values[0] = idOf(block)
+        this.isSpliced = true
+      }
+      row.push(...values)
     }
     return row
   }

@@ -16,11 +16,16 @@ import type { NamespacePart } from './namespace-snapshot-parts.ts'
 import { NamespaceSnapshotReader } from './namespace-snapshot-reader.ts'
 import { namespaceParts } from './namespace-snapshot-writer.ts'
 import { fencePuts, putFile, putFiles } from './commands/small-files.ts'
+import { concat, truncate } from './commands/splices.ts'
 import { beginFiles, stageFiles } from './commands/staged-files.ts'
 import * as writes from './commands/writes.ts'
 import { SessionTable, type SessionRow } from './session-table.ts'
 
-const SNAPSHOT_VERSION = 4
+/**
+ * 5 adds seams, blocks that lie elsewhere than their ids say, and the sources of `concat`. A state without these is written as 4, which
+ * peers of release 0.2.0 read.
+ */
+const SNAPSHOT_VERSION = { plain: 4, spliced: 5 } as const
 
 interface FirstPart {
   version: number
@@ -91,9 +96,11 @@ export class Namespace extends NamespaceQueries implements SubMachine<NamespaceC
 
   /** In parts, each small enough to be read in one go. */
   snapshot(): unknown[] {
-    const first: FirstPart = { version: SNAPSHOT_VERSION, timeMs: this.#timeMs, term: this.#term }
+    const { parts, isSpliced } = namespaceParts(this.#state)
+    const version = SNAPSHOT_VERSION[isSpliced ? 'spliced' : 'plain']
+    const first: FirstPart = { version, timeMs: this.#timeMs, term: this.#term }
     const sessions = this.#sessions.snapshot().map((rows): SessionsPart => ({ kind: 'sessions', rows }))
-    return [first, ...sessions, ...namespaceParts(this.#state)]
+    return [first, ...sessions, ...parts]
   }
 
   restore(parts: unknown): void {
@@ -117,7 +124,8 @@ export class Namespace extends NamespaceQueries implements SubMachine<NamespaceC
   }
 
   #begin({ version, timeMs, term }: FirstPart): void {
-    invariant(version === SNAPSHOT_VERSION, `a namespace snapshot of version ${version} is known`)
+    const isKnown = version === SNAPSHOT_VERSION.plain || version === SNAPSHOT_VERSION.spliced
+    invariant(isKnown, `a namespace snapshot of version ${version} is known`)
     this.#timeMs = timeMs
     this.#term = term
   }
@@ -151,6 +159,12 @@ function perform(context: CommandContext, command: NamespaceCommand): NamespaceR
       return writes.addBlocks(context, command)
     case 'commit-file':
       return writes.commitFile(context, command)
+    case 'commit-append':
+      return writes.commitMergingAppend(context, command)
+    case 'concat':
+      return concat(context, command)
+    case 'truncate':
+      return truncate(context, command)
     case 'put-file':
       return putFile(context, command)
     case 'put-files':

@@ -75,12 +75,14 @@ export class MeshFiles implements FileResolver {
     { isWhole = false, ...options }: AbortOptions & { isWhole?: boolean } = {},
   ): Promise<TextSplit[]> {
     const blocks: TextBlock[] = []
-    for (const { path, fileId, blocks: stored, packed, midLine } of await this.#found(paths, {
+    for (const { path, fileId, blocks: stored, packed, cut, midLine } of await this.#found(paths, {
       ...options,
       cut: 'lines',
       undividedBlocks: isWhole ? Infinity : 0,
     })) {
-      if ((packed || isWhole) && stored.length > 0) {
+      // Blocks of a binary file end anywhere, so one task reads all its lines.
+      const isUncut = cut === 'binary' && midLine === undefined && stored.length > 1
+      if ((packed || isWhole || isUncut) && stored.length > 0) {
         const bytes = sizeOf(stored)
         blocks.push({ fileId, path, block: 0, blockId: stored[0]!.blockId, bytes, packed: stored })
         continue

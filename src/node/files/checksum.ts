@@ -26,7 +26,7 @@ export async function checksumOf(
     return { path, algorithm: 'SHA-256', value: only.sha256, sizeBytes }
   }
   const hash = createHash('sha256')
-  for await (const chunk of files.get(path, { ...reading, fileId })) {
+  for await (const chunk of files.get(path, { ...reading, fileId, end: sizeBytes })) {
     hash.update(chunk)
     onBytes?.(chunk.length)
   }

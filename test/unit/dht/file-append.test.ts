@@ -1,5 +1,6 @@
 import * as fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { fileAppend } from '../../../src/dht/index.ts'
 import { bytesOf, chunked, DhtMesh, eventually } from '../../support/dht-mesh.ts'
 
 let mesh: DhtMesh
@@ -13,7 +14,7 @@ beforeEach(async () => {
 afterEach(async () => mesh[Symbol.asyncDispose]())
 
 describe('appends', () => {
-  it('read back as all that was put and added, cut as one put would have cut it', async () => {
+  it('of clients that know no seams read back whole, cut as one put would have cut it', async () => {
     let files = 0
     const text = fc.string({ unit: fc.constantFrom('a', ',', '"', '\n'), maxLength: 30 })
     await fc.assert(
@@ -27,7 +28,9 @@ describe('appends', () => {
           const bytes = parts.map(part => Buffer.from(part))
           await client.put(grown, chunked(bytes[0]!), { format, partitionBytes })
           for (const more of bytes.slice(1)) {
-            const added = await client.append(grown, chunked(more, 7))
+            const { head: added } = await mesh
+              .port('ada')
+              .call(fileAppend, { path: grown }, { body: chunked(more, 7) })
             expect(added.appended).toBe(more.length)
           }
           await client.put(whole, chunked(Buffer.concat(bytes)), { format, partitionBytes })

@@ -1,9 +1,10 @@
 import { Command } from 'commander'
+import { byteCount } from '../../settings.ts'
 import { needTarget, on, splitTarget } from './action.ts'
 
-/** mkdir, mv, rm. */
+/** mkdir, mv, rm, concat, truncate. */
 export function changeCommands(): Command[] {
-  return [mkdir(), mv(), rm()]
+  return [mkdir(), mv(), rm(), concat(), truncate()]
 }
 
 function mkdir(): Command {
@@ -47,4 +48,29 @@ function rm(): Command {
       await remove(args, options, settings)
     },
   )
+}
+
+function concat(): Command {
+  const command = new Command('concat')
+    .description('Move the content of files to the end of another file in their directory, and remove them.')
+    .argument('<target>', 'mesh file that grows')
+    .argument('<source...>', 'mesh files, in order')
+  const examples = ["shoal fs concat /logs/all.log '/logs/piece-*'"]
+  return on(command, examples, async ([target, ...sources], _options, settings) => {
+    const { concatFiles } = await import('../../files/splice.ts')
+    await concatFiles(target!, sources, settings)
+  })
+}
+
+function truncate(): Command {
+  const command = new Command('truncate')
+    .description('Shorten files. Their old versions stay in the trash for one day.')
+    .argument('<length>', 'new length in bytes, such as 0 or 10m')
+    .argument('<path...>', 'mesh files')
+    .option('--skip-trash', 'delete the old versions permanently')
+  return on(command, ['shoal fs truncate 0 /logs/app.log'], async ([length, ...paths], options, settings) => {
+    const sizeBytes = byteCount('<length>', 0)(length!)
+    const { truncateFiles } = await import('../../files/splice.ts')
+    await truncateFiles(paths, { sizeBytes, skipTrash: options['skipTrash'] === true }, settings)
+  })
 }

@@ -7,28 +7,40 @@ import { needQuota } from '../tree/quotas.ts'
 import type { OpenWrite } from '../tree/namespace-state.ts'
 import { isADirectory, notFound } from '../tree/namespace-tree.ts'
 import { ownText } from '../tree/packed-text.ts'
+import type { BlockReport } from '../../namespace-types.ts'
 import { joinNames, TRASH_NAME } from '../../paths.ts'
 
 /** Files that are added to: the new blocks stay apart until the commit shows them with the old ones. */
 
-export function beginAppend(context: CommandContext, command: BeginAppend): NamespaceAnswers['begin-append'] {
-  const { state, timeMs } = context
-  needToken(command, command.token)
-  const names = makeable(command.path)
+/** The file at a path, if its content may change. */
+export function appendable({ state }: CommandContext, path: string): FileNode {
+  const names = makeable(path)
   const node = state.tree.find(names)
   if (node === undefined) throw notFound(joinNames(names))
   if (node.kind === 'directory') throw isADirectory(joinNames(names))
+  return node
+}
+
+/** Throws WRITE_CONFLICT while the lease of an append to the file lasts. */
+export function needNoAppend({ state, timeMs }: CommandContext, node: FileNode): void {
+  const expiresAtMs = state.writes.get(node.fileId)?.expiresAtMs
+  if (expiresAtMs === undefined || expiresAtMs <= timeMs) return
+  const path = state.tree.pathOf(node)
+  throw new ShoalError(
+    'WRITE_CONFLICT',
+    { path, expiresAtMs },
+    `${path} is being appended to by another; wait until that is done, or until its lease ends`,
+  )
+}
+
+export function beginAppend(context: CommandContext, command: BeginAppend): NamespaceAnswers['begin-append'] {
+  const { state, timeMs } = context
+  needToken(command, command.token)
+  const node = appendable(context, command.path)
   const { fileId, shape, sizeBytes } = node
   const open = state.writes.get(fileId)
   const mine = open?.token !== undefined && open.token === command.token
-  if (open !== undefined && open.expiresAtMs > timeMs && !mine) {
-    const { expiresAtMs } = open
-    throw new ShoalError(
-      'WRITE_CONFLICT',
-      { path: joinNames(names), expiresAtMs },
-      `${joinNames(names)} is being appended to by another; wait until that is done, or until its lease ends`,
-    )
-  }
+  if (!mine) needNoAppend(context, node)
   // Nobody came back for it.
   if (open !== undefined && !mine) state.dropWrite(open)
   if (open === undefined) needLease(context)
@@ -36,7 +48,7 @@ export function beginAppend(context: CommandContext, command: BeginAppend): Name
   const blocks: OpenWrite['blocks'] = mine ? open.blocks : new Map()
   state.writes.set(fileId, {
     fileId,
-    path: ownText(joinNames(names)),
+    path: ownText(state.tree.pathOf(node)),
     token: command.token,
     append: true,
     expiresAtMs,
@@ -66,6 +78,7 @@ export function beginAppend(context: CommandContext, command: BeginAppend): Name
   }
 }
 
+/** The commit of an append by release 0.2.0, which writes at most the last block again. */
 export function commitAppend(context: CommandContext, command: CommitFile): NamespaceAnswers['commit-file'] {
   const { state, timeMs } = context
   const { fileId, blockCount, from } = command
@@ -83,13 +96,13 @@ export function commitAppend(context: CommandContext, command: CommitFile): Name
   if (from < partitions && (write.blocks.get(from)?.sizeBytes ?? 0) < lastBytes) {
     throw badCommand(command, 'an append does not shorten the last partition')
   }
-  needAppendQuota(context, write, write.sizeBytes, index => index >= from)
+  needAppendQuota(context, write, [])
   const { sizeBytes, blocks } = state.append(write, node, from, timeMs)
   return { ok: true, sizeBytes, partitions: blocks.length }
 }
 
 /** The file that an append adds to, wherever it is now. */
-function appendedTo({ state }: CommandContext, write: OpenWrite): FileNode {
+export function appendedTo({ state }: CommandContext, write: OpenWrite): FileNode {
   const node = state.files.visible(write.fileId)
   if (node === undefined || state.tree.topOf(node) === TRASH_NAME) throw notFound(write.path)
   return node
@@ -99,16 +112,21 @@ export function firstOfAppend(context: CommandContext, write: OpenWrite): number
   return Math.max(appendedTo(context, write).blocks.length - 1, 0)
 }
 
-/** @param writes whether the block with this index is among the bytes: then the last partition is written anew. */
+/** Room for what the write has and for `coming`, less the blocks of the file that they replace. */
 export function needAppendQuota(
   context: CommandContext,
   write: OpenWrite,
-  bytes: number,
-  writes: (index: number) => boolean,
+  coming: readonly BlockReport[],
 ): void {
   const node = appendedTo(context, write)
-  const last = node.blocks.at(-1)
-  const replaced = last !== undefined && writes(last.index) ? last.sizeBytes : 0
-  const added = (bytes - replaced) * node.shape.replication
-  if (node.parent !== undefined) needQuota(context.state.tree, node.parent, { bytes: added })
+  let bytes = 0
+  for (const [index, sizeBytes] of sizesOf(write, coming))
+    bytes += sizeBytes - (node.blocks[index]?.sizeBytes ?? 0)
+  if (node.parent !== undefined)
+    needQuota(context.state.tree, node.parent, { bytes: bytes * node.shape.replication })
+}
+
+/** The sizes of a write's blocks by index, once `coming` is recorded. */
+export function sizesOf(write: OpenWrite, coming: readonly BlockReport[]): Map<number, number> {
+  return new Map([...write.blocks.values(), ...coming].map(({ index, sizeBytes }) => [index, sizeBytes]))
 }

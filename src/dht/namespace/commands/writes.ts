@@ -1,10 +1,11 @@
 import { asFileId, type FileId } from '../../../base/index.ts'
-import { FILE_ID_PATTERN, parseBlockId } from '../../block-id.ts'
+import { appendLeaseOf, FILE_ID_PATTERN, parseBlockId } from '../../block-id.ts'
 import { REPLICATION } from '../../config.ts'
-import { commitAppend, firstOfAppend, needAppendQuota } from './appends.ts'
+import { appendedTo, commitAppend, firstOfAppend, needAppendQuota, sizesOf } from './appends.ts'
 import type {
   AddBlocks,
   BeginFile,
+  CommitAppend,
   CommitFile,
   NamespaceAnswers,
   NamespaceCommand,
@@ -69,33 +70,71 @@ export function beginFile(context: CommandContext, command: BeginFile): Namespac
 }
 
 export function addBlocks(context: CommandContext, command: AddBlocks): NamespaceAnswers['add-blocks'] {
+  const { write, record } = checkBlocks(context, command)
+  // Said now rather than at the commit, when all the bytes have come in vain.
+  if (write.append) needAppendQuota(context, write, command.blocks)
+  else {
+    const bytes = command.blocks.reduce(
+      (sum, { index, sizeBytes }) => sum + sizeBytes - (write.blocks.get(index)?.sizeBytes ?? 0),
+      write.sizeBytes,
+    )
+    needWriteQuota(context, write, bytes)
+  }
+  record()
+  return { ok: true }
+}
+
+export function commitMergingAppend(
+  context: CommandContext,
+  command: CommitAppend,
+): NamespaceAnswers['commit-append'] {
+  const { state, timeMs } = context
+  const { from, blockCount, seam } = command
+  const { write, record } = checkBlocks(context, command)
+  if (!write.append) throw badCommand(command, `${command.fileId} is no append`)
+  const node = appendedTo(context, write)
+  const sizes = sizesOf(write, command.blocks)
+  const inRange = sizes.keys().every(index => index >= from && index < blockCount)
+  if (from > node.blocks.length || !inRange || sizes.size !== blockCount - from)
+    throw badCommand(
+      command,
+      `${command.fileId} does not have exactly the blocks ${from} to ${blockCount - 1}`,
+    )
+  const replacedBytes = node.blocks.slice(from).reduce((sum, block) => sum + block.sizeBytes, 0)
+  const addedBytes = sizes.values().reduce((sum, bytes) => sum + bytes, -replacedBytes)
+  if (addedBytes < 0) throw badCommand(command, 'an append does not shorten its file')
+  needQuota(state.tree, node.parent!, { bytes: addedBytes * node.shape.replication })
+  record()
+  const { sizeBytes, blocks } = state.append(write, node, from, timeMs, seam)
+  return { ok: true, sizeBytes, partitions: blocks.length }
+}
+
+/** Checks the blocks that a command reports, and changes nothing before `record`. */
+function checkBlocks(
+  context: CommandContext,
+  command: AddBlocks | CommitAppend,
+): { write: OpenWrite; record: () => void } {
   const { state, limits } = context
   const limit = limits.blocksPerCommandMax
   if (command.blocks.length > limit) throw badCommand(command, `at most ${limit} blocks an entry`)
   const write = leased(context, command.fileId, command.lease)
   const first = write.append ? firstOfAppend(context, write) : 0
-  let bytes = 0
-  const names = command.blocks.map(report => {
+  const writeIds = command.blocks.map(report => {
     const name = parseBlockId(report.blockId)
     if (name === undefined || name.fileId !== command.fileId || name.index !== report.index) {
       throw badCommand(command, `${report.blockId} is not block ${report.index} of ${command.fileId}`)
     }
     const reason = faultOf(report, limits.blocksPerFileMax)
     if (reason !== undefined) throw badCommand(command, `${report.blockId}: ${reason}`)
-    if (report.index < first) throw badCommand(command, `an append writes from block ${first} on`)
-    bytes += report.sizeBytes - (write.blocks.get(report.index)?.sizeBytes ?? 0)
-    return name
+    // Only an append that merges blocks names its lease in them.
+    if (report.index < first && appendLeaseOf(name.writeId) !== write.lease)
+      throw badCommand(command, `an append writes from block ${first} on`)
+    return name.writeId
   })
-  // Said now rather than at the commit, when all the bytes have come in vain.
-  bytes += write.sizeBytes
-  if (write.append) {
-    const coming = new Set(command.blocks.map(report => report.index))
-    needAppendQuota(context, write, bytes, index => coming.has(index) || write.blocks.has(index))
-  } else needWriteQuota(context, write, bytes)
-  for (const [position, report] of command.blocks.entries()) {
-    state.addBlock(write, names[position]!.writeId, report)
+  const record = (): void => {
+    for (const [at, report] of command.blocks.entries()) state.addBlock(write, writeIds[at]!, report)
   }
-  return { ok: true }
+  return { write, record }
 }
 
 export function commitFile(context: CommandContext, command: CommitFile): NamespaceAnswers['commit-file'] {

@@ -1,15 +1,19 @@
-import { invariant, type FileId } from '../../../base/index.ts'
+import { invariant, type BlockId, type FileId } from '../../../base/index.ts'
+import { blockIdOf } from '../../block-id.ts'
 import type { BlockIndex } from './block-index.ts'
-import type { BlockRecord, FileNode } from './nodes.ts'
+import { idOf, isNative, type BlockRecord, type FileNode } from './nodes.ts'
 
 /**
  * Files by id, visible ones and those that only snapshots show. Versions of one file (before and after an append, say) share
- * blocks; a block stays while any version has it, and is to have as many copies as the version that wants most.
+ * blocks, and `concat` and `truncate` give blocks to other files. A block stays while any of these has it, and is to have as many
+ * replicas as the one that wants most.
  */
 export class FileTable {
   readonly #blocks: BlockIndex
   /** Versions of one id hang together by `other`. */
   readonly #files = new Map<FileId, FileNode>()
+  /** Blocks that lie elsewhere than their id says. A file is listed once for each such place. */
+  readonly #borrowed = new Map<BlockId, { block: BlockRecord; users: FileNode[] }>()
   #count = 0
 
   constructor(blocks: BlockIndex) {
@@ -37,41 +41,48 @@ export class FileTable {
     return undefined
   }
 
-  /** The version to speak of when a block is spoken of: the visible one if it has it. */
-  versionWith(block: BlockRecord): FileNode | undefined {
-    let found: FileNode | undefined
+  /** The files that have a block, once for each place that it has in them. */
+  usersOf(block: BlockRecord): FileNode[] {
+    const users = this.#borrowed.size === 0 ? [] : [...(this.#borrowed.get(idOf(block))?.users ?? [])]
     for (let node = this.#files.get(block.fileId); node !== undefined; node = node.other) {
-      if (node.blocks[block.index] === block && (found === undefined || node.parent !== undefined))
-        found = node
+      if (node.blocks[block.index] === block) users.push(node)
     }
-    return found
+    return users
+  }
+
+  /** The file to speak of when a block is spoken of: a visible one if one has it. */
+  versionWith(block: BlockRecord): FileNode | undefined {
+    const users = this.usersOf(block)
+    return users.find(node => node.parent !== undefined) ?? users[0]
   }
 
   block(fileId: FileId, index: number, writeId: string): BlockRecord | undefined {
     for (let node = this.#files.get(fileId); node !== undefined; node = node.other) {
-      if (node.blocks[index]?.writeId === writeId) return node.blocks[index]
+      const block = node.blocks[index]
+      if (block?.writeId === writeId && isNative(node, index)) return block
     }
-    return undefined
+    return this.#borrowed.get(blockIdOf(fileId, index, writeId))?.block
   }
 
-  /** Copies wanted of its blocks; undefined when there is no such file. */
-  replicationOf(fileId: FileId): number | undefined {
-    const first = this.#files.get(fileId)
-    if (first?.other === undefined) return first?.shape.replication
-    return Math.max(...[...this.versions(fileId)].map(node => node.shape.replication))
+  /** Replicas wanted of a block; undefined when no file has it. */
+  replicationOf(block: BlockRecord): number | undefined {
+    let most = 0
+    for (const { shape } of this.usersOf(block)) most = Math.max(most, shape.replication)
+    return most === 0 ? undefined : most
   }
 
-  /** All indexed blocks of a new version must be in the index. */
+  /** All blocks of a new version must be in the index. */
   enter(node: FileNode): void {
-    this.change(node.fileId, () => {
+    this.#recount(node.blocks, () => {
       node.other = this.#files.get(node.fileId)
       this.#files.set(node.fileId, node)
+      this.#borrow(node, 0)
       this.#count++
     })
   }
 
   leave(node: FileNode): void {
-    this.change(node.fileId, () => {
+    this.#recount(node.blocks, () => {
       let before: FileNode | undefined
       for (const each of this.versions(node.fileId)) {
         if (each === node) break
@@ -81,49 +92,84 @@ export class FileTable {
       else if (node.other !== undefined) this.#files.set(node.fileId, node.other)
       else this.#files.delete(node.fileId)
       node.other = undefined
+      this.#giveBack(node, 0)
       this.#count--
     })
   }
 
-  /** Carries out a change of versions, of their blocks or of the copies they want; blocks that no version has after it go. */
-  change(fileId: FileId, change: () => void): void {
-    const before = this.#blocksOf(fileId)
-    const wantedBefore = this.replicationOf(fileId)
-    change()
-    const after = this.#blocksOf(fileId)
-    const wanted = this.replicationOf(fileId)
-    if (wantedBefore !== undefined) for (const block of before) this.#blocks.show(block, wantedBefore, -1)
-    if (wanted !== undefined) for (const block of after) this.#blocks.show(block, wanted, 1)
-    if (before.length === 0) return
-    const kept = new Set(after)
-    for (const block of before) if (!kept.has(block)) this.#blocks.delete(block)
+  /** Changes a version in place. */
+  change(node: FileNode, change: Partial<FileNode>): void {
+    const { blocks = node.blocks, shape = node.shape } = change
+    let from = 0
+    if (shape.replication === node.shape.replication)
+      while (from < blocks.length && blocks[from] === node.blocks[from]) from++
+    this.#recount([...node.blocks.slice(from), ...blocks.slice(from)], () => {
+      this.#giveBack(node, from)
+      Object.assign(node, change)
+      this.#borrow(node, from)
+    })
   }
 
   clear(): void {
     this.#files.clear()
+    this.#borrowed.clear()
     this.#count = 0
   }
 
   /** @param found every version there is. */
   assertInvariants(found: ReadonlySet<FileNode>): void {
     invariant(found.size === this.#count, 'every version of a file is counted')
+    let borrowings = 0
     for (const node of found) {
       const listed = [...this.versions(node.fileId)]
       invariant(listed.includes(node), `${node.name} is found by its id`)
       invariant(listed.filter(each => each.parent !== undefined).length <= 1, 'one version is visible')
       let sizeBytes = 0
       for (const [index, block] of node.blocks.entries()) {
-        invariant(block.index === index && block.fileId === node.fileId, `block ${index} lies in its place`)
+        invariant(this.usersOf(block).includes(node), `block ${index} of ${node.name} knows its file`)
+        invariant(this.block(block.fileId, block.index, block.writeId) === block, 'an id names one block')
+        if (!isNative(node, index)) borrowings++
         sizeBytes += block.sizeBytes
       }
       invariant(sizeBytes === node.sizeBytes, `${node.name} is as long as its blocks`)
+      for (const index of node.seams?.keys() ?? [])
+        invariant(index > 0 && index < node.blocks.length, 'a seam lies between two blocks')
+    }
+    const listed = this.#borrowed.values().reduce((sum, { users }) => sum + users.length, 0)
+    invariant(listed === borrowings, 'only files that have a block are listed for it')
+  }
+
+  /** Carries out a change that concerns these blocks. Those that no file has after it go. */
+  #recount(blocks: readonly BlockRecord[], change: () => void): void {
+    const distinct = blocks.length > 1 ? [...new Set(blocks)] : blocks
+    const wanted = distinct.map(block => this.replicationOf(block))
+    change()
+    for (const [at, block] of distinct.entries()) {
+      const [before, after] = [wanted[at], this.replicationOf(block)]
+      if (before === after) continue
+      if (before !== undefined) this.#blocks.show(block, before, -1)
+      if (after === undefined) this.#blocks.delete(block)
+      else this.#blocks.show(block, after, 1)
     }
   }
 
-  #blocksOf(fileId: FileId): readonly BlockRecord[] {
-    const first = this.#files.get(fileId)
-    if (first === undefined) return []
-    if (first.other === undefined) return first.blocks
-    return [...new Set([...this.versions(fileId)].flatMap(node => node.blocks))]
+  #borrow(node: FileNode, from: number): void {
+    for (let index = from; index < node.blocks.length; index++) {
+      if (isNative(node, index)) continue
+      const block = node.blocks[index]!
+      const entry = this.#borrowed.get(idOf(block))
+      if (entry === undefined) this.#borrowed.set(idOf(block), { block, users: [node] })
+      else entry.users.push(node)
+    }
+  }
+
+  #giveBack(node: FileNode, from: number): void {
+    for (let index = from; index < node.blocks.length; index++) {
+      if (isNative(node, index)) continue
+      const id = idOf(node.blocks[index]!)
+      const { users } = this.#borrowed.get(id)!
+      users.splice(users.indexOf(node), 1)
+      if (users.length === 0) this.#borrowed.delete(id)
+    }
   }
 }

@@ -1,10 +1,12 @@
 import { invariant, type BlockId, type FileId, type PeerId } from '../../../base/index.ts'
+import { AbsorbedFiles } from './absorbed-files.ts'
 import { BlockIndex } from './block-index.ts'
 import { parseBlockId } from '../../block-id.ts'
 import { FileTable } from './file-table.ts'
 import { Interner } from './interner.ts'
 import {
   addSums,
+  seamsBefore,
   sumsOf,
   upwards,
   type Attributes,
@@ -16,7 +18,7 @@ import {
   type TreeNode,
 } from './nodes.ts'
 import { NamespaceTree } from './namespace-tree.ts'
-import type { BlockReport } from '../../namespace-types.ts'
+import type { BlockReport, Seam } from '../../namespace-types.ts'
 import { ownText, packHex } from './packed-text.ts'
 import { Snapshots } from './snapshots.ts'
 import { Trash } from './trash.ts'
@@ -47,16 +49,25 @@ export interface Removed {
 
 /** What commands may change of a visible file. */
 export type FileChange = Partial<
-  Pick<FileNode, 'blocks' | 'sizeBytes' | 'modifiedMs' | 'shape' | 'attributes'>
+  Pick<FileNode, 'blocks' | 'seams' | 'sizeBytes' | 'modifiedMs' | 'shape' | 'attributes'>
 >
 
+interface NewFile {
+  name: string
+  fileId: FileId
+  blocks: BlockRecord[]
+  shape: FileShape
+  timeMs: number
+}
+
 /**
- * The collections of the namespace, kept in step with each other. A block belongs to versions of one file, visible or in
+ * The collections of the namespace, kept in step with each other. A block belongs to files, visible or in
  * snapshots, or to one open write, and lies in the index from when it was added until the last of them goes.
  */
 export class NamespaceState {
   readonly snapshots = new Snapshots()
   readonly trash = new Trash()
+  readonly absorbed = new AbsorbedFiles()
   readonly writes = new Map<FileId, OpenWrite>()
   readonly blocks: BlockIndex
   readonly files: FileTable
@@ -109,35 +120,40 @@ export class NamespaceState {
     return this.addFile(parent, { name, fileId, blocks, shape, timeMs })
   }
 
-  addFile(
-    parent: DirectoryNode,
-    file: { name: string; fileId: FileId; blocks: BlockRecord[]; shape: FileShape; timeMs: number },
-  ): FileNode {
-    const { name, fileId, blocks, shape, timeMs } = file
+  addFile(parent: DirectoryNode, file: NewFile): FileNode {
+    const node = this.newFile(file)
+    this.tree.link(parent, node, file.timeMs)
+    return node
+  }
+
+  /** The caller links it into the tree. */
+  newFile({ name, fileId, blocks, shape, timeMs }: NewFile): FileNode {
     const node: FileNode = {
       kind: 'file',
       name: ownText(name),
       parent: undefined,
       fileId,
       blocks,
+      seams: undefined,
       sizeBytes: blocks.reduce((sum, block) => sum + block.sizeBytes, 0),
       modifiedMs: timeMs,
       shape,
       attributes: undefined,
       other: undefined,
     }
-    this.tree.link(parent, node, timeMs)
     this.files.enter(node)
     return node
   }
 
   /** Blocks of the write's that follow on the file's own become part of it. The write must be an append to it. */
-  append(write: OpenWrite, node: FileNode, from: number, timeMs: number): FileNode {
+  append(write: OpenWrite, node: FileNode, from: number, timeMs: number, seam?: Seam): FileNode {
     const added = Array.from({ length: write.blocks.size }, (_, at) => write.blocks.get(from + at)!)
     const blocks = [...node.blocks.slice(0, from), ...added]
     const sizeBytes = blocks.reduce((sum, block) => sum + block.sizeBytes, 0)
     this.writes.delete(write.fileId)
-    return this.changeFile(node, { blocks, sizeBytes, modifiedMs: timeMs })
+    let seams = seamsBefore(node, from + 1)
+    if (seam !== undefined && from > 0 && added.length > 0) seams = new Map(seams).set(from, seam)
+    return this.changeFile(node, { blocks, seams, sizeBytes, modifiedMs: timeMs })
   }
 
   /** Changes a visible file; snapshots go on showing it as it was. */
@@ -152,7 +168,7 @@ export class NamespaceState {
       this.tree.replace(node, changed)
       this.files.enter(changed)
     } else {
-      this.files.change(node.fileId, () => Object.assign(node, change))
+      this.files.change(node, change)
     }
     const after = sumsOf(changed)
     for (const above of upwards(parent)) {
@@ -203,20 +219,14 @@ export class NamespaceState {
   }
 
   setHolders(block: BlockRecord, holders: readonly PeerId[]): void {
-    const version = this.files.versionWith(block)
-    if (version?.parent !== undefined) {
-      const bytes = (holders.length - block.holders.peers.length) * block.sizeBytes
-      for (const above of upwards(version.parent)) above.sums.storedBytes += bytes
-    }
-    const replication = version === undefined ? undefined : this.files.replicationOf(block.fileId)
-    this.blocks.setHolders(block, holders, replication)
+    const bytes = (holders.length - block.holders.peers.length) * block.sizeBytes
+    for (const { parent } of this.files.usersOf(block))
+      for (const above of upwards(parent)) above.sums.storedBytes += bytes
+    this.blocks.setHolders(block, holders, this.files.replicationOf(block))
   }
 
   replicationOf(block: BlockRecord): number {
-    const wanted =
-      this.files.versionWith(block) === undefined
-        ? this.writes.get(block.fileId)?.shape.replication
-        : this.files.replicationOf(block.fileId)
+    const wanted = this.files.replicationOf(block) ?? this.writes.get(block.fileId)?.shape.replication
     invariant(wanted !== undefined, 'a block in the index belongs to a file or a write')
     return wanted
   }
@@ -244,6 +254,7 @@ export class NamespaceState {
     this.blocks.clear()
     this.files.clear()
     this.trash.clear()
+    this.absorbed.clear()
     this.snapshots.restore(0)
     this.tree = new NamespaceTree(this.snapshots)
   }
@@ -252,7 +263,7 @@ export class NamespaceState {
     const { directories, files } = this.allNodes()
     const owned = new Map<BlockRecord, number | undefined>()
     for (const node of files) {
-      for (const block of node.blocks) owned.set(block, this.files.replicationOf(node.fileId))
+      for (const block of node.blocks) owned.set(block, this.files.replicationOf(block))
     }
     for (const write of this.writes.values()) {
       const visible = this.files.has(write.fileId)

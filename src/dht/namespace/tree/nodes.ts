@@ -1,9 +1,11 @@
-import type { FileId } from '../../../base/index.ts'
+import type { BlockId, FileId } from '../../../base/index.ts'
+import { blockIdOf } from '../../block-id.ts'
 import type { HolderGroup } from './holder-groups.ts'
-import type { FileFormat } from '../../namespace-types.ts'
+import type { FileFormat, Seam } from '../../namespace-types.ts'
 
 /** One partition. Kept small: there is one for each block of the mesh, on every peer. */
 export interface BlockRecord {
+  /** With `index` and `writeId`, its id: where it was written. `concat` and `truncate` give it other places. */
   readonly fileId: FileId
   readonly index: number
   readonly writeId: string
@@ -36,6 +38,8 @@ export interface FileNode {
   parent: DirectoryNode | undefined
   readonly fileId: FileId
   blocks: readonly BlockRecord[]
+  /** By position, the blocks that may begin inside a record. */
+  seams: ReadonlyMap<number, Seam> | undefined
   sizeBytes: number
   modifiedMs: number
   shape: FileShape
@@ -128,6 +132,21 @@ export function newDirectory(name: string, modifiedMs: number, savedSeq = 0): Di
     versions: undefined,
     savedSeq,
   }
+}
+
+export function idOf(block: BlockRecord): BlockId {
+  return blockIdOf(block.fileId, block.index, block.writeId)
+}
+
+/** True when the block at this position was written for it. */
+export function isNative({ fileId, blocks }: FileNode, position: number): boolean {
+  return blocks[position]?.fileId === fileId && blocks[position].index === position
+}
+
+/** The seams between a file's first `count` blocks. */
+export function seamsBefore({ seams }: FileNode, count: number): Map<number, Seam> | undefined {
+  const kept = [...(seams ?? [])].filter(([position]) => position < count)
+  return kept.length === 0 ? undefined : new Map(kept)
 }
 
 /** What a node counts for in the directories above it. */

@@ -1,0 +1,89 @@
+import { appendWriteId, parseBlockId } from '../block-id.ts'
+import { SPLICES_SINCE, TAIL_MERGES, type FileOptions } from '../config.ts'
+import { accepted, type FileServicePorts } from '../file-ports.ts'
+import type { BlockStatus } from '../namespace-types.ts'
+import { seamBehind } from './seams.ts'
+import { abandonWrite } from './write-lease.ts'
+import type { AppendOptions, ReadBlock, WriteOpening } from './write-opening.ts'
+
+/**
+ * Opens a file to be added to: behind its last block, or some small blocks earlier, which are then merged with the new bytes.
+ * Peers and clients of release 0.2.0 know no seams. For them the last block is written again unless it is full and ends with a record.
+ */
+export async function openAppend(
+  ports: FileServicePorts,
+  defaults: FileOptions,
+  readBlock: ReadBlock,
+  path: string,
+  { signal, seams = false }: AppendOptions & { seams?: boolean | undefined },
+): Promise<WriteOpening> {
+  signal?.throwIfAborted()
+  const { leaseMs } = defaults
+  const begun = accepted(
+    await ports.propose({ type: 'begin-append', path, leaseMs }, { signal, isStoring: true }),
+  )
+  const { fileId, lease, format, replication, partitions, sizeBytes } = begun
+  const { partitionBytes = defaults.partitionBytes } = begun
+  const mayLeaveSeam = seams && ports.meshVersion() >= SPLICES_SINCE
+  const opening: WriteOpening = {
+    path,
+    fileId,
+    lease,
+    leaseMs,
+    leaseIndex: ports.appliedIndex(),
+    format,
+    partitionBytes,
+    replication,
+    from: partitions,
+    bytesBefore: sizeBytes,
+    visibleBytes: sizeBytes,
+    isResumable: false,
+    ...(mayLeaveSeam && { writeId: appendWriteId(lease, ports.random), commitsBlocks: true }),
+  }
+  try {
+    const namespace = ports.namespace()
+    const blocks = namespace.blocksOf(namespace.pathOf(fileId) ?? path)
+    const last = blocks.at(-1)
+    if (last === undefined || last.index !== partitions - 1 || last.midLine === true) return opening
+    const rewriting = (from: number): WriteOpening => {
+      async function* prefix(): AsyncGenerator<Uint8Array, void> {
+        for (const block of blocks.slice(from)) yield* readBlock(path, block, { signal })
+      }
+      const { offset, seam } = blocks[from]!
+      return { ...opening, from, bytesBefore: offset, seam, prefix: prefix() }
+    }
+    const isMergeable = ({ tail, index, blockId, sizeBytes: bytes }: BlockStatus): boolean =>
+      bytes < partitionBytes && (tail === true || (index === 0 && parseBlockId(blockId)?.fileId === fileId))
+    if (mayLeaveSeam) {
+      const from = firstMerged(blocks, partitionBytes, isMergeable)
+      if (from < partitions) return rewriting(from)
+    } else if (last.sizeBytes < partitionBytes) return rewriting(last.index)
+    const seam = await seamBehind(format, last, start => readBlock(path, last, { start, signal }))
+    return seam === undefined || mayLeaveSeam ? { ...opening, seam } : rewriting(last.index)
+  } catch (error) {
+    abandonWrite(ports, fileId, lease)
+    throw error
+  }
+}
+
+/**
+ * The first block that an append writes again. A block is merged once the blocks behind it have caught up with it, so sizes fall
+ * geometrically towards the end of the file, and each byte is rewritten a logarithmic number of times.
+ */
+function firstMerged(
+  blocks: readonly BlockStatus[],
+  partitionBytes: number,
+  isMergeable: (block: BlockStatus) => boolean,
+): number {
+  const { alwaysBytes, smallBytes, smallRatio } = TAIL_MERGES
+  let from = blocks.length
+  let behindBytes = 0
+  for (let index = blocks.length - 1; index >= 0 && behindBytes < partitionBytes; index--) {
+    const block = blocks[index]!
+    if (!isMergeable(block)) break
+    const ratio = block.sizeBytes < smallBytes ? smallRatio : 1
+    if (block.sizeBytes < alwaysBytes || block.sizeBytes <= ratio * behindBytes) from = index
+    behindBytes += block.sizeBytes
+  }
+  return from
+}

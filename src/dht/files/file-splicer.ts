@@ -1,0 +1,137 @@
+import { hasCode, ShoalError, type BlockId, type Transport } from '../../base/index.ts'
+import { appendWriteId, blockIdOf, newFileId } from '../block-id.ts'
+import { CONCAT_SOURCES_MAX, SPLICES_SINCE, type FileOptions } from '../config.ts'
+import { accepted, type FileServicePorts } from '../file-ports.ts'
+import { fileConcat, fileTruncate, splicesTooNew, type SpliceReply } from '../messages/file-messages.ts'
+import type { BlockStatus } from '../namespace-types.ts'
+import type { Concat, Truncate } from '../namespace/namespace-commands.ts'
+import { BlockWriter, type ReplicaSink } from '../transfer/block-writer.ts'
+import { seamBehind } from './seams.ts'
+import { abandonWrite, WriteLease } from './write-lease.ts'
+import type { ReadBlock } from './write-opening.ts'
+
+/** Ends of files that are read at the same time. */
+const READS_AT_ONCE = 8
+/** A try fails only when an append has merged the block that is cut, or the file was replaced. */
+const TRUNCATE_TRIES = 5
+
+type Truncation = Pick<Truncate, 'type' | 'path' | 'sizeBytes' | 'skipTrash' | 'session'>
+
+/**
+ * Serves `concat` and `truncate`. It only prepares what their log entries need of the blocks' bytes. The log decides what is refused,
+ * so a repeated request gets its first answer.
+ */
+export class FileSplicer {
+  readonly #ports: FileServicePorts
+  readonly #options: FileOptions
+  readonly #sink: ReplicaSink
+  readonly #readBlock: ReadBlock
+
+  constructor(ports: FileServicePorts, options: FileOptions, sink: ReplicaSink, readBlock: ReadBlock) {
+    this.#ports = ports
+    this.#options = options
+    this.#sink = sink
+    this.#readBlock = readBlock
+  }
+
+  register(transport: Transport): void {
+    transport.handle(fileConcat, async ({ head: { path, sources, session }, signal }) => {
+      await this.#ports.readBarrier({ signal })
+      const recordEnds = await this.#recordEnds(path, sources, signal)
+      return this.#propose({ type: 'concat', path, sources, recordEnds, ...(session && { session }) }, signal)
+    })
+    transport.handle(fileTruncate, async ({ head: { session, ...head }, signal }) => {
+      await this.#ports.readBarrier({ signal })
+      for (let tries = 1; ; tries++) {
+        try {
+          return await this.#truncate({ type: 'truncate', ...head, ...(session && { session }) }, signal)
+        } catch (error) {
+          if (!hasCode(error, 'BUSY') || tries === TRUNCATE_TRIES) throw error
+        }
+      }
+    })
+  }
+
+  /** Finds which of the files end with a record. Readers can start behind those without a search. */
+  async #recordEnds(path: string, sources: string[], signal: AbortSignal): Promise<Concat['recordEnds']> {
+    const { format = 'binary' } = this.#fileAt(path) ?? {}
+    const blockIds: BlockId[] = []
+    const check = async (each: string): Promise<void> => {
+      const last = this.#fileAt(each)?.blocks.at(-1)
+      if (last === undefined) return
+      const read = (start: number) => this.#readBlock(each, last, { start, signal })
+      // A block that cannot be read now does not keep its file from being joined.
+      const seam = await seamBehind(format, last, read).catch(() => 'line')
+      if (seam === undefined) blockIds.push(last.blockId)
+    }
+    const isWorthIt = format !== 'binary' && sources.length <= CONCAT_SOURCES_MAX
+    const paths = isWorthIt ? [path, ...sources].slice(0, -1) : []
+    for (let at = 0; at < paths.length; at += READS_AT_ONCE) {
+      await Promise.all(paths.slice(at, at + READS_AT_ONCE).map(check))
+      signal.throwIfAborted()
+    }
+    return { format, blockIds }
+  }
+
+  /** Blocks never change, so what stays of the one that is cut is copied. */
+  async #truncate(command: Truncation, signal: AbortSignal): Promise<SpliceReply> {
+    const ports = this.#ports
+    const { path, sizeBytes } = command
+    const fileId = newFileId(ports.random)
+    const file = this.#fileAt(path)
+    const block = file?.blocks.find(
+      each => each.offset < sizeBytes && sizeBytes < each.offset + each.sizeBytes,
+    )
+    if (file === undefined || block === undefined || ports.meshVersion() < SPLICES_SINCE)
+      return this.#propose({ ...command, fileId }, signal)
+
+    const { leaseMs } = this.#options
+    const { replication } = file
+    try {
+      const begin = { type: 'begin-file', path, fileId, leaseMs, replication, overwrite: true } as const
+      const { lease } = accepted(await ports.propose(begin, { signal, isStoring: true }))
+      using held = new WriteLease(ports, { fileId, lease, leaseMs })
+      const { index } = block
+      const blockId = blockIdOf(fileId, index, appendWriteId(lease, ports.random))
+      const plan = { path, fileId, index, blockId, leaseIndex: ports.appliedIndex(), replication }
+      const writer = new BlockWriter(plan, this.#options, ports, this.#sink)
+      const copied = await this.#copy(path, block, sizeBytes, writer, AbortSignal.any([signal, held.lost]))
+      const cut = { of: file.fileId, lease, block: { index, blockId, ...copied } }
+      return await this.#propose({ ...command, fileId, cut }, signal)
+    } finally {
+      if (ports.namespace().leaseOf(fileId) !== undefined) abandonWrite(ports, fileId)
+    }
+  }
+
+  async #copy(path: string, block: BlockStatus, end: number, writer: BlockWriter, signal: AbortSignal) {
+    try {
+      for await (const chunk of this.#readBlock(path, block, { end: end - block.offset, signal }))
+        await writer.write(chunk)
+      const { sizeBytes, sha256, holders } = await writer.finish(signal)
+      return { sizeBytes, sha256, holders }
+    } catch (error) {
+      writer.abort(new ShoalError('CANCELLED', { what: `the truncation of ${path}` }))
+      throw error
+    }
+  }
+
+  async #propose(command: Concat | Truncate, signal: AbortSignal): Promise<SpliceReply> {
+    const ports = this.#ports
+    const answer = await ports.propose(command, { signal }).catch((error: unknown) => {
+      // That is how a leader of release 0.2.0 refuses an entry that it does not know.
+      const isTooNew = hasCode(error, 'BAD_MESSAGE') && ports.meshVersion() < SPLICES_SINCE
+      throw isTooNew ? splicesTooNew(command.type) : error
+    })
+    const { sizeBytes, partitions } = accepted(answer)
+    return { sizeBytes, partitions }
+  }
+
+  #fileAt(path: string) {
+    const namespace = this.#ports.namespace()
+    if (!namespace.exists(path)) return undefined
+    const { fileId, format, replication = 1 } = namespace.stat(path)
+    return fileId === undefined
+      ? undefined
+      : { fileId, format, replication, blocks: namespace.blocksOf(path) }
+  }
+}

@@ -1,0 +1,43 @@
+import { CsvQuotes } from '../../base/content/csv-quotes.ts'
+import type { BlockStatus, FileFormat, Seam } from '../namespace-types.ts'
+
+const NEWLINE = 0x0a
+const QUOTE = Uint8Array.of(0x22)
+
+/** For each seam, the shortest CSV text that ends in it. */
+const LEADS: Record<Seam, string> = { line: 'x', field: ',', quoted: '"', quote: '""' }
+
+/** Follows the quotes of a CSV file from a seam on, or from the start of a record. */
+export function quotesAt(seam: Seam | undefined): CsvQuotes {
+  const quotes = new CsvQuotes()
+  if (seam !== undefined) follow(quotes, Buffer.from(LEADS[seam]))
+  return quotes
+}
+
+/**
+ * The seam that a block would have with the next one; undefined when it ends with a record.
+ * @param read gives the block from a byte on
+ */
+export async function seamBehind(
+  format: FileFormat,
+  { sizeBytes, seam }: BlockStatus,
+  read: (start: number) => AsyncIterable<Uint8Array>,
+): Promise<Seam | undefined> {
+  if (format === 'binary') return undefined
+  const quotes = quotesAt(seam)
+  let lastByte: number | undefined
+  // Whether a newline is between quotes, only the whole block tells.
+  for await (const chunk of read(format === 'csv' ? 0 : sizeBytes - 1)) {
+    follow(quotes, chunk)
+    lastByte = chunk.at(-1) ?? lastByte
+  }
+  if (format === 'lines') return lastByte === NEWLINE ? undefined : 'line'
+  if (quotes.isQuoted) return quotes.isOpen ? 'quoted' : 'quote'
+  if (lastByte === NEWLINE) return undefined
+  follow(quotes, QUOTE)
+  return quotes.isQuoted ? 'field' : 'line'
+}
+
+function follow(quotes: CsvQuotes, chunk: Uint8Array): void {
+  for (let at = 0; at < chunk.length;) at = quotes.stretchEnd(chunk, at)
+}
