@@ -27,6 +27,7 @@ import { sqlMemory, type SqlMemoryOptions } from './sql/sql-memory.ts'
 import { survival } from './failures/survival.ts'
 import { tables, tablesSurvival, type TablesOptions } from './sql/tables.ts'
 import type { ThroughputOptions } from './throughput/against-release.ts'
+import { appends } from './throughput/appends.ts'
 import { saves } from './throughput/saves.ts'
 import { smallFiles, smallFilesGrowth } from './throughput/small-files.ts'
 import { wideShuffle } from './throughput/wide-shuffle.ts'
@@ -37,6 +38,7 @@ type BenchOptions = MemoryOptions & PeersOptions & SqlMemoryOptions & TablesOpti
 
 const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promise<void>> = {
   idle,
+  appends,
   latency,
   peers,
   growth,

@@ -24,7 +24,7 @@ const FLOORS: Record<string, Record<string, string>[]> = {
   ],
   'src/dht': [
     { 'file-client': 'file-client' },
-    { files: 'draft-writer file-service replication-health' },
+    { files: 'draft-writer file-service replication-health splitter' },
     { health: 'block-health orphan-collector', repair: 'repair-driver repair.machine' },
     {
       transfer:

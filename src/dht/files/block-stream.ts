@@ -20,6 +20,8 @@ export interface OpenFile {
   degraded: number
   /** Names of the peers whose disks had no room for copies of these. */
   fullDisks: string[]
+  /** With `commitsBlocks`: those that the commit has to record. */
+  unrecorded?: BlockReport[]
 }
 
 type StreamedFile = WriteOpening & Pick<AppendOptions, 'onProgress'> & { readBlock: ReadBlock }
@@ -94,10 +96,17 @@ export class BlockStream {
   async end(signal: AbortSignal): Promise<OpenFile> {
     invariant(this.#current === undefined, 'a file ends with a complete block')
     await this.#settle(0, signal)
-    if (this.#reports.length > 0) await this.#record(signal)
-    const { fileId } = this.#file
+    const { fileId, commitsBlocks = false } = this.#file
+    if (this.#reports.length > 0 && !commitsBlocks) await this.#record(signal)
     const [degraded, fullDisks] = [this.#degraded, [...this.#fullDisks]]
-    return { fileId, bytes: this.#bytes, blockCount: this.#next, degraded, fullDisks }
+    return {
+      fileId,
+      bytes: this.#bytes,
+      blockCount: this.#next,
+      degraded,
+      fullDisks,
+      unrecorded: this.#reports,
+    }
   }
 
   /** Records what is safe, for whoever takes the write up again; as far as that is possible in a moment. */
@@ -120,7 +129,7 @@ export class BlockStream {
   #plan(): BlockPlan {
     const index = this.#next++
     const { fileId } = this.#file
-    const writeId = hexDigits(this.#ports.random, 1)
+    const writeId = this.#file.writeId ?? hexDigits(this.#ports.random, 1)
     return { ...this.#file, index, blockId: blockIdOf(fileId, index, writeId) }
   }
 

@@ -3,6 +3,7 @@ import type { BlockReader } from '../transfer/block-reader.ts'
 import type { FileOptions } from '../config.ts'
 import { forget, type FileServicePorts } from '../file-ports.ts'
 import type { BlockStatus } from '../namespace-types.ts'
+import type { RangeReader } from './range-reader.ts'
 
 export type Consistency = 'linearizable' | 'stale'
 
@@ -43,8 +44,10 @@ export class FileReader {
   readonly #ports: FileServicePorts
   readonly #options: FileOptions
   readonly #blocks: BlockReader
+  readonly #ranges: RangeReader
 
-  constructor(ports: FileServicePorts, options: FileOptions, blocks: BlockReader) {
+  constructor(ports: FileServicePorts, options: FileOptions, blocks: BlockReader, ranges: RangeReader) {
+    this.#ranges = ranges
     this.#ports = ports
     this.#options = options
     this.#blocks = blocks
@@ -84,17 +87,18 @@ export class FileReader {
       start,
       sizeBytes: status.sizeBytes,
       partitions: blocks.length,
-      body: this.#stream(path, slices, signal),
+      body: this.#stream(path, status.fileId, slices, signal),
     }
   }
 
   async *#stream(
     path: string,
+    fileId: FileId,
     slices: readonly Slice[],
     signal: AbortSignal | undefined,
   ): AsyncGenerator<Uint8Array, void> {
     const open = (slice: Slice | undefined): Prefetch | undefined =>
-      slice && new Prefetch(this.#blocks.read(path, slice.block, rangeOf(slice, signal)))
+      slice && new Prefetch(this.#read(path, fileId, slice, signal))
     let current = open(slices[0])
     let next: Prefetch | undefined
     try {
@@ -114,6 +118,21 @@ export class FileReader {
     } finally {
       next?.cancel()
     }
+  }
+
+  #read(
+    path: string,
+    fileId: FileId,
+    slice: Slice,
+    signal: AbortSignal | undefined,
+  ): AsyncGenerator<Uint8Array, void> {
+    const { block } = slice
+    const namespace = this.#ports.namespace()
+    const [start, end] = [block.offset + slice.start, block.offset + slice.end]
+    // An append may have merged the block since the file was opened.
+    return namespace.blockOf(block.blockId) === undefined && namespace.blockAt(fileId, start) !== undefined
+      ? this.#ranges.read(fileId, block.blockId, rangeOf({ block, start, end }, signal))
+      : this.#blocks.read(path, block, rangeOf(slice, signal))
   }
 }
 

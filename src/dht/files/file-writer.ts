@@ -1,4 +1,5 @@
 import { bodyOf, untilAborted, type FileId } from '../../base/index.ts'
+import { openAppend } from './append-opening.ts'
 import { BlockStream, type OpenFile } from './block-stream.ts'
 import type { ReplicaSink } from '../transfer/block-writer.ts'
 import type { FileOptions } from '../config.ts'
@@ -8,7 +9,6 @@ import { putSmall } from './small-put.ts'
 import { Splitter } from './splitter.ts'
 import { abandonWrite, WriteLease } from './write-lease.ts'
 import {
-  openAppend,
   openWrite,
   type AppendOptions,
   type ReadBlock,
@@ -83,25 +83,22 @@ export class FileWriter {
     return file === undefined ? this.put(path, bodyOf(bytes), options) : this.#result(file)
   }
 
-  /**
-   * Adds to a file, and makes all of it visible at once. The last partition is written again when it is not full or does not end with
-   * its line, so that many small additions make no more partitions than one large one. One writer at a time: WRITE_CONFLICT.
-   */
+  /** Adds to a file, and makes all of it visible at once. One writer at a time: WRITE_CONFLICT. */
   async append(
     path: string,
     source: AsyncIterable<Uint8Array>,
-    options: AppendOptions = {},
+    options: AppendOptions & { seams?: boolean | undefined } = {},
   ): Promise<AppendResult> {
     const opening = await openAppend(this.#ports, this.#options, this.#readBlock, path, options)
-    const { fileId, lease, from, visibleBytes } = opening
+    const { fileId, lease, from, seam, visibleBytes, commitsBlocks } = opening
     return this.#write(opening, source, options, async (file, signal) => {
-      const { blockCount, bytes } = file
-      accepted(
-        await this.#ports.propose(
-          { type: 'commit-file', fileId, blockCount, lease, from },
-          { signal, isStoring: true },
-        ),
-      )
+      const { blockCount, bytes, unrecorded: blocks = [] } = file
+      const commit = { fileId, blockCount, lease, from }
+      const command =
+        commitsBlocks === true
+          ? { type: 'commit-append' as const, ...commit, blocks, ...(seam !== undefined && { seam }) }
+          : { type: 'commit-file' as const, ...commit }
+      accepted(await this.#ports.propose(command, { signal, isStoring: true }))
       return { ...this.#result(file), appended: bytes - visibleBytes }
     })
   }

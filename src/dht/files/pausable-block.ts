@@ -1,6 +1,6 @@
 import { addAbortListener } from 'node:events'
 import { hexDigits, ShoalError } from '../../base/index.ts'
-import { blockIdOf } from '../block-id.ts'
+import { appendLeaseOf, appendWriteId, blockIdOf, parseBlockId } from '../block-id.ts'
 import { SMALL_BLOCK_BYTES, type FileOptions } from '../config.ts'
 import { forget, type FileServicePorts } from '../file-ports.ts'
 import { slotOf } from '../slots/ring.ts'
@@ -82,7 +82,11 @@ export class PausableBlock {
   async #join(pieces: readonly WrittenBlock[], signal: AbortSignal): Promise<WrittenBlock> {
     const { path, fileId, index, replication } = this.#plan
     const slot = slotOf(fileId, index, this.#parts.ports.slots().slotCount)
-    const writer = this.#newWriter()
+    // The id of an append's block must name its lease.
+    const lease = appendLeaseOf(parseBlockId(this.#plan.blockId)?.writeId ?? '')
+    const writer = this.#newWriter(
+      lease === undefined ? undefined : appendWriteId(lease, this.#parts.ports.random),
+    )
     this.#writer = writer
     try {
       for (const { blockId, sizeBytes, sha256, holders } of pieces) {
@@ -96,9 +100,9 @@ export class PausableBlock {
     return await writer.finish(signal)
   }
 
-  #newWriter(): BlockWriter {
+  #newWriter(writeId = hexDigits(this.#parts.ports.random, 1)): BlockWriter {
     const { ports, options, sink } = this.#parts
-    const blockId = blockIdOf(this.#plan.fileId, this.#plan.index, hexDigits(ports.random, 1))
+    const blockId = blockIdOf(this.#plan.fileId, this.#plan.index, writeId)
     return new BlockWriter({ ...this.#plan, blockId }, options, ports, sink)
   }
 

@@ -1,8 +1,11 @@
-import { CsvQuotes } from '../../base/content/csv-quotes.ts'
-import type { FileFormat } from '../namespace-types.ts'
+import type { CsvQuotes } from '../../base/content/csv-quotes.ts'
+import type { FileFormat, Seam } from '../namespace-types.ts'
+import { quotesAt } from './seams.ts'
 
 export interface SplitterOptions {
   format: FileFormat
+  /** Where in a record the input begins. @default at its start */
+  seam?: Seam | undefined
   /** What a partition should be near. @default 33_554_432 */
   partitionBytes?: number
   /**
@@ -46,16 +49,18 @@ export class Splitter {
   readonly #max: number
   /** Bytes of the open partition. */
   #size = 0
-  readonly #quotes = new CsvQuotes()
+  readonly #quotes: CsvQuotes
   /** Of the pushed chunk: the bytes up to `end` are in a quoted value, or outside of any. */
   #stretch = { end: 0, isQuoted: false }
 
   constructor({
     format,
+    seam,
     partitionBytes = PARTITION_BYTES,
     partitionBytesMax = PARTITION_BYTES_MAX,
   }: SplitterOptions) {
     this.#format = format
+    this.#quotes = quotesAt(seam)
     this.#target = Math.max(1, partitionBytes)
     this.#max = Math.max(this.#target, partitionBytesMax)
   }

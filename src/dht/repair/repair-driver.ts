@@ -244,7 +244,10 @@ export class RepairDriver implements Disposable {
     const { slotCount } = this.#options
     switch (command.type) {
       case 'add-blocks':
+      case 'commit-append':
         return command.blocks.map(block => slotOf(command.fileId, block.index, slotCount))
+      case 'truncate':
+        return command.cut === undefined ? [] : [slotOf(command.fileId, command.cut.block.index, slotCount)]
       case 'put-file':
         return this.#unsettledSlots([command])
       case 'put-files':
@@ -256,8 +259,9 @@ export class RepairDriver implements Disposable {
           const name = parseBlockId(blockId)
           return name === undefined ? [] : [slotOf(asFileId(name.fileId), name.index, slotCount)]
         })
+      case 'concat':
       case 'set-replication':
-        // The command may concern a whole tree: repair looks at every slot once.
+        // The command may change the replicas wanted of many blocks: repair looks at every slot once.
         return this.#ports.namespace().slotsWithData()
       case 'slots-assign':
       case 'slot-move-begin':

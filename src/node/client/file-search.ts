@@ -14,6 +14,7 @@ import { FileClient, SMALL_BLOCK_BYTES, type FileEntry, type ReadOptions } from 
 import { sizeOf, type FoundFile } from '../../rdd/client.ts'
 import { inParallel } from '../files/parallel.ts'
 import { expandPattern } from '../files/tree.ts'
+import { needsSpans, recordBlocks, tooLongLine } from './record-blocks.ts'
 import { findFiles } from '../messages/find-messages.ts'
 
 /** The many small requests that find the files of a path. A peer makes them of itself, where they cost no round trips. */
@@ -117,20 +118,30 @@ export async function describe(
   const paths = entries.map(({ path }) => path)
   const small = paths.length > 1 ? await FileClient.locateSmall(client, paths, read) : undefined
   const files: MeshFile[] = []
-  await inParallel(entries.entries(), FIND_AT_ONCE, read.signal, async ([index, { path, format }]) => {
-    const { fileId, partitions } = small?.get(path) ?? (await client.locate(path, read))
-    const midLine = partitions.find(place => place.midLine === true)?.index
-    files[index] = {
-      path,
-      fileId,
-      cut: midLine === undefined ? (format ?? 'lines') : 'binary',
-      packed: false,
-      ...(midLine !== undefined && { midLine }),
-      blocks: partitions.map(({ blockId, bytes }) => ({ blockId, bytes })),
-      holders: partitions.map(place => place.holders),
-    }
-    onProgress?.()
-  })
+  await inParallel(
+    entries.entries(),
+    FIND_AT_ONCE,
+    read.signal,
+    async ([index, { path, format: listed }]) => {
+      const located = small?.get(path) ?? (await client.locate(path, read))
+      // A concat may have changed the format since the listing.
+      const { fileId, format = listed ?? 'lines' } = located
+      const midLine = tooLongLine(located)
+      const partitions = needsSpans(located)
+        ? await recordBlocks(client, { ...located, path, format }, read)
+        : located.partitions
+      files[index] = {
+        path,
+        fileId,
+        cut: midLine === undefined ? format : 'binary',
+        packed: false,
+        ...(midLine !== undefined && { midLine }),
+        blocks: partitions.map(({ blockId, bytes }) => ({ blockId, bytes })),
+        holders: partitions.map(place => place.holders),
+      }
+      onProgress?.()
+    },
+  )
   const version = hash(
     'sha256',
     JSON.stringify(files.map(({ path, fileId, blocks }) => [path, fileId, blocks])),

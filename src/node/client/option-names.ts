@@ -39,6 +39,8 @@ const TREE = { parallel: true, onFile: true } as const
 const FILE_OPTIONS = {
   put: [2, PUT],
   append: [2, ABORT],
+  concat: [2, ABORT],
+  truncate: [2, { ...ABORT, skipTrash: true }],
   get: [1, GET],
   head: [2, READ],
   tail: [2, READ],

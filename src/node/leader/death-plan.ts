@@ -1,7 +1,6 @@
-import { asFileId, type PeerId } from '../../base/index.ts'
+import type { PeerId } from '../../base/index.ts'
 import {
   FILE_DEFAULTS,
-  parseBlockId,
   planSteps,
   REPAIR_DEFAULTS,
   REPLICATION,
@@ -52,8 +51,7 @@ export async function deathPlan(
       bytes += block.sizeBytes
       const sources = block.holders.filter(alive)
       if (sources.length < 2) {
-        const fileId = asFileId(parseBlockId(block.blockId)?.fileId ?? '')
-        const path = files.namespace().pathOf(fileId) ?? '(a file being written)'
+        const path = files.namespace().pathOfBlock(block.blockId) ?? '(a file being written)'
         const counts = sources.length === 0 ? lost : single
         counts.set(path, (counts.get(path) ?? 0) + 1)
       }

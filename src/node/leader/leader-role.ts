@@ -7,7 +7,7 @@ import {
   type Logger,
   type Transport,
 } from '../../base/index.ts'
-import type { FileService, RepairDriver } from '../../dht/index.ts'
+import { spanOf, type FileService, type RepairDriver } from '../../dht/index.ts'
 import type { MembershipDriver } from '../../gossip/index.ts'
 import { JOBS, type JobsResult } from '../../rdd/index.ts'
 import type { EventLog } from '../jobs/events/event-log.ts'
@@ -146,7 +146,11 @@ export class LeaderRole {
 
   /** Living holders of a committed block, in the order in which tasks should prefer them. */
   #holdersOf(blockId: string): string[] {
-    const block = this.#parts.meshLog.state.namespace.blockOf(asBlockId(blockId))
+    const { namespace } = this.#parts.meshLog.state
+    const span = spanOf(asBlockId(blockId))
+    const block = span
+      ? namespace.blockAt(span.fileId, span.middle)?.block
+      : namespace.blockOf(asBlockId(blockId))
     return (block?.holders ?? []).filter(peer => this.#parts.members.isAlive(peer))
   }
 }

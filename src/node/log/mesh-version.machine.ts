@@ -20,6 +20,9 @@ const ENTRIES_SINCE: Readonly<Record<string, number>> = {
   'dht.put-file': 2,
   'dht.put-files': 2,
   'dht.fence-puts': 2,
+  'dht.commit-append': 2,
+  'dht.concat': 2,
+  'dht.truncate': 2,
   'invitations.invite': 2,
   'invitations.redeem': 2,
 }

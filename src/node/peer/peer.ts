@@ -1,7 +1,6 @@
 import { hostname } from 'node:os'
 import {
   asBlockId,
-  asFileId,
   hasLabels,
   peerResources,
   raceAbort,
@@ -18,7 +17,6 @@ import {
 import {
   DiskBlockStore,
   FileService,
-  parseBlockId,
   RepairDriver,
   type FileServicePorts,
   BLOCK_STORE_DEFAULTS,
@@ -246,9 +244,10 @@ class RunningPeer implements Peer {
         transport,
         leader: () => meshLog.log.leader()?.peerId,
         isFar: peer => isFar(meshLog.state.members.member(this.id), meshLog.state.members.member(peer)),
-        readBlock: (blockId, range, holders, signal) => this.#readBlock(blockId, range, holders, signal),
         readSmallBlocks: (blockIds, signal, onRemote) =>
           this.#files.smallBlocks.readFirst(blockIds.map(asBlockId), { signal, onRemote }),
+        readBlock: (blockId, range, _holders, signal) =>
+          this.#files.readPlanned(asBlockId(blockId), { ...range, signal }),
         readFile: (path, signal) => this.mesh.fs.get(path, { signal }),
         putPart: (part, source) => storePart(this.#files, part, source),
         draftPartitionBytes: () => this.#files.draftPartitionBytes(),
@@ -603,27 +602,6 @@ class RunningPeer implements Peer {
   #leaderHint(): { leader?: PeerId; term: number } {
     const { leader, term } = this.#meshLog.log.status()
     return leader === undefined || leader === this.id ? { term } : { leader, term }
-  }
-
-  async *#readBlock(
-    blockId: string,
-    range: { start: number; end: number; onRemote?: (peer: string) => void },
-    holders: string[],
-    signal: AbortSignal,
-  ): AsyncGenerator<Uint8Array> {
-    const { namespace } = this.#meshLog.state
-    const id = asBlockId(blockId)
-    const name = parseBlockId(id)
-    const block = namespace.blockOf(id)
-    const path = name === undefined ? undefined : namespace.pathOf(asFileId(name.fileId))
-    if (block === undefined || path === undefined) {
-      throw new ShoalError(
-        'BLOCK_UNAVAILABLE',
-        { path: blockId, block: name?.index ?? 0, tried: holders },
-        `block ${blockId} belongs to no file any more: its file was removed or replaced while the job ran`,
-      )
-    }
-    yield* this.#files.readBlock(path, block, { ...range, signal })
   }
 
   /** How this peer's own `Mesh` reaches the mesh: the peer relays for itself. */
