@@ -13,7 +13,7 @@ const DISK_BLOCK_BYTES = 512
 const CLAIM = { renewMs: 500, staleMs: 5_000, pollMs: 10 } as const
 
 interface CopyLayout {
-  /** Of the original. */
+  /** Of the original, and of what is placed behind it. */
   sizeBytes: number
   columns: number
   tail: () => Uint8Array
@@ -67,6 +67,23 @@ export class ParquetCopy implements Disposable {
   [Symbol.dispose](): void {
     closeSync(this.#descriptor)
   }
+}
+
+/** The columns that a shared copy has. None if there is no such copy. */
+export function copiedColumns(shared: string, { sizeBytes, columns }: Omit<CopyLayout, 'tail'>): Set<number> {
+  const marks = new Uint8Array(columns)
+  let descriptor: number
+  try {
+    descriptor = openSync(shared, 'r')
+  } catch {
+    return new Set()
+  }
+  try {
+    readSync(descriptor, marks, 0, columns, sizeBytes)
+  } finally {
+    closeSync(descriptor)
+  }
+  return new Set(marks.keys().filter(column => marks[column] === 1))
 }
 
 /** False when there is no such file, when the name is taken, or on a disk without hard links. */

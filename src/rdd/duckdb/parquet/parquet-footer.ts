@@ -22,6 +22,8 @@ export interface ColumnChunk extends Extent {
   /** Its values, and their encoded bytes before compression. */
   values: number
   uncompressedBytes: number
+  /** Of its compression, as parquet.thrift numbers it. */
+  codec: number
   bloomFilter?: Extent
   /** The writer has noted that it has no value. */
   isAllNull: boolean
@@ -47,11 +49,12 @@ const BLOOM_BYTES_MAX = 2 ** 20 + 256
 
 /** Numbers of fields in parquet.thrift. */
 const FILE = { schema: 2, rows: 3, rowGroups: 4 } as const
-const GROUP = { chunks: 1, rows: 3 } as const
-const CHUNK_METADATA = 3
-const METADATA = {
+export const GROUP = { chunks: 1, rows: 3 } as const
+export const CHUNK_METADATA = 3
+export const METADATA = {
   type: 1,
   path: 3,
+  codec: 4,
   values: 5,
   uncompressedBytes: 6,
   bytes: 7,
@@ -165,6 +168,7 @@ function rowGroup(reader: ThriftReader, bytes: Buffer, keepsBloomFilters: boolea
 
 const NUMBERS: readonly number[] = [
   METADATA.type,
+  METADATA.codec,
   METADATA.values,
   METADATA.uncompressedBytes,
   METADATA.bytes,
@@ -202,6 +206,7 @@ function columnChunk(
     end: start + (numbers[METADATA.bytes] ?? 0),
     values: numbers[METADATA.values] ?? 0,
     uncompressedBytes: numbers[METADATA.uncompressedBytes] ?? 0,
+    codec: numbers[METADATA.codec] ?? 0,
     isAllNull,
   }
   const bloom = numbers[METADATA.bloom] ?? 0

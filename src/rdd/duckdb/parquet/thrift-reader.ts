@@ -1,5 +1,5 @@
 /** Types of Thrift's compact protocol. */
-const TYPE = {
+export const TYPE = {
   true: 1,
   false: 2,
   byte: 3,
@@ -26,36 +26,44 @@ export class ThriftReader {
   }
 
   /** Calls `visit` at the value of each field of a struct, and passes over the values that it does not read. */
-  struct(visit: (field: number) => void = () => {}): void {
+  struct(visit: (field: number, type: number) => void = () => {}): void {
     for (let field = 0, head = this.#byte(); head !== 0; head = this.#byte()) {
       field = head >> 4 === 0 ? this.integer() : field + (head >> 4)
       const { at } = this
-      visit(field)
+      visit(field, head & 15)
       if (this.at === at) this.#skip(head & 15)
     }
   }
 
   list<T>(item: (type: number) => T): T[] {
     const head = this.#byte()
-    const length = head >> 4 === 15 ? this.#unsigned() : head >> 4
+    const length = head >> 4 === 15 ? this.unsigned() : head >> 4
     if (length > this.#bytes.length) throw new RangeError('a list is longer than its bytes')
     return Array.from({ length }, () => item(head & 15))
   }
 
   integer(): number {
-    const zigzag = this.#unsigned()
+    const zigzag = this.unsigned()
     return zigzag % 2 === 0 ? zigzag / 2 : -(zigzag + 1) / 2
+  }
+
+  unsigned(): number {
+    for (let value = 0, weight = 1; ; weight *= 128) {
+      const byte = this.#byte()
+      value += (byte & 127) * weight
+      if (byte < 128) return value
+    }
   }
 
   /** Passes over an integer, and overwrites it with a 0 of the same length. */
   clearInteger(): void {
     const start = this.at
-    this.#unsigned()
+    this.unsigned()
     this.#bytes.fill(128, start, this.at - 1)[this.at - 1] = 0
   }
 
   binary(): Buffer {
-    const length = this.#unsigned()
+    const length = this.unsigned()
     this.at += length
     return this.#bytes.subarray(this.at - length, this.at)
   }
@@ -72,7 +80,7 @@ export class ThriftReader {
       case TYPE.i16:
       case TYPE.i32:
       case TYPE.i64:
-        return void this.#unsigned()
+        return void this.unsigned()
       case TYPE.binary:
         return void this.binary()
       case TYPE.list:
@@ -83,14 +91,6 @@ export class ThriftReader {
         return this.struct()
       default:
         throw new RangeError(`a value has the unknown type ${type}`)
-    }
-  }
-
-  #unsigned(): number {
-    for (let value = 0, weight = 1; ; weight *= 128) {
-      const byte = this.#byte()
-      value += (byte & 127) * weight
-      if (byte < 128) return value
     }
   }
 

@@ -9,9 +9,12 @@ import type { Scan, ScannedFile } from '../../plan/fragment.ts'
 import { isRemoteBlock } from '../../plan/remote-access.ts'
 import type { StoredBlock } from '../../plan/stored-file.ts'
 import { blankEndBytes, withoutBlankEnd, withPlainLineEnds } from './clean-text.ts'
-import { checkRoom } from '../disk-room.ts'
+import { checkRoom, spareBytesIn } from '../disk-room.ts'
 import type { FragmentHost } from '../fragment-host.ts'
 import { OddRows } from './odd-rows.ts'
+import { isOverbooked } from '../task-attempts.ts'
+import { copyDecompressed } from '../parquet/decompressed-copy.ts'
+import { bytesOf, columnCount, copyChunks } from '../parquet/parquet-chunks.ts'
 import { claimCopy, ParquetCopy } from '../parquet/parquet-copy.ts'
 import { ParquetFooter, type ByteSource, type Extent } from '../parquet/parquet-footer.ts'
 
@@ -29,8 +32,6 @@ const footers = new LRUCache<string, ParquetFooter>({
   maxSize: 100_000,
   sizeCalculation: ({ groups }) => groups.reduce((sum, { chunks }) => sum + chunks.length, 1),
 })
-/** Extents with less between them are read as one: checksums cover 64 KiB each anyway. */
-const GAP_BYTES = 64 * 1024
 /** Nobody knows how long a packed text is, so the disk is looked at each time that so much is written. */
 const CHECKED_BYTES = 4 * 2 ** 20
 const RETURN = 0x0d
@@ -47,7 +48,7 @@ export interface Staging {
 
 /** @param columns Those that DuckDB may read, by their index in the file. */
 export async function stageParquet(staging: Staging, columns: ReadonlySet<number>): Promise<void> {
-  const { host, file, range, signal } = staging
+  const { host, file, range, signal, path } = staging
   const source = host.open(file)
   const footer = await footerOf(source, staging)
   const groups = footer.groups.filter(({ start }) => start >= range.start && start < range.end)
@@ -60,36 +61,23 @@ export async function stageParquet(staging: Staging, columns: ReadonlySet<number
   const name = hash('sha256', JSON.stringify([footerKey(file), range.start, range.end]))
   const { copiesDirectory, blocks } = host.native
   const shared = copiesDirectory && join(copiesDirectory, name)
-  const isRemote = (): boolean =>
-    blocksWithin(file, range).some(
-      ({ blockId }) => isRemoteBlock(blockId) || !existsSync(blocks?.pathOf(blockId) ?? ''),
-    )
-  using _claim = shared && isRemote() ? await claimCopy(shared, signal) : undefined
-  using copy = new ParquetCopy(staging.path, shared, {
+  const isRemote = blocksWithin(file, range).some(
+    ({ blockId }) => isRemoteBlock(blockId) || !existsSync(blocks?.pathOf(blockId) ?? ''),
+  )
+  const spareBytes = (): number => spareBytesIn(dirname(path), host)
+  const order = { host, spareBytes, signal, path, source, footer, groups, chunks }
+  // A second copy would fetch remote bytes again, and decompressing holds a whole chunk in memory.
+  if (shared && !isRemote && !isOverbooked(host) && (await copyDecompressed(order, shared))) return
+  using _claim = shared && isRemote ? await claimCopy(shared, signal) : undefined
+  using copy = new ParquetCopy(path, shared, {
     sizeBytes: source.sizeBytes,
-    columns: groups.reduce((most, group) => Math.max(most, group.chunks.length), 0),
+    columns: columnCount(groups),
     tail: () => footer.tailFor(groups),
   })
   const missing = chunks.filter(({ column }) => !copy.has(column))
-  checkRoom(bytesOf(missing), dirname(staging.path), host)
+  checkRoom(bytesOf(missing), dirname(path), host)
   host.countRead(bytesOf(chunks) - bytesOf(missing))
-  for (const { start, end } of joined([
-    ...missing,
-    ...missing.flatMap(({ bloomFilter }) => bloomFilter ?? []),
-  ])) {
-    let at = start
-    for await (const chunk of source.bytes(start, end)) {
-      signal.throwIfAborted()
-      copy.write(chunk, at)
-      at += chunk.length
-      host.free(chunk)
-    }
-  }
-  for (const column of new Set(missing.map(chunk => chunk.column))) copy.mark(column)
-}
-
-function bytesOf(extents: readonly Extent[]): number {
-  return extents.reduce((sum, { start, end }) => sum + end - start, 0)
+  await copyChunks(copy, missing, order)
 }
 
 async function footerOf(source: ByteSource, { file }: Staging): Promise<ParquetFooter> {
@@ -196,14 +184,4 @@ async function linked(
   }
   rmSync(path, { force: true })
   return false
-}
-
-function joined(extents: readonly Extent[]): Extent[] {
-  const all: Extent[] = []
-  for (const { start, end } of extents.toSorted((a, b) => a.start - b.start)) {
-    const last = all.at(-1)
-    if (last !== undefined && start <= last.end + GAP_BYTES) last.end = Math.max(last.end, end)
-    else all.push({ start, end })
-  }
-  return all
 }

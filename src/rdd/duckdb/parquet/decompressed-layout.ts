@@ -1,0 +1,82 @@
+import {
+  CHUNK_METADATA,
+  GROUP,
+  METADATA,
+  type ColumnChunk,
+  type Extent,
+  type RowGroup,
+} from './parquet-footer.ts'
+import { integerBytes, ThriftReader } from './thrift-reader.ts'
+
+/** The codecs that are decompressed, by their numbers in parquet.thrift. */
+export const CODEC = { snappy: 1, gzip: 2, zstd: 6 } as const
+const UNCOMPRESSED = 0
+
+/** Smaller chunks save too little time, and larger ones take too much memory. */
+const CHUNK_BYTES = { min: 32 * 1024, max: 16 * 2 ** 20 } as const
+/** What hardly shrinks is decompressed about as fast as it is copied. What shrinks much would take too much disk. */
+const RATIO = { min: 1.1, max: 4 } as const
+/** Headers grow with the lengths in them, and some writers do not count them. The unused part of a slot is a hole. */
+const SLOT_SHARE = 9 / 8
+
+/** Where the chunks of some row groups lie once they are decompressed: behind the end of the original file. */
+export class DecompressedLayout {
+  /** Only of chunks that are worth it. The others stay as and where they are. */
+  readonly slots = new Map<ColumnChunk, Extent>()
+  readonly sizeBytes: number
+  readonly #groups: readonly RowGroup[]
+
+  constructor(groups: readonly RowGroup[], originalBytes: number) {
+    let end = originalBytes
+    for (const chunk of groups.flatMap(({ chunks }) => chunks).filter(isWorthIt))
+      this.slots.set(chunk, { start: end, end: (end += Math.ceil(SLOT_SHARE * chunk.uncompressedBytes)) })
+    this.sizeBytes = end
+    this.#groups = groups
+  }
+
+  /** The row groups, with descriptions that point to the slots. */
+  describe(): RowGroup[] {
+    return this.#groups.map(group => ({ ...group, encoded: this.#moved(group) }))
+  }
+
+  #moved({ encoded, chunks }: RowGroup): Buffer {
+    const reader = new ThriftReader(Buffer.from(encoded))
+    const parts: Uint8Array[] = []
+    let done = 0
+    let index = 0
+    const move = (slot: Extent | undefined, field: number): void => {
+      const value = slot && movedField(slot, field)
+      if (value === undefined) return
+      parts.push(encoded.subarray(done, reader.at), integerBytes(value))
+      reader.integer()
+      done = reader.at
+    }
+    const visitChunk = (field: number): void => {
+      if (field !== CHUNK_METADATA) return
+      const slot = this.slots.get(chunks[index++]!)
+      reader.struct(inner => move(slot, inner))
+    }
+    reader.struct(field => {
+      if (field === GROUP.chunks) reader.list(() => reader.struct(visitChunk))
+    })
+    return Buffer.concat([...parts, encoded.subarray(done)])
+  }
+}
+
+function isWorthIt({ codec, start, end, uncompressedBytes }: ColumnChunk): boolean {
+  const ratio = uncompressedBytes / (end - start)
+  return (
+    Object.values<number>(CODEC).includes(codec) &&
+    uncompressedBytes >= CHUNK_BYTES.min &&
+    uncompressedBytes <= CHUNK_BYTES.max &&
+    ratio >= RATIO.min &&
+    ratio <= RATIO.max
+  )
+}
+
+/** DuckDB reads a chunk from the lesser offset on, page by page, until it has all values. */
+function movedField({ start, end }: Extent, field: number): number | undefined {
+  if (field === METADATA.codec) return UNCOMPRESSED
+  if (field === METADATA.bytes) return end - start
+  return field === METADATA.data || field === METADATA.dictionary ? start : undefined
+}
