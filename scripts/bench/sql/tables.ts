@@ -16,12 +16,14 @@ const CORES = 2
 const PEER_MEMORY_MIB = 4096
 /** The questions that scan and add up. */
 const SCANS = [1, 6, 14]
+/** The target of the first run, which holds for all questions from this scale on. */
+const FIRST_RUN = { scaleMin: 3, atMost: 1.35 } as const
 
 export interface TablesOptions {
   scales: number[]
   /** Their numbers. @default all */
   questions?: number[]
-  /** How often each question is timed, after a run that checks its answer. */
+  /** How often each question is timed, after its first run. */
   rounds: number
   /** A folder that keeps the tables for the next time. */
   tpch?: string
@@ -51,14 +53,11 @@ export async function tables(figures: Figures, options: TablesOptions): Promise<
   for (const scale of options.scales) {
     await using stack = new AsyncDisposableStack()
     const contest = await prepare(stack, CORES, scale, options)
-    const { bench, judge, folder, asked, ask } = contest
+    const { bench, folder, asked, ask } = contest
     const name = `TPC-H ${scale}`
+    const rowCounts = await firstRun(figures, contest, scale)
     const all: Measured[] = []
-    const rowCounts: number[] = []
     for (const question of asked) {
-      const wanted = await judge.answer(question.sql)
-      assert.equal(difference(await ask(question.sql), wanted), undefined)
-      rowCounts.push(wanted.rows.length)
       all.push(await measure(contest, question, options.rounds))
       compare(figures, `${name}, question ${question.number}`, 'DuckDB', all.slice(-1))
     }
@@ -106,6 +105,43 @@ export async function tables(figures: Figures, options: TablesOptions): Promise<
       all.map((each, at) => ({ ...each, theirs: spark[at]! })),
     )
   }
+}
+
+/** Only the first figure of `tables`. */
+export async function tablesFirstRun(figures: Figures, options: TablesOptions): Promise<void> {
+  for (const scale of options.scales) {
+    await using stack = new AsyncDisposableStack()
+    await firstRun(figures, await prepare(stack, CORES, scale, options), scale)
+  }
+}
+
+/**
+ * Asks each question once of a mesh that has run no job, and checks the answer. DuckDB is timed warm, in its second run.
+ * @returns the rows of each answer
+ */
+async function firstRun(figures: Figures, contest: Contest, scale: number): Promise<number[]> {
+  const { bench, judge, asked, ask } = contest
+  const name = `TPC-H ${scale}, first run`
+  const all: Measured[] = []
+  const rowCounts: number[] = []
+  for (const question of asked) {
+    const wanted = await judge.answer(question.sql)
+    const ours = await costOf(bench.peers, async () =>
+      assert.equal(difference(await ask(question.sql), wanted), undefined),
+    )
+    all.push({ ...question, ours, theirs: await costOf([], () => judge.rows(question.sql)) })
+    rowCounts.push(wanted.rows.length)
+    compare(figures, `${name}, question ${question.number}`, 'DuckDB', all.slice(-1))
+  }
+  const hasTarget = scale >= FIRST_RUN.scaleMin && all.length === questions(scale).length
+  compare(
+    figures,
+    `${name}, ${all.length} questions`,
+    'DuckDB',
+    all,
+    hasTarget ? FIRST_RUN.atMost : undefined,
+  )
+  return rowCounts
 }
 
 /** Asks each question once for each of its steps, and kills one of three peers in the middle of that step. */
