@@ -25,7 +25,7 @@ import { restore } from './failures/restore.ts'
 import { scans } from './sql/scans.ts'
 import { sqlMemory, type SqlMemoryOptions } from './sql/sql-memory.ts'
 import { survival } from './failures/survival.ts'
-import { tables, tablesSurvival, type TablesOptions } from './sql/tables.ts'
+import { tables, tablesFirstRun, tablesSurvival, type TablesOptions } from './sql/tables.ts'
 import type { ThroughputOptions } from './throughput/against-release.ts'
 import { appends } from './throughput/appends.ts'
 import { saves } from './throughput/saves.ts'
@@ -62,6 +62,7 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   'sql-memory': sqlMemory,
   survival,
   tables,
+  'tables-first-run': tablesFirstRun,
   'tables-survival': tablesSurvival,
   thumbnails,
   'wide-shuffle': wideShuffle,
@@ -84,7 +85,7 @@ const program = new Command('npm run bench --')
   .addOption(size('--memory', '512mb', 'of each peer of memory and sql-memory'))
   .addOption(size('--values', '700mb', 'table of sql-memory'))
   .option('--mesh <peers,workers>', 'of sql-memory', listOf(wholeNumber('--mesh', 1, 64)), [1, 1])
-  .option('--scales <list>', 'of TPC-H in tables', listOf(numberFrom('--scales', 0.01, 1000)), [1, 10])
+  .option('--scales <list>', 'of TPC-H in tables', listOf(numberFrom('--scales', 0.01, 1000)), [1, 3, 10])
   .option('--questions <list>', 'of TPC-H (default: all)', listOf(wholeNumber('--questions', 1, 22)))
   .option('--rounds <count>', 'timed runs of each question or job', wholeNumber('--rounds', 1, 100), 3)
   .option('--tpch <folder>', 'keeps the tables of TPC-H for the next time')

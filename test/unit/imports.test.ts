@@ -83,7 +83,10 @@ const FLOORS: Record<string, Record<string, string>[]> = {
   'src/rdd/codec': [{ tagged: '*' }],
   'src/rdd/scheduler': [{ state: '*' }],
   'src/rdd/dataset': [{ actions: '*' }],
-  'src/rdd/duckdb': [{ scan: '*' }, { parquet: 'parquet-copy parquet-footer' }],
+  'src/rdd/duckdb': [
+    { scan: '*' },
+    { parquet: 'decompressed-copy parquet-chunks parquet-copy parquet-footer' },
+  ],
   'src/rdd/closure': [
     { modules: 'everywhere job-modules', worker: 'module-runner' },
     {
