@@ -4,21 +4,25 @@ import { badContent } from '../../../base/content/bad-content.ts'
 import type { ShoalError } from '../../../base/errors.ts'
 import type { Column, Reading, Scan, ValueCheck } from '../../plan/fragment.ts'
 import type { Database } from '../database.ts'
-import { linesBefore, notWholeText } from './file-errors.ts'
+import { fileError, linesBefore, notWholeText } from './file-errors.ts'
+import type { Staged } from './joined-files.ts'
 import { nameOf, refusalOf, suspicionOf, type Misfit } from './misfits.ts'
+import { DuckError } from '../sql-errors.ts'
 import { folded, identifier, literal, literalList, reader } from '../sql-text.ts'
 import type { Staging } from './staged-files.ts'
 import { CHANGED, leafVerdict, leavesAt, parsed, SUSPECT, verdictOf } from './value-checks.ts'
 
 /** The error with which a SELECT stops at a value that would change. */
-export const MISFIT = 'a value does not fit its column'
+const MISFIT = 'a value does not fit its column'
 /** A sequence that advances at each suspect value: the one side effect that an expression can have. */
 export const SUSPECTS = '__suspects'
 const PATH = '__path'
 
+type Found = Misfit & { staging: Staging; type: string; verdict: string }
+
 /** Staged files that one call of a reader reads. The SELECT over them checks the values that the query uses. */
 export class CheckedScan {
-  readonly files: Staging[] = []
+  readonly files: Staged[] = []
   readonly #scan: Scan
   readonly #reading: Reading
   readonly #options: readonly string[]
@@ -51,8 +55,25 @@ export class CheckedScan {
     return `SELECT ${items.join(', ')} FROM ${this.#rows(this.files)}`
   }
 
-  /** After the SELECT has failed with MISFIT. Undefined if the value is not in these files. */
-  async refusal(database: Database): Promise<ShoalError | undefined> {
+  /** After the SELECT has failed. Undefined if none of these files is to blame. */
+  async blame(error: DuckError, database: Database): Promise<ShoalError | undefined> {
+    const split = this.files.find(({ path }) => error.reason.includes(path))?.split
+    const scan = split === undefined ? this : await this.#over(split)
+    try {
+      if (error.reason.includes(MISFIT)) return await scan.#refusal(database)
+      if (split === undefined) return await fileError(error, this.files)
+      // The query may not have read the values, so malformed records come first.
+      for (const item of ['count(*)', 'max(hash(COLUMNS(*)))'])
+        await database.run(`SELECT ${item} FROM (${scan.select()})`)
+      return undefined
+    } catch (again) {
+      if (!(again instanceof DuckError)) throw again
+      // Also the search for a misfit may meet a malformed record, further on.
+      return await scan.blame(again, database)
+    }
+  }
+
+  async #refusal(database: Database): Promise<ShoalError | undefined> {
     const [found] = await this.#misfits(database, CHANGED)
     if (found === undefined) return undefined
     const { staging, type, verdict } = found
@@ -69,6 +90,13 @@ export class CheckedScan {
       const topic = `${this.#scan.files[0]!.path} ${nameOf(found.check)}`
       host.warn(topic, `${file.path}: ${suspicionOf(this.#scan.format, found)}`)
     }
+  }
+
+  /** The same scan over the files that were joined into one of its inputs. */
+  async #over(split: () => Promise<Staging[]>): Promise<CheckedScan> {
+    const apart = new CheckedScan(this.#scan, this.#reading, this.#options, this.#columns)
+    apart.files.push(...(await split()))
+    return apart
   }
 
   /** The rows of the files, with each checked column a second time in the type of the table. */
@@ -120,10 +148,7 @@ export class CheckedScan {
   }
 
   /** Reads the files again for one value of each check that has this verdict. */
-  async #misfits(
-    database: Database,
-    wanted: number,
-  ): Promise<(Misfit & { staging: Staging; type: string; verdict: string })[]> {
+  async #misfits(database: Database, wanted: number): Promise<Found[]> {
     const all = this.#columns.flatMap(({ name, type }, index) =>
       (this.#checks.get(folded(name)) ?? []).map(check => ({
         check,
@@ -142,11 +167,17 @@ export class CheckedScan {
     const [row = []] = await database.rows<(string[] | null)[]>(
       `SELECT ${items.join(', ')} FROM ${this.#rows(this.files, [`filename = '${PATH}'`])}`,
     )
-    return all.flatMap((each, index) => {
+    const misfits: Found[] = []
+    for (const [index, each] of all.entries()) {
       const [path, value = '', isParsed] = row[index] ?? []
       const staging = this.files.find(file => file.path === path)
-      return staging === undefined ? [] : [{ ...each, staging, value, isParsed: isParsed === 'true' }]
-    })
+      if (staging?.split !== undefined) {
+        const within = await (await this.#over(staging.split)).#misfits(database, wanted)
+        misfits.push(...within.filter(({ check }) => check === each.check))
+      } else if (staging !== undefined)
+        misfits.push({ ...each, staging, value, isParsed: isParsed === 'true' })
+    }
+    return misfits
   }
 
   /** DuckDB counts records. The value's line is the first that has it, from the record's number on. */

@@ -1,8 +1,40 @@
+import { pipe } from 'it-pipe'
 import { CsvQuotes } from '../../../base/content/csv-quotes.ts'
-import type { Reading } from '../../plan/fragment.ts'
+import { spreadsheetOf } from '../../../base/content/office-files.ts'
+import { isReadWhole, textBytes, utf8MarkBytes } from '../../../base/content/text-bytes.ts'
+import type { Reading, Scan } from '../../plan/fragment.ts'
 
 const NEWLINE = 0x0a
 const RETURN = 0x0d
+const SPACE = 0x20
+
+/** Stored bytes as DuckDB gets them: decompressed, in UTF-8, and with one kind of line end. */
+export function cleanText(
+  path: string,
+  stored: AsyncIterable<Uint8Array>,
+  { format, encoding }: Scan,
+  { quoting, names }: Reading,
+  footerLines: number,
+): AsyncIterable<Uint8Array> {
+  const maySpacesCount = names.length === 1 || quoting?.delimiter === ' '
+  return pipe(
+    textBytes(path, stored, { encoding, strict: true }),
+    text => (format === 'csv' ? withPlainLineEnds(text, quoting) : text),
+    lines => (maySpacesCount && footerLines === 0 ? lines : withoutBlankEnd(lines, footerLines)),
+  )
+}
+
+/** Cleaning would leave all these bytes of a file as they are. For a small one, the streams cost far more than this test. */
+export function isClean(stored: Uint8Array, encoding: string): boolean {
+  return (
+    encoding === 'utf-8' &&
+    !isReadWhole(stored) &&
+    utf8MarkBytes(stored) === 0 &&
+    spreadsheetOf(stored) === undefined &&
+    blankEndBytes(stored) === 0 &&
+    !Buffer.from(stored.buffer, stored.byteOffset, stored.length).includes(RETURN)
+  )
+}
 
 /** Ends all records of a CSV text with \n, because DuckDB refuses files that mix their line ends. Quoted values stay as they are. */
 export async function* withPlainLineEnds(
@@ -55,6 +87,7 @@ const FOOTER_BYTES_MAX = 2 ** 20
 
 /** How many bytes at the end are lines of nothing but spaces. */
 export function blankEndBytes(text: Uint8Array): number {
+  if (text[text.findLastIndex(byte => byte !== NEWLINE)] !== SPACE) return 0
   return /(?<=\n) [ \n]*$/.exec(Buffer.from(text.subarray(-END_BYTES)).toString('latin1'))?.[0].length ?? 0
 }
 

@@ -8,24 +8,29 @@ import {
   type FragmentInput,
   type InputSource,
   type Scan,
+  type ScannedRange,
 } from '../../plan/fragment.ts'
 import { unpacked } from '../carried-types.ts'
-import { CheckedScan, MISFIT, SUSPECTS } from './checked-scan.ts'
+import { CheckedScan, SUSPECTS } from './checked-scan.ts'
 import type { Database } from '../database.ts'
 import { fileError } from './file-errors.ts'
 import type { FragmentHost } from '../fragment-host.ts'
+import { isSmall, stageJoined, type Staged, type Stager } from './joined-files.ts'
+import { parquetJoiner } from './joined-parquet.ts'
+import { textJoiner } from './joined-text.ts'
 import { unknownKey } from './json-keys.ts'
+import { hasOpenQuote, STRICT_FILES_MAX } from './open-quotes.ts'
 import { withPlainNumbers } from './plain-numbers.ts'
-import type { DuckError } from '../sql-errors.ts'
+import { DuckError } from '../sql-errors.ts'
 import { folded, identifier, noRows, reader } from '../sql-text.ts'
-import { stageParquet, stageText, type Staging } from './staged-files.ts'
+import { stageParquet, stageText } from './staged-files.ts'
 
 type Source<Kind> = Extract<InputSource, { kind: Kind }>
 
 /** Fetches the inputs of one task into the directory of its DuckDB, and gives them their names there. */
 export class InputViews {
   /** What stands for stored files, by range. A table that a query names twice is fetched once. */
-  readonly staged = new Map<string, Staging>()
+  readonly staged = new Map<string, Staged[]>()
   readonly #database: Database
   readonly #host: FragmentHost
   readonly #signal: AbortSignal
@@ -70,11 +75,11 @@ export class InputViews {
 
   /** DuckDB's error as one about a stored file. Undefined if no file is to blame. */
   async blame(error: DuckError): Promise<ShoalError | undefined> {
-    for (const scan of error.reason.includes(MISFIT) ? this.#scans : []) {
-      const refusal = await scan.refusal(this.#database)
-      if (refusal !== undefined) return refusal
+    for (const scan of this.#scans) {
+      const fault = await scan.blame(error, this.#database)
+      if (fault !== undefined) return fault
     }
-    return await fileError(error, this.staged.values())
+    return undefined
   }
 
   #hasChecks(): boolean {
@@ -100,71 +105,107 @@ export class InputViews {
   /** One SELECT for each run of ranges that are read in the same way. */
   async #stored({ scan, ranges }: Source<'files'>, columns: readonly Column[]): Promise<string[]> {
     const wanted = this.#wantedOf(scan)
+    const stored = columns.filter(({ name }) => !scan.constants.includes(name))
     const runs: { way: string; where: string | undefined; scan: CheckedScan }[] = []
-    for (const { file: index, where, ...range } of ofPart(ranges, this.#host.partition)) {
-      const file = scan.files[index]!
-      const reading = scan.readings[file.reading]!
-      const { names, headOptions, quoting, footerLines, mayHaveMore } = reading
-      const key = JSON.stringify([
-        file.path,
-        file.fileId,
-        range,
-        scan.format,
-        scan.encoding,
-        quoting,
-        footerLines,
-        [...wanted],
-      ])
-      let staging = this.staged.get(key)
-      if (staging === undefined) {
-        staging = {
-          host: this.#host,
-          signal: this.#signal,
-          format: scan.format,
-          file,
-          range,
-          path: this.#database.newPath(),
-        }
-        this.staged.set(key, staging)
-        if (scan.format !== 'parquet') await stageText(staging, scan)
-        else
-          await stageParquet(
-            staging,
-            new Set(names.flatMap((name, at) => (wanted.has(folded(name)) ? [at] : []))),
-          )
-      }
-      if (mayHaveMore === true) await this.#checkKeys(staging, names, columns)
-      const plain = withPlainNumbers(
-        staging,
-        reading,
-        columns.filter(({ name }) => !scan.constants.includes(name)),
-      )
-      const { options: always } = plain ?? reading
-      const options = range.start === 0 ? [...always, ...headOptions] : always
+    const unsure: Staged[] = []
+    const own = ofPart(ranges, this.#host.partition)
+    // The query fails at the first such file, so later ones do not matter.
+    let seeksOpenQuote = own.length > STRICT_FILES_MAX
+    for (const group of groupsOf(scan, own, columns)) {
+      const { where, file: first } = group[0]!
+      const index = scan.files[first]!.reading
+      const reading = scan.readings[index]!
       // A column of that name hides the number by which one reader tells its files apart.
-      const isAlone = scan.constants.length > 0 && names.some(name => folded(name) === 'file_index')
-      const way = `${file.reading} ${options.length} ${plain === undefined} ${isAlone ? runs.length : ''}`
-      if (runs.at(-1)?.way !== way || runs.at(-1)?.where !== where)
-        runs.push({ way, where, scan: new CheckedScan(scan, plain ?? reading, options, columns) })
-      runs.at(-1)!.scan.files.push({ ...staging, file })
+      const isAlone = scan.constants.length > 0 && reading.names.some(name => folded(name) === 'file_index')
+      for (const staging of await this.#stage(group, scan, wanted)) {
+        if (reading.mayHaveMore === true) unsure.push(staging)
+        // Matching one small file costs more than checking it in SQL.
+        const isMinor = !staging.split && isSmall(scan, staging.file, staging.range)
+        const plain = isMinor ? undefined : withPlainNumbers(staging, reading, stored)
+        const { options: always } = plain ?? reading
+        const options = staging.range.start === 0 ? [...always, ...reading.headOptions] : always
+        const isOpen: boolean =
+          seeksOpenQuote && (await hasOpenQuote(staging, reading, options, this.#database))
+        seeksOpenQuote &&= !isOpen
+        const way = `${index} ${options.length} ${plain === undefined} ${isAlone || isOpen ? runs.length : ''}`
+        if (runs.at(-1)?.way !== way || runs.at(-1)?.where !== where)
+          runs.push({ way, where, scan: new CheckedScan(scan, plain ?? reading, options, columns) })
+        runs.at(-1)!.scan.files.push(staging)
+      }
     }
+    // All readings of JSON have the same names.
+    if (unsure.length > 0) await this.#checkKeys(unsure, scan.readings[0]!.names, columns)
     for (const run of runs) this.#scans.push(run.scan)
     return runs.map(run =>
       run.where === undefined ? run.scan.select() : `FROM (${run.scan.select()}) WHERE ${run.where}`,
     )
   }
 
+  async #stage(group: readonly ScannedRange[], scan: Scan, wanted: ReadonlySet<string>): Promise<Staged[]> {
+    const { format, encoding } = scan
+    const task = { host: this.#host, signal: this.#signal, format }
+    const files = group.map(({ file, start, end }) => ({
+      ...task,
+      file: scan.files[file]!,
+      range: { start, end },
+    }))
+    const first = files[0]!
+    const reading = scan.readings[first.file.reading]!
+    const key = JSON.stringify([
+      files.map(({ file, range }) => [file.path, file.fileId, range]),
+      format,
+      encoding,
+      files.length > 1 ? [reading, first.file.constants] : [reading.quoting, reading.footerLines],
+      [...wanted],
+    ])
+    const known = this.staged.get(key)
+    if (known !== undefined) return files.length > 1 ? known : [{ ...known[0]!, file: first.file }]
+    const stager: Stager = {
+      newPath: () => this.#database.newPath(),
+      alone: async file => {
+        const staging = { ...file, path: stager.newPath() }
+        if (format !== 'parquet') await stageText(staging, scan)
+        else
+          await stageParquet(
+            staging,
+            new Set(reading.names.flatMap((name, at) => (wanted.has(folded(name)) ? [at] : []))),
+          )
+        return staging
+      },
+    }
+    const staged = !isSmall(scan, first.file, first.range)
+      ? [await stager.alone(first)]
+      : format === 'parquet'
+        ? await stageJoined(files, parquetJoiner(reading), stager)
+        : await stageJoined(files, textJoiner(scan, reading), stager)
+    this.staged.set(key, staged)
+    return staged
+  }
+
   /** A query that wants all columns must not miss a key, and one that returns a struct should not miss a field. */
   async #checkKeys(
-    { path, file }: Staging,
+    staged: readonly Staged[],
     names: readonly string[],
     columns: readonly Column[],
   ): Promise<void> {
     const wantsAll = names.every(name => columns.some(each => each.name === name))
     const structs = this.#givesStructs ? columns.filter(hasStruct) : []
     if (!wantsAll && structs.length === 0) return
-    const found = await unknownKey(this.#database, [path], wantsAll ? columns : structs, wantsAll)
+    const { file, split } = staged[0]!
+    const paths = staged.map(({ path }) => path)
+    const found = await unknownKey(this.#database, paths, wantsAll ? columns : structs, wantsAll).catch(
+      (error: unknown) => {
+        if (!(error instanceof DuckError)) throw error
+        return error
+      },
+    )
     if (found === undefined) return
+    if (staged.length > 1 || split !== undefined) {
+      for (const each of staged.length === 1 && split ? await split() : staged)
+        await this.#checkKeys([each], names, columns)
+      return
+    }
+    if (found instanceof DuckError) throw (await fileError(found, staged)) ?? found
     const fault = `it has a key "${found}" that the first records have not; read_json(path, sample_size = -1) finds all keys, and columns = {…} names those to read`
     if (wantsAll) throw badContent(file.path, fault)
     this.#host.warn(`key ${found}`, `${file.path}: ${fault}`)
@@ -177,6 +218,23 @@ export class InputViews {
     )
     return new Set(same.flatMap(({ columns }) => columns.map(({ name }) => folded(name))))
   }
+}
+
+/** Each range by itself, but for neighbouring small files whose rows the query cannot tell apart by their file. */
+function groupsOf(scan: Scan, ranges: readonly ScannedRange[], columns: readonly Column[]): ScannedRange[][] {
+  const used = scan.constants.map(constant => columns.some(({ name }) => name === constant))
+  const groups: ScannedRange[][] = []
+  let before: string | undefined
+  for (const range of ranges) {
+    const file = scan.files[range.file]!
+    const kind = isSmall(scan, file, range)
+      ? JSON.stringify([file.reading, range.where, file.constants.filter((_, at) => used[at])])
+      : undefined
+    if (kind === undefined || kind !== before) groups.push([])
+    groups.at(-1)!.push(range)
+    before = kind
+  }
+  return groups
 }
 
 function hasStruct({ type }: Column): boolean {

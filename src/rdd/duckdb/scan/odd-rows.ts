@@ -8,7 +8,6 @@ interface Staged {
   host: Pick<FragmentHost, 'warn'>
   file: ScannedFile
   range: Extent
-  path: string
 }
 
 /** The last lines are looked for in so much of a file's end. */
@@ -62,13 +61,14 @@ export class OddRows {
     )
   }
 
-  /** When the range is staged. */
-  warnOfTotals(): void {
-    const { host, file, range, path } = this.#staging
+  /** @param text Of the range, or the path at which it is staged. */
+  warnOfTotals(text: Buffer | string): void {
+    const { host, file, range } = this.#staging
     const { quoting, names, footerLines } = this.#reading
     if (quoting === undefined || footerLines !== undefined || range.end < sizeOf(file.blocks)) return
-    const lines = tailOf(path).trimEnd().split('\n').slice(1)
-    const cells = lines.at(-1)?.split(quoting.delimiter) ?? []
+    const tail = (typeof text === 'string' ? tailOf(text) : text.subarray(-TAIL_BYTES)).toString().trimEnd()
+    const lastAt = tail.lastIndexOf('\n') + 1
+    const cells = lastAt === 0 ? [] : tail.slice(lastAt).split(quoting.delimiter)
     const column = cells.findIndex(cell => /[^\s"]/.test(cell))
     const label = TOTALS.exec(cells[column] ?? '')?.[1]
     if (label === undefined) return
@@ -80,12 +80,11 @@ export class OddRows {
   }
 }
 
-function tailOf(path: string): string {
+function tailOf(path: string): Buffer {
   const file = openSync(path, 'r')
   try {
     const tail = Buffer.allocUnsafe(TAIL_BYTES)
-    return tail.toString(
-      'utf8',
+    return tail.subarray(
       0,
       readSync(file, tail, 0, TAIL_BYTES, Math.max(0, fstatSync(file).size - TAIL_BYTES)),
     )

@@ -2,7 +2,7 @@ import { closeSync, openSync, readSync } from 'node:fs'
 import { LRUCache } from 'lru-cache'
 import type { Column, Reading } from '../../plan/fragment.ts'
 import { columnsOption, folded } from '../sql-text.ts'
-import type { Staging } from './staged-files.ts'
+import type { Staged } from './joined-files.ts'
 
 /**
  * Checking numbers in SQL adds a third to a CSV scan that reads little else. Matching the bytes once is cheaper: where all
@@ -25,7 +25,7 @@ const verdicts = new LRUCache<string, boolean>({ max: 10_000 })
 
 /** The reading without checks of the used columns of numbers, or undefined if the range needs them. */
 export function withPlainNumbers(
-  staging: Staging,
+  staging: Staged,
   reading: Reading,
   used: readonly Column[],
 ): Reading | undefined {
@@ -42,11 +42,13 @@ export function withPlainNumbers(
   const delimiter = `[${quoting.delimiter}]`
   const other = String.raw`(?:[^${quoting.delimiter}"\n]*${quoting.quote && String.raw`|"[^"\n]*"`})`
   const record = names.map(name => PLAIN[typeOf.get(name) ?? ''] ?? other).join(delimiter)
-  const { file, range, path } = staging
+  const { file, range, path, split } = staging
   const skipped = range.start === 0 ? headLines : 0
   const key = JSON.stringify([file.fileId, file.blocks.at(-1), range, skipped, footerLines, options, record])
-  const isPlain = verdicts.get(key) ?? allMatch(path, record, skipped, numbers.length * BYTES_PER_NUMBER_MAX)
-  verdicts.set(key, isPlain)
+  // The key names only the first of joined files.
+  const known = split === undefined ? verdicts : undefined
+  const isPlain = known?.get(key) ?? allMatch(path, record, skipped, numbers.length * BYTES_PER_NUMBER_MAX)
+  known?.set(key, isPlain)
   if (!isPlain) return undefined
   const isChecked = new Set(checks.map(({ column }) => column))
   const read = names.map(name => ({

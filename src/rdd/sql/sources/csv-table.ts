@@ -5,7 +5,7 @@ import type { Piece } from '../steps/relation.ts'
 import { csvColumns, type Kind } from './csv-columns.ts'
 import { sniffDialect } from './csv-dialect.ts'
 import { blockPieces, ofEachFile, pieceAcross, type FileLook, type Findings } from './file-look.ts'
-import { headOf, sampleOf } from './text-sample.ts'
+import { HEAD_BYTES, headOf, sampleOf } from './text-sample.ts'
 
 /** Of each file's beginning so much is kept, beside its first line, until the files are sorted by their headers. */
 const KEPT_HEAD_CHARS = 8_192
@@ -15,7 +15,7 @@ const HEADER_ROWS = 100
 /** Sniffs once for all files that have the same header, so that all tasks read by the same rules and types. */
 export async function csvTable(look: FileLook): Promise<Findings> {
   const { files, options } = look
-  const heads = await ofEachFile(look, async file => {
+  const heads = await ofEachFile(look, HEAD_BYTES, async file => {
     const head = await headOf(file, 'csv', options.encoding)
     return head.slice(0, head.indexOf('\n') + KEPT_HEAD_CHARS)
   })
@@ -38,9 +38,11 @@ export async function csvTable(look: FileLook): Promise<Findings> {
       const mayCut = !file.packed && file.cut !== 'binary' && !isWideEncoding(options.encoding)
       const isLenient = options.passed.has('ignore_errors') || options.passed.has('strict_mode')
       const isSure = quoting.quote === '' || (file.cut === 'csv' && quoting.quote + quoting.escape === '""')
-      const hasOpenLine = heads[index]!.split('\n')
-        .slice(0, -1)
-        .some(line => line.split(quoting.quote).length % 2 === 0)
+      const hasOpenLine =
+        file.blocks.length > 1 &&
+        heads[index]!.split('\n')
+          .slice(0, -1)
+          .some(line => line.split(quoting.quote).length % 2 === 0)
       const pieces = blockPieces(file, index, mayCut && (isSure || !(isLenient || hasOpenLine)))
       return options.footerLines ? withWholeFooter(pieces) : pieces
     }),

@@ -1,3 +1,4 @@
+import { bodyOf } from '../../../base/body.ts'
 import type { Database } from '../../duckdb/database.ts'
 import { unreadable } from '../../duckdb/scan/file-errors.ts'
 import type { ByteSource } from '../../duckdb/parquet/parquet-footer.ts'
@@ -7,9 +8,16 @@ import type { Reading, Scan } from '../../plan/fragment.ts'
 import type { Piece, StoredTable } from '../steps/relation.ts'
 import type { ReaderOptions } from './reader-options.ts'
 
+export interface LookedFile extends FoundFile, ByteSource {
+  /** All its bytes, while they are in memory. */
+  content?: Uint8Array
+}
+
 /** What the planner has to find out how files are a table. */
 export interface FileLook {
-  files: readonly (FoundFile & ByteSource)[]
+  files: readonly LookedFile[]
+  /** As `FileResolver.readSmall`. */
+  readSmall(files: readonly LookedFile[], end: number): AsyncIterable<Uint8Array | undefined> | undefined
   options: ReaderOptions
   database: Database
 }
@@ -26,14 +34,46 @@ export interface Findings extends Pick<
 
 const FILES_AT_ONCE = 16
 
+/** @param firstBytes So many of a small file are fetched ahead, together with those of others. */
 export async function ofEachFile<T>(
-  { files }: FileLook,
-  look: (file: FileLook['files'][number]) => Promise<T>,
+  look: FileLook,
+  firstBytes: number,
+  inspect: (file: LookedFile) => Promise<T>,
 ): Promise<T[]> {
   const found: T[] = []
-  for (let at = 0; at < files.length; at += FILES_AT_ONCE)
-    found.push(...(await Promise.all(files.slice(at, at + FILES_AT_ONCE).map(look))))
+  const waiting: LookedFile[] = []
+  const inspectWaiting = async (): Promise<number> =>
+    found.push(...(await Promise.all(waiting.splice(0).map(inspect))))
+  for await (const file of prefetched(look, look.files, firstBytes))
+    if (waiting.push(file) === FILES_AT_ONCE) await inspectWaiting()
+  await inspectWaiting()
   return found
+}
+
+/** The same files. The first bytes of the small ones are in memory, and come in batches as the files are taken. */
+export async function* prefetched(
+  look: FileLook,
+  files: readonly LookedFile[],
+  firstBytes: number,
+): AsyncGenerator<LookedFile, void> {
+  const heads = files.length > 1 ? look.readSmall(files, firstBytes) : undefined
+  if (heads === undefined) return yield* files
+  let index = 0
+  for await (const head of heads) {
+    const file = files[index++]!
+    yield head === undefined ? file : withHead(file, head)
+  }
+}
+
+function withHead(file: LookedFile, head: Uint8Array): LookedFile {
+  return {
+    ...file,
+    ...(head.length === file.sizeBytes && { content: head }),
+    bytes: (start, end) =>
+      Math.min(end, file.sizeBytes) <= head.length
+        ? bodyOf(head.subarray(start, end))
+        : file.bytes(start, end),
+  }
 }
 
 /** One piece for each block of a file that may be cut there, else one for all of it. */

@@ -5,9 +5,9 @@ import { columnsOption, literal, literalList, reader } from '../../duckdb/sql-te
 import type { Column, Reading, ValueCheck } from '../../plan/fragment.ts'
 import { hasPlainDates, jsonColumns } from './json-columns.ts'
 import { DATE_OPTIONS, TIMESTAMP_OPTIONS } from './csv-dialect.ts'
-import { blockPieces, ofEachFile, ofSample, type FileLook, type Findings } from './file-look.ts'
+import { blockPieces, ofEachFile, ofSample, prefetched, type FileLook, type Findings } from './file-look.ts'
 import { passedOn } from './reader-options.ts'
-import { headOf, sampleOf, type Sample } from './text-sample.ts'
+import { HEAD_BYTES, headOf, sampleOf, type Sample } from './text-sample.ts'
 
 /** The keys of so many files are the columns, as in DuckDB, and those of the last one. `union_by_name` looks at all. */
 const SAMPLED_FILES = 32
@@ -17,7 +17,9 @@ type Form = 'empty' | 'lines' | 'document'
 /** Files with an object on each line are read block by block. Arrays and objects over several lines are read whole. */
 export async function jsonTable(look: FileLook): Promise<Findings> {
   const { files, options } = look
-  const forms = await ofEachFile(look, async file => formOf(await headOf(file, 'json', options.encoding)))
+  const forms = await ofEachFile(look, HEAD_BYTES, async file =>
+    formOf(await headOf(file, 'json', options.encoding)),
+  )
   const filled = [...files.keys()].filter(index => forms[index] !== 'empty')
   if (filled.length === 0) throw badContent(files[0]!.path, 'it is empty, so it has no columns')
   const isNamed = options.passed.has('columns')
@@ -27,9 +29,14 @@ export async function jsonTable(look: FileLook): Promise<Findings> {
       ? filled
       : [...new Set([...filled.slice(0, SAMPLED_FILES), ...filled.slice(-1)])]
   const samples: Sample[] = []
-  for (const index of sampled) {
-    const rows = forms[index] === 'lines' || isNamed ? options.sampleRows / sampled.length : Infinity
-    samples.push(await sampleOf([files[index]!], look, { format: 'json', headBytes: 0, rows }))
+  for await (const file of prefetched(
+    look,
+    sampled.map(index => files[index]!),
+    HEAD_BYTES,
+  )) {
+    const rows =
+      forms[sampled[samples.length]!] === 'lines' || isNamed ? options.sampleRows / sampled.length : Infinity
+    samples.push(await sampleOf([file], look, { format: 'json', headBytes: 0, rows }))
   }
   const paths = samples.map(({ path }) => path)
   const detected = await detect(paths, look).catch(async (error: unknown) => {

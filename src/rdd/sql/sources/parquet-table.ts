@@ -10,11 +10,14 @@ import { passedOn } from './reader-options.ts'
 /** Footers of one table that a plan carries. A task's own first read of a footer has as much. */
 const PLANNED_FOOTER_BYTES_MAX = 64 * 1024
 
+/** The first read of a footer has all of such a file. */
+const SMALL_FILE_BYTES = 64 * 1024
+
 /** Reads the footers of all files. DuckDB names the columns once for each schema among them. */
 export async function parquetTable(look: FileLook): Promise<Findings> {
   const { files, database } = look
   const options = passedOn(look.options)
-  const footers = await ofEachFile(look, file => ParquetFooter.read(file))
+  const footers = await ofEachFile(look, SMALL_FILE_BYTES, file => ParquetFooter.read(file))
   const kinds = new Map<
     string,
     { index: number; path: string; columns: Column[]; empty: Set<string>; hasRows: boolean }

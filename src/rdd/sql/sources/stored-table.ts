@@ -80,7 +80,15 @@ export async function storedTable(
     }
   })
   const look = async (): Promise<StoredTable> =>
-    tableOf({ files, database, options: await readerOptions(options, database) }, format)
+    tableOf(
+      {
+        files,
+        readSmall: (some, end) => resolver.readSmall?.(some, { end, signal }),
+        database,
+        options: await readerOptions(options, database),
+      },
+      format,
+    )
   const key = createHash('sha256')
     .update(JSON.stringify([found, format, [...options]]))
     .digest('hex')

@@ -1,18 +1,18 @@
-import { appendFile } from 'node:fs/promises'
+import { closeSync, openSync, writeFileSync } from 'node:fs'
 import { pipe } from 'it-pipe'
 import { CsvQuotes } from '../../../base/content/csv-quotes.ts'
 import { textBytes } from '../../../base/content/text-bytes.ts'
-import { countLines, withoutBlankEnd, withPlainLineEnds } from '../../duckdb/scan/clean-text.ts'
+import { countLines, isClean, withoutBlankEnd, withPlainLineEnds } from '../../duckdb/scan/clean-text.ts'
 import type { ByteSource } from '../../duckdb/parquet/parquet-footer.ts'
 import { sqlRefused } from '../../duckdb/sql-errors.ts'
-import type { FileLook } from './file-look.ts'
+import { prefetched, type FileLook, type LookedFile } from './file-look.ts'
 
 /** The first records of text files, which the planner fetches for DuckDB to tell their form and types. */
 
 const NEWLINE = 0x0a
 /** A file is asked for in growing ranges, so that little more comes than is looked at. */
 const READ_BYTES = { first: 16 * 1024, most: 8 * 2 ** 20 } as const
-const HEAD_BYTES = 16 * 1024
+export const HEAD_BYTES = 16 * 1024
 /** Long records end a sample early, unless all rows are asked for. */
 const SAMPLE_BYTES = { enough: 32 * 2 ** 20, max: 2 ** 30 } as const
 
@@ -57,7 +57,10 @@ function textOf(
 }
 
 /** The first line of a file and some kilobytes at least, a character for each byte of its UTF-8. */
-export async function headOf(file: ByteSource, format: 'csv' | 'json', encoding: string): Promise<string> {
+export async function headOf(file: LookedFile, format: 'csv' | 'json', encoding: string): Promise<string> {
+  const { content } = file
+  if (content !== undefined && isClean(content, encoding))
+    return Buffer.from(content.buffer, content.byteOffset, content.length).toString('latin1')
   let head = ''
   let hasLine = false
   for await (const chunk of textOf(file, format, encoding)) {
@@ -70,39 +73,40 @@ export async function headOf(file: ByteSource, format: 'csv' | 'json', encoding:
 
 /** Writes the first records of the files, one file after the other, into the directory of the planner's DuckDB. */
 export async function sampleOf(
-  files: readonly ByteSource[],
-  { database, options }: FileLook,
+  files: readonly LookedFile[],
+  look: FileLook,
   { format, headBytes, rows }: SampleOptions,
 ): Promise<Sample> {
+  const { database, options } = look
   const sample = { path: database.newPath(), lines: 0, isComplete: true, marks: new Set<string>() }
-  const append = async (text: Uint8Array): Promise<void> => {
+  const output = openSync(sample.path, 'w')
+  using _closing = { [Symbol.dispose]: () => closeSync(output) }
+  const append = (text: Uint8Array): void => {
     const buffer = Buffer.from(text.buffer, text.byteOffset, text.length)
     for (const mark of CSV_MARKS) if (buffer.includes(mark)) sample.marks.add(mark)
-    await appendFile(sample.path, text)
+    writeFileSync(output, text)
   }
   const stride = Math.ceil(files.length / GLANCED.files)
   let bytes = 0
   const isEnough = (): boolean => sample.lines > rows || (rows < Infinity && bytes > SAMPLE_BYTES.enough)
-  for (const [index, file] of files.entries()) {
-    if (isEnough() && (files.length - 1 - index) % stride !== 0) {
-      sample.isComplete = false
-      continue
-    }
+  let taken = 0
+  const add = async (file: ByteSource): Promise<void> => {
+    const isFirst = taken++ === 0
     const quotes = format === 'csv' ? new CsvQuotes() : undefined
-    const leastBytes = bytes + (index === 0 ? 0 : GLANCED.bytes)
-    let toSkip = index === 0 ? 0 : headBytes
+    const leastBytes = bytes + (isFirst ? 0 : GLANCED.bytes)
+    let toSkip = isFirst ? 0 : headBytes
     let last = NEWLINE
     for await (const read of textOf(file, format, options.encoding, options.footerLines)) {
       const chunk = read.subarray(toSkip)
       toSkip -= read.length - chunk.length
       const end = recordEnd(chunk, quotes)
       if (isEnough() && bytes >= leastBytes && end !== undefined) {
-        await append(chunk.subarray(0, end))
+        append(chunk.subarray(0, end))
         sample.isComplete = false
         last = NEWLINE
         break
       }
-      await append(chunk)
+      append(chunk)
       sample.lines += countLines(chunk)
       bytes += chunk.length
       last = chunk.at(-1) ?? last
@@ -111,9 +115,17 @@ export async function sampleOf(
           `${file.path}: types are inferred from 1 GiB of text at most; name them with columns = {…}, or store one record a line and leave out sample_size`,
         )
     }
-    if (last !== NEWLINE) sample.lines++
-    await appendFile(sample.path, last === NEWLINE ? '' : '\n')
+    if (last === NEWLINE) return
+    sample.lines++
+    writeFileSync(output, '\n')
   }
+  for await (const file of prefetched(look, files, HEAD_BYTES)) {
+    await add(file)
+    if (isEnough()) break
+  }
+  const glanced = files.filter((_, index) => index >= taken && (files.length - 1 - index) % stride === 0)
+  for await (const file of prefetched(look, glanced, HEAD_BYTES)) await add(file)
+  sample.isComplete &&= taken === files.length
   return sample
 }
 

@@ -1,0 +1,62 @@
+import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
+import { LRUCache } from 'lru-cache'
+import type { Reading } from '../../plan/fragment.ts'
+import type { Database } from '../database.ts'
+import { DuckError } from '../sql-errors.ts'
+import { reader } from '../sql-text.ts'
+import type { Staged } from './joined-files.ts'
+
+/**
+ * A reader of DuckDB 1.5 with more CSV files than this drops all that follows a quote that is never closed, without an error.
+ * Such a file needs a reader of its own.
+ */
+export const STRICT_FILES_MAX = 2
+
+const chunk = Buffer.allocUnsafe(64 * 1024)
+const verdicts = new LRUCache<string, boolean>({ max: 10_000 })
+
+/** @param options Of its reader. */
+export async function hasOpenQuote(
+  { file, range, path, split }: Staged,
+  { quoting, footerLines }: Reading,
+  options: readonly string[],
+  database: Database,
+): Promise<boolean> {
+  // Files are joined only if their quotes are closed.
+  if (quoting === undefined || quoting.quote === '' || split !== undefined) return false
+  const key = JSON.stringify([file.fileId, file.blocks.at(-1), range, quoting, footerLines])
+  const isDoubtful = verdicts.get(key) ?? mayEndQuoted(path, quoting)
+  verdicts.set(key, isDoubtful)
+  if (!isDoubtful) return false
+  try {
+    await database.run(`SELECT count(*) FROM ${reader('csv', [path], options)}`)
+    return false
+  } catch (error) {
+    if (!(error instanceof DuckError)) throw error
+    return true
+  }
+}
+
+/** Doubled quotes change nothing, so the last odd run of quotes decides. It opens no value in the middle of one. */
+function mayEndQuoted(path: string, { delimiter, quote, escape }: NonNullable<Reading['quoting']>): boolean {
+  const mark = Buffer.from(quote).at(-1)!
+  const openers = Buffer.from(`${delimiter}\n ${escape === quote ? '' : escape}`)
+  const file = openSync(path, 'r')
+  try {
+    let run = 0
+    for (let end = fstatSync(file).size; end > 0; end -= chunk.length) {
+      const length = readSync(file, chunk, 0, Math.min(end, chunk.length), Math.max(0, end - chunk.length))
+      for (let at = length - 1; at >= 0; at--) {
+        if (run === 0) at = chunk.lastIndexOf(mark, at)
+        if (at < 0) break
+        if (chunk[at] === mark) run++
+        else if (escape !== quote && run > 1) return true
+        else if (run % 2 === 1) return openers.includes(chunk[at]!)
+        else run = 0
+      }
+    }
+    return run % 2 === 1
+  } finally {
+    closeSync(file)
+  }
+}
