@@ -30,6 +30,7 @@ import type { ThroughputOptions } from './throughput/against-release.ts'
 import { appends } from './throughput/appends.ts'
 import { saves } from './throughput/saves.ts'
 import { smallFiles, smallFilesGrowth } from './throughput/small-files.ts'
+import { smallTables } from './throughput/small-tables.ts'
 import { wideShuffle } from './throughput/wide-shuffle.ts'
 import { thumbnails } from './thumbnails.ts'
 import { workers } from './workers.ts'
@@ -59,6 +60,7 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   scans,
   'small-files': smallFiles,
   'small-files-growth': smallFilesGrowth,
+  'small-tables': smallTables,
   'sql-memory': sqlMemory,
   survival,
   tables,

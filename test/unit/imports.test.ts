@@ -85,7 +85,7 @@ const FLOORS: Record<string, Record<string, string>[]> = {
   'src/rdd/dataset': [{ actions: '*' }],
   'src/rdd/duckdb': [
     { scan: '*' },
-    { parquet: 'decompressed-copy parquet-chunks parquet-copy parquet-footer' },
+    { parquet: 'decompressed-copy parquet-chunks parquet-copy parquet-footer thrift-reader' },
   ],
   'src/rdd/closure': [
     { modules: 'everywhere job-modules', worker: 'module-runner' },

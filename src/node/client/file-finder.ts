@@ -1,7 +1,7 @@
 import { LRUCache } from 'lru-cache'
 import { collect, hasCode, ShoalError, type AbortOptions } from '../../base/index.ts'
 import { FileClient, SMALL_BLOCK_BYTES } from '../../dht/client.ts'
-import { sizeOf, type StoredFile } from '../../rdd/client.ts'
+import { sizeOf, type SmallReadOptions, type StoredFile } from '../../rdd/client.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { persistently } from '../access/persistently.ts'
 import { findFiles, foundList } from '../messages/find-messages.ts'
@@ -68,20 +68,26 @@ export class FileFinder {
   /** As `FileResolver.readSmall`. */
   async *readSmall(
     files: readonly StoredFile[],
-    { signal }: AbortOptions,
+    { signal, end = SMALL_BLOCK_BYTES }: SmallReadOptions,
   ): AsyncGenerator<Uint8Array | undefined, void> {
-    // Other paths are of this machine, or remote objects.
-    const isAsked = ({ path, blocks }: StoredFile): boolean =>
-      path.startsWith('/') && sizeOf(blocks) <= SMALL_BLOCK_BYTES
-    const paths = files.filter(isAsked).map(({ path }) => path)
-    const read = FileClient.readSmall(this.#files, paths, { signal })
-    for (const file of files) {
-      const { value } = isAsked(file) ? await read.next() : {}
+    const wanted = files.map(file => {
       const sizeBytes = sizeOf(file.blocks)
+      const bytes = Math.min(sizeBytes, end)
+      const { head, tail } = this.#samples.get(keyOf(file)) ?? {}
+      const sample = tail?.length === sizeBytes ? tail : head
+      const sampled = sample !== undefined && sample.length >= bytes ? sample.subarray(0, bytes) : undefined
+      // Other paths are of this machine, or remote objects.
+      const isAsked = sampled === undefined && file.path.startsWith('/') && sizeBytes <= SMALL_BLOCK_BYTES
+      return { file, bytes, sampled, isAsked }
+    })
+    const paths = wanted.filter(({ isAsked }) => isAsked).map(({ file }) => file.path)
+    const read = FileClient.readSmall(this.#files, paths, { signal, end })
+    for (const { file, bytes, sampled, isAsked } of wanted) {
+      const { value } = isAsked ? await read.next() : {}
       // What was appended since the file was found is left out.
-      yield value?.fileId === file.fileId && value.bytes.length >= sizeBytes
-        ? value.bytes.subarray(0, sizeBytes)
-        : undefined
+      yield value?.fileId === file.fileId && value.bytes.length >= bytes
+        ? value.bytes.subarray(0, bytes)
+        : sampled
     }
   }
 

@@ -14,6 +14,7 @@ import {
   type FileResolver,
   type OutputPart,
   type ResolveOptions,
+  type SmallReadOptions,
   type StagedOutput,
   type TextBlock,
   type TextSplit,
@@ -124,7 +125,10 @@ export class MeshFiles implements FileResolver {
     if (restAt < end) yield* this.#files.get(stored, { ...options, fileId: fileId as FileId, ...range })
   }
 
-  readSmall(files: readonly StoredFile[], options: AbortOptions = {}): AsyncIterable<Uint8Array | undefined> {
+  readSmall(
+    files: readonly StoredFile[],
+    options: SmallReadOptions = {},
+  ): AsyncIterable<Uint8Array | undefined> {
     return this.#finder.readSmall(files, options)
   }
 

@@ -100,6 +100,11 @@ export interface ResolveOptions extends AbortOptions {
   isSampled?: boolean
 }
 
+export interface SmallReadOptions extends AbortOptions {
+  /** Only so many bytes of each file. @default all */
+  end?: number
+}
+
 export interface FileResolver {
   /** Splits of all files, in the order of the paths, at least `minPartitions` of them where the bytes allow. Throws NOT_FOUND. */
   resolveText(
@@ -116,8 +121,8 @@ export interface FileResolver {
   namesIn?(directory: string, limit: number, options?: AbortOptions): Promise<string[]>
   /** Reads bytes [start, end) of a file that was found, here and now. */
   readStored(file: StoredFile, start: number, end: number, options?: AbortOptions): AsyncIterable<Uint8Array>
-  /** Reads whole files of at most 64 KiB, many at once: one result for each file, in order. Undefined where `readStored` is needed. */
-  readSmall?(files: readonly StoredFile[], options?: AbortOptions): AsyncIterable<Uint8Array | undefined>
+  /** Reads files of at most 64 KiB, many at once: one result for each file, in order, not to be changed. Undefined where `readStored` is needed. */
+  readSmall?(files: readonly StoredFile[], options?: SmallReadOptions): AsyncIterable<Uint8Array | undefined>
   /** Stores bytes for as long as the session lasts. */
   keep(content: Uint8Array, options?: AbortOptions): Promise<FoundFile>
   /** Names a directory for a stored result, which ends with the session at the latest. */

@@ -1,6 +1,6 @@
 import type { AbortOptions } from '../../base/deadline.ts'
 import type { FoundFile } from '../plan/inputs/file-layout.ts'
-import type { CheckOptions, FileResolver, ResolveOptions } from '../plan/job-runner.ts'
+import type { CheckOptions, FileResolver, ResolveOptions, SmallReadOptions } from '../plan/job-runner.ts'
 import type { Plan, StoredFile, TextSplit } from '../plan/plan.ts'
 import { isRemotePath } from '../plan/remote-access.ts'
 import type { RemoteFinder } from './remote-finder.ts'
@@ -69,7 +69,7 @@ export class RemoteFiles implements FileResolver {
 
   async *readSmall(
     files: readonly StoredFile[],
-    options: AbortOptions = {},
+    options: SmallReadOptions = {},
   ): AsyncGenerator<Uint8Array | undefined, void> {
     yield* this.#inner.readSmall?.(files, options) ?? files.map(() => undefined)
   }

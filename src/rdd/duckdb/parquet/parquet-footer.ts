@@ -1,4 +1,4 @@
-import { buffer } from 'node:stream/consumers'
+import { collect } from '../../../base/body.ts'
 import { badContent } from '../../../base/content/bad-content.ts'
 import { integerBytes, structListHead, ThriftReader } from './thrift-reader.ts'
 
@@ -108,8 +108,8 @@ export class ParquetFooter {
   /** @throws BAD_CONTENT */
   static async read(file: ByteSource): Promise<ParquetFooter> {
     const { path, sizeBytes } = file
-    const last = (bytes: number): Promise<Buffer> =>
-      buffer(file.bytes(Math.max(0, sizeBytes - bytes), sizeBytes))
+    const last = async (bytes: number): Promise<Buffer> =>
+      Buffer.from(await collect(file.bytes(Math.max(0, sizeBytes - bytes), sizeBytes), bytes))
     let tail = await last(FIRST_READ_BYTES)
     if (tail.length < TAIL_BYTES || !tail.subarray(-PARQUET_MAGIC.length).equals(PARQUET_MAGIC))
       throw badContent(

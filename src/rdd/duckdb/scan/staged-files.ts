@@ -1,14 +1,13 @@
 import { hash } from 'node:crypto'
 import { appendFileSync, existsSync, linkSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { pipe } from 'it-pipe'
 import { LRUCache } from 'lru-cache'
-import { isReadWhole, textBytes, utf8MarkBytes } from '../../../base/content/text-bytes.ts'
+import { isReadWhole, utf8MarkBytes } from '../../../base/content/text-bytes.ts'
 import { blocksWithin, sizeOf } from '../../plan/inputs/file-layout.ts'
 import type { Scan, ScannedFile } from '../../plan/fragment.ts'
 import { isRemoteBlock } from '../../plan/remote-access.ts'
 import type { StoredBlock } from '../../plan/stored-file.ts'
-import { blankEndBytes, withoutBlankEnd, withPlainLineEnds } from './clean-text.ts'
+import { blankEndBytes, cleanText } from './clean-text.ts'
 import { checkRoom, spareBytesIn } from '../disk-room.ts'
 import type { FragmentHost } from '../fragment-host.ts'
 import { OddRows } from './odd-rows.ts'
@@ -94,10 +93,9 @@ function footerKey({ blocks, footer }: ScannedFile): string {
 }
 
 /** Text arrives unpacked, in UTF-8, and with one kind of line end. */
-export async function stageText(staging: Staging, { format, encoding, readings }: Scan): Promise<void> {
+export async function stageText(staging: Staging, scan: Scan): Promise<void> {
   const { host, file, range, signal } = staging
-  const reading = readings[file.reading]!
-  const { quoting, names } = reading
+  const reading = scan.readings[file.reading]!
   const odd = new OddRows(staging, reading)
   const footerLines = range.end === sizeOf(file.blocks) ? (reading.footerLines ?? 0) : 0
   const isPlain = (chunk: Uint8Array, isFirst: boolean): boolean =>
@@ -105,7 +103,7 @@ export async function stageText(staging: Staging, { format, encoding, readings }
     blankEndBytes(chunk) === 0 &&
     !Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length).includes(RETURN) &&
     !odd.hasEmptyRow(chunk, isFirst)
-  const mayLink = encoding === 'utf-8' && footerLines === 0
+  const mayLink = scan.encoding === 'utf-8' && footerLines === 0
   if (
     mayLink &&
     (await linked(staging, blockAt(file, range), {
@@ -114,15 +112,15 @@ export async function stageText(staging: Staging, { format, encoding, readings }
     }))
   ) {
     host.countRead(range.end - range.start)
-    odd.warnOfTotals()
+    odd.warnOfTotals(staging.path)
     return
   }
-  const maySpacesCount = names.length === 1 || quoting?.delimiter === ' '
-  const chunks = pipe(
+  const chunks = cleanText(
+    file.path,
     host.open(file).bytes(range.start, range.end),
-    bytes => textBytes(file.path, bytes, { encoding, strict: true }),
-    text => (format === 'csv' ? withPlainLineEnds(text, quoting) : text),
-    lines => (maySpacesCount && footerLines === 0 ? lines : withoutBlankEnd(lines, footerLines)),
+    scan,
+    reading,
+    footerLines,
   )
   let uncheckedBytes = 0
   let isFirst = true
@@ -138,7 +136,7 @@ export async function stageText(staging: Staging, { format, encoding, readings }
     checkRoom(CHECKED_BYTES, dirname(staging.path), host)
     uncheckedBytes = 0
   }
-  odd.warnOfTotals()
+  odd.warnOfTotals(staging.path)
 }
 
 /** The block that has exactly this range. */
