@@ -1,11 +1,11 @@
 import { TextSlices, type TextPairs } from '../../codec/index.ts'
 import { ENGINE } from '../config.ts'
-import { KEY_WORDS, radixSort, sameWords } from '../sort/sort.ts'
+import { radixSort, sortTies, type KeyedRows } from '../sort/radix-sort.ts'
 import type { MemoryHolding } from '../memory/task-memory.ts'
 import { compareKeyBytes, TextRuns, type Take } from './text-runs.ts'
 
-/** What sorting takes for a row besides its batch: its place, two orders, four digits, and where its texts end. */
-const ROW_BYTES = 28
+/** What sorting takes for a row besides its batch: its place and its prefix, both twice, and where its texts end. */
+const ROW_BYTES = 32
 /** Fewer rows are not worth a run. They stay in memory whatever the limits say. */
 const RUN_ROWS_MIN = 8192
 /** A batch has at most so many rows: its bits are the low ones of the number that stands for a row. */
@@ -15,7 +15,7 @@ const BATCH_MASK = (1 << BATCH_BITS) - 1
 const FAN_IN = 64
 /** So many rows are brought into the processor's cache before they are copied. */
 const FETCH_ROWS = 128
-/** Each slice of lines is a message to the peer, which passes it on to every holder. */
+/** Each slice of lines is one write to a file. */
 const LINES_BYTES = 1 << 20
 const CACHE_LINE = 64
 const fetched = new Int32Array(FETCH_ROWS)
@@ -143,51 +143,39 @@ export class TextSort {
 
   /** Gives the rows in order, each as the number of its batch and its place there. */
   #order(): Uint32Array {
-    const count = this.#rows
-    const names = new Uint32Array(count)
-    const words = new Uint16Array(count * KEY_WORDS)
-    const flip = this.#ascending ? 0 : 0xffff
-    const skipped = this.#common?.length ?? 0
-    let row = 0
-    for (const [index, batch] of this.#batches.entries()) {
-      const { bytes: keys, ends: keyEnds } = batch.keys
-      const rows = batch.count
-      for (let i = 0, start = 0; i < rows; i++, row++) {
-        const end = keyEnds[i]!
-        names[row] = (index << BATCH_BITS) | i
-        let at = start + skipped
-        const word = row * KEY_WORDS
-        for (let w = 2; w >= 0; w--, at += 2) {
-          const high = at < end ? keys[at]! : 0
-          const low = at + 1 < end ? keys[at + 1]! : 0
-          words[word + w] = ((high << 8) | low) ^ flip
-        }
-        start = end
-      }
-    }
-    const order = new Uint32Array(count)
-    for (let i = 0; i < count; i++) order[i] = i
-    const sorted = count === 0 ? order : radixSort(words, order)
-    const sign = this.#ascending ? 1 : -1
+    const keyed = { keys: new Uint32Array(2 * this.#rows), rows: new Uint32Array(this.#rows) }
     const batches = this.#batches
-    const compare = (left: number, right: number): number => {
-      const a = names[left]!
-      const b = names[right]!
+    let at = 0
+    for (const [index, batch] of batches.entries()) {
+      this.#notePrefixes(batch, index, keyed, at)
+      at += batch.count
+    }
+    radixSort(keyed)
+    const sign = this.#ascending ? 1 : -1
+    sortTies(keyed, (a, b) => {
       const order = compareKeyBytes(
         batches[a >>> BATCH_BITS]!,
         a & BATCH_MASK,
         batches[b >>> BATCH_BITS]!,
         b & BATCH_MASK,
       )
-      return order === 0 ? left - right : sign * order
+      return order === 0 ? a - b : sign * order
+    })
+    return keyed.rows
+  }
+
+  /** Notes the rows of a batch from `first` on, each with the eight bytes of its key that follow the common ones. */
+  #notePrefixes(batch: TextPairs, index: number, { keys, rows }: KeyedRows, first: number): void {
+    const { view, ends } = batch.keys
+    const flip = this.#ascending ? 0 : -1
+    const skipped = this.#common?.length ?? 0
+    for (let i = 0, start = 0; i < batch.count; i++) {
+      const end = ends[i]!
+      rows[first + i] = (index << BATCH_BITS) | i
+      keys[2 * (first + i) + 1] = fourBytes(view, start + skipped, end) ^ flip
+      keys[2 * (first + i)] = fourBytes(view, start + skipped + 4, end) ^ flip
+      start = end
     }
-    for (let start = 0, i = 1; i <= count; i++) {
-      if (i < count && sameWords(words, sorted[i]!, sorted[start]!)) continue
-      if (i - start > 1) sorted.subarray(start, i).sort(compare)
-      start = i
-    }
-    for (let i = 0; i < count; i++) sorted[i] = names[sorted[i]!]!
-    return sorted
   }
 
   #learnCommon({ count, keys: { bytes: keys, ends: keyEnds } }: TextPairs): void {
@@ -202,4 +190,12 @@ export class TextSort {
     }
     this.#common = common
   }
+}
+
+/** As a big-endian number, with zeros from `end` on. */
+function fourBytes(view: DataView, at: number, end: number): number {
+  if (at + 4 <= end) return view.getInt32(at)
+  let bits = 0
+  for (let i = at; i < at + 4; i++) bits = (bits << 8) | (i < end ? view.getUint8(i) : 0)
+  return bits
 }

@@ -1,5 +1,6 @@
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import { seededRandom } from '../../../../src/base/index.ts'
 import { compareValues } from '../../../../src/rdd/values/ordering.ts'
 import { sortOrder, sortRows } from '../../../../src/rdd/engine/sort/sort.ts'
 import { ENGINE } from '../../../../src/rdd/engine/config.ts'
@@ -55,6 +56,15 @@ describe('sort', () => {
       )
     })
   }
+
+  it('orders many distinct keys that differ in any of their bits', () => {
+    const random = seededRandom(1)
+    const numbers = many([0]).map(() =>
+      random.next() < 0.5 ? 1 + random.next() / 2 ** 38 : Math.tan(random.next() * 9),
+    )
+    for (const keys of [numbers, numbers.map(String)])
+      expect([...sortOrder(keys, false)].join()).toBe(naive(keys, false).join())
+  })
 
   it('moves rows with their keys', () => {
     const rows = ['c', 'a', 'b']
