@@ -1,0 +1,27 @@
+/** A UTF-16 unit takes at most so many bytes of UTF-8. */
+const UNIT_BYTES_MAX = 3
+const BYTES_MAX = 8 * 2 ** 20
+
+/** Encodes texts into memory that is used again. A new buffer for each would cost more than the encoding, in page faults and collections. */
+export class TextBuffer {
+  #buffer: Buffer | undefined
+  #usedBytes = 0
+
+  /** The text as UTF-8, valid until `clear`. */
+  encode(text: string): Uint8Array {
+    const roomBytes = UNIT_BYTES_MAX * text.length
+    if (this.#buffer === undefined || this.#usedBytes + roomBytes > this.#buffer.length) {
+      if (roomBytes > BYTES_MAX) return Buffer.from(text)
+      this.#buffer = Buffer.allocUnsafeSlow(Math.min(2 * (this.#usedBytes + roomBytes), BYTES_MAX))
+      this.#usedBytes = 0
+    }
+    const start = this.#usedBytes
+    const length = this.#buffer.write(text, start)
+    this.#usedBytes += length
+    return new Uint8Array(this.#buffer.buffer, start, length)
+  }
+
+  clear(): void {
+    this.#usedBytes = 0
+  }
+}
