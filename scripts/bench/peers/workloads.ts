@@ -58,7 +58,7 @@ export const WORKLOADS: Record<JobName, Workload> = {
   'words-unrecognised': { title: 'word count, unrecognised regex', ...TEXT },
   sums: { title: 'sums by key', size: 1e6, target: 0.8, inputs: size => [pairs(size / 10, 2)] },
   join: { title: 'join', size: 1e6, target: 0.5, inputs: size => [pairs(size, 3), pairs(size, 4)] },
-  sort: { title: 'sort', size: 2e6, target: 1.5, inputs: () => [record] },
+  sort: { title: 'sort', size: 2e6, target: 2, inputs: () => [record] },
   squares: { title: 'odd squares', size: 1e8, target: 1.2, inputs: () => [] },
   ranks: { title: 'PageRank', size: 1e6, target: 3, inputs: size => [links(size / 10)] },
   logistic: { title: 'logistic regression', size: 1e6, target: 0.9, inputs: () => [point] },

@@ -164,11 +164,19 @@ class Planner {
         const peer = this.#bestFor(slot, owners)
         // Only quarantined peers are left to ask.
         if (peer === undefined) break
-        const position = this.#vacancies[slot]!.shift() ?? owners.length
+        const position = this.#vacancies[slot]!.shift() ?? this.#rankOf(slot, peer, owners)
         owners.splice(Math.min(position, owners.length), 0, peer)
         this.#load(peer, 1)
       }
     }
+  }
+
+  /** The place of an additional owner. Blocks of few replicas go to the first owners: at the end, a newcomer would get none of them. */
+  #rankOf(slot: number, peer: PeerId, owners: readonly PeerId[]): number {
+    const scoreOf = (id: PeerId): number => this.#rendezvous.score(slot, this.#topology.byId.get(id)!)
+    const score = scoreOf(peer)
+    this.#work += owners.length
+    return owners.filter(owner => scoreOf(owner) > score).length
   }
 
   *#pause(): Generator<void> {

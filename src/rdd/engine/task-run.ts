@@ -30,6 +30,7 @@ import { occurrenceSink, type TableState } from './sinks/table-sinks.ts'
 import type { StageFunctions } from './stage-functions.ts'
 import type { StreamFunction } from './stream-step.ts'
 import { isPromise } from '../values/awaited.ts'
+import { TextBuffer } from './formats/text-buffer.ts'
 import type { TaskContext } from './task-context.ts'
 import { WaitingCalls } from './waiting-calls.ts'
 
@@ -158,7 +159,7 @@ export class TaskRun {
 
   /** Saves the partition as a part file, or as named files. Returns the row that names the part. */
   async #save(branch: Branch, name: string, sink: SinkCode): Promise<unknown> {
-    const state: TextState = { text: '', chunks: [], bytes: 0, lines: 0 }
+    const state: TextState = { text: '', chunks: [], encoded: new TextBuffer(), bytes: 0, lines: 0 }
     const slice = (): Promise<void> | undefined =>
       state.chunks.length === 0 ? undefined : this.#write(state)
     const lines = async (bytes: Uint8Array): Promise<void> => {
@@ -186,6 +187,7 @@ export class TaskRun {
       if (!(chunk instanceof Uint8Array)) throw invalid('a part file is made of bytes')
       await ports.writeOutput(chunk)
     }
+    state.encoded.clear()
   }
 
   async #mapOutput(branch: Branch, shuffle: NodeId): Promise<TaskOutcome> {

@@ -335,3 +335,15 @@ function planned(table: readonly PeerId[][], all: readonly RingPeer[]): Plan {
     if (done === true) return value
   }
 }
+
+it('peers that join one by one get their shares of the blocks that have one or two replicas', () => {
+  let table = seedTable(peers(1), SLOTS, RF)
+  for (const count of [2, 3]) {
+    table = apply(table, peers(count)).table
+    for (const replication of [1, 2]) {
+      const counts = loads(table.map(owners => owners.slice(0, replication)))
+      for (const { peerId } of peers(count))
+        expect(counts.get(peerId)).toBeGreaterThan((0.85 * SLOTS * replication) / count)
+    }
+  }
+})

@@ -6,6 +6,7 @@ import type { SinkCode, UserFunction } from '../loop-spec.ts'
 import { bucketOf, hashKey, hashString } from '../../values/hashing.ts'
 import type { PartitionOf } from '../builtins/partition-function.ts'
 import { lineText } from '../formats/plain-text.ts'
+import type { TextBuffer } from '../formats/text-buffer.ts'
 import { notAwaited } from '../../values/awaited.ts'
 
 /**
@@ -103,6 +104,8 @@ export interface TextState {
   text: string
   /** What the task writes before the next slice. */
   chunks: FilePiece[]
+  /** Holds the chunks that are made of text. */
+  encoded: TextBuffer
   bytes: number
   /** Elements so far. Each is a line. */
   lines: number
@@ -130,7 +133,7 @@ function takeBytes(state: TextState, piece: FilePiece): void {
 
 export function cutText(state: TextState, text: string): void {
   if (text === '') return
-  const chunk = Buffer.from(text, 'utf8')
+  const chunk = state.encoded.encode(text)
   state.bytes += chunk.length
   state.chunks.push(chunk)
 }

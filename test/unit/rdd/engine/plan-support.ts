@@ -113,7 +113,7 @@ export class MemoryPorts implements TaskPorts {
   }
 
   async writeOutput(chunk: Uint8Array): Promise<void> {
-    this.written.push(chunk)
+    this.written.push(new Uint8Array(chunk))
   }
 }
 
