@@ -3,6 +3,7 @@ import { collect, type PeerId, type Transport } from '../../base/index.ts'
 import {
   fetchPlan,
   JOBS,
+  LocationCache,
   packageMissing,
   type BroadcastRef,
   type Bundle,
@@ -25,6 +26,7 @@ export interface ExecutorJob {
   /** Called while bytes of the plan arrive, so that the leader's commands that wait for it do not time out. */
   planListeners: Set<() => void>
   environment: JobEnvironment
+  locations: LocationCache
   /** Tasks that are at a worker or wait for one. */
   computing: number
 }
@@ -108,7 +110,18 @@ export class ExecutorJobs {
         : Promise.resolve(head.plan)
     plan.catch(() => this.forget(jobId))
     const environment = new JobEnvironment(runtimeEnv, packages, this.#ports.bundles)
-    const job = { session, requester, broadcasts, save, plan, planListeners, environment, computing: 0 }
+    const locations = new LocationCache()
+    const job = {
+      session,
+      requester,
+      broadcasts,
+      save,
+      plan,
+      planListeners,
+      environment,
+      locations,
+      computing: 0,
+    }
     this.#jobs.set(jobId, job)
     return job
   }

@@ -2,7 +2,6 @@ import type { z } from 'zod'
 import { ShoalError, toWire, type Logger, type PeerId } from '../../base/index.ts'
 import {
   attemptKey,
-  unpackLocations,
   type EndedOutcome,
   type PartitionOf,
   type runTasks,
@@ -65,8 +64,9 @@ export class TaskAttempts {
 
   /** Starts the attempts that are not active already. @param onProgress called while bytes of the plan arrive */
   async launch(head: z.infer<typeof runTasks.request>, from: PeerId, onProgress: () => void): Promise<void> {
-    const shuffles = head.shuffles.map(unpackLocations)
     const job = this.#parts.jobs.take(from, head)
+    const locations = head.shuffles.map(packed => job.locations.unpack(packed))
+    const shuffles = locations.map(({ shuffle, node, version }) => ({ shuffle, node, version }))
     const { jobId, stage } = head
     // Active before the plan arrives, so that they can be cancelled and are in the inventory meanwhile.
     const tasks = head.tasks.filter(({ id }) => !this.#active.has(keyOf(jobId, id)))
@@ -90,11 +90,12 @@ export class TaskAttempts {
       const task: RunningTask = {
         jobId,
         input: { id, root: stage.root, sink: stage.sink, shuffles, holders },
+        locations,
       }
       if (stage.resources !== undefined) task.resources = stage.resources
       if (head.timeoutMs !== undefined) task.timeoutMs = head.timeoutMs
       if (returned !== undefined) task.shownAs = { ...id, attempt: id.attempt - returned }
-      const prefetched = prefetch && this.#prefetch(shuffles, prefetch)
+      const prefetched = prefetch && this.#prefetch(locations, prefetch)
       void this.#run(job, attempt, task, plan, head.output).finally(() => prefetched?.[Symbol.dispose]())
     }
   }

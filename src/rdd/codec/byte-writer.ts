@@ -7,6 +7,9 @@ import { align, BATCH_BYTES_MAX } from './batch-format.ts'
  */
 const KEPT_BYTES_MAX = 16 << 20
 
+/** V8 keeps a typed array of up to this size on its heap, which is many times faster than an ArrayBuffer. */
+const HEAP_BYTES_MAX = 64
+
 /** The engine writes longer texts. The length of a short one fits one byte. */
 const SHORT_TEXT_UNITS = 24
 
@@ -143,6 +146,11 @@ export class ByteWriter {
 
   /** Copies what was written. */
   copy(): Uint8Array {
+    if (this.#length <= HEAP_BYTES_MAX) {
+      const bytes = new Uint8Array(this.#length)
+      for (let i = 0; i < bytes.length; i++) bytes[i] = this.#buffer[i]!
+      return bytes
+    }
     return new Uint8Array(this.#buffer.buffer.slice(0, this.#length))
   }
 

@@ -1,5 +1,6 @@
 import { TextColumnBuilder, textsOf, type TextColumn } from './text-column.ts'
 
+/** Fewer values stay in a plain array: typed arrays cost more than the few rows of a bucket in a wide shuffle. */
 const ROWS_MIN = 16
 /** The engine copies longer texts faster than a loop does. */
 const SHORT_TEXT_UNITS = 24
@@ -9,7 +10,7 @@ const NO_NUMBERS = new Float64Array(0)
 export type ColumnValues = readonly unknown[] | Float64Array | TextColumn
 
 /**
- * A column of a batch that is being filled. Numbers and short ASCII texts go into typed arrays at once, so that the
+ * A column of a batch that is being filled. Numbers and short ASCII texts go into typed arrays, so that the
  * garbage collector never sees them. The first value of another kind turns the column into a plain array for good.
  */
 export class OpenColumn {
@@ -21,7 +22,7 @@ export class OpenColumn {
   /** @param row Follows the row before, or is 0 after `clear`. */
   set(row: number, value: unknown): void {
     if (typeof value === 'number' && row < this.#numbers.length) this.#numbers[row] = value
-    else if (this.#kind === 'any') this.#values[row] = value
+    else if (this.#kind === 'any' || (this.#kind === 'none' && row < ROWS_MIN)) this.#values[row] = value
     else if (typeof value !== 'string' || !this.#takesText(row, value)) this.#adapt(row, value)
   }
 
@@ -33,7 +34,8 @@ export class OpenColumn {
   /** Lets go of the values, and keeps the room. */
   clear(count: number): void {
     this.#texts?.clear()
-    this.#values.fill(undefined, 0, count)
+    if (this.#kind === 'none') this.#values = []
+    else this.#values.fill(undefined, 0, count)
   }
 
   #takesText(row: number, text: string): boolean {
@@ -41,14 +43,11 @@ export class OpenColumn {
   }
 
   #adapt(row: number, value: unknown): void {
-    if (typeof value === 'number' && this.#kind !== 'texts') {
-      const numbers = new Float64Array(Math.max(ROWS_MIN, 2 * row))
+    if (this.#kind === 'none') this.#specialize(row)
+    else if (typeof value === 'number' && this.#kind === 'numbers') {
+      const numbers = new Float64Array(2 * row)
       numbers.set(this.#numbers)
       this.#numbers = numbers
-      this.#kind = 'numbers'
-    } else if (typeof value === 'string' && this.#kind === 'none') {
-      this.#texts = new TextColumnBuilder()
-      this.#kind = 'texts'
     } else {
       this.#values = [...asArray(this.values(row), row)]
       this.#numbers = NO_NUMBERS
@@ -56,6 +55,18 @@ export class OpenColumn {
       this.#kind = 'any'
     }
     this.set(row, value)
+  }
+
+  /** Moves the values so far into the form that suits the first one. */
+  #specialize(count: number): void {
+    const values = this.#values
+    const [first] = values
+    this.#kind = typeof first === 'number' ? 'numbers' : typeof first === 'string' ? 'texts' : 'any'
+    if (this.#kind === 'any') return
+    if (this.#kind === 'numbers') this.#numbers = new Float64Array(2 * count)
+    else this.#texts = new TextColumnBuilder()
+    this.#values = []
+    for (let row = 0; row < count; row++) this.set(row, values[row])
   }
 }
 

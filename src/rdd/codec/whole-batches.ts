@@ -1,27 +1,55 @@
+import { HEADER_BYTES } from './batch-format.ts'
 import { wholeBatchBytes } from './row-decoder.ts'
 
 /**
- * Encoded rows in any chunking, as pieces that are whole batches, so that a reader needs no more memory than its
- * largest batch. Bytes that end inside a batch end with a piece that does not decode.
+ * Cuts encoded rows in any chunking into pieces that are whole batches, so that a reader needs no more memory than its
+ * largest batch.
  */
+export class BatchCutter {
+  #waiting: Uint8Array[] = []
+  #bytes = 0
+  /** What the open batch is known to need before it can be whole. */
+  #neededBytes = 1
+
+  /** @returns the batches that the chunk completes */
+  push(chunk: Uint8Array): Uint8Array | undefined {
+    this.#waiting.push(chunk)
+    this.#bytes += chunk.byteLength
+    if (this.#bytes < this.#neededBytes) return undefined
+    const all = this.#waiting.length === 1 ? chunk : Buffer.concat(this.#waiting, this.#bytes)
+    const { whole, nextBytes } = wholeBatchBytes(all)
+    const rest = all.subarray(whole)
+    this.#waiting = rest.byteLength === 0 ? [] : [rest]
+    this.#bytes = rest.byteLength
+    this.#neededBytes = Math.max(1, nextBytes)
+    return whole > 0 ? all.subarray(0, whole) : undefined
+  }
+
+  /** Bytes that end inside a batch end with a piece that does not decode. */
+  end(): Uint8Array | undefined {
+    return this.#bytes > 0 ? Buffer.concat(this.#waiting, this.#bytes) : undefined
+  }
+}
+
 export async function* wholeBatches(
   chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array> {
-  let waiting: Uint8Array[] = []
-  let bytes = 0
-  /** What the open batch is known to need before it can be whole. */
-  let neededBytes = 1
+  const cutter = new BatchCutter()
   for await (const chunk of chunks) {
-    waiting.push(chunk)
-    bytes += chunk.byteLength
-    if (bytes < neededBytes) continue
-    const all = waiting.length === 1 ? waiting[0]! : Buffer.concat(waiting, bytes)
-    const { whole, nextBytes } = wholeBatchBytes(all)
-    if (whole > 0) yield all.subarray(0, whole)
-    const rest = all.subarray(whole)
-    waiting = rest.byteLength === 0 ? [] : [rest]
-    bytes = rest.byteLength
-    neededBytes = Math.max(1, nextBytes)
+    const batches = cutter.push(chunk)
+    if (batches !== undefined) yield batches
   }
-  if (bytes > 0) yield Buffer.concat(waiting, bytes)
+  const rest = cutter.end()
+  if (rest !== undefined) yield rest
+}
+
+/** Whether the sizes in the heads of the batches add up to [start, end). */
+export function areWholeBatches(bytes: Uint8Array, start: number, end: number): boolean {
+  let at = start
+  while (end - at >= HEADER_BYTES) {
+    const sizeBytes = bytes[at + 4]! | (bytes[at + 5]! << 8) | (bytes[at + 6]! << 16) | (bytes[at + 7]! << 24)
+    if (sizeBytes < HEADER_BYTES) return false
+    at += sizeBytes
+  }
+  return at === end
 }

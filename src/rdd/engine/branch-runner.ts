@@ -28,6 +28,7 @@ import { reduceSideSink } from './sinks/combine-sinks.ts'
 import { ENGINE } from './config.ts'
 import type { FileReader } from './formats/file-input.ts'
 import { cogrouping, foldingOf, type Folding } from './tables/folding.ts'
+import { joiningDecoder } from './tables/joining-decoder.ts'
 import { fileRows } from './sources/file-source.ts'
 import { fragmentSource } from './sources/fragment-source.ts'
 import type { SinkCode } from './loop-spec.ts'
@@ -58,6 +59,8 @@ export interface Destination<State> {
   recipe?: unknown
   state: State
   hooks?: SinkHooks
+  /** The sink fills a table, whose content does not depend on where blocks end. */
+  isTable?: boolean
   /** A step that runs after those of the branch. */
   lastStep?: () => ResolvedStep
   /**
@@ -80,7 +83,7 @@ export class BranchRunner {
   /** Runs a branch into its destination. The pipeline is compiled at most once per (job, stage, branch). */
   async drive<State>(branch: Branch, destination: Destination<State>): Promise<void> {
     if (sortsPairs(branch) && (await this.#driveSorted(branch, destination))) return
-    await this.#driveFrom(branch, await this.#open(branch), destination)
+    await this.#driveFrom(branch, await this.#open(branch, destination.isTable), destination)
   }
 
   async #driveFrom<State>(
@@ -195,7 +198,7 @@ export class BranchRunner {
   }
 
   /** Opens the leaf of a branch. */
-  async #open(branch: Branch): Promise<BlockSource> {
+  async #open(branch: Branch, fillsTable = false): Promise<BlockSource> {
     const { leaf, partition } = branch
     const node = nodeOf(this.#task.plan, leaf)
     if (branch.cached) return this.#cached(leaf, node, partition)
@@ -222,7 +225,7 @@ export class BranchRunner {
         return { kind: 'stream', blocks, memory: this.#task.holding(operatorName(node)) }
       }
       case 'shuffle':
-        return this.#shuffled(leaf, node, partition)
+        return this.#shuffled(leaf, node, partition, fillsTable)
       case 'cogroup':
         return this.#cogrouped(node, branch)
       case 'coalesce':
@@ -296,12 +299,18 @@ export class BranchRunner {
     return { kind: 'stream', blocks, memory: this.#task.holding(operator) }
   }
 
-  async #shuffled(id: NodeId, node: Node<'shuffle'>, partition: number): Promise<BlockSource> {
+  async #shuffled(
+    id: NodeId,
+    node: Node<'shuffle'>,
+    partition: number,
+    fillsTable: boolean,
+  ): Promise<BlockSource> {
     const operator = operatorName(node)
     const chunks = this.#buckets(id, partition)
     const memory = this.#task.holding(operator)
-    const source: BlockSource = { kind: 'chunks', chunks, decoder: pairDecoder, memory }
     const combine = reduceSideSink(node.combine, operator, ref => this.#functions.resolve(ref))
+    const decoder = combine !== null || fillsTable ? joiningDecoder : pairDecoder
+    const source: BlockSource = { kind: 'chunks', chunks, decoder, memory }
     if (combine === null) return source
     const folding = this.#functions.once(`folding ${id}`, () => {
       return foldingOf(node.combine, ref => this.#functions.resolve(ref))
@@ -335,6 +344,7 @@ export class BranchRunner {
             recipe,
             state,
             hooks,
+            isTable: true,
           })
         }
       },
@@ -403,15 +413,7 @@ export class BranchRunner {
   async *#buckets(id: NodeId, partition: number): AsyncGenerator<Uint8Array, void, undefined> {
     const locations = this.#task.input.shuffles.find(each => each.node === id)
     if (locations === undefined) throw invalid(`the task was not told where the outputs of shuffle ${id} are`)
-    let previous = -1
-    for await (const { map, bytes } of this.#task.ports.fetchBuckets(locations, partition)) {
-      // Values are merged in map order, or results would differ between runs. One bucket may come in several pieces
-      // only as whole batches.
-      if (map < previous) {
-        const reason = `the bucket of map ${map} came after that of map ${previous}`
-        throw new ShoalError('INTERNAL', { reason }, reason)
-      }
-      previous = map
+    for await (const bytes of this.#task.ports.fetchBuckets(locations, partition)) {
       this.#task.metrics.bytesFetched += bytes.length
       yield bytes
     }

@@ -17,11 +17,12 @@ export function specimens(): unknown[] {
   const output = new MapOutput(1, null, memory, () => {
     throw invalid('a specimen has no files')
   })
+  output.open(0)
   const { table } = spilling
   const states: [TableState, GroupState, BucketState, EncoderState, FoldState] = [
     { table, spilling: null },
     { table, spilling, valueBytes: 0, seen: 0, isClosed: false },
-    { buckets: output.buckets },
+    { output },
     { encoder: new RowEncoder() },
     { value: undefined, started: false },
   ]

@@ -208,14 +208,14 @@ export class TaskRun {
         () => output.flush(),
         () => output.measure(),
       )
-      const state: BucketState = { buckets: output.buckets }
+      const state: BucketState = { output }
       await this.#runner.drive(branch, { name, sink, recipe, state, hooks: { block } })
     } else {
       await this.#combined(branch, { name, sink: combine, recipe }, output, operator)
     }
     const { content, sizeBytes, offsets, checksum: ofBytes } = output.finish()
     // The same bytes may lie in other buckets next time. Peers of 0.2.0, which run plans of version 1, do not count that.
-    const checksum = this.#task.plan.version === 1 ? ofBytes : crc32(Float64Array.from(offsets), ofBytes)
+    const checksum = this.#task.plan.version === 1 ? ofBytes : crc32(new Float64Array(offsets), ofBytes)
     const metrics = this.#task.finishedMetrics(sizeBytes, output.rows)
     return 'bytes' in content
       ? { type: 'map-output', bytes: content.bytes, offsets, checksum, metrics }

@@ -10,6 +10,11 @@ import { taskId } from '../plan/task-id.ts'
 export const REASON_MAX = 2_000
 
 export const count = z.number().int().nonnegative()
+/** Checked in one loop: a schema for each of thousands of elements costs more than the request. */
+export const counts = z.custom<number[]>(
+  value => Array.isArray(value) && value.every(each => Number.isSafeInteger(each) && each >= 0),
+  'expected an array of whole numbers',
+)
 export const bytes = z.custom<Uint8Array>(value => value instanceof Uint8Array)
 
 export const wireError: z.ZodType<WireError> = z.object({
@@ -43,6 +48,8 @@ export const packedLocations = z.object({
   /** Holder of each map partition: its place in `holders`, two bytes, the lower one first. */
   at: bytes,
   version: count,
+  id: z.string().exactOptional(),
+  isKnown: z.boolean().exactOptional(),
 })
 
 export const requester = z.object({ client: z.string(), relay: z.string(), epoch: count })

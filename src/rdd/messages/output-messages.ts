@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { message } from '../../base/transport.ts'
 import { JOBS } from '../config.ts'
-import { count, nothing, resultOffer } from './message-fields.ts'
+import { count, counts, nothing, resultOffer } from './message-fields.ts'
 
 /** How what tasks made gets to those who need it: other executors, and the requester. */
 
@@ -12,7 +12,7 @@ export const fetchBuckets = message({
   request: z.object({
     shuffle: z.string(),
     reduce: count,
-    maps: z.array(count),
+    maps: counts,
     /** The asker is on another host: the body may be one zstd stream. */
     mayPack: z.boolean().exactOptional(),
   }),

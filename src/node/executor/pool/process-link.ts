@@ -101,7 +101,7 @@ export class ProcessLink implements WorkerLink {
   post(message: ToWorker): void {
     // It is on its way out, and begins nothing of this.
     if (this.#isKilled && message.type === 'run') this.#begun = 0
-    this.#line.send(message)
+    this.#line.sendWithNext(message)
   }
 
   closeHand(hand: number): void {

@@ -1,5 +1,5 @@
 import type { Resources, WireError } from '../../../base/index.ts'
-import type { KeptKey, TaskId, TaskInput, TaskOutcome } from '../../../rdd/index.ts'
+import type { KeptKey, ShuffleLocations, TaskId, TaskInput, TaskOutcome } from '../../../rdd/index.ts'
 import type { SharedBroadcast } from '../../broadcast/index.ts'
 import type { CachedPartition } from '../worker/partition-cache.ts'
 import type { WorkerEnvironment } from '../worker/worker-protocol.ts'
@@ -8,6 +8,8 @@ import type { WorkerEnvironment } from '../worker/worker-protocol.ts'
 export interface RunningTask {
   jobId: string
   input: TaskInput
+  /** Of `input.shuffles`. They stay with the peer, which fetches for the worker. */
+  locations?: readonly ShuffleLocations[]
   /** @default the peer's own */
   environment?: WorkerEnvironment | undefined
   /** What it takes of the peer while it runs. @default nothing */

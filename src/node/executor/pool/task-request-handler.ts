@@ -1,4 +1,4 @@
-import { pack, ShoalError, toWire } from '../../../base/index.ts'
+import { invariant, pack, ShoalError, toWire } from '../../../base/index.ts'
 import type { PrintedLine, TaskOutcome } from '../../../rdd/index.ts'
 import type { RunningTask } from './task-host.ts'
 import { TaskStreams } from './task-streams.ts'
@@ -69,8 +69,12 @@ export class TaskRequestHandler {
         void this.#streams.feed(message.stream, signal => this.#smallBlocks(message.blockIds, signal))
         break
       case 'fetch-buckets': {
-        const { stream, locations, reduce } = message
-        void this.#streams.feed(stream, signal => services.fetchBuckets(locations, reduce, signal))
+        const { stream, node, reduce } = message
+        void this.#streams.feed(stream, signal => {
+          const locations = task.locations?.find(each => each.node === node)
+          invariant(locations !== undefined, `the task has no locations of shuffle ${node}`)
+          return services.fetchBuckets(locations, reduce, signal)
+        })
         break
       }
       case 'fetch-kept': {

@@ -1,6 +1,5 @@
 import { ShoalError, toWire } from '../../../base/index.ts'
-import type { FetchedPiece } from '../shuffle/bucket-stream.ts'
-import { STREAM_CREDIT_BYTES, type ToWorker } from '../worker/worker-protocol.ts'
+import { STREAM_CREDIT_BYTES, type StreamChunk, type ToWorker } from '../worker/worker-protocol.ts'
 
 interface Stream {
   /** Bytes that may still be posted. */
@@ -9,9 +8,6 @@ interface Stream {
   wake: (() => void) | undefined
   abort: AbortController
 }
-
-/** `map`: of which map output, when it is a shuffle's. */
-type Piece = Partial<FetchedPiece> & Pick<FetchedPiece, 'bytes'>
 
 type Post = (message: ToWorker) => void
 
@@ -27,25 +23,21 @@ export class TaskStreams {
   }
 
   /** Never rejects: the task hears of errors. */
-  async feed(id: number, source: (signal: AbortSignal) => AsyncIterable<Piece>): Promise<void> {
+  async feed(id: number, source: (signal: AbortSignal) => AsyncIterable<StreamChunk>): Promise<void> {
     const stream: Stream = { credit: STREAM_CREDIT_BYTES, wake: undefined, abort: new AbortController() }
     const { signal } = stream.abort
     this.#streams.set(id, stream)
     if (this.#ended !== undefined) end(stream, this.#ended)
     try {
-      for await (const { bytes, map, file } of source(signal)) {
-        if (file !== undefined) {
-          this.#post({ type: 'file-part', stream: id, file, map: map! })
-          continue
-        }
+      for await (const chunk of source(signal)) {
         while (stream.credit <= 0 && !signal.aborted) {
           await new Promise<void>(resolve => {
             stream.wake = resolve
           })
         }
         signal.throwIfAborted()
-        stream.credit -= bytes.byteLength
-        this.#post({ type: 'chunk', stream: id, bytes, ...(map === undefined ? {} : { map }) })
+        stream.credit -= chunk.bytes.byteLength
+        this.#post({ type: 'chunk', stream: id, ...chunk })
       }
       this.#post({ type: 'end', stream: id })
     } catch (error) {

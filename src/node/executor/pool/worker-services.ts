@@ -1,7 +1,6 @@
 import type { DraftPlace } from '../../../dht/index.ts'
 import type { KeptContent, KeptKey, PrintedLine, ShuffleLocations, TaskId } from '../../../rdd/index.ts'
-import type { FetchedPiece } from '../shuffle/bucket-stream.ts'
-import type { PartPiece } from '../worker/worker-protocol.ts'
+import type { PartPiece, StreamChunk } from '../worker/worker-protocol.ts'
 import type { RunningTask } from './task-host.ts'
 
 /** What a worker asks of the peer while it runs a task. */
@@ -21,7 +20,7 @@ export interface WorkerServices {
     onRemote: (peer: string) => void,
   ): Promise<(Uint8Array | null)[]>
   /** Buckets in map order. */
-  fetchBuckets(locations: ShuffleLocations, reduce: number, signal: AbortSignal): AsyncIterable<FetchedPiece>
+  fetchBuckets(locations: ShuffleLocations, reduce: number, signal: AbortSignal): AsyncIterable<StreamChunk>
   keptRoom(task: RunningTask, place: 'memory' | 'disk', key: KeptKey, bytes: number): Promise<boolean>
   keepPartition(task: RunningTask, content: KeptContent): void
   usedPartition(key: KeptKey, damaged: boolean): void

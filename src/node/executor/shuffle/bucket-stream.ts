@@ -1,6 +1,6 @@
-import { hasCode, ShoalError, type PeerId } from '../../../base/index.ts'
-import type { FilePart } from '../worker/file-part.ts'
-import { wholeBatches } from '../../../rdd/worker.ts'
+import { ShoalError } from '../../../base/index.ts'
+import { BatchCutter } from '../../../rdd/worker.ts'
+import { EXECUTOR } from '../../config.ts'
 
 /**
  * Buckets of one reduce partition on the wire: `[u32 map][u32 length][bytes]` each, in ascending map order, little
@@ -11,138 +11,110 @@ const HEADER_BYTES = 8
 /** What the header can say. */
 export const BUCKET_BYTES_MAX = 0xffff_ffff
 
-export function bucketHeader(map: number, length: number): Uint8Array {
-  const header = new Uint8Array(HEADER_BYTES)
-  const view = new DataView(header.buffer)
-  view.setUint32(0, map, true)
-  view.setUint32(4, length, true)
-  return header
-}
-
-/** Part of a bucket: whole batches. The last one of a bucket may be empty. */
+/**
+ * A bucket, or whole batches of it: [start, end) of `bytes`, or of a file of this peer. Pieces are passed on in arrays,
+ * because an await costs more than a bucket of a few rows.
+ */
 export interface BucketPiece {
   map: number
   bytes: Uint8Array
-  /** All of the bucket, where it is in a file of this peer. */
-  file?: FilePart
+  path: string | undefined
+  start: number
+  end: number
   isLast: boolean
 }
 
-/** What a task gets of a bucket: bytes, or where it can read them itself. */
-export type FetchedPiece = Omit<BucketPiece, 'isLast'>
+export const NO_BYTES = new Uint8Array()
 
-const NOTHING = new Uint8Array()
+export function bucketHeader(map: number, length: number): Uint8Array {
+  const header = new Uint8Array(HEADER_BYTES)
+  writeUint32(header, 0, map)
+  writeUint32(header, 4, length)
+  return header
+}
 
-/** Reads buckets off a body, a few batches at a time. */
-export async function* readBuckets(body: AsyncIterable<Uint8Array>): AsyncGenerator<BucketPiece> {
-  const chunks = body[Symbol.asyncIterator]()
-  let chunk: Uint8Array = NOTHING
-  /** Up to so many bytes as they come; none at the end of the body. */
-  const some = async (bytes: number): Promise<Uint8Array> => {
-    while (chunk.byteLength === 0) {
-      const { done, value } = await chunks.next()
-      if (done === true) return NOTHING
-      chunk = value
+/** Larger pieces are passed on by themselves: a copy would cost more than a message. */
+export function isSmall({ path, start, end }: BucketPiece): boolean {
+  return path === undefined && end - start < EXECUTOR.joinedBucketBytesMax
+}
+
+/** Copies pieces that are in memory into one buffer. @param options.withHeaders Each is a bucket, and goes on the wire. */
+export function joinPieces(pieces: readonly BucketPiece[], { withHeaders = false } = {}): Uint8Array {
+  let sizeBytes = withHeaders ? HEADER_BYTES * pieces.length : 0
+  for (const { start, end } of pieces) sizeBytes += end - start
+  const joined = new Uint8Array(sizeBytes)
+  let at = 0
+  for (const { map, bytes, start, end } of pieces) {
+    if (withHeaders) {
+      writeUint32(joined, at, map)
+      writeUint32(joined, at + 4, end - start)
+      at += HEADER_BYTES
     }
-    const taken = chunk.subarray(0, bytes)
-    chunk = chunk.subarray(taken.byteLength)
-    return taken
-  }
-  async function* upTo(bytes: number): AsyncGenerator<Uint8Array> {
-    for (let left = bytes; left > 0;) {
-      const taken = await some(left)
-      if (taken.byteLength === 0) throw endedEarly()
-      left -= taken.byteLength
-      yield taken
+    // A view costs as much as copying some dozen bytes.
+    if (end - start <= 64) for (let i = start; i < end; i++) joined[at++] = bytes[i]!
+    else {
+      joined.set(bytes.subarray(start, end), at)
+      at += end - start
     }
   }
-  try {
-    for (let first = await some(HEADER_BYTES); first.byteLength > 0; first = await some(HEADER_BYTES)) {
-      const header = new Uint8Array(HEADER_BYTES)
-      header.set(first)
-      let filled = first.byteLength
-      for await (const part of upTo(HEADER_BYTES - filled)) {
-        header.set(part, filled)
-        filled += part.byteLength
+  return joined
+}
+
+/** Reads buckets off a body. */
+export class BucketParser {
+  readonly #header = new Uint8Array(HEADER_BYTES)
+  #headerBytes = 0
+  /** The bucket that goes on in the next chunk. */
+  #open: { map: number; leftBytes: number; cutter: BatchCutter } | undefined
+
+  /** @throws BAD_MESSAGE when the body has ended inside a bucket */
+  end(): void {
+    if (this.#headerBytes === 0 && this.#open === undefined) return
+    throw new ShoalError('BAD_MESSAGE', {
+      type: 'rdd.shuffle.fetch',
+      reason: 'the body ended inside a bucket',
+    })
+  }
+
+  /** @returns the pieces that the chunk completes */
+  push(bytes: Uint8Array): BucketPiece[] {
+    const pieces: BucketPiece[] = []
+    const header = this.#header
+    for (let at = 0; at < bytes.length;) {
+      if (this.#open !== undefined) {
+        const { map, leftBytes, cutter } = this.#open
+        const part = bytes.subarray(at, at + leftBytes)
+        at += part.length
+        this.#open.leftBytes -= part.length
+        const batches = cutter.push(part)
+        if (batches !== undefined) pieces.push(pieceOf(map, batches, false))
+        if (part.length < leftBytes) break
+        pieces.push(pieceOf(map, cutter.end() ?? NO_BYTES, true))
+        this.#open = undefined
+        continue
       }
-      const view = new DataView(header.buffer)
-      const map = view.getUint32(0, true)
-      for await (const bytes of wholeBatches(upTo(view.getUint32(4, true))))
-        yield { map, bytes, isLast: false }
-      yield { map, bytes: NOTHING, isLast: true }
+      while (this.#headerBytes < HEADER_BYTES && at < bytes.length) header[this.#headerBytes++] = bytes[at++]!
+      if (this.#headerBytes < HEADER_BYTES) break
+      this.#headerBytes = 0
+      const map = readUint32(header, 0)
+      const length = readUint32(header, 4)
+      if (length > bytes.length - at) this.#open = { map, leftBytes: length, cutter: new BatchCutter() }
+      else pieces.push({ map, bytes, path: undefined, start: at, end: (at += length), isLast: true })
     }
-  } finally {
-    await chunks.return?.()
+    return pieces
   }
 }
 
-function endedEarly(): ShoalError {
-  return new ShoalError('BAD_MESSAGE', {
-    type: 'rdd.shuffle.fetch',
-    reason: 'the body ended inside a bucket',
-  })
+function pieceOf(map: number, bytes: Uint8Array, isLast: boolean): BucketPiece {
+  return { map, bytes, path: undefined, start: 0, end: bytes.length, isLast }
 }
 
-interface Source {
-  /** The reader's: once it is aborted nobody wants the rest, and nothing is missing. */
-  signal: AbortSignal
-  /** Opens the stream of the maps that the peer holds, ascending. It may leave out empty buckets, but not the last one. */
-  open(peer: PeerId, maps: number[]): AsyncIterable<BucketPiece>
+function readUint32(bytes: Uint8Array, at: number): number {
+  return (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0
 }
 
-/**
- * Buckets of all maps in map order, each in pieces of whole batches, from many peers at once: one stream for each peer, opened ahead, so that while one
- * is read the others fill their credit. Any trouble is FETCH_FAILED and names the map output that is missing.
- */
-export async function* mergeInMapOrder(
-  shuffle: string,
-  peers: readonly string[],
-  source: Source,
-): AsyncGenerator<FetchedPiece> {
-  const streams = new Map<string, AsyncIterator<BucketPiece>>()
-  const ahead = new Map<string, Promise<IteratorResult<BucketPiece>>>()
-  /** The map that the stream of a peer has come to: what it left out before is empty. */
-  const reached = new Map<string, number>()
-  const advance = (peer: string): void => {
-    const next = streams.get(peer)!.next()
-    // Looked at when its turn comes; until then a failure must not count as unhandled.
-    next.catch(() => {})
-    ahead.set(peer, next)
-  }
-  try {
-    for (const [peer, maps] of mapsByHolder(peers)) {
-      streams.set(peer, source.open(peer, maps)[Symbol.asyncIterator]())
-      advance(peer)
-    }
-    for (const [map, peer] of peers.entries()) {
-      for (let isLast = map < (reached.get(peer) ?? 0); !isLast;) {
-        let result: IteratorResult<BucketPiece>
-        try {
-          result = await ahead.get(peer)!
-        } catch (error) {
-          // What the other end cancelled, because it stops, is lost to this reader like anything else.
-          if (hasCode(error, 'FETCH_FAILED') || source.signal.aborted) throw error
-          throw fetchFailed(shuffle, map, peer, error)
-        }
-        const at = result.done === true ? -1 : result.value.map
-        if (result.done === true || at < map || peers[at] !== peer)
-          throw fetchFailed(shuffle, map, peer, undefined)
-        reached.set(peer, at)
-        if (at > map) break
-        advance(peer)
-        const { isLast: isEnd, ...piece } = result.value
-        isLast = isEnd
-        if (piece.bytes.byteLength > 0 || piece.file !== undefined) yield piece
-      }
-    }
-  } finally {
-    for (const stream of streams.values()) void stream.return?.().catch(() => {})
-  }
-}
-
-/** @param peers the holder of each map output */
-export function mapsByHolder(peers: readonly string[]): Map<PeerId, number[]> {
-  return Map.groupBy(peers.keys(), map => peers[map] as PeerId)
+function writeUint32(bytes: Uint8Array, at: number, value: number): void {
+  for (let i = 0; i < 4; i++) bytes[at + i] = value >>> (8 * i)
 }
 
 export function fetchFailed(shuffle: string, map: number, peer: string, cause: unknown): ShoalError {

@@ -1,27 +1,25 @@
-import { appendFile, mkdir, open, rm, writeFile } from 'node:fs/promises'
+import { appendFile, mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import type { TaskId } from '../../../rdd/index.ts'
 import { spillFailure } from '../../disk/spill-failure.ts'
-import type { FilePart } from '../worker/file-part.ts'
+import { EXECUTOR } from '../../config.ts'
+import { BucketIndex } from './bucket-index.ts'
+import { PageCache, readPieces } from './output-files.ts'
+import { StoredBuckets, type StoredOutput } from './stored-buckets.ts'
 
 /** One sealed output: a map task's buckets, or a result that is too large to send with the report. */
-interface Sealed {
+interface Sealed extends StoredOutput {
   jobId: string
   session: string
   id: TaskId
-  shuffle?: { key: string; map: number }
-  inputs?: string
-  /** Bucket r is bytes [offsets[r], offsets[r + 1]); a result is one bucket. */
-  offsets: number[]
+  shuffle: { key: string; map: number } | undefined
+  inputs: string | undefined
   checksum: number
-  sizeBytes: number
-  /** In memory, or undefined once it is in `file`. */
-  bytes: Uint8Array | undefined
-  /** Somebody else has had them from here, or may have them still. */
-  isShared?: boolean
-  file: string | undefined
 }
+
+type SealFields = Pick<Sealed, 'jobId' | 'session' | 'id' | 'checksum'> &
+  Partial<Pick<Sealed, 'shuffle' | 'inputs'>> & { offsets?: readonly number[] }
 
 /** A result in a file, without what its task added to accumulators. */
 export interface ResultFile {
@@ -29,14 +27,6 @@ export interface ResultFile {
   sizeBytes: number
   checksum: number
   updates?: Uint8Array
-}
-
-export interface StoredBucket {
-  sizeBytes: number
-  /** As a whole from memory, a megabyte at a time from disk. They end early when the output is dropped meanwhile. */
-  pieces: AsyncIterable<Uint8Array>
-  /** Where it lies, once it is on disk. */
-  file?: FilePart
 }
 
 export interface SealedDescription {
@@ -56,7 +46,7 @@ interface MapOutputSeal {
   shuffle: string
   /** Names the versions of the shuffles that its task read. */
   inputs: string
-  offsets: number[]
+  offsets: readonly number[]
   checksum: number
 }
 
@@ -82,6 +72,9 @@ export class OutputStore {
   #writing: Sealed | undefined
   /** Insertion order is age. */
   readonly #sealed = new Map<string, Sealed>()
+  /** The map outputs among them, by shuffle. */
+  readonly #shuffles = new Map<string, BucketIndex<Sealed>>()
+  readonly #pages: PageCache
 
   /**
    * @param options.memoryBytesMax bytes kept in memory before the oldest go to disk.
@@ -98,6 +91,7 @@ export class OutputStore {
     this.#directory = options.directory
     this.#peer = options.peer
     this.#memoryBytesMax = options.memoryBytesMax
+    this.#pages = new PageCache(options.memoryBytesMax * EXECUTOR.outputPagesShare)
     this.#onBehind = options.onBehind ?? (() => {})
   }
 
@@ -138,7 +132,7 @@ export class OutputStore {
       return earlier
     }
     const replaced = this.#drop(key)
-    this.#sealed.set(key, { ...rest, shuffle: { key: shuffle, map }, sizeBytes, bytes: undefined, file })
+    this.#add(key, { ...rest, shuffle: { key: shuffle, map } }, { sizeBytes, file })
     await replaced
     return { checksum: output.checksum, sizeBytes }
   }
@@ -166,11 +160,7 @@ export class OutputStore {
     output: { jobId: string; session: string; id: TaskId; checksum: number },
     bytes: Uint8Array,
   ): Promise<void> {
-    await this.#seal(
-      resultKey(output.jobId, output.id.partition),
-      { ...output, offsets: [0, bytes.byteLength] },
-      bytes,
-    )
+    await this.#seal(resultKey(output.jobId, output.id.partition), output, bytes)
   }
 
   /** The same for one that its task wrote to a file of this store's directory; `updates` are put behind its rows. */
@@ -191,20 +181,29 @@ export class OutputStore {
     }
     const key = resultKey(output.jobId, output.id.partition)
     const replaced = this.#drop(key)
-    this.#sealed.set(key, { ...output, ...whole, offsets: [0, whole.sizeBytes], bytes: undefined, file })
+    this.#add(key, { ...output, checksum: whole.checksum }, { sizeBytes: whole.sizeBytes, file })
     await replaced
     return whole
   }
 
-  async #seal(
+  #add(
     key: string,
-    fields: Omit<Sealed, 'bytes' | 'isShared' | 'file' | 'sizeBytes'>,
-    bytes: Uint8Array,
-  ): Promise<void> {
-    const replaced = this.#drop(key)
+    { jobId, session, id, shuffle, inputs, offsets = [], checksum }: SealFields,
+    { sizeBytes, bytes, file }: { sizeBytes: number; bytes?: Uint8Array; file?: string },
+  ): void {
     // A result is offered to its requester beside.
-    const isShared = fields.shuffle === undefined
-    this.#sealed.set(key, { ...fields, sizeBytes: bytes.byteLength, bytes, isShared, file: undefined })
+    const isShared = shuffle === undefined
+    const sealed = { jobId, session, id, shuffle, inputs, checksum, sizeBytes, bytes, isShared, file }
+    this.#sealed.set(key, sealed)
+    if (shuffle === undefined) return
+    const index = this.#shuffles.get(shuffle.key) ?? new BucketIndex<Sealed>()
+    this.#shuffles.set(shuffle.key, index)
+    index.add(shuffle.map, sealed, offsets)
+  }
+
+  async #seal(key: string, fields: SealFields, bytes: Uint8Array): Promise<void> {
+    const replaced = this.#drop(key)
+    this.#add(key, fields, { sizeBytes: bytes.byteLength, bytes })
     this.#count(bytes.byteLength)
     await replaced
     if (this.#memoryBytes <= this.#memoryBytesMax) return
@@ -248,7 +247,7 @@ export class OutputStore {
 
   /** Of the bytes. What a shuffle writes would else fill the memory several times before the garbage is collected. */
   #letGo(sealed: Sealed): void {
-    const { bytes, isShared = false } = sealed
+    const { bytes, isShared } = sealed
     if (bytes === undefined) return
     sealed.bytes = undefined
     this.#count(-bytes.byteLength)
@@ -265,17 +264,14 @@ export class OutputStore {
     return this.#memoryBytes > 2 * this.#memoryBytesMax
   }
 
-  /** One bucket of a map output. Undefined when this executor does not have it. */
-  bucket(shuffle: string, map: number, reduce: number): StoredBucket | undefined {
-    const sealed = this.#sealed.get(mapKey(shuffle, map))
-    const start = sealed?.offsets[reduce]
-    const end = sealed?.offsets[reduce + 1]
-    if (sealed === undefined || start === undefined || end === undefined) return undefined
-    const bucket = { sizeBytes: end - start, pieces: piecesOf(sealed, start, end) }
-    const { bytes, file } = sealed
-    return bytes === undefined && file !== undefined
-      ? { ...bucket, file: { path: file, start, end } }
-      : bucket
+  /** @param lost Makes the error for a map output that this executor does not have, now or when it is read. */
+  buckets(
+    { shuffle, reduce, maps }: { shuffle: string; reduce: number; maps: readonly number[] },
+    lost: (map: number) => Error,
+  ): StoredBuckets {
+    const found = (this.#shuffles.get(shuffle) ?? new BucketIndex<Sealed>()).find(reduce, maps)
+    if ('missing' in found) throw lost(found.missing)
+    return new StoredBuckets(found, this.#pages, lost)
   }
 
   /**
@@ -289,9 +285,7 @@ export class OutputStore {
     const sealed = this.#sealed.get(resultKey(jobId, partition))
     if (sealed === undefined) return undefined
     const { sizeBytes, checksum } = sealed
-    return (await isIntact(sealed))
-      ? { sizeBytes, checksum, pieces: piecesOf(sealed, 0, sizeBytes) }
-      : undefined
+    return (await isIntact(sealed)) ? { sizeBytes, checksum, pieces: piecesOf(sealed) } : undefined
   }
 
   hasResult(jobId: string, partition: number): boolean {
@@ -339,12 +333,22 @@ export class OutputStore {
     if (sealed === undefined) return
     this.#sealed.delete(key)
     this.#letGo(sealed)
-    if (sealed.file !== undefined) await rm(sealed.file, { force: true })
+    const { shuffle, file } = sealed
+    if (shuffle !== undefined) {
+      const index = this.#shuffles.get(shuffle.key)
+      index?.delete(shuffle.map)
+      if (index?.size === 0) this.#shuffles.delete(shuffle.key)
+    }
+    if (file === undefined) return
+    sealed.file = undefined
+    this.#pages.forget(file)
+    await rm(file, { force: true })
   }
 
   async close(): Promise<void> {
     this.#closed = true
     this.#sealed.clear()
+    this.#shuffles.clear()
     await this.#spilling
     await rm(this.#directory, { recursive: true, force: true })
   }
@@ -360,35 +364,15 @@ function resultKey(jobId: string, partition: number): string {
 
 async function isIntact(sealed: Sealed): Promise<boolean> {
   let found = 0
-  for await (const piece of piecesOf(sealed, 0, sealed.sizeBytes)) found = crc32(piece, found)
+  for await (const piece of piecesOf(sealed)) found = crc32(piece, found)
   return found === sealed.checksum
 }
 
-/** Read from disk at once. */
-const PIECE_BYTES = 1 << 20
-
-async function* piecesOf(
-  sealed: Sealed,
-  start: number,
-  end: number,
-): AsyncGenerator<Uint8Array, void, undefined> {
-  if (sealed.bytes !== undefined) {
+/** They end early when the output is dropped meanwhile. */
+async function* piecesOf(sealed: Sealed): AsyncGenerator<Uint8Array, void, undefined> {
+  const { bytes, file, sizeBytes } = sealed
+  if (bytes !== undefined) {
     sealed.isShared = true
-    yield sealed.bytes.subarray(start, end)
-    return
-  }
-  // Gone when it was dropped a moment ago.
-  const file = sealed.file === undefined ? undefined : await open(sealed.file, 'r').catch(() => undefined)
-  if (file === undefined) return
-  try {
-    for (let at = start; at < end;) {
-      const piece = new Uint8Array(Math.min(PIECE_BYTES, end - at))
-      const { bytesRead } = await file.read(piece, 0, piece.byteLength, at)
-      if (bytesRead === 0) return
-      at += bytesRead
-      yield piece.subarray(0, bytesRead)
-    }
-  } finally {
-    await file.close()
-  }
+    yield bytes
+  } else if (file !== undefined) yield* readPieces({ path: file, start: 0, end: sizeBytes })
 }

@@ -1,4 +1,3 @@
-import { pipe } from 'it-pipe'
 import { bodyOf, collect, ShoalError, type PeerId, type Transport } from '../../../base/index.ts'
 import { fetchBuckets, type ShuffleLocations } from '../../../rdd/index.ts'
 import { EXECUTOR } from '../../config.ts'
@@ -8,22 +7,23 @@ import {
   type BucketReply,
   type BucketRequest,
 } from './bucket-prefetcher.ts'
+import type { StreamChunk } from '../worker/worker-protocol.ts'
+import { holdersOf, mergeInMapOrder } from './bucket-merge.ts'
 import {
   BUCKET_BYTES_MAX,
   bucketHeader,
+  BucketParser,
   fetchFailed,
-  mapsByHolder,
-  mergeInMapOrder,
-  readBuckets,
+  isSmall,
+  joinPieces,
   type BucketPiece,
-  type FetchedPiece,
 } from './bucket-stream.ts'
 import { inChunks } from './chunks.ts'
-import type { OutputStore, StoredBucket } from './output-store.ts'
 import { compress, decompress } from './compression.ts'
-import { wholeBatches } from '../../../rdd/worker.ts'
+import { PAGED_BYTES_MAX, readPieces } from './output-files.ts'
+import type { OutputStore } from './output-store.ts'
+import type { StoredBuckets } from './stored-buckets.ts'
 
-const NOTHING = new Uint8Array()
 /** What is smaller than a few packets is not compressed. */
 const COMPRESS_BYTES_MIN = 8 * 1024
 
@@ -51,49 +51,58 @@ export class ShuffleExchange {
 
   /** The answer to `rdd.shuffle.fetch`. */
   async serve(request: BucketRequest): Promise<BucketReply> {
-    const { shuffle, reduce, maps, mayPack = false } = request
-    let sizeBytes = 0
-    let isOnDisk = false
-    for (const map of maps) {
-      const bucket = this.#store.bucket(shuffle, map, reduce)
-      sizeBytes += bucket?.sizeBytes ?? 0
-      isOnDisk ||= bucket?.file !== undefined
-    }
+    const { shuffle, mayPack = false } = request
+    const buckets = this.#stored(request)
+    const { sizeBytes, isOnDisk } = buckets
     const head = { packed: mayPack && sizeBytes >= COMPRESS_BYTES_MIN, sizeBytes }
-    const body = head.packed ? compress(this.#served(request)) : this.#served(request)
+    const framed = this.#framed(shuffle, buckets)
+    const body = head.packed ? compress(framed) : framed
     // Reading thousands of files could take longer than the caller waits for the head.
     if (isOnDisk || sizeBytes > EXECUTOR.wholeReplyBytesMax) return { head, body }
     return { head, body: bodyOf(await collect(body, Infinity)) }
   }
 
-  async *#served(head: BucketRequest): AsyncGenerator<Uint8Array> {
-    for (const { map, sizeBytes, pieces } of this.#buckets(head.shuffle, head.reduce, head.maps)) {
-      if (sizeBytes > BUCKET_BYTES_MAX) {
-        const details = { what: 'shuffle bucket', bytes: sizeBytes, limitBytes: BUCKET_BYTES_MAX }
-        throw new ShoalError(
-          'TOO_LARGE',
-          details,
-          `bucket ${map} of shuffle ${head.shuffle} is too large to send: use more partitions`,
-        )
+  async *#framed(shuffle: string, buckets: StoredBuckets): AsyncGenerator<Uint8Array> {
+    for await (const pieces of buckets.read(EXECUTOR.chunkBytes)) {
+      for (let first = 0; first < pieces.length;) {
+        let end = first
+        while (end < pieces.length && isSmall(pieces[end]!)) end += 1
+        if (end > first) yield joinPieces(pieces.slice(first, end), { withHeaders: true })
+        if (end < pieces.length) yield* this.#framedLarge(shuffle, pieces[end]!)
+        first = end + 1
       }
-      yield bucketHeader(map, sizeBytes)
-      let sent = 0
-      for await (const piece of pieces) {
-        sent += piece.byteLength
-        if (piece.byteLength > 0) yield* inChunks(piece)
-      }
-      // Dropped while it was sent; the reader must not take what follows for the rest of it.
-      if (sent !== sizeBytes) throw fetchFailed(head.shuffle, map, this.#transport.self, undefined)
     }
+  }
+
+  async *#framedLarge(shuffle: string, bucket: BucketPiece): AsyncGenerator<Uint8Array> {
+    const { map, bytes, path, start, end } = bucket
+    if (end - start > BUCKET_BYTES_MAX) {
+      const details = { what: 'shuffle bucket', bytes: end - start, limitBytes: BUCKET_BYTES_MAX }
+      throw new ShoalError(
+        'TOO_LARGE',
+        details,
+        `bucket ${map} of shuffle ${shuffle} is too large to send: use more partitions`,
+      )
+    }
+    yield bucketHeader(map, end - start)
+    let at = start
+    for await (const piece of path === undefined
+      ? [bytes.subarray(start, end)]
+      : readPieces({ path, start, end })) {
+      at += piece.byteLength
+      yield* inChunks(piece)
+    }
+    // Dropped while it was sent; the reader must not take what follows for the rest of it.
+    if (at !== end) throw fetchFailed(shuffle, map, this.#transport.self, undefined)
   }
 
   /** Begins to fetch what a waiting task will read from other peers. @returns drops what it has not read */
   prefetch(buckets: readonly { locations: ShuffleLocations; reduce: number }[]): Disposable {
     return this.#prefetcher.add(
       buckets.flatMap(({ locations: { shuffle, peers, version }, reduce }) =>
-        [...mapsByHolder(peers)]
-          .filter(([peer]) => peer !== this.#transport.self)
-          .map(([peer, maps]) => ({ peer, request: { shuffle, reduce, maps }, version })),
+        holdersOf(peers)
+          .list.filter(({ peer }) => peer !== this.#transport.self)
+          .map(({ peer, maps }) => ({ peer, request: { shuffle, reduce, maps }, version })),
       ),
     )
   }
@@ -103,67 +112,43 @@ export class ShuffleExchange {
     { shuffle, peers, version }: ShuffleLocations,
     reduce: number,
     signal: AbortSignal,
-  ): AsyncIterable<FetchedPiece> {
+  ): AsyncIterable<StreamChunk> {
     return mergeInMapOrder(shuffle, peers, {
       signal,
       open: (peer, maps) =>
         peer === this.#transport.self
-          ? this.#own(shuffle, reduce, maps)
+          ? this.#own({ shuffle, reduce, maps })
           : this.#remote({ peer, request: { shuffle, reduce, maps }, version }, signal),
     })
   }
 
-  async *#own(shuffle: string, reduce: number, maps: number[]): AsyncGenerator<BucketPiece> {
-    for (const { map, sizeBytes, pieces, file } of this.#buckets(shuffle, reduce, maps)) {
-      if (file !== undefined) {
-        yield { map, bytes: NOTHING, file, isLast: true }
-        continue
-      }
-      let read = 0
-      const batches = pipe(
-        pieces,
-        counting(bytes => (read += bytes)),
-        wholeBatches,
-      )
-      for await (const bytes of batches) yield { map, bytes, isLast: false }
-      if (read !== sizeBytes) throw fetchFailed(shuffle, map, this.#transport.self, undefined)
-      yield { map, bytes: NOTHING, isLast: true }
-    }
+  /** Workers read all but tiny buckets from the files themselves. */
+  async *#own(request: BucketRequest): AsyncGenerator<BucketPiece[]> {
+    yield* this.#stored(request).read(PAGED_BYTES_MAX)
   }
 
-  /** The buckets that are to be sent. @throws FETCH_FAILED where an output is missing */
-  *#buckets(
-    shuffle: string,
-    reduce: number,
-    maps: readonly number[],
-  ): Generator<StoredBucket & { map: number }> {
-    const last = maps.at(-1)
-    for (const map of maps) {
-      const bucket = this.#store.bucket(shuffle, map, reduce)
-      if (bucket === undefined) throw fetchFailed(shuffle, map, this.#transport.self, undefined)
-      if (bucket.sizeBytes > 0 || map === last) yield { map, ...bucket }
-    }
-  }
-
-  async *#remote(fetch: BucketFetch, signal: AbortSignal): AsyncGenerator<BucketPiece> {
-    const { head, body } = await this.#prefetcher.take(fetch, signal)
-    yield* pipe(
-      body,
-      counting(bytes => (this.#wireBytes += bytes)),
-      chunks => (head.packed ? decompress(chunks) : chunks),
-      counting(bytes => (this.#fetchedBytes += bytes)),
-      readBuckets,
+  /** @throws FETCH_FAILED where an output is missing */
+  #stored(request: BucketRequest): StoredBuckets {
+    return this.#store.buckets(request, map =>
+      fetchFailed(request.shuffle, map, this.#transport.self, undefined),
     )
   }
-}
 
-/** A stage that passes chunks on and reports their sizes. */
-function counting(
-  count: (bytes: number) => void,
-): (chunks: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array> {
-  return async function* (chunks) {
+  async *#remote(fetch: BucketFetch, signal: AbortSignal): AsyncGenerator<BucketPiece[]> {
+    const { head, body } = await this.#prefetcher.take(fetch, signal)
+    const chunks = head.packed ? decompress(this.#countWire(body)) : body
+    const parser = new BucketParser()
     for await (const chunk of chunks) {
-      count(chunk.byteLength)
+      this.#fetchedBytes += chunk.byteLength
+      if (!head.packed) this.#wireBytes += chunk.byteLength
+      yield parser.push(chunk)
+    }
+    parser.end()
+  }
+
+  async *#countWire(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    for await (const chunk of chunks) {
+      this.#wireBytes += chunk.byteLength
       yield chunk
     }
   }

@@ -38,6 +38,15 @@ export class MessageLine<Sent extends Message, Received extends Message> {
     pipe.on('data', this.#onData)
   }
 
+  /** What is sent before the promises of this turn have settled is one write, and wakes the reader once. */
+  sendWithNext(message: Sent): void {
+    if (this.#pipe.writableCorked === 0) {
+      this.#pipe.cork()
+      process.nextTick(() => this.#pipe.uncork())
+    }
+    this.send(message)
+  }
+
   send(message: Sent): void {
     const bodies = bodiesOf(message)
     const head = pack([bodies.map(({ byteLength }) => byteLength), withBodies(message, [])])

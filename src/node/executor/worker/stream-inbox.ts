@@ -1,15 +1,10 @@
 import { ShoalError } from '../../../base/index.ts'
-import type { FilePart } from './file-part.ts'
+import { STREAM_CREDIT_BYTES, type StreamChunk } from './worker-protocol.ts'
 
-interface Chunk {
-  bytes: Uint8Array
-  map: number | undefined
-  /** In place of bytes: where they are. */
-  file?: FilePart
-}
+const CREDIT_STEP_BYTES = STREAM_CREDIT_BYTES / 8
 
 interface Stream {
-  chunks: Chunk[]
+  chunks: StreamChunk[]
   ended: boolean
   error: Error | undefined
   wake: (() => void) | undefined
@@ -40,10 +35,10 @@ export class StreamInbox {
     return id
   }
 
-  push(id: number, bytes: Uint8Array, map: number | undefined, file?: FilePart): void {
+  push(id: number, chunk: StreamChunk): void {
     const stream = this.#streams.get(id)
     if (stream === undefined) return
-    stream.chunks.push({ bytes, map, ...(file === undefined ? {} : { file }) })
+    stream.chunks.push(chunk)
     stream.wake?.()
   }
 
@@ -61,15 +56,21 @@ export class StreamInbox {
     stream.wake?.()
   }
 
-  async *read(id: number): AsyncGenerator<Chunk> {
+  async *read(id: number): AsyncGenerator<StreamChunk> {
     const stream = this.#streams.get(id)
     if (stream === undefined) return
     let finished = false
+    let usedBytes = 0
     try {
       for (;;) {
         const chunk = stream.chunks.shift()
         if (chunk !== undefined) {
-          this.#onConsumed(id, chunk.bytes.byteLength)
+          // Most streams are shorter than their credit, and need no message.
+          usedBytes += chunk.bytes.byteLength
+          if (usedBytes >= CREDIT_STEP_BYTES) {
+            this.#onConsumed(id, usedBytes)
+            usedBytes = 0
+          }
           yield chunk
           continue
         }

@@ -59,7 +59,6 @@ const spills = new SpillFiles({
   reserveBytes: settings.diskReserveBytes,
   peer: settings.self,
 })
-const NOTHING = new Uint8Array()
 const runner = new TaskRunner()
 /** Bytes until the first task runs, for the tasks that they came with may be taken back before. */
 const plans = new Map<string, { bytes: Uint8Array } | { plan: Plan }>()
@@ -115,12 +114,22 @@ function post(message: FromWorker, transfer: TransferListItem[] = []): void {
 
 const ports: TaskPorts = {
   readBlock,
-  async *fetchBuckets(locations, reduce) {
+  async *fetchBuckets({ shuffle, node }, reduce) {
     const stream = inbox.open()
-    post({ type: 'fetch-buckets', stream, locations, reduce })
-    for await (const { bytes, map, file } of inbox.read(stream)) {
-      if (file !== undefined) yield* bucketInFile(locations.shuffle, map!, file)
-      else yield { map: map!, bytes }
+    post({ type: 'fetch-buckets', stream, node, reduce })
+    for await (const { bytes, files } of inbox.read(stream)) {
+      if (files === undefined) {
+        yield bytes
+        continue
+      }
+      // Copies, because the task may free what it has read.
+      let from = 0
+      for (const { map, at, file } of files) {
+        if (at > from) yield new Uint8Array(bytes.subarray(from, at))
+        from = at
+        yield* bucketInFile(shuffle, map, file)
+      }
+      if (from < bytes.length) yield new Uint8Array(bytes.subarray(from))
     }
   },
   kept: {
@@ -212,13 +221,9 @@ async function* fetchKept(key: KeptKey, holders: readonly string[]): AsyncGenera
 }
 
 /** Of a map output of this peer. That its file is gone is as if the peer had lost it. */
-function* bucketInFile(
-  shuffle: string,
-  map: number,
-  file: FilePart,
-): Generator<{ map: number; bytes: Uint8Array }> {
+function* bucketInFile(shuffle: string, map: number, file: FilePart): Generator<Uint8Array> {
   try {
-    for (const bytes of readFilePart(file)) yield { map, bytes }
+    yield* readFilePart(file)
   } catch (cause) {
     const what = `map output ${map} of shuffle ${shuffle} could not be read from its file`
     throw new ShoalError('FETCH_FAILED', { shuffle, map, peer: settings.self }, what, { cause })
@@ -403,10 +408,7 @@ port.listen(message => {
       for (const id of message.ids) broadcasts.delete(id)
       break
     case 'chunk':
-      inbox.push(message.stream, message.bytes, message.map)
-      break
-    case 'file-part':
-      inbox.push(message.stream, NOTHING, message.map, message.file)
+      inbox.push(message.stream, message)
       break
     case 'end':
       inbox.end(message.stream)

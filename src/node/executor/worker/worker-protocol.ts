@@ -6,7 +6,6 @@ import {
   type KeptContent,
   type KeptKey,
   type PrintedLine,
-  type ShuffleLocations,
   type TaskInput,
   type TaskOutcome,
 } from '../../../rdd/worker.ts'
@@ -94,6 +93,20 @@ export interface WorkerEnvironment {
   cwd?: string
 }
 
+/** A bucket that a worker reads from a file of its peer. */
+export interface BucketFile {
+  map: number
+  /** It comes after so many bytes of its chunk. */
+  at: number
+  file: FilePart
+}
+
+/** The next bytes of a stream. Those of a shuffle are whole batches, of any number of buckets. */
+export interface StreamChunk {
+  bytes: Uint8Array
+  files?: readonly BucketFile[]
+}
+
 /** The first message to a process. */
 export interface FirstMessage {
   type: 'settings'
@@ -120,10 +133,7 @@ export type ToWorker =
   | { type: 'forget-broadcasts'; ids: string[] }
   /** Of kept partitions: memory is short. */
   | { type: 'forget-copies' }
-  /** `map`: which map output the bytes are of, when the stream is a shuffle's. */
-  | { type: 'chunk'; stream: number; bytes: Uint8Array; map?: number }
-  /** The next of a shuffle's stream is the whole bucket of a map output, in a file of this peer. */
-  | { type: 'file-part'; stream: number; map: number; file: FilePart }
+  | ({ type: 'chunk'; stream: number } & StreamChunk)
   | { type: 'end'; stream: number }
   | { type: 'error'; stream: number; error: WireError }
   | { type: 'drafts-opened'; task: number; place: DraftPlace | undefined }
@@ -141,7 +151,7 @@ export type FromWorker =
   | { type: 'read-block'; stream: number; blockId: string; start: number; end: number; holders: string[] }
   /** The stream has one chunk: the packed list of what `readSmallBlocks` gives. */
   | { type: 'read-small'; stream: number; blockIds: string[] }
-  | { type: 'fetch-buckets'; stream: number; locations: ShuffleLocations; reduce: number }
+  | { type: 'fetch-buckets'; stream: number; node: number; reduce: number }
   | { type: 'credit'; stream: number; bytes: number }
   /** The reader lost interest. */
   | { type: 'close-stream'; stream: number }

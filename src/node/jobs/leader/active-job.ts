@@ -16,6 +16,7 @@ import { decryptVariables } from '../encrypted-variables.ts'
 import type { EarlierProgress, RepeatedWork } from '../repeated-work.ts'
 import { AttachedListener, detachedListener, type JobListener } from './job-listener.ts'
 import { jobSpec, type InputPlaces, type JobIdentity } from './job-spec.ts'
+import { SentLocations } from './sent-locations.ts'
 
 export interface Submission extends JobIdentity {
   planHash: string
@@ -37,6 +38,7 @@ export interface ActiveJob {
   spec: JobSpec
   /** Executors that have the plan. */
   sentTo: Set<string>
+  locations: SentLocations
   listener: JobListener
   /** Set for a job that was taken over. */
   repeated?: RepeatedWork
@@ -97,7 +99,8 @@ export class ActiveJobs {
     const plan = decodePlan(planBytes)
     plan.runtimeEnv &&= decryptVariables(plan.runtimeEnv, submission.variablesKey)
     const spec = jobSpec(submission, plan, this.#ports)
-    const job = { planBytes, planHash, requester, plan, spec, sentTo: new Set<string>(), listener }
+    const locations = new SentLocations()
+    const job = { planBytes, planHash, requester, plan, spec, sentTo: new Set<string>(), locations, listener }
     this.#ports.cache.jobStarted(job, this.#ports.clock.nowMs())
     this.#jobs.set(jobId, job)
     return job

@@ -256,7 +256,10 @@ export class JobLeader {
 
   #onExecutorGone(peer: PeerId): void {
     this.cache.dropPeer(peer)
-    for (const job of this.jobs) this.#stepGate(job, { type: 'executor-gone', peer })
+    for (const job of this.jobs) {
+      job.locations.forget(peer)
+      this.#stepGate(job, { type: 'executor-gone', peer })
+    }
     // Part files that it finished but did not report are durable, and need not be computed again.
     this.detached?.countParts()
     this.step({ type: 'executor-gone', peer })

@@ -3,7 +3,6 @@ import {
   JOBS,
   keptBlockId,
   narrowInputs,
-  packLocations,
   partitionInputs,
   type PartitionOf,
   type Plan,
@@ -38,7 +37,7 @@ export function runRequest(
     requester: job.requester,
     // Only the leader needs the list of all partitions of the stage.
     stage: { ...stage, partitions: [] },
-    shuffles: effect.shuffles.map(packLocations),
+    shuffles: effect.shuffles.map(locations => job.locations.pack(effect.peer, locations)),
     tasks: effect.prefetches === true ? withPrefetch(plan, stage.root, tasks, cache) : tasks,
     ...(isFirst && planBytes.byteLength <= JOBS.inlinePlanBytes ? { plan: planBytes } : {}),
     ...(plan.packages === undefined ? {} : { packages: plan.packages }),

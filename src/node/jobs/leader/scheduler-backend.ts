@@ -33,7 +33,7 @@ export class SchedulerBackend {
   }
 
   async launchTasks(job: ActiveJob, effect: Extract<SchedulerEffect, { type: 'run-tasks' }>): Promise<void> {
-    const { transport, term, cache, log } = this.#ports
+    const { transport, term, cache, executors, log } = this.#ports
     const { peer, jobId } = effect
     // A command to forget this job would end the new tasks if it arrived after them.
     if (this.#toForget.get(peer)?.has(jobId) === true) this.#flushTo(peer)
@@ -43,6 +43,7 @@ export class SchedulerBackend {
     try {
       const request = runRequest(job, effect, { term, cache, isFirst })
       await transport.call(asPeerId(peer), runTasks, request, { timeoutMs: JOB_LEADER.runTimeoutMs })
+      if (executors.cachesLocations(peer)) job.locations.acknowledge(peer, request.shuffles)
     } catch (error) {
       log.warn({ peer, jobId, error: toWire(error) }, 'could not send tasks to an executor')
       if (hasCode(error, 'PACKAGE_MISSING')) {
@@ -54,7 +55,7 @@ export class SchedulerBackend {
         this.#ports.step([{ type: 'job-cancelled', jobId, reason: error.message }])
       } else {
         job.sentTo.delete(peer)
-        this.#ports.executors.remove(asPeerId(peer))
+        executors.remove(asPeerId(peer))
       }
     }
   }

@@ -1,4 +1,4 @@
-import type { PairEncoder, RowEncoder } from '../../codec/index.ts'
+import type { RowEncoder } from '../../codec/index.ts'
 import { NO_BYTES } from '../blocks/block.ts'
 import { ENGINE } from '../config.ts'
 import type { FilePiece } from '../../plan/inputs/file-pieces.ts'
@@ -7,6 +7,7 @@ import { bucketOf, hashKey, hashString } from '../../values/hashing.ts'
 import type { PartitionOf } from '../builtins/partition-function.ts'
 import { lineText } from '../formats/plain-text.ts'
 import type { TextBuffer } from '../formats/text-buffer.ts'
+import type { MapOutput } from '../tables/map-output.ts'
 import { notAwaited } from '../../values/awaited.ts'
 
 /**
@@ -140,7 +141,7 @@ export function cutText(state: TextState, text: string): void {
 
 /** Takes the pairs of a shuffle that combines nothing on the map side. */
 export interface BucketState {
-  buckets: PairEncoder[]
+  output: Pick<MapOutput, 'buckets' | 'open'>
 }
 
 /** @param partitionOf Null for hash partitioning, which is inlined. */
@@ -149,12 +150,13 @@ export function bucketSink(partitions: number, partitionOf: PartitionOf | null, 
     partitionOf === null
       ? `bucketOf(typeof k==='string'?hashString(k):hashKey(k),${partitions})`
       : 'partitionOf(k)'
+  const encoder = `r=${bucket},b=buckets[r]??output.open(r)`
   return {
-    open: 'const buckets=state.buckets;',
-    body: x => `{${checkPair(x)}const k=${x}[0];buckets[${bucket}].append(k,${x}[1]);}`,
+    open: 'const output=state.output,buckets=output.buckets;',
+    body: x => `{${checkPair(x)}const k=${x}[0],${encoder};b.append(k,${x}[1]);}`,
     // A line that is sorted whole goes on as the bytes that it came as. What is text must not depend on whether they are at hand.
     lineBody: x =>
-      `{${checkPair(x)}const k=${x}[0],v=${x}[1],b=buckets[${bucket}];` +
+      `{${checkPair(x)}const k=${x}[0],v=${x}[1],${encoder};` +
       `if(!b.appendText(k,v,v===x0?block.bytes:noBytes,s,z))b.append(k,v);}`,
     close: '',
     parts: { bucketOf, hashKey, hashString, partitionOf, noBytes: NO_BYTES, notPair: notPair(operator) },

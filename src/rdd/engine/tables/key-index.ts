@@ -14,9 +14,11 @@ const SLOTS_MIN = 1 << 8
 const LOAD_MAX = 0.7
 /** So many slots stay in the processor's cache by themselves. */
 const CACHED_SLOTS = 1 << 13
-/** The list of ids has at most so many numbers for each key, beyond a first megabyte. */
+/** The list of ids has at most so many numbers for each key, beyond a first megabyte… */
 const IDS_PER_KEY_MAX = 16
 const IDS_FREE = 1 << 18
+/** …which few keys do not get: making and scanning it would cost more than a small task does. */
+const IDS_FREE_PER_KEY = 64
 
 const ABSENT = -1
 
@@ -215,8 +217,8 @@ export class KeyIndex {
   #grow(): void {
     const old = this.#slots
     const wantedIds = 2 * (this.#largestId + 1)
-    const takesIds =
-      this.#largestId >= this.#ids.length && wantedIds <= IDS_FREE + IDS_PER_KEY_MAX * this.size
+    const freeIds = Math.min(IDS_FREE, IDS_FREE_PER_KEY * this.size)
+    const takesIds = this.#largestId >= this.#ids.length && wantedIds <= freeIds + IDS_PER_KEY_MAX * this.size
     if (takesIds) {
       const ids = new Int32Array(wantedIds)
       ids.set(this.#ids)

@@ -8,6 +8,9 @@ import { combinedBytes } from './spilling-table.ts'
 import type { SpillFile } from '../../plan/task.ts'
 import type { MemoryHolding } from '../memory/task-memory.ts'
 
+/** Freeing a smaller batch costs more than leaving it to the collector. */
+const FREED_BYTES_MIN = 1024
+
 /** A finished map output. Bucket r is bytes [offsets[r], offsets[r + 1]). */
 export interface FinishedOutput {
   offsets: number[]
@@ -23,7 +26,14 @@ export interface FinishedOutput {
  * way.
  */
 export class MapOutput {
-  readonly buckets: PairEncoder[]
+  /** The buckets that have got pairs since the last flush. For any other, call `open`. */
+  readonly buckets: (PairEncoder | undefined)[]
+  /** The same as a list: with thousands of buckets, work for each block must not depend on their number. */
+  #open: number[] = []
+  /** A bucket gets its encoder with its first pair. */
+  readonly #encoders: (PairEncoder | undefined)[]
+  /** What the buckets hold that are not open. */
+  #restingBytes = 0
   readonly #partitionOf: PartitionOf | null
   readonly #memory: MemoryHolding
   readonly #openKept: () => SpillFile
@@ -40,22 +50,36 @@ export class MapOutput {
     memory: MemoryHolding,
     openKept: () => SpillFile,
   ) {
-    this.buckets = Array.from({ length: partitions }, () => new PairEncoder())
+    this.buckets = new Array<PairEncoder | undefined>(partitions).fill(undefined)
+    this.#encoders = this.buckets.slice()
     this.#partitionOf = partitionOf
     this.#memory = memory
     this.#openKept = openKept
   }
 
+  open(bucket: number): PairEncoder {
+    const encoder = (this.#encoders[bucket] ??= new PairEncoder())
+    this.#restingBytes -= encoder.heldBytes
+    this.#open.push(bucket)
+    return (this.buckets[bucket] = encoder)
+  }
+
   /** Pairs in all buckets so far. */
   get rows(): number {
     let rows = 0
-    for (const bucket of this.buckets) rows += bucket.rowsTotal
+    for (const encoder of this.#encoders) rows += encoder?.rowsTotal ?? 0
     return rows
   }
 
   /** Encodes the open batches, which lets go of the texts that their strings are slices of. */
   flush(): void {
-    for (const bucket of this.buckets) bucket.flush()
+    for (const bucket of this.#open) {
+      const encoder = this.buckets[bucket]!
+      encoder.flush()
+      this.#restingBytes += encoder.heldBytes
+      this.buckets[bucket] = undefined
+    }
+    this.#open = []
   }
 
   /**
@@ -65,7 +89,7 @@ export class MapOutput {
    */
   measure(): void {
     let open = 0
-    for (const bucket of this.buckets) open += bucket.openBytes
+    for (const bucket of this.#open) open += this.buckets[bucket]!.openBytes
     if (open > ENGINE.openBatchesBytes) this.flush()
     if (this.#memory.tryResize(this.#heldBytes())) return
     this.#writeBatches()
@@ -74,9 +98,13 @@ export class MapOutput {
     this.#memory.hold(this.#heldBytes())
   }
 
+  #free(chunk: Uint8Array): void {
+    if (chunk.length >= FREED_BYTES_MIN) this.#memory.free(chunk)
+  }
+
   #heldBytes(): number {
-    let bytes = 0
-    for (const bucket of this.buckets) bytes += bucket.heldBytes
+    let bytes = this.#restingBytes
+    for (const bucket of this.#open) bytes += this.buckets[bucket]!.heldBytes
     return bytes
   }
 
@@ -84,13 +112,15 @@ export class MapOutput {
     const { spill } = this.#memory
     this.#spilled ??= { file: spill.open(), extents: this.buckets.map(() => []) }
     const { file, extents } = this.#spilled
-    for (const [r, bucket] of this.buckets.entries()) {
-      const encoded = bucket.take()
+    this.#restingBytes = 0
+    for (const [r, encoder] of this.#encoders.entries()) {
+      if (encoder === undefined) continue
+      const encoded = encoder.take()
       for (const chunk of encoded.chunks) {
         const start = file.append(chunk)
         extents[r]!.push([start, start + chunk.length])
         spill.bytes += chunk.length
-        this.#memory.free(chunk)
+        this.#free(chunk)
       }
       spill.records += encoded.rows
     }
@@ -100,13 +130,12 @@ export class MapOutput {
   take(table: AggregationTable): void {
     const { keys, values } = table
     const partitionOf = this.#partitionOf
-    if (partitionOf === null) {
-      const hashes = table.keyHashes()
-      for (let i = 0; i < keys.length; i++) {
-        this.buckets[bucketOf(hashes[i]!, this.buckets.length)]!.append(keys[i], values.at(i))
-      }
-    } else {
-      for (let i = 0; i < keys.length; i++) this.buckets[partitionOf(keys[i])]!.append(keys[i], values.at(i))
+    const { buckets } = this
+    const hashes = partitionOf === null ? table.keyHashes() : undefined
+    for (let i = 0; i < keys.length; i++) {
+      const bucket = hashes === undefined ? partitionOf!(keys[i]) : bucketOf(hashes[i]!, buckets.length)
+      const encoder = buckets[bucket] ?? this.open(bucket)
+      encoder.append(keys[i], values.at(i))
     }
     table.clear()
     this.measure()
@@ -120,15 +149,17 @@ export class MapOutput {
     const chunks: Uint8Array[] = []
     const offsets = [0]
     let sizeBytes = 0
-    for (const bucket of this.buckets) {
-      for (const chunk of bucket.finish()) {
-        chunks.push(chunk)
-        sizeBytes += chunk.length
+    for (const encoder of this.#encoders) {
+      if (encoder !== undefined) {
+        for (const chunk of encoder.finish()) {
+          chunks.push(chunk)
+          sizeBytes += chunk.length
+        }
       }
       offsets.push(sizeBytes)
     }
     const bytes = joined(chunks, sizeBytes)
-    if (chunks.length > 1) for (const chunk of chunks) this.#memory.free(chunk)
+    if (chunks.length > 1) for (const chunk of chunks) this.#free(chunk)
     return { offsets, sizeBytes, checksum: crc32(bytes), content: { bytes } }
   }
 
@@ -141,12 +172,12 @@ export class MapOutput {
       kept.append(chunk)
       sizeBytes += chunk.length
       checksum = crc32(chunk, checksum)
-      this.#memory.free(chunk)
+      this.#free(chunk)
     }
     try {
-      for (const [r, bucket] of this.buckets.entries()) {
+      for (const [r, encoder] of this.#encoders.entries()) {
         for (const [start, end] of extents[r]!) write(file.read(start, end))
-        for (const chunk of bucket.finish()) write(chunk)
+        for (const chunk of encoder?.finish() ?? []) write(chunk)
         offsets.push(sizeBytes)
       }
       return { offsets, sizeBytes, checksum, content: { file: kept.seal() } }

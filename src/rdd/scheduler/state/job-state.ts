@@ -50,6 +50,7 @@ export class JobState {
   resourceTurn = 0
   readonly #stages: StageTasks[]
   readonly #result: StageTasks
+  #places: Places
   #running = 0
   #started = 0
   #retried = 0
@@ -61,6 +62,7 @@ export class JobState {
 
   constructor(spec: JobSpec) {
     this.spec = spec
+    this.#places = placesOf(spec)
     this.needsResources = spec.stages.some(({ resources }) => resources !== undefined)
     const story = new TaskStory()
     this.#stages = spec.stages.map(stage => {
@@ -76,6 +78,7 @@ export class JobState {
   /** The same job again, from a requester that attached elsewhere or that found a new leader. */
   resubmit(spec: JobSpec): void {
     this.spec = { ...spec, stages: this.spec.stages }
+    this.#places = placesOf(spec)
     this.accept(spec.accepted)
   }
 
@@ -91,14 +94,12 @@ export class JobState {
 
   /** Some of its tasks would compute first what a peer keeps. */
   get readsKept(): boolean {
-    const { keptAt, plannedAt = {} } = this.spec
-    return [...Object.values(keptAt), ...Object.values(plannedAt)].some(partitions => !isEmpty(partitions))
+    return this.#places.readsKept
   }
 
   /** None of the stage's tasks has a place that is better than others. */
   runsAnywhere(stage: Stage): boolean {
-    const { preferred, keptAt, plannedAt } = this.spec
-    return isEmpty(preferred[stage.id]) && isEmpty(keptAt[stage.id]) && isEmpty(plannedAt?.[stage.id])
+    return !this.#places.stages.has(stage.id)
   }
 
   /** Nor those of any other. */
@@ -368,7 +369,16 @@ export class JobState {
   }
 }
 
-function isEmpty(record: object | undefined): boolean {
-  for (const _ in record) return false
-  return true
+/** Found once, because asking whether a record is empty lists all its keys. */
+interface Places {
+  /** Those with tasks that have a preferred place. */
+  stages: Set<number>
+  readsKept: boolean
+}
+
+function placesOf({ preferred, keptAt, plannedAt = {} }: JobSpec): Places {
+  const filled = (byStage: Record<number, object>): number[] =>
+    Object.entries(byStage).flatMap(([id, tasks]) => (Object.keys(tasks).length > 0 ? Number(id) : []))
+  const kept = [...filled(keptAt), ...filled(plannedAt)]
+  return { stages: new Set([...filled(preferred), ...kept]), readsKept: kept.length > 0 }
 }

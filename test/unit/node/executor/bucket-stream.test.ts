@@ -4,11 +4,11 @@ import { ShoalError, type PeerId } from '../../../../src/base/index.ts'
 import {
   bucketHeader,
   fetchFailed,
-  mergeInMapOrder,
-  readBuckets,
+  BucketParser,
   type BucketPiece,
 } from '../../../../src/node/executor/shuffle/bucket-stream.ts'
-import { encodeRows, wholeBatchBytes } from '../../../../src/rdd/index.ts'
+import { mergeInMapOrder } from '../../../../src/node/executor/shuffle/bucket-merge.ts'
+import { decodeRows, encodeRows, wholeBatchBytes } from '../../../../src/rdd/index.ts'
 import { gather } from '../../../support/gather.ts'
 
 interface Bucket {
@@ -18,6 +18,22 @@ interface Bucket {
 
 function framed(buckets: readonly Bucket[]): Uint8Array {
   return Buffer.concat(buckets.flatMap(({ map, bytes }) => [bucketHeader(map, bytes.byteLength), bytes]))
+}
+
+async function* readBuckets(body: AsyncIterable<Uint8Array>): AsyncGenerator<BucketPiece> {
+  const parser = new BucketParser()
+  for await (const chunk of body)
+    for (const { map, bytes, start, end, isLast } of parser.push(chunk))
+      yield { ...pieceOf(map, bytes.subarray(start, end)), isLast }
+  parser.end()
+}
+
+function pieceOf(map: number, bytes = encodeRows([map])): BucketPiece {
+  return { map, bytes, path: undefined, start: 0, end: bytes.length, isLast: true }
+}
+
+function rowsOf(chunks: readonly { bytes: Uint8Array }[]): unknown[] {
+  return chunks.flatMap(({ bytes }) => decodeRows(bytes))
 }
 
 /** Pieces put together again. */
@@ -86,10 +102,11 @@ describe('framing', () => {
   })
 })
 
-/** Peers with one byte, their map number, in each bucket. */
+/** Peers with one row, their map number, in each bucket. */
 class Holders {
   readonly abort = new AbortController()
   readonly signal = this.abort.signal
+  rowsOf = (map: number): unknown[] => [map]
   readonly opened: string[] = []
   readonly closed: string[] = []
   readonly failing: Record<string, { at: number; error: unknown }>
@@ -98,7 +115,7 @@ class Holders {
     this.failing = failing
   }
 
-  async *open(peer: PeerId, maps: number[]): AsyncGenerator<BucketPiece> {
+  async *open(peer: PeerId, maps: number[]): AsyncGenerator<BucketPiece[]> {
     this.opened.push(`${peer}: ${maps.join()}`)
     try {
       for (const map of maps) {
@@ -107,7 +124,7 @@ class Holders {
           if (error === undefined) return
           throw error
         }
-        yield { map, bytes: Uint8Array.of(map), isLast: true }
+        yield [pieceOf(map, encodeRows(this.rowsOf(map)))]
       }
     } finally {
       this.closed.push(peer)
@@ -121,7 +138,7 @@ describe('merging', () => {
   test('buckets come in map order, over one stream for each peer', async () => {
     const holders = new Holders()
     const merged = await gather(mergeInMapOrder('s/f', PEERS, holders))
-    expect(merged.map(({ map }) => map)).toEqual([0, 1, 2, 3, 4, 5])
+    expect(rowsOf(merged)).toEqual([0, 1, 2, 3, 4, 5])
     expect(holders.opened).toEqual(['a: 0,2,5', 'b: 1,4', 'c: 3'])
   })
 
@@ -136,11 +153,11 @@ describe('merging', () => {
     }
     const source = {
       signal: new AbortController().signal,
-      async *open(peer: PeerId): AsyncGenerator<BucketPiece> {
-        for (const [map, bytes] of given[peer]!) yield { map, bytes: new Uint8Array(bytes), isLast: true }
+      async *open(peer: PeerId): AsyncGenerator<BucketPiece[]> {
+        for (const [map, bytes] of given[peer]!) yield [pieceOf(map, encodeRows(bytes === 0 ? [] : [map]))]
       },
     }
-    expect((await gather(mergeInMapOrder('s/f', PEERS, source))).map(({ map }) => map)).toEqual([2, 4])
+    expect(rowsOf(await gather(mergeInMapOrder('s/f', PEERS, source)))).toEqual([2, 4])
     given['a']!.pop()
     await expect(gather(mergeInMapOrder('s/f', PEERS, source))).rejects.toMatchObject({
       code: 'FETCH_FAILED',
@@ -155,15 +172,11 @@ describe('merging', () => {
       undefined,
     ]) {
       const holders = new Holders({ b: { at: 4, error } })
-      const maps: number[] = []
-      const merging = (async () => {
-        for await (const { map } of mergeInMapOrder('s/f', PEERS, holders)) maps.push(map)
-      })()
+      const merging = gather(mergeInMapOrder('s/f', PEERS, holders))
       await expect(merging).rejects.toMatchObject({
         code: 'FETCH_FAILED',
         details: { shuffle: 's/f', map: 4, peer: 'b' },
       })
-      expect(maps).toEqual([0, 1, 2, 3])
     }
   })
 
@@ -178,12 +191,24 @@ describe('merging', () => {
     const liar = {
       signal: new AbortController().signal,
       open: async function* () {
-        yield { map: 1, bytes: Uint8Array.of(1), isLast: true }
+        yield [pieceOf(1)]
       },
     }
     await expect(gather(mergeInMapOrder('s/f', ['a'], liar))).rejects.toMatchObject({
       details: { map: 0, peer: 'a' },
     })
+  })
+
+  test('a bucket that ends inside a batch is not completed by the next one', async () => {
+    const source = {
+      signal: new AbortController().signal,
+      async *open(): AsyncGenerator<BucketPiece[]> {
+        yield [pieceOf(0, encodeRows([1, 2, 3]).subarray(0, 24)), pieceOf(1)]
+      },
+    }
+    const [first, second] = await gather(mergeInMapOrder('s/f', ['a', 'a'], source))
+    expect(() => rowsOf([first!])).toThrow('do not decode')
+    expect(rowsOf([second!])).toEqual([1])
   })
 
   test('the reader’s own cancellation is no loss of anything', async () => {
@@ -195,7 +220,8 @@ describe('merging', () => {
 
   test('a reader that stops early closes all streams', async () => {
     const holders = new Holders()
-    for await (const { map } of mergeInMapOrder('s/f', PEERS, holders)) if (map === 1) break
+    holders.rowsOf = map => [map, 'x'.repeat(100_000)]
+    for await (const _ of mergeInMapOrder('s/f', PEERS, holders)) break
     await expect.poll(() => holders.closed.sort()).toEqual(['a', 'b', 'c'])
   })
 })

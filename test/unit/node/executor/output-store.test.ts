@@ -3,6 +3,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { joinPieces } from '../../../../src/node/executor/shuffle/bucket-stream.ts'
+import { readPieces } from '../../../../src/node/executor/shuffle/output-files.ts'
+import type { StoredBuckets } from '../../../../src/node/executor/shuffle/stored-buckets.ts'
 import { OutputStore } from '../../../../src/node/executor/shuffle/output-store.ts'
 import { gather } from '../../../support/gather.ts'
 
@@ -37,11 +40,19 @@ async function opened(memoryBytesMax: number): Promise<OutputStore> {
 /** The whole of a bucket. */
 async function bucketOf(
   store: OutputStore,
-  ...bucket: [shuffle: string, map: number, reduce: number]
+  shuffle: string,
+  map: number,
+  reduce: number,
 ): Promise<Uint8Array | undefined> {
-  const found = store.bucket(...bucket)
-  if (found === undefined) return undefined
-  const bytes = new Uint8Array(Buffer.concat(await gather(found.pieces)))
+  const lost = new Error('lost')
+  let found: StoredBuckets
+  try {
+    found = store.buckets({ shuffle, reduce, maps: [map] }, () => lost)
+  } catch (error) {
+    if (error === lost) return undefined
+    throw error
+  }
+  const bytes = joinPieces((await gather(found.read(Infinity))).flat())
   expect(bytes.length).toBe(found.sizeBytes)
   return bytes
 }
@@ -198,8 +209,10 @@ test('an output that its task wrote to a file is served from there in pieces, an
   const output = { jobId: 's/1', session: 's', id: id(4), shuffle: 's/f', offsets, checksum: crc32(bytes) }
   await store.sealMapFile({ ...output, inputs: '' }, { file, sizeBytes: bytes.length })
   expect(store.list()).toMatchObject([{ sizeBytes: 3_000_000, shuffle: { key: 's/f', map: 4 } }])
-  const { pieces } = store.bucket('s/f', 4, 1)!
-  const sizes = (await gather(pieces)).map(piece => piece.length)
+  const found = store.buckets({ shuffle: 's/f', reduce: 1, maps: [4] }, () => new Error('lost'))
+  const part = { path: file, start: 10, end: bytes.length }
+  expect(await gather(found.read(1_000))).toMatchObject([[part]])
+  const sizes = (await gather(readPieces(part))).map(piece => piece.length)
   expect(Math.max(...sizes)).toBeLessThanOrEqual(1 << 20)
   expect(await bucketOf(store, 's/f', 4, 1)).toEqual(bytes.subarray(10))
   await store.dropSession('s')

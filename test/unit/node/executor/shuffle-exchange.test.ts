@@ -1,9 +1,12 @@
+import { readdir, rm } from 'node:fs/promises'
 import { crc32 } from 'node:zlib'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { WholeBody } from '../../../../src/base/index.ts'
 import { OutputStore } from '../../../../src/node/executor/shuffle/output-store.ts'
 import { compress } from '../../../../src/node/executor/shuffle/compression.ts'
 import { ShuffleExchange } from '../../../../src/node/executor/shuffle/shuffle-exchange.ts'
+import { readFilePart } from '../../../../src/node/executor/worker/file-part.ts'
+import type { StreamChunk } from '../../../../src/node/executor/worker/worker-protocol.ts'
 import { isFar, type Place } from '../../../../src/node/far-peers.ts'
 import { encodeRows, fetchBuckets } from '../../../../src/rdd/index.ts'
 import { gather } from '../../../support/gather.ts'
@@ -142,10 +145,94 @@ test('of many empty buckets only the last is sent', async () => {
   const client = await exchange(here)
   for (const reader of [client, server])
     expect(await gather(reader.fetch(locations, 0, new AbortController().signal))).toMatchObject([
-      { map: 500 },
+      { bytes: row },
     ])
   expect(client.traffic.wireBytes).toBe(row.length + 16)
 })
+
+/** Outputs of a shuffle that `here` and `there` hold in turns. @param memoryBytesMax of each store */
+async function spread(
+  buckets: readonly Uint8Array[][],
+  memoryBytesMax: number,
+): Promise<(reduce: number) => Promise<StreamChunk[]>> {
+  const exchanges: ShuffleExchange[] = []
+  for (const [turn, transport] of [here, there].entries()) {
+    const directory = `${folder.path}/${transport.self}`
+    const store = new OutputStore({ directory, memoryBytesMax, peer: transport.self })
+    await store.open()
+    for (let map = turn; map < buckets.length; map += 2) {
+      const offsets = [0]
+      for (const { length } of buckets[map]!) offsets.push(offsets.at(-1)! + length)
+      const bytes = new Uint8Array(Buffer.concat(buckets[map]!))
+      const id = { stage: 0, partition: map, attempt: 0, term: 1 }
+      const names = { jobId: 's/1', session: 's', id, shuffle: SHUFFLE, inputs: '' }
+      await store.sealMapOutput({ ...names, offsets, checksum: crc32(bytes) }, bytes)
+    }
+    exchanges.push(new ShuffleExchange(transport, store, () => false))
+  }
+  there.handle(fetchBuckets, ({ head }) => exchanges[1]!.serve(head))
+  const peers = buckets.map((_, map) => (map % 2 === 0 ? 'here' : 'there'))
+  const locations = { shuffle: SHUFFLE, node: 0, peers, version: 0 }
+  return reduce => gather(exchanges[0]!.fetch(locations, reduce, new AbortController().signal))
+}
+
+/** As a worker reads them. */
+function contentOf(chunks: readonly StreamChunk[]): Buffer {
+  const parts: Uint8Array[] = []
+  for (const { bytes, files = [] } of chunks) {
+    let from = 0
+    for (const { at, file } of files) parts.push(bytes.subarray(from, (from = at)), ...readFilePart(file))
+    parts.push(bytes.subarray(from))
+  }
+  return Buffer.concat(parts)
+}
+
+function bucketsOf(maps: number, reduces: number, charsOf: (n: number) => number): Uint8Array[][] {
+  return Array.from({ length: maps }, (_, map) =>
+    Array.from({ length: reduces }, (_, reduce) => {
+      const chars = charsOf(map * reduces + reduce)
+      return encodeRows(chars === 0 ? [] : [[`${map} ${reduce}`, 'x'.repeat(chars)]])
+    }),
+  )
+}
+
+test.each([
+  ['in memory', 1e9],
+  ['partly on disk', 400_000],
+  ['on disk', 0],
+])('buckets of all sizes come in map order when they are %s', async (_, memoryBytesMax) => {
+  const sizes = [0, 1, 0, 20, 0, 900, 1_100, 0, 5, 3, 0]
+  const buckets = bucketsOf(12, 70, n => (n % 211 === 0 ? 300_000 : n % 97 === 0 ? 40_000 : sizes[n % 11]!))
+  const read = await spread(buckets, memoryBytesMax)
+  for (let reduce = 0; reduce < 70; reduce++) {
+    const wanted = Buffer.concat(buckets.map(ofMap => ofMap[reduce]!))
+    expect(contentOf(await read(reduce)).equals(wanted), `partition ${reduce}`).toBe(true)
+  }
+  await expect(read(70)).rejects.toMatchObject({ code: 'FETCH_FAILED' })
+})
+
+test('hundreds of tiny buckets reach the worker as one chunk', async () => {
+  const read = await spread(
+    bucketsOf(400, 1, () => 1),
+    1e9,
+  )
+  expect(await read(0)).toHaveLength(1)
+})
+
+test.each([
+  ['here', 2],
+  ['there', 3],
+])(
+  'a file that is gone %s is named as its own map output, not as an empty one before it',
+  async (peer, map) => {
+    const read = await spread(
+      bucketsOf(4, 1, n => (n < 2 ? 0 : 1)),
+      0,
+    )
+    for (const name of await readdir(`${folder.path}/${peer}`)) await rm(`${folder.path}/${peer}/${name}`)
+    await expect(read(0)).rejects.toMatchObject({ code: 'FETCH_FAILED', details: { map, peer } })
+  },
+)
 
 test('a compressed body that is damaged or cut off is a lost map output, never other rows', async () => {
   hosts('one', 'two')

@@ -1,6 +1,10 @@
 import { expect, test } from 'vitest'
 import { ShoalError } from '../../../../src/base/index.ts'
 import { StreamInbox } from '../../../../src/node/executor/worker/stream-inbox.ts'
+import {
+  STREAM_CREDIT_BYTES,
+  type StreamChunk,
+} from '../../../../src/node/executor/worker/worker-protocol.ts'
 import { gather } from '../../../support/gather.ts'
 
 function inbox() {
@@ -13,45 +17,38 @@ function inbox() {
   return { streams, consumed, closed }
 }
 
-const chunk = (length: number): Uint8Array => new Uint8Array(length)
+const chunk = (length: number): StreamChunk => ({ bytes: new Uint8Array(length) })
 
-test('chunks are read in order with their maps, those that came before the reader and those after', async () => {
+test('chunks are read in order, those that came before the reader and those after', async () => {
   const { streams, consumed, closed } = inbox()
   const id = streams.open()
-  streams.push(id, chunk(3), 0)
+  streams.push(id, chunk(3))
   const reading = gather(streams.read(id))
-  streams.push(id, chunk(4), 1)
+  streams.push(id, chunk(4))
   setImmediate(() => {
-    streams.push(id, chunk(5), 2)
+    streams.push(id, chunk(5))
     streams.end(id)
   })
-  expect((await reading).map(({ bytes, map }) => [bytes.byteLength, map])).toEqual([
-    [3, 0],
-    [4, 1],
-    [5, 2],
-  ])
-  expect(consumed).toEqual([
-    [id, 3],
-    [id, 4],
-    [id, 5],
-  ])
+  expect((await reading).map(({ bytes }) => bytes.byteLength)).toEqual([3, 4, 5])
+  expect(consumed).toEqual([])
   expect(closed).toEqual([])
 })
 
-test('only what is read is credited', async () => {
+test('only what is read is credited, in steps', async () => {
   const { streams, consumed } = inbox()
   const id = streams.open()
-  for (let i = 0; i < 5; i++) streams.push(id, chunk(10), undefined)
+  for (let i = 0; i < 5; i++) streams.push(id, chunk(STREAM_CREDIT_BYTES / 16))
   const reader = streams.read(id)
   await reader.next()
   await reader.next()
-  expect(consumed).toHaveLength(2)
+  await reader.next()
+  expect(consumed).toEqual([[id, STREAM_CREDIT_BYTES / 8]])
 })
 
 test('what came before an error is read first, then the error is thrown', async () => {
   const { streams } = inbox()
   const id = streams.open()
-  streams.push(id, chunk(1), undefined)
+  streams.push(id, chunk(1))
   streams.fail(id, new ShoalError('CONNECTION_LOST', { peer: 'b' }))
   const reader = streams.read(id)
   expect((await reader.next()).done).toBe(false)
@@ -61,13 +58,13 @@ test('what came before an error is read first, then the error is thrown', async 
 test('a reader that stops early closes the stream, and what still comes is dropped', async () => {
   const { streams, closed, consumed } = inbox()
   const id = streams.open()
-  streams.push(id, chunk(1), undefined)
+  streams.push(id, chunk(1))
   for await (const _ of streams.read(id)) break
   expect(closed).toEqual([id])
-  streams.push(id, chunk(9), undefined)
+  streams.push(id, chunk(9))
   streams.end(id)
   expect(await gather(streams.read(id))).toEqual([])
-  expect(consumed).toEqual([[id, 1]])
+  expect(consumed).toEqual([])
 })
 
 test('the end of the task cancels readers that wait, and closes what nobody has read', async () => {

@@ -185,7 +185,6 @@ describe('tasks in threads', () => {
       async *fetchBuckets(locations, reduce) {
         asked.push(`${locations.shuffle} ${reduce} ${locations.peers.join()}`)
         yield {
-          map: 0,
           bytes: encodeRows([
             [0, 0],
             [1, 1],
@@ -195,7 +194,10 @@ describe('tasks in threads', () => {
       },
     })
     const shuffles = [{ shuffle: 's/f', node: 2, peers: ['a', 'b'], version: 0 }]
-    const outcome = await pool.run({ jobId: 's/1', input: inputOf(0, { root: 2, shuffles }) }, plan)
+    const outcome = await pool.run(
+      { jobId: 's/1', input: inputOf(0, { root: 2, shuffles }), locations: shuffles },
+      plan,
+    )
     expect(asked).toEqual(['s/f 0 a,b'])
     expect(outcome).toMatchObject({ type: 'failed', fetch: { node: 2, map: 1, peer: 'b' } })
   })

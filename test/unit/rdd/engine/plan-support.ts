@@ -97,9 +97,9 @@ export class MemoryPorts implements TaskPorts {
   async *fetchBuckets(
     { node }: { node: number },
     reduce: number,
-  ): AsyncGenerator<{ map: number; bytes: Uint8Array }, void, undefined> {
-    for (const [map, output] of (this.outputs.get(node) ?? []).entries()) {
-      yield { map, bytes: output.bytes.subarray(output.offsets[reduce], output.offsets[reduce + 1]) }
+  ): AsyncGenerator<Uint8Array, void, undefined> {
+    for (const output of this.outputs.get(node) ?? []) {
+      yield output.bytes.subarray(output.offsets[reduce], output.offsets[reduce + 1])
     }
   }
 
@@ -123,9 +123,7 @@ async function* later(chunks: Iterable<Uint8Array>): AsyncGenerator<Uint8Array, 
 
 export function taskInput(plan: Plan, root: number, partition: number, sink: TaskInput['sink']): TaskInput {
   const shuffles = plan.nodes.flatMap((node, id) =>
-    node.op === 'shuffle'
-      ? [{ shuffle: `session/${node.fingerprint}`, node: id, peers: [], version: 0 }]
-      : [],
+    node.op === 'shuffle' ? [{ shuffle: `session/${node.fingerprint}`, node: id, version: 0 }] : [],
   )
   return { id: { stage: root, partition, attempt: 1, term: 1 }, root, sink, shuffles, holders: {} }
 }

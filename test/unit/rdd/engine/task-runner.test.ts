@@ -410,7 +410,7 @@ describe('task runner: failures', () => {
     const plan = maker.plan({ kind: 'collect' })
     const ports = new MemoryPorts()
     ports.fetchBuckets = async function* () {
-      yield { map: 0, bytes: new Uint8Array() }
+      yield new Uint8Array()
       throw new ShoalError('FETCH_FAILED', { shuffle: 'session/node1', map: 3, peer: 'peer' })
     }
     const outcome = await maker

@@ -1,0 +1,164 @@
+import { asPeerId, hasCode, type PeerId } from '../../../base/index.ts'
+import { areWholeBatches } from '../../../rdd/worker.ts'
+import { EXECUTOR } from '../../config.ts'
+import type { BucketFile, StreamChunk } from '../worker/worker-protocol.ts'
+import { fetchFailed, isSmall, joinPieces, type BucketPiece } from './bucket-stream.ts'
+
+/** The map outputs of a shuffle, by the peers that hold them. */
+interface Holders {
+  list: { peer: PeerId; maps: number[] }[]
+  /** For each map, the place of its holder in the list. */
+  places: number[]
+}
+
+/** All tasks of a stage share one array of peers. */
+const knownHolders = new WeakMap<readonly string[], Holders>()
+
+/** @param peers the holder of each map output */
+export function holdersOf(peers: readonly string[]): Holders {
+  let holders = knownHolders.get(peers)
+  if (holders === undefined) {
+    const groups = Map.groupBy(peers.keys(), map => peers[map]!)
+    const list = Array.from(groups, ([peer, maps]) => ({ peer: asPeerId(peer), maps }))
+    const placeOf = new Map<string, number>(list.map(({ peer }, place) => [peer, place]))
+    knownHolders.set(peers, (holders = { list, places: peers.map(peer => placeOf.get(peer)!) }))
+  }
+  return holders
+}
+
+interface Source {
+  /** The reader's: once it is aborted nobody wants the rest, and nothing is missing. */
+  signal: AbortSignal
+  /** Opens the stream of the maps that the peer holds, ascending. It may leave out empty buckets, but not the last one. */
+  open(peer: PeerId, maps: number[]): AsyncIterable<readonly BucketPiece[]>
+}
+
+/**
+ * Buckets of all maps in map order, in chunks of whole batches; small buckets share a chunk. There is one stream for each
+ * peer, and all are read ahead. Any trouble is FETCH_FAILED and names the map output that is missing.
+ */
+export async function* mergeInMapOrder(
+  shuffle: string,
+  peers: readonly string[],
+  source: Source,
+): AsyncGenerator<StreamChunk> {
+  const { list, places } = holdersOf(peers)
+  const streams = list.map(({ peer, maps }) => new HolderStream(source.open(peer, maps)))
+  const merge = new BucketMerge(streams, places)
+  try {
+    for (let step = merge.advance(); step !== 'done'; step = merge.advance()) {
+      if (step === 'full') {
+        yield merge.take()
+        continue
+      }
+      const { map } = merge
+      try {
+        if (step === 'starved' && (await streams[places[map]!]!.refill())) continue
+      } catch (error) {
+        // What the other end cancelled, because it stops, is lost to this reader like anything else.
+        if (hasCode(error, 'FETCH_FAILED') || source.signal.aborted) throw error
+        throw fetchFailed(shuffle, map, peers[map]!, error)
+      }
+      throw fetchFailed(shuffle, map, peers[map]!, undefined)
+    }
+    if (!merge.isEmpty) yield merge.take()
+  } finally {
+    for (const stream of streams) stream.close()
+  }
+}
+
+class HolderStream {
+  pieces: readonly BucketPiece[] = []
+  /** The first of them that is not merged. */
+  next = 0
+  readonly #iterator: AsyncIterator<readonly BucketPiece[]>
+  #ahead: Promise<IteratorResult<readonly BucketPiece[]>>
+
+  constructor(source: AsyncIterable<readonly BucketPiece[]>) {
+    this.#iterator = source[Symbol.asyncIterator]()
+    this.#ahead = this.#readAhead()
+  }
+
+  /** False at the end of the stream. */
+  async refill(): Promise<boolean> {
+    const result = await this.#ahead
+    if (result.done === true) return false
+    this.pieces = result.value
+    this.next = 0
+    this.#ahead = this.#readAhead()
+    return true
+  }
+
+  close(): void {
+    void this.#iterator.return?.().catch(() => {})
+  }
+
+  #readAhead(): Promise<IteratorResult<readonly BucketPiece[]>> {
+    const ahead = this.#iterator.next()
+    // Looked at when its turn comes; until then a failure must not count as unhandled.
+    ahead.catch(() => {})
+    return ahead
+  }
+}
+
+/** Gathers the pieces that have arrived into the next chunk, without waiting. */
+class BucketMerge {
+  /** The first map whose bucket is not complete. */
+  map = 0
+  readonly #streams: readonly HolderStream[]
+  readonly #places: readonly number[]
+  #pieces: BucketPiece[] = []
+  #files: BucketFile[] = []
+  #sizeBytes = 0
+  #isInsideBucket = false
+
+  constructor(streams: readonly HolderStream[], places: readonly number[]) {
+    this.#streams = streams
+    this.#places = places
+  }
+
+  get isEmpty(): boolean {
+    return this.#pieces.length + this.#files.length === 0
+  }
+
+  /** @returns why it has stopped. `starved`: the holder of `map` has more to send. `wrong`: it has sent another map. */
+  advance(): 'done' | 'full' | 'starved' | 'wrong' {
+    const places = this.#places
+    while (this.map < places.length) {
+      const place = places[this.map]!
+      const stream = this.#streams[place]!
+      if (stream.next === stream.pieces.length) return 'starved'
+      const piece = stream.pieces[stream.next]!
+      const { map, bytes, path, start, end, isLast } = piece
+      if (map !== this.map) {
+        if (map < this.map || places[map] !== place || this.#isInsideBucket) return 'wrong'
+        // What a stream leaves out is empty.
+        this.map += 1
+        continue
+      }
+      // A damaged bucket must not be completed by the bytes of the next one.
+      const isAlone = path === undefined && !(isSmall(piece) && areWholeBatches(bytes, start, end))
+      if (isAlone && !this.isEmpty) return 'full'
+      if (path !== undefined) this.#files.push({ map, at: this.#sizeBytes, file: { path, start, end } })
+      else if (end > start) {
+        this.#pieces.push(piece)
+        this.#sizeBytes += end - start
+      }
+      stream.next += 1
+      this.#isInsideBucket = !isLast
+      if (isLast) this.map += 1
+      if (isAlone || this.#sizeBytes >= EXECUTOR.chunkBytes) return 'full'
+    }
+    return 'done'
+  }
+
+  take(): StreamChunk {
+    const [pieces, files] = [this.#pieces, this.#files]
+    this.#pieces = []
+    this.#files = []
+    this.#sizeBytes = 0
+    const only = pieces.length === 1 ? pieces[0] : undefined
+    const bytes = only === undefined ? joinPieces(pieces) : only.bytes.subarray(only.start, only.end)
+    return files.length === 0 ? { bytes } : { bytes, files }
+  }
+}

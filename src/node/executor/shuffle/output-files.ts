@@ -1,0 +1,91 @@
+import { close, open, read } from 'node:fs'
+import { promisify } from 'node:util'
+import type { FilePart } from '../worker/file-part.ts'
+
+/** Descriptors, because a FileHandle costs more than reading a small bucket. */
+const [openFile, readFile, closeFile] = [promisify(open), promisify(read), promisify(close)]
+
+/** Read from disk at once. */
+const PIECE_BYTES = 1 << 20
+const PAGE_BYTES = 4096
+/** Buckets up to this size are read through pages. A page reaches so far into the next one, so that none spans two. */
+export const PAGED_BYTES_MAX = 1024
+
+/** A part of a file, a megabyte at a time. It ends early when the file is gone or too short. */
+export async function* readPieces({
+  path,
+  start,
+  end,
+}: FilePart): AsyncGenerator<Uint8Array, void, undefined> {
+  const descriptor = await openFile(path, 'r').catch(() => undefined)
+  if (descriptor === undefined) return
+  try {
+    for (let at = start; at < end;) {
+      const piece = new Uint8Array(Math.min(PIECE_BYTES, end - at))
+      const { bytesRead } = await readFile(descriptor, piece, 0, piece.byteLength, at)
+      if (bytesRead === 0) return
+      at += bytesRead
+      yield piece.subarray(0, bytesRead)
+    }
+  } finally {
+    await closeFile(descriptor)
+  }
+}
+
+/** As much of the part as there is. */
+export async function readPart(part: FilePart): Promise<Uint8Array> {
+  const pieces: Uint8Array[] = []
+  for await (const piece of readPieces(part)) pieces.push(piece)
+  return pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces)
+}
+
+export interface Page {
+  path: string
+  /** Of its bytes in the file. */
+  start: number
+  bytes: Uint8Array
+}
+
+/**
+ * Pages of spilled map outputs. Reduce tasks run about in the order of their buckets, so one read serves the tiny buckets
+ * of many tasks. The oldest page is evicted first.
+ */
+export class PageCache {
+  readonly #pagesMax: number
+  readonly #byFile = new Map<string, Map<number, Page>>()
+  readonly #byAge = new Set<Page>()
+
+  constructor(bytesMax: number) {
+    this.#pagesMax = Math.floor(bytesMax / (PAGE_BYTES + PAGED_BYTES_MAX))
+  }
+
+  /** The page for a bucket that begins at this offset. */
+  get(path: string, offset: number): Page | undefined {
+    return this.#byFile.get(path)?.get(Math.floor(offset / PAGE_BYTES))
+  }
+
+  /** @param sizeBytes of the file. @returns undefined when the file is gone or too short */
+  async load(path: string, offset: number, sizeBytes: number): Promise<Page | undefined> {
+    const start = offset - (offset % PAGE_BYTES)
+    const end = Math.min(start + PAGE_BYTES + PAGED_BYTES_MAX, sizeBytes)
+    const pages = this.#byFile.get(path) ?? new Map<number, Page>()
+    this.#byFile.set(path, pages)
+    const page = { path, start, bytes: await readPart({ path, start, end }) }
+    if (page.bytes.length < end - start) return undefined
+    // Meanwhile another task may have loaded it, or another output may have taken the name.
+    if (this.#byFile.get(path) !== pages || pages.has(start / PAGE_BYTES)) return page
+    pages.set(start / PAGE_BYTES, page)
+    this.#byAge.add(page)
+    for (const oldest of this.#byAge) {
+      if (this.#byAge.size <= this.#pagesMax) break
+      this.#byAge.delete(oldest)
+      this.#byFile.get(oldest.path)?.delete(oldest.start / PAGE_BYTES)
+    }
+    return page
+  }
+
+  forget(path: string): void {
+    for (const page of this.#byFile.get(path)?.values() ?? []) this.#byAge.delete(page)
+    this.#byFile.delete(path)
+  }
+}
