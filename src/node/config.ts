@@ -19,6 +19,10 @@ export const EXECUTOR = {
   handMax: 32,
   /** Bytes of one piece of a bucket or result on the network. */
   chunkBytes: 256 * 1024,
+  /** Smaller buckets are copied together into such pieces, for the network and for workers. */
+  joinedBucketBytesMax: 32 * 1024,
+  /** The share of the memory for outputs that caches pages of spilled ones, besides. */
+  outputPagesShare: 1 / 4,
   /** Buckets up to this size are sent with the head of their reply: a streamed body costs a round trip more. */
   wholeReplyBytesMax: 60 * 1024,
   /** Requests for the buckets of waiting tasks that are under way or answered; further ones wait… */

@@ -14,7 +14,7 @@ export {
 export { expireCopies } from './duckdb/parquet/parquet-copy.ts'
 export { JobTracer } from './story/job-tracer.machine.ts'
 export { decodePieces, type FilePiece } from './plan/inputs/file-pieces.ts'
-export { packLocations, unpackLocations } from './plan/packed-locations.ts'
+export { LocationCache, packLocations, type PackedLocations } from './plan/packed-locations.ts'
 export * from './plan/inputs/partition-inputs.ts'
 export { narrowInputs, type PartitionOf } from './plan/plan-graph.ts'
 export * from './plan/planner.ts'

@@ -19,7 +19,7 @@ import { partialOf } from '../plan/partial-of.ts'
 import { planStages } from '../plan/planner.ts'
 import { decodeValue } from '../shared/shared-codec.ts'
 import type { SharedAtRequester } from '../shared/shared-variables.ts'
-import type { ShuffleLocations, Stage, TaskOutcome, TaskPorts } from '../plan/task.ts'
+import type { ShuffleInput, Stage, TaskOutcome, TaskPorts } from '../plan/task.ts'
 
 export interface LocalRunnerOptions {
   files?: LocalFiles
@@ -149,10 +149,9 @@ export class LocalRunner implements JobRunner {
     const { root, sink } = stage
     const { label } = plan.nodes[root]!
     this.tasksRun.set(label, (this.tasksRun.get(label) ?? 0) + 1)
-    const shuffles = stage.reads.map((node): ShuffleLocations => ({
+    const shuffles = stage.reads.map((node): ShuffleInput => ({
       shuffle: plan.nodes[node]!.fingerprint,
       node,
-      peers: (outputs.get(node) ?? []).map(() => LOCAL),
       version: 0,
     }))
     const id = { stage: stage.id, partition, attempt: 0, term: 0 }
@@ -200,9 +199,9 @@ export class LocalRunner implements JobRunner {
     return {
       readBlock: (blockId, start, end) => [new Uint8Array(this.#files.block(blockId).subarray(start, end))],
       fetchBuckets: async function* ({ node }, reduce) {
-        for (const [map, { bytes, offsets }] of (outputs.get(node) ?? []).entries()) {
-          const [start = 0, end = 0] = offsets.slice(reduce, reduce + 2)
-          if (start < end) yield { map, bytes: new Uint8Array(bytes.subarray(start, end)) }
+        for (const { bytes, offsets } of outputs.get(node) ?? []) {
+          const [start = 0, end = 0] = [offsets[reduce], offsets[reduce + 1]]
+          if (start < end) yield new Uint8Array(bytes.subarray(start, end))
         }
       },
       kept: this.#kept,

@@ -1,6 +1,6 @@
 import { narrowInputs, type PartitionOf } from './plan-graph.ts'
 import type { Plan } from './plan.ts'
-import type { ShuffleLocations } from './task.ts'
+import type { ShuffleInput } from './task.ts'
 
 /**
  * Names what a kept partition is computed from: the contents of the shuffles that it reads. A map output that is lost may
@@ -11,7 +11,7 @@ import type { ShuffleLocations } from './task.ts'
 export function keptVersion(
   plan: Plan,
   root: PartitionOf,
-  shuffles: readonly ShuffleLocations[],
+  shuffles: readonly ShuffleInput[],
 ): string | undefined {
   if (shuffles.length === 0) return undefined
   const read = new Set<number>()

@@ -12,6 +12,10 @@ export interface PackedLocations {
   holders: string[]
   at: Uint8Array
   version: number
+  /** Names `holders` and `at` within the job. */
+  id?: string
+  /** The executor has acknowledged the locations with this id, so `holders` and `at` are empty. */
+  isKnown?: boolean
 }
 
 export function packLocations({ shuffle, node, peers, version }: ShuffleLocations): PackedLocations {
@@ -26,15 +30,29 @@ export function packLocations({ shuffle, node, peers, version }: ShuffleLocation
   return { shuffle, node, holders: [...places.keys()], at, version }
 }
 
-/** @throws BAD_MESSAGE when a map output has no holder */
-export function unpackLocations({ shuffle, node, holders, at, version }: PackedLocations): ShuffleLocations {
-  const peers = Array.from({ length: at.byteLength / 2 }, (_, map) => {
+/** The locations that an executor was sent for one job: one for each shuffle, and one more after each loss of outputs. */
+export class LocationCache {
+  readonly #peers = new Map<string, readonly string[]>()
+
+  /** @throws BAD_MESSAGE when a map output has no holder */
+  unpack(packed: PackedLocations): ShuffleLocations {
+    const { shuffle, node, version, id, isKnown = false } = packed
+    let peers = id === undefined ? undefined : this.#peers.get(id)
+    if (peers === undefined && isKnown) throw badLocations(`the locations of ${shuffle} were not sent`)
+    peers ??= unpackPeers(packed)
+    if (id !== undefined) this.#peers.set(id, peers)
+    return { shuffle, node, peers, version }
+  }
+}
+
+function unpackPeers({ shuffle, holders, at }: PackedLocations): string[] {
+  return Array.from({ length: at.byteLength / 2 }, (_, map) => {
     const peer = holders[at[map * 2]! + at[map * 2 + 1]! * 256]
-    if (peer === undefined) {
-      const reason = `map output ${map} of ${shuffle} has no holder`
-      throw new ShoalError('BAD_MESSAGE', { type: 'rdd.task.run', reason }, reason)
-    }
+    if (peer === undefined) throw badLocations(`map output ${map} of ${shuffle} has no holder`)
     return peer
   })
-  return { shuffle, node, peers, version }
+}
+
+function badLocations(reason: string): ShoalError {
+  return new ShoalError('BAD_MESSAGE', { type: 'rdd.task.run', reason }, reason)
 }

@@ -36,14 +36,19 @@ export function attemptKey(id: TaskId): string {
   return `${id.stage}.${id.partition}.${id.term}.${id.attempt}`
 }
 
-/** Where the map outputs of one shuffle are: `peers[map]` holds the buckets of that map partition. */
-export interface ShuffleLocations {
+/** A shuffle that a task reads. */
+export interface ShuffleInput {
   /** `<session>/<fingerprint of the shuffle node>`. */
   shuffle: string
   node: NodeId
-  peers: string[]
   /** Another one when any of the map outputs has another content. */
   version: number
+}
+
+/** Where the map outputs of one shuffle are: `peers[map]` holds the buckets of that map partition. */
+export interface ShuffleLocations extends ShuffleInput {
+  /** Never changed, so that what is derived from it can be cached by its identity. */
+  peers: readonly string[]
 }
 
 /** What a worker needs for one attempt, beside the plan. */
@@ -51,7 +56,7 @@ export interface TaskInput {
   id: TaskId
   root: NodeId
   sink: Stage['sink']
-  shuffles: ShuffleLocations[]
+  shuffles: ShuffleInput[]
   /** Holders of the blocks and kept partitions that this partition reads, best first: blockId or keptBlockId → peers. */
   holders: Record<string, string[]>
 }
@@ -161,8 +166,11 @@ export interface TaskPorts {
     end: number,
     holders: string[],
   ): AsyncIterable<Uint8Array> | Iterable<Uint8Array>
-  /** The buckets for one reduce partition, strictly in map order; throws FETCH_FAILED {shuffle, map, peer}. */
-  fetchBuckets(locations: ShuffleLocations, reduce: number): AsyncIterable<{ map: number; bytes: Uint8Array }>
+  /**
+   * The buckets for one reduce partition, in chunks of whole batches. They come strictly in map order, or results would
+   * differ between runs. Throws FETCH_FAILED {shuffle, map, peer}.
+   */
+  fetchBuckets(shuffle: ShuffleInput, reduce: number): AsyncIterable<Uint8Array>
   /** Partitions of cached RDDs. */
   kept: KeptPorts
   /** The value of a broadcast that the plan names, decoded once in the thread. Absent where plans have none. */
