@@ -104,6 +104,10 @@ describe.runIf(isFull)('three peers', () => {
       `-mv ${dir}/copy ${dir}/d`,
       `-cat webhdfs://${addresses[1]}${file}`,
       `-checksum ${file}`,
+      ...['head', 'middle', 'tail'].map(name => `-put text ${dir}/${name}`),
+      `-truncate 2 ${dir}/head`,
+      `-concat ${dir}/head ${dir}/middle ${dir}/tail`,
+      `-cat ${dir}/head`,
       ...['-ls -R', '-count -q', '-count -u', '-df', '-getfacl'].map(command => `${command} ${dir}`),
       `-createSnapshot ${dir} s`,
       `-deleteSnapshot ${dir} s`,
@@ -121,6 +125,7 @@ describe.runIf(isFull)('three peers', () => {
     )
     expect(stdout.match(/\[exit 0]/g), stdout).toHaveLength(commands.length)
     expect(stdout).toContain('a line\na line\n')
+    expect(stdout).toContain('a a line\na line\n')
     expect(stdout).toMatch(/-rw------- +2 ann +staff +14 .*d\/copy/)
     expect(stdout).toContain('No such file or directory')
   })

@@ -10,6 +10,7 @@ import { invalidParameter } from './parameters.ts'
 import { getFileChecksum, open } from './reads.ts'
 import { remoteException } from './remote-exception.ts'
 import { isSecondStep } from './second-step.ts'
+import { concat, truncate } from './splices.ts'
 import { append, create } from './writes.ts'
 
 /** Nothing that changes anything may stand under GET: an open door lets everybody ask for those. */
@@ -45,13 +46,12 @@ const OPERATIONS: Record<Route['method'], Partial<Record<string, Operation>>> = 
     CREATESNAPSHOT: changes.createSnapshot,
     RENAMESNAPSHOT: changes.renameSnapshot,
   },
-  POST: { APPEND: append },
+  POST: { APPEND: append, CONCAT: concat, TRUNCATE: truncate },
   DELETE: { DELETE: changes.remove, DELETESNAPSHOT: changes.deleteSnapshot },
 }
 
 /** Operations of HDFS for which the mesh has nothing. */
-const UNSUPPORTED =
-  /^(CONCAT|TRUNCATE)$|ACL|XATTR|LINK|STORAGE|ECPOLIC|ECCODECS|SNAPSHOT|DELEGATIONTOKEN|TRASHROOTS/
+const UNSUPPORTED = /ACL|XATTR|LINK|STORAGE|ECPOLIC|ECCODECS|SNAPSHOT|DELEGATIONTOKEN|TRASHROOTS/
 
 /** Finds the operation that a request names, and carries it out. */
 export class Operations {

@@ -4,6 +4,7 @@ import { json, type Answer } from '../route.ts'
 /** The Java classes by which clients tell errors apart: their packages, and the status that comes with each. */
 const EXCEPTIONS = {
   IllegalArgumentException: ['java.lang', 400],
+  HadoopIllegalArgumentException: ['org.apache.hadoop', 400],
   UnsupportedOperationException: ['java.lang', 400],
   SecurityException: ['java.lang', 401],
   IOException: ['java.io', 403],

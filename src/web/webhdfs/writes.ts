@@ -35,7 +35,7 @@ export async function create(call: Call): Promise<Answer> {
 /** The address of the second step may be used again and again, as fsspec does for each of its buffers. */
 export async function append(call: Call): Promise<Answer> {
   const { fs, path, signal, visit } = call
-  // An append of nothing would write the last partition again.
+  // An append of nothing needs no lease.
   const hasBytes = isSecondStep(call) && visit.request.headers['content-length'] !== '0'
   if (hasBytes) await fs.append(path, visit.body, { signal })
   else await fileOf(call)

@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { request } from 'node:http'
 import { connect } from 'node:net'
+import { PassThrough } from 'node:stream'
 import { buffer, text } from 'node:stream/consumers'
 import { beforeEach, expect, test, vi } from 'vitest'
 import { ShoalError } from '../../../../src/base/index.ts'
@@ -257,7 +258,15 @@ test.each([
   ['PUT', '/f', 'RENAME&destination=g', /^400 IllegalArgument.*absolute/],
   ['DELETE', '', 'DELETE', /^403 PathIsNotEmptyDirectory/],
   ['GET', '/f', 'DELETE', /^400 .*needs the method DELETE/],
-  ['POST', '/f', 'TRUNCATE&newlength=1', /^400 UnsupportedOperation/],
+  ['PUT', '/f', 'SETXATTR', /^400 UnsupportedOperation/],
+  ['POST', '/f', 'TRUNCATE', /^400 IllegalArgument.*"newlength"/],
+  ['POST', '/f', 'TRUNCATE&newlength=-1', /^400 IllegalArgument.*"newlength"/],
+  ['POST', '/f', 'TRUNCATE&newlength=11', /^400 HadoopIllegalArgument.*only 10 bytes/],
+  ['POST', '/f', 'TRUNCATE&newlength=9223372036854775807', /^400 HadoopIllegalArgument.*only 10 bytes/],
+  ['POST', '/none', 'TRUNCATE&newlength=0', /^404 FileNotFound/],
+  ['POST', '', 'TRUNCATE&newlength=0', /^404 .* not a file/],
+  ['POST', '/f', 'CONCAT', /^400 IllegalArgument.*"sources"/],
+  ['POST', '/f', 'CONCAT&sources=/none', /^404 FileNotFound.*: \/none/],
   ['GET', '/f', 'constructor', /^400 .*no operation/],
   ['GET', '/f', '', /^400 .*"op": it is missing/],
 ])('%s %s %s is refused', async (method, path, query, expected) => {
@@ -351,4 +360,24 @@ test('a name is also replaced while the mesh has older peers', async () => {
   await fs.put(`${dir}/next`, 'next')
   await hdfs.ask('PUT', `${dir}/next`, `RENAME&destination=${file}&renameoptions=OVERWRITE`)
   expect(await read('OPEN')).toBe('200 next')
+})
+
+test('files are joined and cut, with the answers of HDFS', async () => {
+  await Promise.all(['a', 'b'].map(name => fs.put(`${dir}/${name}`, name)))
+  for (const source of [file, `${dir}/a,${dir}/a`])
+    expect(await hdfs.failure('POST', file, `CONCAT&sources=${source}`)).toMatch(/^400 HadoopIllegalArgument/)
+  const joined = await hdfs.ask('POST', file, `CONCAT&sources=${dir}/b,${dir}/a`)
+  expect([joined.status, await joined.text(), await names()]).toEqual([200, '', ['f']])
+  expect(await read('OPEN')).toBe('200 0123456789ba')
+  expect(await hdfs.json('POST', file, 'TRUNCATE&newlength=4')).toEqual(YES)
+  expect(await read('OPEN')).toBe('200 0123')
+})
+
+test('a file that is being appended to is not cut', async () => {
+  const source = new PassThrough()
+  const appending = fs.append(file, source)
+  await waitFor('the append to begin', async () => (await fs.openWrites(dir)).length === 1)
+  expect(await hdfs.failure('POST', file, 'TRUNCATE&newlength=1')).toMatch(/^403 AlreadyBeingCreated/)
+  source.end('x')
+  await appending
 })
