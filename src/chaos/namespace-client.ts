@@ -10,9 +10,13 @@ import {
 } from '../base/index.ts'
 import type { FileClient } from '../dht/index.ts'
 import type { HistoryRecorder } from './history.ts'
+import { isWrite } from './namespace-model.ts'
 import type { Operation, Outcome } from './operation.ts'
 
-export type WorkloadFiles = Pick<FileClient, 'put' | 'get' | 'rm' | 'mv' | 'stat' | 'ls'>
+export type WorkloadFiles = Pick<
+  FileClient,
+  'put' | 'append' | 'concat' | 'truncate' | 'get' | 'rm' | 'mv' | 'rename' | 'stat' | 'ls'
+>
 
 /** A client attached to one peer. */
 export interface Attachment {
@@ -30,8 +34,8 @@ export interface NamespaceClientOptions {
   /** Directory that only these clients use. The first file creates it. */
   directory: string
   /**
-   * Number of files that all clients share. With more files there are fewer conflicts. Renames go between the 1st and
-   * 2nd, the 3rd and 4th…
+   * Number of files that all clients share. With more files there are fewer conflicts. Renames and concats go between
+   * the 1st and 2nd, the 3rd and 4th…
    */
   files: number
   /** Operations to choose from, each as often as it is listed. @default a mix of all */
@@ -44,15 +48,33 @@ export interface NamespaceClientOptions {
   signal: AbortSignal
 }
 
-export type NamespaceOperation = 'create' | 'overwrite' | 'delete' | 'rename' | 'read' | 'stat' | 'list'
+export type NamespaceOperation =
+  | 'create'
+  | 'overwrite'
+  | 'append'
+  | 'concat'
+  | 'truncate'
+  | 'delete'
+  | 'rename'
+  | 'replace'
+  | 'read'
+  | 'stat'
+  | 'list'
 
 const MIX: readonly NamespaceOperation[] = [
   'create',
   'create',
   'overwrite',
   'overwrite',
+  'append',
+  'append',
+  'concat',
+  'truncate',
   'delete',
   'rename',
+  'replace',
+  'read',
+  'read',
   'read',
   'read',
   'read',
@@ -64,17 +86,25 @@ const MIX: readonly NamespaceOperation[] = [
 const ANSWERS: Record<NamespaceOperation, readonly ErrorCode[]> = {
   create: ['ALREADY_EXISTS'],
   overwrite: [],
+  append: ['WRITE_CONFLICT'],
+  concat: ['NOT_FOUND', 'INVALID_PATH', 'WRITE_CONFLICT'],
+  truncate: ['NOT_FOUND', 'CONFIG_INVALID', 'WRITE_CONFLICT'],
+  replace: ['NOT_FOUND'],
   delete: ['NOT_FOUND'],
   rename: ['NOT_FOUND', 'ALREADY_EXISTS'],
   read: ['NOT_FOUND'],
   stat: ['NOT_FOUND'],
   list: ['NOT_FOUND'],
 }
-/** The peer is starting or stopping, and did not look at the request. */
-const NOT_TAKEN: readonly ErrorCode[] = ['UNKNOWN_MESSAGE']
+/** The peer is starting, stopping or too old, and did not look at the request. */
+const NOT_TAKEN: readonly ErrorCode[] = ['UNKNOWN_MESSAGE', 'TOO_OLD']
 const QUESTIONS: ReadonlySet<string> = new Set<NamespaceOperation>(['read', 'stat', 'list'])
 /** Errors after which the client attaches to another peer. */
 const PEER_GONE: ReadonlySet<string> = new Set(['CONNECTION_LOST', 'UNREACHABLE', 'TIMEOUT', 'CANCELLED'])
+/** About two writes. */
+const TRUNCATED_BYTES_MAX = 12
+/** A write of several partitions takes a lease, where a small one takes a single log entry. */
+const SHORT_PARTITION_BYTES = 4
 const OPERATION_TIMEOUT_MS = 20_000
 const PAUSE_MS = 20
 const ATTACH_TIMEOUT_MS = 10_000
@@ -94,7 +124,7 @@ export async function runNamespaceClient(options: NamespaceClientOptions): Promi
       attachment ??= await attached(options)
       if (attachment === undefined) continue
       const { fs } = attachment
-      const code = await once(fs, options, `${options.process}-${done++}`)
+      const code = await once(fs, options, `${options.process}-${done++};`)
       if (code !== undefined && PEER_GONE.has(code)) {
         await attachment.close().catch(() => {})
         attachment = undefined
@@ -128,59 +158,80 @@ async function once(
   const op = pick(random, mix) ?? 'read'
   const file = below(random, files)
   const path = op === 'list' ? directory : `${directory}/f${file}`
-  const input = op === 'rename' ? `${directory}/f${file ^ 1}` : writes(op) ? content : null
+  const input = isWrite(op) ? content : inputOf(op, `${directory}/f${file ^ 1}`, random)
   const operation = recorder.begin(process, op, path, input)
   using deadline = withDeadline(`${op} ${path}`, options.operationTimeoutMs ?? OPERATION_TIMEOUT_MS)
   try {
-    operation.end({ ok: await perform(fs, op, path, input, deadline) })
+    operation.end({ ok: await perform(fs, { op, path, input }, random, deadline) })
     return undefined
   } catch (error) {
     const code = error instanceof ShoalError ? error.code : 'INTERNAL'
-    const outcome = outcomeOf(op, wasReplaced(error) ? 'BUSY' : code)
+    const outcome = mayBeReplaced(op, error) ? { error: 'BUSY' } : outcomeOf(op, code)
     if (outcome === null) operation.unknown()
     else operation.end(outcome)
     return code
   }
 }
 
+function inputOf(op: NamespaceOperation, partner: string, random: Random): Operation['input'] {
+  if (op === 'truncate') return below(random, TRUNCATED_BYTES_MAX + 1)
+  if (op === 'concat') return [partner]
+  return op === 'rename' || op === 'replace' ? partner : null
+}
+
 /**
- * The read continued at another peer, where the path had a newer file by then. That is no answer about the namespace.
+ * A read continued at another peer, or an append came to its commit, and the path may have had a newer file by then. That is no
+ * answer about the namespace.
  */
-function wasReplaced(error: unknown): boolean {
-  return hasCode(error, 'NOT_FOUND') && error.details.replaced === true
+function mayBeReplaced(op: NamespaceOperation, error: unknown): boolean {
+  return hasCode(error, 'NOT_FOUND') && (op === 'append' || error.details.replaced === true)
 }
 
 function outcomeOf(op: NamespaceOperation, code: ErrorCode): Outcome {
   // After any other error a change may have happened. Only a read can simply fail.
-  return [...ANSWERS[op], ...NOT_TAKEN].includes(code) || QUESTIONS.has(op) ? { error: code } : null
+  return [...ANSWERS[op], ...NOT_TAKEN].includes(code) || isQuestion(op) ? { error: code } : null
 }
 
-function writes(op: NamespaceOperation): boolean {
-  return op === 'create' || op === 'overwrite'
+export function isQuestion(op: string): boolean {
+  return QUESTIONS.has(op)
 }
 
 async function perform(
   fs: WorkloadFiles,
-  op: NamespaceOperation,
-  path: string,
-  input: string | null,
+  { op, path, input }: { op: NamespaceOperation; path: string; input: Operation['input'] },
+  random: Random,
   signal: AbortSignal,
-): Promise<NonNullable<Operation['input']> | null> {
+): Promise<Operation['input']> {
+  const [text = ''] = [input].flat().filter(each => typeof each === 'string')
+  const isVariant = below(random, 4) === 0
   switch (op) {
     case 'create':
     case 'overwrite':
-      await fs.put(path, bytesOf(input ?? ''), {
+      await fs.put(path, bytesOf(text), {
         overwrite: op === 'overwrite',
         parents: true,
         format: 'binary',
+        ...(isVariant && { partitionBytes: SHORT_PARTITION_BYTES }),
         signal,
       })
+      return null
+    case 'append':
+      await fs.append(path, bytesOf(text), { signal })
+      return null
+    case 'concat':
+      await fs.concat(path, [text], { signal })
+      return null
+    case 'truncate':
+      await fs.truncate(path, Number(input), { skipTrash: isVariant, signal })
       return null
     case 'delete':
       await fs.rm(path, { signal })
       return null
     case 'rename':
-      await fs.mv(path, input ?? '', { signal })
+      await (isVariant ? fs.mv(path, text, { signal }) : fs.rename(path, text, { signal }))
+      return null
+    case 'replace':
+      await fs.rename(path, text, { overwrite: true, signal })
       return null
     case 'read':
       return await textOf(fs.get(path, { signal }))

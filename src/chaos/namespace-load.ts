@@ -1,11 +1,13 @@
 import { seededRandom, type Random } from '../base/index.ts'
 import {
+  isQuestion,
   runNamespaceClient,
   type Attachment,
   type NamespaceClientOptions,
   type NamespaceOperation,
   type WorkloadFiles,
 } from './namespace-client.ts'
+import { isWrite, otherPaths } from './namespace-model.ts'
 import type { Operation } from './operation.ts'
 
 export interface NamespaceLoadOptions extends Pick<
@@ -52,7 +54,7 @@ export class NamespaceLoad {
 
   /** Changes that were acknowledged so far. */
   acknowledged(): number {
-    return this.#mine().filter(({ op, output }) => isChange(op) && isDone(output)).length
+    return this.#mine().filter(({ op, output }) => !isQuestion(op) && isDone(output)).length
   }
 
   /** Stops all clients after their last operation. @returns the number of operations */
@@ -101,15 +103,17 @@ export class NamespaceLoad {
 }
 
 /**
- * Files whose creation was acknowledged, that nobody asked to delete or rename, and that the last list of their directory
+ * Files whose creation was acknowledged, that nobody asked to delete, rename or concatenate, and that the last list of their directory
  * lacks. The checker finds them too, among others; these are plainly lost.
  */
 export function lostFiles(history: readonly Operation[]): string[] {
   const lists = history.filter(({ op, output }) => op === 'list' && isDone(output))
   const lastLists = new Map(lists.toSorted((a, b) => a.call - b.call).map(list => [list.key, list]))
   const touched = new Set<unknown>()
-  for (const { op, key, input } of history) {
-    if (op === 'delete' || op === 'rename') touched.add(key).add(input)
+  for (const operation of history) {
+    const { op, key } = operation
+    if (op === 'delete' || op === 'rename' || op === 'replace') touched.add(key)
+    for (const path of otherPaths(operation)) touched.add(path)
   }
   const lost = new Set<string>()
   for (const { op, key, output, return: returned } of history) {
@@ -122,21 +126,30 @@ export function lostFiles(history: readonly Operation[]): string[] {
   return [...lost]
 }
 
-/** Reads whose result no client ever wrote. */
+/** Reads whose result is not made of what clients wrote: whole writes, or after a truncate their beginnings. */
 export function wrongReads(history: readonly Operation[]): Operation[] {
-  const written = new Set<unknown>()
-  for (const { op, input } of history) if (op === 'create' || op === 'overwrite') written.add(input)
+  const isCut = history.some(({ op }) => op === 'truncate')
+  const pieces = new Set<string>()
+  for (const { op, input } of history) {
+    if (!isWrite(op) || typeof input !== 'string') continue
+    for (let end = isCut ? 0 : input.length; end <= input.length; end++) pieces.add(input.slice(0, end))
+  }
   return history.filter(
-    ({ op, output }) => op === 'read' && output !== null && 'ok' in output && !written.has(output.ok),
+    ({ op, output }) => op === 'read' && output !== null && 'ok' in output && !isMadeOf(output.ok, pieces),
   )
+}
+
+function isMadeOf(text: unknown, pieces: ReadonlySet<string>): boolean {
+  if (typeof text !== 'string') return false
+  if (text === '') return pieces.has('')
+  const ends = [0]
+  for (let end = 1; end <= text.length; end++)
+    if (ends.some(start => pieces.has(text.slice(start, end)))) ends.push(end)
+  return ends.at(-1) === text.length
 }
 
 function namesOf({ output }: Operation): unknown[] {
   return output !== null && 'ok' in output && Array.isArray(output.ok) ? output.ok : []
-}
-
-function isChange(op: string): boolean {
-  return op === 'create' || op === 'overwrite' || op === 'delete' || op === 'rename'
 }
 
 function isDone(output: Operation['output']): boolean {

@@ -4,63 +4,133 @@ import type { Operation } from './operation.ts'
 /** Content of each file by its path. */
 type Files = ReadonlyMap<string, string>
 
+/** In front of a path: what the append that has this file open will add. */
+const OPEN = '\0open '
+
 /**
  * Files with small contents, none at first; directories are taken for granted. Each operation names its file as `key`:
  *
- * - `create` content → null, or ALREADY_EXISTS
+ * - `create` content → null, or ALREADY_EXISTS: the put that refuses to overwrite
  * - `overwrite` content → null
+ * - `append` content → null, or NOT_FOUND
+ * - `concat` paths → null, or NOT_FOUND, or INVALID_PATH when one of these is empty
+ * - `truncate` bytes → null, or NOT_FOUND, or CONFIG_INVALID when the file is shorter
  * - `delete` → null, or NOT_FOUND
  * - `rename` path → null, or NOT_FOUND, or ALREADY_EXISTS
+ * - `replace` path → null, or NOT_FOUND: the rename that overwrites
  * - `read` → content, or NOT_FOUND
  * - `stat` → bytes of the content, or NOT_FOUND
  * - `list` of a directory → names of the files in it, or NOT_FOUND, which is like none
  *
- * Any other error says that nothing was changed, and nothing more. Files that a rename connects are checked together, all
- * others one by one. A list is checked against each such part by what it says about the part's files: that all parts
+ * Any other error says that nothing was changed, and nothing more. An append has two moments, as in HDFS: it opens the file
+ * at its path, and later adds to that file, even if it was renamed. Files that an operation connects are checked together,
+ * all others one by one. A list is checked against each such part by what it says about the part's files: that all parts
  * were so at one moment is not checked.
  */
 export const namespaceModel: Model<Files> = {
   name: 'namespace',
-  operations: ['create', 'overwrite', 'delete', 'rename', 'read', 'stat', 'list'],
+  operations: [
+    'create',
+    'overwrite',
+    'append',
+    'concat',
+    'truncate',
+    'delete',
+    'rename',
+    'replace',
+    'read',
+    'stat',
+    'list',
+  ],
   init: () => new Map(),
   step(files, operation) {
-    const { op, key, input, output } = operation
-    const content = files.get(key)
-    const error = output !== null && 'error' in output ? output.error : undefined
-    if (error === 'NOT_FOUND' && op !== 'create' && op !== 'overwrite' && op !== 'list') {
-      return content === undefined ? files : undefined
-    }
-    if (error === 'ALREADY_EXISTS') {
-      const target = op === 'rename' ? textOf(input) : key
-      return files.has(target) ? files : undefined
-    }
-    if (error !== undefined && op !== 'list') return files
-    switch (op) {
-      case 'create':
-        return content === undefined ? changed(files, key, textOf(input)) : undefined
-      case 'overwrite':
-        return changed(files, key, textOf(input))
-      case 'delete':
-        return content === undefined ? undefined : changed(files, key, undefined)
-      case 'rename': {
-        const to = textOf(input)
-        if (content === undefined || files.has(to)) return undefined
-        return changed(changed(files, key, undefined), to, content)
-      }
-      case 'list':
-        return lists(files, operation) ? files : undefined
-      default:
-        return observes(op, content, output) ? files : undefined
-    }
+    const { op, output } = operation
+    if (op === 'list') return lists(files, operation) ? files : undefined
+    if (output === null || 'ok' in output) return applied(files, operation)
+    return explains(files, operation, output.error) ? files : undefined
   },
   fingerprint: files => JSON.stringify([...files].sort(([a], [b]) => (a < b ? -1 : 1))),
   split,
 }
 
-function changed(files: Files, key: string, content: string | undefined): Files {
+/** True for the operations whose input is content. */
+export function isWrite(op: string): boolean {
+  return op === 'create' || op === 'overwrite' || op === 'append'
+}
+
+/** The files that an operation concerns beside its key. */
+export function otherPaths({ op, input }: Operation): string[] {
+  return op === 'rename' || op === 'replace' || op === 'concat' ? [input].flat().map(textOf) : []
+}
+
+function explains(files: Files, operation: Operation, error: string): boolean {
+  const { op, key, input } = operation
+  const content = files.get(key)
+  const sources = op === 'concat' ? otherPaths(operation).map(path => files.get(path)) : []
+  if (error === 'NOT_FOUND' && op !== 'create' && op !== 'overwrite')
+    return [content, ...sources].includes(undefined)
+  if (error === 'ALREADY_EXISTS')
+    return op === 'rename' ? files.has(textOf(input)) : op === 'create' && files.has(key)
+  if (error === 'INVALID_PATH' && op === 'concat') return sources.includes('')
+  if (error === 'CONFIG_INVALID' && op === 'truncate') return Buffer.byteLength(content ?? '') < Number(input)
+  return true
+}
+
+function applied(files: Files, operation: Operation): Files | undefined {
+  const { op, key, input, output } = operation
+  const content = files.get(key)
+  const text = textOf(input)
+  if (op === 'overwrite') return changed(files, key, text)
+  if (op === 'create') return content === undefined ? changed(files, key, text) : undefined
+  if (op === 'append') return appended(files, text)
+  if (op === 'read' || op === 'stat') return observes(op, content, output) ? files : undefined
+  if (content === undefined) return undefined
+  switch (op) {
+    case 'open':
+      return new Map(files).set(OPEN + key, text)
+    case 'concat':
+      return concatenated(files, key, otherPaths(operation))
+    case 'truncate': {
+      const bytes = Buffer.from(content)
+      if (bytes.length === input) return files
+      return bytes.length < Number(input)
+        ? undefined
+        : changed(files, key, bytes.toString('utf8', 0, Number(input)))
+    }
+    case 'rename':
+    case 'replace': {
+      if (op === 'rename' && files.has(text)) return undefined
+      const next = changed(changed(files, key, undefined), text, content)
+      const open = files.get(OPEN + key)
+      return open === undefined ? next : next.set(OPEN + text, open)
+    }
+    default:
+      return changed(files, key, undefined)
+  }
+}
+
+/** An append that had the file open can no longer commit. */
+function changed(files: Files, key: string, content: string | undefined): Map<string, string> {
   const next = new Map(files)
+  next.delete(OPEN + key)
   if (content === undefined) next.delete(key)
   else next.set(key, content)
+  return next
+}
+
+function appended(files: Files, text: string): Files | undefined {
+  const [open] = files.entries().find(([key, value]) => key.startsWith(OPEN) && value === text) ?? []
+  const path = open?.slice(OPEN.length)
+  return path === undefined ? undefined : changed(files, path, `${files.get(path)}${text}`)
+}
+
+function concatenated(files: Files, target: string, sources: readonly string[]): Files | undefined {
+  let next = files
+  for (const source of sources) {
+    const added = next.get(source) ?? ''
+    if (added === '' || source === target) return undefined
+    next = changed(changed(next, source, undefined), target, `${next.get(target)}${added}`)
+  }
   return next
 }
 
@@ -68,7 +138,7 @@ function observes(op: string, content: string | undefined, output: Operation['ou
   // A question without an answer says nothing.
   if (output === null || 'error' in output) return true
   if (content === undefined) return false
-  return output.ok === (op === 'stat' ? new TextEncoder().encode(content).length : content)
+  return output.ok === (op === 'stat' ? Buffer.byteLength(content) : content)
 }
 
 /** After `split`: `input` has the paths it speaks about, and its answer only those of them that it saw. */
@@ -81,46 +151,55 @@ function lists(files: Files, { input, output }: Operation): boolean {
 
 function split(history: readonly Operation[]): Map<string, Operation[]> {
   const groups = new Groups()
-  for (const { op, key, input, output } of history) {
-    if (op === 'rename') groups.join(key, textOf(input))
-    else if (op !== 'list') groups.add(key)
+  for (const operation of history) {
+    const { op, key, output } = operation
+    if (op !== 'list') groups.add(key)
     // Also files that nobody ever wrote: then the list is wrong.
     else for (const name of namesIn(output)) groups.add(pathOf(key, name))
+    for (const other of otherPaths(operation)) groups.join(key, other)
   }
   const parts = new Map<string, Operation[]>()
-  const seen = contentsSeen(history)
   for (const members of groups.all()) {
     const inPart = new Set(members)
     const operations: Operation[] = []
     for (const operation of history) {
       if (operation.op !== 'list') {
-        if (inPart.has(operation.key)) operations.push(plain(operation, seen))
+        if (inPart.has(operation.key)) operations.push(operation)
         continue
       }
       const about = members.filter(path => parentOf(path) === operation.key)
       if (about.length > 0 && operation.output !== null) operations.push(projected(operation, about))
     }
-    parts.set(members.join(' '), operations)
+    parts.set(members.join(' '), plain(operations).flatMap(moments))
   }
   return parts
 }
 
-function contentsSeen(history: readonly Operation[]): Set<string> {
-  const seen = new Set<string>()
-  for (const { op, output } of history) {
-    if (op === 'read' && output !== null && 'ok' in output) seen.add(textOf(output.ok))
-  }
-  return seen
+function moments(operation: Operation): Operation[] {
+  const { op, output } = operation
+  return op === 'append' && (output === null || 'ok' in output)
+    ? [{ ...operation, op: 'open' }, operation]
+    : [operation]
 }
 
 /**
- * A write of unknown outcome whose content nobody ever read is like any other such write of that many bytes: made the
- * same, so that the checker need not try each in the place of each.
+ * Bytes that nobody ever read, of a write of unknown outcome, are like any others: made the same, so that the checker need
+ * not try each such write in the place of each. After a truncate a read may show only the beginning of a write.
  */
-function plain(operation: Operation, seen: ReadonlySet<string>): Operation {
-  const { op, input, output } = operation
-  if (output !== null || (op !== 'create' && op !== 'overwrite') || seen.has(textOf(input))) return operation
-  return { ...operation, input: '\0'.repeat(new TextEncoder().encode(textOf(input)).length) }
+function plain(part: readonly Operation[]): Operation[] {
+  const seen = part
+    .flatMap(({ op, output }) =>
+      op === 'read' && output !== null && 'ok' in output ? [textOf(output.ok)] : [],
+    )
+    .join('\0')
+  const isCut = part.some(({ op }) => op === 'truncate')
+  return part.map(operation => {
+    const text = textOf(operation.input)
+    if (operation.output !== null || !isWrite(operation.op) || seen.includes(text)) return operation
+    let kept = isCut ? text : ''
+    while (!seen.includes(kept)) kept = kept.slice(0, -1)
+    return { ...operation, input: kept + '\0'.repeat(Buffer.byteLength(text) - Buffer.byteLength(kept)) }
+  })
 }
 
 function projected(list: Operation, about: string[]): Operation {

@@ -9,7 +9,6 @@ const TRASH = '\0trash '
 /**
  * The model of files, and besides:
  *
- * - `append` content → null, or NOT_FOUND
  * - `trash` → null, or NOT_FOUND
  * - `undelete` → null, or NOT_FOUND (nothing of it in the trash), or ALREADY_EXISTS; nothing ends in the trash by itself
  * - `setrep` → null, or NOT_FOUND
@@ -17,15 +16,12 @@ const TRASH = '\0trash '
 export const meshModel: typeof namespaceModel = {
   ...namespaceModel,
   name: 'files of a simulated mesh',
-  operations: [...namespaceModel.operations, 'append', 'trash', 'undelete', 'setrep'],
+  operations: [...namespaceModel.operations, 'trash', 'undelete', 'setrep'],
   step(files, operation) {
-    const { op, key, input, output } = operation
+    const { op, key, output } = operation
     const content = files.get(key)
     const failed = output !== null && 'error' in output
     switch (op) {
-      case 'append':
-        if (failed) return namespaceModel.step(files, { ...operation, op: 'stat' })
-        return content === undefined ? undefined : withChange(files, key, `${content}${input as string}`)
       case 'setrep':
         return namespaceModel.step(files, { ...operation, op: 'stat', output: failed ? output : null })
       case 'trash':

@@ -133,8 +133,12 @@ describe('a set', () => {
 })
 
 describe('a namespace', () => {
-  const file = (times: string, op: string, input: string | null, output?: Operation['output']): Operation =>
-    at(times, { op, key: '/d/a', input, ...(output === undefined ? {} : { output }) })
+  const file = (
+    times: string,
+    op: string,
+    input: Operation['input'],
+    output?: Operation['output'],
+  ): Operation => at(times, { op, key: '/d/a', input, ...(output === undefined ? {} : { output }) })
   const on = (key: string, operation: Operation): Operation => ({ ...operation, key })
   const list = (times: string, ...names: string[]): Operation =>
     at(times, { op: 'list', key: '/d', output: { ok: names } })
@@ -183,6 +187,61 @@ describe('a namespace', () => {
       on('/d/b', file('50-59', 'read', null, { error: 'NOT_FOUND' })),
     ]
     expect(check(...beside)).toBe('violated')
+  })
+
+  const read = (times: string, ok: string): Operation => file(times, 'read', null, { ok })
+  const absent = (times: string): Operation => file(times, 'read', null, { error: 'NOT_FOUND' })
+  const both = [file('0-9', 'create', 'v'), on('/d/b', file('0-9', 'create', 'w'))]
+
+  test('a create that was refused, or lost a race with an unknown outcome, never shows', () => {
+    const won = file('0-9', 'create', 'v')
+    expect(check(won, file('0-9', 'create', 'w', { error: 'ALREADY_EXISTS' }), read('10-19', 'w'))).toBe(
+      'violated',
+    )
+    expect(check(won, file('0-?', 'create', 'w'), read('10-19', 'v'))).toBe('linearizable')
+    expect(check(won, file('0-?', 'create', 'w'), read('10-19', 'w'))).toBe('violated')
+  })
+
+  test('a name that is replaced is never absent', () => {
+    const replaced = [...both, on('/d/b', file('10-50', 'replace', '/d/a'))]
+    expect(check(...replaced, read('20-29', 'v'), read('30-39', 'w'))).toBe('linearizable')
+    expect(check(...replaced, read('20-29', 'w'), read('30-39', 'v'))).toBe('violated')
+    expect(check(...replaced, absent('20-29'))).toBe('violated')
+  })
+
+  test('an append shows whole, and once', () => {
+    const appended = [...both, file('10-?', 'append', 'xy')]
+    for (const seen of ['v', 'vxy']) expect(check(...appended, read('20-29', seen))).toBe('linearizable')
+    for (const seen of ['vx', 'xy', 'vxyxy']) expect(check(...appended, read('20-29', seen))).toBe('violated')
+    expect(check(...both, file('10-19', 'append', 'xy'), read('20-29', 'v'))).toBe('violated')
+  })
+
+  test('an append follows its file through a rename, and never reaches the file that replaces it', () => {
+    const append = file('10-90', 'append', 'x')
+    const moved = [...both, append, file('20-29', 'replace', '/d/b')]
+    expect(check(...moved, on('/d/b', read('30-39', 'v')), on('/d/b', read('91-99', 'vx')))).toBe(
+      'linearizable',
+    )
+    expect(check(...moved, on('/d/b', read('91-99', 'v')))).toBe('violated')
+    const late = [...both, file('10-19', 'delete', null), file('20-29', 'append', 'x')]
+    expect(check(...late)).toBe('violated')
+  })
+
+  test('a concat removes its sources when their bytes appear', () => {
+    const joined = [...both, file('10-50', 'concat', ['/d/b'])]
+    expect(check(...joined, read('20-29', 'vw'), on('/d/b', absent('30-39')))).toBe('linearizable')
+    expect(check(...joined, read('20-29', 'vw'), on('/d/b', read('30-39', 'w')))).toBe('violated')
+    expect(check(...joined, on('/d/b', absent('20-29')), read('30-39', 'v'))).toBe('violated')
+    expect(check(...both, file('10-19', 'concat', ['/d/b'], { error: 'NOT_FOUND' }))).toBe('violated')
+  })
+
+  test('a truncate keeps the beginning, also of a write of unknown outcome', () => {
+    const cut = [file('0-?', 'create', 'abc'), file('10-19', 'truncate', 2)]
+    expect(check(...cut, read('20-29', 'ab'))).toBe('linearizable')
+    expect(check(...cut, read('20-29', 'abc'))).toBe('violated')
+    expect(check(...cut, file('20-29', 'truncate', 3))).toBe('violated')
+    expect(check(...cut, file('20-29', 'truncate', 3, { error: 'CONFIG_INVALID' }))).toBe('linearizable')
+    expect(check(...cut, file('20-29', 'truncate', 2, { error: 'CONFIG_INVALID' }))).toBe('violated')
   })
 
   test('a list shows what was there, all of it and nothing else', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { seededRandom, ShoalError } from '../../../src/base/index.ts'
+import { asFileId, seededRandom, ShoalError } from '../../../src/base/index.ts'
 import {
   checkLinearizable,
   HistoryRecorder,
@@ -46,6 +46,20 @@ class FakeMesh {
         throw new ShoalError('CONNECTION_LOST', { peer: 'p' })
       }
     }
+    const content = (path: string): string => this.files.get(path) ?? missing(path)
+    const set = (path: string, text: string) => {
+      this.files.set(path, text)
+      changed()
+      return { sizeBytes: text.length, partitions: 1 }
+    }
+    const rename: Fs['rename'] = async (from, to, options) => {
+      const text = content(from)
+      if (this.files.has(to) && options?.overwrite !== true)
+        throw new ShoalError('ALREADY_EXISTS', { path: to })
+      this.files.delete(from)
+      set(to, text)
+      return { path: to }
+    }
     return {
       put: async (path, source, options) => {
         const text = (await gatherBytes(source)).toString()
@@ -62,14 +76,24 @@ class FakeMesh {
         changed()
         return { files: 1, directories: 0, sizeBytes: 0 }
       },
-      mv: async (from, to) => {
-        const text = this.files.get(from) ?? missing(from)
-        if (this.files.has(to)) throw new ShoalError('ALREADY_EXISTS', { path: to })
-        this.files.delete(from)
-        this.files.set(to, text)
-        changed()
-        return { path: to }
+      append: async (path, source) => {
+        const text = (await gatherBytes(source)).toString()
+        const { sizeBytes: bytes } = set(path, content(path) + text)
+        return { fileId: asFileId(''), bytes, appended: text.length, partitions: 1, index: 0 }
       },
+      concat: async (path, [source = '']) => {
+        const text = content(path) + content(source)
+        if (content(source) === '') throw new ShoalError('INVALID_PATH', { path: source, reason: 'empty' })
+        this.files.delete(source)
+        return set(path, text)
+      },
+      truncate: async (path, bytes) => {
+        if (bytes > content(path).length)
+          throw new ShoalError('CONFIG_INVALID', { option: 'length', reason: '' })
+        return set(path, content(path).slice(0, bytes))
+      },
+      mv: rename,
+      rename,
       get: path => this.#read(path, missing),
       stat: async path => {
         const text = this.files.get(path) ?? missing(path)
