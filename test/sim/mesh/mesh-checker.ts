@@ -255,7 +255,9 @@ export class MeshChecker {
     if (command.part !== 'dht') return
     const { command: change } = command
     const small = change.type === 'put-file' && change.block !== undefined ? [change.block] : []
-    for (const { blockId, sha256 } of change.type === 'add-blocks' ? change.blocks : small)
+    const cut = change.type === 'truncate' && change.cut !== undefined ? [change.cut.block] : []
+    const isListed = change.type === 'add-blocks' || change.type === 'commit-append'
+    for (const { blockId, sha256 } of isListed ? change.blocks : [...small, ...cut])
       check(
         this.#written.get(blockId) === sha256,
         `${blockId} is reported with another checksum than it was written with`,

@@ -17,6 +17,10 @@ type OperationKind =
   | 'create'
   | 'overwrite'
   | 'append'
+  | 'merging append'
+  | 'concat'
+  | 'truncate'
+  | 'replace'
   | 'delete'
   | 'trash'
   | 'undelete'
@@ -46,7 +50,26 @@ const PARTS: readonly Part[] = [
   { weight: 12, path: '/bin/t', count: 2, operations: ['create', 'read', 'trash', 'trash', 'undelete'] },
   { weight: 10, path: `${SMALL_DIRECTORY}/s`, count: 5, operations: ['create', 'create', 'delete', 'read'] },
 ]
-const DRAWN = PARTS.flatMap(part => new Array<Part>(part.weight).fill(part))
+/** Files that share blocks with each other, with the trash and with snapshots. */
+const SPLICED: Part = {
+  weight: 60,
+  path: '/data/s',
+  count: 4,
+  operations: [
+    'create',
+    'create',
+    'overwrite',
+    'merging append',
+    'merging append',
+    'concat',
+    'truncate',
+    'replace',
+    'read',
+    'read',
+    'read',
+  ],
+}
+const TRUNCATED_BYTES_MAX = 40
 
 /** The directory of the hot and cold files, of which snapshots are made now and then. */
 const DATA = '/data'
@@ -72,6 +95,8 @@ export interface ClientsInit {
    * bytes rotting unseen the last good one may be among them.
    */
   mayLowerReplication: boolean
+  /** Whether they also concatenate, truncate and replace files. */
+  splices: boolean
   peerOf: (peer: PeerId) => MeshPeer
 }
 
@@ -86,12 +111,15 @@ export class MeshClients {
   readonly #appends = new Set<string>()
   /** What was seen in each snapshot of the directory: null when a file was not there. */
   readonly #snapshots = new Map<string, Map<string, unknown>>()
+  readonly #drawn: readonly Part[]
   #processes = 0
   #stopped = false
 
   constructor(init: ClientsInit) {
     this.#init = init
     this.#random = init.world.random
+    const parts = init.splices ? [...PARTS, SPLICED] : PARTS
+    this.#drawn = parts.flatMap(part => new Array<Part>(part.weight).fill(part))
   }
 
   start(): void {
@@ -138,11 +166,11 @@ export class MeshClients {
       return
     }
     if (this.#random.next() < SNAPSHOT_SHARE) run(this.#useSnapshot(peerOf(at)))
-    const { path, count, operations } = pick(this.#random, DRAWN)!
+    const { path, count, operations } = pick(this.#random, this.#drawn)!
     const op = pick(this.#random, operations)!
     const operation: Operation = {
       process: `client ${process}`,
-      op,
+      op: op === 'merging append' ? 'append' : op,
       key: `${path}${below(this.#random, count)}`,
       input: null,
       output: null,
@@ -175,7 +203,26 @@ export class MeshClients {
       case 'overwrite':
         return this.#put(peer, op, operation)
       case 'append':
-        return this.#append(peer, operation)
+      case 'merging append':
+        return this.#append(peer, operation, op === 'merging append')
+      case 'concat': {
+        const sources = [partnerOf(key)]
+        operation.input = sources
+        return this.#change(peer, {
+          type: 'concat',
+          path: key,
+          sources,
+          recordEnds: { format: 'lines', blockIds: [] },
+        })
+      }
+      case 'truncate': {
+        const sizeBytes = below(this.#random, TRUNCATED_BYTES_MAX)
+        operation.input = sizeBytes
+        return new SimWriter(peer, this.#init.checker).truncate(key, sizeBytes, this.#random.next() < 0.5)
+      }
+      case 'replace':
+        operation.input = partnerOf(key)
+        return this.#change(peer, { type: 'rename', from: key, to: partnerOf(key), overwrite: true })
       case 'delete':
         return this.#change(peer, { type: 'rm', path: key })
       case 'trash':
@@ -207,12 +254,12 @@ export class MeshClients {
     return yield* writer.put(operation.key, parts, op === 'overwrite')
   }
 
-  *#append(peer: MeshPeer, operation: Operation): Task<Operation['output']> {
+  *#append(peer: MeshPeer, operation: Operation, merges: boolean): Task<Operation['output']> {
     const text = `append ${this.#appends.size + 1};`
     operation.input = text
     this.#appends.add(text)
     const writer = new SimWriter(peer, this.#init.checker)
-    return yield* writer.append(operation.key, new TextEncoder().encode(text))
+    return yield* writer.append(operation.key, new TextEncoder().encode(text), merges)
   }
 
   *#change(peer: MeshPeer, command: NamespaceCommand): Task<Operation['output']> {
@@ -233,8 +280,9 @@ export class MeshClients {
       parts.push(bytes)
     }
     const text = textOf(parts)
+    // Of spliced files the model knows what they may hold.
     check(
-      this.#wasWritten(text),
+      /^\/data\/(.*\/)?s\d$/.test(path) || this.#wasWritten(text),
       `a read of ${path} at ${peer.around.self} gives "${text}", which nobody has put`,
     )
     return { ok: text }
@@ -265,7 +313,12 @@ export class MeshClients {
       yield* this.#change(peer, { type: 'delete-snapshot', path: DATA, name })
       return
     }
-    const file = this.#random.next() < 0.5 ? `k${below(this.#random, 6)}` : `cold${below(this.#random, 8)}`
+    const { splices } = this.#init
+    const other = (): string =>
+      splices && this.#random.next() < 0.5
+        ? `s${below(this.#random, SPLICED.count)}`
+        : `k${below(this.#random, 6)}`
+    const file = this.#random.next() < 0.5 ? other() : `cold${below(this.#random, 8)}`
     const output = yield* this.#read(peer, `${DATA}/.snapshot/${name}/${file}`)
     const contents = this.#snapshots.get(name)
     if (contents === undefined || output === null) return
@@ -284,6 +337,10 @@ export class MeshClients {
     const limits = { names: NAMES_MAX, bytes: BYTES_MAX }
     yield* this.#change(peer, { type: 'set-quota', path: SMALL_DIRECTORY, ...limits })
   }
+}
+
+function partnerOf(path: string): string {
+  return `${path.slice(0, -1)}${Number(path.at(-1)) ^ 1}`
 }
 
 function nanoseconds(ms: number): number {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { checkLinearizable } from '../../../src/chaos/index.ts'
+import { checkLinearizable, type Operation } from '../../../src/chaos/index.ts'
 import { meshModel } from './mesh-model.ts'
 import { runMeshSeed } from './run-mesh-seed.ts'
 import { meshProfile } from './storage-nemesis.ts'
@@ -45,6 +45,13 @@ describe('simulated meshes with files on disks that fail', () => {
     const sum = (of: (result: (typeof some)[number]) => number): number =>
       some.reduce((total, result) => total + of(result), 0)
     expect(sum(({ done }) => done)).toBeGreaterThan(300)
+    for (const kind of ['append', 'concat', 'truncate', 'replace']) {
+      const isDone = ({ op, output }: Operation): boolean => op === kind && output !== null && 'ok' in output
+      expect(
+        sum(({ history }) => history.filter(isDone).length),
+        `${kind}s`,
+      ).toBeGreaterThan(5)
+    }
     expect(sum(({ blocks }) => blocks)).toBeGreaterThan(50)
     expect(sum(({ deletions }) => deletions)).toBeGreaterThan(100)
   })

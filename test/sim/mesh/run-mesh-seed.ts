@@ -103,6 +103,8 @@ class MeshSeedRun {
       count: 2 + below(this.#random, 3),
       thinkMs: () => this.#thinkMs,
       mayLowerReplication: mayLowerReplication(this.profile),
+      // Planted bugs are of storage, and their first seeds were found without these operations.
+      splices: options.mutant === undefined,
       peerOf: peer => this.mesh.peer(peer),
     })
   }

@@ -84,7 +84,8 @@ export class SimNameNode {
     if (command.part !== 'dht') return
     const { type } = command.command
     const { namespace } = this.#init.log.state
-    const touched = type === 'set-replication' ? namespace.slotsWithData() : slotsOf(command.command)
+    const touched =
+      type === 'set-replication' || type === 'concat' ? namespace.slotsWithData() : slotsOf(command.command)
     if (touched.length > 0) this.#step({ type: 'blocks-changed', slots: touched })
     this.#retireAtOnce(command.command)
   }
@@ -244,7 +245,9 @@ export class SimNameNode {
 /** Slots whose blocks or holders a command touched. */
 function slotsOf(command: DhtCommand): number[] {
   if (command.type === 'put-file') return [slotOf(command.fileId, 0, SIM_SLOTS)]
-  if (command.type === 'add-blocks')
+  if (command.type === 'truncate' && command.cut !== undefined)
+    return [slotOf(command.fileId, command.cut.block.index, SIM_SLOTS)]
+  if (command.type === 'add-blocks' || command.type === 'commit-append')
     return command.blocks.map(({ index }) => slotOf(command.fileId, index, SIM_SLOTS))
   if (command.type !== 'report-holders') return []
   return command.blocks.flatMap(({ blockId }) => {

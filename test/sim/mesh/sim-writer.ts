@@ -3,6 +3,8 @@ import type { BlockId, FileId, PeerId } from '../../../src/base/index.ts'
 import type { Outcome } from '../../../src/chaos/operation.ts'
 import { blockIdOf, REPLICATION, unleasedBlockId } from '../../../src/dht/index.ts'
 import type { BlockReport, DhtCommand } from '../../../src/dht/index.ts'
+import { appendWriteId } from '../../../src/dht/block-id.ts'
+import type { Truncate } from '../../../src/dht/namespace/namespace-commands.ts'
 import { replicaTargets } from '../../../src/dht/file-ports.ts'
 import { Rendezvous, slotOf } from '../../../src/dht/slots/ring.ts'
 import { repairMember } from '../../../src/node/status/members-view.ts'
@@ -79,8 +81,8 @@ export class SimWriter {
     return { error: committed.code }
   }
 
-  /** A partition behind the last one. */
-  *append(path: string, bytes: Uint8Array): Task<Outcome> {
+  /** A partition behind the last one. @param merges ends with `commit-append`, and may write the last blocks again */
+  *append(path: string, bytes: Uint8Array, merges: boolean): Task<Outcome> {
     const { log } = this.#peer
     const begun = yield* log.propose({
       part: 'dht',
@@ -91,6 +93,7 @@ export class SimWriter {
     if (!result.ok) return { error: result.error.code }
     if (!('partitions' in result) || !('lease' in result)) throw new Error('an append was begun otherwise')
     const { fileId, lease, partitions } = result
+    if (merges) return yield* this.#merge(fileId, lease, partitions, bytes)
     const report = yield* this.#writeBlock(fileId, partitions, bytes, log.appliedIndex)
     if (report === undefined) {
       this.#abandon(fileId, lease)
@@ -109,7 +112,71 @@ export class SimWriter {
     if (added.ok && committed.code === 'UNKNOWN_OUTCOME') return null
     this.#abandon(fileId, lease)
     // Its file is not where it was: that says nothing about what is there now.
-    return { error: committed.code === 'NOT_FOUND' ? 'LEASE_LOST' : committed.code }
+    return { error: committed.code === 'NOT_FOUND' ? 'BUSY' : committed.code }
+  }
+
+  *#merge(fileId: FileId, lease: number, partitions: number, bytes: Uint8Array): Task<Outcome> {
+    const { around, blocks, log } = this.#peer
+    const { namespace } = log.state
+    const path = namespace.pathOf(fileId)
+    const from = Math.max(0, partitions - below(around.random, 3))
+    const old = path === undefined ? [] : namespace.blocksOf(path).slice(from)
+    const parts: Uint8Array[] = []
+    for (const { blockId } of old) {
+      const part = yield* blocks.fetch(blockId)
+      if (part !== undefined) parts.push(part)
+    }
+    const blockId = blockIdOf(fileId, from, appendWriteId(lease, around.random))
+    const report =
+      parts.length === partitions - from
+        ? yield* this.#writeBlock(
+            fileId,
+            from,
+            new Uint8Array(Buffer.concat([...parts, bytes])),
+            log.appliedIndex,
+            blockId,
+          )
+        : undefined
+    if (report === undefined) {
+      this.#abandon(fileId, lease)
+      return { error: 'UNDER_REPLICATED' }
+    }
+    const commit = { fileId, lease, from, blockCount: from + 1, blocks: [report] }
+    const committed = yield* this.#propose({ type: 'commit-append', ...commit })
+    if (committed.ok) return { ok: null }
+    if (committed.code === 'UNKNOWN_OUTCOME') return null
+    this.#abandon(fileId, lease)
+    return { error: committed.code === 'NOT_FOUND' ? 'BUSY' : committed.code }
+  }
+
+  /** As FileSplicer: what stays of the block that is cut is copied under a lease. */
+  *truncate(path: string, sizeBytes: number, skipTrash: boolean): Task<Outcome> {
+    const { around, blocks, log } = this.#peer
+    const { namespace } = log.state
+    const fileId = asFileId(hexOf(around.random, 4))
+    const command: Truncate = { type: 'truncate', path, sizeBytes, fileId, skipTrash }
+    const of = namespace.exists(path) ? namespace.stat(path).fileId : undefined
+    const old = (of === undefined ? [] : namespace.blocksOf(path)).find(
+      each => each.offset < sizeBytes && sizeBytes < each.offset + each.sizeBytes,
+    )
+    if (of !== undefined && old !== undefined) {
+      const begin = { type: 'begin-file', path, fileId, leaseMs: LEASE_MS, overwrite: true } as const
+      const begun = yield* log.propose({ part: 'dht', command: begin })
+      if (!begun.ok || !('lease' in begun.result)) return { error: 'NO_QUORUM' }
+      const { lease } = begun.result
+      const kept = (yield* blocks.fetch(old.blockId))?.slice(0, sizeBytes - old.offset)
+      const blockId = blockIdOf(fileId, old.index, appendWriteId(lease, around.random))
+      const block = kept && (yield* this.#writeBlock(fileId, old.index, kept, log.appliedIndex, blockId))
+      if (block === undefined) {
+        this.#abandon(fileId)
+        return { error: 'UNDER_REPLICATED' }
+      }
+      command.cut = { of, lease, block }
+    }
+    const done = yield* this.#propose(command)
+    if (command.cut !== undefined) this.#abandon(fileId)
+    if (done.ok) return { ok: null }
+    return done.code === 'UNKNOWN_OUTCOME' ? null : { error: done.code }
   }
 
   /** As `putSmall`: undefined when the file must be written under a lease. */
