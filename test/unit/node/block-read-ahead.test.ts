@@ -19,12 +19,12 @@ describe('read-ahead', () => {
     return { read, asked }
   }
 
-  it('begins at the second block, and goes on where a batch ends', async () => {
+  it('fetches the first block alone, and goes on where a batch ends', async () => {
     const { read, asked } = reader()
     const texts = []
     for (const id of 'aabbcdef') texts.push(await read(id))
-    expect(texts).toEqual([undefined, undefined, 'b', 'b', 'c', undefined, 'e', 'f'])
-    expect(asked).toEqual(['bcdef', 'ef'])
+    expect(texts).toEqual(['a', 'a', 'b', 'b', 'c', undefined, 'e', 'f'])
+    expect(asked).toEqual(['a', 'bcdef', 'ef'])
   })
 
   it('shares a batch between concurrent reads, and fetches no block twice', async () => {
@@ -32,14 +32,14 @@ describe('read-ahead', () => {
     await read('a')
     expect(await Promise.all([read('b'), read('c')])).toEqual(['b', 'c'])
     expect([await read('e'), await read('b')]).toEqual(['e', undefined])
-    expect(asked).toHaveLength(2)
+    expect(asked).toHaveLength(3)
   })
 
   it('asks nothing for large blocks, or those that the task does not name', async () => {
     const { read, asked } = reader()
     await read('a')
     expect([await read('b', SMALL_BLOCK_BYTES + 1), await read('z')]).toEqual([undefined, undefined])
-    expect(asked).toEqual([])
+    expect(asked).toEqual(['a'])
   })
 })
 

@@ -5,20 +5,19 @@ export type FetchSmall = (blockIds: string[]) => Promise<(Uint8Array | null)[]>
 
 /**
  * Reads ahead for a task that reads many small blocks through its peer: with the one that it asks for come the next ones of its
- * input. It begins at the second block, so that a task that stops early, such as a sample, costs no more than it reads.
+ * input. The first block comes alone, so that a task that stops early, such as a sample, costs no more than it reads.
  */
 export class BlockReadAhead {
   /** In the order of the plan. */
   readonly #blockIds: readonly string[]
   readonly #fetch: FetchSmall
-  #first: string | undefined
   #batch = new Map<string, Uint8Array | null>()
   #fetching: Promise<void> | undefined
   /** Each block is fetched ahead once: a task that jumps between blocks must not fetch a batch for each read. */
   readonly #fetched = new Set<string>()
 
   constructor(blockIds: readonly string[], fetch: FetchSmall) {
-    this.#blockIds = blockIds
+    this.#blockIds = [...new Set(blockIds)]
     this.#fetch = fetch
   }
 
@@ -28,7 +27,7 @@ export class BlockReadAhead {
 
   /** A copy of bytes [start, end) of the block; undefined when they must be read on their own. */
   async read(blockId: string, start: number, end: number): Promise<Uint8Array | undefined> {
-    if (end > SMALL_BLOCK_BYTES || blockId === (this.#first ??= blockId)) return undefined
+    if (end > SMALL_BLOCK_BYTES || this.#blockIds.length < 2) return undefined
     while (this.#fetching !== undefined) await this.#fetching
     if (!this.#fetched.has(blockId)) {
       this.#fetching = this.#fetchFrom(blockId).finally(() => (this.#fetching = undefined))
@@ -41,7 +40,8 @@ export class BlockReadAhead {
   async #fetchFrom(blockId: string): Promise<void> {
     const at = this.#blockIds.indexOf(blockId)
     if (at < 0) return
-    const wanted = this.#blockIds.slice(at, at + SMALL_READS.blocks).filter(id => !this.#fetched.has(id))
+    const count = this.#fetched.size === 0 ? 1 : SMALL_READS.blocks
+    const wanted = this.#blockIds.slice(at, at + count).filter(id => !this.#fetched.has(id))
     this.#batch = new Map((await this.#fetch(wanted)).map((bytes, index) => [wanted[index]!, bytes]))
     for (const id of this.#batch.keys()) this.#fetched.add(id)
   }

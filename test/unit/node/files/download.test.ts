@@ -1,0 +1,95 @@
+import { readdir, readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import { ShoalError } from '../../../../src/base/index.ts'
+import { FileClient, SMALL_BLOCK_BYTES } from '../../../../src/dht/index.ts'
+import { downloadFiles, downloadTree } from '../../../../src/node/files/download.ts'
+import { DhtMesh } from '../../../support/dht-mesh.ts'
+import { tempFolder } from '../../../support/temp-folder.ts'
+
+const FILES = { a: 'first', b: '', c: 'x'.repeat(SMALL_BLOCK_BYTES + 1), d: 'fourth', e: 'fifth' }
+let mesh: DhtMesh
+
+beforeAll(async () => {
+  mesh = await DhtMesh.start(['ada'])
+  const files = mesh.client('ada')
+  for (const [name, text] of Object.entries(FILES)) await files.put(`/in/${name}`, text, { parents: true })
+})
+
+afterAll(() => mesh[Symbol.asyncDispose]())
+
+/** @param unknown A message that the peer is too old for. */
+function client(unknown?: string): { files: FileClient; reads: string[] } {
+  const port = mesh.port('ada')
+  const reads: string[] = []
+  const files = new FileClient({
+    async call(type, head, options) {
+      if (type.name === unknown) throw new ShoalError('UNKNOWN_MESSAGE', { type: unknown })
+      if (type.name.startsWith('dht.file.get')) reads.push(type.name)
+      return await port.call(type, head, options)
+    },
+  })
+  return { files, reads }
+}
+
+async function contentOf(folder: string): Promise<Record<string, string>> {
+  const content: Record<string, string> = {}
+  for (const name of await readdir(folder)) content[name] = await readFile(join(folder, name), 'utf8')
+  return content
+}
+
+it('fetches the small files of a folder with one request, and counts their bytes', async () => {
+  await using folder = await tempFolder('download')
+  const { files, reads } = client()
+  let bytes = 0
+  await downloadTree(files, '/in', folder.path, { onBytes: more => (bytes += more) })
+  expect(await contentOf(folder.path)).toEqual(FILES)
+  expect(reads.toSorted()).toEqual(['dht.file.get', 'dht.file.get.small'])
+  expect(bytes).toBe(Object.values(FILES).join('').length)
+})
+
+it('fetches them one by one from a peer of 0.2.0', async () => {
+  await using folder = await tempFolder('download')
+  await downloadTree(client('dht.file.get.small').files, '/in', folder.path)
+  expect(await contentOf(folder.path)).toEqual(FILES)
+})
+
+it('replaces a local file only when told to, and leaves no draft', async () => {
+  await using folder = await tempFolder('download')
+  await writeFile(join(folder.path, 'd'), 'mine')
+  const failed: unknown[] = []
+  await downloadTree(client().files, '/in', folder.path, {
+    onFailed: (path, error) => failed.push([path, error]),
+  })
+  expect(failed).toMatchObject([['/in/d', { code: 'LOCAL_FILE' }]])
+  expect(await contentOf(folder.path)).toEqual({ ...FILES, d: 'mine' })
+  await downloadTree(client().files, '/in', folder.path, { overwrite: true })
+  expect(await contentOf(folder.path)).toEqual(FILES)
+})
+
+it('uses up the draft of an interrupted attempt', async () => {
+  await using folder = await tempFolder('download')
+  await writeFile(
+    join(folder.path, `a.${mesh.namespace.stat('/in/a').fileId!.slice(0, 8)}.part`),
+    'wrong bytes',
+  )
+  await downloadTree(client().files, '/in', folder.path, { resume: true })
+  expect(await contentOf(folder.path)).toEqual(FILES)
+})
+
+it('keeps the order where asked to, and names a file that is gone since the listing', async () => {
+  await using folder = await tempFolder('download')
+  const sizes = { a: 5, gone: 1, c: FILES.c.length, d: 6, e: 5 }
+  const wanted = Object.entries(sizes).map(([name, sizeBytes]) => ({
+    path: `/in/${name}`,
+    sizeBytes,
+    local: join(folder.path, name),
+  }))
+  const events: unknown[] = []
+  await downloadFiles(client().files, wanted, {
+    parallel: 1,
+    onFile: ({ path }) => events.push(path),
+    onFailed: (_, error) => events.push(error),
+  })
+  expect(events).toMatchObject(['/in/a', { code: 'NOT_FOUND' }, '/in/c', '/in/d', '/in/e'])
+})
