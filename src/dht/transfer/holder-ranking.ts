@@ -40,6 +40,15 @@ export class HolderRanking {
     return ranked.sort((a, b) => a.rank - b.rank || a.underWay - b.underWay).map(({ peer }) => peer)
   }
 
+  /** The first living holder in that order that may be asked. */
+  bestHolder(block: BlockStatus, mayAsk: (peer: PeerId) => boolean): PeerId | undefined {
+    const { self } = this.#ports.transport
+    const fits = (peer: PeerId): boolean => block.holders.includes(peer) && mayAsk(peer)
+    // Ranking costs more than reading a small block from this disk.
+    if (fits(self) && !this.#slowUntilMs.has(self)) return self
+    return this.order(block).find(peer => fits(peer) && this.#ports.isAlive(peer))
+  }
+
   /** A read from this holder begins; the result ends it. */
   begin(peer: PeerId): Disposable {
     this.#underWay.set(peer, (this.#underWay.get(peer) ?? 0) + 1)

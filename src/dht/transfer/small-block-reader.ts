@@ -82,20 +82,25 @@ export class SmallBlockReader {
   async read({ blocks }: SmallBatch, options: SmallReadOptions = {}): Promise<SmallBlocks> {
     const read: SmallBlocks = blocks.map(() => undefined)
     const failed = new Set<PeerId>()
-    let wanted = blocks.map((block, index) => ({ block, index, holders: this.#livingHolders(block) }))
+    let wanted = blocks.map((block, index) => ({ block, index, tried: [] as PeerId[] }))
     while (wanted.length > 0) {
-      const byHolder = Map.groupBy(wanted, ({ holders }) => holders[0])
+      const byHolder = Map.groupBy(wanted, ({ block, tried }) =>
+        this.#ranking.bestHolder(block, peer => !failed.has(peer) && !tried.includes(peer)),
+      )
       await Promise.all(
         [...byHolder].map(async ([peer, some]) => {
           if (peer === undefined) return
           const asked = some.map(({ block }) => block)
           const given = await this.#fromHolder(peer, asked, options)
           if (given === undefined) failed.add(peer)
-          else for (const [at, { index }] of some.entries()) read[index] = given[at]
+          for (const [at, { index, tried }] of some.entries()) {
+            read[index] = given?.[at]
+            tried.push(peer)
+          }
         }),
       )
-      wanted = wanted.filter(({ index, holders }) => read[index] === undefined && holders.length > 1)
-      for (const each of wanted) each.holders = each.holders.slice(1).filter(peer => !failed.has(peer))
+      byHolder.delete(undefined)
+      wanted = [...byHolder.values()].flat().filter(({ index }) => read[index] === undefined)
     }
     return read
   }
@@ -113,12 +118,6 @@ export class SmallBlockReader {
     }
     const read = await this.read(batch, options)
     return isAdded.map(added => (added ? read.shift() : undefined) ?? null)
-  }
-
-  #livingHolders(block: BlockStatus): PeerId[] {
-    return this.#ranking
-      .order(block)
-      .filter(peer => block.holders.includes(peer) && this.#ports.isAlive(peer))
   }
 
   /** Undefined when the holder as a whole fails: it is gone, stalls, or is of 0.2.0. */

@@ -72,7 +72,7 @@ export function answerFindFiles(
     async call(type, head, options) {
       // Heartbeats must get their turn during a search of many thousand files.
       await setImmediate()
-      return await transport.call(transport.self, type, head, options)
+      return await transport.call(transport.self, type, head, { ...options, isDirect: true })
     },
   })
   transport.handle(findFiles, async ({ head, signal, onProgress }) => {

@@ -14,10 +14,11 @@ export class LineText {
 
   constructor(path: string, reading: TextReading, onMalformed: (path: string, lines: number) => void) {
     const { encoding = 'utf-8', strict = false } = reading
-    const decoder = new TextDecoder(encoding)
+    // Each file has a reader, and a decoder is dear to make.
+    const decoder = encoding === 'utf-8' ? undefined : new TextDecoder(encoding)
     this.#path = path
     this.#isStrict = strict
-    this.#decoder = decoder.encoding === 'utf-8' ? undefined : decoder
+    this.#decoder = decoder?.encoding === 'utf-8' ? undefined : decoder
     this.#onMalformed = onMalformed
   }
 
