@@ -31,6 +31,7 @@ import { appends } from './throughput/appends.ts'
 import { saves } from './throughput/saves.ts'
 import { smallFiles, smallFilesGrowth } from './throughput/small-files.ts'
 import { smallTables } from './throughput/small-tables.ts'
+import { smallJobs } from './throughput/small-jobs.ts'
 import { wideShuffle } from './throughput/wide-shuffle.ts'
 import { thumbnails } from './thumbnails.ts'
 import { workers } from './workers.ts'
@@ -61,6 +62,7 @@ const BENCHES: Record<string, (figures: Figures, options: BenchOptions) => Promi
   'small-files': smallFiles,
   'small-files-growth': smallFilesGrowth,
   'small-tables': smallTables,
+  'small-jobs': smallJobs,
   'sql-memory': sqlMemory,
   survival,
   tables,

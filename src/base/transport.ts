@@ -40,6 +40,8 @@ export interface CallOptions extends AbortOptions {
   onProgress?: (() => void) | undefined
   /** Bytes that follow the request; pulled only as fast as the remote takes them. */
   body?: AsyncIterable<Uint8Array>
+  /** A peer that calls itself may then run the handler directly: heads are neither copied nor checked, and only the signal limits the time. */
+  isDirect?: boolean
 }
 
 export interface Reply<Head> {

@@ -124,6 +124,8 @@ export const JOB_LEADER = {
    * with its first tasks.
    */
   packagesTimeoutMs: 2_000,
+  /** A task of more stored blocks is not told their holders: the list would cost more than small blocks do, and outgrow its message. */
+  namedBlocksMax: 16,
   /** Bytes of results in the answer to a submission: well below what a message head may have. */
   answerBytesMax: 256 * 1024,
   /** Buckets that one batch of tasks names to be fetched ahead. Its other tasks fetch their own. */

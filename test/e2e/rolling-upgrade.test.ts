@@ -99,6 +99,15 @@ async function expectFilesAndStatus(
   }
 }
 
+/** The folder of a round has small files, which a new client asks for in one batch. */
+async function expectFolderDownload(mesh: CliMesh, round: string): Promise<void> {
+  for (const peer of PEERS) {
+    await run(PROGRAM, mesh, 'fs', 'get', `/${round}`, `${round}-${peer}`, '--peer', peer)
+    for (const name of ['file-0', 'file-1'])
+      expect(await readFile(join(mesh.cwd, `${round}-${peer}`, name), 'utf8')).toBe(`${round}\n${round}\n`)
+  }
+}
+
 async function expectOldJobs(mesh: CliMesh, round: string, peer: string): Promise<void> {
   expect(await run(old, mesh, 'run', '--peer', peer, oldProgram('jobs.mjs'), `/${round}`), round).toBe(
     'done\n',
@@ -135,6 +144,7 @@ test(
     const [first = '', second = ''] = PEERS.filter(name => name !== last)
     await restart(mesh, first, PROGRAM)
     await expectFilesAndStatus(mesh, 'old-leader', [first])
+    await expectFolderDownload(mesh, 'old-leader')
     await expectOldJobs(mesh, 'old-leader', first)
     await expectNewJobsRefused(mesh)
 

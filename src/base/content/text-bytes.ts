@@ -83,5 +83,5 @@ export function isWideEncoding(encoding: string): boolean {
 }
 
 function isUtf8Label(encoding: string): boolean {
-  return new TextDecoder(encoding).encoding === 'utf-8'
+  return encoding === 'utf-8' || new TextDecoder(encoding).encoding === 'utf-8'
 }

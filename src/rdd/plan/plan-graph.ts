@@ -93,8 +93,15 @@ function unionInput(plan: Plan, parents: readonly NodeId[], partition: number): 
 
 /** All references to closures anywhere in plain data, in the order in which they stand. */
 export function closureRefs(value: unknown): ClosureRef[] {
-  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return []
-  return isClosureRef(value) ? [value] : Object.values(value).flatMap(closureRefs)
+  // One list for all: a plan over many files has hundreds of thousands of values.
+  const refs: ClosureRef[] = []
+  const visit = (part: unknown): void => {
+    if (typeof part !== 'object' || part === null || ArrayBuffer.isView(part)) return
+    if (isClosureRef(part)) refs.push(part)
+    else for (const each of Object.values(part)) visit(each)
+  }
+  visit(value)
+  return refs
 }
 
 export function isClosureRef(value: object): value is ClosureRef {

@@ -10,6 +10,7 @@ import {
   destroyed,
   failedOutcome,
   isProgramBlock,
+  partitionInputs,
   TaskRunner,
   usePackagesOf,
   type KeptKey,
@@ -260,7 +261,9 @@ async function* readBlock(
 ): AsyncGenerator<Uint8Array> {
   let at = start
   let elsewhere = holders
-  if (holders.includes(settings.self) && !isProgramBlock(blockId) && readAhead?.has(blockId) !== true) {
+  // A task of many blocks is told no holders.
+  const mayBeHere = holders.length === 0 || holders.includes(settings.self)
+  if (mayBeHere && !isProgramBlock(blockId) && readAhead?.has(blockId) !== true) {
     try {
       const path = blockPath(blockId)
       for (const chunk of readBlockFile(path, { start, end, block: blockId, peer: settings.self })) {
@@ -277,13 +280,21 @@ async function* readBlock(
     }
   }
   if (at === start && !isProgramBlock(blockId)) {
-    readAhead ??= new BlockReadAhead(Object.keys(running.input?.holders ?? {}), fetchSmall)
+    readAhead ??= new BlockReadAhead(plannedBlocks(), fetchSmall)
     const bytes = await readAhead.read(blockId, start, end)
     if (bytes !== undefined) return yield bytes
   }
   const stream = inbox.open()
   post({ type: 'read-block', stream, blockId, start: at, end, holders: elsewhere })
   for await (const { bytes } of inbox.read(stream)) yield bytes
+}
+
+/** The blocks that the running task reads, in order. */
+function plannedBlocks(): string[] {
+  const { jobId, input } = running
+  const known = plans.get(jobId)
+  if (input === undefined || known === undefined || !('plan' in known)) return []
+  return partitionInputs(known.plan, input.root, input.id.partition).blocks
 }
 
 async function fetchSmall(blockIds: string[]): Promise<(Uint8Array | null)[]> {

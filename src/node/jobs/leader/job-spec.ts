@@ -6,6 +6,7 @@ import {
   type JobSpec,
   type Plan,
 } from '../../../rdd/index.ts'
+import { JOB_LEADER } from '../../config.ts'
 import type { CacheTracker } from './cache-tracker.ts'
 
 export type JobIdentity = Pick<JobSpec, 'jobId' | 'name' | 'session' | 'requester' | 'accepted'>
@@ -39,15 +40,14 @@ export function jobSpec(submission: JobIdentity, plan: Plan, places: InputPlaces
       const best = inputs.cached.flatMap(key => places.cache.peers(key.fingerprint, key.partition))
       if (best.length > 0) keptHere[partition] = [...best]
       if (inputs.planned !== undefined) (plannedAt[stage.id] ??= {})[partition] = [inputs.planned]
-      for (const blockId of inputs.blocks) {
-        const peers = ofProgram.get(blockId) ?? places.holdersOf(blockId)
-        ;(holdersHere[partition] ??= {})[blockId] = peers
-        best.push(...peers)
+      const held = new Map(inputs.blocks.map(id => [id, ofProgram.get(id) ?? places.holdersOf(id)]))
+      const near = new Set(best)
+      for (const [blockId, peers] of held) {
+        if (held.size <= JOB_LEADER.namedBlocksMax || ofProgram.has(blockId))
+          (holdersHere[partition] ??= {})[blockId] = peers
+        for (const peer of peers) near.add(peer)
       }
-      if (best.length > 0)
-        preferredHere[partition] = inputs.share
-          ? holdingMost(inputs.share, holdersHere[partition] ?? {})
-          : best
+      if (near.size > 0) preferredHere[partition] = inputs.share ? holdingMost(inputs.share, held) : [...near]
     }
   }
   const fillsCache = plan.nodes.some(({ cached }) => cached)
@@ -62,11 +62,11 @@ const NEARLY = 0.9
 /** The peers that hold most of these bytes. */
 function holdingMost(
   share: readonly { blockId: string; bytes: number }[],
-  holders: Readonly<Record<string, string[]>>,
+  holders: ReadonlyMap<string, string[]>,
 ): string[] {
   const held = new Map<string, number>()
   for (const { blockId, bytes } of share)
-    for (const peer of holders[blockId] ?? []) held.set(peer, (held.get(peer) ?? 0) + bytes)
+    for (const peer of holders.get(blockId) ?? []) held.set(peer, (held.get(peer) ?? 0) + bytes)
   const most = Math.max(...held.values())
   return [...held].flatMap(([peer, bytes]) => (bytes >= NEARLY * most ? [peer] : []))
 }

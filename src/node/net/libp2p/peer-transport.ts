@@ -217,6 +217,18 @@ export class PeerTransport implements Transport, AsyncDisposable {
     options: CallOptions = {},
   ): Promise<Reply<ReplyHead>> {
     const { timeoutMs = 10_000, signal } = options
+    if (to === this.self && options.isDirect === true && signal !== undefined) {
+      const { body = bodyOf(), onProgress = () => {} } = options
+      signal.throwIfAborted()
+      return await this.#dispatcher.callDirect(type, {
+        from: to,
+        fromClient: false,
+        head,
+        body,
+        signal,
+        onProgress,
+      })
+    }
     const packed = pack(head)
     if (to === this.self) {
       return parseReply(type, await this.#callSelf(type.name, packed, options))

@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { pack, raceAbort, ShoalError, unpack } from '../../../base/index.ts'
-import type { BodyClass, Handler, MessageType, PeerId, Reply } from '../../../base/index.ts'
+import { bodyOf, pack, raceAbort, ShoalError, unpack } from '../../../base/index.ts'
+import type { BodyClass, Handler, Incoming, MessageType, PeerId, Reply } from '../../../base/index.ts'
 import { discard } from './body-streams.ts'
 import type { ChannelReply } from './outbound-requests.ts'
 import { watchedBody, type RequestWatch, type RequestWatcher } from './request-watch.ts'
@@ -24,6 +24,7 @@ export interface RawAnswer {
 
 interface Entry {
   type: MessageType<unknown, unknown>
+  handler: Handler<never, unknown>
   run(request: RawRequest): Promise<RawAnswer>
 }
 
@@ -73,6 +74,7 @@ export class Dispatcher {
     }
     this.#entries.set(type.name, {
       type,
+      handler,
       run: async request => {
         const head = parseHead(type.name, type.request, request.head)
         const answer = await handler({
@@ -89,6 +91,18 @@ export class Dispatcher {
         return hasBody(answer) ? { head: pack(answer.head), body: answer.body } : { head: pack(answer) }
       },
     })
+  }
+
+  /** Runs the handler of a type for this process itself, without encoding and checking heads. */
+  async callDirect<Request, Head>(
+    type: MessageType<Request, Head>,
+    incoming: Incoming<Request>,
+  ): Promise<Reply<Head>> {
+    const entry = this.#entries.get(type.name)
+    if (entry?.type !== type) throw unknownMessage(type.name)
+    // `handle` has set it for this very type.
+    const answer = await (entry.handler as Handler<Request, Head>)(incoming)
+    return hasBody(answer) ? answer : { head: answer, body: bodyOf() }
   }
 
   /** The message type of that name; undefined without a handler for it. */
