@@ -85,9 +85,13 @@ test.each([
   const again = await stage(1)
   expect(await codecOf(again.path, 1)).toBe('UNCOMPRESSED')
   expect(await digestOf(again.path, 'name')).toEqual(await digestOf(original, 'name'))
-  expect(copies()).toHaveLength(1)
+
+  // Most of these bytes are read for the first time.
+  expect(await codecOf((await stage(0, 2, 3)).path, 1)).toBe(codec.toUpperCase())
+  expect(copies()).toHaveLength(2)
 
   const { path } = await stage(0, 1, 2, 3)
+  expect([await codecOf(path, 1), copies().length]).toEqual(['UNCOMPRESSED', 1])
   for (const where of ['true', `kind = 'kind 3'`, 'id > 15000'])
     expect(await digestOf(path, '*', where)).toEqual(await digestOf(original, '*', where))
   expect((await stage(0, 1, 2, 3)).fetchedBytes).toBe(0)

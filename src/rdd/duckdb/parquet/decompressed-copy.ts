@@ -1,12 +1,15 @@
-import { existsSync, rmSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import { DecompressedLayout } from './decompressed-layout.ts'
 import { bytesOf, columnCount, copyChunks, type CopyOrder } from './parquet-chunks.ts'
 import { copiedColumns, ParquetCopy } from './parquet-copy.ts'
 import type { ColumnChunk, Extent } from './parquet-footer.ts'
 
+/** A task reads from one copy. It is the decompressed one if so much of what the task wants has been read before. */
+const AGAIN_SHARE_MIN = 1 / 2
+
 /**
- * Replaces the shared copy of row groups that are read again by one without compression, which later scans read faster. A first
- * scan gains nothing by that, and DuckDB may skip most of its row groups.
+ * Gives columns that are read again a shared copy without compression, which later scans read faster. A first scan gains nothing
+ * by that, and DuckDB may skip most of its row groups.
  * @param plain The shared name of the copy with compression.
  * @returns false if the task is to use that one
  */
@@ -15,10 +18,11 @@ export async function copyDecompressed(order: CopyOrder, plain: string): Promise
   const shared = `${plain}.decompressed`
   const columns = columnCount(groups)
   const layout = new DecompressedLayout(groups, source.sizeBytes)
-  if (!existsSync(shared)) {
-    const copied = copiedColumns(plain, { sizeBytes: source.sizeBytes, columns })
-    if (!chunks.some(chunk => copied.has(chunk.column) && layout.slots.has(chunk))) return false
-  }
+  const inPlain = copiedColumns(plain, { sizeBytes: source.sizeBytes, columns })
+  const inShared = copiedColumns(shared, { sizeBytes: layout.sizeBytes, columns })
+  const again = chunks.filter(({ column }) => inPlain.has(column) || inShared.has(column))
+  const isUseful = again.some(chunk => layout.slots.has(chunk) || !inPlain.has(chunk.column))
+  if (!isUseful || bytesOf(again) < AGAIN_SHARE_MIN * bytesOf(chunks)) return false
   let isFilled: boolean
   {
     using copy = new ParquetCopy(path, shared, {
@@ -30,7 +34,9 @@ export async function copyDecompressed(order: CopyOrder, plain: string): Promise
     isFilled = missing.length === 0 || (await fill(copy, missing, layout, order))
     if (isFilled) host.countRead(bytesOf(chunks) - bytesOf(missing))
   }
-  for (const unused of isFilled ? [plain] : [shared, path]) rmSync(unused, { force: true })
+  if (!isFilled) for (const unused of [shared, path]) rmSync(unused, { force: true })
+  else if (inPlain.values().every(each => inShared.has(each) || chunks.some(({ column }) => column === each)))
+    rmSync(plain, { force: true })
   return isFilled
 }
 
