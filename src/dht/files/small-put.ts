@@ -52,7 +52,10 @@ export async function putMany(
     throw new ShoalError('UNKNOWN_MESSAGE', { type: filePutMany.name })
   const signal = AbortSignal.any([given])
   setMaxListeners(0, signal)
-  const parts = { ports, defaults, sink: new ReplicaBatch(ports, defaults, sink) }
+  // All writers begin in this turn, so they share one look at the mesh.
+  const [peers, asOf, appliedIndex] = [ports.peers(), ports.asOf(), ports.appliedIndex()]
+  const seen = { ...ports, peers: () => peers, asOf: () => asOf, appliedIndex: () => appliedIndex }
+  const parts = { ports: seen, defaults, sink: new ReplicaBatch(ports, defaults, sink) }
   const all = await Promise.all(
     files.map(({ path, content, options }) =>
       writeUnleased(parts, path, content, { ...options, onProgress }, signal),

@@ -1,10 +1,12 @@
+import { setMaxListeners } from 'node:events'
 import { hexDigits, raceAbort, ShoalError, withDeadline, type FileId } from '../../base/index.ts'
 import { blockIdOf } from '../block-id.ts'
-import { REPLICATION, STAGED_FILES_PER_ENTRY, type FileOptions } from '../config.ts'
+import { REPLICATION, SMALL_BLOCK_BYTES, STAGED_FILES_PER_ENTRY, type FileOptions } from '../config.ts'
 import { accepted, type FileServicePorts } from '../file-ports.ts'
 import { attemptDirectory, type StagedFile } from '../namespace/namespace-commands.ts'
 import type { BlockReport, FileFormat } from '../namespace-types.ts'
 import { BlockWriter, type ReplicaSink } from '../transfer/block-writer.ts'
+import { ReplicaBatch } from '../transfer/replica-batch.ts'
 import type { DraftPiece } from './draft-writer.ts'
 import type { FileSource, FileWriter } from './file-writer.ts'
 import { nearFileId } from './write-opening.ts'
@@ -13,7 +15,7 @@ import { nearFileId } from './write-opening.ts'
 const SMALL_BYTES = 2 ** 20
 /** Small files of one batch. One batch is stored while the next is gathered. */
 const BATCH_BYTES = 4 * 2 ** 20
-/** Blocks of a batch that are written at once, so that their disk syncs overlap. */
+/** Blocks too large for a pack that are written at once, so that their disk syncs overlap. */
 const BLOCKS_AT_ONCE = 16
 /** How long a failed attempt tries to remove its files. They go with the job's directory in any case. */
 const CLEANUP_TIMEOUT_MS = 3_000
@@ -40,6 +42,7 @@ function isContent(piece: Piece | void): piece is Uint8Array | DraftPiece {
 interface SmallFile {
   name: string
   chunks: Uint8Array[]
+  bytes: number
 }
 
 /** Stores the files of one attempt of a task. They become a part of the job together, unless another attempt was first. */
@@ -66,7 +69,9 @@ export class StagedWriter {
   ) {
     this.#ports = ports
     this.#options = options
-    this.#sink = sink
+    this.#sink = new ReplicaBatch(ports, options, sink)
+    // Each block of a batch listens.
+    setMaxListeners(0, this.#stop.signal)
     this.#writer = writer
     this.#target = { ...target, replication: target.replication ?? REPLICATION }
     this.#attempt = hexDigits(ports.random, 2)
@@ -124,7 +129,7 @@ export class StagedWriter {
         await this.#flush({ large: { name, fileId, blockCount } })
         continue
       }
-      this.#small.push({ name, chunks })
+      this.#small.push({ name, chunks, bytes })
       this.#smallBytes += bytes
       if (this.#small.length >= STAGED_FILES_PER_ENTRY || this.#smallBytes >= BATCH_BYTES)
         await this.#flush({})
@@ -169,14 +174,17 @@ export class StagedWriter {
     const command = { type: 'begin-files', ...leases, format, replication } as const
     accepted(await this.#ports.propose(command, { signal: this.#stop.signal, isStoring: true }))
     const leaseIndex = this.#ports.appliedIndex()
-    const waiting = files.entries()
-    const work = async (): Promise<void> => {
-      for (const [at, file] of waiting) {
-        if (small[at]!.chunks.length > 0)
-          file.block = await this.#writeBlock(file.fileId, small[at]!, leaseIndex)
-      }
+    const work = async (positions: Iterable<number>): Promise<void> => {
+      for (const at of positions)
+        files[at]!.block = await this.#writeBlock(files[at]!.fileId, small[at]!, leaseIndex)
     }
-    await Promise.all(Array.from({ length: BLOCKS_AT_ONCE }, work))
+    const filled = [...small.keys()].filter(at => small[at]!.bytes > 0)
+    const isPacked = (at: number): boolean => small[at]!.bytes <= SMALL_BLOCK_BYTES
+    const waiting = filled.filter(at => !isPacked(at)).values()
+    await Promise.all([
+      ...filled.filter(isPacked).map(at => work([at])),
+      ...Array.from({ length: BLOCKS_AT_ONCE }, () => work(waiting)),
+    ])
     return files
   }
 

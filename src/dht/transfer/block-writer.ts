@@ -89,9 +89,11 @@ export class BlockWriter {
     const targets = replicaTargets(ports, slot, plan.replication)
     this.#targets = targets.filter(peer => ports.isAlive(peer))
     this.#spares = new Rendezvous()
-      .order(slot, alive)
+      .order(
+        slot,
+        alive.filter(peer => !targets.includes(peer.peerId)),
+      )
       .map(peer => peer.peerId)
-      .filter(peer => !targets.includes(peer))
     this.#wanted = Math.min(plan.replication, Math.max(targets.length, 1))
     this.#required = Math.max(
       1,

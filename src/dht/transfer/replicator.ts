@@ -144,11 +144,11 @@ export class Replicator {
       route.takenBytes = bytes
       if (!isPipeline) onAck(bytes)
     }
-    const stream = { block, to, next: isPipeline ? next : undefined, offset, signal, onProgress, onAck }
     const body = isWhole ? tee.whole() : tee.read(signal, onTake)
-    const others = this.live
+    const share = Math.max(1, needed - this.live)
     this.#routes.add(route)
-    send({ ...stream, body, needed: Math.max(1, needed - others) }).then(
+    const rest = isPipeline ? next : undefined
+    send({ block, to, next: rest, offset, needed: share, body, signal, onProgress, onAck }).then(
       outcomes => this.#onEnded(route, outcomes),
       (error: unknown) => this.#onEnded(route, [failureOf(to, error)]),
     )

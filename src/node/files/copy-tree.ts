@@ -1,12 +1,20 @@
 import type { AbortOptions } from '../../base/index.ts'
-import { invalidPath, type FileClient, type FileEntry, type PutReply } from '../../dht/client.ts'
+import {
+  FileClient,
+  invalidPath,
+  SMALL_BLOCK_BYTES,
+  type ClientPutOptions,
+  type FileEntry,
+  type PutReply,
+} from '../../dht/client.ts'
 import { inParallel } from './parallel.ts'
 import { walkTree } from './tree.ts'
+import { uploadInBatches, type SmallUpload } from './upload-batches.ts'
 
 export interface TreeCopyOptions extends AbortOptions {
   /** Replace files that are there. @default false: ALREADY_EXISTS */
   overwrite?: boolean
-  /** Files under way at a time. @default 16 */
+  /** Files under way at a time. @default 16, and 400 of those up to 64 KiB, which travel in batches */
   parallel?: number
   onBytes?: (bytes: number) => void
   onFile?: (copy: PutReply) => void
@@ -15,12 +23,16 @@ export interface TreeCopyOptions extends AbortOptions {
 /** Few, as the bytes of each file pass through this process. */
 const COPIES_PARALLEL = 16
 
-type Copier = Pick<FileClient, 'ls' | 'stat' | 'mkdir'> & {
+type Copier = FileClient & {
   cp: (
     from: string,
     to: string,
     options: Omit<TreeCopyOptions, 'parallel' | 'onFile'> & { parents: true },
   ) => Promise<PutReply>
+}
+
+interface Copy extends SmallUpload {
+  from: FileEntry
 }
 
 /**
@@ -39,14 +51,52 @@ export async function copyTree(
     throw invalidPath(to, `it lies inside ${root}, and a directory cannot be copied into itself`)
   await files.mkdir(to, { parents: true, signal })
   const pathOf = (entry: FileEntry): string => to + entry.path.slice(root.length)
-  const found = async function* (): AsyncGenerator<FileEntry> {
+  const large: Copy[] = []
+  const small = async function* (): AsyncGenerator<Copy> {
     for await (const entry of walkTree(files, root, { signal })) {
-      if (entry.type === 'file') yield entry
-      else if (entry.children === 0) await files.mkdir(pathOf(entry), { parents: true, signal })
+      const copy = { from: entry, path: pathOf(entry), sizeBytes: entry.sizeBytes }
+      if (entry.type !== 'file') {
+        if (entry.children === 0) await files.mkdir(copy.path, { parents: true, signal })
+      } else if (entry.sizeBytes <= SMALL_BLOCK_BYTES) yield copy
+      else large.push(copy)
     }
   }
-  await inParallel(found(), parallel, signal, async (entry, stop) => {
-    const copy = await files.cp(entry.path, pathOf(entry), { ...rest, parents: true, signal: stop })
-    onFile?.(copy)
+  const alone = async (copy: Copy, stop: AbortSignal, failed?: unknown): Promise<void> => {
+    if (failed !== undefined) throw failed
+    const reply = await files.cp(copy.from.path, copy.path, { ...rest, parents: true, signal: stop })
+    onFile?.(reply)
+  }
+  const { onBytes, overwrite = false } = rest
+  await uploadInBatches(files, small(), {
+    parallel: options.parallel,
+    parallelAlone: parallel,
+    signal,
+    read: async (batch, stop) => {
+      const paths = batch.map(copy => copy.from.path)
+      const read = await Array.fromAsync(FileClient.readSmall(files, paths, { signal: stop }))
+      // A file that has changed since it was listed is looked at again.
+      return batch.map((copy, at) => {
+        const file = read[at]
+        return file?.fileId === copy.from.fileId && file?.bytes.length === copy.sizeBytes
+          ? file.bytes
+          : undefined
+      })
+    },
+    optionsOf: copy => ({ ...shapeOf(copy.from), overwrite, parents: true }),
+    onStored: (_copy, reply) => {
+      onBytes?.(reply.bytes)
+      onFile?.(reply)
+    },
+    alone,
   })
+  await inParallel(large, parallel, signal, alone)
+}
+
+/** The options that cut and replicate a copy like this file. */
+export function shapeOf({ format, partitionBytes, replication }: FileEntry): ClientPutOptions {
+  return {
+    ...(format !== undefined && { format }),
+    ...(partitionBytes !== undefined && { partitionBytes }),
+    ...(replication !== undefined && { replication }),
+  }
 }

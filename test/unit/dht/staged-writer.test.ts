@@ -30,6 +30,15 @@ it('sends a small file to a spare peer when an owner is gone', async () => {
   }
 })
 
+it('stores the small files of a part in one pack on each owner', async () => {
+  await using mesh = await DhtMesh.start(['ada', 'bob'], { lateReplicaMs: 20_000 })
+  await stage(mesh, 2)
+  for (const { store, fs } of mesh.peers.values()) {
+    expect(store.list()).toHaveLength(NAMES.length)
+    expect(fs.calls.filter(({ operation }) => operation === 'datasync')).toHaveLength(1)
+  }
+})
+
 it('stores no part whose small files reach only one disk', async () => {
   await using mesh = await DhtMesh.start(['ada', 'bob'])
   mesh.peer('bob').fs.fail('ENOSPC', operation => operation === 'datasync')

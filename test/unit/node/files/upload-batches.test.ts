@@ -90,6 +90,20 @@ describe('a folder of small files', () => {
     expect(await readdir(join(store.pathOf(asBlockId(`${'0'.repeat(32)}-0-0`)), '../../packs'))).toEqual([])
   })
 
+  it('is copied in one batch, each file like its original', async () => {
+    await start()
+    await upload({ replication: 2, format: 'binary' })
+    await files.put(`${root()}/large`, 'y'.repeat(65_537))
+    puts.length = 0
+    let bytes = 0
+    await files.cpTree(root(), '/copy', { onBytes: more => (bytes += more) })
+    expect([puts, bytes]).toEqual([[filePutMany.name, 'dht.file.put'], ALL.bytes + 65_537])
+    expect(mesh.namespace.stat('/copy/f0.csv')).toMatchObject({ format: 'binary', replication: 2 })
+    await expectContents('/copy')
+    await expect(files.cpTree(root(), '/copy')).rejects.toMatchObject({ code: 'ALREADY_EXISTS' })
+    await files.cpTree(root(), '/copy', { overwrite: true })
+  })
+
   it('has no more files under way than asked for', async () => {
     await start()
     expect(await upload({ parallel: 11 })).toEqual(ALL)
