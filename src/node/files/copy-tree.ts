@@ -73,14 +73,13 @@ export async function copyTree(
     signal,
     read: async (batch, stop) => {
       const paths = batch.map(copy => copy.from.path)
-      const read = await Array.fromAsync(FileClient.readSmall(files, paths, { signal: stop }))
-      // A file that has changed since it was listed is looked at again.
-      return batch.map((copy, at) => {
-        const file = read[at]
-        return file?.fileId === copy.from.fileId && file?.bytes.length === copy.sizeBytes
-          ? file.bytes
-          : undefined
-      })
+      const contents: (Uint8Array | undefined)[] = []
+      for await (const file of FileClient.readSmall(files, paths, { signal: stop })) {
+        const { fileId, sizeBytes } = batch[contents.length]!.from
+        // A file that has changed since it was listed is looked at again.
+        contents.push(file?.fileId === fileId && file?.bytes.length === sizeBytes ? file.bytes : undefined)
+      }
+      return contents
     },
     optionsOf: copy => ({ ...shapeOf(copy.from), overwrite, parents: true }),
     onStored: (_copy, reply) => {
