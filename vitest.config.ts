@@ -74,6 +74,7 @@ const LONG = [
   'lan',
   'operator',
   'package',
+  'packs',
   'partial-connectivity',
   'promises',
   'public-addresses',

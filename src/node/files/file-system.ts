@@ -8,7 +8,7 @@ import {
 } from '../../dht/client.ts'
 import { tellAtCaller } from '../../rdd/watch.ts'
 import { checksumOf, type FileChecksum } from './checksum.ts'
-import { copyTree, type TreeCopyOptions } from './copy-tree.ts'
+import { copyTree, shapeOf, type TreeCopyOptions } from './copy-tree.ts'
 import {
   downloadFile,
   downloadTree,
@@ -73,13 +73,11 @@ export class FileSystem extends FileClient {
   ): Promise<PutReply> {
     const { onBytes, ...given } = options
     const { signal } = given
-    const { fileId, format, partitionBytes, replication } = await this.stat(from, { signal })
-    const like = {
-      ...(format !== undefined && { format }),
-      ...(partitionBytes !== undefined && { partitionBytes }),
-      ...(replication !== undefined && { replication }),
-    }
-    return await this.put(to, this.#watched(from, fileId, onBytes, signal), { ...like, ...given })
+    const entry = await this.stat(from, { signal })
+    return await this.put(to, this.#watched(from, entry.fileId, onBytes, signal), {
+      ...shapeOf(entry),
+      ...given,
+    })
   }
 
   /** Copies a directory with all in it, several files at a time. */
