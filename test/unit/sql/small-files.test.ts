@@ -123,6 +123,14 @@ test.each([
   expect(result).toMatch(/^\/t\/0002: .*unterminated quote/)
 })
 
+test('the first name of a header may have two lines', async () => {
+  const { result } = await compared(['"to\nwn",n\nOslo,2\n', '"to\nwn",n\nRome,3\n'])
+  expect(result).toEqual([
+    { 'to\nwn': 'Oslo', n: '2' },
+    { 'to\nwn': 'Rome', n: '3' },
+  ])
+})
+
 test('Parquet files are joined with their statistics, Bloom filters and nested columns', async () => {
   await using duck = await Duck.open()
   const files: Content[] = []

@@ -1,6 +1,6 @@
 import { bodyOf } from '../../../base/body.ts'
 import type { Reading } from '../../plan/fragment.ts'
-import { ParquetFooter, type RowGroup } from '../parquet/parquet-footer.ts'
+import { CHUNK_METADATA, GROUP, ParquetFooter, type RowGroup } from '../parquet/parquet-footer.ts'
 import { integerBytes, ThriftReader } from '../parquet/thrift-reader.ts'
 import type { Joiner, Part } from './joined-files.ts'
 
@@ -12,8 +12,6 @@ interface ParquetPart extends Part {
 
 /** The fields of parquet.thrift that hold positions in the file. */
 const POSITIONS = { group: [5], chunk: [2, 4, 6], metadata: [9, 10, 11, 14] } as const
-const GROUP_CHUNKS = 1
-const CHUNK_METADATA = 3
 /** Writers note smaller ones where there is nothing to point at. */
 const POSITION_MIN = 4
 
@@ -62,6 +60,6 @@ function moved(group: RowGroup, bytes: number): RowGroup {
     })
   const chunk = (): void =>
     struct(POSITIONS.chunk, { field: CHUNK_METADATA, read: () => struct(POSITIONS.metadata) })
-  struct(POSITIONS.group, { field: GROUP_CHUNKS, read: () => reader.list(chunk) })
+  struct(POSITIONS.group, { field: GROUP.chunks, read: () => reader.list(chunk) })
   return { ...group, encoded: Buffer.concat([...pieces, encoded.subarray(copied)]) }
 }

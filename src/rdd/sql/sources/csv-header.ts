@@ -87,7 +87,11 @@ function titleRows(rows: readonly string[][]): string[][] {
   const filled = rows.map(cells => cells.filter(Boolean).length)
   const most = Math.max(...filled)
   const header = filled.findIndex(count => count > most / 2)
-  return most < 2 || hasIndex(rows) ? [] : rows.slice(0, header)
+  const above = rows.slice(0, header)
+  // The first name of a header may have a line end in its quotes.
+  const halves = above.flat().filter(cell => cell.includes('"'))
+  const isOpen = halves.length % 2 === 1 && halves.at(-1)!.startsWith('"')
+  return most < 2 || hasIndex(rows) || isOpen ? [] : above
 }
 
 /** pandas and R number the records in a first column without a name. */
