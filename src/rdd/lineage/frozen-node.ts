@@ -128,7 +128,9 @@ export function withClosures(value: unknown, replace: (closure: FrozenClosure) =
   if (value instanceof FrozenClosure) return replace(value)
   if (Array.isArray(value)) return value.map(item => withClosures(item, replace))
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value
-  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, withClosures(item, replace)]))
+  const copy: Record<string, unknown> = { ...value }
+  for (const key of Object.keys(copy)) copy[key] = withClosures(copy[key], replace)
+  return copy
 }
 
 function hasUserCode(part: unknown): boolean {

@@ -39,7 +39,9 @@ export class ThriftReader {
     const head = this.#byte()
     const length = head >> 4 === 15 ? this.unsigned() : head >> 4
     if (length > this.#bytes.length) throw new RangeError('a list is longer than its bytes')
-    return Array.from({ length }, () => item(head & 15))
+    const items: T[] = []
+    while (items.length < length) items.push(item(head & 15))
+    return items
   }
 
   integer(): number {
