@@ -99,9 +99,7 @@ export class OutcomeHandler {
         return { type: 'result', ...sealed, rows, accepted, metrics }
       }
       case 'failed': {
-        await this.#ports.parts.abandon(task)
-        // Of a thread that was ended because its task took too long.
-        if (outcome.error.code === 'TASK_TIMEOUT') await this.#ports.store.discard(keptFileOf(task))
+        await this.discard(task)
         const error = this.#located(outcome.error, task.shownAs ?? id)
         return { type: 'failed', error, ...(outcome.fetch === undefined ? {} : { fetch: outcome.fetch }) }
       }
@@ -113,7 +111,7 @@ export class OutcomeHandler {
     }
   }
 
-  /** Of what its thread had not finished when it died. */
+  /** Removes the files of an attempt that has failed, or whose worker died. */
   async discard(task: RunningTask): Promise<void> {
     await this.#ports.parts.abandon(task)
     await this.#ports.store.discard(keptFileOf(task))
