@@ -213,7 +213,7 @@ export class TaskRun {
     } else {
       await this.#combined(branch, { name, sink: combine, recipe }, output, operator)
     }
-    const { content, sizeBytes, offsets, checksum: ofBytes } = output.finish()
+    const { content, sizeBytes, offsets, checksum: ofBytes } = output.finish(this.#task.ports.fileBytesMin)
     // The same bytes may lie in other buckets next time. Peers of 0.2.0, which run plans of version 1, do not count that.
     const checksum = this.#task.plan.version === 1 ? ofBytes : crc32(new Float64Array(offsets), ofBytes)
     const metrics = this.#task.finishedMetrics(sizeBytes, output.rows)

@@ -121,7 +121,7 @@ export type TaskOutcome =
       /** What it added to accumulators (accumulator.ts). */
       updates?: Uint8Array
     }
-  /** The same when memory did not suffice: in a sealed file of `TaskPorts.openSpill`. */
+  /** The same when it is large, or memory did not suffice: in a sealed file of `TaskPorts.openSpill`. */
   | {
       type: 'map-file'
       file: string
@@ -193,6 +193,8 @@ export interface TaskPorts {
   free?(bytes: Uint8Array): void
   /** A new file for what there is no memory for. `kept`: it will be sealed and outlives the attempt. */
   openSpill(kind: 'scratch' | 'kept'): SpillFile
+  /** Map outputs of this size go to a file, which readers on the same peer open themselves. @default none do */
+  fileBytesMin?: number
   /** @default those of a process that is no peer */
   native?: NativePorts
 }

@@ -15,7 +15,6 @@ import {
   usePackagesOf,
   type KeptKey,
   type Plan,
-  type SpillFile,
   type TaskInput,
   type TaskOutcome,
   type TaskPorts,
@@ -171,6 +170,7 @@ const ports: TaskPorts = {
     if (buffer instanceof ArrayBuffer) buffer.transfer(0)
   },
   openSpill: kind => spills.open(kind === 'kept' ? keptFileName() : undefined),
+  fileBytesMin: port.fileBytesMin,
   native: {
     peer: settings.self,
     pathPrefix: join(settings.keptDirectory, filePrefix),
@@ -228,27 +228,6 @@ function* bucketInFile(shuffle: string, map: number, file: FilePart): Generator<
   } catch (cause) {
     const what = `map output ${map} of shuffle ${shuffle} could not be read from its file`
     throw new ShoalError('FETCH_FAILED', { shuffle, map, peer: settings.self }, what, { cause })
-  }
-}
-
-/**
- * Large map outputs go to a file, which readers on this peer open themselves: through a pipe they would take the time of the
- * peer's main thread twice.
- */
-function inFile(outcome: TaskOutcome): TaskOutcome {
-  if (outcome.type !== 'map-output' || outcome.bytes.byteLength < port.fileBytesMin) return outcome
-  const { bytes, ...rest } = outcome
-  let file: SpillFile | undefined
-  try {
-    file = spills.open(keptFileName())
-    file.append(bytes)
-    const sealed = { file: file.seal(), sizeBytes: bytes.byteLength }
-    ports.free?.(bytes)
-    return { ...rest, type: 'map-file', ...sealed }
-  } catch {
-    // The disk is full. The peer has memory for outputs.
-    file?.close()
-    return outcome
   }
 }
 
@@ -331,7 +310,7 @@ async function run(jobId: string, input: TaskInput): Promise<void> {
     const plan = await planOf(jobId)
     taskConsole.begin()
     if (plan.closures.length > 0) warnOfEnvironment()
-    const outcome = inFile(await compute(jobId, plan, input))
+    const outcome = await compute(jobId, plan, input)
     if (outcome.type !== 'failed') {
       await part?.end()
       await output.drained()

@@ -11,6 +11,9 @@ import type { MemoryHolding } from '../memory/task-memory.ts'
 /** Freeing a smaller batch costs more than leaving it to the collector. */
 const FREED_BYTES_MIN = 1024
 
+/** Smaller chunks share a write. */
+const WRITE_BYTES = 128 * 1024
+
 /** A finished map output. Bucket r is bytes [offsets[r], offsets[r + 1]). */
 export interface FinishedOutput {
   offsets: number[]
@@ -141,11 +144,12 @@ export class MapOutput {
     this.measure()
   }
 
-  finish(): FinishedOutput {
-    return this.#spilled === undefined ? this.#inMemory() : this.#onDisk(this.#spilled)
+  /** @param fileBytesMin From this size on the output goes to a file, if the disk takes it. */
+  finish(fileBytesMin = Infinity): FinishedOutput {
+    return this.#spilled === undefined ? this.#fromMemory(fileBytesMin) : this.#onDisk(this.#spilled)
   }
 
-  #inMemory(): FinishedOutput {
+  #fromMemory(fileBytesMin: number): FinishedOutput {
     const chunks: Uint8Array[] = []
     const offsets = [0]
     let sizeBytes = 0
@@ -158,9 +162,35 @@ export class MapOutput {
       }
       offsets.push(sizeBytes)
     }
+    const file = sizeBytes < fileBytesMin ? undefined : this.#inFile(chunks)
+    if (file !== undefined) {
+      const checksum = chunks.reduce((sum, chunk) => crc32(chunk, sum), 0)
+      for (const chunk of chunks) this.#free(chunk)
+      return { offsets, sizeBytes, checksum, content: { file } }
+    }
     const bytes = joined(chunks, sizeBytes)
     if (chunks.length > 1) for (const chunk of chunks) this.#free(chunk)
     return { offsets, sizeBytes, checksum: crc32(bytes), content: { bytes } }
+  }
+
+  /** Joins only small chunks: a copy of the whole output would double the task's memory. Undefined when the disk is full. */
+  #inFile(chunks: readonly Uint8Array[]): string | undefined {
+    let kept: SpillFile | undefined
+    try {
+      kept = this.#openKept()
+      for (let from = 0, to = 0, bytes = 0; to < chunks.length;) {
+        bytes += chunks[to++]!.length
+        if (bytes < WRITE_BYTES && to < chunks.length) continue
+        kept.append(joined(chunks.slice(from, to), bytes))
+        from = to
+        bytes = 0
+      }
+      return kept.seal()
+    } catch {
+      // The peer has memory for outputs.
+      kept?.close()
+      return undefined
+    }
   }
 
   #onDisk({ file, extents }: { file: SpillFile; extents: [number, number][][] }): FinishedOutput {

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest'
 import { seededRandom } from '../../../../src/base/random.ts'
 import { decodeRows } from '../../../../src/rdd/codec/index.ts'
 import type { CombineSpec } from '../../../../src/rdd/plan/plan.ts'
-import type { TaskOutcome } from '../../../../src/rdd/plan/task.ts'
+import type { TaskOutcome, TaskPorts } from '../../../../src/rdd/plan/task.ts'
 import { MemoryPorts, PlanMaker, rowsOf, runPlan, taskInput } from './plan-support.ts'
 
 type Pair = [unknown, unknown]
@@ -226,10 +226,10 @@ describe('one key with most of the data', () => {
 describe('a map output larger than the memory of its task', () => {
   it('is written as one file with the bytes that it would have in memory', async () => {
     const rows: Pair[] = Array.from({ length: 60_000 }, (_, i) => [`key ${i % 999}`, i / 3])
-    const attempt = async (memoryLimitBytes: number) => {
+    const attempt = async (memoryLimitBytes: number, more: Partial<TaskPorts> = {}) => {
       const maker = new PlanMaker()
       shuffle(maker, maker.parallelize([rows]), { kind: 'none' }, 5)
-      const ports = new MemoryPorts({ memoryLimitBytes })
+      const ports = Object.assign(new MemoryPorts({ memoryLimitBytes }), more)
       const plan = maker.plan({ kind: 'count' })
       const outcome = await maker
         .runner()
@@ -247,6 +247,15 @@ describe('a map output larger than the memory of its task', () => {
       ample.bytes.length,
     ])
     expect(scarce.metrics.spilledBytes).toBeGreaterThan(100_000)
+
+    const large = await attempt(AMPLE_BYTES, { fileBytesMin: 1 })
+    if (large.outcome.type !== 'map-file') throw new Error(large.outcome.type)
+    expect(Buffer.compare(large.ports.spill.takeSealed(large.outcome.file), ample.bytes)).toBe(0)
+    expect([large.outcome.offsets, large.outcome.checksum]).toEqual([ample.offsets, ample.checksum])
+    const openSpill = (): never => {
+      throw new Error('the disk is full')
+    }
+    expect((await attempt(AMPLE_BYTES, { fileBytesMin: 1, openSpill })).outcome.type).toBe('map-output')
     expect(ports.spill.openFiles).toBe(0)
   })
 })
