@@ -87,7 +87,8 @@ function joined(
     last = blocks.at(-1)
   }
   // Any later newline may be in a quoted value, so CSV readers must not start at one.
-  return { format: areQuotesKnown ? format : 'lines', seams: seams.size === 0 ? undefined : seams }
+  if (format === 'csv' && !areQuotesKnown) return { format: 'binary', seams: undefined }
+  return { format, seams: seams.size === 0 ? undefined : seams }
 }
 
 export function truncate(context: CommandContext, command: Truncate): NamespaceAnswers['truncate'] {
