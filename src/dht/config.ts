@@ -43,7 +43,7 @@ export const TAIL_MERGES = {
   /** Below this size, opening a block costs a reader more than its bytes. A larger one is merged when as many bytes are behind it. */
   smallBytes: 1_048_576,
   /** A small block is merged when it is at most so many times as large as all behind it. */
-  smallRatio: 8,
+  smallRatio: 32,
 } as const
 
 export interface NamespaceLimits {
