@@ -45,6 +45,35 @@ describe('appends', () => {
     )
   })
 
+  it('write a small multiple of their own bytes, and leave few blocks', async () => {
+    const client = mesh.client('ada')
+    const first = Buffer.alloc(2_000_000, 'no newline ')
+    await client.put('/log', first, { replication: 1 })
+    const piece = Buffer.alloc(5_000, 'more ')
+    const sizes = new Map<string, number>()
+    for (let count = 0; count < 24; count++) {
+      await client.append('/log', piece)
+      const blocks = mesh.namespace.blocksOf('/log')
+      expect(blocks.length).toBeLessThanOrEqual(4)
+      for (const { blockId, sizeBytes } of blocks) sizes.set(blockId, sizeBytes)
+    }
+    const written = sizes.values().reduce((sum, bytes) => sum + bytes, -first.length)
+    expect(written).toBeLessThan(8 * 24 * piece.length)
+    expect((await bytesOf(client.get('/log'))).length).toBe(first.length + 24 * piece.length)
+  })
+
+  it('leave an open read what it saw, though its last block is merged and deleted', async () => {
+    const client = mesh.client('ada')
+    const [first, more] = [Buffer.alloc(5_000, 'a\n'), Buffer.from('b\n')]
+    await client.put('/log', first)
+    await client.append('/log', more)
+    const { body } = await mesh.peer('bob').service.open('/log')
+    const { blockId } = mesh.namespace.blocksOf('/log')[1]!
+    await client.append('/log', 'c\n')
+    for (const name of ['ada', 'bob', 'cyd']) await mesh.peer(name).store.delete(blockId)
+    expect(await bytesOf(body)).toEqual(Buffer.concat([first, more]))
+  })
+
   it('keep the version, show nothing before they are whole, and nothing at all when the source fails', async () => {
     const client = mesh.client('ada')
     await client.put('/log', chunked(Buffer.from('one\n')))
