@@ -259,7 +259,12 @@ export class RepairDriver implements Disposable {
           const name = parseBlockId(blockId)
           return name === undefined ? [] : [slotOf(asFileId(name.fileId), name.index, slotCount)]
         })
-      case 'concat':
+      case 'concat': {
+        // The blocks of the sources may want another number of replicas now. The command may have been refused.
+        const namespace = this.#ports.namespace()
+        const isFile = namespace.exists(command.path) && namespace.stat(command.path).type === 'file'
+        return isFile ? namespace.blocksOf(command.path).map(({ slot }) => slot) : []
+      }
       case 'set-replication':
         // The command may change the replicas wanted of many blocks: repair looks at every slot once.
         return this.#ports.namespace().slotsWithData()

@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, it } from 'vitest'
+import { afterEach, describe, expect, it, vi } from 'vitest'
 import { RepairDriver, type RepairMember } from '../../../src/dht/index.ts'
 import { blockCopy } from '../../../src/dht/messages/block-messages.ts'
 import { bytesOf, chunked, DhtMesh, eventually } from '../../support/dht-mesh.ts'
@@ -54,6 +54,19 @@ async function isWhole(path: string, wanted: number): Promise<boolean> {
 }
 
 describe('repair driver', () => {
+  it('gives the sources of a concat the replicas of their target, and looks at no other file', async () => {
+    mesh = await DhtMesh.start(FOUR, QUICK)
+    const client = mesh.client('ada')
+    await client.put('/all', 'one\n')
+    await client.put('/more', 'two\n', { replication: 1 })
+    lead('ada')
+    const scans = vi.spyOn(mesh.namespace, 'slotsWithData')
+    await expect(client.concat('/none', ['/more'])).rejects.toMatchObject({ code: 'NOT_FOUND' })
+    await client.concat('/all', ['/more'])
+    expect(scans).not.toHaveBeenCalled()
+    await eventually('three copies of all', () => isWhole('/all', 3), 10_000)
+  })
+
   it('restores three copies of every block after a peer died, and drops nothing', async () => {
     mesh = await DhtMesh.start(FOUR, QUICK)
     const bytes = await write('/f')
