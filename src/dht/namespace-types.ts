@@ -162,8 +162,8 @@ export interface NamespaceView {
   exists(path: string): boolean
   /** Entries in code-unit order of their names; of a file, the file itself. `startAfter`: a name, exclusive. */
   list(path: string, options?: { startAfter?: string; limit?: number }): FileStatus[]
-  /** The partitions of a file in order. */
-  blocksOf(path: string): BlockStatus[]
+  /** The partitions of a file in order: all, or those with bytes of a range. */
+  blocksOf(path: string, within?: { start: number; end: number }): BlockStatus[]
   /** One visible partition by its id. */
   blockOf(blockId: BlockId): BlockStatus | undefined
   /** The block that has a byte of a file now, and where in it that byte is. It follows the sources of `concat` into their target. */

@@ -47,9 +47,12 @@ import {
 } from '../messages/namespace-messages.ts'
 import type { FileFormat, Usage } from '../namespace-types.ts'
 import { readAhead } from './read-ahead.ts'
+import { againIfReplaced } from './replaced-files.ts'
 import { readSmallFiles, type SmallFile, type SmallFileOptions } from './small-reads.ts'
 import { OperatorClient } from './operator-client.ts'
 import type { ReplicationHealth } from '../files/replication-health.ts'
+
+export { againIfReplaced }
 
 export interface ReadOptions extends AbortOptions {
   /** `stale` answers from what one peer has, even without a leader. @default 'linearizable' */
@@ -227,8 +230,15 @@ export class FileClient extends OperatorClient {
 
   /** The last `lines` lines; reads backwards, so it costs what it shows. */
   async tail(path: string, lines = 10, options: ReadOptions = {}): Promise<Uint8Array> {
-    const { sizeBytes } = await this.stat(path, options)
-    return lastLines((start, end) => this.get(path, { ...options, start, end }), sizeBytes, lines)
+    return againIfReplaced(async () => {
+      const { sizeBytes, fileId } = await this.stat(path, options)
+      const version = fileId === undefined ? {} : { fileId }
+      return lastLines(
+        (start, end) => this.get(path, { ...options, ...version, start, end }),
+        sizeBytes,
+        lines,
+      )
+    })
   }
 
   async mkdir(

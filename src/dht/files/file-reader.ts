@@ -1,5 +1,4 @@
 import { ShoalError, type AbortOptions, type FileId } from '../../base/index.ts'
-import type { BlockReader } from '../transfer/block-reader.ts'
 import type { FileOptions } from '../config.ts'
 import { forget, type FileServicePorts } from '../file-ports.ts'
 import type { BlockStatus } from '../namespace-types.ts'
@@ -43,14 +42,12 @@ interface Slice {
 export class FileReader {
   readonly #ports: FileServicePorts
   readonly #options: FileOptions
-  readonly #blocks: BlockReader
   readonly #ranges: RangeReader
 
-  constructor(ports: FileServicePorts, options: FileOptions, blocks: BlockReader, ranges: RangeReader) {
+  constructor(ports: FileServicePorts, options: FileOptions, ranges: RangeReader) {
     this.#ranges = ranges
     this.#ports = ports
     this.#options = options
-    this.#blocks = blocks
   }
 
   /** Looks the file up, then streams; a file that is replaced or removed meanwhile is read to its end all the same. */
@@ -59,7 +56,15 @@ export class FileReader {
     if (consistency === 'linearizable') await this.#ports.readBarrier({ signal })
     const namespace = this.#ports.namespace()
     const status = namespace.stat(path)
-    const blocks = namespace.blocksOf(path)
+    const { partitions = 0 } = status
+    const only = partition === undefined ? undefined : namespace.blocksOf(path)[partition]
+    const size = only?.sizeBytes ?? status.sizeBytes
+    const end = Math.min(options.end ?? size, size)
+    const from = options.start ?? 0
+    const start = Math.min(from < 0 ? Math.max(size + from, 0) : from, end)
+    const base = only?.offset ?? 0
+    const range = { start: base + start, end: base + end }
+    const slices = slicesOf(namespace.blocksOf(path, range), range.start, range.end)
     if (status.fileId === undefined || (fileId !== undefined && fileId !== status.fileId)) {
       throw new ShoalError(
         'NOT_FOUND',
@@ -67,26 +72,19 @@ export class FileReader {
         `${path} was replaced by another version; read it again`,
       )
     }
-    const chosen = partition === undefined ? blocks : blocks.slice(partition, partition + 1)
-    if (partition !== undefined && chosen.length === 0) {
+    if (partition !== undefined && only === undefined) {
       throw new ShoalError(
         'NOT_FOUND',
         { path },
-        `${path} has ${blocks.length} partitions, so there is no partition ${partition}`,
+        `${path} has ${partitions} partitions, so there is no partition ${partition}`,
       )
     }
-    const base = partition === undefined ? 0 : (chosen[0]?.offset ?? 0)
-    const size = chosen.reduce((sum, block) => sum + block.sizeBytes, 0)
-    const end = Math.min(options.end ?? size, size)
-    const from = options.start ?? 0
-    const start = Math.min(from < 0 ? Math.max(size + from, 0) : from, end)
-    const slices = slicesOf(chosen, base + start, base + end)
     return {
       fileId: status.fileId,
       bytes: end - start,
       start,
       sizeBytes: status.sizeBytes,
-      partitions: blocks.length,
+      partitions,
       body: this.#stream(path, status.fileId, slices, signal),
     }
   }
@@ -98,7 +96,13 @@ export class FileReader {
     signal: AbortSignal | undefined,
   ): AsyncGenerator<Uint8Array, void> {
     const open = (slice: Slice | undefined): Prefetch | undefined =>
-      slice && new Prefetch(this.#read(path, fileId, slice, signal))
+      slice &&
+      new Prefetch(
+        this.#ranges.read(
+          { path, fileId, block: slice.block, offset: slice.block.offset },
+          rangeOf(slice, signal),
+        ),
+      )
     let current = open(slices[0])
     let next: Prefetch | undefined
     try {
@@ -118,21 +122,6 @@ export class FileReader {
     } finally {
       next?.cancel()
     }
-  }
-
-  #read(
-    path: string,
-    fileId: FileId,
-    slice: Slice,
-    signal: AbortSignal | undefined,
-  ): AsyncGenerator<Uint8Array, void> {
-    const { block } = slice
-    const namespace = this.#ports.namespace()
-    const [start, end] = [block.offset + slice.start, block.offset + slice.end]
-    // An append may have merged the block since the file was opened.
-    return namespace.blockOf(block.blockId) === undefined && namespace.blockAt(fileId, start) !== undefined
-      ? this.#ranges.read(fileId, block.blockId, rangeOf({ block, start, end }, signal))
-      : this.#blocks.read(path, block, rangeOf(slice, signal))
   }
 }
 

@@ -68,7 +68,7 @@ export class FileService implements AsyncDisposable {
     this.#ranges = new RangeReader(() => ports.namespace(), readBlock)
     new FileSplicer(ports, all, sink, readBlock).register(ports.transport)
     this.#staged = target => new StagedWriter(ports, all, sink, this.#writer, target)
-    this.#reader = new FileReader(ports, all, this.#blockReader, this.#ranges)
+    this.#reader = new FileReader(ports, all, this.#ranges)
     this.#orphans = new OrphanCollector(ports, all, blockId => this.#blocks.isSurplus(blockId))
     this.#register(ports, new NamespaceService(ports), new PausedUploads(ports.transport.self, all))
     ports.transport.handle(filePutMany, async ({ head, body, signal, onProgress }) => {

@@ -1,8 +1,18 @@
-import { ShoalError, type BlockId, type FileId } from '../../base/index.ts'
+import { hasCode, ShoalError, type BlockId, type FileId } from '../../base/index.ts'
 import { parseBlockId, spanOf } from '../block-id.ts'
-import type { NamespaceView } from '../namespace-types.ts'
+import type { BlockStatus, NamespaceView } from '../namespace-types.ts'
 import type { BlockRange } from '../transfer/block-reader.ts'
 import type { ReadBlock } from './write-opening.ts'
+
+type Range = BlockRange & { start: number; end: number }
+
+/** A block, and where it begins in the file that its reader has looked up. */
+interface BlockPlace {
+  path: string
+  block: BlockStatus
+  fileId: FileId
+  offset: number
+}
 
 /**
  * Reads by file id and offset, for those who looked a file up before appends merged its blocks. The bytes of a file id never change:
@@ -18,32 +28,54 @@ export class RangeReader {
   }
 
   /** Reads from what the plan of a job calls a block: a stored one, a span, or a file's first block that has been merged since. */
-  async *readPlanned(
-    blockId: BlockId,
-    range: BlockRange & { start: number; end: number },
-  ): AsyncGenerator<Uint8Array, void> {
+  async *readPlanned(blockId: BlockId, range: Range): AsyncGenerator<Uint8Array, void> {
     const namespace = this.#namespace()
     const block = namespace.blockOf(blockId)
-    if (block !== undefined)
-      return yield* this.#readBlock(namespace.pathOfBlock(blockId) ?? blockId, block, range)
     const name = parseBlockId(blockId)
     const offset = spanOf(blockId)?.offset ?? (name?.index === 0 ? 0 : undefined)
-    if (name === undefined || offset === undefined) throw gone(blockId)
-    yield* this.read(name.fileId, blockId, { ...range, start: offset + range.start, end: offset + range.end })
+    const place = name === undefined || offset === undefined ? undefined : { fileId: name.fileId, offset }
+    if (block !== undefined) {
+      const path = namespace.pathOfBlock(blockId) ?? blockId
+      yield* place === undefined
+        ? this.#readBlock(path, block, range)
+        : this.read({ ...place, path, block }, range)
+    } else if (place === undefined) throw gone(blockId)
+    else
+      yield* this.#readFile(place.fileId, blockId, {
+        ...range,
+        start: place.offset + range.start,
+        end: place.offset + range.end,
+      })
+  }
+
+  /** Reads from a block. If an append merges it, before or during the read, the rest comes from the block that has its bytes now. */
+  async *read({ path, block, fileId, offset }: BlockPlace, range: Range): AsyncGenerator<Uint8Array, void> {
+    let at = offset + range.start
+    const isMerged = (): boolean =>
+      this.#namespace().blockOf(block.blockId) === undefined &&
+      this.#namespace().blockAt(fileId, at) !== undefined
+    try {
+      if (!isMerged()) {
+        for await (const chunk of this.#readBlock(path, block, range)) {
+          at += chunk.length
+          yield chunk
+        }
+        return
+      }
+    } catch (error) {
+      if (!hasCode(error, 'BLOCK_UNAVAILABLE') || !isMerged()) throw error
+    }
+    yield* this.#readFile(fileId, block.blockId, { ...range, start: at, end: offset + range.end })
   }
 
   /** @param wanted names the bytes in errors */
-  async *read(
-    fileId: FileId,
-    wanted: BlockId,
-    range: BlockRange & { start: number; end: number },
-  ): AsyncGenerator<Uint8Array, void> {
+  async *#readFile(fileId: FileId, wanted: BlockId, range: Range): AsyncGenerator<Uint8Array, void> {
     for (let at = range.start; at < range.end;) {
       const found = this.#namespace().blockAt(fileId, at)
       if (found === undefined) throw gone(wanted)
       const { path, block, start } = found
       const end = Math.min(block.sizeBytes, start + range.end - at)
-      yield* this.#readBlock(path, block, { ...range, start, end })
+      yield* this.read({ path, block, fileId, offset: at - start }, { ...range, start, end })
       at += end - start
     }
   }

@@ -94,17 +94,18 @@ export class NamespaceQueries implements NamespaceView {
     return names.map(name => this.#status(entries.get(name)!, prefix + name, name, seq))
   }
 
-  blocksOf(path: string): BlockStatus[] {
+  blocksOf(path: string, { start, end } = { start: 0, end: Infinity }): BlockStatus[] {
     const found = lookUp(this.#state, path)
     if (found.kind === 'snapshots' || found.node.kind === 'directory')
       throw isADirectory(joinNames(found.names))
     const { node } = found
-    let offset = 0
-    return node.blocks.map((block, position) => {
-      const status = this.#blockStatus(node, position, offset)
-      offset += block.sizeBytes
-      return status
-    })
+    const blocks: BlockStatus[] = []
+    for (let position = 0, offset = 0; position < node.blocks.length && offset < end; position++) {
+      const { sizeBytes } = node.blocks[position]!
+      if (offset + sizeBytes > start) blocks.push(this.#blockStatus(node, position, offset))
+      offset += sizeBytes
+    }
+    return blocks
   }
 
   blockOf(blockId: BlockId): BlockStatus | undefined {

@@ -128,7 +128,7 @@ export async function describe(
       const { fileId, format = listed ?? 'lines' } = located
       const midLine = tooLongLine(located)
       const partitions = needsSpans(located)
-        ? await recordBlocks(client, { ...located, path, format }, read)
+        ? await recordBlocks(client, { ...located, path, format }, { ...read, onProgress })
         : located.partitions
       files[index] = {
         path,

@@ -35,13 +35,14 @@ export function needsSpans({ partitions }: Located): boolean {
 export async function recordBlocks(
   client: Pick<FileClient, 'get'>,
   file: Located & { path: string; format: FileFormat },
-  options: ReadOptions,
+  { onProgress, ...options }: ReadOptions & { onProgress?: (() => void) | undefined },
 ): Promise<RecordBlock[]> {
   const { fileId, partitions, sizeBytes } = file
   const starts: (number | undefined)[] = []
   await inParallel(partitions.entries(), SEARCHES_AT_ONCE, options.signal, async ([index, place]) => {
     if (place.tail === true && partitions[index - 1]?.tail === true) return
     starts[index] = place.seam === undefined ? place.offset : await nextRecord(client, file, place, options)
+    onProgress?.()
   })
   const bounds = [...new Set([...starts.filter(start => start !== undefined), sizeBytes])]
   let first = 0

@@ -1,4 +1,5 @@
 import { ShoalError } from '../../base/index.ts'
+import { againIfReplaced } from '../../dht/client.ts'
 import type { Mesh } from '../../node/index.ts'
 import { WEBHDFS } from '../config.ts'
 import type { Answer, Route, Visit } from '../route.ts'
@@ -68,7 +69,8 @@ export class Operations {
     const operation = OPERATIONS[method][op]
     if (operation === undefined) return unknown(method, op)
     if (isSecondStep(call)) this.#beginTransfer(method === 'GET' ? 'reads' : 'uploads', visit.signal)
-    return await operation(call)
+    // No byte of an answer has been sent before its operation returns.
+    return await (method === 'GET' ? againIfReplaced(async () => operation(call)) : operation(call))
   }
 
   /** @throws BUSY */

@@ -1,5 +1,5 @@
 import * as fc from 'fast-check'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { fileAppend } from '../../../src/dht/index.ts'
 import { bytesOf, chunked, DhtMesh, eventually } from '../../support/dht-mesh.ts'
 
@@ -9,6 +9,7 @@ beforeEach(async () => {
     replicaStallMs: 3_000,
     lateReplicaMs: 3_000,
     recordMs: 0,
+    readRetryMs: 10,
   })
 })
 afterEach(async () => mesh[Symbol.asyncDispose]())
@@ -74,6 +75,25 @@ describe('appends', () => {
     expect(await bytesOf(body)).toEqual(Buffer.concat([first, more]))
   })
 
+  it('leave a read what it saw, though its block is merged and deleted while it waits for a holder', async () => {
+    const client = mesh.client('ada')
+    await client.put('/log', 'a\n')
+    const { blockId } = mesh.namespace.blocksOf('/log')[0]!
+    const { store, service } = mesh.peer('bob')
+    const release = Promise.withResolvers<void>()
+    store.held = release.promise
+    const reads = [
+      bytesOf((await service.open('/log')).body),
+      bytesOf(service.readPlanned(blockId, { start: 0, end: 2 })),
+    ]
+    await eventually('both reads to wait', () => store.reads === 2)
+    store.held = undefined
+    await client.append('/log', 'b\n')
+    for (const name of ['ada', 'bob', 'cyd']) await mesh.peer(name).store.delete(blockId)
+    release.resolve()
+    expect((await Promise.all(reads)).map(String)).toEqual(['a\n', 'a\n'])
+  })
+
   it('keep the version, show nothing before they are whole, and nothing at all when the source fails', async () => {
     const client = mesh.client('ada')
     await client.put('/log', chunked(Buffer.from('one\n')))
@@ -113,6 +133,28 @@ describe('appends', () => {
     await client.mkdir('/dir')
     await expect(client.append('/nope', unread())).rejects.toMatchObject({ code: 'NOT_FOUND' })
     await expect(client.append('/dir', unread())).rejects.toMatchObject({ code: 'IS_A_DIRECTORY' })
+  })
+})
+
+describe('reads', () => {
+  it('of the last lines are of one version when the file is truncated meanwhile', async () => {
+    const client = mesh.client('ada')
+    await client.put('/log', 'one\ntwo\nthree\n')
+    const get = client.get.bind(client)
+    using _ = vi.spyOn(client, 'get').mockImplementationOnce(async function* (...request) {
+      await client.truncate('/log', 4)
+      await client.append('/log', 'a much longer line\n')
+      yield* get(...request)
+    })
+    expect(Buffer.from(await client.tail('/log', 1)).toString()).toBe('a much longer line\n')
+  })
+
+  it('of a range look only at the blocks that it lies in', async () => {
+    await mesh.client('ada').put('/f', '0123456789', { format: 'binary', partitionBytes: 3 })
+    const blocksOf = vi.spyOn(mesh.namespace, 'blocksOf')
+    expect(String(await bytesOf(mesh.client('ada').get('/f', { start: 3, end: 7 })))).toBe('3456')
+    expect(blocksOf).toHaveReturnedTimes(1)
+    expect(blocksOf.mock.results[0]?.value).toMatchObject([{ index: 1 }, { index: 2 }])
   })
 })
 

@@ -133,6 +133,19 @@ test('parts of a file are read by parameters and by ranges', async () => {
   expect(await read('OPEN', rest)).toBe('200 abcdefghij')
 })
 
+test.each([
+  ['OPEN', /^200 new$/],
+  ['GETFILECHECKSUM', /^200 .*FileChecksum/],
+])('%s reads the new file when a rename replaces the one that it has looked up', async (op, expected) => {
+  await fs.put(`${dir}/next`, 'new')
+  const get = fs.get.bind(fs)
+  using _ = vi.spyOn(fs, 'get').mockImplementationOnce(async function* (...request) {
+    await fs.rename(`${dir}/next`, file, { overwrite: true })
+    yield* get(...request)
+  })
+  expect(await read(op)).toMatch(expected)
+})
+
 test('a read goes on when the mesh has given up on a reader that paused', async () => {
   using _ = vi.spyOn(fs, 'get').mockImplementationOnce(async function* () {
     yield Buffer.from('012')
