@@ -48,6 +48,9 @@ export class BlockStream {
   #degraded = 0
   readonly #fullDisks = new Set<string>()
   #recordedMs: number
+  #pause: NodeJS.Timeout | undefined
+  /** Never rejects. Until it resolves, nobody else touches the blocks in flight or their reports. */
+  #recordingInPause: Promise<void> = Promise.resolve()
   /** Ends the waiting of blocks that are being synced when the file is given up. */
   readonly #stop = new AbortController()
 
@@ -95,6 +98,7 @@ export class BlockStream {
   /** Waits until all partitions are safe and recorded under the lease. */
   async end(signal: AbortSignal): Promise<OpenFile> {
     invariant(this.#current === undefined, 'a file ends with a complete block')
+    await this.#endPause(signal)
     await this.#settle(0, signal)
     const { fileId, commitsBlocks = false } = this.#file
     if (this.#reports.length > 0 && !commitsBlocks) await this.#record(signal)
@@ -113,6 +117,7 @@ export class BlockStream {
   async salvage(): Promise<void> {
     using deadline = withDeadline('recording what is stored', SALVAGE_TIMEOUT_MS)
     try {
+      await this.#endPause(deadline)
       await this.#settle(0, deadline)
     } catch {
       // A block that is not safe, and those behind it, are written again.
@@ -122,6 +127,7 @@ export class BlockStream {
 
   abort(): void {
     const error = new ShoalError('CANCELLED', { what: `the write of ${this.#file.path}` })
+    clearTimeout(this.#pause)
     this.#current?.abort(error)
     this.#stop.abort(error)
   }
@@ -138,10 +144,33 @@ export class BlockStream {
     this.#current = undefined
     const finished = block.finish(this.#stop.signal).then(written => this.#report(written, index, midLine))
     forget(finished)
+    await this.#endPause(signal)
     this.#inFlight.push(finished)
     const factor = this.#file.partitionBytes <= SHORT_BLOCK_BYTES ? SHORT_BLOCKS_FACTOR : 1
     await this.#settle((this.#options.blocksInFlight - 1) * factor, signal)
     if (this.#isTimeToRecord()) await this.#record(signal)
+    this.#pause = setTimeout(
+      () => (this.#recordingInPause = this.#recordAll()),
+      this.#options.pauseMs,
+    ).unref()
+  }
+
+  /** The next block may take an hour. Repair, and peers that leave, look after only the blocks that the log names. */
+  async #recordAll(): Promise<void> {
+    const { signal } = this.#stop
+    try {
+      // A block that has failed stays in flight, where the writer finds its error.
+      await Promise.all(this.#inFlight)
+      await this.#settle(0, signal)
+      if (this.#reports.length > 0) await this.#record(signal)
+    } catch {
+      // The reports go with the next entry.
+    }
+  }
+
+  async #endPause(signal: AbortSignal): Promise<void> {
+    clearTimeout(this.#pause)
+    await raceAbort(this.#recordingInPause, signal)
   }
 
   #report(written: WrittenBlock, index: number, midLine: boolean): BlockReport {
@@ -172,11 +201,11 @@ export class BlockStream {
 
   async #record(signal: AbortSignal): Promise<void> {
     const blocks = this.#reports
-    this.#reports = []
     this.#recordedMs = this.#ports.clock.nowMs()
     const { fileId, lease } = this.#file
     accepted(
       await this.#ports.propose({ type: 'add-blocks', fileId, lease, blocks }, { signal, isStoring: true }),
     )
+    this.#reports = []
   }
 }

@@ -54,9 +54,11 @@ export class PausableBlock {
   async finish(signal: AbortSignal): Promise<WrittenBlock> {
     clearTimeout(this.#pause)
     using _ = addAbortListener(signal, () => this.abort(this.#cancelled()))
+    // Even a single piece is written again: its holders may have left during the pause.
+    const hasPaused = this.#pieces.length > 0
     this.#storePiece()
     const pieces = await Promise.all(this.#pieces)
-    return pieces.length === 1 ? pieces[0]! : await this.#join(pieces, signal)
+    return hasPaused ? await this.#join(pieces, signal) : pieces[0]!
   }
 
   /** Gives up what is under way. */

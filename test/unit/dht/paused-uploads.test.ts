@@ -67,6 +67,41 @@ test('an upload survives the death of two holders during its pause', async () =>
   expect(await isStored('/f', BYTES)).toBe(true)
 })
 
+test('an upload that ends right after its pause is not acknowledged with dead holders', async () => {
+  await start()
+  const source = new PassThrough()
+  const put = mesh.client('ada').put('/f', source, { format: 'binary' })
+  await writeAndPause(source, 0)
+  const holders = PEERS.filter(name => name !== 'ada' && mesh.peer(name).store.list().length > 0)
+  for (const name of holders.slice(0, 2)) mesh.kill(name)
+  source.end()
+  await put
+  expect(mesh.namespace.blocksOf('/f')[0]!.holders.filter(name => mesh.isDead(name))).toEqual([])
+  expect(await isStored('/f', BYTES.subarray(0, PIECE))).toBe(true)
+})
+
+test.each(['put', 'append'] as const)(
+  'a paused %s records its complete partitions, for repair',
+  async how => {
+    await start({ partitionBytes: PIECE })
+    const client = mesh.client('ada')
+    const old = BYTES.subarray(0, how === 'append' ? 3 : 0)
+    if (how === 'append') await client.put('/f', old, { format: 'binary' })
+    const source = new PassThrough()
+    const upload =
+      how === 'put' ? client.put('/f', source, { format: 'binary' }) : client.append('/f', source)
+    const before = mesh.applied.length
+    source.write(BYTES.subarray(old.length, 2 * PIECE + 10))
+    await eventually('the log names both partitions', () => {
+      const entries = mesh.applied.slice(before)
+      return entries.flatMap(entry => (entry.type === 'add-blocks' ? entry.blocks : [])).length === 2
+    })
+    source.end(BYTES.subarray(2 * PIECE + 10))
+    await upload
+    expect(await isStored('/f', BYTES)).toBe(true)
+  },
+)
+
 test('a put and an append may pause for longer than a body may idle', async () => {
   await start()
   const client = mesh.client('ada')
