@@ -51,6 +51,7 @@ export class BlockPacks {
   readonly #directory: string
   readonly #places = new Map<BlockId, Place>()
   #changes: Promise<unknown> = Promise.resolve()
+  #isClosed = false
 
   constructor(disk: StoreDisk) {
     this.#disk = disk
@@ -58,7 +59,8 @@ export class BlockPacks {
   }
 
   /**
-   * Reads the indexes. A pack whose index is damaged goes to `bad/`, and its blocks are missing.
+   * Reads the indexes. A pack whose index is damaged goes to `bad/`, and its blocks are missing. So are those of a pack that the
+   * disk cannot read, but it stays for the next start: it may hold last replicas.
    * @param admit false for a block that the store has already, which is then removed here
    */
   async open(admit: (block: PackEntry, verifiedMs: number) => boolean): Promise<void> {
@@ -71,7 +73,8 @@ export class BlockPacks {
       for (const name of waiting) {
         const path = this.#pathOf(name)
         const head = await this.#readHead(name)
-        if (head === undefined) {
+        if (head === 'unreadable') continue
+        if (head === 'damaged') {
           await fs.rename(path, join(directory, 'bad', `pack-${name}`))
           names.delete(name)
           continue
@@ -139,8 +142,8 @@ export class BlockPacks {
         if (record !== undefined) return record
         throw corruptReplica(blockId, this.#disk.peer, `its record in pack ${pack.name} is damaged`)
       } catch (error) {
-        // Compaction may have moved it meanwhile.
-        if (place.pack === pack) throw error
+        // Compaction may have moved it meanwhile, or a block file may have replaced it.
+        if (place.pack === pack && this.#places.get(blockId) === place) throw error
       }
     }
   }
@@ -189,13 +192,20 @@ export class BlockPacks {
       if (verified.size < pack.live.size) return
       pack.verified = undefined
       pack.verifiedMs = Date.now()
-      if ((await this.#readHead(pack.name)) === undefined) await this.#compact(pack)
+      if (typeof (await this.#readHead(pack.name)) === 'string') await this.#compact(pack)
       else await this.#stamp(pack)
     }).catch(() => undefined)
   }
 
+  /** Waits for the changes under way. A compaction that outlived its store could remove the pack that the next store has chosen. */
+  async close(): Promise<void> {
+    this.#isClosed = true
+    await this.#changes
+  }
+
   /** Changes of existing packs never overlap. */
   #inTurn(change: () => Promise<void>): Promise<void> {
+    if (this.#isClosed) return Promise.resolve()
     const turn = this.#changes.then(change)
     this.#changes = turn.catch(() => undefined)
     return turn
@@ -287,13 +297,17 @@ export class BlockPacks {
     return spans.map(({ start, end }) => bytes.subarray(start - first, end - first))
   }
 
-  /** Undefined when it is damaged, or lies on a bad sector. */
-  async #readHead(name: string): Promise<{ entries: PackEntry[]; bytes: number } | undefined> {
-    await using file = await this.#disk.fs.open(this.#pathOf(name), 'r')
-    const bytes = packHeadBytes(await firstBytes(file, PACK_PREFIX_BYTES))
-    if (bytes === undefined) return undefined
-    const entries = decodePackHead(await firstBytes(file, bytes))
-    return entries && { entries, bytes }
+  async #readHead(name: string): Promise<{ entries: PackEntry[]; bytes: number } | 'damaged' | 'unreadable'> {
+    try {
+      await using file = await this.#disk.fs.open(this.#pathOf(name), 'r')
+      const bytes = packHeadBytes(await firstBytes(file, PACK_PREFIX_BYTES))
+      if (bytes === undefined) return 'damaged'
+      const entries = decodePackHead(await firstBytes(file, bytes))
+      return entries === undefined ? 'damaged' : { entries, bytes }
+    } catch (error) {
+      if (error instanceof Error && 'code' in error && error.code === 'EIO') return 'unreadable'
+      throw error
+    }
   }
 
   #pathOf(name: string): string {
@@ -330,9 +344,5 @@ function noteDead(place: Place): void {
 
 async function firstBytes(file: StoreFile, length: number): Promise<Buffer> {
   const bytes = Buffer.alloc(length)
-  const count = await readFully(file, bytes, 0).catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== 'EIO') throw error
-    return 0
-  })
-  return bytes.subarray(0, count)
+  return bytes.subarray(0, await readFully(file, bytes, 0))
 }

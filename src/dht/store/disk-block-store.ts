@@ -388,6 +388,7 @@ export class DiskBlockStore implements BlockStore {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#closing.abort(new ShoalError('CANCELLED', { what: 'writing a block: the peer is stopping' }))
     await Promise.allSettled(this.#writing)
+    await this.#packs.close()
   }
 
   async #checksums(blockId: BlockId): Promise<BlockChecksums> {

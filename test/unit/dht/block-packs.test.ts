@@ -114,6 +114,45 @@ describe('a pack', () => {
     await expectBlocks(await open(), IDS.slice(6))
   })
 
+  it('is read while a block file replaces its last block', async () => {
+    let during: (() => Promise<unknown>) | undefined
+    await using store = await filled({
+      ...fs,
+      open: async (path, flags) => {
+        const act = during
+        during = undefined
+        await act?.()
+        return faulty.open(path, flags)
+      },
+    })
+    const { blockId, bytes } = BLOCKS[7]!
+    for (const other of IDS.slice(0, 7)) await store.delete(other)
+    during = () => store.write(blockId, bodyOf(bytes))
+    expect(await bytesOf(store.read(blockId))).toEqual(bytes)
+  })
+
+  it('does not change after its store is closed', async () => {
+    const store = await filled()
+    for (const blockId of IDS.slice(0, 3)) await store.delete(blockId)
+    const compacting = store.delete(IDS[3]!)
+    await store[Symbol.asyncDispose]()
+    faulty.calls.length = 0
+    await Promise.all([compacting, store.delete(IDS[4]!)])
+    expect(faulty.calls).toEqual([])
+    await expectBlocks(await open(), IDS.slice(4))
+  })
+
+  it.each(['open', 'read'])('is back at the next start after the disk failed to %s it', async failing => {
+    {
+      await using store = await filled()
+      await store.delete(IDS[0]!)
+    }
+    const end = faulty.fail('EIO', (operation, path) => operation === failing && path.startsWith(`${packs}/`))
+    await expectBlocks(await open(), [])
+    end()
+    await expectBlocks(await open(), IDS.slice(1))
+  })
+
   it('keeps each block once after a crash in its compaction, or a repeated write', async () => {
     await using store = await filled()
     await store.writeMany(BLOCKS)
