@@ -1,15 +1,20 @@
 import { createHash, randomBytes } from 'node:crypto'
+import { readdir, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { setTimeout as wait } from 'node:timers/promises'
 import { afterAll, expect, test } from 'vitest'
 import { below, hasCode, shuffled } from '../../src/base/index.ts'
 import type { Mesh } from '../../src/node/index.ts'
 import { ChaosRounds, ROUNDS } from '../support/chaos-rounds.ts'
 import { gatherBytes } from '../support/file-bytes.ts'
+import { tempFolder } from '../support/temp-folder.ts'
 import { useCluster } from '../support/use-cluster.ts'
 
 const KIB = 1024
 /** Of one writer in one round; it stops when the peers are killed. */
 const FILES_MAX = 100
+/** Eight batches. */
+const FOLDER_FILES = 800
 
 const cluster = useCluster(5, { repair: { graceMs: 1_000 } })
 const report = new ChaosRounds()
@@ -86,6 +91,64 @@ test('a peer is killed at a random moment of a put', async () => {
     heal,
   )
   expect(failures).toEqual([])
+})
+
+test.each(['the leader', 'all five'] as const)('a folder is put in packs, and %s killed', async victims => {
+  await using folder = await tempFolder('folder')
+  const hashes = new Map<string, string>()
+  for (let at = 0; at < FOLDER_FILES; at++) {
+    const bytes = randomBytes((at * 37) % (6 * KIB))
+    await writeFile(join(folder.path, String(at)), bytes)
+    hashes.set(String(at), createHash('sha256').update(bytes).digest('hex'))
+  }
+  const failures = await report.run(
+    `kill ${victims} during a folder put`,
+    Math.ceil(ROUNDS / 4),
+    async ({ round, random }) => {
+      const leader = await cluster().leader()
+      const others = cluster()
+        .running()
+        .filter(peer => peer !== leader)
+      const directory = `/folders/${victims}/${round}`
+      for (const [name, hash] of hashes) unknown.set(`${directory}/${name}`, hash)
+      let stored = 0
+      {
+        await using mesh = await cluster().connect(shuffled(random, others)[0])
+        const over = new AbortController()
+        const due = Promise.withResolvers<void>()
+        const killAfter = 1 + below(random, FOLDER_FILES / 2)
+        const putting = mesh.fs.uploadTree(folder.path, directory, {
+          parents: true,
+          parallel: 200,
+          signal: over.signal,
+          onFile: ({ path }) => {
+            acknowledged.set(path, unknown.get(path)!)
+            unknown.delete(path)
+            if (++stored === killAfter) due.resolve()
+          },
+        })
+        const ended = Promise.allSettled([putting])
+        await Promise.race([due.promise, putting])
+        await wait(below(random, 30))
+        if (victims === 'the leader') {
+          await leader.kill()
+          await putting
+          expect(stored).toBe(FOLDER_FILES)
+        } else {
+          await Promise.all(cluster().peers.map(peer => peer.kill()))
+          over.abort()
+          await ended
+        }
+      }
+      await heal()
+      await using again = await cluster().connect()
+      await check(again, directory)
+    },
+    heal,
+  )
+  expect(failures).toEqual([])
+  for (const { dataDirectory } of cluster().peers)
+    expect(await readdir(join(dataDirectory, 'blocks', 'packs'))).not.toEqual([])
 })
 
 test('all five peers are killed at once while files are written, and started again', async () => {
