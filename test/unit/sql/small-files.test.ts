@@ -23,7 +23,8 @@ async function outcomeOf(given: Files, sql: string, tuning = {}) {
     .collect()
     .catch((error: Error) => error.message)
   const views = run.mock.calls.map(([text]) => text).filter(text => text.includes('CREATE TEMP VIEW'))
-  return { result, warnings: warnings.sort(), inputs: views.join().split(`.data'`).length - 1 }
+  const count = (text: string): number => views.join().split(text).length - 1
+  return { result, warnings: warnings.sort(), inputs: count(`.data'`), readers: count('read_csv(') }
 }
 
 /** What a query gives when each file is staged as a large one is. */
@@ -35,7 +36,7 @@ async function outcomeApart(...query: Parameters<typeof outcomeOf>) {
 
 async function compared(files: Files, sql = `from '/t'`, tuning = {}) {
   const joined = await outcomeOf(files, sql, tuning)
-  expect(joined, sql).toEqual({ ...(await outcomeApart(files, sql, tuning)), inputs: joined.inputs })
+  expect(joined, sql).toEqual({ ...joined, ...(await outcomeApart(files, sql, tuning)) })
   return joined
 }
 
@@ -71,6 +72,13 @@ test.each<[string, Files, number, number, string?]>([
     `select distinct * from '/t' order by 1`,
   ],
   ['JSON lines', [JSONL.trim(), `\ufeff${JSONL}`, `${JSONL}\n`], 3, 1],
+  [
+    'a truncated JSON record',
+    [JSONL, `${JSONL}{"town":`, JSONL, JSONL],
+    4,
+    3,
+    `from read_json('/t', ignore_errors = true) where n = 2`,
+  ],
   ['JSON arrays', [`[\n${JSONL}]`, `[\n${JSONL}]`], 2, 2],
   ['their names', [CSV, CSV], 2, 2, `from read_csv('/t', filename = true)`],
   ['names that are not used', [CSV, CSV], 2, 1, `select n from read_csv('/t', filename = true)`],
@@ -93,9 +101,15 @@ test.each<[string, Files, string, RegExp]>([
   ['a text among numbers', among(CSV, `${CSV}Rome,many\n`), `from ${SAMPLED}`, /Line: 3.*"many"/],
   ['a fraction', among(CSV, `${CSV}Rome,1.5\n`), `select sum(n) from ${SAMPLED}`, /1.5 in line 3/],
   ['an open quote', among(CSV, `${CSV}"Rome,3\n`).with(36, `${CSV}Bern",4\n`), `from ${SAMPLED}`, /quote/],
+  [
+    'the words of another error',
+    among(CSV, `${CSV}a value does not fit its column,3,4\n`),
+    `select sum(n) from ${SAMPLED}`,
+    /Line: 3/,
+  ],
   ['Latin-1', among(CSV, Buffer.from(`${CSV}Köln,3\n`, 'latin1')), `from ${SAMPLED}`, /UTF-8/],
-  ['broken JSON', among(JSONL, `${JSONL}{"town":`), `select sum(n) from '/t'`, /Malformed JSON/],
-  ['broken JSON and all keys', among(JSONL, `${JSONL}{"town":`), `from '/t'`, /Malformed JSON/],
+  ['broken JSON', among(JSONL, `${JSONL}{"town":}`), `select sum(n) from '/t'`, /Malformed JSON/],
+  ['broken JSON and all keys', among(JSONL, `${JSONL}{"town":}`), `from '/t'`, /Malformed JSON/],
   ['a new key', among(JSONL, '{"town":"Rome","size":3}'), `from '/t'`, /key "size"/],
 ])('the error for %s names its file among joined ones', async (_what, files, sql, error) => {
   const { result } = await compared(files, sql)
@@ -129,6 +143,28 @@ test('the first name of a header may have two lines', async () => {
     { 'to\nwn': 'Oslo', n: '2' },
     { 'to\nwn': 'Rome', n: '3' },
   ])
+})
+
+test('an open quote fails the query behind one that a filter skips, and without parallel reading', async () => {
+  const usual = CSV + 'Oslo,2\n'.repeat(2_000)
+  const open = `${usual}"Rome,3\nBern,4\n`
+  const filtered = await outcomeOf(
+    [usual, open, usual, open, usual, usual],
+    `select count(*) from read_csv('/t', sample_size = 2, filename = true) where filename <> '/t/0001'`,
+  )
+  expect(filtered.result).toMatch(/^\/t\/0003: .*unterminated quote/)
+  const sequential = `select count(*)::int n from read_csv('/t', sample_size = 2, parallel = false, null_padding = true)`
+  expect((await outcomeOf([usual, open], sequential)).result).toMatch(/^\/t\/0001: .*unterminated quote/)
+  expect((await outcomeOf([usual, `${usual}"Rome\n",3\nBern\n`], sequential)).result).toEqual([{ n: '4004' }])
+})
+
+test('single files between joined ones share their reader', async () => {
+  const content = CSV + 'Oslo,2\n'.repeat(30)
+  const paths = [1, 2, 3, 4, 5, 6].flatMap(day =>
+    day % 2 === 0 ? [`/t/day=${day}/a`] : [`/t/day=${day}/a`, `/t/day=${day}/b`],
+  )
+  const files = Object.fromEntries(paths.map(path => [path, content]))
+  expect(await compared(files, `select sum(day * n) from '/t'`)).toMatchObject({ inputs: 6, readers: 1 })
 })
 
 test('Parquet files are joined with their statistics, Bloom filters and nested columns', async () => {

@@ -60,7 +60,8 @@ export class CheckedScan {
     const split = this.files.find(({ path }) => error.reason.includes(path))?.split
     const scan = split === undefined ? this : await this.#over(split)
     try {
-      if (error.reason.includes(MISFIT)) return await scan.#refusal(database)
+      // Other errors quote the file, which may have the same words.
+      if (error.reason.endsWith(MISFIT)) return await scan.#refusal(database)
       if (split === undefined) return await fileError(error, this.files)
       // The query may not have read the values, so malformed records come first.
       for (const item of ['count(*)', 'max(hash(COLUMNS(*)))'])

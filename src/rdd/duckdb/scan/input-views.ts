@@ -7,6 +7,7 @@ import {
   type Fragment,
   type FragmentInput,
   type InputSource,
+  type Reading,
   type Scan,
   type ScannedRange,
 } from '../../plan/fragment.ts'
@@ -19,7 +20,7 @@ import { isSmall, stageJoined, type Staged, type Stager } from './joined-files.t
 import { parquetJoiner } from './joined-parquet.ts'
 import { textJoiner } from './joined-text.ts'
 import { unknownKey } from './json-keys.ts'
-import { hasOpenQuote, STRICT_FILES_MAX } from './open-quotes.ts'
+import { hasOpenQuote, mayDropRecords, strictOptions } from './open-quotes.ts'
 import { withPlainNumbers } from './plain-numbers.ts'
 import { DuckError } from '../sql-errors.ts'
 import { folded, identifier, noRows, reader } from '../sql-text.ts'
@@ -109,9 +110,10 @@ export class InputViews {
     const runs: { way: string; where: string | undefined; scan: CheckedScan }[] = []
     const unsure: Staged[] = []
     const own = ofPart(ranges, this.#host.partition)
-    // The query fails at the first such file, so later ones do not matter.
-    let seeksOpenQuote = own.length > STRICT_FILES_MAX
-    for (const group of groupsOf(scan, own, columns)) {
+    // A query fails at the first open quote that it reads, but its filters may skip all files of a kind.
+    const failing = new Set<string>()
+    let followsPlain = false
+    for (const { kind, group } of groupsOf(scan, own, columns)) {
       const { where, file: first } = group[0]!
       const index = scan.files[first]!.reading
       const reading = scan.readings[index]!
@@ -119,14 +121,18 @@ export class InputViews {
       const isAlone = scan.constants.length > 0 && reading.names.some(name => folded(name) === 'file_index')
       for (const staging of await this.#stage(group, scan, wanted)) {
         if (reading.mayHaveMore === true) unsure.push(staging)
-        // Matching one small file costs more than checking it in SQL.
-        const isMinor = !staging.split && isSmall(scan, staging.file, staging.range)
-        const plain = isMinor ? undefined : withPlainNumbers(staging, reading, stored)
+        // Matching one small file costs more than checking it in SQL, but far less than a reader of its own.
+        const isMinor: boolean = !followsPlain && !staging.split && isSmall(scan, staging.file, staging.range)
+        const plain: Reading | undefined = isMinor ? undefined : withPlainNumbers(staging, reading, stored)
+        followsPlain = plain !== undefined
         const { options: always } = plain ?? reading
-        const options = staging.range.start === 0 ? [...always, ...reading.headOptions] : always
-        const isOpen: boolean =
-          seeksOpenQuote && (await hasOpenQuote(staging, reading, options, this.#database))
-        seeksOpenQuote &&= !isOpen
+        const given = staging.range.start === 0 ? [...always, ...reading.headOptions] : always
+        const isOpen =
+          !failing.has(kind) &&
+          mayDropRecords(own.length, given) &&
+          (await hasOpenQuote(staging, reading, given, this.#database))
+        if (isOpen) failing.add(kind)
+        const options = isOpen ? strictOptions(given) : given
         const way = `${index} ${options.length} ${plain === undefined} ${isAlone || isOpen ? runs.length : ''}`
         if (runs.at(-1)?.way !== way || runs.at(-1)?.where !== where)
           runs.push({ way, where, scan: new CheckedScan(scan, plain ?? reading, options, columns) })
@@ -220,19 +226,24 @@ export class InputViews {
   }
 }
 
-/** Each range by itself, but for neighbouring small files whose rows the query cannot tell apart by their file. */
-function groupsOf(scan: Scan, ranges: readonly ScannedRange[], columns: readonly Column[]): ScannedRange[][] {
+interface RangeGroup {
+  /** Equal for ranges whose rows the query cannot tell apart by their file. */
+  kind: string
+  group: ScannedRange[]
+}
+
+/** Each range by itself, but for neighbouring small files of one kind. */
+function groupsOf(scan: Scan, ranges: readonly ScannedRange[], columns: readonly Column[]): RangeGroup[] {
   const used = scan.constants.map(constant => columns.some(({ name }) => name === constant))
-  const groups: ScannedRange[][] = []
-  let before: string | undefined
+  const groups: RangeGroup[] = []
+  let joinedKind: string | undefined
   for (const range of ranges) {
     const file = scan.files[range.file]!
-    const kind = isSmall(scan, file, range)
-      ? JSON.stringify([file.reading, range.where, file.constants.filter((_, at) => used[at])])
-      : undefined
-    if (kind === undefined || kind !== before) groups.push([])
-    groups.at(-1)!.push(range)
-    before = kind
+    const kind = JSON.stringify([file.reading, range.where, file.constants.filter((_, at) => used[at])])
+    const mayJoin = isSmall(scan, file, range)
+    if (!mayJoin || kind !== joinedKind) groups.push({ kind, group: [] })
+    groups.at(-1)!.group.push(range)
+    joinedKind = mayJoin ? kind : undefined
   }
   return groups
 }

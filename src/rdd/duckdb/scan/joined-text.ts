@@ -10,6 +10,8 @@ import { OddRows } from './odd-rows.ts'
 
 const NEWLINE = 0x0a
 const RETURN = 0x0d
+const SPACE = 0x20
+const JSON_CLOSERS = Buffer.from('}]')
 
 /** Options of readers that do not depend on where a file begins or ends. With null_padding, the number of inputs matters. */
 const OF_RECORDS = new Set([
@@ -86,7 +88,7 @@ function mayJoin(format: Scan['format'], { options, headLines }: Reading): boole
 
 /** The bytes above the first record of a clean text. Undefined if it must stay alone. */
 function headBytesOf(text: Buffer, { quoting, headLines = 0, names }: Reading): number | undefined {
-  if (quoting === undefined) return 0
+  if (quoting === undefined) return endsWithJsonRecord(text) ? 0 : undefined
   // DuckDB takes the first line end that it finds for that of the whole input, even one in quotes.
   if (text.includes(RETURN) || !hasRegularQuotes(text, quoting)) return undefined
   // With one column an empty line is a record, but not everywhere.
@@ -102,6 +104,11 @@ function headBytesOf(text: Buffer, { quoting, headLines = 0, names }: Reading): 
     start = end + 1
   }
   return start
+}
+
+/** DuckDB parses a truncated record on into the next line, which `ignore_errors` then loses too. */
+function endsWithJsonRecord(text: Buffer): boolean {
+  return JSON_CLOSERS.includes(text.findLast(byte => byte > SPACE) ?? SPACE)
 }
 
 /** Quotes enclose whole values only, as in RFC 4180. One that is left open would take in the records of the next file. */

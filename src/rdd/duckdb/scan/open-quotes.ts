@@ -7,13 +7,27 @@ import { reader } from '../sql-text.ts'
 import type { Staged } from './joined-files.ts'
 
 /**
- * A reader of DuckDB 1.5 with more CSV files than this drops all that follows a quote that is never closed, without an error.
- * Such a file needs a reader of its own.
+ * The sequential CSV reader of DuckDB 1.5 drops all that follows a quote that is never closed, without an error. Such a file
+ * needs a parallel reader of its own.
  */
-export const STRICT_FILES_MAX = 2
+
+/** With more files, a reader is sequential. */
+const PARALLEL_FILES_MAX = 2
+/** The parallel reader refuses this in files that are in order. */
+const UNSUPPORTED = 'does not support null_padding'
 
 const chunk = Buffer.allocUnsafe(64 * 1024)
 const verdicts = new LRUCache<string, boolean>({ max: 10_000 })
+
+/** A reader of so many files may be sequential. */
+export function mayDropRecords(files: number, options: readonly string[]): boolean {
+  return files > PARALLEL_FILES_MAX || strictOptions(options).length < options.length
+}
+
+/** The options with which a reader of one file fails at an open quote. */
+export function strictOptions(options: readonly string[]): string[] {
+  return options.filter(option => !option.startsWith('"parallel" = '))
+}
 
 /** @param options Of its reader. */
 export async function hasOpenQuote(
@@ -29,11 +43,11 @@ export async function hasOpenQuote(
   verdicts.set(key, isDoubtful)
   if (!isDoubtful) return false
   try {
-    await database.run(`SELECT count(*) FROM ${reader('csv', [path], options)}`)
+    await database.run(`SELECT count(*) FROM ${reader('csv', [path], strictOptions(options))}`)
     return false
   } catch (error) {
     if (!(error instanceof DuckError)) throw error
-    return true
+    return !error.reason.includes(UNSUPPORTED)
   }
 }
 
