@@ -9,12 +9,17 @@ export interface KeyedRows {
   rows: Uint32Array
 }
 
+/** The room that `radixSort` works in. */
+export function spareFor({ keys, rows }: KeyedRows): KeyedRows {
+  return { keys: new Uint32Array(keys.length), rows: new Uint32Array(rows.length) }
+}
+
 /**
  * Sorts keys and rows in place, stably, by an MSD radix sort. Each pass takes the highest bits in which the keys of its range
  * differ. Keys move with their rows, so all reads are sequential, and after a pass or two a range fits into the cache.
  */
-export function radixSort({ keys, rows }: KeyedRows): void {
-  const spare = { keys: new Uint32Array(keys.length), rows: new Uint32Array(rows.length) }
+export function radixSort(keyed: KeyedRows, spare = spareFor(keyed)): void {
+  const { keys, rows } = keyed
   const ends = new Uint32Array(1 << DIGIT_BITS_MAX)
   const ranges = [0, rows.length]
   while (ranges.length > 0) {
@@ -59,11 +64,8 @@ function distribute(
     spareKeys[2 * at + 1] = keys[2 * i + 1]!
     spareRows[at] = rows[i]!
   }
-  for (let i = start; i < end; i++) {
-    keys[2 * i] = spareKeys[2 * i]!
-    keys[2 * i + 1] = spareKeys[2 * i + 1]!
-    rows[i] = spareRows[i]!
-  }
+  keys.set(spareKeys.subarray(2 * start, 2 * end), 2 * start)
+  rows.set(spareRows.subarray(start, end), start)
   return mask + 1
 }
 

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { decodeRows, encodeRows, textPairBatches } from '../../../../src/rdd/codec/index.ts'
+import { decodeRows, encodeRows, PairEncoder, textPairBatches } from '../../../../src/rdd/codec/index.ts'
 import { encodeTextPairs } from '../../../../src/rdd/codec/text-pairs.ts'
 import { TaskMemory } from '../../../../src/rdd/engine/memory/task-memory.ts'
 import { TaskSpill } from '../../../../src/rdd/engine/memory/task-spill.ts'
@@ -35,7 +35,9 @@ function sorted(
   const once = (newline: boolean) => {
     const spills = new MemorySpill()
     const spill = new TaskSpill(() => spills.open())
-    const memory = new TaskMemory(options.limitBytes, undefined, spill)
+    const memory = new TaskMemory(options.limitBytes, undefined, spill, ({ buffer }) => {
+      if (buffer instanceof ArrayBuffer) buffer.transfer(0)
+    })
     const holding = memory.holding('sortBy')
     const sort = new TextSort(holding, ascending, options.fanIn)
     for (let i = 0; i < options.repeat; i++) {
@@ -83,6 +85,30 @@ test('pairs of texts come out as a stable sort of the strings has them, in memor
     ),
     { numRuns: 3 },
   )
+})
+
+test('texts of every length are gathered whole', () => {
+  const text = Array.from({ length: 300 }, (_, i) => String.fromCharCode(33 + ((i * 7) % 90))).join('')
+  const rows = Array.from({ length: 300 }, (_, i): TextPair => [text.slice(i), text.slice(0, (i * 7) % 300)])
+  const expected = oracle([...rows, ...rows], true)
+  const actual = sorted(rows, true, { limitBytes: 1e9, fanIn: 64, repeat: 2 })
+  expect(actual.rows).toEqual(expected)
+  expect(actual.lines).toBe(expected.map(([, value]) => `${value}\n`).join(''))
+})
+
+test('encoders that take over the memory of finished ones keep their pairs apart', () => {
+  const noBytes = new DataView(new ArrayBuffer())
+  const encoders = [new PairEncoder(), new PairEncoder(), new PairEncoder()]
+  const finished = [0, 1, 2].flatMap(round => {
+    const rows = encoders.map((): TextPair[] => [])
+    for (let i = 0; i < 30; i++) {
+      const pair: TextPair = [`${round} ${i}`, `${i}.${round}`.repeat(10_000)]
+      rows[i % 3]!.push(pair)
+      encoders[i % 3]!.appendText(...pair, noBytes, 0, 0)
+    }
+    return encoders.map((encoder, i) => ({ chunks: encoder.finish(), rows: rows[i]! }))
+  })
+  for (const { chunks, rows } of finished) expect(Buffer.concat(chunks).equals(encodeRows(rows))).toBe(true)
 })
 
 test('a batch of text pairs is the same bytes as that of its strings', () => {
