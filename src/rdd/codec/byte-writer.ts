@@ -154,6 +154,14 @@ export class ByteWriter {
     return new Uint8Array(this.#buffer.buffer.slice(0, this.#length))
   }
 
+  /** Copies what was written, then `rest`, then zeros up to `sizeBytes`. That saves a large last part one copy. */
+  copyWith(rest: Uint8Array, sizeBytes: number): Uint8Array {
+    const bytes = new Uint8Array(Buffer.allocUnsafeSlow(sizeBytes).buffer)
+    bytes.set(this.#buffer.subarray(0, this.#length))
+    bytes.set(rest, this.#length)
+    return bytes.fill(0, this.#length + rest.length)
+  }
+
   /** Reserves bytes, perhaps in a new buffer: callers read `#buffer` only afterwards. */
   #take(sizeBytes: number, width: number): number {
     const start = align(this.#length, width)

@@ -98,6 +98,20 @@ function batchEnd(rows: readonly unknown[], start: number): number {
   return last
 }
 
+/**
+ * Open batches of text that finished encoders have grown to about their full size. Growing new ones in each task would leave twice
+ * that size to the collector. It may collect these, too.
+ */
+let grownTexts: WeakRef<TextSlices[]> | undefined
+const GROWN_MAX = 16
+
+function offerTexts(texts: TextSlices): void {
+  if (texts.capacityBytes < BATCH_TARGET_BYTES / 4 || texts.capacityBytes > 3 * BATCH_TARGET_BYTES) return
+  const grown = grownTexts?.deref()
+  if (grown === undefined) grownTexts = new WeakRef([texts])
+  else if (grown.length < GROWN_MAX) grown.push(texts)
+}
+
 /** Does the same as RowEncoder for [key, value] rows that never existed as arrays. */
 export class PairEncoder {
   readonly #keys = new OpenColumn()
@@ -137,7 +151,7 @@ export class PairEncoder {
    */
   appendText(key: unknown, value: unknown, bytes: DataView, start: number, end: number): boolean {
     if (this.#isMixed || typeof key !== 'string' || typeof value !== 'string') return false
-    const texts = (this.#texts ??= new TextSlices())
+    const texts = (this.#texts ??= grownTexts?.deref()?.pop() ?? new TextSlices())
     if (!texts.appendText(key, value, bytes, start, end)) return false
     if (texts.count === BATCH_ROWS_MAX || texts.sizeBytes >= BATCH_TARGET_BYTES) this.flush()
     return true
@@ -185,6 +199,8 @@ export class PairEncoder {
   /** Hands over all pairs, encoded. The encoder is empty afterwards. */
   finish(): Uint8Array[] {
     this.flush()
+    if (this.#texts !== undefined) offerTexts(this.#texts)
+    this.#texts = undefined
     return this.take().chunks
   }
 

@@ -9,6 +9,16 @@ export interface TextColumn {
 const BYTES_MIN = 64
 const ROWS_MIN = 16
 
+/** A batch has at most 2^13 rows. */
+export const ROW_BITS = 13
+export const ROW_MASK = (1 << ROW_BITS) - 1
+/** Rows that are gathered at once stay in the processor's first cache. */
+export const GATHER_ROWS = 128
+const gatherStarts = new Int32Array(GATHER_ROWS)
+const gatherEnds = new Int32Array(GATHER_ROWS)
+/** Never read. It keeps the compiler from dropping the reads that fill the cache. */
+const touched = new Uint8Array(GATHER_ROWS)
+
 /**
  * A column that grows row by row. It is used again and again: its parts are valid until the next row after `clear`.
  */
@@ -18,18 +28,30 @@ export class TextColumnBuilder implements TextColumn {
   ends = new Uint32Array(ROWS_MIN)
   length = 0
 
-  /**
-   * Adds a text. It copies eight bytes at a time, as numbers, since a call into the engine costs more than a line of
-   * text. ASCII is never NaN, whose bits might change.
-   */
+  /** Adds the text in [start, end). */
   add(row: number, from: DataView, start: number, end: number): void {
     this.#fit(row, end - start)
-    const to = this.view
-    let at = this.length
-    let i = start
-    for (; i + 8 <= end; i += 8, at += 8) to.setFloat64(at, from.getFloat64(i, true), true)
-    for (; i < end; i++, at++) to.setUint8(at, from.getUint8(i))
-    this.length = this.ends[row] = at
+    this.length = this.ends[row] = copyAscii(from, start, end, this.view, this.length)
+  }
+
+  /** Adds texts that lie scattered in other columns, as rows from `row` on. For `names` see `prefetchTexts`. */
+  gather(row: number, columns: readonly TextColumn[], names: Uint32Array, newline: boolean): void {
+    const count = names.length
+    this.#fit(row + count - 1, prefetchTexts(columns, names) + count)
+    const { view, ends } = this
+    let { length } = this
+    for (let i = 0; i < count; i++) {
+      length = copyAscii(
+        columns[names[i]! >>> ROW_BITS]!.view,
+        gatherStarts[i]!,
+        gatherEnds[i]!,
+        view,
+        length,
+      )
+      if (newline) view.setUint8(length++, NEWLINE)
+      ends[row + i] = length
+    }
+    this.length = length
   }
 
   /** Adds a string. False when it is not ASCII: then nothing is added. */
@@ -73,6 +95,58 @@ export class TextColumnBuilder implements TextColumn {
 }
 
 const NEWLINE = 0x0a
+
+/**
+ * Finds scattered texts and brings them into the processor's cache. In loops this short it waits for many reads at once.
+ * @param names At most `GATHER_ROWS`. Each is the index of a column times 2^`ROW_BITS`, plus a row of it.
+ * @returns the bytes of all texts
+ */
+export function prefetchTexts(columns: readonly TextColumn[], names: Uint32Array): number {
+  const count = names.length
+  for (let i = 0; i < count; i++) {
+    const { ends } = columns[names[i]! >>> ROW_BITS]!
+    const at = names[i]! & ROW_MASK
+    gatherStarts[i] = at === 0 ? 0 : ends[at - 1]!
+    gatherEnds[i] = ends[at]!
+  }
+  let sizeBytes = 0
+  for (let i = 0; i < count; i++) {
+    const { bytes } = columns[names[i]! >>> ROW_BITS]!
+    const start = gatherStarts[i]!
+    const end = gatherEnds[i]!
+    sizeBytes += end - start
+    if (end > start) touched[i] = bytes[start]! | bytes[(start + end) >>> 1]! | bytes[end - 1]!
+  }
+  return sizeBytes
+}
+
+/**
+ * Copies eight bytes at a time, as numbers, since a call into the engine costs more than a line of text. ASCII is never NaN, whose
+ * bits might change.
+ * @returns where the copy ends
+ */
+function copyAscii(from: DataView, start: number, end: number, to: DataView, at: number): number {
+  const shift = at - start
+  let i = start
+  if (end - start < 8) {
+    for (; i < end; i++) to.setUint8(i + shift, from.getUint8(i))
+    return end + shift
+  }
+  for (; i + 32 <= end; i += 32) {
+    const first = from.getFloat64(i, true)
+    const second = from.getFloat64(i + 8, true)
+    const third = from.getFloat64(i + 16, true)
+    const fourth = from.getFloat64(i + 24, true)
+    to.setFloat64(i + shift, first, true)
+    to.setFloat64(i + shift + 8, second, true)
+    to.setFloat64(i + shift + 16, third, true)
+    to.setFloat64(i + shift + 24, fourth, true)
+  }
+  for (; i + 8 < end; i += 8) to.setFloat64(i + shift, from.getFloat64(i, true), true)
+  // The last eight bytes may overlap those before.
+  to.setFloat64(end + shift - 8, from.getFloat64(end - 8, true), true)
+  return end + shift
+}
 
 /** Makes strings of the first texts of a column. */
 export function textsOf({ bytes, ends }: TextColumn, count: number): string[] {

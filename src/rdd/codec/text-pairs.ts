@@ -1,4 +1,4 @@
-import { COLUMN, MAGIC, malformed, TEXT, VERSION } from './batch-format.ts'
+import { align, BATCH_BYTES_MAX, COLUMN, MAGIC, malformed, TEXT, VERSION } from './batch-format.ts'
 import type { BatchReader } from './batch-reader.ts'
 import { ByteWriter } from './byte-writer.ts'
 import { batchesOf } from './row-decoder.ts'
@@ -61,7 +61,13 @@ export function encodeTextPairs({ count, keys, values }: TextPairs): Uint8Array 
   writer.byte(COLUMN.tuple)
   writer.byte(2)
   writeTexts(writer, keys, count)
-  writeTexts(writer, values, count)
+  const text = writeLengths(writer, values, count)
+  const sizeBytes = align(writer.length + text.length, 8)
+  if (text.length >= LARGE_TEXT_BYTES && sizeBytes <= BATCH_BYTES_MAX) {
+    writer.uint32At(SIZE_AT, sizeBytes)
+    return writer.copyWith(text, sizeBytes)
+  }
+  writer.bytes(text)
   writer.pad(8)
   writer.uint32At(SIZE_AT, writer.length)
   return writer.copy()
@@ -70,7 +76,15 @@ export function encodeTextPairs({ count, keys, values }: TextPairs): Uint8Array 
 /** Where the size of a batch stands in its head. */
 const SIZE_AT = 4
 
-export function writeTexts(writer: ByteWriter, { bytes, ends }: TextColumn, count: number): void {
+/** Values of this size go straight into their batch. */
+const LARGE_TEXT_BYTES = 16 * 1024
+
+export function writeTexts(writer: ByteWriter, column: TextColumn, count: number): void {
+  writer.bytes(writeLengths(writer, column, count))
+}
+
+/** Writes a column up to its text, and returns that. */
+function writeLengths(writer: ByteWriter, { bytes, ends }: TextColumn, count: number): Uint8Array {
   let longest = 0
   for (let i = 0, start = 0; i < count; i++) {
     const end = ends[i]!
@@ -94,5 +108,5 @@ export function writeTexts(writer: ByteWriter, { bytes, ends }: TextColumn, coun
     lengths[i] = end - start
     start = end
   }
-  writer.bytes(bytes.subarray(0, sizeBytes))
+  return bytes.subarray(0, sizeBytes)
 }

@@ -1,4 +1,4 @@
-import { TextColumnBuilder } from './text-column.ts'
+import { TextColumnBuilder, type TextColumn } from './text-column.ts'
 import type { TextPairs } from './text-pairs.ts'
 
 /**
@@ -21,12 +21,23 @@ export class TextSlices {
     return this.#values.length + (this.#keys?.length ?? 0)
   }
 
+  get capacityBytes(): number {
+    return this.#values.bytes.length + (this.#keys?.bytes.length ?? 0)
+  }
+
   append({ keys, values }: TextPairs, row: number): void {
     const isFirst = row === 0
     this.#keys?.add(this.count, keys.view, isFirst ? 0 : keys.ends[row - 1]!, keys.ends[row]!)
     this.#values.add(this.count, values.view, isFirst ? 0 : values.ends[row - 1]!, values.ends[row]!)
     if (this.#newline) this.#values.newline(this.count)
     this.count++
+  }
+
+  /** Appends scattered rows of several batches, faster than `append`. For `names` see `prefetchTexts`. */
+  gather(keys: readonly TextColumn[], values: readonly TextColumn[], names: Uint32Array): void {
+    this.#keys?.gather(this.count, keys, names, false)
+    this.#values.gather(this.count, values, names, this.#newline)
+    this.count += names.length
   }
 
   /**

@@ -1,6 +1,13 @@
-import { TextSlices, type TextPairs } from '../../codec/index.ts'
+import {
+  GATHER_ROWS,
+  prefetchTexts,
+  ROW_BITS,
+  ROW_MASK,
+  TextSlices,
+  type TextPairs,
+} from '../../codec/index.ts'
 import { ENGINE } from '../config.ts'
-import { radixSort, sortTies, type KeyedRows } from '../sort/radix-sort.ts'
+import { radixSort, sortTies, spareFor, type KeyedRows } from '../sort/radix-sort.ts'
 import type { MemoryHolding } from '../memory/task-memory.ts'
 import { compareKeyBytes, TextRuns, type Take } from './text-runs.ts'
 
@@ -8,17 +15,12 @@ import { compareKeyBytes, TextRuns, type Take } from './text-runs.ts'
 const ROW_BYTES = 32
 /** Fewer rows are not worth a run. They stay in memory whatever the limits say. */
 const RUN_ROWS_MIN = 8192
-/** A batch has at most so many rows: its bits are the low ones of the number that stands for a row. */
-const BATCH_BITS = 13
-const BATCH_MASK = (1 << BATCH_BITS) - 1
 /** So many runs are merged at once. */
 const FAN_IN = 64
-/** So many rows are brought into the processor's cache before they are copied. */
-const FETCH_ROWS = 128
+/** The 32 bits that stand for a row can name so many batches. */
+const BATCHES_MAX = 2 ** (32 - ROW_BITS)
 /** Each slice of lines is one write to a file. */
 const LINES_BYTES = 1 << 20
-const CACHE_LINE = 64
-const fetched = new Int32Array(FETCH_ROWS)
 
 /**
  * Sorts pairs of ASCII strings by key without making strings. Batches stay the bytes that they came as, a number
@@ -44,6 +46,7 @@ export class TextSort {
 
   add(batch: TextPairs): void {
     this.#learnCommon(batch)
+    if (this.#batches.length === BATCHES_MAX) this.#writeRun(batch)
     const bytes = batch.sizeBytes + batch.count * ROW_BYTES
     if (!this.#memory.tryGrow(bytes)) {
       if (this.#rows >= RUN_ROWS_MIN) this.#writeRun(batch)
@@ -73,18 +76,22 @@ export class TextSort {
    */
   *sorted(check: () => void, options: { newline?: boolean } = {}): Generator<TextSlices, void, undefined> {
     const slice = new TextSlices(options)
-    const append: Take = (from, row) => slice.append(from, row)
     if (this.#runs === undefined) {
       const order = this.#order()
+      const keys = this.#batches.map(batch => batch.keys)
+      const values = this.#batches.map(batch => batch.values)
       for (let start = 0; start < order.length; start += ENGINE.sliceElements) {
         check()
         const end = Math.min(start + ENGINE.sliceElements, order.length)
-        this.#take(order, start, end, append)
+        for (let at = start; at < end; at += GATHER_ROWS)
+          slice.gather(keys, values, order.subarray(at, Math.min(at + GATHER_ROWS, end)))
         if (options.newline === true && slice.sizeBytes < LINES_BYTES && end < order.length) continue
         yield slice
         slice.clear()
       }
+      this.#free(order)
     } else {
+      const append: Take = (from, row) => slice.append(from, row)
       if (this.#rows > 0) this.#writeRun()
       const merge = this.#runs.merge(this.#common!.length, this.#fanIn)
       for (;;) {
@@ -115,30 +122,22 @@ export class TextSort {
   #writeRun(next?: TextPairs): void {
     this.#runs ??= new TextRuns(this.#memory, this.#ascending)
     const order = this.#order()
-    this.#runs.add(take => this.#take(order, 0, order.length, take))
+    const batches = this.#batches
+    const values = batches.map(batch => batch.values)
+    this.#runs.add(take => {
+      for (let at = 0; at < order.length; at += GATHER_ROWS) {
+        const names = order.subarray(at, at + GATHER_ROWS)
+        prefetchTexts(values, names)
+        for (let i = 0; i < names.length; i++) take(batches[names[i]! >>> ROW_BITS]!, names[i]! & ROW_MASK)
+      }
+    })
+    this.#free(order)
     this.#letGo(next)
   }
 
-  #take(order: Uint32Array, from: number, to: number, take: Take): void {
-    const batches = this.#batches
-    for (let i = from; i < to; i++) {
-      if ((i - from) % FETCH_ROWS === 0) this.#fetch(order.subarray(i, Math.min(i + FETCH_ROWS, to)))
-      take(batches[order[i]! >>> BATCH_BITS]!, order[i]! & BATCH_MASK)
-    }
-  }
-
-  /** Brings the values of rows into the cache. In a loop this short the processor waits for many of them at once. */
-  #fetch(names: Uint32Array): void {
-    const batches = this.#batches
-    for (let i = 0; i < names.length; i++) {
-      fetched[i] = batches[names[i]! >>> BATCH_BITS]!.values.ends[names[i]! & BATCH_MASK]!
-    }
-    for (let i = 0; i < names.length; i++) {
-      const { bytes } = batches[names[i]! >>> BATCH_BITS]!.values
-      const last = fetched[i]! - 1
-      if (last >= 2 * CACHE_LINE)
-        fetched[i] = bytes[last]! | bytes[last - CACHE_LINE]! | bytes[last - 2 * CACHE_LINE]!
-    }
+  /** Large arrays that are left to the collector set off collections of the whole heap. */
+  #free(...arrays: Uint32Array[]): void {
+    for (const { buffer } of arrays) this.#memory.free(new Uint8Array(buffer))
   }
 
   /** Gives the rows in order, each as the number of its batch and its place there. */
@@ -150,17 +149,19 @@ export class TextSort {
       this.#notePrefixes(batch, index, keyed, at)
       at += batch.count
     }
-    radixSort(keyed)
+    const spare = spareFor(keyed)
+    radixSort(keyed, spare)
     const sign = this.#ascending ? 1 : -1
     sortTies(keyed, (a, b) => {
       const order = compareKeyBytes(
-        batches[a >>> BATCH_BITS]!,
-        a & BATCH_MASK,
-        batches[b >>> BATCH_BITS]!,
-        b & BATCH_MASK,
+        batches[a >>> ROW_BITS]!,
+        a & ROW_MASK,
+        batches[b >>> ROW_BITS]!,
+        b & ROW_MASK,
       )
       return order === 0 ? a - b : sign * order
     })
+    this.#free(keyed.keys, spare.keys, spare.rows)
     return keyed.rows
   }
 
@@ -171,7 +172,7 @@ export class TextSort {
     const skipped = this.#common?.length ?? 0
     for (let i = 0, start = 0; i < batch.count; i++) {
       const end = ends[i]!
-      rows[first + i] = (index << BATCH_BITS) | i
+      rows[first + i] = (index << ROW_BITS) | i
       keys[2 * (first + i) + 1] = fourBytes(view, start + skipped, end) ^ flip
       keys[2 * (first + i)] = fourBytes(view, start + skipped + 4, end) ^ flip
       start = end
