@@ -66,6 +66,9 @@ async function expectNewJobsRefused({ cwd }: CliMesh): Promise<void> {
   for (const peer of PEERS) {
     await using client = await connect({ from: cwd, peer })
     await expectTooOld(client)
+    const tooOld = { code: 'TOO_OLD', message: expect.stringContaining('upgraded') }
+    await expect(client.fs.concat('/first/file-0', ['/first/file-1'])).rejects.toMatchObject(tooOld)
+    await expect(client.fs.truncate('/first/file-0', 1)).rejects.toMatchObject(tooOld)
   }
 }
 
@@ -168,6 +171,11 @@ test(
     ).toBe(90)
     await expectFilesAndStatus(mesh, 'upgraded', PEERS)
     await expectOldJobs(mesh, 'upgraded', last)
+    await client.fs.concat('/first/file-0', ['/first/file-1'])
+    await client.fs.truncate('/first/file-0', 15)
+    await run(old, mesh, 'fs', 'append', 'line.txt', '/first/file-0')
+    expect(await run(old, mesh, 'fs', 'cat', '/first/file-0')).toBe('first\nfirst\nfirupgraded\n')
+    expect(await client.textFile('/first/file-0').collect()).toEqual(['first', 'first', 'firupgraded'])
 
     expect(await spanning.status()).toMatchObject({ status: 'running' })
     await writeFile(releaseFile, '')
