@@ -65,6 +65,9 @@ async function useFiles(): Promise<void> {
   await run('fs mkdir', '/surface/made')
   await run('fs cp', '/surface/a.txt', '/surface/made')
   await run('fs mv', '/surface/made/a.txt', '/surface/made/c.txt')
+  await run('fs cp', '/surface/a.txt', '/surface/made/d.txt')
+  await run('fs concat', '/surface/made/c.txt', '/surface/made/d.txt')
+  await run('fs truncate', '--skip-trash', '4', '/surface/made/c.txt')
   await run('fs ls', '/surface')
   await run(
     'fs find',

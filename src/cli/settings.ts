@@ -80,7 +80,8 @@ export function byteCount(option: string, min: number): (text: string) => number
     const [, digits = '', unit = ''] = /^(\d+(?:\.\d+)?)\s*([kmgt]?)(?:i?b)?$/i.exec(text.trim()) ?? []
     const value = Math.floor(Number(digits) * (BYTE_UNITS[unit.toLowerCase()] ?? Number.NaN))
     if (digits !== '' && Number.isSafeInteger(value) && value >= min) return value
-    const reason = `it must be a size such as 512mb or 2g, at least ${min / 2 ** 20}mb, not ${JSON.stringify(text)}`
+    const least = min > 0 ? `, at least ${min / 2 ** 20}mb` : ''
+    const reason = `it must be a size such as 512mb or 2g${least}, not ${JSON.stringify(text)}`
     throw new ShoalError('CONFIG_INVALID', { option, reason }, `${option}: ${reason}`)
   }
 }

@@ -202,6 +202,53 @@ describe('additions', () => {
     expect(await ok('cat', path)).toBe('one\ntwo\nthree\n')
     expect((await run('append', 'two', '/nope')).stderr).toMatch(/^error NOT_FOUND: .*fs touch/)
   })
+
+  test('concat joins files in order, and changes nothing when it refuses', async () => {
+    const logs = ownPath('logs')
+    const all = `${logs}/all`
+    for (const name of ['all', 'piece-1', 'piece-2', 'last', 'sub/far'])
+      await write(`${logs}/${name}`, `${name}\n`, { parents: true })
+    await write(`${logs}/empty`)
+    for (const [source, error] of [
+      ['none', /^error NOT_FOUND: .*none/],
+      ['none-*', /^error NOT_FOUND: .*none-\*/],
+      ['a*', /it is the target/],
+      ['last', /twice/],
+      ['empty', /must not be empty/],
+      ['sub', /^error IS_A_DIRECTORY/],
+      ['sub/far', /not in the same directory/],
+    ] as const) {
+      const ran = await run('concat', all, `${logs}/last`, `${logs}/${source}`)
+      expect(ran, source).toMatchObject({ stdout: '', stderr: expect.stringMatching(error) })
+      expect(ran.code).not.toBe(0)
+    }
+    expect(await ok('concat', all, `${logs}/piece-*`)).toBe(`${all}: 2 files added, 20 B now\n`)
+    const sources = [`${logs}/last`]
+    expect(await json('concat', all, ...sources)).toEqual({ path: all, sources, sizeBytes: 25, partitions: 4 })
+    expect(await ok('cat', all)).toBe('all\npiece-1\npiece-2\nlast\n')
+    expect((await client.fs.ls(logs)).map(({ name }) => name)).toEqual(['all', 'empty', 'sub'])
+  })
+
+  test('truncate shortens files, and keeps their old versions in the trash unless told not to', async () => {
+    const logs = ownPath('cut')
+    const [a, b] = [`${logs}/a`, `${logs}/b`]
+    for (const path of [a, b]) await write(path, 'one\ntwo\n', { parents: true })
+    for (const [length, path, error] of [
+      ['1k', a, /has only 8 bytes/],
+      ['half', a, /<length>: it must be a size such as 512mb or 2g, not "half"/],
+      ['0', logs, /^error IS_A_DIRECTORY/],
+      ['0', `${logs}/none`, /^error NOT_FOUND/],
+    ] as const) {
+      const ran = await run('truncate', length, path)
+      expect(ran, length).toMatchObject({ stdout: '', stderr: expect.stringMatching(error) })
+      expect(ran.code).not.toBe(0)
+    }
+    expect(await ok('truncate', '5', `${logs}/*`)).toBe(`${a}: 5 B now\n${b}: 5 B now\n`)
+    expect(await json('truncate', '--skip-trash', '0', b)).toEqual({ path: b, sizeBytes: 0, partitions: 0 })
+    expect(await ok('cat', a, b)).toBe('one\nt')
+    const trash = await json<{ path: string; sizeBytes: number }[]>('trash')
+    expect(trash.filter(({ path }) => path === b).map(({ sizeBytes }) => sizeBytes)).toEqual([8])
+  })
 })
 
 describe('care', () => {
