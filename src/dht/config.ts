@@ -220,7 +220,7 @@ export interface FileOptions {
   readRounds: number
   /** Pause between two rounds. @default 200 */
   readRetryMs: number
-  /** The next block is opened when no more than this is left of the current one. @default 1_048_576 */
+  /** A block is opened when its reader has no more than this to read before it. @default 1_048_576 */
   prefetchBytes: number
   /** How long a block copy or a verification may make no progress. @default 120_000 */
   copyTimeoutMs: number

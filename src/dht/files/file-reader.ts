@@ -1,8 +1,7 @@
 import { ShoalError, type AbortOptions, type FileId } from '../../base/index.ts'
-import type { FileOptions } from '../config.ts'
-import { forget, type FileServicePorts } from '../file-ports.ts'
+import type { FileServicePorts } from '../file-ports.ts'
 import type { BlockStatus } from '../namespace-types.ts'
-import type { RangeReader } from './range-reader.ts'
+import type { RangeReader, Slice } from './range-reader.ts'
 
 export type Consistency = 'linearizable' | 'stale'
 
@@ -31,23 +30,14 @@ export interface OpenedFile {
   body: AsyncGenerator<Uint8Array, void>
 }
 
-interface Slice {
-  block: BlockStatus
-  /** Inside the block. */
-  start: number
-  end: number
-}
-
-/** Reads files: partition after partition, the next one opened before the current one ends. */
+/** Reads files by their paths. */
 export class FileReader {
   readonly #ports: FileServicePorts
-  readonly #options: FileOptions
   readonly #ranges: RangeReader
 
-  constructor(ports: FileServicePorts, options: FileOptions, ranges: RangeReader) {
+  constructor(ports: FileServicePorts, ranges: RangeReader) {
     this.#ranges = ranges
     this.#ports = ports
-    this.#options = options
   }
 
   /** Looks the file up, then streams; a file that is replaced or removed meanwhile is read to its end all the same. */
@@ -64,7 +54,7 @@ export class FileReader {
     const start = Math.min(from < 0 ? Math.max(size + from, 0) : from, end)
     const base = only?.offset ?? 0
     const range = { start: base + start, end: base + end }
-    const slices = slicesOf(namespace.blocksOf(path, range), range.start, range.end)
+    const blocks = namespace.blocksOf(path, range)
     if (status.fileId === undefined || (fileId !== undefined && fileId !== status.fileId)) {
       throw new ShoalError(
         'NOT_FOUND',
@@ -79,93 +69,29 @@ export class FileReader {
         `${path} has ${partitions} partitions, so there is no partition ${partition}`,
       )
     }
+    const slices = slicesOf({ path, fileId: status.fileId }, blocks, range)
     return {
       fileId: status.fileId,
       bytes: end - start,
       start,
       sizeBytes: status.sizeBytes,
       partitions,
-      body: this.#stream(path, status.fileId, slices, signal),
-    }
-  }
-
-  async *#stream(
-    path: string,
-    fileId: FileId,
-    slices: readonly Slice[],
-    signal: AbortSignal | undefined,
-  ): AsyncGenerator<Uint8Array, void> {
-    const open = (slice: Slice | undefined): Prefetch | undefined =>
-      slice &&
-      new Prefetch(
-        this.#ranges.read(
-          { path, fileId, block: slice.block, offset: slice.block.offset },
-          rangeOf(slice, signal),
-        ),
-      )
-    let current = open(slices[0])
-    let next: Prefetch | undefined
-    try {
-      for (const [index, slice] of slices.entries()) {
-        let left = slice.end - slice.start
-        for await (const chunk of current ?? []) {
-          left -= chunk.length
-          if (left <= this.#options.prefetchBytes && next === undefined) {
-            next = open(slices[index + 1])
-            next?.start()
-          }
-          yield chunk
-        }
-        current = next
-        next = undefined
-      }
-    } finally {
-      next?.cancel()
+      body: this.#ranges.readAll(slices, signal === undefined ? {} : { signal }),
     }
   }
 }
 
-/** A generator whose first step may be taken before anybody reads: the call is made, and bytes fill the body's window. */
-class Prefetch implements AsyncIterable<Uint8Array> {
-  readonly #source: AsyncGenerator<Uint8Array, void>
-  #first: Promise<IteratorResult<Uint8Array, void>> | undefined
-
-  constructor(source: AsyncGenerator<Uint8Array, void>) {
-    this.#source = source
-  }
-
-  start(): void {
-    this.#first ??= this.#source.next()
-    // Reported to whoever reads; nobody may.
-    forget(this.#first)
-  }
-
-  cancel(): void {
-    forget(this.#source.return())
-  }
-
-  async *[Symbol.asyncIterator](): AsyncGenerator<Uint8Array, void> {
-    try {
-      const first = await (this.#first ?? this.#source.next())
-      if (first.done === true) return
-      yield first.value
-      yield* this.#source
-    } finally {
-      await this.#source.return()
-    }
-  }
-}
-
-function slicesOf(blocks: readonly BlockStatus[], start: number, end: number): Slice[] {
+function slicesOf(
+  file: Pick<Slice, 'path' | 'fileId'>,
+  blocks: readonly BlockStatus[],
+  { start, end }: { start: number; end: number },
+): Slice[] {
   const slices: Slice[] = []
   for (const block of blocks) {
-    const from = Math.max(start - block.offset, 0)
-    const to = Math.min(end - block.offset, block.sizeBytes)
-    if (from < to) slices.push({ block, start: from, end: to })
+    const { offset } = block
+    const from = Math.max(start - offset, 0)
+    const to = Math.min(end - offset, block.sizeBytes)
+    if (from < to) slices.push({ ...file, block, offset, start: from, end: to })
   }
   return slices
-}
-
-function rangeOf({ start, end }: Slice, signal: AbortSignal | undefined) {
-  return signal === undefined ? { start, end } : { start, end, signal }
 }

@@ -65,10 +65,10 @@ export class FileService implements AsyncDisposable {
     )
     const readBlock: ReadBlock = (path, block, range) => this.#blockReader.read(path, block, range)
     this.#writer = new FileWriter(ports, all, sink, readBlock)
-    this.#ranges = new RangeReader(() => ports.namespace(), readBlock)
+    this.#ranges = new RangeReader(() => ports.namespace(), readBlock, all.prefetchBytes)
     new FileSplicer(ports, all, sink, readBlock).register(ports.transport)
     this.#staged = target => new StagedWriter(ports, all, sink, this.#writer, target)
-    this.#reader = new FileReader(ports, all, this.#ranges)
+    this.#reader = new FileReader(ports, this.#ranges)
     this.#orphans = new OrphanCollector(ports, all, blockId => this.#blocks.isSurplus(blockId))
     this.#register(ports, new NamespaceService(ports), new PausedUploads(ports.transport.self, all))
     ports.transport.handle(filePutMany, async ({ head, body, signal, onProgress }) => {

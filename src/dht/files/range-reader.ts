@@ -2,6 +2,7 @@ import { hasCode, ShoalError, type BlockId, type FileId } from '../../base/index
 import { parseBlockId, spanOf } from '../block-id.ts'
 import type { BlockStatus, NamespaceView } from '../namespace-types.ts'
 import type { BlockRange } from '../transfer/block-reader.ts'
+import { prefetched } from './prefetched.ts'
 import type { ReadBlock } from './write-opening.ts'
 
 type Range = BlockRange & { start: number; end: number }
@@ -14,6 +15,12 @@ interface BlockPlace {
   offset: number
 }
 
+/** Bytes of a block; `start` and `end` count inside it. */
+export interface Slice extends BlockPlace {
+  start: number
+  end: number
+}
+
 /**
  * Reads by file id and offset, for those who looked a file up before appends merged its blocks. The bytes of a file id never change:
  * they only get more.
@@ -21,8 +28,10 @@ interface BlockPlace {
 export class RangeReader {
   readonly #namespace: () => NamespaceView
   readonly #readBlock: ReadBlock
+  readonly #prefetchBytes: number
 
-  constructor(namespace: () => NamespaceView, readBlock: ReadBlock) {
+  constructor(namespace: () => NamespaceView, readBlock: ReadBlock, prefetchBytes: number) {
+    this.#prefetchBytes = prefetchBytes
     this.#namespace = namespace
     this.#readBlock = readBlock
   }
@@ -38,7 +47,7 @@ export class RangeReader {
       const path = namespace.pathOfBlock(blockId) ?? blockId
       yield* place === undefined
         ? this.#readBlock(path, block, range)
-        : this.read({ ...place, path, block }, range)
+        : this.#read({ ...place, path, block }, range)
     } else if (place === undefined) throw gone(blockId)
     else
       yield* this.#readFile(place.fileId, blockId, {
@@ -49,7 +58,7 @@ export class RangeReader {
   }
 
   /** Reads from a block. If an append merges it, before or during the read, the rest comes from the block that has its bytes now. */
-  async *read({ path, block, fileId, offset }: BlockPlace, range: Range): AsyncGenerator<Uint8Array, void> {
+  async *#read({ path, block, fileId, offset }: BlockPlace, range: Range): AsyncGenerator<Uint8Array, void> {
     let at = offset + range.start
     const isMerged = (): boolean =>
       this.#namespace().blockOf(block.blockId) === undefined &&
@@ -68,14 +77,24 @@ export class RangeReader {
     yield* this.#readFile(fileId, block.blockId, { ...range, start: at, end: offset + range.end })
   }
 
+  /** Reads slices in order, and opens the next ones before it reaches them. */
+  readAll(slices: Iterable<Slice>, options: BlockRange): AsyncGenerator<Uint8Array, void> {
+    const open = ({ start, end, ...place }: Slice) => this.#read(place, { ...options, start, end })
+    return prefetched(slices, open, this.#prefetchBytes)
+  }
+
   /** @param wanted names the bytes in errors */
-  async *#readFile(fileId: FileId, wanted: BlockId, range: Range): AsyncGenerator<Uint8Array, void> {
+  #readFile(fileId: FileId, wanted: BlockId, range: Range): AsyncGenerator<Uint8Array, void> {
+    return this.readAll(this.#slicesOf(fileId, wanted, range), range)
+  }
+
+  *#slicesOf(fileId: FileId, wanted: BlockId, range: Range): Generator<Slice, void> {
     for (let at = range.start; at < range.end;) {
       const found = this.#namespace().blockAt(fileId, at)
       if (found === undefined) throw gone(wanted)
       const { path, block, start } = found
       const end = Math.min(block.sizeBytes, start + range.end - at)
-      yield* this.read({ path, block, fileId, offset: at - start }, { ...range, start, end })
+      yield { path, block, fileId, offset: at - start, start, end }
       at += end - start
     }
   }
