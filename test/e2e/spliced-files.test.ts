@@ -169,3 +169,21 @@ test('a job keeps what it saw when its file is merged, joined to another and tru
   expect(await names(second)).toEqual(['put', 'one'])
   expect(await names(mesh.textFile('/kept/all'))).toEqual(['bef'])
 })
+
+test('a job reads a large first block of appends on its own, also after that block is merged', async () => {
+  const { fs } = mesh
+  const path = '/grown.log'
+  const lines = (count: number): string => `${'x'.repeat(99)}\n`.repeat(count)
+  await fs.put(path, '')
+  for (const count of [1_000, 100]) await fs.append(path, lines(count))
+  const { partitions } = await fs.locate(path)
+  const seen = mesh.textFile(path, 1)
+  expect(await seen.getNumPartitions()).toBe(2)
+
+  await fs.append(path, lines(1))
+  expect((await fs.locate(path)).partitions).toHaveLength(1)
+  for (const peer of peers.peers)
+    for (const { blockId } of partitions)
+      await rm(blockDataPath(peers.dataDirectory(peer), blockId), { force: true })
+  expect(await seen.count()).toBe(1_100)
+})

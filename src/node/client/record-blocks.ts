@@ -1,5 +1,6 @@
 import type { FileId } from '../../base/index.ts'
 import {
+  SMALL_BLOCK_BYTES,
   spanId,
   Splitter,
   type FileClient,
@@ -40,7 +41,7 @@ export async function recordBlocks(
   const { fileId, partitions, sizeBytes } = file
   const starts: (number | undefined)[] = []
   await inParallel(partitions.entries(), SEARCHES_AT_ONCE, options.signal, async ([index, place]) => {
-    if (place.tail === true && partitions[index - 1]?.tail === true) return
+    if (sharesSpan(partitions[index - 1], place)) return
     starts[index] = place.seam === undefined ? place.offset : await nextRecord(client, file, place, options)
     onProgress?.()
   })
@@ -53,8 +54,16 @@ export async function recordBlocks(
   })
 }
 
+/** Small appended blocks are read together, except for a first block that is large enough for a worker to read from its own disk. */
+function sharesSpan(before: PartitionPlace | undefined, { tail, seam }: PartitionPlace): boolean {
+  if (tail !== true || before?.tail !== true) return false
+  return before.index > 0 || before.bytes <= SMALL_BLOCK_BYTES || seam !== undefined
+}
+
 function blockOf(fileId: FileId, first: PartitionPlace, offset: number, bytes: number): RecordBlock {
-  const isStored = first.offset === offset && first.bytes === bytes && first.tail !== true
+  // Once a block is merged, its id no longer says where its bytes are, unless it was the first of its file.
+  const staysReadable = first.tail !== true || first.index === 0
+  const isStored = first.offset === offset && first.bytes === bytes && staysReadable
   return { blockId: isStored ? first.blockId : spanId(fileId, offset, bytes), bytes, holders: first.holders }
 }
 
