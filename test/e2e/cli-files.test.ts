@@ -224,7 +224,12 @@ describe('additions', () => {
     }
     expect(await ok('concat', all, `${logs}/piece-*`)).toBe(`${all}: 2 files added, 20 B now\n`)
     const sources = [`${logs}/last`]
-    expect(await json('concat', all, ...sources)).toEqual({ path: all, sources, sizeBytes: 25, partitions: 4 })
+    expect(await json('concat', all, ...sources)).toEqual({
+      path: all,
+      sources,
+      sizeBytes: 25,
+      partitions: 4,
+    })
     expect(await ok('cat', all)).toBe('all\npiece-1\npiece-2\nlast\n')
     expect((await client.fs.ls(logs)).map(({ name }) => name)).toEqual(['all', 'empty', 'sub'])
   })
