@@ -19,10 +19,12 @@ const SHORT_TEXT_UNITS = 24
  */
 export class ByteWriter {
   #buffer: Buffer
+  #view: DataView
   #length = 0
 
   constructor(capacityBytes: number) {
     this.#buffer = Buffer.alloc(capacityBytes)
+    this.#view = new DataView(this.#buffer.buffer)
   }
 
   get length(): number {
@@ -30,7 +32,7 @@ export class ByteWriter {
   }
 
   reset(): void {
-    if (this.#buffer.length > KEPT_BYTES_MAX) this.#buffer = Buffer.alloc(KEPT_BYTES_MAX >> 4)
+    if (this.#buffer.length > KEPT_BYTES_MAX) this.#use(Buffer.alloc(KEPT_BYTES_MAX >> 4))
     this.#length = 0
   }
 
@@ -41,16 +43,20 @@ export class ByteWriter {
 
   uint16(value: number): void {
     const at = this.#take(2, 2)
-    this.#buffer.writeUInt16LE(value, at)
+    this.#view.setUint16(at, value, true)
   }
 
   uint32(value: number): void {
     const at = this.#take(4, 4)
-    this.#buffer.writeUInt32LE(value, at)
+    this.#view.setUint32(at, value, true)
   }
 
   uint32At(position: number, value: number): void {
-    this.#buffer.writeUInt32LE(value, position)
+    this.#view.setUint32(position, value, true)
+  }
+
+  byteAt(position: number, value: number): void {
+    this.#buffer[position] = value
   }
 
   /** Reserves bytes. The view is valid until the next call that grows the buffer. */
@@ -77,6 +83,12 @@ export class ByteWriter {
   float64Array(count: number): Float64Array {
     const at = this.#take(count * 8, 8)
     return new Float64Array(this.#buffer.buffer, at, count)
+  }
+
+  /** Writes one element of what `float64Array` reserves. */
+  alignedFloat64(value: number): void {
+    const at = this.#take(8, 8)
+    this.#view.setFloat64(at, value, true)
   }
 
   /** Goes back to an earlier length, so that something else can be written there. */
@@ -183,6 +195,11 @@ export class ByteWriter {
     }
     const wider = Buffer.alloc(Math.max(needed, this.#buffer.length * 2))
     wider.set(this.#buffer.subarray(0, this.#length))
-    this.#buffer = wider
+    this.#use(wider)
+  }
+
+  #use(buffer: Buffer): void {
+    this.#buffer = buffer
+    this.#view = new DataView(buffer.buffer)
   }
 }

@@ -30,40 +30,70 @@ import { writeTexts } from './text-pairs.ts'
 const writer = new ByteWriter(1 << 20)
 let scratch = new Float64Array(0)
 let isExtended = false
+/** Up to so many numbers are written one by one: a typed array costs more than they do. */
+const FEW_NUMBERS = 16
 
 /** Encodes one batch of at most 8192 rows. @throws VALUE_REFUSED naming the value that cannot travel */
 export function encodeBatch(rows: readonly unknown[], count: number): Uint8Array {
-  begin(count)
+  writer.reset()
+  begin(0, count)
   if (!writeColumn(rows, count, 0)) {
-    begin(count)
+    begin(0, count)
     writeAny(rows, count)
   }
-  return end()
+  end(0)
+  return writer.copy()
 }
 
 /** Encodes one batch of [key, value] rows whose halves are already apart. */
 export function encodePairBatch(keys: ColumnValues, values: ColumnValues, count: number): Uint8Array {
-  begin(count)
+  writer.reset()
+  writePairBatch(keys, values, count)
+  return writer.copy()
+}
+
+/**
+ * Encodes many batches of pairs into one buffer.
+ * @param fill Calls `write` for each batch, and nothing else of the codec. `write` returns where the batch ends.
+ * @returns undefined when `fill` gives up by returning false
+ */
+export function encodePairBatches(fill: (write: typeof writePairBatch) => boolean): Uint8Array | undefined {
+  writer.reset()
+  return fill(writePairBatch) ? writer.copy() : undefined
+}
+
+function writePairBatch(keys: ColumnValues, values: ColumnValues, count: number): number {
+  const start = writer.length
+  begin(start, count)
   writer.byte(COLUMN.tuple)
   writer.byte(2)
-  if (writeHalf(keys, count) && writeHalf(values, count)) return end()
-  begin(count)
-  const [lefts, rights] = [asArray(keys, count), asArray(values, count)]
-  const rows = Array.from({ length: count }, (_, i) => [lefts[i], rights[i]])
-  writeAny(rows, count)
-  return end()
+  if (!writeHalf(keys, count) || !writeHalf(values, count)) {
+    begin(start, count)
+    writeAny(zipped(asArray(keys, count), asArray(values, count), count), count)
+  }
+  end(start)
+  return writer.length
+}
+
+function zipped(keys: readonly unknown[], values: readonly unknown[], count: number): unknown[] {
+  return Array.from({ length: count }, (_, i) => [keys[i], values[i]])
 }
 
 function writeHalf(column: ColumnValues, count: number): boolean {
+  if (isPlain(column)) return writeColumn(column, count, 1)
   if (column instanceof Float64Array) writeFloats(column)
-  else if ('ends' in column) writeTexts(writer, column, count)
-  else return writeColumn(column, count, 1)
+  else writeTexts(writer, column, count)
   return true
 }
 
-function begin(count: number): void {
+function isPlain(column: ColumnValues): column is readonly unknown[] {
+  return Array.isArray(column)
+}
+
+/** @param start A multiple of 8, so that columns are aligned as in a batch by itself. */
+function begin(start: number, count: number): void {
   if (count > BATCH_ROWS_MAX) throw new RangeError(`${count} rows do not fit one batch`)
-  writer.reset()
+  writer.rewind(start)
   isExtended = false
   writer.uint16(MAGIC)
   writer.byte(VERSION)
@@ -71,15 +101,14 @@ function begin(count: number): void {
   writer.uint32(0)
   writer.uint32(count)
   writer.uint32(0)
-  if (writer.length !== HEADER_BYTES) throw new RangeError('the header has another size than it claims')
+  if (writer.length !== start + HEADER_BYTES)
+    throw new RangeError('the header has another size than it claims')
 }
 
-function end(): Uint8Array {
+function end(start: number): void {
   writer.pad(8)
-  writer.uint32At(4, writer.length)
-  const batch = writer.copy()
-  if (isExtended) batch[2] = EXTENDED_VERSION
-  return batch
+  writer.uint32At(start + 4, writer.length - start)
+  if (isExtended) writer.byteAt(start + 2, EXTENDED_VERSION)
 }
 
 /** Writes a column. False when the values do not fit a column of their own: what was written then is void. */
@@ -112,6 +141,7 @@ function allPresent(values: readonly unknown[], count: number): boolean {
 }
 
 function writeNumbers(values: readonly unknown[], count: number): boolean {
+  if (count <= FEW_NUMBERS) return writeFewNumbers(values, count)
   const floats = floatsFor(count)
   for (let i = 0; i < count; i++) {
     const value = values[i]
@@ -119,6 +149,23 @@ function writeNumbers(values: readonly unknown[], count: number): boolean {
     floats[i] = value
   }
   writeFloats(floats)
+  return true
+}
+
+/** The same bytes as `writeFloats`. */
+function writeFewNumbers(values: readonly unknown[], count: number): boolean {
+  let areWhole = true
+  for (let i = 0; i < count; i++) {
+    const value = values[i]
+    if (typeof value !== 'number') return false
+    areWhole &&= isInt32(value)
+  }
+  writer.byte(areWhole ? COLUMN.int32 : COLUMN.float64)
+  for (let i = 0; i < count; i++) {
+    const value = Number(values[i])
+    if (areWhole) writer.uint32(value)
+    else writer.alignedFloat64(Number.isNaN(value) ? Number.NaN : value)
+  }
   return true
 }
 

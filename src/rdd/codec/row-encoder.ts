@@ -1,5 +1,5 @@
 import { BATCH_ROWS_MAX, BATCH_TARGET_BYTES } from './batch-format.ts'
-import { encodeBatch, encodePairBatch } from './encode-column.ts'
+import { encodeBatch, encodePairBatch, encodePairBatches } from './encode-column.ts'
 import { estimateBytes } from './estimate-bytes.ts'
 import { OpenColumn } from './open-column.ts'
 import { encodeTextPairs } from './text-pairs.ts'
@@ -213,6 +213,50 @@ export class PairEncoder {
     this.#encodedRows = 0
     return taken
   }
+}
+
+/** Bucket r is bytes [offsets[r], offsets[r + 1]). */
+export interface EncodedBuckets {
+  bytes: Uint8Array
+  offsets: number[]
+}
+
+/**
+ * Encodes buckets of a few pairs each, without an encoder and a buffer for each. The bytes are those of a `PairEncoder`.
+ * @param pairs.buckets The bucket of each pair.
+ * @returns undefined when a bucket may be more than one batch, or all take `bytesMax`
+ */
+export function encodeSmallBuckets(
+  { keys, values, buckets }: { keys: readonly unknown[]; values: readonly unknown[]; buckets: Int32Array },
+  bucketCount: number,
+  bytesMax: number,
+): EncodedBuckets | undefined {
+  // A linked list for each bucket. Pairs count from 1, and 0 ends it.
+  const links = new Int32Array(bucketCount + buckets.length + 1)
+  for (let i = buckets.length; i > 0; i--) {
+    links[bucketCount + i] = links[buckets[i - 1]!]!
+    links[buckets[i - 1]!] = i
+  }
+  const offsets = new Array<number>(bucketCount + 1).fill(0)
+  const bytes = encodePairBatches(write => {
+    const someKeys: unknown[] = [undefined]
+    const someValues: unknown[] = [undefined]
+    for (let bucket = 0, end = 0; bucket < bucketCount; offsets[++bucket] = end) {
+      let count = 0
+      for (let i = links[bucket]!; i > 0; i = links[bucketCount + i]!) {
+        if (count === SAMPLE_EVERY) return false
+        someKeys[count] = keys[i - 1]
+        someValues[count++] = values.at(i - 1)
+      }
+      if (count === 0) continue
+      const estimate = SAMPLE_EVERY * (estimateBytes(someKeys[0]) + estimateBytes(someValues[0]))
+      if (estimate >= BATCH_TARGET_BYTES) return false
+      end = write(someKeys, someValues, count)
+      if (end >= bytesMax) return false
+    }
+    return true
+  })
+  return bytes && { bytes, offsets }
 }
 
 /** Encodes the rows of one partition. No rows give no bytes. @throws VALUE_REFUSED for a value that cannot travel */

@@ -44,10 +44,10 @@ export async function* wholeBatches(
 }
 
 /** Whether the sizes in the heads of the batches add up to [start, end). */
-export function areWholeBatches(bytes: Uint8Array, start: number, end: number): boolean {
+export function areWholeBatches(view: DataView, start: number, end: number): boolean {
   let at = start
   while (end - at >= HEADER_BYTES) {
-    const sizeBytes = bytes[at + 4]! | (bytes[at + 5]! << 8) | (bytes[at + 6]! << 16) | (bytes[at + 7]! << 24)
+    const sizeBytes = view.getInt32(at + 4, true)
     if (sizeBytes < HEADER_BYTES) return false
     at += sizeBytes
   }

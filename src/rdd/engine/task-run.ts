@@ -238,6 +238,6 @@ export class TaskRun {
       if (isFull(table, holding)) output.take(table)
     }
     await this.#runner.drive(branch, { ...destination, state: { table, spilling: null }, hooks: { slice } })
-    output.take(table)
+    output.takeLast(table)
   }
 }

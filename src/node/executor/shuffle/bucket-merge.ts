@@ -2,7 +2,7 @@ import { asPeerId, hasCode, type PeerId } from '../../../base/index.ts'
 import { areWholeBatches } from '../../../rdd/worker.ts'
 import { EXECUTOR } from '../../config.ts'
 import type { BucketFile, StreamChunk } from '../worker/worker-protocol.ts'
-import { fetchFailed, isSmall, joinPieces, type BucketPiece } from './bucket-stream.ts'
+import { bytesOf, fetchFailed, isSmall, joinPieces, type BucketPiece } from './bucket-stream.ts'
 
 /** The map outputs of a shuffle, by the peers that hold them. */
 interface Holders {
@@ -129,15 +129,16 @@ class BucketMerge {
       const stream = this.#streams[place]!
       if (stream.next === stream.pieces.length) return 'starved'
       const piece = stream.pieces[stream.next]!
-      const { map, bytes, path, start, end, isLast } = piece
+      const { map, view, path, start, end, isLast } = piece
       if (map !== this.map) {
         if (map < this.map || places[map] !== place || this.#isInsideBucket) return 'wrong'
         // What a stream leaves out is empty.
-        this.map += 1
+        do this.map += 1
+        while (places[this.map] === place && this.map < map)
         continue
       }
       // A damaged bucket must not be completed by the bytes of the next one.
-      const isAlone = path === undefined && !(isSmall(piece) && areWholeBatches(bytes, start, end))
+      const isAlone = path === undefined && !(isSmall(piece) && areWholeBatches(view, start, end))
       if (isAlone && !this.isEmpty) return 'full'
       if (path !== undefined) this.#files.push({ map, at: this.#sizeBytes, file: { path, start, end } })
       else if (end > start) {
@@ -158,7 +159,7 @@ class BucketMerge {
     this.#files = []
     this.#sizeBytes = 0
     const only = pieces.length === 1 ? pieces[0] : undefined
-    const bytes = only === undefined ? joinPieces(pieces) : only.bytes.subarray(only.start, only.end)
+    const bytes = only === undefined ? joinPieces(pieces) : bytesOf(only)
     return files.length === 0 ? { bytes } : { bytes, files }
   }
 }

@@ -60,8 +60,10 @@ export class BucketPrefetcher {
 
   /** The reply that has come or is on its way, or else a new one. */
   async take(fetch: BucketFetch, signal: AbortSignal): Promise<BucketReply> {
-    const key = this.#begun.size + this.#queued.size === 0 ? '' : keyOf(fetch)
-    const prefetch = this.#begun.get(key) ?? this.#queued.get(key)
+    const key = keyOf(fetch)
+    const found = this.#begun.get(key) ?? this.#queued.get(key)
+    // Outputs that were computed again may have the same content at other peers.
+    const prefetch = found && areSame(found.request.maps, fetch.request.maps) ? found : undefined
     if (prefetch !== undefined) {
       signal.throwIfAborted()
       this.#remove(prefetch)
@@ -118,6 +120,10 @@ export class BucketPrefetcher {
   }
 }
 
-function keyOf({ peer, request: { shuffle, reduce, maps }, version }: BucketFetch): string {
-  return `${peer} ${shuffle} ${version} ${reduce} ${maps.join()}`
+function keyOf({ peer, request: { shuffle, reduce }, version }: BucketFetch): string {
+  return `${peer} ${shuffle} ${version} ${reduce}`
+}
+
+function areSame(maps: readonly number[], others: readonly number[]): boolean {
+  return maps === others || (maps.length === others.length && maps.every((map, i) => map === others[i]))
 }

@@ -12,25 +12,40 @@ const HEADER_BYTES = 8
 export const BUCKET_BYTES_MAX = 0xffff_ffff
 
 /**
- * A bucket, or whole batches of it: [start, end) of `bytes`, or of a file of this peer. Pieces are passed on in arrays,
+ * A bucket, or whole batches of it: [start, end) of `view`, or of a file of this peer. Pieces are passed on in arrays,
  * because an await costs more than a bucket of a few rows.
  */
 export interface BucketPiece {
   map: number
-  bytes: Uint8Array
+  view: DataView
   path: string | undefined
   start: number
   end: number
   isLast: boolean
 }
 
-export const NO_BYTES = new Uint8Array()
+export const NO_BYTES = viewOf(new Uint8Array())
+/** Up to this size a loop copies faster than a call into the engine. */
+const LOOP_BYTES_MAX = 128
+
+export function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): DataView {
+  return new DataView(buffer, byteOffset, byteLength)
+}
+
+/** Of a piece that is in memory. */
+export function bytesOf({ view, start, end }: BucketPiece): Uint8Array {
+  return new Uint8Array(view.buffer, view.byteOffset + start, end - start)
+}
 
 export function bucketHeader(map: number, length: number): Uint8Array {
   const header = new Uint8Array(HEADER_BYTES)
-  writeUint32(header, 0, map)
-  writeUint32(header, 4, length)
+  writeHeader(viewOf(header), 0, map, length)
   return header
+}
+
+function writeHeader(target: DataView, at: number, map: number, length: number): void {
+  target.setUint32(at, map, true)
+  target.setUint32(at + 4, length, true)
 }
 
 /** Larger pieces are passed on by themselves: a copy would cost more than a message. */
@@ -43,17 +58,18 @@ export function joinPieces(pieces: readonly BucketPiece[], { withHeaders = false
   let sizeBytes = withHeaders ? HEADER_BYTES * pieces.length : 0
   for (const { start, end } of pieces) sizeBytes += end - start
   const joined = new Uint8Array(sizeBytes)
+  const target = viewOf(joined)
   let at = 0
-  for (const { map, bytes, start, end } of pieces) {
+  for (const piece of pieces) {
+    const { map, view, start, end } = piece
     if (withHeaders) {
-      writeUint32(joined, at, map)
-      writeUint32(joined, at + 4, end - start)
+      writeHeader(target, at, map, end - start)
       at += HEADER_BYTES
     }
-    // A view costs as much as copying some dozen bytes.
-    if (end - start <= 64) for (let i = start; i < end; i++) joined[at++] = bytes[i]!
+    if (end - start <= LOOP_BYTES_MAX && (end - start) % 4 === 0)
+      for (let i = start; i < end; i += 4, at += 4) target.setInt32(at, view.getInt32(i, true), true)
     else {
-      joined.set(bytes.subarray(start, end), at)
+      joined.set(bytesOf(piece), at)
       at += end - start
     }
   }
@@ -62,7 +78,7 @@ export function joinPieces(pieces: readonly BucketPiece[], { withHeaders = false
 
 /** Reads buckets off a body. */
 export class BucketParser {
-  readonly #header = new Uint8Array(HEADER_BYTES)
+  readonly #header = new DataView(new ArrayBuffer(HEADER_BYTES))
   #headerBytes = 0
   /** The bucket that goes on in the next chunk. */
   #open: { map: number; leftBytes: number; cutter: BatchCutter } | undefined
@@ -79,7 +95,7 @@ export class BucketParser {
   /** @returns the pieces that the chunk completes */
   push(bytes: Uint8Array): BucketPiece[] {
     const pieces: BucketPiece[] = []
-    const header = this.#header
+    const view = viewOf(bytes)
     for (let at = 0; at < bytes.length;) {
       if (this.#open !== undefined) {
         const { map, leftBytes, cutter } = this.#open
@@ -89,32 +105,30 @@ export class BucketParser {
         const batches = cutter.push(part)
         if (batches !== undefined) pieces.push(pieceOf(map, batches, false))
         if (part.length < leftBytes) break
-        pieces.push(pieceOf(map, cutter.end() ?? NO_BYTES, true))
+        pieces.push(pieceOf(map, cutter.end() ?? new Uint8Array(), true))
         this.#open = undefined
         continue
       }
-      while (this.#headerBytes < HEADER_BYTES && at < bytes.length) header[this.#headerBytes++] = bytes[at++]!
-      if (this.#headerBytes < HEADER_BYTES) break
-      this.#headerBytes = 0
-      const map = readUint32(header, 0)
-      const length = readUint32(header, 4)
+      const isCut = this.#headerBytes > 0 || bytes.length - at < HEADER_BYTES
+      const header = isCut ? this.#header : view
+      const headerAt = isCut ? 0 : at
+      if (isCut) {
+        while (this.#headerBytes < HEADER_BYTES && at < bytes.length)
+          header.setUint8(this.#headerBytes++, bytes[at++]!)
+        if (this.#headerBytes < HEADER_BYTES) break
+        this.#headerBytes = 0
+      } else at += HEADER_BYTES
+      const map = header.getUint32(headerAt, true)
+      const length = header.getUint32(headerAt + 4, true)
       if (length > bytes.length - at) this.#open = { map, leftBytes: length, cutter: new BatchCutter() }
-      else pieces.push({ map, bytes, path: undefined, start: at, end: (at += length), isLast: true })
+      else pieces.push({ map, view, path: undefined, start: at, end: (at += length), isLast: true })
     }
     return pieces
   }
 }
 
 function pieceOf(map: number, bytes: Uint8Array, isLast: boolean): BucketPiece {
-  return { map, bytes, path: undefined, start: 0, end: bytes.length, isLast }
-}
-
-function readUint32(bytes: Uint8Array, at: number): number {
-  return (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0
-}
-
-function writeUint32(bytes: Uint8Array, at: number, value: number): void {
-  for (let i = 0; i < 4; i++) bytes[at + i] = value >>> (8 * i)
+  return { map, view: viewOf(bytes), path: undefined, start: 0, end: bytes.length, isLast }
 }
 
 export function fetchFailed(shuffle: string, map: number, peer: string, cause: unknown): ShoalError {

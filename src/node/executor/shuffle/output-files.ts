@@ -1,6 +1,7 @@
 import { close, open, read } from 'node:fs'
 import { promisify } from 'node:util'
 import type { FilePart } from '../worker/file-part.ts'
+import { viewOf } from './bucket-stream.ts'
 
 /** Descriptors, because a FileHandle costs more than reading a small bucket. */
 const [openFile, readFile, closeFile] = [promisify(open), promisify(read), promisify(close)]
@@ -43,7 +44,7 @@ export interface Page {
   path: string
   /** Of its bytes in the file. */
   start: number
-  bytes: Uint8Array
+  view: DataView
 }
 
 /**
@@ -70,8 +71,8 @@ export class PageCache {
     const end = Math.min(start + PAGE_BYTES + PAGED_BYTES_MAX, sizeBytes)
     const pages = this.#byFile.get(path) ?? new Map<number, Page>()
     this.#byFile.set(path, pages)
-    const page = { path, start, bytes: await readPart({ path, start, end }) }
-    if (page.bytes.length < end - start) return undefined
+    const page = { path, start, view: viewOf(await readPart({ path, start, end })) }
+    if (page.view.byteLength < end - start) return undefined
     // Meanwhile another task may have loaded it, or another output may have taken the name.
     if (this.#byFile.get(path) !== pages || pages.has(start / PAGE_BYTES)) return page
     pages.set(start / PAGE_BYTES, page)

@@ -193,7 +193,19 @@ export class OutputStore {
   ): void {
     // A result is offered to its requester beside.
     const isShared = shuffle === undefined
-    const sealed = { jobId, session, id, shuffle, inputs, checksum, sizeBytes, bytes, isShared, file }
+    const sealed = {
+      jobId,
+      session,
+      id,
+      shuffle,
+      inputs,
+      checksum,
+      sizeBytes,
+      bytes,
+      view: undefined,
+      isShared,
+      file,
+    }
     this.#sealed.set(key, sealed)
     if (shuffle === undefined) return
     const index = this.#shuffles.get(shuffle.key) ?? new BucketIndex<Sealed>()
@@ -250,6 +262,7 @@ export class OutputStore {
     const { bytes, isShared } = sealed
     if (bytes === undefined) return
     sealed.bytes = undefined
+    sealed.view = undefined
     this.#count(-bytes.byteLength)
     if (!isShared && sealed !== this.#writing && bytes.buffer instanceof ArrayBuffer) bytes.buffer.transfer(0)
   }

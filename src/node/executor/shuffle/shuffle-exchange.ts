@@ -13,6 +13,7 @@ import {
   BUCKET_BYTES_MAX,
   bucketHeader,
   BucketParser,
+  bytesOf,
   fetchFailed,
   isSmall,
   joinPieces,
@@ -75,7 +76,7 @@ export class ShuffleExchange {
   }
 
   async *#framedLarge(shuffle: string, bucket: BucketPiece): AsyncGenerator<Uint8Array> {
-    const { map, bytes, path, start, end } = bucket
+    const { map, path, start, end } = bucket
     if (end - start > BUCKET_BYTES_MAX) {
       const details = { what: 'shuffle bucket', bytes: end - start, limitBytes: BUCKET_BYTES_MAX }
       throw new ShoalError(
@@ -86,9 +87,7 @@ export class ShuffleExchange {
     }
     yield bucketHeader(map, end - start)
     let at = start
-    for await (const piece of path === undefined
-      ? [bytes.subarray(start, end)]
-      : readPieces({ path, start, end })) {
+    for await (const piece of path === undefined ? [bytesOf(bucket)] : readPieces({ path, start, end })) {
       at += piece.byteLength
       yield* inChunks(piece)
     }

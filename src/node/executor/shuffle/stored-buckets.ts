@@ -1,6 +1,6 @@
 import { EXECUTOR } from '../../config.ts'
 import type { IndexedBucket } from './bucket-index.ts'
-import { NO_BYTES, type BucketPiece } from './bucket-stream.ts'
+import { NO_BYTES, viewOf, type BucketPiece } from './bucket-stream.ts'
 import { PAGED_BYTES_MAX, readPart, type Page, type PageCache } from './output-files.ts'
 
 /** Reads from disk that one request has under way. */
@@ -11,6 +11,8 @@ export interface StoredOutput {
   sizeBytes: number
   /** In memory, or undefined once it is in `file`. */
   bytes: Uint8Array | undefined
+  /** Of `bytes`, made when the first bucket is read. */
+  view: DataView | undefined
   /** Somebody else has had them from here, or may have them still. */
   isShared: boolean
   file: string | undefined
@@ -45,7 +47,9 @@ export class StoredBuckets {
       const reads: Promise<void>[] = []
       const pieces = this.#gather(next, readBytesMax, reads)
       if (reads.length > 0) await Promise.all(reads)
-      const lost = pieces.find(({ path, bytes, end }) => path === undefined && end > bytes.length)
+      const lost = pieces.find(
+        ({ path, view, start, end }) => view === NO_BYTES && path === undefined && end > start,
+      )
       if (lost !== undefined) throw this.#lost(lost.map)
       next += pieces.length
       yield pieces
@@ -58,9 +62,10 @@ export class StoredBuckets {
     for (let at = first, heldBytes = 0; at < this.#found.length; at++) {
       const { output, map, start, end } = this.#found[at]!
       const { bytes, file } = output
-      const piece: BucketPiece = { map, bytes: bytes ?? NO_BYTES, path: undefined, start, end, isLast: true }
+      const view = bytes === undefined || end === start ? NO_BYTES : (output.view ??= viewOf(bytes))
+      const piece: BucketPiece = { map, view, path: undefined, start, end, isLast: true }
       pieces.push(piece)
-      if (bytes !== undefined) output.isShared = true
+      if (view !== NO_BYTES) output.isShared = true
       else if (file !== undefined && end > start) {
         if (end - start > readBytesMax) {
           piece.path = file
@@ -82,16 +87,16 @@ export class StoredBuckets {
       const page =
         end - start <= PAGED_BYTES_MAX
           ? await this.#pages.load(path, start, sizeBytes)
-          : { path, start, bytes: await readPart({ path, start, end }) }
-      if (page !== undefined) pointInto(piece, page)
+          : { path, start, view: viewOf(await readPart({ path, start, end })) }
+      if (page !== undefined && page.start + page.view.byteLength >= end) pointInto(piece, page)
     } catch {
       // A file that cannot be read is a lost output.
     }
   }
 }
 
-function pointInto(piece: BucketPiece, { start, bytes }: Page): void {
-  piece.bytes = bytes
+function pointInto(piece: BucketPiece, { start, view }: Page): void {
+  piece.view = view
   piece.start -= start
   piece.end -= start
 }

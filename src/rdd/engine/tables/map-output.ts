@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib'
-import { joined, PairEncoder } from '../../codec/index.ts'
+import { encodeSmallBuckets, joined, PairEncoder } from '../../codec/index.ts'
 import type { AggregationTable } from './aggregation-table.ts'
 import { ENGINE } from '../config.ts'
 import { bucketOf } from '../../values/hashing.ts'
@@ -13,6 +13,11 @@ const FREED_BYTES_MIN = 1024
 
 /** Smaller chunks share a write. */
 const WRITE_BYTES = 128 * 1024
+
+/** A table with at most so many entries for each bucket is encoded in one pass… */
+const SMALL_BUCKET_ROWS = 16
+/** …unless it takes this much. */
+const SMALL_OUTPUT_BYTES = 1 << 20
 
 /** A finished map output. Bucket r is bytes [offsets[r], offsets[r + 1]). */
 export interface FinishedOutput {
@@ -37,6 +42,9 @@ export class MapOutput {
   readonly #encoders: (PairEncoder | undefined)[]
   /** What the buckets hold that are not open. */
   #restingBytes = 0
+  /** The whole output, when `takeLast` has encoded it in one pass. */
+  #whole: { bytes: Uint8Array; offsets: number[]; rows: number } | undefined
+  #hasEncoders = false
   readonly #partitionOf: PartitionOf | null
   readonly #memory: MemoryHolding
   readonly #openKept: () => SpillFile
@@ -62,6 +70,7 @@ export class MapOutput {
 
   open(bucket: number): PairEncoder {
     const encoder = (this.#encoders[bucket] ??= new PairEncoder())
+    this.#hasEncoders = true
     this.#restingBytes -= encoder.heldBytes
     this.#open.push(bucket)
     return (this.buckets[bucket] = encoder)
@@ -69,6 +78,7 @@ export class MapOutput {
 
   /** Pairs in all buckets so far. */
   get rows(): number {
+    if (this.#whole !== undefined) return this.#whole.rows
     let rows = 0
     for (const encoder of this.#encoders) rows += encoder?.rowsTotal ?? 0
     return rows
@@ -131,12 +141,38 @@ export class MapOutput {
 
   /** Moves all entries of a table into their buckets, in the order of first insertion, and empties the table. */
   take(table: AggregationTable): void {
+    this.#append(table, this.#bucketsOf(table))
+  }
+
+  /** The same, when no pair follows. */
+  takeLast(table: AggregationTable): void {
     const { keys, values } = table
+    const buckets = this.#bucketsOf(table)
+    const partitions = this.buckets.length
+    const encoded =
+      !this.#hasEncoders && keys.length <= SMALL_BUCKET_ROWS * partitions
+        ? encodeSmallBuckets({ keys, values, buckets }, partitions, SMALL_OUTPUT_BYTES)
+        : undefined
+    if (encoded === undefined) this.#append(table, buckets)
+    else this.#whole = { ...encoded, rows: keys.length }
+  }
+
+  #bucketsOf(table: AggregationTable): Int32Array {
+    const { keys } = table
     const partitionOf = this.#partitionOf
-    const { buckets } = this
+    const partitions = this.buckets.length
     const hashes = partitionOf === null ? table.keyHashes() : undefined
+    const buckets = new Int32Array(keys.length)
+    for (let i = 0; i < keys.length; i++)
+      buckets[i] = hashes === undefined ? partitionOf!(keys[i]) : bucketOf(hashes[i]!, partitions)
+    return buckets
+  }
+
+  #append(table: AggregationTable, bucketsOfKeys: Int32Array): void {
+    const { keys, values } = table
+    const { buckets } = this
     for (let i = 0; i < keys.length; i++) {
-      const bucket = hashes === undefined ? partitionOf!(keys[i]) : bucketOf(hashes[i]!, buckets.length)
+      const bucket = bucketsOfKeys[i]!
       const encoder = buckets[bucket] ?? this.open(bucket)
       encoder.append(keys[i], values.at(i))
     }
@@ -146,6 +182,10 @@ export class MapOutput {
 
   /** @param fileBytesMin From this size on the output goes to a file, if the disk takes it. */
   finish(fileBytesMin = Infinity): FinishedOutput {
+    if (this.#whole !== undefined) {
+      const { bytes, offsets } = this.#whole
+      return { offsets, sizeBytes: bytes.length, checksum: crc32(bytes), content: { bytes } }
+    }
     return this.#spilled === undefined ? this.#fromMemory(fileBytesMin) : this.#onDisk(this.#spilled)
   }
 

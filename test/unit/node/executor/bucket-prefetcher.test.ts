@@ -50,6 +50,17 @@ test('a task gets what was fetched for it without another request, once', async 
   expect(await again).toEqual([1])
 })
 
+test('what was fetched of other map outputs of that peer is not used', async () => {
+  prefetcher.add([fetchOf(0)])
+  await answer(0)
+  const moved = fetchOf(0)
+  moved.request.maps = [0, 1]
+  const rows = read(moved)
+  await new Promise(setImmediate)
+  await answer(1)
+  expect(await rows).toEqual([1])
+})
+
 test('what was fetched of other contents of the shuffle is not used', async () => {
   prefetcher.add([fetchOf(0, 1)])
   await answer(0)

@@ -3,6 +3,8 @@ import { describe, expect, test } from 'vitest'
 import { ShoalError, type PeerId } from '../../../../src/base/index.ts'
 import {
   bucketHeader,
+  bytesOf,
+  viewOf,
   fetchFailed,
   BucketParser,
   type BucketPiece,
@@ -16,20 +18,24 @@ interface Bucket {
   bytes: Uint8Array
 }
 
+interface ReadPiece extends Bucket {
+  isLast: boolean
+}
+
 function framed(buckets: readonly Bucket[]): Uint8Array {
   return Buffer.concat(buckets.flatMap(({ map, bytes }) => [bucketHeader(map, bytes.byteLength), bytes]))
 }
 
-async function* readBuckets(body: AsyncIterable<Uint8Array>): AsyncGenerator<BucketPiece> {
+async function* readBuckets(body: AsyncIterable<Uint8Array>): AsyncGenerator<ReadPiece> {
   const parser = new BucketParser()
   for await (const chunk of body)
-    for (const { map, bytes, start, end, isLast } of parser.push(chunk))
-      yield { ...pieceOf(map, bytes.subarray(start, end)), isLast }
+    for (const piece of parser.push(chunk))
+      yield { map: piece.map, bytes: bytesOf(piece), isLast: piece.isLast }
   parser.end()
 }
 
 function pieceOf(map: number, bytes = encodeRows([map])): BucketPiece {
-  return { map, bytes, path: undefined, start: 0, end: bytes.length, isLast: true }
+  return { map, view: viewOf(bytes), path: undefined, start: 0, end: bytes.length, isLast: true }
 }
 
 function rowsOf(chunks: readonly { bytes: Uint8Array }[]): unknown[] {
@@ -37,7 +43,7 @@ function rowsOf(chunks: readonly { bytes: Uint8Array }[]): unknown[] {
 }
 
 /** Pieces put together again. */
-function whole(pieces: readonly BucketPiece[]): Bucket[] {
+function whole(pieces: readonly ReadPiece[]): Bucket[] {
   const buckets: Bucket[] = []
   let open: Uint8Array[] = []
   for (const { map, bytes, isLast } of pieces) {
