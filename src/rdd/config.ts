@@ -54,8 +54,12 @@ export const SCHEDULER = {
   unknownDepthMax: 16,
   /** Of tasks as short as the last ones of the session, so many milliseconds are queued at a worker without more ado. */
   queueMs: 10,
+  /** …so many while that is at most a quarter of a worker's share of those that wait… */
+  manyQueueMs: 100,
   /** …and so many where the worker's peer keeps their input, which other peers would leave to it. */
   keptQueueMs: 100,
+  /** Executors prefetch the buckets of a stage of many tasks that read at most so many bytes each, on average. */
+  smallInputBytes: 256 * 1024,
   /** A shorter round trip is that of one busy host, and changes nothing. */
   roundTripMinMs: 5,
   /** Tasks that take less than so many round trips are queued ahead at executors, which prefetch their buckets… */

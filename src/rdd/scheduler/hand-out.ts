@@ -118,8 +118,9 @@ export class HandOut {
     const { workers } = this.#ports.executors
     const share = Math.ceil(waiting / (workers * 4))
     const quick = Math.min(Math.ceil(waiting / workers), this.#doneIn(SCHEDULER.queueMs, queues))
-    const { queueDepthMax, unknownDepthMax } = SCHEDULER
-    return Math.max(1, Math.min(unknownDepthMax, share), Math.min(queueDepthMax, quick))
+    const { queueDepthMax, unknownDepthMax, manyQueueMs } = SCHEDULER
+    const depthMax = Math.min(queueDepthMax, Math.max(unknownDepthMax, this.#doneIn(manyQueueMs, queues)))
+    return Math.max(1, Math.min(depthMax, share), Math.min(queueDepthMax, quick))
   }
 
   /** Between far peers a worker needs further tasks, for the time until the leader can send more; an even share at most. */

@@ -1,3 +1,4 @@
+import { SCHEDULER } from '../config.ts'
 import type { JobState, Waiting } from './state/job-state.ts'
 import type { SchedulerBooks } from './state/scheduler-books.ts'
 import type { SchedulerEffect } from './scheduler-types.ts'
@@ -38,8 +39,17 @@ export class TaskBatches {
       return { node, shuffle: key, ...this.#books.outputs.locationsOf(key, maps) }
     })
     const batch: Batch = { type: 'run-tasks', peer, jobId: spec.jobId, stage, shuffles, tasks: [] }
-    const { executors, sessions } = this.#books
-    if (shuffles.length > 0 && executors.areFarFor(sessions.paceMs(spec.session))) batch.prefetches = true
+    const { executors, sessions, outputs } = this.#books
+    const isFar = executors.areFarFor(sessions.paceMs(spec.session))
+    const tasks = stage.partitions.length
+    // Requests that are made together share their writes, and so do the replies.
+    const hasSmallInputs =
+      tasks > SCHEDULER.unknownDepthMax * executors.workers &&
+      shuffles.every(
+        ({ shuffle, peers }) =>
+          (outputs.meanBytes(shuffle) ?? 0) * peers.length <= tasks * SCHEDULER.smallInputBytes,
+      )
+    if (shuffles.length > 0 && (isFar || hasSmallInputs)) batch.prefetches = true
     return batch
   }
 

@@ -25,6 +25,22 @@ function countsOf(effects: readonly SchedulerEffect[]): number[] {
   return [...Map.groupBy(starts(effects), ({ peer }) => peer).values()].map(({ length }) => length)
 }
 
+test.each([
+  [100, 1_000, true],
+  [100, 100 * SCHEDULER.smallInputBytes, undefined],
+  [9, 1_000, undefined],
+])(
+  'near executors, for %i tasks behind map outputs of %i bytes, prefetch: %s',
+  (tasks, sizeBytes, prefetches) => {
+    const scene = sceneWith(0)
+    const job = jobOf({ stages: [3, tasks] })
+    const batches = starts(scene.submit(job))
+      .flatMap(({ peer, id }) => scene.ended(peer, id, Object.assign(mapOutputOf(job, id), { sizeBytes })))
+      .filter(effect => effect.type === 'run-tasks')
+    expect(batches.map(batch => batch.prefetches)).toEqual([prefetches, prefetches, prefetches])
+  },
+)
+
 describe('executors that are far away', () => {
   test('get one task more for each worker once the round trip exceeds a tenth of a task', () => {
     const job = jobOf({ stages: [12] })
@@ -73,4 +89,12 @@ test('the round trip of one busy host changes nothing', () => {
   const job = jobOf({ stages: [12] })
   expect(countsOf(sceneWith(SCHEDULER.roundTripMinMs - 1, 20).submit(job))).toEqual([1, 1, 1])
   expect(countsOf(sceneWith(SCHEDULER.roundTripMinMs, 20).submit(job))).toEqual([2, 2, 2])
+})
+
+test.each([
+  [2, SCHEDULER.manyQueueMs / 2],
+  [50, SCHEDULER.unknownDepthMax],
+])('of thousands of tasks that take %i ms, each near worker gets %i', (durationMs, depth) => {
+  const scene = sceneWith(0, durationMs)
+  expect(countsOf(scene.submit(jobOf({ stages: [3_000] })))).toEqual([depth, depth, depth])
 })

@@ -53,7 +53,7 @@ export class TaskReports {
   #unanswered = 0
   /** Pending for a while after a message has failed. */
   #pause: Promise<void> = Promise.resolve()
-  #gathering: NodeJS.Timeout | undefined
+  #gathering: { timer: NodeJS.Timeout; waitMs: number } | undefined
 
   constructor(parts: TaskReportsParts) {
     this.#parts = parts
@@ -63,15 +63,21 @@ export class TaskReports {
   add(task: Report['task'], kept: KeptChange[], queued: number): void {
     this.#waiting.push({ task, kept, tries: 0, number: this.#added++ })
     if (this.#isSending) return
-    const { refillTasks } = EXECUTOR
-    const isLow =
-      queued === 0 || (queued <= refillTasks * this.#parts.workers && this.#waiting.length >= 2 * refillTasks)
-    if (!isLow) this.#gathering ??= setTimeout(() => this.#begin(), EXECUTOR.reportGatherMs)
-    else this.#begin()
+    const { refillTasks, reportGatherMs, reportGatherLongMs } = EXECUTOR
+    const isLow = queued <= refillTasks * this.#parts.workers
+    if (queued === 0 || (isLow && this.#waiting.length >= 2 * refillTasks)) this.#begin()
+    else this.#gather(isLow || this.#isLeaderFar() ? reportGatherMs : reportGatherLongMs)
+  }
+
+  /** A shorter wait replaces a longer one. */
+  #gather(waitMs: number): void {
+    if (this.#gathering !== undefined && this.#gathering.waitMs <= waitMs) return
+    clearTimeout(this.#gathering?.timer)
+    this.#gathering = { timer: setTimeout(() => this.#begin(), waitMs), waitMs }
   }
 
   #begin(): void {
-    clearTimeout(this.#gathering)
+    clearTimeout(this.#gathering?.timer)
     this.#gathering = undefined
     if (this.#isSending) return
     this.#isSending = true

@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { ShoalError, silentLogger, type PeerId } from '../../../../src/base/index.ts'
 import { EXECUTOR } from '../../../../src/node/config.ts'
 import { TaskReports } from '../../../../src/node/executor/results/task-reports.ts'
@@ -113,4 +113,18 @@ test('while tasks wait for a worker, reports wait for each other; the leader hea
   expect(messages[0]).toHaveLength(2 * refillTasks)
   add(100, '', 1)
   await waitFor('what waited for nothing', () => messages.length === 2)
+})
+
+test('reports wait longer while the queue is long, and no longer once it is short', async () => {
+  const { refillTasks, reportGatherMs } = EXECUTOR
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+  onTestFinished(() => void vi.useRealTimers())
+  add(0, '', WORKERS * refillTasks + 1)
+  await vi.advanceTimersByTimeAsync(reportGatherMs)
+  await new Promise(setImmediate)
+  add(1, '', WORKERS * refillTasks)
+  await vi.advanceTimersByTimeAsync(reportGatherMs)
+  vi.useRealTimers()
+  await waitFor('the report', () => messages.length > 0)
+  expect(messages).toEqual([[0, 1]])
 })
