@@ -60,6 +60,8 @@ export const EXECUTOR = {
   reportGatherMs: 25,
   /** …unless no more than so many tasks wait for each worker, and twice as many have ended: the leader has time to send others. */
   refillTasks: 4,
+  /** While more tasks than that wait for each worker, reports wait so long: larger batches take fewer messages. */
+  reportGatherLongMs: 100,
   /** Unanswered messages with reports. A message waits for the answer to the last one for `reportGatherMs` only. */
   reportsUnansweredMax: 16,
   /** Pause between tries to report an ended task while no leader answers… */
