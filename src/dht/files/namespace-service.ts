@@ -87,9 +87,10 @@ export class NamespaceService {
     handleRead(transport, this.#ports, fileLocateSmall, (namespace, { head }) => ({
       files: head.paths.map(path => {
         if (!namespace.exists(path)) return null
-        const { fileId, sizeBytes, partitions = 0 } = namespace.stat(path)
+        const { fileId, sizeBytes, format, partitions = 0 } = namespace.stat(path)
         if (fileId === undefined || partitions > 1) return null
-        return { fileId, sizeBytes, partitions: namespace.blocksOf(path).map(block => this.#place(block)) }
+        const places = namespace.blocksOf(path).map(block => this.#place(block))
+        return { fileId, sizeBytes, format, partitions: places }
       }),
     }))
   }

@@ -222,7 +222,16 @@ export const fileLocateSmall = message({
   request: z.object({ paths: z.array(path).max(LOCATE_SMALL_MAX), consistency }),
   reply: z.object({
     files: z
-      .array(z.object({ fileId, sizeBytes: count, partitions: z.array(partitionPlace).max(1) }).nullable())
+      .array(
+        z
+          .object({
+            fileId,
+            sizeBytes: count,
+            format: format.optional(),
+            partitions: z.array(partitionPlace).max(1),
+          })
+          .nullable(),
+      )
       .max(LOCATE_SMALL_MAX),
     asOf,
   }),
