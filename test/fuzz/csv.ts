@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { pick, type Random } from '../../src/base/random.ts'
-import { Splitter } from '../../src/dht/files/splitter.ts'
+import { Splitter } from '../../src/dht/writes/splitter.ts'
 import { CsvError, CsvParser, type CsvSyntax } from '../../src/rdd/engine/formats/csv/csv-parser.ts'
 import { csvText } from '../../src/rdd/engine/formats/csv/csv-text.ts'
 import { below } from '../../src/base/random.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { gzipSync } from 'node:zlib'
 import { below } from '../../src/base/random.ts'
-import { Splitter } from '../../src/dht/files/splitter.ts'
+import { Splitter } from '../../src/dht/writes/splitter.ts'
 import { createLocal } from '../../src/rdd/index.ts'
 import { inChunks, textOf } from './fuzz-input.ts'
 import type { FuzzTarget } from './target.ts'

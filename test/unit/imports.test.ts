@@ -24,7 +24,8 @@ const FLOORS: Record<string, Record<string, string>[]> = {
   ],
   'src/dht': [
     { 'file-client': 'file-client' },
-    { files: 'draft-writer file-service replication-health splitter' },
+    { files: 'file-service replication-health' },
+    { writes: '*' },
     { health: 'block-health orphan-collector', repair: 'repair-driver repair.machine' },
     {
       transfer:

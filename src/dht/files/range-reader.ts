@@ -3,7 +3,7 @@ import { parseBlockId, spanOf } from '../block-id.ts'
 import type { BlockStatus, NamespaceView } from '../namespace-types.ts'
 import type { BlockRange } from '../transfer/block-reader.ts'
 import { prefetched } from './prefetched.ts'
-import type { ReadBlock } from './write-opening.ts'
+import type { ReadBlock } from '../writes/write-opening.ts'
 
 type Range = BlockRange & { start: number; end: number }
 

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { Splitter, type SplitterOptions } from '../../../src/dht/files/splitter.ts'
+import { Splitter, type SplitterOptions } from '../../../src/dht/writes/splitter.ts'
 
 interface Part {
   text: string
