@@ -18,7 +18,7 @@ export const ENGINE = {
   releaseTextBlocks: 256,
   /** The same for decoded batches, which are up to 1 MiB each. */
   releaseRowBlocks: 32,
-  /** Fewer keys are sorted by comparing: a radix pass costs a table of 65,536 counters. */
+  /** Fewer keys are sorted by comparing, which needs no arrays of digits. */
   radixKeysMin: 16_384,
   /** Characters of saved text that are encoded at once. */
   saveChunkChars: 64 * 1024,

@@ -52,7 +52,7 @@ function rm(): Command {
 
 function concat(): Command {
   const command = new Command('concat')
-    .description('Move the content of files to the end of another file in their directory, and remove them.')
+    .description('Append files to another in their directory, and remove them.')
     .argument('<target>', 'mesh file that grows')
     .argument('<source...>', 'mesh files, in order')
   const examples = ["shoal fs concat /logs/all.log '/logs/piece-*'"]
