@@ -66,7 +66,7 @@ export function spanId(fileId: FileId, offset: number, bytes: number): BlockId {
 }
 
 /** Undefined for the id of a stored block. */
-export function spanOf(blockId: BlockId): { fileId: FileId; offset: number; middle: number } | undefined {
+export function spanOf(blockId: string): { fileId: FileId; offset: number; middle: number } | undefined {
   const name = parseBlockId(blockId)
   if (name?.writeId.length !== SPAN_DIGITS) return undefined
   const offset = Number.parseInt(name.writeId, 16)

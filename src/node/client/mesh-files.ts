@@ -3,7 +3,7 @@ import { readdir } from 'node:fs/promises'
 import { isAbsolute } from 'node:path'
 import { hasCode, ShoalError, type AbortOptions, type FileId } from '../../base/index.ts'
 import { checkAppend } from '../../base/output-layout.ts'
-import type { FileClient } from '../../dht/client.ts'
+import { spanOf, type FileClient } from '../../dht/client.ts'
 import {
   sizeOf,
   textSplits,
@@ -89,7 +89,10 @@ export class MeshFiles implements FileResolver {
         continue
       }
       if (midLine !== undefined) throw lineTooLong(path, midLine)
-      for (const [block, place] of stored.entries()) blocks.push({ fileId, path, block, ...place })
+      const tail = appendedTail(stored)
+      const own = tail === undefined ? stored : stored.slice(0, -1)
+      for (const [block, place] of own.entries())
+        blocks.push({ fileId, path, block, ...place, ...(tail && block === own.length - 1 && { tail }) })
     }
     return textSplits(blocks, minPartitions)
   }
@@ -291,4 +294,11 @@ function lineTooLong(path: string, index: number): ShoalError {
     `${path}: a line that begins in partition ${index} is longer than a partition may be; ` +
       `put the file again with a larger partition size (--partition-bytes), or read it as binary`,
   )
+}
+
+/** The appended end of a file, if it adds at most a sixteenth to the block before it. */
+function appendedTail(blocks: FoundFile['blocks']): TextBlock['tail'] {
+  const [before, last] = blocks.slice(-2)
+  if (before === undefined || last === undefined) return undefined
+  return spanOf(last.blockId) !== undefined && last.bytes * 16 <= before.bytes ? last : undefined
 }

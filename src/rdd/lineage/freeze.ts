@@ -4,6 +4,7 @@ import type { ClassRegistry } from '../plan/class-registry.ts'
 import { partsOf, undividedBlocks } from '../plan/inputs/file-layout.ts'
 import type { FileResolver, JobLabels, JobRunner } from '../plan/job-runner.ts'
 import { smallTogether } from '../plan/inputs/neighbours.ts'
+import { joinedSplits } from '../plan/inputs/text-splits.ts'
 import type {
   Action,
   CombineSpec,
@@ -170,9 +171,7 @@ class Freezer {
         // Of two actions that resolve at the same time, both go on with what the first has found.
         if (marks.splits === undefined) {
           const found = await this.#environment.files.resolveText(paths, minPartitions, { signal, isWhole })
-          marks.splits ??= smallTogether(found, splitBytes, minPartitions).map(([first, ...more]) =>
-            more.length === 0 ? first : { ...first, more },
-          )
+          marks.splits ??= smallTogether(found, splitBytes, minPartitions).map(joinedSplits)
         }
         const splits = marks.splits
         return frozenNode(

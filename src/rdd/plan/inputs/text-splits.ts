@@ -11,13 +11,15 @@ export interface TextBlock {
   offset?: number
   /** All blocks of its file, when nobody can begin in the middle of it: it is one split then. */
   packed?: StoredBlock[]
+  /** The next and last block of its file, which is too small for a task of its own. */
+  tail?: StoredBlock
 }
 
 /** A split may be so much larger than the average of `minPartitions` of them. */
 const SPLIT_SLOP = 1.25
 
 /**
- * At least `minPartitions` splits where the bytes allow, and not many more: those of a block are equally large, and blocks are never joined.
+ * At least `minPartitions` splits where the bytes allow, and not many more: those of a block are equally large, and only a `tail` joins one.
  * An empty block is one split.
  * @param splitBytesMax Divides larger blocks further.
  */
@@ -27,12 +29,15 @@ export function textSplits(
   splitBytesMax = Infinity,
 ): TextSplit[] {
   const counts = splitCounts(blocks, minPartitions)
-  return blocks.flatMap(({ bytes, packed, ...place }, at) => {
+  return blocks.flatMap(({ bytes, packed, tail, ...place }, at) => {
     if (packed !== undefined) return [{ ...place, start: 0, end: bytes, blockBytes: bytes, packed }]
     const count = Math.max(counts[at]!, Math.ceil(bytes / splitBytesMax))
     const cut = (i: number): number => Math.floor((i * bytes) / count)
     return Array.from({ length: count }, (_, i) => {
-      return { ...place, start: cut(i), end: cut(i + 1), blockBytes: bytes }
+      const split = { ...place, start: cut(i), end: cut(i + 1), blockBytes: bytes }
+      if (tail === undefined || i < count - 1) return split
+      const last = { block: place.block + 1, blockId: tail.blockId, blockBytes: tail.bytes }
+      return { ...split, more: [{ ...place, ...last, start: 0, end: tail.bytes }] }
     })
   })
 }
@@ -40,6 +45,13 @@ export function textSplits(
 /** What one task reads of files: the split, and small ones behind it. */
 export function piecesOf(split: TextSplit): TextSplit[] {
   return [split, ...(split.more ?? [])]
+}
+
+/** One split that reads all of these. */
+export function joinedSplits([first, ...others]: readonly [TextSplit, ...TextSplit[]]): TextSplit {
+  if (others.length === 0) return first
+  const more = [first, ...others].flatMap(piecesOf).map(({ more: _more, ...piece }) => piece)
+  return { ...first, more: more.slice(1) }
 }
 
 /** Into how many splits each block is cut. */
