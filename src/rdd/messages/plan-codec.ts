@@ -87,7 +87,10 @@ const splitOfFile = z.object({
   places: z.array(z.object({ start: count, end: count })).exactOptional(),
 })
 
-const split: z.ZodType<TextSplit> = splitOfFile.extend({ more: z.array(splitOfFile).exactOptional() })
+/** Compiled, because a plan has one for each small file. */
+const moreSplits = z.compile(z.array(splitOfFile))
+
+const split: z.ZodType<TextSplit> = splitOfFile.extend({ more: moreSplits.exactOptional() })
 
 /** Of a kept partition: DISK_ONLY_3 has the most. */
 const COPIES_MAX = 3
