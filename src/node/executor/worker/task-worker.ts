@@ -297,9 +297,8 @@ async function planOf(jobId: string): Promise<Plan> {
   const known = plans.get(jobId)
   if (known === undefined) throw new ShoalError('PLAN_INVALID', { reason: 'the worker was given no plan' })
   if ('plan' in known) return known.plan
-  // With the schemas of plans comes a third of all that a thread loads: not before there is a task, for idle peers are to be small.
-  const { decodePlan } = await import('../../../rdd/messages/plan-codec.ts')
-  const plan = decodePlan(known.bytes)
+  // Its peer has checked it. The schemas would be a third of all that a worker loads.
+  const plan = unpack(known.bytes) as Plan
   plans.set(jobId, { plan })
   return plan
 }
