@@ -18,7 +18,7 @@ const FLOORS: Record<string, Record<string, string>[]> = {
     {
       dht: 'index client worker',
       gossip: 'index',
-      rdd: 'index client watch worker messages/plan-codec story/job-view plan/remote-access remote/transfers',
+      rdd: 'index client watch worker story/job-view plan/remote-access remote/transfers',
     },
     { base: '*' },
   ],

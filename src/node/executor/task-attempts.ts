@@ -2,6 +2,7 @@ import type { z } from 'zod'
 import { ShoalError, toWire, type Logger, type PeerId } from '../../base/index.ts'
 import {
   attemptKey,
+  decodePlan,
   type EndedOutcome,
   type PartitionOf,
   type runTasks,
@@ -48,6 +49,8 @@ export class TaskAttempts {
   readonly #parts: TaskAttemptsParts
   /** Accepted and not ended, the oldest first. */
   readonly #active = new Map<string, Attempt>()
+  /** Workers trust the plans that they are given. */
+  readonly #checkedPlans = new WeakSet<Uint8Array>()
 
   constructor(parts: TaskAttemptsParts) {
     this.#parts = parts
@@ -141,6 +144,7 @@ export class TaskAttempts {
     const { jobId, input } = task
     let ended: EndedOutcome
     try {
+      this.#check(plan)
       const values = await unlessInterrupted(attempt, this.#prepare(job, task))
       const outcome: PoolOutcome = this.#isCancelled(task)
         ? { type: 'failed', error: toWire(new ShoalError('CANCELLED', { what: `a task of ${jobId}` })) }
@@ -163,6 +167,13 @@ export class TaskAttempts {
     // Resources stay unused until the leader hears of the end, so that report does not wait for others.
     const queued = task.resources === undefined ? pool.queued : 0
     reports.add({ jobId, id: input.id, outcome: ended }, cached.takeChanges(), queued)
+  }
+
+  /** @throws BAD_MESSAGE */
+  #check(plan: Uint8Array): void {
+    if (this.#checkedPlans.has(plan)) return
+    decodePlan(plan)
+    this.#checkedPlans.add(plan)
   }
 
   async #prepare(job: ExecutorJob, task: RunningTask): Promise<SharedBroadcast[]> {

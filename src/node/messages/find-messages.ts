@@ -3,20 +3,22 @@ import { message } from '../../base/index.ts'
 
 const count = z.int().nonnegative()
 
-/** The list with which the body of a reply to `findFiles` begins, as JSON. */
-export const foundList = z.array(
-  z.object({
-    path: z.string(),
-    fileId: z.string(),
-    cut: z.enum(['lines', 'csv', 'binary']),
-    packed: z.boolean(),
-    midLine: count.exactOptional(),
-    blocks: z.array(z.object({ blockId: z.string(), bytes: count })),
-    holders: z.array(z.array(z.string())),
-    /** So many of its first and of its last bytes follow the list, file after file. */
-    headBytes: count,
-    tailBytes: count,
-  }),
+/** The list with which the body of a reply to `findFiles` begins, as JSON. Compiled, because it may be long. */
+export const foundList = z.compile(
+  z.array(
+    z.object({
+      path: z.string(),
+      fileId: z.string(),
+      cut: z.enum(['lines', 'csv', 'binary']),
+      packed: z.boolean(),
+      midLine: count.exactOptional(),
+      blocks: z.array(z.object({ blockId: z.string(), bytes: count })),
+      holders: z.array(z.array(z.string())),
+      /** So many of its first and of its last bytes follow the list, file after file. */
+      headBytes: count,
+      tailBytes: count,
+    }),
+  ),
 )
 
 /** All that a dataset or a query has to know of the files of a path, behind one read barrier. Peers of 0.2.0 do not know it. */

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { z } from 'zod'
-import { bodyOf, collect, silentLogger, sleep, unpack, type PeerId } from '../../../src/base/index.ts'
+import { bodyOf, collect, pack, silentLogger, sleep, unpack, type PeerId } from '../../../src/base/index.ts'
 import { EXECUTOR } from '../../../src/node/config.ts'
 import { Executor } from '../../../src/node/executor/executor.ts'
 import { bucketHeader } from '../../../src/node/executor/shuffle/bucket-stream.ts'
@@ -149,6 +149,15 @@ async function listed(): Promise<Inventory> {
   const { body } = await leader.call(EXECUTOR_ID, inventory, { term: TERM })
   return inventoryBody.parse(unpack(await collect(body, 1_000_000)))
 }
+
+test('tasks of a plan that does not fit the schema fail before a worker runs them', async () => {
+  const plan = await planOf(mesh => mesh.range(0, 2, 1, 2))
+  const head = { ...request('s/1', plan, [0, 1]), plan: pack({ ...plan, version: 99 }) }
+  await leader.call(EXECUTOR_ID, runTasks, head)
+  await waitFor('both reports', () => ended.length === 2)
+  const refusal = { type: 'failed', error: { code: 'BAD_MESSAGE' } }
+  expect(ended).toMatchObject([refusal, refusal])
+})
 
 test('tasks that are called back come back, but for the one that has begun', async () => {
   const begun = join(directory, 'begun')
