@@ -1,4 +1,4 @@
-import { ShoalError } from '../../../base/index.ts'
+import { markSingleWrite, ShoalError } from '../../../base/index.ts'
 import { BatchCutter } from '../../../rdd/worker.ts'
 import { EXECUTOR } from '../../config.ts'
 
@@ -103,7 +103,11 @@ export class BucketParser {
         at += part.length
         this.#open.leftBytes -= part.length
         const batches = cutter.push(part)
-        if (batches !== undefined) pieces.push(pieceOf(map, batches, false))
+        if (batches !== undefined) {
+          // The chunk's buffer may hold bytes of other bodies.
+          if (batches.buffer !== bytes.buffer) markSingleWrite(batches)
+          pieces.push(pieceOf(map, batches, false))
+        }
         if (part.length < leftBytes) break
         pieces.push(pieceOf(map, cutter.end() ?? new Uint8Array(), true))
         this.#open = undefined

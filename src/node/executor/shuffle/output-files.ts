@@ -12,7 +12,7 @@ const PAGE_BYTES = 4096
 /** Buckets up to this size are read through pages. A page reaches so far into the next one, so that none spans two. */
 export const PAGED_BYTES_MAX = 1024
 
-/** A part of a file, a megabyte at a time. It ends early when the file is gone or too short. */
+/** A part of a file, a megabyte at a time, each in a buffer of its own. It ends early when the file is gone or too short. */
 export async function* readPieces({
   path,
   start,
@@ -22,7 +22,7 @@ export async function* readPieces({
   if (descriptor === undefined) return
   try {
     for (let at = start; at < end;) {
-      const piece = new Uint8Array(Math.min(PIECE_BYTES, end - at))
+      const piece = new Uint8Array(Buffer.allocUnsafeSlow(Math.min(PIECE_BYTES, end - at)).buffer)
       const { bytesRead } = await readFile(descriptor, piece, 0, piece.byteLength, at)
       if (bytesRead === 0) return
       at += bytesRead

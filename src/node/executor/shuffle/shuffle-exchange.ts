@@ -1,4 +1,11 @@
-import { bodyOf, collect, ShoalError, type PeerId, type Transport } from '../../../base/index.ts'
+import {
+  bodyOf,
+  collect,
+  markSingleWrite,
+  ShoalError,
+  type PeerId,
+  type Transport,
+} from '../../../base/index.ts'
 import { fetchBuckets, type ShuffleLocations } from '../../../rdd/index.ts'
 import { EXECUTOR } from '../../config.ts'
 import {
@@ -89,6 +96,7 @@ export class ShuffleExchange {
     let at = start
     for await (const piece of path === undefined ? [bytesOf(bucket)] : readPieces({ path, start, end })) {
       at += piece.byteLength
+      if (path !== undefined) markSingleWrite(piece)
       yield* inChunks(piece)
     }
     // Dropped while it was sent; the reader must not take what follows for the rest of it.

@@ -1,4 +1,5 @@
 import type { Readable, Writable } from 'node:stream'
+import { writeAndFree } from '../../../base/index.ts'
 
 /** TLS cuts what is written into records of this size, and a shorter last one. */
 const RECORD_BYTES = 16 * 1024
@@ -50,7 +51,7 @@ export function writeTogether(socket: Writable, bytes: Uint8Array): boolean {
     socket.cork()
     queueMicrotask(() => socket.uncork())
   }
-  return socket.write(bytes)
+  return writeAndFree(socket, bytes)
 }
 
 /** Destroys a socket, but first sends what `writeTogether` holds back: the last frame may tell the remote why. */

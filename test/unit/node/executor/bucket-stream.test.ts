@@ -1,6 +1,8 @@
+import { Writable } from 'node:stream'
+import { setImmediate as turn } from 'node:timers/promises'
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { ShoalError, type PeerId } from '../../../../src/base/index.ts'
+import { ShoalError, writeAndFree, type PeerId } from '../../../../src/base/index.ts'
 import {
   bucketHeader,
   bytesOf,
@@ -231,3 +233,35 @@ describe('merging', () => {
     await expect.poll(() => holders.closed.sort()).toEqual(['a', 'b', 'c'])
   })
 })
+
+test.each([1, 7, 16, 100, 1_000, 5_000])(
+  'batches that were joined from chunks of %i bytes are freed once written, and no other bytes with them',
+  async chunkBytes => {
+    const batches = [1, 90, 3, 3, 900, 40, 1].map(rows =>
+      encodeRows(Array.from({ length: rows }, (_, i) => `row ${i} of ${rows}`)),
+    )
+    const bucket = Buffer.concat(batches)
+    const body = new Uint8Array(Buffer.concat([bucketHeader(0, bucket.length), bucket]))
+    const written: Buffer[] = []
+    const pipe = new Writable({
+      write(bytes: Buffer, _encoding, done) {
+        written.push(Buffer.from(bytes))
+        done()
+      },
+    })
+    const parser = new BucketParser()
+    const joined: ArrayBufferLike[] = []
+    for (let at = 0; at < body.length; at += chunkBytes) {
+      for (const piece of parser.push(body.subarray(at, at + chunkBytes))) {
+        if (piece.end > 0 && piece.view.buffer !== body.buffer) joined.push(piece.view.buffer)
+        writeAndFree(pipe, bytesOf(piece))
+        await turn()
+      }
+    }
+    parser.end()
+    expect(Buffer.concat(written).equals(bucket)).toBe(true)
+    expect(body.buffer.detached).toBe(false)
+    expect(joined.length).toBeGreaterThan(0)
+    expect(joined.filter(({ byteLength }) => byteLength > 0)).toEqual([])
+  },
+)
