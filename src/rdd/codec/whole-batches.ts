@@ -11,14 +11,15 @@ export class BatchCutter {
   /** What the open batch is known to need before it can be whole. */
   #neededBytes = 1
 
-  /** @returns the batches that the chunk completes */
+  /** @returns the batches that the chunk completes: a part of the chunk, or in a buffer that nothing else refers to */
   push(chunk: Uint8Array): Uint8Array | undefined {
     this.#waiting.push(chunk)
     this.#bytes += chunk.byteLength
     if (this.#bytes < this.#neededBytes) return undefined
-    const all = this.#waiting.length === 1 ? chunk : Buffer.concat(this.#waiting, this.#bytes)
+    const all = this.#waiting.length === 1 ? chunk : this.#joined()
     const { whole, nextBytes } = wholeBatchBytes(all)
-    const rest = all.subarray(whole)
+    // The first batch ends in this chunk, so the rest lies in it.
+    const rest = whole === 0 ? all : chunk.subarray(chunk.byteLength - (all.byteLength - whole))
     this.#waiting = rest.byteLength === 0 ? [] : [rest]
     this.#bytes = rest.byteLength
     this.#neededBytes = Math.max(1, nextBytes)
@@ -27,7 +28,18 @@ export class BatchCutter {
 
   /** Bytes that end inside a batch end with a piece that does not decode. */
   end(): Uint8Array | undefined {
-    return this.#bytes > 0 ? Buffer.concat(this.#waiting, this.#bytes) : undefined
+    return this.#bytes > 0 ? this.#joined() : undefined
+  }
+
+  /** Not in Node's pool, as the result of `Buffer.concat` may be. */
+  #joined(): Uint8Array {
+    const all = Buffer.allocUnsafeSlow(this.#bytes)
+    let at = 0
+    for (const chunk of this.#waiting) {
+      all.set(chunk, at)
+      at += chunk.byteLength
+    }
+    return all
   }
 }
 

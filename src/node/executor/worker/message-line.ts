@@ -1,6 +1,6 @@
 import { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
-import { pack, ShoalError, unpack } from '../../../base/index.ts'
+import { pack, ShoalError, unpack, writeAndFree } from '../../../base/index.ts'
 import type { FirstMessage, FromWorker, ToWorker } from './worker-protocol.ts'
 
 type Message = FirstMessage | ToWorker | FromWorker
@@ -66,16 +66,28 @@ export class MessageLine<Sent extends Message, Received extends Message> {
     }
     this.#pipe.cork()
     this.#pipe.write(frame)
-    for (const body of bodies) this.#pipe.write(body)
+    for (const body of bodies) writeAndFree(this.#pipe, body)
     this.#pipe.uncork()
+  }
+
+  /**
+   * For a socket with the option `onread`, which has no `data` events. No message refers to the chunk, so it can be reused.
+   * Not to be called after `onBroken`.
+   */
+  readFrom(chunk: Buffer): void {
+    this.#read(chunk, true)
   }
 
   readonly #onData = (chunk: Buffer): void => {
     const isCopied = this.#pieces !== undefined && this.#have + chunk.length <= this.#needed
+    this.#read(chunk, false)
+    // What a socket has read is nobody else's. Left to the collector, it would set off collections of the whole heap.
+    if (isCopied && this.#pipe instanceof Socket) freeIfWhole(chunk)
+  }
+
+  #read(chunk: Buffer, isReused: boolean): void {
     try {
-      for (let at = 0; at < chunk.length || this.#needed === 0;) at += this.#take(chunk, at)
-      // What a socket has read is nobody else's. Left to the collector, it would set off collections of the whole heap.
-      if (isCopied && this.#pipe instanceof Socket) freeIfWhole(chunk)
+      for (let at = 0; at < chunk.length || this.#needed === 0;) at += this.#take(chunk, at, isReused)
     } catch (error) {
       this.#pipe.off('data', this.#onData)
       this.#onBroken(error instanceof Error ? error : new Error(String(error)))
@@ -83,9 +95,11 @@ export class MessageLine<Sent extends Message, Received extends Message> {
   }
 
   /** @returns how many bytes of the chunk it has used */
-  #take(chunk: Buffer, at: number): number {
+  #take(chunk: Buffer, at: number, isReused: boolean): number {
     const bytes = Math.min(chunk.length - at, this.#needed - this.#have)
-    if (this.#pieces === undefined && bytes === this.#needed) {
+    // Byte arrays in a head are views of it.
+    const mustCopy = isReused && this.#part === 'head'
+    if (this.#pieces === undefined && bytes === this.#needed && !mustCopy) {
       this.#onPart(chunk.subarray(at, at + bytes), false)
       return bytes
     }

@@ -18,6 +18,8 @@ import {
 /** The other end of this is the peer's. */
 const LINE_DESCRIPTOR = 3
 const MIB = 2 ** 20
+/** More than the pipe holds. By itself Node reads 64 KiB at a time, each into a new buffer. */
+const READ_BYTES = 256 * 1024
 /** Memory is asked for in such steps, so that few requests interrupt a task. */
 const ASKED_MIB = 16
 /** No answer in this time is a no, and the task spills: its peer is too busy to be waited for. */
@@ -40,7 +42,17 @@ export async function processPort(): Promise<WorkerPort> {
     execArgv: [],
   })
   watcher.unref()
-  const pipe = new Socket({ fd: LINE_DESCRIPTOR, readable: true, writable: true })
+  const buffer = Buffer.allocUnsafeSlow(READ_BYTES)
+  const callback = (bytes: number): boolean => {
+    line.readFrom(buffer.subarray(0, bytes))
+    return true
+  }
+  const pipe = new Socket({
+    fd: LINE_DESCRIPTOR,
+    readable: true,
+    writable: true,
+    onread: { buffer, callback },
+  })
   // The one of Node: what functions of users find there throws.
   const exit = process.exit.bind(process)
   const end = (): void => exit(LINE_LOST_CODE)
