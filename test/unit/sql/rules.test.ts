@@ -17,12 +17,15 @@ beforeAll(async () => {
     create table sales as select id, nullif(id % 13, 4)::integer as shop, nullif(id * 7 % 50, 9) as units,
       ['ale', 'Ale', 'tea'][id % 4 + 1] as item, (id % 7)::decimal(9, 2) as price, date '2024-01-01' + (id // 70)::integer as day,
       md5(id::varchar) as note, 1e9 + id % 5 as weight from range(600) r(id);
-    create table shops as select nullif(id, 2) as shop, 'town ' || id % 3 as town, id::decimal(9, 1) as rent from range(1, 16) r(id)`)
+    create table shops as select nullif(id, 2) as shop, 'town ' || id % 3 as town, id::decimal(9, 1) as rent from range(1, 16) r(id);
+    create table refunds as select id * 4 as sale from range(200) r(id)`)
   const parts = {
     '/sales/0': 'sales where id < 300',
     '/sales/1': 'sales where id >= 300',
     '/sales/2': 'sales limit 0',
     '/shops/0': 'shops',
+    '/refunds/0': 'refunds where sale < 400',
+    '/refunds/1': 'refunds where sale >= 400',
   }
   for (const [path, from] of Object.entries(parts)) {
     const file = duck.newPath('.parquet')
@@ -31,6 +34,7 @@ beforeAll(async () => {
   }
   mesh.registerTable('sales', '/sales')
   mesh.registerTable('shops', '/shops')
+  mesh.registerTable('refunds', '/refunds')
 })
 afterAll(() => duck[Symbol.asyncDispose]())
 
@@ -202,6 +206,22 @@ test.each([
   ['EXCEPT ALL', `select shop from shops except all select shop from sales order by 1`, /by key.*EXCEPT ALL/],
 ])('by key: %s', async (_claim, sql, steps) => {
   expect(await explained(sql, BY_KEY)).toMatch(steps)
+})
+
+test('a table is not shuffled if only the column that filters it is too large to broadcast', async () => {
+  const sql = `select count(id) from shops left join sales on sales.shop = shops.shop and note not like 'ab%'`
+  // The steps tell their bytes, and buckets have more than one file.
+  const broadcast = await explained(sql, IN_PLACE)
+  expect(broadcast).toMatch(/2 of 8 columns of sales, filtered/)
+  expect(await explained(sql, { ...IN_PLACE, broadcastBytes: 10_000 })).toBe(broadcast)
+})
+
+test('a table is not filtered by the keys of another if reading those takes most of the gain', async () => {
+  const sql = `select count(*) from refunds where sale > 9 and not exists (from sales where id = sale)`
+  const tuning = { ...IN_PLACE, ranges: false }
+  expect(await explained(sql, tuning)).toMatch(/only keys of refunds/)
+  const steps = await explained(sql, { ...tuning, wholeBytes: 2_000 })
+  expect(steps).toMatch(/^1. in place \(2 tasks\): partial groups of refunds, with all of sales/)
 })
 
 test('tasks with few groups and tasks with many are merged together', async () => {

@@ -2,7 +2,7 @@ import { DuckError } from '../../duckdb/sql-errors.ts'
 import { identifier, literalList, nameList } from '../../duckdb/sql-text.ts'
 import type { Column, Cut } from '../../plan/fragment.ts'
 import { peersHolding } from '../steps/locality.ts'
-import { bytesOf, weightOfAll, type Exchange } from '../steps/relation.ts'
+import { bytesOf, weightOfAll, type Exchange, type ReadTable } from '../steps/relation.ts'
 import type { Shares } from '../steps/shares.ts'
 import { allOf, type Input, type Step } from '../steps/step.ts'
 import { broadcastBytes } from '../steps/traffic.ts'
@@ -10,7 +10,7 @@ import { truth } from '../syntax/nodes.ts'
 import { become, ownExpressions } from '../syntax/tree.ts'
 import type { Facts } from './facts.ts'
 import { NeededColumns } from './needed-columns.ts'
-import { dealtOut, partsFor, type Planning } from './planning.ts'
+import { dealtOut, exceedsTask, partsFor, type Planning } from './planning.ts'
 import type { Occurrence, Origin } from './scope.ts'
 
 /** A table sifts another one by its keys when it is at most this part of it. */
@@ -77,8 +77,25 @@ export class Extractor {
   isWorthIt(occurrence: Occurrence, readers: number): boolean {
     const { relation, conditions } = occurrence
     const isText = relation.kind === 'stored' && relation.shares === undefined
-    const shrinks = isText || conditions.length > 0 || this.#sievesOf(occurrence).length > 0
-    return shrinks && sizeOf(occurrence) * Math.max(1, readers - 1) >= this.#planning.tuning.wholeBytes
+    const sparedBytes = sizeOf(occurrence) * Math.max(1, readers - 1)
+    const { tuning, workers } = this.#planning
+    if (sparedBytes < tuning.wholeBytes) return false
+    if (isText || conditions.length > 0) return true
+    const sieves = [...new Set(this.#sievesOf(occurrence).map(({ by }) => by.occurrence))]
+    if (sieves.length === 0) return false
+    const weight = weightOfAll([occurrence])
+    const isLarge = sizeOf(occurrence) > tuning.broadcastBytes || exceedsTask(weight, this.#planning)
+    if (isLarge || readers === 1 || workers.overNetwork === true) return true
+    // Each task of the step reads the sieves in full, which the readers of the table do again.
+    const tasks = partsFor(sizeOf(occurrence), weight, this.#planning)
+    const sieveBytes = sieves.reduce((sum, sieve) => sum + sizeOf(sieve), 0)
+    return sparedBytes - tasks * sieveBytes >= tuning.wholeBytes
+  }
+
+  /** The most that each of so many tasks would read of a table: a step of its own leaves out columns that only filter. */
+  leftOf(occurrence: Occurrence, readers: number): ReadTable {
+    if (!this.isWorthIt(occurrence, readers)) return occurrence
+    return { relation: occurrence.relation, columns: this.#carried(occurrence) }
   }
 
   /** The query may lose conditions by this: from now on it must read what comes out here. */

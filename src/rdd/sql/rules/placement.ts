@@ -107,7 +107,11 @@ export class Placer {
         bytesOfAll(tables) * (parts - 1) > CUT_COST * (bytesOfAll(tables) + sizeOf(driving)))
     const mayCut = (tables: readonly ReadTable[]): boolean =>
       isWorthCut(tables) || (planning.workers.overNetwork === true && !keepsOrder && isNotable(tables))
-    const large = mayCut(followers.map(({ occurrence }) => occurrence))
+    // Writing buckets costs three times as much as one file, and is in vain if every task then reads all of them.
+    const atMost = followers.map(({ occurrence }) =>
+      planning.workers.overNetwork === true ? occurrence : this.#extractor.leftOf(occurrence, parts),
+    )
+    const large = mayCut(atMost)
       ? followers.filter(
           ({ occurrence }) =>
             sizeOf(occurrence) * parts >= planning.tuning.wholeBytes ||
