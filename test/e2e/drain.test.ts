@@ -96,6 +96,11 @@ test.runIf(isFull)(
     await mesh.fs.rm('/sole', { skipTrash: true })
     await mesh.forget(holder!.name)
     expect(await stateOf(holder!.id)).toMatchObject({ state: 'left' })
+    // The next peer may only stop once the three that remain vote.
+    await waitFor('the learner to replace it', async () => {
+      const { voters } = await mesh.status()
+      return voters.length === 3 && !voters.includes(holder!.id)
+    })
     await other!.stop()
     await waitFor(
       'the log to name the next one as down',
