@@ -135,7 +135,7 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     harm: /leaves while it (owns|is a holder)|no disk has a good copy/,
   },
   'votes after losing its log': {
-    from: 37,
+    from: 48,
     mutant: { raft: MUTANTS['votes after losing its log'] },
     profile: 'amnesia',
     harm: /voted for|both lead|lacks|is lost|differs|no majority of disks/,

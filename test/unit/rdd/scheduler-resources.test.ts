@@ -191,6 +191,7 @@ class World {
   running: Start[] = []
   /** By id, the jobs that are not done. */
   readonly jobs = new Map<string, JobSpec>()
+  readonly #failed = new Set()
   readonly #outputs = new Map<string, SealedOutput[]>()
   readonly #workers: number
   #term = 1
@@ -214,9 +215,12 @@ class World {
     if (start === undefined) return
     const { peer, jobId, id, stage } = start
     const job = this.jobs.get(jobId)!
-    // Only first attempts fail, so no job does.
+    // A task fails at most once, so no job does. A new leader counts attempts from zero again.
+    const task = `${jobId}/${id.stage}/${id.partition}`
+    const fails = how !== undefined && id.attempt === 0 && !this.#failed.has(task)
+    if (fails) this.#failed.add(task)
     const good = stage.sink.kind === 'result' ? resultOf() : mapOutputOf(job, id)
-    const outcome = how !== undefined && id.attempt === 0 ? how : good
+    const outcome = fails ? how : good
     if (outcome.type === 'result') job.accepted.push(id.partition)
     if (outcome.type === 'map-output') {
       const shuffle = { key: outcome.shuffle, map: id.partition }
