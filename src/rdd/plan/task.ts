@@ -57,7 +57,7 @@ export interface TaskInput {
   root: NodeId
   sink: Stage['sink']
   shuffles: ShuffleInput[]
-  /** Holders of the blocks and kept partitions that this partition reads, best first: blockId or keptBlockId → peers. Many stored blocks are left out. */
+  /** Holders of the blocks and cached partitions that this partition reads, best first: blockId or keptBlockId → peers. Many stored blocks are left out. */
   holders: Record<string, string[]>
 }
 
