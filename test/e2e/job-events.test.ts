@@ -1,5 +1,6 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { viewJob, type JobEvent, type JobView, type Mesh } from '../../src/node/index.ts'
 import { shoal } from '../support/cli-process.ts'
@@ -151,6 +152,10 @@ test.runIf(isFull)(
         .running()
         .find(({ id }) => isVoter(id)),
     )
+    let retried = 0
+    using _ = mesh.onJobEvent(event => {
+      if (event.type === 'progress') retried = event.progress.retried
+    })
     await using job = await gatedJob(mesh, 48)
     const jobId = await idOf(mesh, job.name)
     await job.letThrough(6)
@@ -167,6 +172,13 @@ test.runIf(isFull)(
         await job.letThrough(12)
       }
       if (done >= 12 && finished === undefined && followed.some(({ type }) => type === 'executor-lost')) {
+        // The count outlives the leader in the requester, which hears of progress only five times a second.
+        await waitFor('the requester to hear of a retry', async () => {
+          if (retried > 0) return true
+          await job.letThrough(1)
+          await sleep(500)
+          return undefined
+        })
         await leader.kill()
         finished = job.finish()
       }
