@@ -177,9 +177,11 @@ test.runIf(isFull)(
     await using mesh = new CliMesh('restore-mixed')
     const old = new Operator(mesh, await releasedBuild(folder.path, RELEASE_0_2))
     const operator = new Operator(mesh)
-    await old.run(...UP, '--peers', '3')
+    await old.run(...UP, '--peers', '4')
     const leader = await withRole(mesh, 'leader')
-    const [first, second] = ['p1', 'p2', 'p3'].filter(name => name !== leader) as [string, string]
+    // It stays old and up. Otherwise the mesh would raise its version while the last old peer is stopped for its backup.
+    const learner = await withRole(mesh, 'learner')
+    const [first, second] = ['p1', 'p2', 'p3', 'p4'].filter(name => name !== leader && name !== learner)
     await old.backUp(first)
     await write(mesh, first, '/monday')
     await old.putBack(first)
@@ -194,6 +196,17 @@ test.runIf(isFull)(
 
     await operator.run('stop', leader)
     await operator.run('start', leader)
+    await waitFor(
+      'a new peer to lead',
+      async () => {
+        const now = await withRole(mesh, 'leader')
+        if (now === first || now === leader) return true
+        await old.run('stop', now)
+        await old.run('start', now)
+        return false
+      },
+      TEST_MS,
+    )
     await old.backUp(second)
     await write(mesh, second, '/tuesday')
     await old.putBack(second)
