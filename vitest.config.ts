@@ -59,7 +59,7 @@ function project({ name, testTimeout, maxWorkers = FILES_AT_ONCE, ...options }: 
 
 const UNIT = 'test/unit/**/*.test.ts'
 /** Of whole processes, with their threads, timers and sockets. */
-const NODE = 'test/unit/node/**/*.test.ts'
+const NODE = 'test/unit/{node,net,web/server}/**/*.test.ts'
 
 /** The end-to-end files that fit into the ten minutes of `npm test`. `npm run test:full` and `.ci/run` run them all. */
 const QUICK_E2E = [

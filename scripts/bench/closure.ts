@@ -3,7 +3,7 @@
  * machine; the ratios, taken in one interleaved run, do not.
  */
 import vm from 'node:vm'
-import { capture, encodeClosure, reviveClosure } from '../../src/rdd/closure/index.ts'
+import { capture, encodeClosure, reviveClosure } from '../../src/closure/index.ts'
 import { median } from './figures.ts'
 
 const factor = 3

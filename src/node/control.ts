@@ -35,7 +35,7 @@ export type { ElectionView, JobListing, LeaderWhy, PeerStatus } from './messages
 export type { MeshOperations } from './client/mesh-control.ts'
 export { MESH_DIRECTORY, MeshDirectory, type JoinedMesh, type LocalPeer } from './disk/mesh-directory.ts'
 export { defaultWorkers, thisMachine } from './machine.ts'
-export { newMeshKey, writeMeshKey } from './net/client.ts'
+export { newMeshKey, writeMeshKey } from '../net/client.ts'
 export type { TaskPlace } from './peer-options.ts'
 export type { DeathPlan, DrainProgress } from './messages/placement-messages.ts'
 export { isRunning, lockHolder, type ProcessRun } from './disk/process-lock.ts'

@@ -1,4 +1,4 @@
-import { isLoopback } from './net/client.ts'
+import { isLoopback } from '../net/client.ts'
 
 /** Where a member is: its host label and its addresses. */
 export interface Place {

@@ -12,9 +12,9 @@ export {
   type ColumnOf,
   type PackageNeed,
   type VariableUse,
-} from './closure/index.ts'
-export { expireCopies } from './duckdb/parquet/parquet-copy.ts'
-export { JobTracer } from './story/job-tracer.machine.ts'
+} from '../closure/index.ts'
+export { expireCopies } from '../sql/duckdb/parquet/parquet-copy.ts'
+export { JobTracer } from './events/job-tracer.machine.ts'
 export { decodePieces, type FilePiece } from './plan/inputs/file-pieces.ts'
 export { LocationCache, packLocations, type PackedLocations } from './plan/packed-locations.ts'
 export * from './plan/inputs/partition-inputs.ts'
@@ -26,7 +26,7 @@ export { ShuffleGate, type GateEvent, type TaskCommand } from './scheduler/shuff
 export type { ShuffleReads } from './scheduler/shuffle-record.ts'
 export { Scheduler } from './scheduler/scheduler.machine.ts'
 export type { InheritedWork } from './scheduler/scheduler-types.ts'
-export { plannedStages } from './story/stage-label.ts'
-export { portableHash } from './values/hashing.ts'
+export { plannedStages } from './events/stage-label.ts'
+export { portableHash } from '../rows/values/hashing.ts'
 export { createLocal, type LocalOptions } from './local/local-runner.ts'
 export { uploadsAborterOf } from './engine/builtins/s3-builtins.ts'

@@ -9,10 +9,10 @@ export {
   type QueryStep,
   type QueryTrace,
 } from './plan/query-trace.ts'
-export { groupJobs, isQueryId, planOf, tasksDone, type JobEntry } from './story/job-entries.ts'
+export { groupJobs, isQueryId, planOf, tasksDone, type JobEntry } from './events/job-entries.ts'
 export * from './messages/cache-messages.ts'
-export * from './story/job-event.ts'
+export * from './events/job-event.ts'
 export * from './messages/job-event-messages.ts'
-export * from './story/job-view.ts'
+export * from './events/job-view.ts'
 export * from './messages/operator-messages.ts'
-export { isOrdinary } from './story/task-outcome.ts'
+export { isOrdinary } from './events/task-outcome.ts'

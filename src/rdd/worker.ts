@@ -1,6 +1,6 @@
 /** What threads that run tasks need of this folder: each loads it anew. */
-export { usePackagesOf } from './closure/index.ts'
-export { copiesDirectoryIn } from './duckdb/parquet/parquet-copy.ts'
+export { usePackagesOf } from '../closure/index.ts'
+export { copiesDirectoryIn } from '../sql/duckdb/parquet/parquet-copy.ts'
 export { destroyed } from './shared/broadcast.ts'
 export {
   checkFrame,
@@ -15,7 +15,7 @@ export {
 export type { Plan } from './plan/plan.ts'
 export { RateLimit } from './output/rate-limit.ts'
 export { decodePieces, encodePieces, type FilePiece } from './plan/inputs/file-pieces.ts'
-export { areWholeBatches, BatchCutter, wholeBatchBytes } from './codec/index.ts'
+export { areWholeBatches, BatchCutter, wholeBatchBytes } from '../rows/codec/index.ts'
 export { partitionInputs } from './plan/inputs/partition-inputs.ts'
 export { isProgramBlock } from './plan/slices.ts'
 export { decodeValue } from './shared/shared-codec.ts'

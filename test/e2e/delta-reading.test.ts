@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { describe, expect, test } from 'vitest'
-import { commitName } from '../../src/rdd/delta/log/log-files.ts'
+import { commitName } from '../../src/sql/delta/log/log-files.ts'
 import { createLocal } from '../../src/rdd/index.ts'
 import { LocalFiles } from '../../src/rdd/local/local-files.ts'
 import { commitOf, metaData, PROTOCOL, removeOf, WrittenLog } from '../support/delta-logs.ts'

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { commitName } from '../../src/rdd/delta/log/log-files.ts'
-import { vacuum } from '../../src/rdd/delta/write/vacuum.ts'
+import { commitName } from '../../src/sql/delta/log/log-files.ts'
+import { vacuum } from '../../src/sql/delta/write/vacuum.ts'
 import { createLocal } from '../../src/rdd/index.ts'
 import { copyIn, copyOut, hasDeltalake, python } from '../support/deltalake.ts'
 import { tempFolder } from '../support/temp-folder.ts'

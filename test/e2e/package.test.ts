@@ -93,7 +93,7 @@ describe('an install', () => {
       ])
       expect(await inside('npx', 'shoal', 'run', 'job.ts')).toBe('10\n')
       const { url, token } = JSON.parse(await inside('npx', 'shoal', 'open', '--json'))
-      expect(await (await fetch(`${url}?token=${token}`)).text()).toContain('/page/rdd/story/job-view.js')
+      expect(await (await fetch(`${url}?token=${token}`)).text()).toContain('/page/rdd/events/job-view.js')
       const query = { method: 'POST', headers: { accept: 'text/csv' }, body: '{"sql": "select 42 as n"}' }
       expect(await (await fetch(`${url}api/v1/sql?token=${token}`, query)).text()).toBe('n\n42\n')
       if (!hasBrowser) return

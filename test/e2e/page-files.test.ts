@@ -1,6 +1,6 @@
 import type { Page } from 'playwright-core'
 import { describe, expect, test } from 'vitest'
-import { tablePath } from '../../src/rdd/sql/catalog/catalog.ts'
+import { tablePath } from '../../src/sql/sources/catalog/catalog.ts'
 import { ownPath } from '../support/own-path.ts'
 import { expectAccessible, hasBrowser, MARKUP, sees, tabTo } from '../support/use-browser.ts'
 import { isFull } from '../support/thorough.ts'

@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, test } from 'vitest'
 import { MeshStore } from '../../src/node/client/mesh-store.ts'
-import { commitName } from '../../src/rdd/delta/log/log-files.ts'
+import { commitName } from '../../src/sql/delta/log/log-files.ts'
 import { LocalFiles } from '../../src/rdd/local/local-files.ts'
 import { isFull } from '../support/thorough.ts'
 import { useCluster } from '../support/use-cluster.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { hasCode } from '../../src/base/errors.ts'
 import { below, type Random } from '../../src/base/random.ts'
-import { CHANNEL_LIMITS } from '../../src/node/net/config.ts'
+import { CHANNEL_LIMITS } from '../../src/net/config.ts'
 import {
   decodeCredit,
   decodeReply,
@@ -12,7 +12,7 @@ import {
   encodeRequest,
   FRAME,
   FrameParser,
-} from '../../src/node/net/rpc/frame-codec.ts'
+} from '../../src/net/rpc/frame-codec.ts'
 import { damaged, inChunks } from './fuzz-input.ts'
 import type { FuzzTarget } from './target.ts'
 

@@ -1,5 +1,5 @@
 import type { PeerId } from '../../src/base/index.ts'
-import { CHANNEL_LIMITS, TRANSPORT_LIMITS } from '../../src/node/net/config.ts'
+import { CHANNEL_LIMITS, TRANSPORT_LIMITS } from '../../src/net/config.ts'
 import type { VirtualTime } from './virtual-time.ts'
 
 /**

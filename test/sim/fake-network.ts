@@ -1,6 +1,6 @@
 import { pack, pick } from '../../src/base/index.ts'
 import type { PeerId, Random } from '../../src/base/index.ts'
-import { BODY_WINDOW_BYTES } from '../../src/node/net/config.ts'
+import { BODY_WINDOW_BYTES } from '../../src/net/config.ts'
 import { FakeAddresses } from './fake-addresses.ts'
 import { Uplink } from './uplink.ts'
 import type { VirtualTime } from './virtual-time.ts'

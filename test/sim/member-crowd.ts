@@ -44,7 +44,7 @@ const HOP_MIN_MS = 0.2
 const HOP_MAX_MS = 2
 /** Hops that a published batch takes at most. */
 const GOSSIP_HOPS = 4
-/** A note's frame: header, fixed part, name of its type. Source: src/node/net/rpc/frame-codec.ts. */
+/** A note's frame: header, fixed part, name of its type. Source: src/net/rpc/frame-codec.ts. */
 const FRAME_BYTES = 15 + membershipMessageType.name.length
 /** Peer id, sequence number, signature and topic of a gossip message. */
 const GOSSIP_BYTES = 130

@@ -1,6 +1,6 @@
 import { readFile, writeFile } from 'node:fs/promises'
-import { commitName, LOG_FOLDER } from '../../src/rdd/delta/log/log-files.ts'
-import type { DeltaType } from '../../src/rdd/delta/log/schema.ts'
+import { commitName, LOG_FOLDER } from '../../src/sql/delta/log/log-files.ts'
+import type { DeltaType } from '../../src/sql/delta/log/schema.ts'
 import type { LocalFiles } from '../../src/rdd/local/local-files.ts'
 import type { Duck } from './duckdb.ts'
 

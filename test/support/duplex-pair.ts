@@ -1,4 +1,4 @@
-import type { DuplexPort } from '../../src/node/net/rpc/frame-writer.ts'
+import type { DuplexPort } from '../../src/net/rpc/frame-writer.ts'
 
 export interface DuplexPairOptions {
   /** Bytes queued before `send` says false. @default 1 MiB */

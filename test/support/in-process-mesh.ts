@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createPeer, type Peer, type PeerOptions } from '../../src/node/index.ts'
-import { readMeshKey } from '../../src/node/net/client.ts'
+import { readMeshKey } from '../../src/net/client.ts'
 
 /** Whole peers in this very process, with real worker threads and connections; they go with their folder. */
 export class InProcessMesh implements AsyncDisposable {

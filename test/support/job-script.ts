@@ -1,5 +1,5 @@
-import { jobEventSchema, type JobEvent } from '../../src/rdd/story/job-event.ts'
-import { noSums } from '../../src/rdd/story/job-view.ts'
+import { jobEventSchema, type JobEvent } from '../../src/rdd/events/job-event.ts'
+import { noSums } from '../../src/rdd/events/job-view.ts'
 
 /** The events of a job that a test makes up. Each passes the schema; times count from `startMs`. */
 export class JobScript {

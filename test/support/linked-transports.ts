@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto'
 import { asMeshId, silentLogger } from '../../src/base/index.ts'
-import { PeerTransport } from '../../src/node/net/libp2p/peer-transport.ts'
-import type { PeerTransportOptions } from '../../src/node/net/libp2p/peer-transport.ts'
-import { passingIdentity } from '../../src/node/net/security/identity.ts'
+import { PeerTransport } from '../../src/net/libp2p/peer-transport.ts'
+import type { PeerTransportOptions } from '../../src/net/libp2p/peer-transport.ts'
+import { passingIdentity } from '../../src/net/security/identity.ts'
 import { LinkTable } from './link-table.ts'
 import { TcpProxy } from './tcp-proxy.ts'
 

@@ -8,9 +8,9 @@ import type {
   Reply,
   Transport,
 } from '../../src/base/index.ts'
-import { Dispatcher, parseHead } from '../../src/node/net/rpc/dispatcher.ts'
-import { localCall } from '../../src/node/net/rpc/local-call.ts'
-import { connectionLost } from '../../src/node/net/rpc/refusals.ts'
+import { Dispatcher, parseHead } from '../../src/net/rpc/dispatcher.ts'
+import { localCall } from '../../src/net/rpc/local-call.ts'
+import { connectionLost } from '../../src/net/rpc/refusals.ts'
 
 export interface MemoryNetworkOptions {
   /** Bytes of a body under way before its source waits. @default 2 MiB, as on the wire */

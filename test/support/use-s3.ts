@@ -14,7 +14,7 @@ import { buffer } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { S3 } from '@aws-sdk/client-s3'
 import { afterAll, afterEach, beforeAll } from 'vitest'
-import { REMOTE } from '../../src/rdd/remote/config.ts'
+import { REMOTE } from '../../src/rdd/io/remote/config.ts'
 
 const MOTO =
   process.env['MOTO_SERVER'] ??

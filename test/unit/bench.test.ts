@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { NODE, report, SHOAL, type Result } from '../../scripts/bench/peers/report.ts'
 import { TOKENISERS } from '../../scripts/bench/peers/workloads.ts'
-import { capture, encodeClosure, tokeniserOf } from '../../src/rdd/closure/index.ts'
+import { capture, encodeClosure, tokeniserOf } from '../../src/closure/index.ts'
 
 test('the engine recognises the tokenisers of two word counts, and not that of the third', () => {
   const recognised = Object.entries(TOKENISERS)

@@ -28,7 +28,7 @@ function sources(folder: string): string {
 
 test.each(['gossip', 'dht', 'rdd', 'node'])('every message of %s is listed, and no other', folder => {
   const declared = [
-    ...sources(`src/${folder}`).matchAll(/^ {2}name: '((?:gossip|dht|rdd|node)\.[a-z.]+)',$/gm),
+    ...sources('src').matchAll(new RegExp(String.raw`^ {2}name: '(${folder}\.[a-z.]+)',$`, 'gm')),
   ]
   expect(declared.length).toBeGreaterThan(2)
   expect(rowsBelow(`### ${folder}`).toSorted()).toEqual(declared.map(([, name]) => name!).toSorted())

@@ -1,5 +1,5 @@
-import { capture, encodeClosure } from '../../../src/rdd/closure/index.ts'
-import { encodeRows } from '../../../src/rdd/codec/index.ts'
+import { capture, encodeClosure } from '../../../src/closure/index.ts'
+import { encodeRows } from '../../../src/rows/codec/index.ts'
 import { TaskRunner } from '../../../src/rdd/engine/index.ts'
 import { MemoryKept } from '../../../src/rdd/local/memory-kept.ts'
 import type { Action, FunctionRef, Plan, PlanNode, Step } from '../../../src/rdd/plan/plan.ts'

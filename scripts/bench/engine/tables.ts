@@ -1,6 +1,6 @@
-import { decodeRows, encodeRows } from '../../../src/rdd/codec/index.ts'
+import { decodeRows, encodeRows } from '../../../src/rows/codec/index.ts'
 import { AggregationTable } from '../../../src/rdd/engine/tables/aggregation-table.ts'
-import { TaskMemory } from '../../../src/rdd/engine/memory/task-memory.ts'
+import { TaskMemory } from '../../../src/rdd/task/task-memory.ts'
 import { compete } from './contest.ts'
 
 /** Counting by key. */

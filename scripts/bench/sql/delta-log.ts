@@ -6,7 +6,7 @@ import {
   commitName,
   LAST_CHECKPOINT,
   LOG_FOLDER,
-} from '../../../src/rdd/delta/log/log-files.ts'
+} from '../../../src/sql/delta/log/log-files.ts'
 import { checkpointOf, commitOf, metaData, parquetOf, PROTOCOL } from '../../../test/support/delta-logs.ts'
 import { Duck } from '../../../test/support/duckdb.ts'
 import { bytesOf } from '../../../test/support/file-bytes.ts'

@@ -6,9 +6,9 @@ import { fileURLToPath } from 'node:url'
 import { multiaddr } from '@multiformats/multiaddr'
 import { silentLogger } from '../../../src/base/index.ts'
 import { tuneForStreams } from '../../../src/node/garbage-collection.ts'
-import { passingIdentity } from '../../../src/node/net/security/identity.ts'
-import { createHost, type Host } from '../../../src/node/net/libp2p/libp2p-host.ts'
-import { streamPort } from '../../../src/node/net/libp2p/stream-port.ts'
+import { passingIdentity } from '../../../src/net/security/identity.ts'
+import { createHost, type Host } from '../../../src/net/libp2p/libp2p-host.ts'
+import { streamPort } from '../../../src/net/libp2p/stream-port.ts'
 import { run } from '../bench-mesh.ts'
 
 const SCRIPT = fileURLToPath(import.meta.url)

@@ -1,4 +1,4 @@
-import type { Load, SqlStep } from '../../../src/rdd/sql/steps/step.ts'
+import type { Load, SqlStep } from '../../../src/sql/planner/steps/step.ts'
 
 /** An input is large from this part of the fact rows that the query reads. In one task, it limits the speedup to 20. */
 const LARGE_SHARE = 0.05

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { TUNING } from '../../../src/rdd/sql/steps/tuning.ts'
+import { TUNING } from '../../../src/sql/planner/steps/tuning.ts'
 import { BenchMesh } from '../bench-mesh.ts'
 import type { Figures } from '../figures.ts'
 import { PYTHON } from '../peers/other-engine.ts'

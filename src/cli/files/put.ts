@@ -56,7 +56,7 @@ export async function putFiles(
 
 async function treesOf(path: string, signal: AbortSignal): Promise<LocalTree[]> {
   if (!isRemotePath(path)) return [await scanLocal(path)]
-  const { remoteTrees } = await import('../../rdd/remote/transfers.ts')
+  const { remoteTrees } = await import('../../rdd/io/remote/transfers.ts')
   return (await remoteTrees(path, { signal })).map(tree => {
     const files = tree.files.map(file => ({
       ...file,

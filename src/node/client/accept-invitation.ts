@@ -10,9 +10,9 @@ import {
   redeemInvitation,
   type Invitation,
   type Redeemed,
-} from '../net/invitations.ts'
-import { loadIdentity } from '../net/security/identity.ts'
-import { replaceSecretFile, textOf } from '../net/security/secret-file.ts'
+} from '../../net/invitations.ts'
+import { loadIdentity } from '../../net/security/identity.ts'
+import { replaceSecretFile, textOf } from '../../net/security/secret-file.ts'
 
 /**
  * Exchanges a code for the mesh key, and stores the key and the inviter's address in the directory. It may be repeated,

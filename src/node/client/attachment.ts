@@ -1,8 +1,8 @@
 import { hasCode, ShoalError, shuffled, systemRandom, withDeadline, type PeerId } from '../../base/index.ts'
 import { peerStatus, type PeerStatus } from '../messages/log-messages.ts'
 import { missesLeader } from '../messages/report-messages.ts'
-import { dialFirst, type ClientTransport } from '../net/client.ts'
-import { CHANNEL_LIMITS } from '../net/config.ts'
+import { dialFirst, type ClientTransport } from '../../net/client.ts'
+import { CHANNEL_LIMITS } from '../../net/config.ts'
 
 /** A program that has run for so long is likely to go on, and asks for other peers. */
 const LEARN_AFTER_MS = 1_000

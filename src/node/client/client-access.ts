@@ -13,7 +13,7 @@ import { Attachment, NEXT_PEER_MS } from './attachment.ts'
 import type { LeaderWaitOptions } from './patient-access.ts'
 import { leaderChanged } from '../messages/log-messages.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
-import { ClientTransport, dialFirst } from '../net/client.ts'
+import { ClientTransport, dialFirst } from '../../net/client.ts'
 import { relayToLeader, relayToPeer } from '../messages/relay-messages.ts'
 
 export interface ClientOptions {

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path'
 import { ShoalError } from '../../base/index.ts'
 import { MeshDirectory } from '../disk/mesh-directory.ts'
-import { isAddress, readMeshKeyFile } from '../net/client.ts'
+import { isAddress, readMeshKeyFile } from '../../net/client.ts'
 
 export interface MeshPlace {
   /** A multiaddr, host and port, or the name of a local peer. @default SHOAL_PEER, else the first peer of the nearest `.shoal`, or of the mesh that this machine has joined */

@@ -2,9 +2,15 @@ import { asPeerId, hasCode, ShoalError, type AbortOptions } from '../../base/ind
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { createInvitation } from '../messages/invitation-messages.ts'
 import { meshVersion, peerStatus, type PeerStatus } from '../messages/log-messages.ts'
-import { isLoopback } from '../net/client.ts'
-import { INVITATIONS } from '../net/config.ts'
-import { encodeInvitation, endpointText, meshTagOf, parseTarget, type Endpoint } from '../net/invitations.ts'
+import { isLoopback } from '../../net/client.ts'
+import { INVITATIONS } from '../../net/config.ts'
+import {
+  encodeInvitation,
+  endpointText,
+  meshTagOf,
+  parseTarget,
+  type Endpoint,
+} from '../../net/invitations.ts'
 import { openAccess } from './client-access.ts'
 import { findMesh, type MeshPlace } from './find-mesh.ts'
 

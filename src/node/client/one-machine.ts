@@ -1,4 +1,4 @@
-import { isLoopback } from '../net/client.ts'
+import { isLoopback } from '../../net/client.ts'
 import type { MeshOperations } from './mesh-control.ts'
 
 /** The answer only decides how rows travel, so an old one will do. */

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path'
 import { z } from 'zod'
 import { asMeshId, ShoalError } from '../../base/index.ts'
 import type { MeshId } from '../../base/index.ts'
-import { isErrno, syncDirectory, textOf } from '../net/security/secret-file.ts'
+import { isErrno, syncDirectory, textOf } from '../../net/security/secret-file.ts'
 import { ProcessLock } from './process-lock.ts'
 
 /** Which mesh a data directory belongs to: `mesh.json`. */

@@ -3,8 +3,8 @@ import { join } from 'node:path'
 import { ShoalError } from '../../base/index.ts'
 import { PEER } from '../config.ts'
 import type { DataDirectory } from './data-directory.ts'
-import { IDENTITY_FILE } from '../net/security/identity.ts'
-import { isErrno } from '../net/security/secret-file.ts'
+import { IDENTITY_FILE } from '../../net/security/identity.ts'
+import { isErrno } from '../../net/security/secret-file.ts'
 
 /** The directory itself, and entries in it that stay the same file while the peer runs. */
 const WATCHED = ['.', 'meta', 'blocks', IDENTITY_FILE] as const

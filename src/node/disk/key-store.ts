@@ -10,8 +10,8 @@ import {
   replaceMeshKeyFile,
   type KeyState,
   type KeyStep,
-} from '../net/client.ts'
-import { isErrno, replaceSecretFile } from '../net/security/secret-file.ts'
+} from '../../net/client.ts'
+import { isErrno, replaceSecretFile } from '../../net/security/secret-file.ts'
 import { MeshDirectory } from './mesh-directory.ts'
 
 const ROTATION_FILE = 'rotation.key'

@@ -2,7 +2,7 @@ import { readFile, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { z } from 'zod'
 import type { Logger } from '../../base/index.ts'
-import { textOf } from '../net/security/secret-file.ts'
+import { textOf } from '../../net/security/secret-file.ts'
 
 const FILE = 'addresses.json'
 /** How many addresses are stored, the latest. One living peer among them is enough, as it knows the others. */

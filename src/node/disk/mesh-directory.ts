@@ -4,8 +4,8 @@ import { homedir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import { z } from 'zod'
 import { ShoalError } from '../../base/index.ts'
-import { MESH_KEY_FILE, readMeshKey } from '../net/client.ts'
-import { isErrno, replaceSecretFile } from '../net/security/secret-file.ts'
+import { MESH_KEY_FILE, readMeshKey } from '../../net/client.ts'
+import { isErrno, replaceSecretFile } from '../../net/security/secret-file.ts'
 import { lockHolder } from './process-lock.ts'
 
 /** Name of the folder of a local mesh, in the folder in which the mesh was started. */

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { ShoalError, type MeshId, type PeerId } from '../../base/index.ts'
 import { markRestored, salvageLog, seizeLog, setAside } from '../../gossip/index.ts'
 import { DataDirectory, readMeshRecord, type MeshRecord } from './data-directory.ts'
-import { isSameLineage, loadIdentity, nextGeneration } from '../net/index.ts'
+import { isSameLineage, loadIdentity, nextGeneration } from '../../net/index.ts'
 import { lockHolder } from './process-lock.ts'
 
 /** What a peer's data directory holds, as far as it can be read. Reading changes nothing. */

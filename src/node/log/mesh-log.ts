@@ -34,7 +34,7 @@ import type { InvitationCommand, InvitationResult } from './invitations.machine.
 import { LeaderCaller } from './leader-caller.ts'
 import { checkNames } from './names-limit.ts'
 import { proposeCommand } from './propose-message.ts'
-import type { PeerTransport } from '../net/index.ts'
+import type { PeerTransport } from '../../net/index.ts'
 import { replay } from './replay.ts'
 import { ReplicatedState, type LogCommand } from './replicated-state.machine.ts'
 import { packParts, unpackParts } from './state-bytes.ts'

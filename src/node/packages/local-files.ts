@@ -5,7 +5,7 @@ import { setImmediate } from 'node:timers/promises'
 import { ShoalError } from '../../base/index.ts'
 import { MESH_DIRECTORY } from '../disk/mesh-directory.ts'
 import { localFailure } from '../files/local-file.ts'
-import { MESH_KEY_FILE } from '../net/client.ts'
+import { MESH_KEY_FILE } from '../../net/client.ts'
 import { BUNDLES } from './config.ts'
 
 /** One version of a file on the program's machine. */

@@ -1,8 +1,8 @@
 import { toWire, type Logger, type PeerId } from '../../base/index.ts'
 import type { MemberCommand, MemberRecord, MembershipDriver } from '../../gossip/index.ts'
 import { PEER } from '../config.ts'
-import { advertisable, isLoopback } from '../net/client.ts'
-import type { PeerTransport } from '../net/index.ts'
+import { advertisable, isLoopback } from '../../net/client.ts'
+import type { PeerTransport } from '../../net/index.ts'
 
 export interface AddressKeeperPorts {
   transport: Pick<

@@ -17,9 +17,9 @@ import type { DataDirectory } from '../disk/data-directory.ts'
 import { KeyStore } from '../disk/key-store.ts'
 import { KnownAddresses } from '../disk/known-addresses.ts'
 import { keyRound, keyStep } from '../messages/key-messages.ts'
-import { asMultiaddr, newMeshKey, readMeshKey, writeMeshKey } from '../net/client.ts'
-import { loadIdentity, PeerTransport } from '../net/index.ts'
-import { isErrno } from '../net/security/secret-file.ts'
+import { asMultiaddr, newMeshKey, readMeshKey, writeMeshKey } from '../../net/client.ts'
+import { loadIdentity, PeerTransport } from '../../net/index.ts'
+import { isErrno } from '../../net/security/secret-file.ts'
 import type { PeerOptions } from '../peer-options.ts'
 
 export interface Bootstrapped {

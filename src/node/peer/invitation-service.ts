@@ -10,13 +10,13 @@ import {
 } from '../../base/index.ts'
 import type { MeshLog } from '../log/mesh-log.ts'
 import { createInvitation } from '../messages/invitation-messages.ts'
-import type { KeyRing } from '../net/client.ts'
-import { INVITATIONS } from '../net/config.ts'
+import type { KeyRing } from '../../net/client.ts'
+import { INVITATIONS } from '../../net/config.ts'
 import {
   INVITATION_SECRET_BYTES,
   type InvitationAnswer,
   type InvitationAttempt,
-} from '../net/security/invitation.ts'
+} from '../../net/security/invitation.ts'
 import { AttemptLimit } from './attempt-limit.ts'
 
 export interface InvitationParts {

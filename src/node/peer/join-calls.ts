@@ -1,6 +1,6 @@
 import { hasCode, sleep, toWire, type Logger } from '../../base/index.ts'
 import { MEMBERS_KEEPER } from '../config.ts'
-import type { PeerTransport } from '../net/index.ts'
+import type { PeerTransport } from '../../net/index.ts'
 
 export interface JoinCallsParts {
   transport: Pick<PeerTransport, 'dialAddress'>

@@ -9,7 +9,7 @@ import type { EventLog } from '../jobs/events/event-log.ts'
 import type { MeshLog } from '../log/mesh-log.ts'
 import { peerStatus, type PeerStatus } from '../messages/log-messages.ts'
 import { vitals, type PeerVitals } from '../messages/report-messages.ts'
-import type { PeerTransport, RequestWatcher } from '../net/index.ts'
+import type { PeerTransport, RequestWatcher } from '../../net/index.ts'
 
 /** What a peer knows at one moment without asking any other. */
 export interface MeterReading {

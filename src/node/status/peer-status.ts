@@ -4,7 +4,7 @@ import type { MemberRecord, MembershipDriver } from '../../gossip/index.ts'
 import { listJobs, peerStatus, type PeerStatus } from '../messages/log-messages.ts'
 import type { MeshLog } from '../log/mesh-log.ts'
 import { placedPartitions } from '../messages/history-messages.ts'
-import { advertisable } from '../net/client.ts'
+import { advertisable } from '../../net/client.ts'
 import { placementOf } from './placement-of.ts'
 
 export interface StatusParts {

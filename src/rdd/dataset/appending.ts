@@ -2,7 +2,7 @@ import type { AbortOptions } from '../../base/deadline.ts'
 import { withHead } from '../../base/content/byte-head.ts'
 import { cannotAppend } from '../../base/output-layout.ts'
 import { unpacked } from '../../base/content/unpacked.ts'
-import { HEADER_BYTES, MAGIC } from '../codec/batch-format.ts'
+import { HEADER_BYTES, MAGIC } from '../../rows/codec/batch-format.ts'
 import { sizeOf } from '../plan/inputs/file-layout.ts'
 import type { FileResolver } from '../plan/job-runner.ts'
 

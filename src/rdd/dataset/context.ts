@@ -1,13 +1,13 @@
 import type { AbortOptions } from '../../base/deadline.ts'
 import { callSite } from '../call-site.ts'
-import { takeUndeclared } from '../codec/index.ts'
-import { sqlInvalid } from '../duckdb/sql-errors.ts'
-import { identifier } from '../duckdb/sql-text.ts'
-import { parquetSource } from '../delta/read/parquet-source.ts'
-import type { BadRecordOptions, CorruptFileOptions } from '../engine/formats/bad-record-options.ts'
-import type { CsvOptions } from '../engine/formats/csv/csv-options.ts'
-import type { JsonOptions } from '../engine/formats/json-line.ts'
-import type { ParquetOptions } from '../engine/formats/parquet-reader.ts'
+import { takeUndeclared } from '../../rows/codec/index.ts'
+import { sqlInvalid } from '../../sql/duckdb/sql-errors.ts'
+import { identifier } from '../../sql/duckdb/sql-text.ts'
+import { parquetSource } from '../../sql/delta/read/parquet-source.ts'
+import type { BadRecordOptions, CorruptFileOptions } from '../io/formats/bad-record-options.ts'
+import type { CsvOptions } from '../io/formats/csv/csv-options.ts'
+import type { JsonOptions } from '../io/formats/json-line.ts'
+import type { ParquetOptions } from '../io/formats/parquet/parquet-reader.ts'
 import { checkOptions, checkOptionsOf, emitWarning } from '../known-options.ts'
 import { partitionCount } from '../lineage/arguments.ts'
 import type { Lineage } from '../lineage/lineage.ts'
@@ -17,16 +17,16 @@ import { ClassRegistry } from '../plan/class-registry.ts'
 import type { Detacher } from '../plan/detached-job.ts'
 import type { FileResolver, JobRunner } from '../plan/job-runner.ts'
 import { checkedRuntimeEnv, type RuntimeEnvOptions } from '../plan/runtime-env.ts'
-import { RemoteFiles } from '../remote/remote-files.ts'
+import { RemoteFiles } from '../io/remote/remote-files.ts'
 import type { Accumulator, AccumulatorParam } from '../shared/accumulator.ts'
 import type { Broadcast } from '../shared/broadcast.ts'
 import { isParam, noAccumulator, SharedVariables } from '../shared/shared-variables.ts'
-import type { Preview } from '../sql/index.ts'
+import type { Preview } from '../../sql/api/query-engine.ts'
 import type { Elements, Pair, Row, Rows } from './dataset.ts'
 import { runJob } from './actions/element-actions.ts'
 import type { ActionOptions } from './run.ts'
 import type { DatasetEnvironment } from './environment.ts'
-import { execute, type ExecuteOptions, type StatementResult } from './execute.ts'
+import { execute, type ExecuteOptions, type StatementResult } from '../../sql/api/execute.ts'
 import { JobGroups } from './job-groups.ts'
 import { ACCUMULATOR_PARAM, CONTEXT_OPTIONS } from './option-names.ts'
 import { insideOf, RDD } from './rdd.ts'
@@ -36,8 +36,8 @@ import {
   type TableContent,
   type TableOptions,
   type WorkersOf,
-} from './table-registry.ts'
-import type { Table } from './table.ts'
+} from '../../sql/api/table-registry.ts'
+import type { Table } from '../../sql/api/table.ts'
 
 /** RDDs know their context, which makes them: declared here, so that neither needs to import the other. */
 declare module './environment.ts' {
@@ -88,7 +88,7 @@ export class DatasetContext {
   static {
     checkOptionsOf(DatasetContext.prototype, CONTEXT_OPTIONS, context => context.#environment.onWarning)
     previewOf = async (context, path, signal) =>
-      await (await import('../sql/index.ts')).preview(path, context.#environment.files, signal)
+      await (await import('../../sql/api/query-engine.ts')).preview(path, context.#environment.files, signal)
   }
 
   constructor(options: DatasetOptions) {
@@ -277,7 +277,7 @@ export class DatasetContext {
   async storedTables(
     options: AbortOptions = {},
   ): Promise<{ name: string; type: 'table' | 'view'; path: string | null }[]> {
-    const { storedNames } = await import('../sql/index.ts')
+    const { storedNames } = await import('../../sql/api/query-engine.ts')
     return await storedNames(this.#environment.files, options)
   }
 

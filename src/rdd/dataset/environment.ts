@@ -1,7 +1,7 @@
 import type { FreezeEnvironment } from '../lineage/freeze.ts'
 import type { CaptureEnvironment } from '../lineage/operand.ts'
 import type { Detacher } from '../plan/detached-job.ts'
-import type { RemoteFiles } from '../remote/remote-files.ts'
+import type { RemoteFiles } from '../io/remote/remote-files.ts'
 import type { JobGroups } from './job-groups.ts'
 
 /** What every RDD of one context shares. The context and the RDDs that are to be kept are declared in context.ts. */

@@ -5,7 +5,7 @@ import type { JobLabels, JobRunner, KeptReport, PartialResult, RunOptions } from
 import type { Plan } from '../plan/plan.ts'
 import type { QueryTrace } from '../plan/query-trace.ts'
 import { resultPartitions } from '../lineage/requester.ts'
-import type { RemoteFiles } from '../remote/remote-files.ts'
+import type { RemoteFiles } from '../io/remote/remote-files.ts'
 import type { SharedVariables } from '../shared/shared-variables.ts'
 import { DropWatch } from './drop-watch.ts'
 

@@ -5,7 +5,7 @@ import type { LineageAction } from '../lineage/lineage.ts'
 import { foldInOrder, partials, resultPartitions } from '../lineage/requester.ts'
 import type { JobLabels } from '../plan/job-runner.ts'
 import type { Plan } from '../plan/plan.ts'
-import { isPromise, notAwaited } from '../values/awaited.ts'
+import { isPromise, notAwaited } from '../../rows/values/awaited.ts'
 import type { Dataset } from './dataset.ts'
 import type { LabelledPlan } from './job-groups.ts'
 

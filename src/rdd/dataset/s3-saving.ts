@@ -15,8 +15,8 @@ import {
   revertCommit,
   withCredentials,
   type S3Output,
-} from '../remote/s3-output.ts'
-import type { StagedObject } from '../remote/s3-uploads.ts'
+} from '../io/remote/s3-output.ts'
+import type { StagedObject } from '../io/remote/s3-uploads.ts'
 import type { Dataset } from './dataset.ts'
 
 /** The jobs that save to S3. */

@@ -1,5 +1,5 @@
-import { RowsLook, type RowsSeen } from '../engine/formats/rows-seen.ts'
-import type { RowFormat } from '../engine/formats/packed-rows.ts'
+import { RowsLook, type RowsSeen } from '../io/formats/rows-seen.ts'
+import type { RowFormat } from '../io/formats/packed-rows.ts'
 import { steps } from '../lineage/builders.ts'
 import { freeze } from '../lineage/freeze.ts'
 import { builtin, type LineageStep, type Probe } from '../lineage/lineage.ts'

@@ -1,6 +1,6 @@
 import { hasCode } from '../../base/errors.ts'
 import { cannotAppend, SAVE_MODES, type SaveMode } from '../../base/output-layout.ts'
-import { isDeltaTable } from '../delta/read/delta-path.ts'
+import { isDeltaTable } from '../../sql/delta/read/delta-path.ts'
 import { invalid } from '../lineage/arguments.ts'
 import { freeze } from '../lineage/freeze.ts'
 import { foldInOrder, partials, resultPartitions } from '../lineage/requester.ts'

@@ -1,6 +1,6 @@
 import { ShoalError } from '../../base/errors.ts'
-import { onlyKeys, tokeniserOf } from '../closure/index.ts'
-import { RowEncoder } from '../codec/index.ts'
+import { onlyKeys, tokeniserOf } from '../../closure/index.ts'
+import { RowEncoder } from '../../rows/codec/index.ts'
 import { keptVersion } from '../plan/kept-version.ts'
 import { narrowInputs, type PartitionOf } from '../plan/plan-graph.ts'
 import type { NodeId, PlanNode } from '../plan/plan.ts'
@@ -12,8 +12,8 @@ import {
   rowDecoder,
   type BlockSource,
   type PulledRows,
-} from './blocks/block-source.ts'
-import { rangeBlock, rowsBlock, type Block, type SourceShape } from './blocks/block.ts'
+} from '../task/blocks/block-source.ts'
+import { rangeBlock, rowsBlock, type Block, type SourceShape } from '../task/blocks/block.ts'
 import {
   branchOf,
   invalid,
@@ -25,23 +25,23 @@ import {
   type BranchStep,
 } from './branch.ts'
 import { reduceSideSink } from './sinks/combine-sinks.ts'
-import { ENGINE } from './config.ts'
-import type { FileReader } from './formats/file-input.ts'
+import { ENGINE } from '../task/config.ts'
+import type { FileReader } from '../io/formats/file-input.ts'
 import { cogrouping, foldingOf, type Folding } from './tables/folding.ts'
 import { joiningDecoder } from './tables/joining-decoder.ts'
 import { fileRows } from './sources/file-source.ts'
-import { fragmentSource } from './sources/fragment-source.ts'
+import { fragmentSource } from '../../sql/execution/fragment-source.ts'
 import type { SinkCode } from './loop-spec.ts'
 import { PartitionWriter } from './cache/partition-writer.ts'
 import { Pipeline, returnedSource, type PullPipeline, type ResolvedStep, type SinkHooks } from './pipeline.ts'
 import type { ResultRows } from './result-rows.ts'
 import { RepeatedRows } from './cache/repeated-rows.ts'
-import { RowIterator } from './blocks/row-iterator.ts'
+import { RowIterator } from '../task/blocks/row-iterator.ts'
 import { encoderSink, yieldSink, type EncoderState } from './sinks/sinks.ts'
 import type { StageFunctions } from './stage-functions.ts'
 import { cogroupSink, type GroupState } from './sinks/table-sinks.ts'
 import { SpillingTable } from './tables/spilling-table.ts'
-import { streamedBlocks, type StreamFunction } from './stream-step.ts'
+import { streamedBlocks, type StreamFunction } from '../task/stream-step.ts'
 import type { TaskContext } from './task-context.ts'
 import { sortedPairs, sortsPairs, sortTexts, takesValues } from './text/text-branch.ts'
 import { sliceSource } from './sources/slice-source.ts'

@@ -1,4 +1,4 @@
-import { undeclaredAdvice, undeclaredPackage } from '../closure/index.ts'
+import { undeclaredAdvice, undeclaredPackage } from '../../closure/index.ts'
 
 /** Pairs in pairs, as joins make them. */
 const DEPTH_MAX = 3

@@ -1,4 +1,4 @@
-import { moduleRunner, preloadPackages, THIS_THREAD, type ReviveContext } from '../closure/index.ts'
+import { moduleRunner, preloadPackages, THIS_THREAD, type ReviveContext } from '../../closure/index.ts'
 import type { Plan } from '../plan/plan.ts'
 import type { ModuleVariables } from './builtins/setup-cache.ts'
 

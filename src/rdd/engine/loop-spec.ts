@@ -1,5 +1,5 @@
-import type { Tokeniser } from '../closure/index.ts'
-import type { SourceShape } from './blocks/block.ts'
+import type { Tokeniser } from '../../closure/index.ts'
+import type { SourceShape } from '../task/blocks/block.ts'
 
 export type UserFunction = (...values: never[]) => unknown
 

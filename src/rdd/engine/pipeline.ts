@@ -1,28 +1,28 @@
-import { generateFunction } from '../codec/generated-function.ts'
+import { generateFunction } from '../../rows/codec/generated-function.ts'
 import {
   blocksNow,
   blocksOf,
   returnedBlocks,
   type BlockSource,
   type PulledRows,
-} from './blocks/block-source.ts'
-import type { Block, SourceShape } from './blocks/block.ts'
+} from '../task/blocks/block-source.ts'
+import type { Block, SourceShape } from '../task/blocks/block.ts'
 import { ExternalSort } from './sort/external-sort.ts'
 import { compileLoop, type Loop } from './codegen/fused-loop.ts'
 import type { FusedStep, SinkCode, UserFunction } from './loop-spec.ts'
-import { RowIterator } from './blocks/row-iterator.ts'
-import { isAsyncIterable, isIterable } from './blocks/iterables.ts'
+import { RowIterator } from '../task/blocks/row-iterator.ts'
+import { isAsyncIterable, isIterable } from '../task/blocks/iterables.ts'
 import {
   awaitedBlocks,
   streamedBlocks,
   unlessCancelled,
   type StreamContext,
   type StreamFunction,
-} from './stream-step.ts'
-import { failedWith } from './failed-element.ts'
-import { isPromise } from '../values/awaited.ts'
+} from '../task/stream-step.ts'
+import { failedWith } from '../task/failed-element.ts'
+import { isPromise } from '../../rows/values/awaited.ts'
 import { rowsSink, yieldSink, type RowsState, type YieldState } from './sinks/sinks.ts'
-import type { MemoryHolding } from './memory/task-memory.ts'
+import type { MemoryHolding } from '../task/task-memory.ts'
 
 /** A step with its functions ready to be called. Steps over a whole partition stand between two fused loops. */
 export type ResolvedStep =

@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib'
-import { joined, RowEncoder } from '../codec/index.ts'
+import { joined, RowEncoder } from '../../rows/codec/index.ts'
 import type { SpillFile } from '../plan/task.ts'
-import type { MemoryHolding } from './memory/task-memory.ts'
+import type { MemoryHolding } from '../task/task-memory.ts'
 
 const NO_BYTES = new Uint8Array()
 

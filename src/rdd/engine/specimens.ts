@@ -1,6 +1,6 @@
-import { decodeBatches, encodeRows, RowEncoder, TextSlices } from '../codec/index.ts'
+import { decodeBatches, encodeRows, RowEncoder, TextSlices } from '../../rows/codec/index.ts'
 import { invalid } from './branch.ts'
-import { TaskMemory } from './memory/task-memory.ts'
+import { TaskMemory } from '../task/task-memory.ts'
 import type { BucketState, EncoderState, FoldState } from './sinks/sinks.ts'
 import type { GroupState, TableState } from './sinks/table-sinks.ts'
 import { cogrouping } from './tables/folding.ts'

@@ -1,5 +1,5 @@
 import { serialize } from 'node:v8'
-import { statelessFunction, type CapturedState, type ReviveContext } from '../closure/index.ts'
+import { statelessFunction, type CapturedState, type ReviveContext } from '../../closure/index.ts'
 import { closureRefs } from '../plan/plan-graph.ts'
 import type { ClosureRef, FunctionRef, NodeId, Plan, PlanNode } from '../plan/plan.ts'
 import { invalid } from './branch.ts'

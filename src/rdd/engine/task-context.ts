@@ -1,15 +1,15 @@
 import { inspect } from 'node:util'
 import { ShoalError } from '../../base/errors.ts'
-import type { Block } from './blocks/block.ts'
-import { failedLine, type LinePlace } from './blocks/text-place.ts'
+import type { Block } from '../task/blocks/block.ts'
+import { failedLine, type LinePlace } from '../task/blocks/text-place.ts'
 import type { Plan } from '../plan/plan.ts'
 import { noMetrics, type TaskInput, type TaskMetrics, type TaskPorts } from '../plan/task.ts'
 import type { PipelineContext } from './pipeline.ts'
 import type { FileSourceNode } from '../plan/inputs/tolerant-sources.ts'
 import { emptyReport, PieceDrops, type DropReport } from '../shared/drop-report.ts'
 import type { NoticeBook, TaskWarnings } from '../shared/notices.ts'
-import { TaskMemory } from './memory/task-memory.ts'
-import { TaskSpill } from './memory/task-spill.ts'
+import { TaskMemory } from '../task/task-memory.ts'
+import { TaskSpill } from '../task/task-spill.ts'
 
 /** What the runner of a worker gives each of its tasks. */
 export interface TaskEnvironment {

@@ -1,27 +1,27 @@
 import { inspect } from 'node:util'
 import { badContent } from '../../base/content/bad-content.ts'
 import { hasCode, ShoalError, toWire, type WireError } from '../../base/errors.ts'
-import { withoutHelperNames } from '../closure/index.ts'
-import { GENERATED_FILE } from '../codec/generated-function.ts'
-import { DROP_ADVICE } from './formats/bad-record-options.ts'
-import { JsonLineError } from './formats/json-line.ts'
-import { failedElement, shortly } from './failed-element.ts'
+import { withoutHelperNames } from '../../closure/index.ts'
+import { GENERATED_FILE } from '../../rows/codec/generated-function.ts'
+import { DROP_ADVICE } from '../io/formats/bad-record-options.ts'
+import { JsonLineError } from '../io/formats/json-line.ts'
+import { failedElement, shortly } from '../task/failed-element.ts'
 import { errorHint } from './error-hints.ts'
-import type { LinePlace } from './blocks/text-place.ts'
+import type { LinePlace } from '../task/blocks/text-place.ts'
 import type { TaskInput, TaskOutcome } from '../plan/task.ts'
 
 /** Stack frames that say nothing to the user: those of the engine and of Node. */
 const OWN_FRAMES = [
   GENERATED_FILE,
   // An installed package has them below `dist`, and a user's own folders may have the same names.
-  ...['./', '../codec/', '../values/', '../local/', '../../node/executor/'].map(
+  ...['./', '../task/', '../io/formats/', '../local/', '../../rows/', '../../node/executor/'].map(
     folder => new URL(folder, import.meta.url).href,
   ),
   '(node:',
   'at node:',
 ]
 /** What is thrown there is about the user's values, and no fault of the engine. */
-const VALUE_CHECKS = new URL('../values/', import.meta.url).href
+const VALUE_CHECKS = new URL('../../rows/values/', import.meta.url).href
 /** An error is reported with so many causes of causes. */
 const CAUSES_MAX = 4
 

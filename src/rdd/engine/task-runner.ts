@@ -1,10 +1,10 @@
 import { crc32 } from 'node:zlib'
-import { reviveClosure, type ReviveContext } from '../closure/index.ts'
-import { declareClass, isDeclared, writeForOlderReaders } from '../codec/index.ts'
+import { reviveClosure, type ReviveContext } from '../../closure/index.ts'
+import { declareClass, isDeclared, writeForOlderReaders } from '../../rows/codec/index.ts'
 import type { Plan } from '../plan/plan.ts'
 import type { TaskInput, TaskOutcome, TaskPorts } from '../plan/task.ts'
 import { SetupCache, type JobSetups } from './builtins/setup-cache.ts'
-import { ENGINE } from './config.ts'
+import { ENGINE } from '../task/config.ts'
 import { loadModules, type LoadedModules } from './job-modules.ts'
 import { specimens } from './specimens.ts'
 import { StageCode } from './codegen/stage-code.ts'
@@ -63,7 +63,7 @@ export class TaskRunner {
     const { shared } = job
     const functions = new StageFunctions({ ...job, plan }, `${this.#number}:${jobKey}:${input.id.stage}`)
     using remote =
-      plan.remote && (await import('../remote/remote-blocks.ts')).withRemoteBlocks(ports, plan.remote)
+      plan.remote && (await import('../io/remote/remote-blocks.ts')).withRemoteBlocks(ports, plan.remote)
     shared.begin(ports)
     for (const warning of modules?.warnings ?? []) shared.warnings.add(warning, warning)
     using _running = job.setups?.beginTask()

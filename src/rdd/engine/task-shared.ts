@@ -5,8 +5,8 @@ import {
   type AccumulatorKind,
   type AccumulatorUpdates,
 } from '../shared/accumulator.ts'
-import type { SharedPort, ShippedHandle } from '../closure/index.ts'
-import { takeUndeclared } from '../codec/index.ts'
+import type { SharedPort, ShippedHandle } from '../../closure/index.ts'
+import { takeUndeclared } from '../../rows/codec/index.ts'
 import type { Plan } from '../plan/plan.ts'
 import { DROPS_ID, type DropReport } from '../shared/drop-report.ts'
 import {

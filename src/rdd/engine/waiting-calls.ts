@@ -1,6 +1,6 @@
 import { ASYNC_CALLS } from '../config.ts'
-import { isPromise } from '../values/awaited.ts'
-import { failedWith } from './failed-element.ts'
+import { isPromise } from '../../rows/values/awaited.ts'
+import { failedWith } from '../task/failed-element.ts'
 
 type Each = (element: unknown) => unknown
 

@@ -1,6 +1,6 @@
 import { types } from 'node:util'
 import { ShoalError } from '../../base/errors.ts'
-import { notAwaited } from '../values/awaited.ts'
+import { notAwaited } from '../../rows/values/awaited.ts'
 
 /** Checks of what operators and actions are called with. */
 

@@ -1,4 +1,4 @@
-import { distinctNeeds, mergeModules, type ClosureLinks, type SharedHandle } from '../closure/index.ts'
+import { distinctNeeds, mergeModules, type ClosureLinks, type SharedHandle } from '../../closure/index.ts'
 import type { ClassRegistry } from '../plan/class-registry.ts'
 import { encodeModules } from '../plan/modules-codec.ts'
 import { closureRefs } from '../plan/plan-graph.ts'

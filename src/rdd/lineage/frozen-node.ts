@@ -1,6 +1,6 @@
 import { createHash, randomUUID } from 'node:crypto'
 import { pack } from '../../base/wire.ts'
-import type { ClosureLinks, JobModules, PackageNeed, SharedHandle } from '../closure/index.ts'
+import type { ClosureLinks, JobModules, PackageNeed, SharedHandle } from '../../closure/index.ts'
 import { isClosureRef } from '../plan/plan-graph.ts'
 import type { ClosureRef, PlanNode, Slice } from '../plan/plan.ts'
 import type { StorageLevel } from '../plan/storage-level.ts'

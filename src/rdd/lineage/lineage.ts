@@ -1,7 +1,7 @@
 import type { AbortOptions } from '../../base/deadline.ts'
 import type { Resources } from '../../base/resources.ts'
 import type { TextReading } from '../../base/content/text-bytes.ts'
-import type { ClosureLinks, PackageNeed, TracedClosure } from '../closure/index.ts'
+import type { ClosureLinks, PackageNeed, TracedClosure } from '../../closure/index.ts'
 import type { FileLayout, FoundFile } from '../plan/inputs/file-layout.ts'
 import type { Fragment, TableVersion } from '../plan/fragment.ts'
 import type { JobLabels } from '../plan/job-runner.ts'

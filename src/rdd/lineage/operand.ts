@@ -1,4 +1,9 @@
-import { captureFunction, linkClosures, type CaptureOptions, type TracedClosure } from '../closure/index.ts'
+import {
+  captureFunction,
+  linkClosures,
+  type CaptureOptions,
+  type TracedClosure,
+} from '../../closure/index.ts'
 import { checkFunction } from './arguments.ts'
 import { partitioning } from './builders.ts'
 import { user, type Lineage, type LineageFn, type Partitioning, type UserFunction } from './lineage.ts'

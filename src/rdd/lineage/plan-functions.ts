@@ -4,7 +4,7 @@ import {
   linkClosures,
   type PackageNeed,
   type TracedClosure,
-} from '../closure/index.ts'
+} from '../../closure/index.ts'
 import type { Action, CombineSpec, FunctionRef, Step } from '../plan/plan.ts'
 import { FrozenClosure, type ClosureModules, type GroupModules } from './frozen-node.ts'
 import type { LineageAction, LineageCombine, LineageFn, LineageStep, UserFunction } from './lineage.ts'

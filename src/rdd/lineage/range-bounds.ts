@@ -1,6 +1,6 @@
-import { encodeRows } from '../codec/index.ts'
+import { encodeRows } from '../../rows/codec/index.ts'
 import type { KeySample } from '../engine/builtins/shared-builtins.ts'
-import { compareValues } from '../values/ordering.ts'
+import { compareValues } from '../../rows/values/ordering.ts'
 import type { JobRunner, RunOptions } from '../plan/job-runner.ts'
 import type { Action, Plan } from '../plan/plan.ts'
 import { partials } from './requester.ts'

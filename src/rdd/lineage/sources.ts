@@ -1,16 +1,16 @@
 import type { AbortOptions } from '../../base/deadline.ts'
 import { isWideEncoding, type TextReading } from '../../base/content/text-bytes.ts'
-import { encodeRows } from '../codec/index.ts'
+import { encodeRows } from '../../rows/codec/index.ts'
 import {
   isDropping,
   type BadRecordOptions,
   type CorruptFileOptions,
-} from '../engine/formats/bad-record-options.ts'
-import { commonTypes } from '../engine/formats/csv/csv-files.ts'
-import { csvOptionsFault, isInferring, type CsvOptions } from '../engine/formats/csv/csv-options.ts'
-import { requesterInput } from '../engine/formats/file-input.ts'
-import type { JsonOptions } from '../engine/formats/json-line.ts'
-import type { ParquetOptions } from '../engine/formats/parquet-reader.ts'
+} from '../io/formats/bad-record-options.ts'
+import { commonTypes } from '../io/formats/csv/csv-files.ts'
+import { csvOptionsFault, isInferring, type CsvOptions } from '../io/formats/csv/csv-options.ts'
+import { requesterInput } from '../io/formats/file-input.ts'
+import type { JsonOptions } from '../io/formats/json-line.ts'
+import type { ParquetOptions } from '../io/formats/parquet/parquet-reader.ts'
 import type { FileLayout } from '../plan/inputs/file-layout.ts'
 import type { FileResolver } from '../plan/job-runner.ts'
 import { invalid, partitionCount } from './arguments.ts'

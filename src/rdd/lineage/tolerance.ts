@@ -1,4 +1,4 @@
-import { isDropping, type BadRecordOptions } from '../engine/formats/bad-record-options.ts'
+import { isDropping, type BadRecordOptions } from '../io/formats/bad-record-options.ts'
 import type { Tolerance } from '../shared/drop-report.ts'
 import { invalid } from './arguments.ts'
 

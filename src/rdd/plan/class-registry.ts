@@ -5,8 +5,8 @@ import {
   checkSerializableClass,
   type CaptureOptions,
   type PackageNeed,
-} from '../closure/index.ts'
-import { declareClass } from '../codec/index.ts'
+} from '../../closure/index.ts'
+import { declareClass } from '../../rows/codec/index.ts'
 
 /** A class as it travels with each plan. */
 export interface DeclaredClass {

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { ShoalError } from '../../base/errors.ts'
 import { pack, unpack } from '../../base/wire.ts'
-import type { WorkerModules } from '../closure/index.ts'
+import type { WorkerModules } from '../../closure/index.ts'
 
 /** The `bytes` of a plan's modules. */
 

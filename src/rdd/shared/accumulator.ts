@@ -1,5 +1,5 @@
 import { ShoalError } from '../../base/errors.ts'
-import { SharedHandle, type ShippedHandle } from '../closure/index.ts'
+import { SharedHandle, type ShippedHandle } from '../../closure/index.ts'
 import { decodeValue, encodeValue } from './shared-codec.ts'
 import { ACCUMULATOR } from './shared-config.ts'
 

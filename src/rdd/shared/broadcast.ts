@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { ShoalError } from '../../base/errors.ts'
-import { packagesInBytes, SharedHandle, type PackageNeed, type ShippedHandle } from '../closure/index.ts'
+import { packagesInBytes, SharedHandle, type PackageNeed, type ShippedHandle } from '../../closure/index.ts'
 import { BROADCAST } from './shared-config.ts'
 
 /** A broadcast as plans name it. */

@@ -1,5 +1,5 @@
 import { ShoalError } from '../../base/errors.ts'
-import { retainedString } from '../values/retained-string.ts'
+import { retainedString } from '../../rows/values/retained-string.ts'
 
 /** What a task reports about the malformed records and corrupt files in one partition of a source. */
 

@@ -8,7 +8,7 @@ import {
   reviveValue,
   type CapturedClosure,
   type CaptureOptions,
-} from '../closure/index.ts'
+} from '../../closure/index.ts'
 
 /**
  * Values of shared variables as bytes: what a broadcast holds, what accumulators come to. Plain data takes the engine's

@@ -1,5 +1,5 @@
 import { h, render } from 'preact'
-import { isQueryId } from '../../rdd/story/job-entries.ts'
+import { isQueryId } from '../../rdd/events/job-entries.ts'
 import { currentAddress, followLink } from './data/address.ts'
 import { Connection } from './data/connection.ts'
 import { arrive } from './data/other-peers.ts'

@@ -1,5 +1,5 @@
 /**
- * Faults of the engine that programs avoid for now. Each has a `test.fails` in test/unit/rdd/whole-programs.test.ts, which
+ * Faults of the engine that programs avoid for now. Each has a `test.fails` in test/unit/closure/whole-programs.test.ts, which
  * tells when its entry must go.
  */
 export const KNOWN_FAULTS = {

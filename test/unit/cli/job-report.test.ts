@@ -4,8 +4,8 @@ import { describeJob } from '../../../src/cli/job/job-report.ts'
 import { timeline } from '../../../src/cli/job/job-timeline.ts'
 import { skewLine } from '../../../src/cli/job/skew-line.ts'
 import { SkewNotes } from '../../../src/cli/job/skew-notes.ts'
-import type { JobEvent } from '../../../src/rdd/story/job-event.ts'
-import { viewJob } from '../../../src/rdd/story/job-view.ts'
+import type { JobEvent } from '../../../src/rdd/events/job-event.ts'
+import { viewJob } from '../../../src/rdd/events/job-view.ts'
 
 type Told = JobEvent extends infer Event
   ? Event extends JobEvent

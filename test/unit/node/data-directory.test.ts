@@ -7,8 +7,8 @@ import { pathToFileURL } from 'node:url'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { asMeshId } from '../../../src/base/index.ts'
 import { DataDirectory } from '../../../src/node/disk/data-directory.ts'
-import { loadIdentity } from '../../../src/node/net/security/identity.ts'
-import { newMeshKey, readMeshKey, writeMeshKey } from '../../../src/node/net/security/mesh-key.ts'
+import { loadIdentity } from '../../../src/net/security/identity.ts'
+import { newMeshKey, readMeshKey, writeMeshKey } from '../../../src/net/security/mesh-key.ts'
 
 let root: string
 let path: string

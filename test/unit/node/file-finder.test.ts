@@ -5,9 +5,9 @@ import { collect, ShoalError } from '../../../src/base/index.ts'
 import { FileClient } from '../../../src/dht/index.ts'
 import { answerFindFiles } from '../../../src/node/client/file-search.ts'
 import { MeshFiles } from '../../../src/node/client/mesh-files.ts'
-import { Database } from '../../../src/rdd/duckdb/database.ts'
-import { loadLibrary } from '../../../src/rdd/duckdb/library.ts'
-import { filesSource } from '../../../src/rdd/sql/sources/stored-table.ts'
+import { Database } from '../../../src/sql/duckdb/database.ts'
+import { loadLibrary } from '../../../src/sql/duckdb/library.ts'
+import { filesSource } from '../../../src/sql/sources/stored-table.ts'
 import { DhtMesh } from '../../support/dht-mesh.ts'
 
 const LONG = Buffer.from(Array.from({ length: 60_000 }, (_, line) => `${line}\n`).join(''))

@@ -6,8 +6,8 @@ import { asMeshId, asPeerId } from '../../../src/base/index.ts'
 import { DiskLogStore } from '../../../src/gossip/disk/disk-log-store.ts'
 import type { RaftEntry } from '../../../src/gossip/raft/raft-types.ts'
 import { DataDirectory, readMeshRecord } from '../../../src/node/disk/data-directory.ts'
-import { checkMesh } from '../../../src/node/net/hello.ts'
-import { loadIdentity } from '../../../src/node/net/index.ts'
+import { checkMesh } from '../../../src/net/hello.ts'
+import { loadIdentity } from '../../../src/net/index.ts'
 import { inspectDirectory, recoverMesh, rejoinMesh } from '../../../src/node/disk/recover.ts'
 
 const MESH = asMeshId('00112233445566778899aabbccddeeff')

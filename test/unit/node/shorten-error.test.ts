@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { pack, ShoalError, toWire } from '../../../src/base/index.ts'
 import { EXECUTOR } from '../../../src/node/config.ts'
 import { shortened } from '../../../src/node/shorten-error.ts'
-import { CHANNEL_LIMITS } from '../../../src/node/net/config.ts'
+import { CHANNEL_LIMITS } from '../../../src/net/config.ts'
 
 test('whatever a task throws fits into the head of its report, and still says what it begins with', () => {
   const megabytes = '€'.repeat(CHANNEL_LIMITS.headBytesMax)

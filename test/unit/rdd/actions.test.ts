@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { compareValues } from '../../../src/rdd/values/ordering.ts'
+import { compareValues } from '../../../src/rows/values/ordering.ts'
 import { gather } from '../../support/gather.ts'
 import { createLocal } from '../../../src/rdd/local/local-runner.ts'
 

@@ -1,8 +1,8 @@
 import { assert, integer, property } from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { ClassRegistry } from '../../../src/rdd/plan/class-registry.ts'
-import { reviveClosure } from '../../../src/rdd/closure/index.ts'
-import { declareClass, decodeRows, encodeRows } from '../../../src/rdd/codec/index.ts'
+import { reviveClosure } from '../../../src/closure/index.ts'
+import { declareClass, decodeRows, encodeRows } from '../../../src/rows/codec/index.ts'
 import { createLocal } from '../../../src/rdd/index.ts'
 
 class Point {

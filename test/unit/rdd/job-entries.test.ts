@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { JobQuery } from '../../../src/rdd/plan/query-trace.ts'
 import { Jobs, type JobChange } from '../../../src/rdd/scheduler/jobs.machine.ts'
-import { groupJobs, tasksDone, type GroupedJob } from '../../../src/rdd/story/job-entries.ts'
+import { groupJobs, tasksDone, type GroupedJob } from '../../../src/rdd/events/job-entries.ts'
 
 const QUERY: JobQuery = { id: 's/q1', text: 'select 1', leadMs: 100, tasks: 4 }
 

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { JOB_EVENTS } from '../../../src/rdd/config.ts'
-import { jobEventSchema } from '../../../src/rdd/story/job-event.ts'
+import { jobEventSchema } from '../../../src/rdd/events/job-event.ts'
 
 /** docs/job-events.md lists what there is: neither less nor more. */
 

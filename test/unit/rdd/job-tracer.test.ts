@@ -7,9 +7,9 @@ import {
   compareJobEvents,
   type JobEvent,
   type JobEventOf,
-} from '../../../src/rdd/story/job-event.ts'
-import { JobTracer } from '../../../src/rdd/story/job-tracer.machine.ts'
-import { viewJob } from '../../../src/rdd/story/job-view.ts'
+} from '../../../src/rdd/events/job-event.ts'
+import { JobTracer } from '../../../src/rdd/events/job-tracer.machine.ts'
+import { viewJob } from '../../../src/rdd/events/job-view.ts'
 import type {
   EndedOutcome,
   JobSpec,

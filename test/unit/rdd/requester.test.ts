@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { encodeRows } from '../../../src/rdd/codec/index.ts'
+import { encodeRows } from '../../../src/rows/codec/index.ts'
 import { DatasetContext } from '../../../src/rdd/dataset/context.ts'
 import type { JobRunner, PartialResult, RunOptions } from '../../../src/rdd/plan/job-runner.ts'
 import { LocalFiles } from '../../../src/rdd/local/local-files.ts'

@@ -4,8 +4,8 @@ import { basename, join } from 'node:path'
 import { parquetWriteBuffer } from 'hyparquet-writer'
 import { afterAll, expect, test } from 'vitest'
 import { Judge } from '../../../scripts/bench/tpch/judge.ts'
-import { ParquetFooter } from '../../../src/rdd/duckdb/parquet/parquet-footer.ts'
-import { footerOf, stageParquet } from '../../../src/rdd/duckdb/scan/staged-files.ts'
+import { ParquetFooter } from '../../../src/sql/duckdb/parquet/parquet-footer.ts'
+import { footerOf, stageParquet } from '../../../src/sql/sources/files/staged-files.ts'
 
 const folder = mkdtempDisposableSync(join(tmpdir(), 'shoal-decompressed-'))
 const judge = await Judge.open()

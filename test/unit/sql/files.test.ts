@@ -2,9 +2,9 @@ import { readFile } from 'node:fs/promises'
 import { buffer } from 'node:stream/consumers'
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import { expect, test } from 'vitest'
-import { withPlainLineEnds } from '../../../src/rdd/duckdb/scan/clean-text.ts'
+import { withPlainLineEnds } from '../../../src/sql/sources/files/clean-text.ts'
 import { createLocal } from '../../../src/rdd/index.ts'
-import { sharesOf } from '../../../src/rdd/sql/steps/shares.ts'
+import { sharesOf } from '../../../src/sql/planner/steps/shares.ts'
 import { Duck } from '../../support/duckdb.ts'
 
 const tuning = { wholeBytes: 0, parts: 3 }

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { gzipSync } from 'node:zlib'
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { exchangePairs } from '../../../src/rdd/duckdb/written-files.ts'
+import { exchangePairs } from '../../../src/sql/execution/written-files.ts'
 import { createLocal } from '../../../src/rdd/index.ts'
 import { Duck } from '../../support/duckdb.ts'
 

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { expect, test, vi } from 'vitest'
-import { Database } from '../../../src/rdd/duckdb/database.ts'
+import { Database } from '../../../src/sql/duckdb/database.ts'
 import { createLocal } from '../../../src/rdd/index.ts'
 
 /** By pyarrow 27: a DOUBLE `d` and a FLOAT `s.f`, each 1 and NaN, whose statistics say that all values are 1. */

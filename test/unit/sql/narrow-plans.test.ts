@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { answerOf, difference, Judge } from '../../../scripts/bench/tpch/judge.ts'
 import type { LocalDatasets } from '../../../src/rdd/index.ts'
-import { PART_BYTES } from '../../../src/rdd/sql/steps/tuning.ts'
+import { PART_BYTES } from '../../../src/sql/planner/steps/tuning.ts'
 import { nastyTables } from '../../support/sql/nasty-tables.ts'
 import { scattered } from '../../support/sql/scattered.ts'
 import { isFull } from '../../support/thorough.ts'

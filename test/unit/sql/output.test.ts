@@ -1,7 +1,7 @@
 import { buffer } from 'node:stream/consumers'
 import { parse } from 'csv-parse/sync'
 import { beforeAll, describe, expect, test } from 'vitest'
-import type { Table } from '../../../src/rdd/dataset/table.ts'
+import type { Table } from '../../../src/sql/api/table.ts'
 import { createLocal } from '../../../src/rdd/index.ts'
 
 const mesh = createLocal()

@@ -2,7 +2,7 @@ import { mkdtempDisposableSync, readdirSync, readFileSync, utimesSync } from 'no
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { claimCopy, ParquetCopy, sweepCopies } from '../../../src/rdd/duckdb/parquet/parquet-copy.ts'
+import { claimCopy, ParquetCopy, sweepCopies } from '../../../src/sql/duckdb/parquet/parquet-copy.ts'
 
 test('workers share the columns that are complete, until the copy is too old or there is no room', async () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'shoal-copies-'))

@@ -4,7 +4,7 @@ import { parquetWriteBuffer } from 'hyparquet-writer'
 import { expect, test } from 'vitest'
 import { LocalFiles } from '../../../src/rdd/local/local-files.ts'
 import type { StoredFile } from '../../../src/rdd/plan/plan.ts'
-import { preview, type Preview } from '../../../src/rdd/sql/preview.ts'
+import { preview, type Preview } from '../../../src/sql/api/preview.ts'
 
 class CountedFiles extends LocalFiles {
   readBytes = 0

@@ -1,8 +1,8 @@
 import { writeFile } from 'node:fs/promises'
 import { buffer } from 'node:stream/consumers'
 import { expect, test } from 'vitest'
-import { Database } from '../../../src/rdd/duckdb/database.ts'
-import { loadLibrary } from '../../../src/rdd/duckdb/library.ts'
+import { Database } from '../../../src/sql/duckdb/database.ts'
+import { loadLibrary } from '../../../src/sql/duckdb/library.ts'
 import { createLocal } from '../../../src/rdd/index.ts'
 import { Duck } from '../../support/duckdb.ts'
 

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 
-const source = name => JSON.stringify(new URL(`../../../src/rdd/duckdb/${name}.ts`, import.meta.url).href)
+const source = name => JSON.stringify(new URL(`../../../src/sql/duckdb/${name}.ts`, import.meta.url).href)
 const PLANNER = `
   import { Database } from ${source('database')}
   import { loadLibrary } from ${source('library')}

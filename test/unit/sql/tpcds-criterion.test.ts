@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { missOf } from '../../../scripts/bench/tpcds/criterion.ts'
-import type { SqlStep, StepInput } from '../../../src/rdd/sql/steps/step.ts'
+import type { SqlStep, StepInput } from '../../../src/sql/planner/steps/step.ts'
 
 const FACTS = new Map([
   ['/sales', 8000],

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
 import { below, seededRandom, shuffled } from '../../../src/base/random.ts'
-import { pieceAcross } from '../../../src/rdd/sql/sources/file-look.ts'
-import { bytesOfPieces, type Piece } from '../../../src/rdd/sql/steps/relation.ts'
-import { replicaShares } from '../../../src/rdd/sql/steps/replica-shares.ts'
-import { sharesOf } from '../../../src/rdd/sql/steps/shares.ts'
-import { firstAffordable, widthsOf } from '../../../src/rdd/sql/steps/traffic.ts'
+import { pieceAcross } from '../../../src/sql/sources/files/file-look.ts'
+import { bytesOfPieces, type Piece } from '../../../src/sql/planner/steps/relation.ts'
+import { replicaShares } from '../../../src/sql/planner/steps/replica-shares.ts'
+import { sharesOf } from '../../../src/sql/planner/steps/shares.ts'
+import { firstAffordable, widthsOf } from '../../../src/sql/planner/steps/traffic.ts'
 
 const PEERS = Array.from({ length: 9 }, (_, at) => `p${at}`)
 const meshOf = (workersEach: number) =>

@@ -6,9 +6,9 @@ import {
   mergeSketches,
   newSketch,
   type DistinctSketch,
-} from '../../values/distinct-sketch.ts'
-import { KeyedMap } from '../../values/keyed-map.ts'
-import { StatCounter, type Stats, type StatSummary } from '../../values/stat-counter.ts'
+} from '../../../rows/values/distinct-sketch.ts'
+import { KeyedMap } from '../../../rows/values/keyed-map.ts'
+import { StatCounter, type Stats, type StatSummary } from '../../../rows/values/stat-counter.ts'
 import {
   boundedCount,
   boundedMean,

@@ -1,6 +1,6 @@
 import { DETACHED } from '../../config.ts'
-import type { CsvSaveOptions } from '../../engine/formats/csv/csv-text.ts'
-import type { ParquetSaveOptions } from '../../engine/formats/parquet-bytes.ts'
+import type { CsvSaveOptions } from '../../io/formats/csv/csv-text.ts'
+import type { ParquetSaveOptions } from '../../io/formats/parquet/parquet-bytes.ts'
 import { checkOptionsOf } from '../../known-options.ts'
 import { invalid } from '../../lineage/arguments.ts'
 import {

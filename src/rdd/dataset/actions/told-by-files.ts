@@ -1,7 +1,7 @@
 import type { AbortOptions } from '../../../base/deadline.ts'
-import type { CsvOptions } from '../../engine/formats/csv/csv-options.ts'
-import { csvDelimiter } from '../../engine/formats/csv/csv-files.ts'
-import { requesterInput } from '../../engine/formats/file-input.ts'
+import type { CsvOptions } from '../../io/formats/csv/csv-options.ts'
+import { csvDelimiter } from '../../io/formats/csv/csv-files.ts'
+import { requesterInput } from '../../io/formats/file-input.ts'
 import type { FileResolver } from '../../plan/job-runner.ts'
 import type { NodeId, Plan } from '../../plan/plan.ts'
 

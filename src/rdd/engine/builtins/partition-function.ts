@@ -1,7 +1,7 @@
-import { decodeRows } from '../../codec/index.ts'
+import { decodeRows } from '../../../rows/codec/index.ts'
 import type { FunctionRef, PartitionerSpec } from '../../plan/plan.ts'
-import { bucketOf, hashKey } from '../../values/hashing.ts'
-import { compareNumbers, compareStrings, compareValues } from '../../values/ordering.ts'
+import { bucketOf, hashKey } from '../../../rows/values/hashing.ts'
+import { compareNumbers, compareStrings, compareValues } from '../../../rows/values/ordering.ts'
 
 /** Finds the partition of a key, in [0, partitions). */
 export type PartitionOf = (key: unknown) => number

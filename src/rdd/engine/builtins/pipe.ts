@@ -2,7 +2,7 @@ import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process'
 import { once } from 'node:events'
 import type { Writable } from 'node:stream'
 import { StringDecoder } from 'node:string_decoder'
-import type { Chunks } from '../stream-step.ts'
+import type { Chunks } from '../../task/stream-step.ts'
 
 /** A command that a partition is piped through. */
 export interface PipeOptions {

@@ -1,9 +1,9 @@
 import { inspect } from 'node:util'
 import { seededRandom } from '../../../base/random.ts'
-import { decodeRows } from '../../codec/index.ts'
-import { KeyedMap } from '../../values/keyed-map.ts'
-import { hashKey } from '../../values/hashing.ts'
-import { drawPositions, mixedSeed, poissonDraw } from '../../values/random-draws.ts'
+import { decodeRows } from '../../../rows/codec/index.ts'
+import { KeyedMap } from '../../../rows/values/keyed-map.ts'
+import { hashKey } from '../../../rows/values/hashing.ts'
+import { drawPositions, mixedSeed, poissonDraw } from '../../../rows/values/random-draws.ts'
 import type { BuiltinMaker } from './shared-builtins.ts'
 
 type Elements = Iterable<unknown>

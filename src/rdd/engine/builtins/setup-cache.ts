@@ -1,6 +1,11 @@
 import { createHash } from 'node:crypto'
 import { addAbortListener } from 'node:events'
-import { decodeClosure, type ClosureLinks, type ReviveContext, type SharedPort } from '../../closure/index.ts'
+import {
+  decodeClosure,
+  type ClosureLinks,
+  type ReviveContext,
+  type SharedPort,
+} from '../../../closure/index.ts'
 import type { ClosureRef, Plan } from '../../plan/plan.ts'
 
 /** Results that a worker keeps, unless running jobs use more. Each may be a model of gigabytes. */

@@ -4,7 +4,7 @@ import {
   mergeSketches,
   newSketch,
   type DistinctSketch,
-} from '../../values/distinct-sketch.ts'
+} from '../../../rows/values/distinct-sketch.ts'
 import type { BuiltinMaker } from './shared-builtins.ts'
 
 /** Builtins that count distinct values. */

@@ -1,11 +1,11 @@
-import { isPromise } from '../../values/awaited.ts'
-import { isAsyncIterable, isIterable } from '../blocks/iterables.ts'
-import { failedWith } from '../failed-element.ts'
+import { isPromise } from '../../../rows/values/awaited.ts'
+import { isAsyncIterable, isIterable } from '../../task/blocks/iterables.ts'
+import { failedWith } from '../../task/failed-element.ts'
 import { pipe, type PipeOptions } from './pipe.ts'
 import { withRetries } from './retries.ts'
 import { resultOfSetup } from './setup-cache.ts'
 import type { BuiltinMaker } from './shared-builtins.ts'
-import type { Chunks, StreamFunction } from '../stream-step.ts'
+import type { Chunks, StreamFunction } from '../../task/stream-step.ts'
 
 /** Builtins of `stream` steps: they take a whole partition as it comes, and may wait. */
 

@@ -1,9 +1,9 @@
 import { crc32 } from 'node:zlib'
 import { ShoalError } from '../../../base/errors.ts'
-import type { RowEncoder } from '../../codec/index.ts'
+import type { RowEncoder } from '../../../rows/codec/index.ts'
 import type { KeptLevel } from '../../plan/storage-level.ts'
 import type { KeptKey, KeptPorts, SpillFile } from '../../plan/task.ts'
-import type { TaskSpill } from '../memory/task-spill.ts'
+import type { TaskSpill } from '../../task/task-spill.ts'
 
 /** Encoded rows are kept in chunks of whole batches, of about so many bytes. */
 const CHUNK_BYTES = 256 * 1024

@@ -1,7 +1,7 @@
-import { decodeBatches, encodeRows } from '../../codec/index.ts'
+import { decodeBatches, encodeRows } from '../../../rows/codec/index.ts'
 import type { SpillFile } from '../../plan/task.ts'
-import { ENGINE } from '../config.ts'
-import type { MemoryHolding } from '../memory/task-memory.ts'
+import { ENGINE } from '../../task/config.ts'
+import type { MemoryHolding } from '../../task/task-memory.ts'
 
 /**
  * Keeps rows that a task goes through again and again: encoded, in memory as far as the task has some, the rest on

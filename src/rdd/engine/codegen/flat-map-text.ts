@@ -1,4 +1,4 @@
-import { iteratorOf } from '../blocks/iterables.ts'
+import { iteratorOf } from '../../task/blocks/iterables.ts'
 import type { LoopSpec, SinkCode } from '../loop-spec.ts'
 import { LineWords } from '../tables/line-words.ts'
 import { WordScanner } from '../tables/word-scanner.ts'

@@ -1,9 +1,9 @@
-import { generateFunction } from '../../codec/generated-function.ts'
-import type { Block, SourceShape } from '../blocks/block.ts'
-import { ENGINE } from '../config.ts'
+import { generateFunction } from '../../../rows/codec/generated-function.ts'
+import type { Block, SourceShape } from '../../task/blocks/block.ts'
+import { ENGINE } from '../../task/config.ts'
 import { flatMapNeeds, flatMapText, scannedStep, type Needs } from './flat-map-text.ts'
 import type { LoopSpec } from '../loop-spec.ts'
-import { isPromise, notAwaited } from '../../values/awaited.ts'
+import { isPromise, notAwaited } from '../../../rows/values/awaited.ts'
 
 /**
  * Generates one loop, as text, for a whole chain of narrow operators from source to sink:

@@ -1,14 +1,14 @@
-import type { RowEncoder } from '../../codec/index.ts'
-import { NO_BYTES } from '../blocks/block.ts'
-import { ENGINE } from '../config.ts'
+import type { RowEncoder } from '../../../rows/codec/index.ts'
+import { NO_BYTES } from '../../task/blocks/block.ts'
+import { ENGINE } from '../../task/config.ts'
 import type { FilePiece } from '../../plan/inputs/file-pieces.ts'
 import type { SinkCode, UserFunction } from '../loop-spec.ts'
-import { bucketOf, hashKey, hashString } from '../../values/hashing.ts'
+import { bucketOf, hashKey, hashString } from '../../../rows/values/hashing.ts'
 import type { PartitionOf } from '../builtins/partition-function.ts'
-import { lineText } from '../formats/plain-text.ts'
-import type { TextBuffer } from '../formats/text-buffer.ts'
+import { lineText } from '../../io/formats/plain-text.ts'
+import type { TextBuffer } from '../../io/formats/text-buffer.ts'
 import type { MapOutput } from '../tables/map-output.ts'
-import { notAwaited } from '../../values/awaited.ts'
+import { notAwaited } from '../../../rows/values/awaited.ts'
 
 /**
  * The sinks: text that is inlined at the end of a loop, and the state that it works on. A new sink is one function

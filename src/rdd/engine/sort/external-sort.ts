@@ -1,10 +1,10 @@
-import { estimateBytes } from '../../codec/index.ts'
-import { rowsBlock, type Block } from '../blocks/block.ts'
-import { compareValues } from '../../values/ordering.ts'
+import { estimateBytes } from '../../../rows/codec/index.ts'
+import { rowsBlock, type Block } from '../../task/blocks/block.ts'
+import { compareValues } from '../../../rows/values/ordering.ts'
 import type { RowsState } from '../sinks/sinks.ts'
 import { sortRows } from './sort.ts'
 import { SortedRuns } from '../tables/sorted-runs.ts'
-import type { MemoryHolding } from '../memory/task-memory.ts'
+import type { MemoryHolding } from '../../task/task-memory.ts'
 
 /** The estimate measures one gathered row in so many. */
 const MEASURE_EVERY = 16

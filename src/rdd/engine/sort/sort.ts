@@ -1,5 +1,5 @@
-import { ENGINE } from '../config.ts'
-import { compareValues } from '../../values/ordering.ts'
+import { ENGINE } from '../../task/config.ts'
+import { compareValues } from '../../../rows/values/ordering.ts'
 import { radixSort, sortTies } from './radix-sort.ts'
 
 /**

@@ -1,7 +1,7 @@
 import type { PlanNode } from '../../plan/plan.ts'
 import { operatorName } from '../branch.ts'
-import { untilCorrupt } from '../formats/corrupt-files.ts'
-import { fileInput, type FileReader } from '../formats/file-input.ts'
+import { untilCorrupt } from '../../io/formats/corrupt-files.ts'
+import { fileInput, type FileReader } from '../../io/formats/file-input.ts'
 import type { TaskContext } from '../task-context.ts'
 
 /** The rows of one partition of files, range after range. */

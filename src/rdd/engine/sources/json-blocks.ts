@@ -1,10 +1,10 @@
 import { badContent } from '../../../base/content/bad-content.ts'
 import type { TolerantText } from '../../plan/plan.ts'
 import type { PieceDrops } from '../../shared/drop-report.ts'
-import type { Block } from '../blocks/block.ts'
-import { folderColumns } from '../formats/folder-columns.ts'
-import { jsonOfLine, jsonOfLines } from '../formats/json-line.ts'
-import { isRecord } from '../formats/rows-seen.ts'
+import type { Block } from '../../task/blocks/block.ts'
+import { folderColumns } from '../../io/formats/folder-columns.ts'
+import { jsonOfLine, jsonOfLines } from '../../io/formats/json-line.ts'
+import { isRecord } from '../../io/formats/rows-seen.ts'
 import type { TaskContext } from '../task-context.ts'
 
 type JsonSource = NonNullable<TolerantText['json']>

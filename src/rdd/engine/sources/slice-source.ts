@@ -1,6 +1,6 @@
-import { wholeBatches } from '../../codec/index.ts'
+import { wholeBatches } from '../../../rows/codec/index.ts'
 import type { Slice, StoredBlock } from '../../plan/plan.ts'
-import { rowBlocks, rowDecoder, type BlockSource } from '../blocks/block-source.ts'
+import { rowBlocks, rowDecoder, type BlockSource } from '../../task/blocks/block-source.ts'
 import type { TaskContext } from '../task-context.ts'
 
 /** The rows of one partition of `parallelize`. Those outside the plan are decoded as they arrive. */

@@ -1,5 +1,5 @@
-import { estimateBytes } from '../../codec/index.ts'
-import type { MemoryHolding } from '../memory/task-memory.ts'
+import { estimateBytes } from '../../../rows/codec/index.ts'
+import type { MemoryHolding } from '../../task/task-memory.ts'
 import { freshArray } from './fresh-array.ts'
 import { KeyIndex } from './key-index.ts'
 

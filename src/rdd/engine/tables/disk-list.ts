@@ -1,4 +1,4 @@
-import type { TaskSpill } from '../memory/task-spill.ts'
+import type { TaskSpill } from '../../task/task-spill.ts'
 import { SpilledRows } from './spilled-rows.ts'
 
 /**

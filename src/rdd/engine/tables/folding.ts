@@ -1,8 +1,8 @@
 import type { CombineSpec, FunctionRef } from '../../plan/plan.ts'
 import { DiskList } from './disk-list.ts'
 import type { UserFunction } from '../loop-spec.ts'
-import { retained } from '../../values/retained-string.ts'
-import type { TaskSpill } from '../memory/task-spill.ts'
+import { retained } from '../../../rows/values/retained-string.ts'
+import type { TaskSpill } from '../../task/task-spill.ts'
 
 /** A list of values, in memory or on disk. */
 export interface ValueList {

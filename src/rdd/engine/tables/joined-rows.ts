@@ -1,5 +1,5 @@
-import { pairsBlock, type Block } from '../blocks/block.ts'
-import { ENGINE } from '../config.ts'
+import { pairsBlock, type Block } from '../../task/blocks/block.ts'
+import { ENGINE } from '../../task/config.ts'
 import type { ValueList } from './folding.ts'
 import type { SortedValues } from './loose-values.ts'
 

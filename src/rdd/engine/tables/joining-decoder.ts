@@ -1,7 +1,7 @@
-import { decodeJoinedPairs } from '../../codec/index.ts'
-import type { ChunkDecoder } from '../blocks/block-source.ts'
-import { pairsBlock, type Block } from '../blocks/block.ts'
-import { ENGINE } from '../config.ts'
+import { decodeJoinedPairs } from '../../../rows/codec/index.ts'
+import type { ChunkDecoder } from '../../task/blocks/block-source.ts'
+import { pairsBlock, type Block } from '../../task/blocks/block.ts'
+import { ENGINE } from '../../task/config.ts'
 
 /**
  * Decodes chunks of pairs like `pairDecoder`, but joins the tiny batches of a wide shuffle. Its blocks depend on how the

@@ -1,5 +1,5 @@
-import { EMPTY_HASH, hashKey, hashNumber, hashString, hashUnit } from '../../values/hashing.ts'
-import { asNumber } from '../../values/value-kind.ts'
+import { EMPTY_HASH, hashKey, hashNumber, hashString, hashUnit } from '../../../rows/values/hashing.ts'
+import { asNumber } from '../../../rows/values/value-kind.ts'
 
 /**
  * A key's code is three 32-bit numbers, which a table compares in place of the key:

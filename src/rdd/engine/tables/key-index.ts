@@ -1,7 +1,7 @@
-import { hashNumber } from '../../values/hashing.ts'
-import { keyEquals } from '../../values/key-equality.ts'
-import { retained } from '../../values/retained-string.ts'
-import { ENGINE } from '../config.ts'
+import { hashNumber } from '../../../rows/values/hashing.ts'
+import { keyEquals } from '../../../rows/values/key-equality.ts'
+import { retained } from '../../../rows/values/retained-string.ts'
+import { ENGINE } from '../../task/config.ts'
 import * as keyCodes from './key-codes.ts'
 
 // V8 builds the constants of a module into its code, but reads an import at each use.

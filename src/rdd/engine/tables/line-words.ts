@@ -1,5 +1,5 @@
-import type { Tokeniser } from '../../closure/index.ts'
-import { ENGINE } from '../config.ts'
+import type { Tokeniser } from '../../../closure/index.ts'
+import { ENGINE } from '../../task/config.ts'
 import * as keyCodes from './key-codes.ts'
 import type { KeyIndex } from './key-index.ts'
 

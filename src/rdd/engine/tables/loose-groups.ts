@@ -1,5 +1,5 @@
-import { pairsBlock, type Block } from '../blocks/block.ts'
-import { ENGINE } from '../config.ts'
+import { pairsBlock, type Block } from '../../task/blocks/block.ts'
+import { ENGINE } from '../../task/config.ts'
 import type { AggregationTable } from './aggregation-table.ts'
 import type { Folding } from './folding.ts'
 import { joinLoose, type JoinKind } from './joined-rows.ts'

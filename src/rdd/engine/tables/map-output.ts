@@ -1,12 +1,12 @@
 import { crc32 } from 'node:zlib'
-import { encodeSmallBuckets, joined, PairEncoder } from '../../codec/index.ts'
+import { encodeSmallBuckets, joined, PairEncoder } from '../../../rows/codec/index.ts'
 import type { AggregationTable } from './aggregation-table.ts'
-import { ENGINE } from '../config.ts'
-import { bucketOf } from '../../values/hashing.ts'
+import { ENGINE } from '../../task/config.ts'
+import { bucketOf } from '../../../rows/values/hashing.ts'
 import type { PartitionOf } from '../builtins/partition-function.ts'
 import { combinedBytes } from './spilling-table.ts'
 import type { SpillFile } from '../../plan/task.ts'
-import type { MemoryHolding } from '../memory/task-memory.ts'
+import type { MemoryHolding } from '../../task/task-memory.ts'
 
 /** Freeing a smaller batch costs more than leaving it to the collector. */
 const FREED_BYTES_MIN = 1024

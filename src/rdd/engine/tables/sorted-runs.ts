@@ -1,6 +1,6 @@
-import { ENGINE } from '../config.ts'
+import { ENGINE } from '../../task/config.ts'
 import { SpilledRows } from './spilled-rows.ts'
-import type { TaskSpill } from '../memory/task-spill.ts'
+import type { TaskSpill } from '../../task/task-spill.ts'
 import type { SpillFile } from '../../plan/task.ts'
 
 /**

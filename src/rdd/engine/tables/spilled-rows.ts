@@ -1,6 +1,6 @@
-import { decodeBatches, encodeRows, estimateBytes } from '../../codec/index.ts'
+import { decodeBatches, encodeRows, estimateBytes } from '../../../rows/codec/index.ts'
 import type { SpillFile } from '../../plan/task.ts'
-import type { TaskSpill } from '../memory/task-spill.ts'
+import type { TaskSpill } from '../../task/task-spill.ts'
 
 /** The list writes so many bytes at once. An operator has sixteen and more of these lists open side by side. */
 const BATCH_BYTES = 256 * 1024

@@ -1,16 +1,16 @@
-import { classOf, estimateBytes } from '../../codec/index.ts'
+import { classOf, estimateBytes } from '../../../rows/codec/index.ts'
 import { AggregationTable, MISSED } from './aggregation-table.ts'
-import { inParts, pairsBlock, type Block } from '../blocks/block.ts'
-import { ENGINE } from '../config.ts'
+import { inParts, pairsBlock, type Block } from '../../task/blocks/block.ts'
+import { ENGINE } from '../../task/config.ts'
 import { DiskList } from './disk-list.ts'
 import { moveHeavyList, type Folding } from './folding.ts'
-import { tableMix } from '../../values/hashing.ts'
+import { tableMix } from '../../../rows/values/hashing.ts'
 import { joinListed, type JoinKind } from './joined-rows.ts'
 import { LooseGroups, type OnGroup } from './loose-groups.ts'
 import { SortedRuns } from './sorted-runs.ts'
 import { SpilledRows } from './spilled-rows.ts'
-import type { MemoryHolding } from '../memory/task-memory.ts'
-import type { TaskSpill } from '../memory/task-spill.ts'
+import type { MemoryHolding } from '../../task/task-memory.ts'
+import type { TaskSpill } from '../../task/task-spill.ts'
 
 /** Pairs that the table has no room for are divided into parts by the next four bits of their hash. */
 const PARTS_BITS = 4

@@ -1,5 +1,5 @@
-import type { Tokeniser } from '../../closure/index.ts'
-import { iteratorOf } from '../blocks/iterables.ts'
+import type { Tokeniser } from '../../../closure/index.ts'
+import { iteratorOf } from '../../task/blocks/iterables.ts'
 import * as keyCodes from './key-codes.ts'
 import type { KeyIndex } from './key-index.ts'
 

@@ -1,7 +1,7 @@
 import { ShoalError } from '../../../base/errors.ts'
 import type { LineRange } from '../../plan/plan.ts'
-import { ENGINE } from '../config.ts'
-import { firstByteOf } from '../blocks/text-lines.ts'
+import { ENGINE } from '../../task/config.ts'
+import { firstByteOf } from '../../task/blocks/text-lines.ts'
 
 const NEWLINE = 0x0a
 

@@ -1,8 +1,8 @@
-import { textPairBatches, textsOf, type TextPairs } from '../../codec/index.ts'
-import { pairDecoder } from '../blocks/block-source.ts'
-import { pairsBlock, type Block } from '../blocks/block.ts'
+import { textPairBatches, textsOf, type TextPairs } from '../../../rows/codec/index.ts'
+import { pairDecoder } from '../../task/blocks/block-source.ts'
+import { pairsBlock, type Block } from '../../task/blocks/block.ts'
 import { isBuiltin, type Branch } from '../branch.ts'
-import type { MemoryHolding } from '../memory/task-memory.ts'
+import type { MemoryHolding } from '../../task/task-memory.ts'
 import { TextSort } from './text-sort.ts'
 
 /** The shuffled pairs of a partition that a branch sorts by key. */

@@ -1,6 +1,6 @@
-import { encodeTextPairs, textPairBatches, TextSlices, type TextPairs } from '../../codec/index.ts'
+import { encodeTextPairs, textPairBatches, TextSlices, type TextPairs } from '../../../rows/codec/index.ts'
 import type { SpillFile } from '../../plan/task.ts'
-import type { MemoryHolding } from '../memory/task-memory.ts'
+import type { MemoryHolding } from '../../task/task-memory.ts'
 
 /**
  * So many rows and bytes are written, and read again, at once. The merge has one such piece of each run in memory.

@@ -5,10 +5,10 @@ import {
   ROW_MASK,
   TextSlices,
   type TextPairs,
-} from '../../codec/index.ts'
-import { ENGINE } from '../config.ts'
+} from '../../../rows/codec/index.ts'
+import { ENGINE } from '../../task/config.ts'
 import { radixSort, sortTies, spareFor, type KeyedRows } from '../sort/radix-sort.ts'
-import type { MemoryHolding } from '../memory/task-memory.ts'
+import type { MemoryHolding } from '../../task/task-memory.ts'
 import { compareKeyBytes, TextRuns, type Take } from './text-runs.ts'
 
 /** What sorting takes for a row besides its batch: its place and its prefix, both twice, and where its texts end. */

@@ -1,6 +1,6 @@
 import { partitionCount } from '../arguments.ts'
-import { decodeRows, encodeRows } from '../../codec/index.ts'
-import { compareValues } from '../../values/ordering.ts'
+import { decodeRows, encodeRows } from '../../../rows/codec/index.ts'
+import { compareValues } from '../../../rows/values/ordering.ts'
 import { combined, deferred, keyed, steps, VALUES } from '../builders.ts'
 import { builtin, type Lineage, type UserFunction } from '../lineage.ts'
 import { operatorFn, partitionedBy, type Operand } from '../operand.ts'

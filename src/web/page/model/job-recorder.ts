@@ -1,5 +1,5 @@
 import { byName } from '../../../base/units.ts'
-import { JobViewer } from '../../../rdd/story/job-view.ts'
+import { JobViewer } from '../../../rdd/events/job-view.ts'
 import type { JobEvent, JobView, ListedJob, Span } from '../../api/api-types.ts'
 import { lanesOf } from './lanes.ts'
 import type { Absence, Attempt, JobEventOf, OutputLine, Replay, Stage, TakeOver } from './replay.ts'

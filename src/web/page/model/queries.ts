@@ -1,4 +1,4 @@
-import { groupJobs, tasksDone, type JobEntry } from '../../../rdd/story/job-entries.ts'
+import { groupJobs, tasksDone, type JobEntry } from '../../../rdd/events/job-entries.ts'
 import type { JobOutline, ListedJob } from '../../api/api-types.ts'
 
 export type ListedEntry = JobEntry<ListedJob>

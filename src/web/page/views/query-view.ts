@@ -1,5 +1,5 @@
 import { useEffect, useRef } from 'preact/hooks'
-import { planOf } from '../../../rdd/story/job-entries.ts'
+import { planOf } from '../../../rdd/events/job-entries.ts'
 import type { ListedJob, QueryPlan } from '../../api/api-types.ts'
 import { linkTo } from '../data/address.ts'
 import { queryPlan } from '../drawings/query-plan.ts'

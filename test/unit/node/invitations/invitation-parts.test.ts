@@ -4,8 +4,8 @@ import { listenAddress } from '../../../../src/cli/peer/listen-address.ts'
 import { nameFromHost } from '../../../../src/cli/peer/peer-name.ts'
 import { INVITATIONS_MAX, type InvitationCommand } from '../../../../src/node/log/invitations.machine.ts'
 import { ReplicatedState } from '../../../../src/node/log/replicated-state.machine.ts'
-import { decodeInvitation, encodeInvitation } from '../../../../src/node/net/invitations.ts'
-import { passingIdentity } from '../../../../src/node/net/security/identity.ts'
+import { decodeInvitation, encodeInvitation } from '../../../../src/net/invitations.ts'
+import { passingIdentity } from '../../../../src/net/security/identity.ts'
 import { AttemptLimit } from '../../../../src/node/peer/attempt-limit.ts'
 
 const HOUR_MS = 3_600_000

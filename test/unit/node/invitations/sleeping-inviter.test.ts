@@ -2,9 +2,9 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { createPeer } from '../../../../src/node/index.ts'
 import { invite } from '../../../../src/node/invitations.ts'
-import { INVITATIONS } from '../../../../src/node/net/config.ts'
-import { decodeInvitation, redeemInvitation } from '../../../../src/node/net/invitations.ts'
-import { passingIdentity } from '../../../../src/node/net/security/identity.ts'
+import { INVITATIONS } from '../../../../src/net/config.ts'
+import { decodeInvitation, redeemInvitation } from '../../../../src/net/invitations.ts'
+import { passingIdentity } from '../../../../src/net/security/identity.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
 
 test('a code expires while the mesh is asleep', async () => {

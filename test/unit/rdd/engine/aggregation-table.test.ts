@@ -1,8 +1,8 @@
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { AggregationTable, MISSED } from '../../../../src/rdd/engine/tables/aggregation-table.ts'
-import { hashKey } from '../../../../src/rdd/values/hashing.ts'
-import { TaskMemory } from '../../../../src/rdd/engine/memory/task-memory.ts'
+import { hashKey } from '../../../../src/rows/values/hashing.ts'
+import { TaskMemory } from '../../../../src/rdd/task/task-memory.ts'
 import { collectGarbage } from '../../../support/garbage.ts'
 
 function table(limitBytes = 1 << 30): AggregationTable {

@@ -1,10 +1,10 @@
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { hasCode } from '../../../../src/base/errors.ts'
-import { decodeRows, encodeRows } from '../../../../src/rdd/codec/index.ts'
-import { bucketOf, hashKey } from '../../../../src/rdd/values/hashing.ts'
-import { keyEquals } from '../../../../src/rdd/values/key-equality.ts'
-import { compareValues } from '../../../../src/rdd/values/ordering.ts'
+import { decodeRows, encodeRows } from '../../../../src/rows/codec/index.ts'
+import { bucketOf, hashKey } from '../../../../src/rows/values/hashing.ts'
+import { keyEquals } from '../../../../src/rows/values/key-equality.ts'
+import { compareValues } from '../../../../src/rows/values/ordering.ts'
 import { runs } from '../../../support/thorough.ts'
 
 const leaf = fc.oneof(

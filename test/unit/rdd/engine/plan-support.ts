@@ -1,4 +1,4 @@
-import { decodeRows, encodeRows } from '../../../../src/rdd/codec/index.ts'
+import { decodeRows, encodeRows } from '../../../../src/rows/codec/index.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import { TaskRunner } from '../../../../src/rdd/engine/index.ts'
 import type { Action, FunctionRef, Plan, PlanNode } from '../../../../src/rdd/plan/plan.ts'

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { RepeatedRows } from '../../../../src/rdd/engine/cache/repeated-rows.ts'
-import { TaskMemory } from '../../../../src/rdd/engine/memory/task-memory.ts'
-import { TaskSpill } from '../../../../src/rdd/engine/memory/task-spill.ts'
+import { TaskMemory } from '../../../../src/rdd/task/task-memory.ts'
+import { TaskSpill } from '../../../../src/rdd/task/task-spill.ts'
 import { createLocal } from '../../../../src/rdd/index.ts'
 import { MemorySpill } from '../../../../src/rdd/local/memory-spill.ts'
 

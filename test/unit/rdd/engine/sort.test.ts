@@ -1,9 +1,9 @@
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { seededRandom } from '../../../../src/base/index.ts'
-import { compareValues } from '../../../../src/rdd/values/ordering.ts'
+import { compareValues } from '../../../../src/rows/values/ordering.ts'
 import { sortOrder, sortRows } from '../../../../src/rdd/engine/sort/sort.ts'
-import { ENGINE } from '../../../../src/rdd/engine/config.ts'
+import { ENGINE } from '../../../../src/rdd/task/config.ts'
 
 /** Array.prototype.sort is stable; the index keeps undefined from being moved by it. */
 function naive(keys: readonly unknown[], ascending: boolean): number[] {

@@ -2,8 +2,8 @@ import { deepStrictEqual } from 'node:assert'
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { lineChunks } from '../../../../src/rdd/engine/text/line-chunks.ts'
-import { firstByteOf, TextLines } from '../../../../src/rdd/engine/blocks/text-lines.ts'
-import { TaskMemory } from '../../../../src/rdd/engine/memory/task-memory.ts'
+import { firstByteOf, TextLines } from '../../../../src/rdd/task/blocks/text-lines.ts'
+import { TaskMemory } from '../../../../src/rdd/task/task-memory.ts'
 import { collect, MemoryPorts, PlanMaker } from './plan-support.ts'
 
 /** What lines are: separated by \n, a \r before it belongs to it, the last one may lack it. */

@@ -6,8 +6,8 @@ import {
   boundedSum,
   normalQuantile,
 } from '../../../../src/rdd/dataset/actions/approximate.ts'
-import { addToSketch, estimateDistinct, newSketch } from '../../../../src/rdd/values/distinct-sketch.ts'
-import { wideHash } from '../../../../src/rdd/values/wide-hash.ts'
+import { addToSketch, estimateDistinct, newSketch } from '../../../../src/rows/values/distinct-sketch.ts'
+import { wideHash } from '../../../../src/rows/values/wide-hash.ts'
 import type { JobRunner } from '../../../../src/rdd/plan/job-runner.ts'
 import { DatasetContext } from '../../../../src/rdd/dataset/context.ts'
 import { createLocal } from '../../../../src/rdd/local/local-runner.ts'

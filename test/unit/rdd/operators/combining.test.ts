@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { compareValues } from '../../../../src/rdd/values/ordering.ts'
+import { compareValues } from '../../../../src/rows/values/ordering.ts'
 import { createLocal } from '../../../../src/rdd/local/local-runner.ts'
 
 /** Operators that bring datasets together, order or index them, against plain arrays. */

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { seededRandom } from '../../../../src/base/random.ts'
-import { drawPositions, poissonDraw } from '../../../../src/rdd/values/random-draws.ts'
+import { drawPositions, poissonDraw } from '../../../../src/rows/values/random-draws.ts'
 import { createLocal } from '../../../../src/rdd/local/local-runner.ts'
 
 const mesh = createLocal()

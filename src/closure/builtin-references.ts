@@ -1,0 +1,206 @@
+import { builtinModules } from 'node:module'
+import vm from 'node:vm'
+import { hasCode } from '../base/index.ts'
+import type { Value } from './closure-graph.ts'
+import { isReplacement } from './replaced-globals.ts'
+
+/** A value that every peer has under the same name. */
+export type Reference = Extract<Value, { kind: 'global' | 'builtin' }>
+
+/**
+ * Modules that are not searched for values: touching them prints a warning, starts something, or loads what no
+ * closure needs.
+ */
+const SKIPPED_MODULES = /^(_|node:|sys$|punycode$|inspector|trace_events$|wasi$|cluster$|repl$|domain$)/
+
+/**
+ * Global accessors that are read, because their values deserve a name. Others (localStorage…) warn when they are
+ * read.
+ */
+const READ_ACCESSORS = new Set(['process', 'Buffer', 'performance', 'crypto', 'navigator'])
+
+type Index = Map<object, Reference>
+
+/** The standard globals of one global object, and the names of all that stands on them. */
+interface GlobalIndex {
+  values: Map<string, object>
+  index: Index
+}
+
+/** The names of values by global object: functions of a `node:vm` context have the intrinsics of their own realm. */
+const globalIndexes = new WeakMap<object, GlobalIndex>()
+let moduleIndex: Index | undefined
+/** Node's own values of globals. A task in this process must find them, too, after the program has replaced them. */
+const originals = new Map<string, object>()
+
+/** Gives the name that an object of Node or of the language has on any peer; undefined for every other object. */
+export function builtinReference(value: object, globals: Iterable<object>): Reference | undefined {
+  for (const global of [globalThis, ...globals]) {
+    const { values, index } = indexOfGlobal(global)
+    const found = index.get(value)
+    if (found === undefined) continue
+    // Only what is found is checked, because the check asks the inspector.
+    const [name = ''] = found.path
+    const root = values.get(name)
+    if (isReplacement(name, root)) continue
+    if (global === globalThis && root !== undefined) originals.set(name, root)
+    return found
+  }
+  moduleIndex ??= indexModules()
+  return moduleIndex.get(value) ?? displacedGlobal(value)
+}
+
+/** Names a function of Node that the program has replaced, and that the replacement still calls. */
+function displacedGlobal(value: object): Reference | undefined {
+  const name = typeof value === 'function' ? ownValue(value, 'name', false) : undefined
+  if (typeof name !== 'string' || !isStandardGlobal(name) || isReplacement(name, value)) return undefined
+  if (!isReplacement(name, Reflect.get(globalThis, name))) return undefined
+  originals.set(name, value)
+  return { kind: 'global', path: [name] }
+}
+
+/** Finds the value of a name on this peer. @throws when this peer has nothing of that name */
+export function resolveReference(reference: Reference): unknown {
+  let value: unknown = globalThis
+  if (reference.kind === 'builtin') {
+    value = process.getBuiltinModule(reference.module)
+    if (value === undefined) throw new Error(`this peer has no module node:${reference.module}`)
+  }
+  for (const name of reference.path) {
+    const holder = value as Record<string, unknown> | null | undefined
+    if (holder === null || holder === undefined || !(name in Object(holder))) {
+      throw new Error(`this peer has nothing called ${[...reference.path].join('.')}`)
+    }
+    value = (value === globalThis ? originals.get(name) : undefined) ?? holder[name]
+  }
+  return value
+}
+
+const probing = new Set<string>()
+
+/**
+ * Whether a function leaves this global to the executing peer. It does so with standard globals, unless the program has
+ * replaced them by something that can be copied.
+ * @param probe captures a value, or throws CLOSURE_REFUSED
+ */
+export function travelsByName(
+  name: string,
+  globals: object,
+  probe: (value: unknown) => unknown,
+  trail: { warn(text: string): void },
+): boolean {
+  if (!isStandardGlobal(name)) return false
+  const value: unknown = Reflect.get(globals, name)
+  if (!isReplacement(name, value)) return true
+  // A replacement may mention its own name.
+  if (probing.has(name)) return false
+  probing.add(name)
+  try {
+    probe(value)
+    return false
+  } catch (error) {
+    if (!hasCode(error, 'CLOSURE_REFUSED')) throw error
+    trail.warn(
+      `the program's replacement of the global ${name} cannot be copied: tasks use the peer's ${name}`,
+    )
+    return true
+  } finally {
+    probing.delete(name)
+  }
+}
+
+let standardNames: Set<string> | undefined
+
+/** Whether every peer has a global of this name. */
+export function isStandardGlobal(name: string): boolean {
+  standardNames ??= new Set([
+    ...(vm.runInNewContext('Object.getOwnPropertyNames(globalThis)') as string[]),
+    ...HOST_NAMES.split(' '),
+  ])
+  return standardNames.has(name)
+}
+
+const HOST_NAMES =
+  'process global Buffer clearImmediate setImmediate URL URLSearchParams URLPattern DOMException AbortController ' +
+  'AbortSignal Event EventTarget CustomEvent TextEncoder TextDecoder TransformStream WritableStream ReadableStream ' +
+  'TextEncoderStream TextDecoderStream CompressionStream DecompressionStream clearInterval clearTimeout setInterval ' +
+  'setTimeout queueMicrotask structuredClone atob btoa BroadcastChannel MessageChannel MessagePort Blob File ' +
+  'Performance PerformanceObserver performance fetch FormData Headers Request Response WebSocket crypto Crypto ' +
+  'CryptoKey SubtleCrypto navigator console'
+
+function indexOfGlobal(global: object): GlobalIndex {
+  const known = globalIndexes.get(global)
+  if (known !== undefined) return known
+  const index: Index = new Map()
+  const values = new Map<string, object>()
+  index.set(global, { kind: 'global', path: [] })
+  for (const name of Object.getOwnPropertyNames(global)) {
+    // Only what the language or Node defines: a user's own globals are captured by value.
+    if (!isStandardGlobal(name)) continue
+    const value = ownValue(global, name, global === globalThis && READ_ACCESSORS.has(name))
+    if (!isObject(value)) continue
+    // After `globalThis.escape = btoa`, that function must keep its own name.
+    if (typeof value === 'function' && value.name !== name && isReplacement(name, value)) continue
+    values.set(name, value)
+    if (name === 'globalThis' || name === 'global') {
+      // In a REPL's context this is another object than the context's own global, with the same variables.
+      add(index, value, { kind: 'global', path: [] })
+      continue
+    }
+    add(index, value, { kind: 'global', path: [name] })
+    addMembers(index, value, path => ({ kind: 'global', path: [name, ...path] }))
+  }
+  // As in `process.env.HOME`: the executing peer's environment, never a copy of this one with its secrets.
+  if (global === globalThis) add(index, process.env, { kind: 'global', path: ['process', 'env'] })
+  globalIndexes.set(global, { values, index })
+  return { values, index }
+}
+
+function indexModules(): Index {
+  const index: Index = new Map()
+  for (const module of builtinModules) {
+    if (SKIPPED_MODULES.test(module)) continue
+    const value: unknown = process.getBuiltinModule(module)
+    if (!isObject(value)) continue
+    add(index, value, { kind: 'builtin', module, path: [] })
+    for (const name of Object.keys(value)) {
+      const member = ownValue(value, name, false)
+      if (!isObject(member)) continue
+      add(index, member, { kind: 'builtin', module, path: [name] })
+      if (typeof member === 'function') {
+        addMembers(index, member, path => ({ kind: 'builtin', module, path: [name, ...path] }))
+      }
+    }
+  }
+  return index
+}
+
+/** Adds the functions that stand on a value, its prototype object, and the functions on that. */
+function addMembers(index: Index, value: object, reference: (path: string[]) => Reference): void {
+  addFunctions(index, value, name => reference([name]))
+  const prototype = typeof value === 'function' ? ownValue(value, 'prototype', false) : undefined
+  if (!isObject(prototype)) return
+  add(index, prototype, reference(['prototype']))
+  addFunctions(index, prototype, name => reference(['prototype', name]))
+}
+
+function addFunctions(index: Index, holder: object, reference: (name: string) => Reference): void {
+  for (const name of Object.getOwnPropertyNames(holder)) {
+    const member = ownValue(holder, name, false)
+    if (typeof member === 'function') add(index, member, reference(name))
+  }
+}
+
+function add(index: Index, value: object, reference: Reference): void {
+  if (!index.has(value)) index.set(value, reference)
+}
+
+function ownValue(holder: object, name: string, readAccessor: boolean): unknown {
+  const descriptor = Object.getOwnPropertyDescriptor(holder, name)
+  if (descriptor === undefined) return undefined
+  return 'value' in descriptor ? descriptor.value : readAccessor ? Reflect.get(holder, name) : undefined
+}
+
+function isObject(value: unknown): value is object {
+  return (typeof value === 'object' && value !== null) || typeof value === 'function'
+}

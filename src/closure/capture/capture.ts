@@ -1,0 +1,433 @@
+import { types } from 'node:util'
+import { hasCode, type ShoalError } from '../../base/index.ts'
+import { isForOlderReaders } from '../../rows/codec/index.ts'
+import { FunctionCapturer, type CaptureGraph } from './capture-function.ts'
+import { CaptureOrigins, isUsual } from './capture-origins.ts'
+import { CaptureTrail, type Position } from './capture-trail.ts'
+import type {
+  CapturedClosure,
+  Node,
+  ObjectParts,
+  Primitive,
+  Property,
+  SymbolValue,
+  Value,
+} from '../closure-graph.ts'
+import { closureLimits } from '../config.ts'
+import { CaptureTrace, linkClosures } from './link-closures.ts'
+import { rebuildable, unshippable } from '../native-objects.ts'
+import {
+  assignsVariables,
+  isLiveAccessor,
+  keysOfNative,
+  keysOfView,
+  namedKeys,
+  ownKeys,
+} from './own-properties.ts'
+import { textsOf, withGuessedNames } from './environment-reads.ts'
+import type { PackageName } from '../packages/package-exports.ts'
+import { capturedName, distinctNeeds, needsOf } from '../packages/packages.ts'
+import type { ImportedName } from '../worker-modules.ts'
+import { packagesInBytes, SharedHandle } from '../shared-handle.ts'
+import { isObject, isRow, ownConstructor, pathStep, shortly, symbolValue, viewName } from '../value-shape.ts'
+
+export interface CaptureOptions {
+  /** Bytes of text and values. @default 1 MiB */
+  maxBytes?: number
+  /** Graph nodes, rows of primitives not counted. @default 1000 */
+  maxNodes?: number
+  /** The operator that the function is for. Refusals name it. */
+  operator?: string
+  /** The classes that the user has declared, with their ids. They travel apart from closures, once. */
+  classes?: ReadonlyMap<Function, string>
+  /** The global object that has the free names, when the function's own global cannot be found (a REPL's context). */
+  globals?: object
+  /** What the program has chosen for its tasks. */
+  runtimeEnv?: { envVars: Readonly<Record<string, string>>; modules: 'auto' | 'import' }
+}
+
+/**
+ * Takes a function, and all that it refers to, as plain data: its text, the values of its captured variables, and in
+ * the same way the functions and classes among those. Values are copied as they are now. Getters that use more than
+ * data are read once; no other code of the user's runs.
+ * @throws CLOSURE_REFUSED naming the variable, and the user's file and line
+ */
+export function capture(fn: Function, options: CaptureOptions = {}): CapturedClosure {
+  return captureValue(fn, options)
+}
+
+/** Takes any value in the same way: that of a broadcast. */
+export function captureValue(value: unknown, options: CaptureOptions): CapturedClosure {
+  const { trace, ...closure } = new Capturer(options).capture(value)
+  const [links] = linkClosures([trace])
+  return { ...closure, links }
+}
+
+/** Gives the name of a value that workers have themselves, so that it is not copied. */
+export type NameOf = (value: unknown) => ImportedName | PackageName | undefined
+
+export interface Refused {
+  error: ShoalError<'CLOSURE_REFUSED'>
+  isOversized: boolean
+  /** From the value that was refused out to the root. `byVariable`: it leads to the one before by a variable that it captures. */
+  way: { value: unknown; byVariable: boolean }[]
+  /** The program's functions that the capture has met. */
+  functions: readonly Function[]
+}
+
+/** Takes one of several values that belong together, or says what has led to a refusal. `linkClosures` then finds what they share. */
+export function tryCapture(value: unknown, options: CaptureOptions, nameOf: NameOf): TracedClosure | Refused {
+  const capturer = new Capturer(options, nameOf)
+  try {
+    return capturer.capture(value)
+  } catch (error) {
+    if (!hasCode(error, 'CLOSURE_REFUSED')) throw error
+    return capturer.refused(error)
+  }
+}
+
+export interface TracedClosure extends CapturedClosure {
+  trace: CaptureTrace
+}
+
+/** A view of a part of a larger buffer gets a copy of its part: the rest may be huge, or a pool of other bytes. */
+const SHARED_BUFFER_BYTES_MAX = 4096
+
+/** What a node or value takes besides its content, rounded up. The limit need not be exact. */
+const OVERHEAD_BYTES = 8
+
+/** A node that has its number, but whose content the capture has still to look at. */
+interface Pending {
+  id: number
+  value: object
+  make: () => Node
+  position: Position
+  holder: Pending | undefined
+}
+
+class Capturer {
+  readonly #trail: CaptureTrail
+  readonly #origins: CaptureOrigins
+  readonly #functions: FunctionCapturer
+  readonly #classes: ReadonlyMap<Function, string> | undefined
+  readonly #trace = new CaptureTrace()
+  readonly #ids = this.#trace.ids
+  /** The object whose content is being taken. */
+  #holder: Pending | undefined
+  /** The value that is being given its node, or a symbol that is being named. */
+  #leaf: unknown
+  readonly #nameOf: NameOf | undefined
+  readonly #prototypes = new Set<object>()
+  readonly #nodes: Node[] = []
+  readonly #shared = new Set<SharedHandle>()
+  /**
+   * The nodes to look at. They stand in a list, because recursion over deep data of the user's could overflow the
+   * stack.
+   */
+  readonly #pending: Pending[] = []
+
+  constructor(options: CaptureOptions, nameOf?: NameOf) {
+    this.#nameOf = nameOf
+    this.#trail = new CaptureTrail(
+      options.operator,
+      options.maxBytes ?? closureLimits.maxBytes,
+      options.maxNodes ?? closureLimits.maxNodes,
+    )
+    this.#origins = new CaptureOrigins(this.#trail, this.#trace.functions)
+    const graph: CaptureGraph = {
+      globals: options.globals,
+      value: this.#value.bind(this),
+      properties: this.#properties.bind(this),
+      exports: (namespace, members) => this.#node({}, () => this.#namespace(namespace, members)),
+      read: this.#read.bind(this),
+      packaged: this.#packaged.bind(this),
+      probe: value => captureValue(value, {}),
+    }
+    this.#functions = new FunctionCapturer(graph, this.#trail, this.#origins, this.#trace)
+    this.#classes = options.classes
+    if (options.globals !== undefined) this.#origins.addRealm(options.globals)
+  }
+
+  capture(value: unknown): TracedClosure {
+    const root = this.#value(value, true)
+    for (let next = this.#pending.pop(); next !== undefined; next = this.#pending.pop()) {
+      const before = this.#pending.length
+      this.#trail.return(next.position)
+      this.#holder = next
+      this.#nodes[next.id] = next.make()
+      // Depth first, and first things first: refusals name the first variable that is at fault.
+      this.#pending.push(...this.#pending.splice(before).reverse())
+    }
+    this.#trail.warnOfSize()
+    const { warnings, sizeBytes } = this.#trail
+    const packages = distinctNeeds(this.#functions.packages)
+    return {
+      root,
+      nodes: this.#nodes,
+      packages,
+      warnings,
+      environment: withGuessedNames(this.#functions.environment, () => textsOf(this.#nodes)),
+      sizeBytes,
+      shared: [...this.#shared],
+      trace: this.#trace,
+    }
+  }
+
+  refused(error: Refused['error']): Refused {
+    const way: Refused['way'] = this.#leaf === undefined ? [] : [{ value: this.#leaf, byVariable: false }]
+    let inner = this.#trail.position()
+    for (let at = this.#holder; at !== undefined; inner = at.position, at = at.holder)
+      way.push({ value: at.value, byVariable: CaptureTrail.isThroughVariable(at.position, inner) })
+    return { error, way, isOversized: this.#trail.isOversized, functions: this.#trace.functions }
+  }
+
+  /** @param isOnlyCalled Nobody looks at the value itself, if it is a function. */
+  #value(value: unknown, isOnlyCalled = false): Value {
+    if (typeof value === 'symbol') return this.#named(value, {}) ?? this.#symbol(value)
+    if (!isObject(value)) return this.#primitive(value as Primitive)
+    if (!types.isProxy(value) && value instanceof SharedHandle) return this.#handle(value)
+    const reference = this.#origins.reference(value)
+    if (reference !== undefined) return reference
+    const named = this.#named(value, value)
+    if (named !== undefined) return named
+    this.#trace.reach(value, this.#holder?.value)
+    if (typeof value !== 'function' || !isOnlyCalled) this.#trace.stateful.add(value)
+    const known = this.#ids.get(value)
+    if (known !== undefined) return { kind: 'node', id: known }
+    if (typeof value === 'function') {
+      const declared = this.#classes?.get(value)
+      return this.#node(value, () =>
+        declared === undefined ? this.#functions.capture(value) : { kind: 'declared', id: declared },
+      )
+    }
+    return this.#node(value, () => this.#object(value))
+  }
+
+  /** @param key Stands for the value among the nodes. */
+  #named(value: unknown, key: object): Value | undefined {
+    const name = this.#nameOf?.(value)
+    if (name === undefined || (typeof value === 'function' && this.#classes?.has(value))) return undefined
+    const id = this.#ids.get(key) ?? this.#nodes.length
+    this.#ids.set(key, id)
+    this.#nodes[id] ??= 'from' in name ? { kind: 'imported', ...name } : this.#packaged(name, value)
+    return { kind: 'node', id }
+  }
+
+  #packaged(given: PackageName, value: unknown): Node {
+    this.#charge(given.package.length + given.path.join('.').length)
+    const name = capturedName(given, value)
+    this.#functions.packages.push(...needsOf(name))
+    return { kind: 'package', ...name }
+  }
+
+  #primitive(value: Primitive): Value {
+    if (typeof value === 'string') this.#charge(Buffer.byteLength(value) + OVERHEAD_BYTES)
+    else if (typeof value === 'bigint') this.#charge(value.toString(16).length + OVERHEAD_BYTES)
+    else this.#charge(OVERHEAD_BYTES)
+    return { kind: 'primitive', value }
+  }
+
+  #symbol(symbol: symbol): SymbolValue {
+    const value = symbolValue(symbol)
+    if (value === undefined) {
+      this.#leaf = symbol
+      this.#refuse(`it is ${String(symbol)}, which exists only in this process; use Symbol.for(key)`)
+    }
+    return value
+  }
+
+  #handle(handle: SharedHandle): Value {
+    const known = this.#ids.get(handle)
+    if (known !== undefined) return { kind: 'node', id: known }
+    this.#shared.add(handle)
+    this.#functions.packages.push(...handle.packages)
+    return this.#node(handle, () => {
+      const { what, of } = handle.shipped()
+      return { kind: 'shared', what, id: handle.id, of: this.#value(of) }
+    })
+  }
+
+  /** Gives a value its node. The node gets its number before the capture looks inside, so that cycles end. */
+  #node(value: object, make: () => Node): Value {
+    const id = this.#nodes.length
+    this.#ids.set(value, id)
+    this.#leaf = value
+    // Before any loop over it: the length of a sparse array costs nothing to its owner.
+    this.#charge(OVERHEAD_BYTES + (!types.isProxy(value) && Array.isArray(value) ? value.length : 0))
+    this.#trail.countNode(isRow(value))
+    this.#leaf = undefined
+    this.#nodes.push({ kind: 'object', properties: [] })
+    this.#pending.push({ id, value, make, position: this.#trail.position(), holder: this.#holder })
+    return { kind: 'node', id }
+  }
+
+  #object(value: object): Node {
+    const bad = unshippable(value)
+    if (bad !== undefined) this.#refuse(`it is ${bad.what}; ${bad.advice}`)
+    if (types.isModuleNamespaceObject(value)) return this.#namespace(value, undefined)
+    const constructor = ownConstructor(value)
+    if (constructor !== undefined) {
+      return {
+        kind: 'prototype-of',
+        constructor: this.#within('.constructor', () => this.#value(constructor)),
+      }
+    }
+    if (ArrayBuffer.isView(value) || types.isAnyArrayBuffer(value)) return this.#bytes(value)
+    if (Array.isArray(value)) return this.#array(value)
+    if (types.isMap(value)) {
+      const entries: [Value, Value][] = []
+      for (const [key, item] of Map.prototype.entries.call(value)) {
+        entries.push([
+          this.#within('.keys()', () => this.#value(key)),
+          this.#within(`.get(${shortly(key)})`, () => this.#value(item)),
+        ])
+      }
+      return { kind: 'map', entries, ...this.#parts(value, 'Map') }
+    }
+    if (types.isSet(value)) {
+      const items: Value[] = []
+      for (const item of Set.prototype.values.call(value))
+        items.push(this.#within('.values()', () => this.#value(item)))
+      return { kind: 'set', items, ...this.#parts(value, 'Set') }
+    }
+    if (types.isNativeError(value)) return this.#error(value)
+    for (const [name, rebuild] of rebuildable) {
+      if (!rebuild.matches(value)) continue
+      const args = rebuild.describe(value)
+      for (const arg of args) this.#primitive(arg)
+      return { kind: 'native', constructor: name, args, ...this.#parts(value, name, keysOfNative(value)) }
+    }
+    return { kind: 'object', ...this.#parts(value, 'Object') }
+  }
+
+  #array(value: unknown[]): Node {
+    const items: Value[] = []
+    for (let i = 0; i < value.length; i++) {
+      items.push(i in value ? this.#within(`[${i}]`, () => this.#value(value[i])) : { kind: 'hole' })
+    }
+    return { kind: 'array', items, ...this.#parts(value, 'Array', namedKeys(value)) }
+  }
+
+  #bytes(value: ArrayBufferView | ArrayBufferLike): Node {
+    const isView = ArrayBuffer.isView(value)
+    this.#functions.packages.push(...(packagesInBytes.get(value) ?? []))
+    if (isView && types.isSharedArrayBuffer(value.buffer)) {
+      this.#refuse('it is shared memory; peers share none; copy it into an ordinary array first')
+    }
+    const view = Buffer.isBuffer(value) ? 'Buffer' : isView ? viewName(value) : 'ArrayBuffer'
+    const proto = this.#origins.builtinPrototype(Object.getPrototypeOf(value) as object)
+    if (proto !== view) this.#refuse(`it is of a subclass of ${view}, of which only the bytes can be copied`)
+    if (isView && !isForOlderReaders()) {
+      const { byteOffset, byteLength } = value
+      const properties = this.#properties(value, keysOfView(value))
+      const isWhole = byteLength === value.buffer.byteLength
+      if (isWhole || value.buffer.byteLength <= SHARED_BUFFER_BYTES_MAX)
+        return { kind: 'view', view, buffer: this.#value(value.buffer), byteOffset, byteLength, properties }
+      const part = value.buffer.slice(byteOffset, byteOffset + byteLength)
+      return { kind: 'view', view, buffer: this.#value(part), byteOffset: 0, byteLength, properties }
+    }
+    this.#charge(value.byteLength)
+    const bytes = isView
+      ? new Uint8Array(value.buffer, value.byteOffset, value.byteLength)
+      : new Uint8Array(value)
+    return { kind: 'bytes', view, bytes: bytes.slice() }
+  }
+
+  #error(value: Error): Node {
+    const standard = ['message', 'stack', 'cause', 'errors'].filter(
+      key => Object.hasOwn(value, key) && !Object.prototype.propertyIsEnumerable.call(value, key),
+    )
+    const parts = this.#parts(
+      value,
+      'Error',
+      ownKeys(value).filter(key => !standard.some(each => each === key)),
+    )
+    for (const key of standard) {
+      parts.properties.push({
+        key,
+        value: this.#within(`.${key}`, () => this.#value(Reflect.get(value, key))),
+      })
+    }
+    return { kind: 'error', ...parts }
+  }
+
+  /** Takes own properties of a value, and its prototype where that is not the usual one of that kind of object. */
+  #parts(value: object, usual: string, keys = ownKeys(value)): ObjectParts {
+    const proto = this.#proto(value, usual)
+    const properties = this.#properties(value, keys, this.#prototypes.has(value))
+    return proto === undefined ? { properties } : { proto, properties }
+  }
+
+  /** @param isPrototype Its getters are for other objects, so they cannot be read here. */
+  #properties(holder: object, keys: readonly (string | symbol)[], isPrototype = false): Property[] {
+    const properties: Property[] = []
+    for (const key of keys) {
+      const { enumerable, get, set } = { ...Object.getOwnPropertyDescriptor(holder, key) }
+      if (!enumerable && isForOlderReaders()) continue
+      this.#within(pathStep(key), () => {
+        if (typeof key === 'string') this.#charge(key.length)
+        const named = {
+          key: typeof key === 'symbol' ? this.#symbol(key) : key,
+          ...(!enumerable && { hidden: true as const }),
+        }
+        const isLive =
+          !isForOlderReaders() && (isPrototype ? (get ?? set) !== undefined : isLiveAccessor(get, set))
+        if (!isLive && (set !== undefined || (get !== undefined && assignsVariables(get))))
+          this.#trail.warn(
+            `the accessor ${String(key)} is read once, and tasks get a plain property; use methods`,
+          )
+        const content = isLive
+          ? { value: this.#value(get), setter: this.#value(set) }
+          : { value: this.#value(this.#read(holder, key)) }
+        properties.push({ ...named, ...content })
+      })
+    }
+    return properties
+  }
+
+  #read(holder: object, key: string | symbol): unknown {
+    try {
+      return Reflect.get(holder, key)
+    } catch (error) {
+      return this.#refuse(`reading it threw ${String(error)}`, error)
+    }
+  }
+
+  #proto(value: object, usual: string): Value | undefined {
+    const proto = Object.getPrototypeOf(value) as object | null
+    if (proto === null) return this.#primitive(null)
+    const name = this.#origins.builtinPrototype(proto)
+    if (name !== undefined && isUsual(name, usual)) return undefined
+    // An error's own kind (TypeError) travels by name; other objects of Node or the engine have hidden state.
+    if (name !== undefined) {
+      if (usual !== 'Error' || !name.endsWith('Error')) this.#origins.refuseInstance(value)
+      return this.#origins.reference(proto) ?? { kind: 'global', path: [name, 'prototype'] }
+    }
+    if (!this.#ids.has(proto)) this.#origins.checkClasses(value, proto, usual)
+    this.#prototypes.add(proto)
+    return this.#within('.__proto__', () => this.#value(proto))
+  }
+
+  #namespace(namespace: object, members: ReadonlySet<string> | undefined): Node {
+    const properties: Property[] = []
+    for (const key of members ?? Object.keys(namespace)) {
+      if (!(key in namespace)) continue
+      properties.push(
+        this.#within(`.${key}`, () => ({ key, value: this.#value(this.#read(namespace, key)) })),
+      )
+    }
+    return { kind: 'object', properties }
+  }
+
+  #charge(bytes: number): void {
+    this.#trail.charge(bytes)
+  }
+
+  #within<T>(part: string, act: () => T): T {
+    return this.#trail.within(part, act)
+  }
+
+  #refuse(reason: string, cause?: unknown): never {
+    return this.#trail.refuse(reason, cause)
+  }
+}

@@ -1,0 +1,352 @@
+import { Session, type Debugger, type InspectorNotification, type Runtime } from 'node:inspector'
+import { fileURLToPath, pathToFileURL } from 'node:url'
+import { invariant } from '../base/index.ts'
+
+/** One scope of the chain that a function closes over, innermost first, with the values that its variables had when the function was inspected. */
+export interface ClosureScope {
+  /** As V8 names it: "Closure (outer)", "Block", "Module", "Script", "Global"… */
+  type: string
+  variables: object
+}
+
+export interface BoundParts {
+  target: unknown
+  thisArg: unknown
+  args: unknown[]
+}
+
+export interface InspectedFunction {
+  scopes: ClosureScope[]
+  bound: BoundParts | undefined
+  location: InspectedLocation | undefined
+}
+
+export interface InspectedLocation {
+  scriptId: string
+  /** URL or pseudo name of the script, '' for code of `new Function`. */
+  url: string
+  /** From 0, as V8 counts; of the place V8 calls the function's location, not of its first character. */
+  line: number
+  column: number
+}
+
+export interface InspectedScript {
+  url: string
+  source: string
+  /** Where the source begins, as locations count. */
+  startLine: number
+  startColumn: number
+}
+
+export interface LoadedScript {
+  scriptId: string
+  /** As its loader named it, whatever a `sourceURL` comment says. */
+  url: string
+  isModule: boolean
+}
+
+/** A function that is running, with the variables that it sees. */
+export interface Caller {
+  scriptId: string
+  scopes: ClosureScope[]
+}
+
+const GROUP = 'shoal-capture'
+/** Inspections are slower while the debugger is enabled, so a large capture disables it after so many. */
+const ENABLED_INSPECTIONS_MAX = 8
+
+/** Hands values from JavaScript to the inspector and back, without a name that a user's code could see. */
+interface Exchange {
+  given: unknown
+  taken: unknown
+}
+
+/**
+ * Looks into functions of this thread through `node:inspector`, which answers synchronously inside the process. The
+ * Runtime domain is never enabled; the Debugger domain only to read scripts, and at most until a capture ends, since a
+ * debugger that stays enabled turns off V8's compilation cache.
+ */
+class FunctionInspector {
+  readonly #session = new Session()
+  readonly #exchange: Exchange = { given: undefined, taken: undefined }
+  readonly #exchangeId: string
+  /** The scripts that were alive when last asked, by id. */
+  readonly #scripts = new Map<string, Omit<InspectedScript, 'source'> & { loaded: LoadedScript }>()
+  /** Inspections since the debugger was enabled; undefined while it is disabled. */
+  #inspections: number | undefined
+  #isCapturing = false
+
+  constructor() {
+    this.#session.connect()
+    const key = Symbol.for('shoal.closure.exchange')
+    Reflect.defineProperty(globalThis, key, { value: this.#exchange, configurable: true })
+    const found = this.#post<Runtime.EvaluateReturnType>('Runtime.evaluate', {
+      expression: `globalThis[Symbol.for('shoal.closure.exchange')]`,
+    })
+    Reflect.deleteProperty(globalThis, key)
+    this.#exchangeId = objectId(found.result)
+    this.#session.on(
+      'Debugger.scriptParsed',
+      ({ params }: InspectorNotification<Debugger.ScriptParsedEventDataType>) => {
+        const { scriptId, url, startLine, startColumn } = params
+        const name =
+          'embedderName' in params && typeof params.embedderName === 'string' ? params.embedderName : ''
+        const loaded = {
+          scriptId,
+          url: name.startsWith('file:') ? name : url,
+          isModule: params.isModule === true,
+        }
+        this.#scripts.set(scriptId, { url, startLine, startColumn, loaded })
+      },
+    )
+  }
+
+  during<T>(capture: () => T): T {
+    if (this.#isCapturing) return capture()
+    this.#isCapturing = true
+    try {
+      return capture()
+    } finally {
+      this.#isCapturing = false
+      this.#disable()
+    }
+  }
+
+  inspect(fn: Function): InspectedFunction {
+    try {
+      const internal = this.#internalProperties(fn)
+      const value = (name: string): Runtime.RemoteObject | undefined =>
+        internal.find(p => p.name === name)?.value
+      const target = value('[[TargetFunction]]')
+      const bound =
+        target === undefined
+          ? undefined
+          : {
+              target: this.#take(target),
+              thisArg: this.#take(value('[[BoundThis]]')),
+              args: [...(this.#take(value('[[BoundArgs]]')) as unknown[])],
+            }
+      return { scopes: this.#scopes(value('[[Scopes]]')), bound, location: this.#location(internal) }
+    } finally {
+      this.#release()
+    }
+  }
+
+  /**
+   * Whether a script of this URL was loaded, as of the last time that a function of an unknown script was looked at.
+   */
+  isLoaded(url: string): boolean {
+    for (const known of this.#scripts.values()) if (known.url === url) return true
+    return false
+  }
+
+  script(scriptId: string): InspectedScript | undefined {
+    return this.#withDebugger(() => {
+      const known = this.#scripts.get(scriptId)
+      const source = this.#sourceOf(scriptId)
+      return known === undefined || source === undefined ? undefined : { ...known, source }
+    })
+  }
+
+  sources(isWanted: (script: LoadedScript) => boolean): (LoadedScript & { source: string })[] {
+    return this.#withDebugger(() =>
+      Array.from(this.#scripts.values(), ({ loaded }) => loaded)
+        .filter(isWanted)
+        .flatMap(script => {
+          const source = this.#sourceOf(script.scriptId)
+          return source === undefined ? [] : { ...script, source }
+        }),
+    )
+  }
+
+  /** Undefined when V8 has collected the script since it was listed. */
+  #sourceOf(scriptId: string): string | undefined {
+    let source: string | undefined
+    this.#session.post('Debugger.getScriptSource', { scriptId }, (error, answer) => {
+      if (error === null) source = answer.scriptSource
+    })
+    return source
+  }
+
+  /** Pauses this thread for as long as it takes to read its stack. */
+  callers(isWanted: (scriptId: string) => boolean): Caller[] {
+    const callers: Caller[] = []
+    const onPause = ({ params }: InspectorNotification<Debugger.PausedEventDataType>): void => {
+      try {
+        for (const { location, scopeChain } of params.callFrames) {
+          if (!isWanted(location.scriptId)) continue
+          const scopes = scopeChain
+            .filter(({ type }) => type !== 'global')
+            .map(({ type, object }) => ({
+              type: type.replace(/^./, letter => letter.toUpperCase()),
+              variables: Object(this.#take(object)),
+            }))
+          callers.push({ scriptId: location.scriptId, scopes })
+        }
+      } finally {
+        this.#session.post('Debugger.resume')
+      }
+    }
+    this.#disable()
+    this.#session.once('Debugger.paused', onPause)
+    this.#post('Debugger.enable')
+    try {
+      this.#post('Runtime.evaluate', { expression: 'debugger' })
+    } finally {
+      this.#session.off('Debugger.paused', onPause)
+      this.#post('Debugger.disable')
+    }
+    return callers
+  }
+
+  locate(fn: Function): InspectedLocation | undefined {
+    try {
+      return this.#location(this.#internalProperties(fn))
+    } finally {
+      this.#release()
+    }
+  }
+
+  #internalProperties(fn: Function): Runtime.InternalPropertyDescriptor[] {
+    if (this.#inspections !== undefined && ++this.#inspections > ENABLED_INSPECTIONS_MAX) this.#disable()
+    this.#exchange.given = fn
+    const remote = this.#post<Runtime.CallFunctionOnReturnType>('Runtime.callFunctionOn', {
+      objectId: this.#exchangeId,
+      functionDeclaration: 'function () { return this.given }',
+      objectGroup: GROUP,
+    })
+    return this.#properties(objectId(remote.result)).internalProperties ?? []
+  }
+
+  #properties(id: string): Runtime.GetPropertiesReturnType {
+    return this.#post('Runtime.getProperties', { objectId: id, ownProperties: true })
+  }
+
+  #scopes(list: Runtime.RemoteObject | undefined): ClosureScope[] {
+    if (list === undefined) return []
+    // An array without a prototype.
+    const scopes = this.#take(list) as ArrayLike<{ description: string; object: object }>
+    return Array.from(scopes, ({ description, object }) => ({ type: description, variables: object }))
+  }
+
+  #location(internal: Runtime.InternalPropertyDescriptor[]): InspectedLocation | undefined {
+    const remote = internal.find(p => p.name === '[[FunctionLocation]]')?.value
+    const place = remote?.value as Debugger.Location | undefined
+    if (place === undefined) return undefined
+    if (!this.#scripts.has(place.scriptId)) this.#withDebugger(() => undefined)
+    return {
+      scriptId: place.scriptId,
+      url: this.#scripts.get(place.scriptId)?.url ?? '',
+      line: place.lineNumber,
+      column: place.columnNumber ?? 0,
+    }
+  }
+
+  /** Brings the list of scripts up to date. To enable the debugger takes tens of milliseconds with large packages loaded. */
+  #withDebugger<T>(read: () => T): T {
+    try {
+      if (this.#inspections === undefined) {
+        this.#inspections = 0
+        this.#scripts.clear()
+        this.#post('Debugger.enable')
+        // A capture may run getters and load modules. Nobody would resume their `debugger` statements.
+        this.#post('Debugger.setSkipAllPauses', { skip: true })
+      }
+      return read()
+    } finally {
+      if (!this.#isCapturing) this.#disable()
+    }
+  }
+
+  #disable(): void {
+    if (this.#inspections === undefined) return
+    this.#inspections = undefined
+    this.#post('Debugger.disable')
+  }
+
+  #take(remote: Runtime.RemoteObject | undefined): unknown {
+    if (remote === undefined) return undefined
+    const { objectId: id, value, unserializableValue } = remote
+    this.#post('Runtime.callFunctionOn', {
+      objectId: this.#exchangeId,
+      functionDeclaration: 'function (value) { this.taken = value }',
+      arguments: [id === undefined ? { value: value as unknown, unserializableValue } : { objectId: id }],
+    })
+    const { taken } = this.#exchange
+    this.#exchange.taken = undefined
+    return taken
+  }
+
+  #release(): void {
+    this.#exchange.given = undefined
+    this.#post('Runtime.releaseObjectGroup', { objectGroup: GROUP })
+  }
+
+  #post<Result>(method: string, params?: object): Result {
+    let failure: Error | null = null
+    let answer: object | undefined
+    this.#session.post(method, params, (error, result) => {
+      failure = error
+      answer = result
+    })
+    invariant(failure === null && answer !== undefined, `${method} answers at once: ${String(failure)}`)
+    return answer as Result
+  }
+}
+
+function objectId(remote: Runtime.RemoteObject): string {
+  invariant(remote.objectId !== undefined, 'an object has an id')
+  return remote.objectId
+}
+
+let inspector: FunctionInspector | undefined
+
+/** Runs a synchronous capture, whose steps share one reading of the list of scripts. */
+export function sharingScripts<T>(capture: () => T): T {
+  inspector ??= new FunctionInspector()
+  return inspector.during(capture)
+}
+
+export function inspectFunction(fn: Function): InspectedFunction {
+  inspector ??= new FunctionInspector()
+  return inspector.inspect(fn)
+}
+
+export function locateFunction(fn: Function): InspectedLocation | undefined {
+  inspector ??= new FunctionInspector()
+  return inspector.locate(fn)
+}
+
+/** Reads a script that a location names. That takes some milliseconds. */
+export function inspectScript(scriptId: string): InspectedScript | undefined {
+  inspector ??= new FunctionInspector()
+  return inspector.script(scriptId)
+}
+
+/** Reads the scripts that are alive now, as V8 has them: without types, and as a loader has rewritten them. */
+export function scriptSources(
+  isWanted: (script: LoadedScript) => boolean,
+): (LoadedScript & { source: string })[] {
+  inspector ??= new FunctionInspector()
+  return inspector.sources(isWanted)
+}
+
+/** Gives the functions on the stack that are of wanted scripts. That takes some milliseconds. */
+export function inspectCallers(isWanted: (scriptId: string) => boolean): Caller[] {
+  inspector ??= new FunctionInspector()
+  return inspector.callers(isWanted)
+}
+
+/**
+ * Whether the program has loaded code of this file. A file that only passes on the exports of others may seem not to
+ * be loaded.
+ */
+export function isLoaded(file: string): boolean {
+  inspector ??= new FunctionInspector()
+  return inspector.isLoaded(pathToFileURL(file).href)
+}
+
+/** Gives the path of a `file:` URL. Other names (REPL1, evalmachine.<anonymous>) stay as they are. */
+export function scriptFile(url: string): string {
+  return url.startsWith('file:') ? fileURLToPath(url) : url
+}

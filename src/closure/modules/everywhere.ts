@@ -1,0 +1,89 @@
+import { basename } from 'node:path'
+import { types } from 'node:util'
+import { ShoalError } from '../../base/index.ts'
+import type { TracedClosure } from '../capture/capture.ts'
+import { functionLocation } from '../capture/function-location.ts'
+import { isPlainData } from '../capture/plain-data.ts'
+import { refusal } from '../capture/refusal.ts'
+import { inspectFunction } from '../function-inspector.ts'
+import { moduleOfScript } from '../program/own-modules.ts'
+import { isObject, textOf } from '../value-shape.ts'
+import { everywhereKey } from '../worker-modules.ts'
+import { Choice, noteJobTexts } from './choice.ts'
+import { noteMade } from './made-values.ts'
+
+/** One call of `everywhere`. */
+export interface Recipe {
+  id: string
+  key: string
+  place: string
+  isOfCell: boolean
+  /** The function with the values that it had captured before it ran. */
+  closure: TracedClosure
+  choice: Choice
+}
+
+/** Those of this thread, in the order of their calls. */
+export const recipes: Recipe[] = []
+const calls = new Map<string, number>()
+let recipesMade = 0
+
+/**
+ * Calls a function now, and once on each worker before the worker runs tasks of this program. Use it in an entry file or a
+ * cell, which workers never run, to configure a package or to make a value that cannot be serialized. Closures may capture
+ * the result, or what it resolves to, and each worker then uses its own.
+ * @example const Row = everywhere(() => z.object({ n: z.number() }))
+ * @throws CLOSURE_REFUSED when the function itself cannot be serialized
+ */
+export function everywhere<T>(make: () => T): T {
+  if (typeof make !== 'function') {
+    const reason = 'takes a function, as in everywhere(() => dayjs.extend(utc))'
+    throw new ShoalError('CONFIG_INVALID', { option: 'everywhere', reason }, `everywhere() ${reason}`)
+  }
+  const choice = new Choice()
+  const closure = choice.captureAll([{ fn: make, options: { operator: 'everywhere' } }])[0]!
+  if ([closure, ...choice.copies.values()].some(({ shared }) => shared.length > 0)) {
+    const site = { operator: 'everywhere', location: functionLocation(make) }
+    throw refusal(
+      site,
+      '',
+      'it uses a broadcast or an accumulator, which only tasks have; use the setup of mapBatches()',
+    )
+  }
+  noteJobTexts([closure])
+  const recipe = { ...originOfRecipe(make), id: `everywhere ${++recipesMade}`, closure, choice }
+  const result = make()
+  recipes.push(recipe)
+  const note = (value: unknown, part: 'result' | 'value'): void => {
+    // It may return what it was given, as `cache.set(…)` does.
+    if (!isObject(value) || closure.trace.ids.has(value)) return
+    noteMade(value, { from: recipe.id, path: [part] }, isPlainData(value))
+  }
+  note(result, 'result')
+  if (!types.isPromise(result)) return result
+  const settled: Promise<unknown> = result.then(
+    value => {
+      note(value, 'value')
+      return value
+    },
+    (error: unknown) => {
+      recipes.splice(recipes.indexOf(recipe), 1)
+      throw error
+    },
+  )
+  note(settled, 'result')
+  return settled as T
+}
+
+function originOfRecipe(make: Function): Pick<Recipe, 'key' | 'place' | 'isOfCell'> {
+  const { scopes, location } = inspectFunction(make)
+  const module = location && moduleOfScript(location)
+  const at = functionLocation(make)
+  // Which calls of another function a worker repeats is unknown.
+  const isNested = module?.format === 'module' && scopes.some(({ type }) => type.startsWith('Closure'))
+  return {
+    key: module === undefined || isNested ? '' : everywhereKey(module.url, textOf(make), calls),
+    place: at === undefined ? 'a function' : `${basename(at.file)}:${at.line}`,
+    isOfCell: location?.url.startsWith('file:') === false,
+  }
+}

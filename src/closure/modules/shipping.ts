@@ -1,0 +1,84 @@
+import { statSync } from 'node:fs'
+import { basename, dirname, resolve } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { invariant } from '../../base/index.ts'
+import { needsOf, type PackageNeed } from '../packages/packages.ts'
+import type { OwnModule } from '../program/own-modules.ts'
+import { REGISTER, type ShippedModule, type ShippedTarget } from '../worker-modules.ts'
+
+/** A module may name a data set that only the program reads. Larger files travel only when `runtimeEnv.files` names them. */
+const DATA_FILE_BYTES_MAX = 64 * 1024 * 1024
+
+/** Files of environment variables hold secrets. */
+const ENVIRONMENT_FILE = /(^|\.)env(\.|$)/
+
+export interface Shipment {
+  module: ShippedModule
+  packages: PackageNeed[]
+  files: string[]
+  warnings: string[]
+}
+
+/** A module as workers get it, with the packages and files that it names. */
+export function shipmentOf(module: OwnModule): Shipment {
+  const { url, format, syntax } = module
+  invariant(format !== 'cell', 'workers run no cell')
+  const targets = new Map<string, ShippedTarget>()
+  const files: string[] = []
+  const warnings: string[] = []
+  for (const { specifier } of syntax.dependencies) {
+    const target = module.target(specifier)
+    if (target?.kind === 'own') targets.set(specifier, { kind: 'own', url: target.module.url })
+    else if (target?.kind === 'package') targets.set(specifier, { kind: 'package', name: target.name })
+    else if (target?.kind === 'library') targets.set(specifier, target)
+    else if (target?.kind === 'file' && target.file.endsWith('.json') && sizeOf(target.file) !== undefined) {
+      targets.set(specifier, { kind: 'own', url: pathToFileURL(target.file).href })
+      files.push(target.file)
+    }
+  }
+  for (const file of syntax.files.map(path => resolve(dirname(module.file), path))) {
+    const bytes = ENVIRONMENT_FILE.test(basename(file)) ? undefined : sizeOf(file)
+    if (bytes === undefined) continue
+    if (bytes <= DATA_FILE_BYTES_MAX) files.push(file)
+    else
+      warnings.push(
+        `${basename(module.file)} names ${file}, which has more than ${DATA_FILE_BYTES_MAX} bytes; if tasks read it, name it in runtimeEnv.files`,
+      )
+  }
+  const packages = [...targets.values()].flatMap(target =>
+    target.kind === 'package' ? needsOf(target.name) : [],
+  )
+  return {
+    module: { url, format, text: withAccessors(module), targets: [...targets] },
+    packages,
+    files,
+    warnings,
+  }
+}
+
+function sizeOf(file: string): number | undefined {
+  try {
+    const stats = statSync(file)
+    return stats.isFile() ? stats.size : undefined
+  } catch {
+    return undefined
+  }
+}
+
+/** Lets a worker read and assign all top-level variables, exported or not. Everything keeps its line and column. */
+function withAccessors({ url, text, syntax }: OwnModule): string {
+  const parts: string[] = []
+  let from = 0
+  for (const at of syntax.constKeywords) {
+    parts.push(text.slice(from, at), 'let  ')
+    from = at + 'const'.length
+  }
+  const accessors = [...syntax.variables.keys()].map(name =>
+    name === 'default'
+      ? 'get default(){return $shoalSelf.default}'
+      : `get ${name}(){return ${name}},set ${name}($shoalValue){${name}=$shoalValue}`,
+  )
+  const self = syntax.variables.has('default') ? `import * as $shoalSelf from ${JSON.stringify(url)};` : ''
+  const register = `\n;${self}globalThis[${JSON.stringify(REGISTER)}](${JSON.stringify(url)},{${accessors.join()}});\n`
+  return [...parts, text.slice(from, syntax.end), register, text.slice(syntax.end)].join('')
+}

@@ -1,0 +1,295 @@
+import { join, resolve, sep } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { ShoalError } from '../../base/index.ts'
+import { LIBRARY_ROOT } from '../own-library.ts'
+import { moduleExports, type PackageName } from './package-exports.ts'
+import {
+  entryFile,
+  findPackage,
+  packageName,
+  packagesOf,
+  readManifest,
+  realPath,
+  type Manifest,
+} from './package-files.ts'
+import { undeclaredAdvice, undeclaredPackage } from './undeclared-package.ts'
+
+/** A package that closures name. */
+export interface PackageNeed {
+  name: string
+  /** The version of the package where the closure was captured; undefined when the package is not there. */
+  version?: string
+  /** The real path of its folder in the program. Such a package travels; one without must be installed on the peers. */
+  root?: string
+}
+
+/** A package that a peer lacks, or has in a version that will not do. */
+export interface PackageLack {
+  name: string
+  wanted?: string
+  /** The version that the peer has instead. */
+  have?: string
+}
+
+export interface PackageCheck {
+  missing: PackageLack[]
+  /** Texts about other versions that ought to do, without the peer's name. */
+  warnings: string[]
+}
+
+/** The packages and values that this thread has captured. Local tasks use these, whichever loader brought them. */
+const capturedRoots = new Set<string>()
+const capturedValues = new Map<string, unknown>()
+/** The modules that were preloaded, by file. */
+const namespaces = new Map<string, unknown>()
+
+/** The packages that a peer can name: those of the bundle, and those that Node would find from one directory. */
+export class Packages {
+  readonly directory: string
+  /** Below it, the packages and files that travelled lie at the absolute paths that they have in the program. */
+  readonly bundleRoot: string | undefined
+  /** By the program's root. A thread loads a package once, so it reads the manifest once: some have 200 KB. */
+  readonly #owned = new Map<string, Found>()
+
+  /**
+   * @param directory Packages are found in its `node_modules`, and in those of the directories above. @default the
+   *   working directory
+   */
+  constructor(directory = '.', bundleRoot?: string) {
+    this.directory = resolve(directory)
+    this.bundleRoot = bundleRoot
+  }
+
+  check(needs: readonly PackageNeed[]): PackageCheck {
+    const missing: PackageLack[] = []
+    const warnings: string[] = []
+    for (const { name, version, root } of needs) {
+      const have = (this.#own(root) ?? findPackage(name, this.directory))?.manifest.version
+      const wanted = version === undefined ? {} : { wanted: version }
+      if (have === undefined) missing.push({ name, ...wanted })
+      else if (version === undefined || have === version) continue
+      else if (isCompatible(version, have)) {
+        warnings.push(`has ${name} ${have}; the closure was captured with ${version}`)
+      } else missing.push({ name, ...wanted, have })
+    }
+    return { missing, warnings }
+  }
+
+  /** Gives the value that a name stands for in this process. @throws PACKAGE_MISSING */
+  named(name: PackageName): unknown {
+    if (name.place !== undefined && capturedValues.has(keyOf(name))) return capturedValues.get(keyOf(name))
+    const file = this.fileOf(name)
+    const imported = memberAt(namespaces.get(file), name.path)
+    if (imported !== undefined) return imported.value
+    let exports: unknown
+    try {
+      exports = moduleExports(file)
+    } catch (cause) {
+      const undeclared = undeclaredPackage(cause)
+      const reason = undeclared === undefined ? String(cause).split('\n', 1)[0] : undeclaredAdvice(undeclared)
+      const text = `"${name.package}" cannot be loaded: ${reason}`
+      throw new ShoalError('PACKAGE_MISSING', { package: undeclared ?? name.package, peer: '' }, text, {
+        cause,
+      })
+    }
+    return (memberAt(exports, name.path) ?? this.#lacks(name)).value
+  }
+
+  /** Imports the module of a name if `named` cannot have it at once, as when it awaits at its top level. */
+  async preload(name: PackageName): Promise<void> {
+    try {
+      this.named(name)
+    } catch {
+      try {
+        const file = this.fileOf(name)
+        namespaces.set(file, await import(pathToFileURL(file).href))
+      } catch {
+        // Only the tasks that use the name fail.
+      }
+    }
+  }
+
+  /** @throws PACKAGE_MISSING */
+  fileOf(name: PackageName): string {
+    return this.#locate(name).file ?? this.#lacks(name)
+  }
+
+  #lacks(named: PackageName): never {
+    const { package: name, version, subpath, path } = named
+    const { root, manifest } = this.#locate(named)
+    throw new ShoalError(
+      'PACKAGE_MISSING',
+      { package: name, peer: '', wanted: version, have: manifest.version },
+      `version ${manifest.version} of ${name} in ${root} has no ${[name + subpath.slice(1), ...path].join('.')}, ` +
+        `which version ${version} has: install that`,
+    )
+  }
+
+  /** Finds the package of a name, and its module. @throws PACKAGE_MISSING */
+  #locate({ package: name, version, subpath, as, place }: PackageName): Found & { file: string | undefined } {
+    const own = this.#own(place?.root)
+    // The peer's copy of an add-on stands in the bundle too, and may have another version.
+    if (own?.manifest.version === version && place !== undefined)
+      return { ...own, file: join(own.root, place.file) }
+    const library = name === 'shoal' ? readManifest(LIBRARY_ROOT) : undefined
+    const found = library
+      ? { root: LIBRARY_ROOT, manifest: library }
+      : (own ?? findPackage(name, this.directory))
+    if (found === undefined) throw packageMissing({ name, wanted: version }, this.directory)
+    return { ...found, file: entryFile(found.root, found.manifest, subpath, as) }
+  }
+
+  /** The program's very package: in the bundle, or in its place if this thread is the program. */
+  #own(programRoot: string | undefined): Found | undefined {
+    if (programRoot === undefined) return undefined
+    const known = this.#owned.get(programRoot)
+    if (known !== undefined) return known
+    const bundled = this.bundleRoot === undefined ? [] : [join(this.bundleRoot, programRoot)]
+    for (const root of capturedRoots.has(programRoot) ? [...bundled, programRoot] : bundled) {
+      const manifest = readManifest(root)
+      if (manifest === undefined) continue
+      this.#owned.set(programRoot, { root, manifest })
+      break
+    }
+    return this.#owned.get(programRoot)
+  }
+
+  /**
+   * Does what `import(specifier)` of a closure asks for: loads a package, a module of Node, or an absolute path. A
+   * closure has no file that a path could be relative to.
+   * @param roots The program's folders of the packages that the text names.
+   */
+  async import(specifier: string, roots?: ReadonlyMap<string, string>): Promise<unknown> {
+    if (/^(node|data):/.test(specifier) || process.getBuiltinModule(specifier) !== undefined) {
+      return await import(specifier)
+    }
+    if (specifier.startsWith('/')) return await import(pathToFileURL(specifier).href)
+    if (specifier.startsWith('file:')) return await import(specifier)
+    const name = packageName(specifier)
+    if (name === undefined) {
+      throw new ShoalError(
+        'CLOSURE_REFUSED',
+        { variable: '', reason: `import(${JSON.stringify(specifier)})` },
+        `import(${JSON.stringify(specifier)}) names a file of the requester; import it at the top of the program and capture what it exports`,
+      )
+    }
+    const found = this.#own(roots?.get(name)) ?? findPackage(name, this.bundleRoot ?? this.directory)
+    const file = found && entryFile(found.root, found.manifest, `.${specifier.slice(name.length)}`, 'import')
+    if (file === undefined) throw packageMissing({ name }, this.directory)
+    return await import(pathToFileURL(file).href)
+  }
+}
+
+interface Found {
+  root: string
+  manifest: Manifest
+}
+
+/** Follows a path of properties; undefined where one is missing. */
+export function memberAt(root: unknown, path: readonly string[]): { value: unknown } | undefined {
+  let value = root
+  for (const member of path) {
+    if (value === null || value === undefined || !(member in Object(value))) return undefined
+    value = Reflect.get(Object(value), member)
+  }
+  return root === undefined ? undefined : { value }
+}
+
+function keyOf({ place, path }: PackageName): string {
+  return JSON.stringify([place?.root, place?.file, path])
+}
+
+/** Notes a value that this thread captures, and gives its name as the program knows it: a worker leaves out its bundle. */
+export function capturedName(name: PackageName, value: unknown): PackageName {
+  if (name.place === undefined) return name
+  const { bundleRoot } = packagesHere()
+  const prefix = bundleRoot === undefined ? '' : realPath(bundleRoot)
+  const { root, file } = name.place
+  const named = {
+    ...name,
+    place: { root: root.startsWith(prefix + sep) ? root.slice(prefix.length) : root, file },
+  }
+  capturedRoots.add(root)
+  capturedValues.set(keyOf(named), value)
+  return named
+}
+
+/** Every peer has Shoal itself. */
+export function needsOf({ package: name, version, place }: PackageName): PackageNeed[] {
+  return name === 'shoal' ? [] : [{ name, version, ...(place && { root: place.root }) }]
+}
+
+/** What `import(name)` needs in a directory. A workspace is no folder that travels, so it gets no root. */
+export function importNeed(name: string, directory: string): PackageNeed {
+  const found = findPackage(name, directory)
+  if (found === undefined) return { name }
+  const { version } = found.manifest
+  const root = realPath(found.root)
+  if (packagesOf(join(root, 'package.json')).length === 0) return { name, version }
+  capturedRoots.add(root)
+  return { name, version, root }
+}
+
+/** One need for each folder, sorted so that equal plans are equal bytes. */
+export function distinctNeeds(needs: Iterable<PackageNeed>): PackageNeed[] {
+  const distinct = new Map<string, PackageNeed>()
+  for (const need of needs) {
+    const key = need.root ?? need.name
+    if (!distinct.has(key) || (need.version !== undefined && need.root === undefined)) distinct.set(key, need)
+  }
+  const order = ({ name, root = '' }: PackageNeed): string => `${name} ${root}`
+  return [...distinct.values()].sort((a, b) => (order(a) < order(b) ? -1 : 1))
+}
+
+let here: Packages | undefined
+
+/** The packages of this thread, for the closures that it revives. */
+export function packagesHere(): Packages {
+  return (here ??= new Packages())
+}
+
+/** Sets where this thread looks for packages. @param directory instead of the working directory */
+export function usePackagesOf(directory: string, bundleRoot?: string): void {
+  here = new Packages(directory, bundleRoot)
+}
+
+/**
+ * Makes the error for a package that a peer lacks. @param peer The peer's name, for people; '' when the executor adds
+ * it.
+ */
+export function packageMissing(
+  { name, wanted, have }: PackageLack,
+  directory: string,
+  peer: { id: string; name: string } = { id: '', name: '' },
+): ShoalError<'PACKAGE_MISSING'> {
+  const who = peer.name === '' ? 'this peer' : `peer ${peer.name}`
+  const exact = wanted === undefined || wanted === '' ? name : `${name}@${wanted}`
+  const lack =
+    have === undefined
+      ? `has no package "${name}" in ${directory} or above${wanted === undefined ? '' : ` (the closure was captured with ${wanted})`}`
+      : `has "${name}" ${have} in ${directory} or above, but the closure was captured with ${wanted}`
+  return new ShoalError(
+    'PACKAGE_MISSING',
+    {
+      package: name,
+      peer: peer.id,
+      ...(wanted === undefined ? {} : { wanted }),
+      ...(have === undefined ? {} : { have }),
+    },
+    `${who} ${lack}: npm install ${exact} there, or start the peer with --packages DIR` +
+      (wanted === undefined
+        ? '; to send it from the program, install it there and add it to runtimeEnv.packages'
+        : ''),
+  )
+}
+
+/**
+ * Whether a version will do for another one, as npm's caret has it: nothing left of the first digit that counts may
+ * differ.
+ */
+function isCompatible(wanted: string, have: string): boolean {
+  const [a, b] = [wanted, have].map(version => /^(\d+)\.(\d+)\.(\d+)/.exec(version)?.slice(1).map(Number))
+  if (a === undefined || b === undefined) return false
+  const counts = a.findIndex(part => part > 0)
+  return a.slice(0, (counts < 0 ? 2 : counts) + 1).every((part, i) => part === b[i])
+}

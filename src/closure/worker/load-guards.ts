@@ -1,0 +1,112 @@
+import { AsyncLocalStorage } from 'node:async_hooks'
+import childProcess from 'node:child_process'
+import fs from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
+import net from 'node:net'
+import { setImmediate } from 'node:timers/promises'
+import { raceAbort, ShoalError } from '../../base/index.ts'
+import { FILE_WRITERS, PROCESS_STARTERS, stoppedAt, type Deed } from '../forbidden-deeds.ts'
+
+/** Catches accidents while top levels run. It is no sandbox: add-ons, and work that is not awaited, pass. */
+
+export interface Loading {
+  /** Values are taken from it, so it may connect. Otherwise it runs for its settings. */
+  isNeeded: boolean
+  /** The module that is being loaded, for a deed of which no frame says more. */
+  name: string
+  /** Gives the place of a stack frame that is in an own module. */
+  placeOf(frame: string): string | undefined
+}
+
+/** Packages may call through many layers. */
+const FRAMES_MAX = 100
+
+/** A module may wait for what only the program gets, such as input. Its settings are not worth more of a job's time. */
+const SETTINGS_TIMEOUT_MS = 60_000
+
+const STRAY_EVENTS = new Set<unknown>(['unhandledRejection', 'uncaughtException'])
+
+const loading = new AsyncLocalStorage<Loading & { isOver: boolean }>()
+
+/** @throws CLOSURE_REFUSED while a top level of the program runs */
+export function forbid(deed: Deed): void {
+  const load = loading.getStore()
+  if (load === undefined || load.isOver || (deed === 'sends a request' && load.isNeeded)) return
+  const { stackTraceLimit } = Error
+  Error.stackTraceLimit = FRAMES_MAX
+  const { stack = '' } = new Error()
+  Error.stackTraceLimit = stackTraceLimit
+  let place: string | undefined
+  for (const frame of stack.split('\n')) {
+    // What a package does when it is loaded is its own affair.
+    if (frame.includes('node:internal/modules/')) return
+    place = load.placeOf(frame)
+    if (place !== undefined) break
+  }
+  const reason = stoppedAt(place ?? load.name, deed)
+  throw new ShoalError('CLOSURE_REFUSED', { variable: '', reason }, reason)
+}
+
+/** Runs a top level. One that only has settings also fails with what it leaves unhandled, and when it takes too long. */
+export async function guarded(load: Loading, act: () => Promise<unknown>): Promise<void> {
+  const state = { ...load, isOver: false }
+  const undo: (() => void)[] = []
+  const wrap = (
+    holder: object,
+    name: string,
+    call: (args: unknown[], original: () => unknown) => unknown,
+  ): void => {
+    const original: unknown = Reflect.get(holder, name)
+    if (typeof original !== 'function') return
+    const wrapped = new Proxy(original, {
+      apply: (target, self, args) => call(args, () => Reflect.apply(target, self, args)),
+    })
+    Reflect.set(holder, name, wrapped)
+    undo.push(() => Reflect.get(holder, name) === wrapped && Reflect.set(holder, name, original))
+  }
+  const guard = (
+    holder: object,
+    names: readonly string[],
+    deed: Deed,
+    applies: (args: unknown[]) => boolean = () => true,
+  ): void => {
+    for (const name of names)
+      wrap(holder, name, (args, original) => {
+        if (applies(args)) forbid(deed)
+        return original()
+      })
+  }
+  for (const holder of [fs, fs.promises]) {
+    guard(holder, FILE_WRITERS, 'changes a file')
+    guard(holder, ['open', 'openSync'], 'changes a file', ([, flags]) => isForWriting(flags))
+  }
+  guard(childProcess, PROCESS_STARTERS, 'starts a process')
+  guard(process, ['exit'], 'exits the process')
+  guard(net.Server.prototype, ['listen'], 'starts a server')
+  guard(net.Socket.prototype, ['connect'], 'sends a request')
+  guard(globalThis, ['fetch'], 'sends a request')
+  // Such files never travel. The variables come with `runtimeEnv.envVars`.
+  wrap(process, 'loadEnvFile', (_, original) => (state.isOver ? original() : undefined))
+  const failures: unknown[] = []
+  if (!load.isNeeded)
+    wrap(process, 'emit', ([event, error], original) =>
+      STRAY_EVENTS.has(event) && !state.isOver ? failures.push(error) > 0 : original(),
+    )
+  syncBuiltinESMExports()
+  try {
+    const loaded = loading.run(state, act)
+    await (load.isNeeded ? loaded : raceAbort(loaded, AbortSignal.timeout(SETTINGS_TIMEOUT_MS)))
+  } finally {
+    // Node reports unhandled rejections only then.
+    await setImmediate()
+    state.isOver = true
+    for (const each of undo) each()
+    syncBuiltinESMExports()
+  }
+  if (failures.length > 0) throw failures[0]
+}
+
+function isForWriting(flags: unknown): boolean {
+  if (typeof flags === 'number') return (flags & (fs.constants.O_WRONLY | fs.constants.O_RDWR)) !== 0
+  return typeof flags === 'string' && /[wa+]/.test(flags)
+}

@@ -1,0 +1,128 @@
+import { basename } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { hasCode, ShoalError } from '../../base/index.ts'
+import { declareClass } from '../../rows/codec/index.ts'
+import { settingsMissing } from '../forbidden-deeds.ts'
+import { importedValue, topLevels } from '../imported-values.ts'
+import { packagesHere } from '../packages/packages.ts'
+import { preloadPackages } from '../revive/preload.ts'
+import { reviveClosure, reviveValue, type ReviveContext } from '../revive/revive.ts'
+import { textOf } from '../value-shape.ts'
+import {
+  everywhereKey,
+  stepKey,
+  type EverywhereStep,
+  type ModuleStep,
+  type VariableCopy,
+  type WorkerModules,
+} from '../worker-modules.ts'
+import { guarded } from './load-guards.ts'
+import { ModuleLoader } from './module-loader.ts'
+import { refreshVariable } from './refresh-variable.ts'
+
+/** Runs a program's modules and calls of `everywhere` in this worker, each once. The worker belongs to that program. */
+
+const done = new Set<string>()
+/** Steps that were not needed and have failed, with the warning for that. */
+const failed = new Map<string, string | undefined>()
+/** The results of `everywhere` by key, whether a step or a module has called it. */
+const results = new Map<string, unknown>()
+const calls = new Map<string, number>()
+
+const loader = new ModuleLoader((url, make) => once(everywhereKey(url, textOf(make), calls), make))
+
+function once(key: string, make: Function): unknown {
+  if (key === '') return make()
+  if (!results.has(key)) results.set(key, make())
+  return results.get(key)
+}
+
+/** @returns Warnings about steps that have failed and were not needed. @throws what a needed step throws */
+export async function runModules({ modules, steps, copies, classes }: WorkerModules): Promise<string[]> {
+  loader.add(modules)
+  const warnings: string[] = []
+  for (const step of steps) {
+    const key = stepKey(step)
+    const isNeeded = step.kind !== 'package' && step.isNeeded
+    if (!done.has(key) && (isNeeded || !failed.has(key))) {
+      try {
+        await run(step)
+        done.add(key)
+        failed.delete(key)
+      } catch (error) {
+        if (isNeeded) throw failure(step, error)
+        failed.set(key, warningOf(step, error))
+      }
+    }
+    const warning = failed.get(key)
+    if (warning !== undefined) warnings.push(warning)
+  }
+  for (const { id, url, name } of classes) {
+    const type = importedValue({ from: url, path: [name] })
+    if (typeof type === 'function') declareClass(id, type)
+  }
+  await preloadPackages(copies.map(({ closure }) => closure))
+  return warnings
+}
+
+/** @returns Those whose variables had another value. */
+export function refreshCopies(copies: readonly VariableCopy[], context: ReviveContext): VariableCopy[] {
+  return copies.filter(({ url, name, isConstant, closure }) =>
+    refreshVariable(topLevels.get(url) ?? {}, name, isConstant, reviveValue(closure, context)),
+  )
+}
+
+async function run(step: ModuleStep): Promise<void> {
+  if (step.kind === 'everywhere') await runEverywhere(step)
+  else if (step.kind === 'package') await import(pathToFileURL(packagesHere().fileOf(step.name)).href)
+  else {
+    const load = {
+      isNeeded: step.isNeeded,
+      name: nameOf(step),
+      placeOf: (frame: string) => loader.placeOf(frame),
+    }
+    await guarded(load, () => loader.import(step.url))
+  }
+}
+
+async function runEverywhere({ id, key, closure, copies }: EverywhereStep): Promise<void> {
+  await preloadPackages([closure, ...copies.map(copy => copy.closure)])
+  refreshCopies(copies, {})
+  try {
+    const result = once(key, reviveClosure(closure))
+    topLevels.set(id, { result, value: await result })
+  } catch (error) {
+    // Another attempt may succeed.
+    results.delete(key)
+    throw error
+  }
+}
+
+function nameOf(step: ModuleStep): string {
+  if (step.kind === 'package') return step.name.package + step.name.subpath.slice(1)
+  return step.kind === 'module' ? basename(new URL(step.url).pathname) : `everywhere() at ${step.place}`
+}
+
+function failure(step: ModuleStep, error: unknown): unknown {
+  if (hasCode(error, 'CLOSURE_REFUSED') && step.kind === 'module') {
+    const message =
+      `workers must run ${nameOf(step)} for a value that cannot be copied, but ${error.message}; ` +
+      'move the value to a module of its own, or make it with everywhere(() => …)'
+    return new ShoalError('CLOSURE_REFUSED', error.details, message)
+  }
+  if (error instanceof ShoalError) return error
+  const wrapped = new Error(failedOnWorker(step, error), { cause: error })
+  // The first frame that the user is shown must be that of the cause.
+  wrapped.stack = String(wrapped)
+  return wrapped
+}
+
+function warningOf(step: ModuleStep, error: unknown): string | undefined {
+  if (step.kind === 'everywhere') return failedOnWorker(step, error)
+  if (!hasCode(error, 'CLOSURE_REFUSED')) return settingsMissing(failedOnWorker(step, error))
+  return step.kind === 'module' && step.isWarned ? undefined : settingsMissing(error.message)
+}
+
+function failedOnWorker(step: ModuleStep, error: unknown): string {
+  return `${nameOf(step)} failed on a worker: ${String(error).split('\n', 1)[0]}`
+}

@@ -1,0 +1,27 @@
+import { z } from 'zod'
+import { asPeerId, message } from '../../base/index.ts'
+
+const peerId = z.string().max(128).transform(asPeerId)
+/** False only asks whether it would work, which loads and reserves nothing. */
+const open = z.boolean()
+
+/** Asks a member to be the relay to another. It answers with its own link to that one. */
+export const askRelay = message({
+  name: 'node.circuit.ask',
+  request: z.object({ to: peerId, open }),
+  reply: z.object({
+    rttMs: z.number().nonnegative().optional(),
+    bytesPerSecond: z.number().positive().optional(),
+    /** Relayed connections that it carries already. */
+    circuits: z.int().nonnegative(),
+  }),
+  from: 'peers',
+})
+
+/** A relay tells a member who wants to reach it. The member makes its reservation. */
+export const expectCircuit = message({
+  name: 'node.circuit.expect',
+  request: z.object({ from: peerId, open }),
+  reply: z.object({}),
+  from: 'peers',
+})

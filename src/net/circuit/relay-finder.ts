@@ -1,0 +1,146 @@
+import type { Connection } from '@libp2p/interface'
+import { asPeerId, raceAbort, ShoalError, shortPeer, shuffled, systemRandom } from '../../base/index.ts'
+import type { Logger, PeerId, Transport } from '../../base/index.ts'
+import type { CircuitComponents, Circuits } from './circuits.ts'
+import type { TransportLimits } from '../config.ts'
+import { askRelay, expectCircuit } from './messages.ts'
+import { rankRelays } from './relay-choice.ts'
+import type { RelayOffer } from './relay-choice.ts'
+
+export interface RelayFinderInit {
+  transport: Pick<Transport, 'self' | 'call' | 'handle' | 'linkTo'>
+  components(): CircuitComponents
+  /** The working direct connections with peers that take part in relaying. */
+  direct(): ReadonlyMap<PeerId, Connection>
+  isMember(peer: PeerId): boolean
+  limits: TransportLimits
+  logger: Logger
+}
+
+/** Members asked in one search. The next search asks others. */
+const CANDIDATES_MAX = 4
+/** The stream of a circuit from its relay to its target. */
+const STOP_PROTOCOL = '/libp2p/circuit/relay/0.2.0/stop'
+
+/** The member through which a connection goes; undefined for a direct one. */
+export function relayOf({ remoteAddr }: Connection): PeerId | undefined {
+  const [, relay] = /\/p2p\/(\w+)\/p2p-circuit/.exec(remoteAddr.toString()) ?? []
+  return relay === undefined ? undefined : asPeerId(relay)
+}
+
+/** Finds a member that reaches a peer which this one cannot, and answers the searches of others. */
+export class RelayFinder {
+  readonly #init: RelayFinderInit
+  /** After failed searches. Most are for dead peers, which are dialled every second. */
+  readonly #pauses = new Map<PeerId, { pauseMs: number; untilMs: number }>()
+  #circuits: Promise<Circuits> | undefined
+  #isClosed = false
+
+  constructor(init: RelayFinderInit) {
+    this.#init = init
+    const { transport, limits } = init
+    transport.handle(askRelay, async ({ from, head: { to, open }, signal }) => {
+      this.#check([from, to], [from, to])
+      if (open) await this.#started()
+      const timeoutMs = open ? limits.dialTimeoutMs : limits.relayAskMs / 2
+      await transport.call(to, expectCircuit, { from, open }, { signal, timeoutMs })
+      const { rttMs, bytesPerSecond } = transport.linkTo(to) ?? {}
+      return { rttMs, bytesPerSecond, circuits: this.#carried() }
+    })
+    transport.handle(expectCircuit, async ({ from: relay, head: { from, open } }) => {
+      this.#check([relay, from], [relay])
+      if (open) await (await this.#started()).reserve(relay)
+      return {}
+    })
+  }
+
+  /** False when a search makes no sense now. */
+  isDue(peer: PeerId): boolean {
+    const isPaused = performance.now() < (this.#pauses.get(peer)?.untilMs ?? 0)
+    return !isPaused && this.#init.isMember(peer) && this.#init.isMember(this.#init.transport.self)
+  }
+
+  /** The peer is connected. When it is lost again, the search begins at once. */
+  onOpen(peer: PeerId): void {
+    this.#pauses.delete(peer)
+  }
+
+  /**
+   * Connects to a peer through the best member that offers it.
+   * @param isNeeded false once the peer is connected otherwise
+   */
+  async dial(peer: PeerId, signal: AbortSignal, isNeeded: () => boolean): Promise<Connection> {
+    const { transport, limits, logger } = this.#init
+    const pauseMs = Math.min(
+      2 * (this.#pauses.get(peer)?.pauseMs ?? limits.redialIntervalMs / 2),
+      limits.relayPauseMaxMs,
+    )
+    this.#pauses.set(peer, { pauseMs, untilMs: performance.now() + pauseMs })
+    for (const relay of rankRelays(await this.#offers(peer, signal))) {
+      if (signal.aborted || !isNeeded()) break
+      try {
+        const asked = transport.call(relay, askRelay, { to: peer, open: true }, { signal })
+        const [circuits] = await Promise.all([this.#started(), asked])
+        return await raceAbort(circuits.dial(relay, peer, signal), signal)
+      } catch (error) {
+        logger.debug({ peer, relay, error }, 'a relay did not work')
+      }
+    }
+    throw new Error('no member relays to it')
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true
+    await (await this.#circuits?.catch(() => undefined))?.stop()
+  }
+
+  async #offers(peer: PeerId, signal: AbortSignal): Promise<RelayOffer[]> {
+    const { transport, limits } = this.#init
+    const members = [...this.#init.direct().keys()].filter(each => each !== peer && this.#init.isMember(each))
+    const answers = await Promise.allSettled(
+      shuffled(systemRandom, members)
+        .slice(0, CANDIDATES_MAX)
+        .map(async (relay): Promise<RelayOffer> => {
+          const options = { signal, timeoutMs: limits.relayAskMs }
+          const { head } = await transport.call(relay, askRelay, { to: peer, open: false }, options)
+          return { relay, legs: [transport.linkTo(relay) ?? {}, head], circuits: head.circuits }
+        }),
+    )
+    return answers.flatMap(answer => (answer.status === 'fulfilled' ? [answer.value] : []))
+  }
+
+  /** @throws NOT_ADMITTED unless all are members, UNREACHABLE unless the neighbours are connected directly */
+  #check(members: readonly PeerId[], neighbours: readonly PeerId[]): void {
+    const stranger = [this.#init.transport.self, ...members].find(peer => !this.#init.isMember(peer))
+    if (stranger !== undefined) {
+      const reason = 'only members relay and are relayed'
+      const text = `${shortPeer(stranger)} is no member of the mesh: ${reason}`
+      throw new ShoalError('NOT_ADMITTED', { peer: stranger, reason }, text)
+    }
+    const direct = this.#init.direct()
+    const far = neighbours.find(peer => !direct.has(peer))
+    if (far === undefined) return
+    const reason = 'a relay needs a direct connection with it'
+    throw new ShoalError('UNREACHABLE', { peer: far, reason }, `cannot reach ${shortPeer(far)}: ${reason}`)
+  }
+
+  #carried(): number {
+    return [...this.#init.direct().values()]
+      .flatMap(({ streams }) => streams)
+      .filter(({ protocol, direction }) => protocol === STOP_PROTOCOL && direction === 'outbound').length
+  }
+
+  #started(): Promise<Circuits> {
+    if (this.#isClosed) return Promise.reject(new ShoalError('CANCELLED', { what: 'relay' }))
+    this.#circuits ??= import('./circuits.ts').then(async ({ Circuits }) => {
+      const circuits = new Circuits({
+        components: this.#init.components(),
+        direct: peer => this.#init.direct().get(peer),
+        isMember: peer => this.#init.isMember(peer),
+      })
+      await circuits.start()
+      return circuits
+    })
+    return this.#circuits
+  }
+}

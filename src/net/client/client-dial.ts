@@ -1,0 +1,124 @@
+import { randomBytes } from 'node:crypto'
+import { once } from 'node:events'
+import { connect, type Socket } from 'node:net'
+import { connect as connectTls, type TLSSocket } from 'node:tls'
+import { ShoalError } from '../../base/index.ts'
+import type { PeerId } from '../../base/index.ts'
+import { asMultiaddr } from '../address-text.ts'
+import { checkListener, NONCE_BYTES, PROOF_BYTES, proofsOf } from '../security/admission-proof.ts'
+import { certifiedPeer, makeCertificate } from '../security/certificate.ts'
+import { CLIENT_PROTOCOL } from '../hello.ts'
+import type { Identity } from '../security/identity.ts'
+import { TLS_OPTIONS } from '../security/tls-options.ts'
+
+/** What both ends of a libp2p connection say first. */
+const MULTISTREAM = '/multistream/1.0.0'
+
+export interface ClientDial {
+  identity: Identity
+  /** The mesh's secret. */
+  secret: Uint8Array
+  signal: AbortSignal
+}
+
+/**
+ * Connects to a peer by its "client entrance": the handshakes of libp2p, and then one stream of bytes. To load libp2p for it would
+ * take longer than most of what clients ask.
+ * @throws CONFIG_INVALID for an address of another form; else whatever went wrong.
+ */
+export async function dialAsClient(
+  address: string,
+  dial: ClientDial,
+): Promise<{ peer: PeerId; socket: TLSSocket }> {
+  return await dialEntrance(address, { ...dial, protocol: CLIENT_PROTOCOL }, async (socket, peer, signal) => {
+    await beAdmitted(socket, peer, { ...dial, signal })
+    return { peer, socket }
+  })
+}
+
+/**
+ * Connects to an entrance of a peer, verifies the peer by TLS if the address names one, and only then calls `talk`. Closes the
+ * connection when anything fails.
+ */
+export async function dialEntrance<Result>(
+  address: string,
+  dial: { protocol: string; identity: Identity; signal: AbortSignal },
+  talk: (socket: TLSSocket, peer: PeerId, signal: AbortSignal) => Promise<Result>,
+): Promise<Result> {
+  const { host, port, peer: expected } = parseTarget(address)
+  const closed = new AbortController()
+  const signal = AbortSignal.any([dial.signal, closed.signal])
+  const raw = connect({ host, port, noDelay: true })
+  raw.once('close', () => closed.abort(new Error('the remote closed the connection')))
+  let socket: TLSSocket | undefined
+  try {
+    await once(raw, 'connect', { signal })
+    await negotiate(raw, dial.protocol, signal)
+    socket = connectTls({ socket: raw, ...makeCertificate(dial.identity.key), ...TLS_OPTIONS })
+    await once(socket, 'secure', { signal })
+    return await talk(socket, certifiedPeer(socket.getPeerX509Certificate(), expected), signal)
+  } catch (error) {
+    for (const each of [socket, raw]) each?.on('error', () => {}).destroy()
+    throw signal.aborted && isAbort(error) ? signal.reason : error
+  }
+}
+
+interface Target {
+  host: string
+  port: number
+  /** Id of the peer that must answer; undefined: any peer. */
+  peer: string | undefined
+}
+
+/** @throws CONFIG_INVALID */
+export function parseTarget(address: string): Target {
+  const [, host, port, peer] =
+    /^\/(?:ip4|ip6|dns|dns4|dns6)\/([^/]+)\/tcp\/(\d{1,5})(?:\/p2p\/(\w+))?$/.exec(asMultiaddr(address)) ?? []
+  if (host !== undefined && Number(port) < 65_536) return { host, port: Number(port), peer }
+  const reason = 'it is no address of a peer, such as /ip4/127.0.0.1/tcp/4040 or 127.0.0.1:4040'
+  throw new ShoalError('CONFIG_INVALID', { option: 'address', reason }, `${address}: ${reason}`)
+}
+
+/**
+ * multistream-select: each end sends a protocol's name with its length in front, and the other end agrees by sending
+ * the same.
+ */
+async function negotiate(socket: Socket, protocol: string, signal: AbortSignal): Promise<void> {
+  const wanted = [MULTISTREAM, protocol].map(line => Buffer.from(`${line}\n`))
+  socket.write(Buffer.concat(wanted.flatMap(line => [Uint8Array.of(line.length), line])))
+  for (const line of wanted) {
+    const [length = 0] = await take(socket, 1, signal)
+    const said = await take(socket, length, signal)
+    if (!said.equals(line)) throw new Error(`what answers there is no peer that speaks ${protocol}`)
+  }
+}
+
+/** The dialler's side of admission.ts. */
+async function beAdmitted(
+  socket: TLSSocket,
+  listener: PeerId,
+  { identity, secret, signal }: ClientDial,
+): Promise<void> {
+  const nonce = randomBytes(NONCE_BYTES)
+  socket.write(nonce)
+  const theirs = await take(socket, NONCE_BYTES, signal)
+  const proofs = proofsOf(secret, { peer: identity.id, nonce }, { peer: listener, nonce: theirs })
+  socket.write(proofs.dialler)
+  checkListener(await take(socket, PROOF_BYTES, signal), proofs.listener, listener)
+}
+
+/** Exactly so many bytes; what came behind them is put back. */
+export async function take(socket: Socket, bytes: number, signal: AbortSignal): Promise<Buffer> {
+  let taken = Buffer.alloc(0)
+  while (taken.length < bytes) {
+    const more: Buffer | null = socket.read()
+    if (more === null) await once(socket, 'readable', { signal })
+    else taken = Buffer.concat([taken, more])
+  }
+  if (taken.length > bytes) socket.unshift(taken.subarray(bytes))
+  return taken.subarray(0, bytes)
+}
+
+function isAbort(error: unknown): boolean {
+  return error instanceof Error && error.name === 'AbortError'
+}

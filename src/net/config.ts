@@ -1,0 +1,176 @@
+import type { BodyClass } from '../base/index.ts'
+
+const KIB = 1024
+const MIB = 1024 * KIB
+
+/** Inbound bodies of one class, over all connections of the process. */
+export interface BodyBudgetLimits {
+  /** Bodies read at once; more wait, without credit, in order. Whoever reads several at once stays below it. */
+  bodiesMax: number
+  /** Bytes that all of them together may be sent ahead of their readers. */
+  bytesMax: number
+}
+
+/** Limits of one frame channel. */
+export interface ChannelLimits {
+  /** Head of one request, reply or one-way message; larger things are bodies. TOO_LARGE where it is sent. @default 1 MiB */
+  headBytesMax: number
+  /** A body known whole up to here rides in the frame of its head: a stream costs a round trip more. @default 64 KiB */
+  inlineBodyBytesMax: number
+  /** Payload of one DATA frame: small enough that control frames get in between. @default 256 KiB */
+  dataBytesMax: number
+  /** Requests of one remote under way; more are refused with BUSY. Also our own unanswered calls. @default 1024 */
+  requestsMax: number
+  /** One-way messages being handled, and waiting to be written; more are dropped. @default 1024 */
+  notesMax: number
+  /** Bytes queued for a remote that does not read; past it the channel is given up. @default 16 MiB */
+  outboundBytesMax: number
+  /** Until the remote has said who it is. @default 5000 */
+  helloTimeoutMs: number
+  /** How long a channel may take to give a sign of life when its remote is said to be dead, or a second process has its identity. @default 1000 */
+  twinTimeoutMs: number
+  /** A body that neither moves nor waits behind others for this long fails with TIMEOUT and frees its credit. @default 60_000 */
+  bodyIdleTimeoutMs: number
+  /** How often the other end is told that an exchange makes progress, which restarts its timeouts. @default 250 */
+  progressIntervalMs: number
+  /** How often a silent remote is asked for a sign of life while something is under way. @default 1000 */
+  pingIntervalMs: number
+  /** Silence after which it counts as gone. Below 3 s a loaded mesh tears itself apart (measured). @default 5000 */
+  idleLimitMs: number
+  /** Silence after which a new connection to a peer is dialled beside the old one. @default 3000 */
+  suspectMs: number
+  /** Silence after which a peer counts as gone when no request is under way: it may only lack processor time. @default 30_000 */
+  peerRestLimitMs: number
+  /** The same for a client, whose program may compute or wait in a debugger. @default 120_000 */
+  clientRestLimitMs: number
+  /** How often a connection is pinged when nothing is under way. @default 30_000 */
+  keepAliveMs: number
+  /** Bytes of large bodies after which a pair opens its bulk connection: fewer do not pay for the handshake. @default 512 KiB */
+  bulkAfterBytes: number
+  /** A bulk connection that could not be opened is tried again after this. @default 10_000 */
+  bulkRetryMs: number
+  /** A bulk connection that has carried nothing for this long, or at most twice as long, is closed. @default 60_000 */
+  bulkIdleMs: number
+  /** Silence after which a bulk connection counts as gone. On a full link TCP may hold one back for seconds. @default 15_000 */
+  bulkSilenceLimitMs: number
+}
+
+export const CHANNEL_LIMITS: ChannelLimits = {
+  headBytesMax: MIB,
+  inlineBodyBytesMax: 64 * KIB,
+  dataBytesMax: 256 * KIB,
+  requestsMax: 1024,
+  notesMax: 1024,
+  outboundBytesMax: 16 * MIB,
+  helloTimeoutMs: 5_000,
+  twinTimeoutMs: 1_000,
+  bodyIdleTimeoutMs: 60_000,
+  progressIntervalMs: 250,
+  pingIntervalMs: 1_000,
+  idleLimitMs: 5_000,
+  suspectMs: 3_000,
+  peerRestLimitMs: 30_000,
+  clientRestLimitMs: 120_000,
+  keepAliveMs: 30_000,
+  bulkAfterBytes: 512 * KIB,
+  bulkRetryMs: 10_000,
+  bulkIdleMs: 60_000,
+  bulkSilenceLimitMs: 15_000,
+}
+
+/** Credit of a body when there is room: enough to keep one TLS stream busy (measured: 1 MiB is a third slower without TLS). */
+export const BODY_WINDOW_BYTES = 2 * MIB
+/** Least credit of an admitted body, whatever the others hold. */
+export const BODY_WINDOW_BYTES_MIN = 64 * KIB
+
+/** Together they bound what remotes can make this process hold: 100 MiB. */
+export const BODY_BUDGETS: Record<BodyClass, BodyBudgetLimits> = {
+  ingress: { bodiesMax: 64, bytesMax: 16 * MIB },
+  // Each of these also holds bytes until its successor acknowledges them.
+  'pipeline-head': { bodiesMax: 32, bytesMax: 10 * MIB },
+  'pipeline-middle': { bodiesMax: 32, bytesMax: 10 * MIB },
+  replica: { bodiesMax: 64, bytesMax: 16 * MIB },
+  // A shuffle merge reads many buckets at once, and stalls when one of them is kept waiting.
+  fetch: { bodiesMax: 256, bytesMax: 32 * MIB },
+  result: { bodiesMax: 64, bytesMax: 16 * MIB },
+}
+
+export const INVITATIONS = {
+  /** How long the code of `shoal invite` works, in log time. */
+  validMs: 3_600_000,
+  /** Addresses of the inviter that a code holds, unless they are given. Each IPv4 address adds ten characters. */
+  addressesMax: 8,
+  /** Failed attempts of one IP address at one peer… */
+  attemptsMax: 10,
+  /** …in this time. */
+  windowMs: 60_000,
+  /** IP addresses that are counted each by itself. Further ones share one count. */
+  sourcesMax: 256,
+  /** How long the log may take to decide on a code. Then the joiner is told to try again. */
+  checkMs: 6_000,
+  /** The whole life of a connection to the entrance for invitations. libp2p allows no more. */
+  connectionMs: 10_000,
+  /** How long a joiner waits at one address, from the dial to the answer. */
+  dialMs: 12_000,
+} as const
+
+export interface TransportLimits {
+  /** One dial with TLS and admission (measured: p95 33 ms). @default 5000 */
+  dialTimeoutMs: number
+  /** The dial of a bulk connection. Nobody waits for it, and its link is full. @default 10_000 */
+  bulkDialTimeoutMs: number
+  /** A silent address holds up the next one of the same peer for so long (RFC 8305). @default 250 */
+  nextAddressMs: number
+  /** How often missing peers are dialled again: without it restarted peers stay an island. @default 1000 */
+  redialIntervalMs: number
+  /** A direct dial that is silent for so long gets the search for a relay beside it. @default 2000 */
+  relayAfterMs: number
+  /** How long a member may take to say whether it reaches a peer. @default 3000 */
+  relayAskMs: number
+  /** The search for a relay, and the dial through it. @default 15_000 */
+  relayDialTimeoutMs: number
+  /** The pause after a failed search doubles up to this. @default 8000 */
+  relayPauseMaxMs: number
+  /** How often a relayed pair tries a direct connection. @default 10_000 */
+  directRetryMs: number
+  /** Connections beyond which missing peers are dialled on demand only. @default 50 */
+  redialConnectionsMax: number
+  /** One-way messages that wait for a dial, per target; the oldest are dropped. @default 64 */
+  notesWaitingMax: number
+  /** Attached clients; more are refused with BUSY, so that they cannot keep other peers out. @default 1000 */
+  clientsMax: number
+  /** Addresses remembered per peer; the oldest are dropped. @default 16 */
+  addressesPerPeerMax: number
+  /** One gossip message, sent or taken. @default 64 KiB */
+  gossipBytesMax: number
+}
+
+export const TRANSPORT_LIMITS: TransportLimits = {
+  dialTimeoutMs: 5_000,
+  bulkDialTimeoutMs: 10_000,
+  nextAddressMs: 250,
+  redialIntervalMs: 1_000,
+  relayAfterMs: 2_000,
+  relayAskMs: 3_000,
+  relayDialTimeoutMs: 15_000,
+  relayPauseMaxMs: 8_000,
+  directRetryMs: 10_000,
+  redialConnectionsMax: 50,
+  notesWaitingMax: 64,
+  clientsMax: 1_000,
+  addressesPerPeerMax: 16,
+  gossipBytesMax: 64 * KIB,
+}
+
+export const MDNS = {
+  /** How often a peer looks whether it has moved or is out of touch with its mesh. */
+  checkMs: 1_000,
+  /** While it is out of touch, it asks again after this. The pause doubles… */
+  askAgainMs: 2_000,
+  /** …up to this. */
+  askAgainMaxMs: 30_000,
+  /** A peer that is in touch asks this rarely, as all members answer. */
+  askAlwaysMs: 3_600_000,
+  /** Interfaces on which a peer asks and answers, and addresses taken from one answer. */
+  addressesMax: 4,
+} as const

@@ -1,0 +1,69 @@
+import type { GossipSub } from '@chainsafe/libp2p-gossipsub'
+import type { Connection } from '@libp2p/interface'
+import { asPeerId } from '../../base/index.ts'
+import type { Logger, PeerId } from '../../base/index.ts'
+import type { Host } from './libp2p-host.ts'
+import { tooLarge } from '../rpc/refusals.ts'
+
+type Listener = (from: PeerId, data: Uint8Array) => void
+
+/**
+ * Starts gossip with a peer anew on this connection, after another one with it has closed. Gossipsub has one stream for each
+ * peer, and neither replaces it nor tells its topics again while libp2p calls the peer connected.
+ */
+export function restartGossip(host: Host, connection: Connection): void {
+  const { pubsub, identify } = host.services
+  for (const { streams } of host.getConnections(connection.remotePeer)) {
+    for (const stream of streams.filter(({ protocol }) => pubsub.protocols.includes(protocol)))
+      stream.abort(new Error('gossip starts anew'))
+  }
+  // It tells gossipsub of the connection. When it fails, the connection is gone, too.
+  identify.identify(connection).catch(() => undefined)
+}
+
+/** Gossip by topic over gossipsub, which checks each message's signature. */
+export class GossipTopics {
+  readonly #pubsub: GossipSub
+  readonly #bytesMax: number
+  readonly #logger: Logger
+  readonly #listeners = new Map<string, Listener[]>()
+
+  constructor(pubsub: GossipSub, bytesMax: number, logger: Logger) {
+    this.#pubsub = pubsub
+    this.#bytesMax = bytesMax
+    this.#logger = logger
+    pubsub.addEventListener('message', ({ detail: message }) => {
+      if (message.type !== 'signed' || message.data.byteLength > bytesMax) return
+      this.#hear(message.topic, asPeerId(message.from.toString()), message.data)
+    })
+  }
+
+  /** @throws TOO_LARGE */
+  publish(topic: string, data: Uint8Array): void {
+    if (data.byteLength > this.#bytesMax)
+      throw tooLarge(`gossip on ${topic}`, data.byteLength, this.#bytesMax)
+    this.#pubsub
+      .publish(topic, data)
+      .catch((error: unknown) => this.#logger.debug({ topic, error }, 'gossip not sent'))
+  }
+
+  subscribe(topic: string, listener: Listener): void {
+    const listeners = this.#listeners.get(topic)
+    if (listeners !== undefined) {
+      listeners.push(listener)
+      return
+    }
+    this.#pubsub.subscribe(topic)
+    this.#listeners.set(topic, [listener])
+  }
+
+  #hear(topic: string, from: PeerId, data: Uint8Array): void {
+    for (const listener of this.#listeners.get(topic) ?? []) {
+      try {
+        listener(from, data)
+      } catch (error) {
+        this.#logger.error({ topic, peer: from, error }, 'a gossip listener threw')
+      }
+    }
+  }
+}

@@ -1,0 +1,156 @@
+import type { KeyObject } from 'node:crypto'
+import { gossipsub } from '@chainsafe/libp2p-gossipsub'
+import type { GossipSub } from '@chainsafe/libp2p-gossipsub'
+import { privateKeyFromRaw } from '@libp2p/crypto/keys'
+import { identify } from '@libp2p/identify'
+import type { Identify } from '@libp2p/identify'
+import type { Libp2p } from '@libp2p/interface'
+import type { MulticastDNSComponents } from '@libp2p/mdns'
+import { tcp } from '@libp2p/tcp'
+import type { TCPSocketOptions } from '@libp2p/tcp'
+import { yamux } from '@libp2p/yamux'
+import type { Multiaddr } from '@multiformats/multiaddr'
+import { createLibp2p } from 'libp2p'
+import { ShoalError } from '../../base/index.ts'
+import type { Logger } from '../../base/index.ts'
+import { isLoopback } from '../address-text.ts'
+import { admitted } from './admission.ts'
+import { bulkMuxer, namingBulk } from './bulk-entrance.ts'
+import { makeCertificate } from '../security/certificate.ts'
+import type { CircuitComponents } from '../circuit/circuits.ts'
+import { clientEntrance } from './client-entrance.ts'
+import { invitationEntrance } from './invitation-entrance.ts'
+import { rawKey } from '../security/identity.ts'
+import { KeyRing } from '../security/key-ring.ts'
+import { meshTls } from './mesh-tls.ts'
+
+export interface HostOptions {
+  key: KeyObject
+  /** Multiaddrs, as `/ip4/127.0.0.1/tcp/0`. */
+  listen: readonly string[]
+  /** Local IP address of dials. @default the system's choice */
+  dialFrom?: string
+  /** Connections with these peers are refused in both directions. @default none */
+  refuses?: (peer: string) => boolean
+  /** The mesh's secret: one for ever, or a ring whose keys may change. */
+  secret: Uint8Array | KeyRing
+  logger: Logger
+}
+
+export type HostServices = {
+  /** Tells gossipsub which peers speak gossipsub. */
+  identify: Identify
+  pubsub: GossipSub
+  listeners: Listeners
+  /** What mDNS needs of libp2p. It starts later, when the mesh is known. */
+  discovery: MulticastDNSComponents
+  /** Parts of libp2p that its node does not show. A function, as libp2p would start and stop them as a service. */
+  internals: () => CircuitComponents
+}
+
+/** The sockets of this peer. Public addresses are among them, which `getMultiaddrs` leaves out until AutoNAT confirms them. */
+interface Listeners {
+  /** For a wildcard such as 0.0.0.0, the addresses of all interfaces. */
+  addresses(): Multiaddr[]
+}
+
+/** Passed on to net.connect as they are; libp2p's own type names only some of its options. */
+interface DialOptions extends TCPSocketOptions {
+  localAddress?: string
+}
+
+export type Host = Libp2p<HostServices>
+
+/** With a larger window a stream's read buffer (4 MiB) can overflow, which resets the stream. */
+const STREAM_WINDOW_BYTES_MAX = 1 << 20
+/** Per connection: one frame channel, gossip, identify, and room for what is closing. */
+const STREAMS_MAX = 64
+
+/** As many as a mesh may have members, and more. */
+const CONNECTIONS_MAX = 20_000
+
+/**
+ * A started libp2p node: TCP, TLS with the mesh's admission, yamux, gossipsub. Every setting below was measured.
+ * @throws PORT_TAKEN when an address is in use, CONFIG_INVALID when it cannot be listened on.
+ */
+export async function createHost(options: HostOptions): Promise<Host> {
+  const listen = [...options.listen]
+  const { dialFrom, refuses = () => false } = options
+  const dialOpts: DialOptions = dialFrom === undefined ? {} : { localAddress: dialFrom }
+  const keys = options.secret instanceof KeyRing ? options.secret : new KeyRing(options.secret)
+  const tls = meshTls(makeCertificate(options.key))
+  const secured = admitted(tls, keys, options.logger)
+  let host: Host | undefined
+  try {
+    host = await createLibp2p<HostServices>({
+      start: false,
+      // Given with its public half, which libp2p would derive in slow JavaScript.
+      privateKey: privateKeyFromRaw(rawKey(options.key)),
+      // What identify tells. Peers learn where to dial from hellos, gossip and the log.
+      addresses: { listen, announceFilter: all => all.filter(address => !isLoopback(address.toString())) },
+      transports: [tcp({ listenOpts: { noDelay: true }, dialOpts })],
+      connectionEncrypters: [namingBulk(secured), clientEntrance(secured), invitationEntrance(tls, keys)],
+      streamMuxers: [
+        yamux({
+          // Frame channels send their own pings.
+          enableKeepAlive: false,
+          maxInboundStreams: STREAMS_MAX,
+          maxOutboundStreams: STREAMS_MAX,
+          streamOptions: { maxStreamWindowSize: STREAM_WINDOW_BYTES_MAX },
+        }),
+        () => bulkMuxer,
+      ],
+      connectionManager: {
+        // All peers of a local mesh share one host name: the defaults (5 and 10) make its dials fail.
+        inboundConnectionThreshold: 10_000,
+        maxIncomingPendingConnections: 1_000,
+        // The default (300) counts clients and peers alike. Clients have a limit of their own, and peers must come in.
+        maxConnections: CONNECTIONS_MAX,
+      },
+      connectionGater: {
+        denyDialPeer: peer => refuses(peer.toString()),
+        denyInboundEncryptedConnection: peer => refuses(peer.toString()),
+        // Dials by an address alone tell only now whom they reach.
+        denyOutboundEncryptedConnection: peer => refuses(peer.toString()),
+      },
+      // Membership detects failures. libp2p's monitor closes connections of a busy mesh.
+      connectionMonitor: { enabled: false },
+      services: {
+        identify: identify(),
+        pubsub: gossip(),
+        discovery: ({ addressManager, logger }) => ({ addressManager, logger }),
+        listeners: ({ transportManager }) => ({ addresses: () => transportManager.getAddrs() }),
+        internals: (components: CircuitComponents) => () => components,
+      },
+    })
+    await host.start()
+    return host
+  } catch (error) {
+    await host?.stop()
+    const reason = error instanceof Error ? error.message : String(error)
+    const address = listen.join(', ')
+    if (reason.includes('EADDRINUSE')) {
+      throw new ShoalError('PORT_TAKEN', { address }, `${address} is in use by another process`, {
+        cause: error,
+      })
+    }
+    throw new ShoalError(
+      'CONFIG_INVALID',
+      { option: 'listen', reason },
+      `cannot listen on ${address}: ${reason}`,
+      {
+        cause: error,
+      },
+    )
+  }
+}
+
+function gossip() {
+  return gossipsub({
+    emitSelf: false,
+    allowPublishToZeroTopicPeers: true,
+    floodPublish: false,
+    // The default counts peers that share an address as an attack: from 16 local peers on, nothing is delivered.
+    scoreParams: { IPColocationFactorWeight: 0 },
+  })
+}

@@ -1,0 +1,361 @@
+import { randomBytes } from 'node:crypto'
+import type { Connection, Stream } from '@libp2p/interface'
+import { asPeerId, hasCode, raceAbort, ShoalError, shortPeer, withDeadline } from '../../base/index.ts'
+import type { Link, Logger, MeshId, PeerId } from '../../base/index.ts'
+import { abortConnection, asError, closeConnection } from './abort-connection.ts'
+import { AddressBook, isOfThisHost, parseAddress, withPeer } from './address-book.ts'
+import { isLoopback } from '../address-text.ts'
+import { newBudgets } from '../rpc/body-budget.ts'
+import { BulkConnection } from '../rpc/bulk-connection.ts'
+import { dialBulk } from './bulk-entrance.ts'
+import { relayOf } from '../circuit/relay-finder.ts'
+import type { RelayFinder } from '../circuit/relay-finder.ts'
+import type { ChannelLimits, TransportLimits } from '../config.ts'
+import type { Dispatcher } from '../rpc/dispatcher.ts'
+import { FrameChannel } from '../rpc/frame-channel.ts'
+import { encodeFrame, FRAME } from '../rpc/frame-codec.ts'
+import {
+  BULK_PROTOCOL,
+  checkMesh,
+  CLIENT_PROTOCOL,
+  decodeHello,
+  encodeHello,
+  FRAME_PROTOCOL,
+  HELLO_VERSION,
+  NAME_CHARS_MAX,
+} from '../hello.ts'
+import { restartGossip } from './gossip-topics.ts'
+import type { Role } from '../hello.ts'
+import type { Host } from './libp2p-host.ts'
+import { PathKeeper } from './path-keeper.ts'
+import { PeerDialler } from './peer-dialler.ts'
+import { PeerPaths } from './peer-paths.ts'
+import type { Path } from './peer-paths.ts'
+import { streamPort } from './stream-port.ts'
+import { judgeTwins, rivalsOf } from './twin-judge.ts'
+import type { Run } from '../twins.ts'
+import { encodeError } from '../rpc/wire-error.ts'
+
+/** A remote with an open channel. */
+export interface ConnectedPeer {
+  peer: PeerId
+  role: Role
+  name: string
+}
+
+export interface PeerChannelsInit {
+  host: Host
+  self: PeerId
+  name: string
+  meshId: MeshId | undefined
+  /** What others are told instead of where this peer listens. */
+  announce: readonly string[] | undefined
+  limits: TransportLimits
+  channelLimits: ChannelLimits
+  dispatcher: Dispatcher
+  /** Undefined when this peer takes no part in relaying. */
+  relays: RelayFinder | undefined
+  logger: Logger
+  /** Aborts when the transport closes. */
+  closing: AbortSignal
+  onNote: (from: PeerId, role: Role, type: string, head: Uint8Array) => Promise<void>
+  onChange: (peer: PeerId, state: 'open' | 'closed') => void
+  /** Another process has this peer's identity, and this one has to go. */
+  onTaken: (error: ShoalError) => void
+}
+
+/** How many streams this peer may have open on one connection: the live channel, and those that are closing. */
+export const CHANNEL_STREAMS_MAX = 8
+
+/** The channels to other peers and to clients: it makes them of connections, admits them, and ends them. */
+export class PeerChannels {
+  readonly #init: PeerChannelsInit
+  readonly #name: string
+  readonly #run: Run = { id: randomBytes(8).toString('hex'), startedMs: Date.now() }
+  readonly #budgets = newBudgets()
+  readonly paths = new PeerPaths()
+  /** All channels with their connections, also those that have not said hello. */
+  readonly #channels = new Map<FrameChannel, Connection>()
+  #meshId: MeshId | undefined
+  readonly addresses: AddressBook
+  readonly dialler: PeerDialler
+  readonly keeper: PathKeeper
+
+  constructor(init: PeerChannelsInit) {
+    this.#init = init
+    this.#name = init.name.slice(0, NAME_CHARS_MAX)
+    this.#meshId = init.meshId
+    this.addresses = new AddressBook(init.limits.addressesPerPeerMax)
+    this.dialler = new PeerDialler({
+      ...init,
+      addresses: this.addresses,
+      unused: peer => this.#unused(peer),
+      open: (connection, signal) => this.#openChannel(connection, signal),
+    })
+    this.keeper = new PathKeeper({
+      ...init,
+      paths: this.paths,
+      addresses: this.addresses,
+      dialler: this.dialler,
+    })
+  }
+
+  /** The mesh that this peer belongs to. A new peer learns it from the first remote that knows it. */
+  get meshId(): MeshId | undefined {
+    return this.#meshId
+  }
+
+  /** What others are told: where this peer listens, unless it was given other addresses. */
+  ownAddresses(): string[] {
+    const { announce, self } = this.#init
+    return announce?.map(address => withPeer(parseAddress(address), self).toString()) ?? this.listening()
+  }
+
+  /** Where this peer listens. */
+  listening(): string[] {
+    const { host, self } = this.#init
+    const addresses = host.services.listeners.addresses().map(address => withPeer(address, self).toString())
+    return [...new Set(addresses)]
+  }
+
+  /** Adds addresses at which a peer may be dialled. */
+  learn(peer: PeerId, addresses: readonly string[]): void {
+    if (peer === this.#init.self) return this.addresses.addOwn(addresses)
+    this.addresses.add(peer, addresses)
+    this.dialler.onAddresses(peer)
+  }
+
+  remotes(): ConnectedPeer[] {
+    return this.paths.newest().map(({ peer, hello }) => ({ peer, role: hello.role, name: hello.name }))
+  }
+
+  close(): void {
+    this.keeper.close()
+    for (const channel of this.#channels.keys()) channel.close()
+  }
+
+  /** The channel to use for a peer. */
+  live(peer: PeerId): FrameChannel | undefined {
+    return this.paths.best(peer)?.channel
+  }
+
+  linkTo(peer: PeerId): Link | undefined {
+    const path = this.paths.best(peer)
+    if (path === undefined || path.channel.isSuspect) return undefined
+    return path.relay === undefined ? path.channel.link : { ...path.channel.link, relay: path.relay }
+  }
+
+  isUnreachable(peer: PeerId): boolean {
+    return this.live(peer)?.isSuspect ?? this.dialler.hasFailed(peer)
+  }
+
+  #unused(peer: PeerId): Connection | undefined {
+    const used = new Set(this.#channels.values())
+    return this.#init.host
+      .getConnections()
+      .filter(each => each.multiplexer !== BULK_PROTOCOL)
+      .find(each => each.status === 'open' && !used.has(each) && each.remotePeer.toString() === peer)
+  }
+
+  async #openChannel(connection: Connection, signal: AbortSignal): Promise<FrameChannel> {
+    const stream = await raceAbort(
+      connection.newStream(FRAME_PROTOCOL, { signal, maxOutboundStreams: CHANNEL_STREAMS_MAX }),
+      signal,
+    ).catch((error: unknown) => {
+      // Else the next dial would take the same dead connection.
+      if (![...this.#channels.values()].includes(connection)) abortConnection(connection, asError(error))
+      throw error
+    })
+    const channel = this.#adopt(stream, connection, true)
+    await raceAbort(channel.opened, signal)
+    return channel
+  }
+
+  /** Serves a stream that a remote opened, unless a client is one too many. */
+  take(stream: Stream, connection: Connection): void {
+    if (connection.multiplexer === BULK_PROTOCOL) {
+      // The dialler has taken its end already.
+      if (connection.direction === 'inbound')
+        this.#adoptBulk(asPeerId(connection.remotePeer.toString()), stream)
+      return
+    }
+    const refusal = connection.multiplexer === CLIENT_PROTOCOL ? this.#tooManyClients() : undefined
+    if (refusal === undefined) {
+      this.#adopt(stream, connection)
+      return
+    }
+    // In place of a hello, after which the client would take itself for attached.
+    const port = streamPort(stream)
+    port.send(encodeFrame(FRAME.refuse, 0, encodeError(refusal)))
+    port.close()
+  }
+
+  /** @param dialler true when this peer opened the stream */
+  #adopt(stream: Stream, connection: Connection, dialler = false): FrameChannel {
+    const peer = asPeerId(connection.remotePeer.toString())
+    let role: Role = 'client'
+    const toClient = connection.multiplexer === CLIENT_PROTOCOL
+    const token = randomBytes(8).toString('hex')
+    const relay = relayOf(connection)
+    const isLocal = relay === undefined ? isOfThisHost(connection.remoteAddr.toString()) : undefined
+    /** Until then it is not known which of two processes is this peer. */
+    let judged: Promise<void> | undefined
+    const { dispatcher, onNote } = this.#init
+    const channel = new FrameChannel({
+      port: streamPort(stream),
+      dialler,
+      remote: peer,
+      hello: encodeHello({
+        version: HELLO_VERSION,
+        role: 'peer',
+        name: this.#name,
+        meshId: this.#meshId,
+        addresses: this.ownAddresses().filter(address => isLocal === true || !isLoopback(address)),
+        run: this.#run,
+        // A second circuit would share the relay's connections with the first. The send window keeps their queues short.
+        bulk: relay === undefined ? token : undefined,
+        relays: this.#init.relays !== undefined,
+      }),
+      onHello: (payload, opened) => {
+        const hello = decodeHello(payload)
+        checkMesh(this.#meshId, hello.meshId)
+        this.#meshId ??= hello.meshId
+        role = hello.role
+        judged = this.#admit(
+          { peer, hello, channel: opened, connection, token, relay, openedMs: performance.now() },
+          isLocal,
+        )
+      },
+      onRequest: async request => {
+        if (judged !== undefined) await judged
+        return await dispatcher.dispatch({
+          type: request.type,
+          head: request.head,
+          from: peer,
+          fromClient: role !== 'peer',
+          body: request.body,
+          onProgress: request.onProgress,
+          get signal() {
+            return request.signal
+          },
+        })
+      },
+      onNote: async (type, head) => {
+        if (judged !== undefined) await judged
+        await onNote(peer, role, type, head)
+      },
+      classOf: (type, head) => dispatcher.classOf(type, head),
+      budgets: this.#budgets,
+      limits: this.#init.channelLimits,
+      toClient,
+      paced: !toClient,
+      onSuspect: (isSuspect, silent) => {
+        if (role !== 'peer') return
+        if (isSuspect) this.keeper.onSuspect(peer, silent)
+        else this.dialler.onRecovered(peer, silent)
+      },
+      onClose: (reason, closed) => this.#onClosed(peer, closed, connection, reason),
+    })
+    // The first write may have failed already.
+    if (!channel.closed) this.#channels.set(channel, connection)
+    return channel
+  }
+
+  /** Without it, bodies stay on the control connection. */
+  async #dialBulk(path: Path): Promise<void> {
+    const { host, limits, closing, logger } = this.#init
+    using deadline = withDeadline(`bulk connection to ${path.peer}`, limits.bulkDialTimeoutMs, closing)
+    try {
+      const { transportManager } = host.services.internals()
+      this.#adoptBulk(path.peer, await dialBulk(transportManager, path.connection, deadline), path)
+    } catch (error) {
+      logger.debug({ peer: path.peer, error }, 'no bulk connection')
+    }
+  }
+
+  /** @param dialled the path that this peer has dialled it for */
+  #adoptBulk(peer: PeerId, stream: Stream, dialled?: Path): BulkConnection {
+    return new BulkConnection({
+      port: streamPort(stream),
+      remote: peer,
+      limits: this.#init.channelLimits,
+      token: dialled?.hello.bulk,
+      ownerOf: token => (dialled ?? this.paths.of(peer).find(path => path.token === token))?.channel.bulk,
+    })
+  }
+
+  /** Undefined when there is room for one more client. */
+  #tooManyClients(): ShoalError | undefined {
+    const { clientsMax } = this.#init.limits
+    const clients = this.paths.newest().filter(({ hello }) => hello.role === 'client').length
+    if (clients < clientsMax) return undefined
+    return new ShoalError(
+      'BUSY',
+      { what: 'clients', limit: clientsMax },
+      `${this.#name} has ${clientsMax} clients, the most that it takes: attach to another peer (--peer), or close some programs`,
+    )
+  }
+
+  /** Makes a path usable. @returns a promise when it first has to be compared with those of another process */
+  #admit(path: Path, isLocal: boolean | undefined): Promise<void> | undefined {
+    const rivals = rivalsOf(path, this.paths.of(path.peer))
+    if (rivals.length === 0) {
+      this.#onOpen(path, isLocal)
+      return undefined
+    }
+    const { channelLimits, logger } = this.#init
+    return judgeTwins(path, rivals, { timeoutMs: channelLimits.twinTimeoutMs, logger }).then(() =>
+      path.channel.open ? this.#onOpen(path, isLocal) : undefined,
+    )
+  }
+
+  #onOpen(path: Path, isLocal: boolean | undefined): void {
+    const { peer, hello, channel, relay } = path
+    if (relay !== undefined) this.#init.logger.info({ peer, relay }, `reaches ${hello.name} through a relay`)
+    const isFirst = this.paths.add(path)
+    // It measures the new path. And the remote may have dialled because an older one is dead.
+    this.keeper.check(peer)
+    if (hello.role === 'peer') this.addresses.announced(peer, hello.addresses, isLocal)
+    if (hello.bulk !== undefined)
+      channel.bulk.enable(
+        path.connection.direction === 'outbound' ? () => void this.#dialBulk(path) : undefined,
+      )
+    this.dialler.onOpen(peer, channel, relay !== undefined)
+    if (isFirst) this.#init.onChange(peer, 'open')
+  }
+
+  #onClosed(peer: PeerId, channel: FrameChannel, connection: Connection, reason: Error | undefined): void {
+    this.#channels.delete(channel)
+    if (hasCode(reason, 'IDENTITY_TAKEN')) {
+      // Said by the remote of this peer, or by this peer of the remote.
+      const abort = (): void => abortConnection(connection, reason)
+      if (reason.details.peer === this.#init.self) {
+        this.#init.onTaken(reason)
+        abort()
+      } else {
+        // An abort would discard the refusal before the remote has read it. The remote ends the connection when it has.
+        setTimeout(abort, this.#init.channelLimits.twinTimeoutMs).unref()
+      }
+    } else if (hasCode(reason, 'MESH_MISMATCH')) {
+      this.#init.logger.warn({ peer, reason: reason.message }, `${shortPeer(peer)} is of another mesh`)
+      // The remote belongs to another mesh with the same secret, so gossip already runs between the two. All of its
+      // connections are closed, and it is not dialled again.
+      this.addresses.forget(peer)
+      closeConnection(connection)
+    } else if (hasCode(reason, 'TIMEOUT') || hasCode(reason, 'TOO_LARGE')) {
+      this.#init.logger.warn({ peer, reason: reason.message }, `gave up the connection to ${shortPeer(peer)}`)
+      abortConnection(connection, reason)
+    } else if (hasCode(reason, 'BAD_MESSAGE')) {
+      this.#init.logger.warn(
+        { peer, reason: reason.message },
+        `closed a channel of ${shortPeer(peer)}: protocol broken`,
+      )
+    }
+    const wasLast = this.paths.remove(peer, channel)
+    if (this.#init.closing.aborted) return
+    if (wasLast) return this.#init.onChange(peer, 'closed')
+    const rest = this.paths.best(peer)
+    if (rest?.hello.role === 'peer' && rest.connection !== connection)
+      restartGossip(this.#init.host, rest.connection)
+  }
+}

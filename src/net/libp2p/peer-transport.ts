@@ -1,0 +1,409 @@
+import type { KeyObject } from 'node:crypto'
+import { asPeerId, bodyOf, pack, raceAbort, ShoalError, withDeadline } from '../../base/index.ts'
+import type {
+  CallOptions,
+  Handler,
+  Link,
+  Logger,
+  MeshId,
+  MessageType,
+  PeerId,
+  Reply,
+  Transport,
+} from '../../base/index.ts'
+import { abortConnection } from './abort-connection.ts'
+import { asMultiaddr } from '../address-text.ts'
+import { RelayFinder } from '../circuit/relay-finder.ts'
+import { BODY_WINDOW_BYTES, CHANNEL_LIMITS, TRANSPORT_LIMITS } from '../config.ts'
+import type { ChannelLimits, TransportLimits } from '../config.ts'
+import { Dispatcher, parseReply } from '../rpc/dispatcher.ts'
+import type { FrameChannel } from '../rpc/frame-channel.ts'
+import { GossipTopics } from './gossip-topics.ts'
+import { FRAME_PROTOCOL } from '../hello.ts'
+import type { Role } from '../hello.ts'
+import type { KeyRing } from '../security/key-ring.ts'
+import { createHost } from './libp2p-host.ts'
+import type { Host } from './libp2p-host.ts'
+import { localCall } from '../rpc/local-call.ts'
+import type { ChannelReply } from '../rpc/outbound-requests.ts'
+import { CHANNEL_STREAMS_MAX, PeerChannels } from './peer-channels.ts'
+import type { ConnectedPeer } from './peer-channels.ts'
+import { tooLarge } from '../rpc/refusals.ts'
+import type { RequestWatcher } from '../rpc/request-watch.ts'
+
+export interface PeerTransportOptions {
+  /** The key that is this peer's identity. */
+  key: KeyObject
+  /** The mesh's secret: one for ever, or a ring whose keys may change. */
+  secret: Uint8Array | KeyRing
+  /** Undefined for a new peer: it learns the mesh from the first remote that knows it. */
+  meshId?: MeshId | undefined
+  /** Shown to people. At most 64 characters. */
+  name: string
+  /** Multiaddrs. @default ['/ip4/127.0.0.1/tcp/0'] */
+  listen?: readonly string[]
+  /** Multiaddrs that other peers are told instead of `listen`. @default those it listens on */
+  announce?: readonly string[]
+  /** Local IP address from which this peer dials. @default the system's choice */
+  dialFrom?: string
+  /** Requests that come before `handlersComplete` is called wait for their handlers. @default false */
+  handlersFollow?: boolean
+  /** False: this peer neither relays for others nor uses their relays. @default true */
+  relay?: boolean | undefined
+  logger: Logger
+  channelLimits?: Partial<ChannelLimits>
+  limits?: Partial<TransportLimits>
+}
+
+interface WaitingNote {
+  type: string
+  head: Uint8Array
+}
+
+/** How long `close` waits for libp2p to stop. */
+const CLOSE_TIMEOUT_MS = 5_000
+
+/** The transport of peers, over libp2p: one frame channel for each pair of peers, dialled on demand, and gossip. */
+export class PeerTransport implements Transport, AsyncDisposable {
+  readonly self: PeerId
+  readonly host: Host
+  readonly #refused: Set<string>
+  readonly #logger: Logger
+  readonly #limits: TransportLimits
+  readonly #channelLimits: ChannelLimits
+  readonly #dispatcher: Dispatcher
+  readonly #channels: PeerChannels
+  readonly #relays: RelayFinder | undefined
+  #isMember: (peer: PeerId) => boolean = () => false
+  readonly #notesWaiting = new Map<PeerId, WaitingNote[]>()
+  readonly #gossip: GossipTopics
+  readonly #watchers: ((peer: PeerId, state: 'open' | 'closed') => void)[] = []
+  readonly #closing = new AbortController()
+  readonly #taken = Promise.withResolvers<ShoalError>()
+
+  private constructor(host: Host, options: PeerTransportOptions, refused: Set<string>) {
+    this.host = host
+    this.#refused = refused
+    this.self = asPeerId(host.peerId.toString())
+    this.#logger = options.logger
+    this.#dispatcher = new Dispatcher(options.handlersFollow)
+    this.#limits = { ...TRANSPORT_LIMITS, ...options.limits }
+    this.#channelLimits = { ...CHANNEL_LIMITS, ...options.channelLimits }
+    this.#gossip = new GossipTopics(host.services.pubsub, this.#limits.gossipBytesMax, options.logger)
+    this.#relays =
+      options.relay === false
+        ? undefined
+        : new RelayFinder({
+            transport: this,
+            components: host.services.internals,
+            direct: () => this.#channels.paths.direct(),
+            isMember: peer => !refused.has(peer) && this.#isMember(peer),
+            limits: this.#limits,
+            logger: options.logger,
+          })
+    this.#channels = new PeerChannels({
+      relays: this.#relays,
+      host,
+      self: this.self,
+      name: options.name,
+      meshId: options.meshId,
+      announce: options.announce,
+      limits: this.#limits,
+      channelLimits: this.#channelLimits,
+      dispatcher: this.#dispatcher,
+      logger: options.logger,
+      closing: this.#closing.signal,
+      onNote: (from, role, type, head) => this.#onNote(from, role, type, head),
+      onChange: (peer, state) => this.#tell(peer, state),
+      onTaken: error => this.#taken.resolve(error),
+    })
+  }
+
+  /**
+   * Starts listening (a peer) and serving.
+   * @throws PORT_TAKEN, CONFIG_INVALID
+   */
+  static async open(options: PeerTransportOptions): Promise<PeerTransport> {
+    const { key, secret, logger, listen = ['/ip4/127.0.0.1/tcp/0'], dialFrom } = options
+    const refused = new Set<string>()
+    const host = await createHost({
+      refuses: peer => refused.has(peer),
+      key,
+      secret,
+      logger,
+      listen: listen.map(asMultiaddr),
+      ...(dialFrom === undefined ? {} : { dialFrom }),
+    })
+    const transport = new PeerTransport(host, options, refused)
+    await host.handle(
+      FRAME_PROTOCOL,
+      (stream, connection) => {
+        transport.#channels.take(stream, connection)
+      },
+      { maxInboundStreams: CHANNEL_STREAMS_MAX, maxOutboundStreams: CHANNEL_STREAMS_MAX },
+    )
+    return transport
+  }
+
+  /** The mesh that this peer belongs to; undefined until it knows. */
+  get meshId(): MeshId | undefined {
+    return this.#channels.meshId
+  }
+
+  /** Resolves when another living process has the identity of this peer, and the others go on with that one. */
+  get taken(): Promise<ShoalError> {
+    return this.#taken.promise
+  }
+
+  /** What others dial, with this peer's id: where it listens, or what it was told to announce. */
+  addresses(): string[] {
+    return this.#channels.ownAddresses()
+  }
+
+  /** Where this peer listens, with its id. */
+  listening(): string[] {
+    return this.#channels.listening()
+  }
+
+  connections(): ConnectedPeer[] {
+    return this.#channels.remotes()
+  }
+
+  /** The known addresses of a peer, the best last. */
+  addressesOf(peer: PeerId): string[] {
+    return this.#channels.addresses.of(peer)
+  }
+
+  /** The peer has these addresses no more. */
+  forgetAddresses(peer: PeerId, addresses: readonly string[]): void {
+    this.#channels.addresses.drop(peer, addresses)
+  }
+
+  linkTo(peer: PeerId): Link | undefined {
+    return peer === this.self ? { rttMs: 0 } : this.#channels.linkTo(peer)
+  }
+
+  /** True when the connection with the peer is silent, or there is none and the last dial failed. */
+  isUnreachable(peer: PeerId): boolean {
+    return this.#channels.isUnreachable(peer)
+  }
+
+  /** The peer is said to be dead. Drops its connections, unless they answer a ping at once. */
+  disconnect(peer: PeerId): void {
+    this.#channels.keeper.disconnect(peer)
+  }
+
+  /** Pings all peers, as after a change of this host's addresses. Connections that stay silent are replaced. */
+  checkConnections(): void {
+    this.#channels.keeper.checkAll()
+  }
+
+  /** Sets the peers to keep connected. Until then they are all peers whose addresses are known. */
+  setWantedPeers(wanted: () => Iterable<PeerId>): void {
+    this.#channels.keeper.wanted = wanted
+  }
+
+  /** Says who may relay and be relayed. Until then nobody may. */
+  setMembers(isMember: (peer: PeerId) => boolean): void {
+    this.#isMember = isMember
+  }
+
+  // ---- asking ----
+
+  async call<Request, ReplyHead>(
+    to: PeerId,
+    type: MessageType<Request, ReplyHead>,
+    head: Request,
+    options: CallOptions = {},
+  ): Promise<Reply<ReplyHead>> {
+    const { timeoutMs = 10_000, signal } = options
+    if (to === this.self && options.isDirect === true && signal !== undefined) {
+      const { body = bodyOf(), onProgress = () => {} } = options
+      signal.throwIfAborted()
+      return await this.#dispatcher.callDirect(type, {
+        from: to,
+        fromClient: false,
+        head,
+        body,
+        signal,
+        onProgress,
+      })
+    }
+    const packed = pack(head)
+    if (to === this.self) {
+      return parseReply(type, await this.#callSelf(type.name, packed, options))
+    }
+    const channel =
+      this.#channels.live(to) ?? (await this.#dialBefore(to, `${type.name} to ${to}`, timeoutMs, signal))
+    const bodyClass = type.bodyClass ?? 'fetch'
+    return parseReply(type, await channel.call(type.name, packed, { ...options, bodyClass, timeoutMs }))
+  }
+
+  #callSelf(type: string, head: Uint8Array, options: CallOptions): Promise<ChannelReply> {
+    return localCall({
+      target: () => this.#dispatcher,
+      from: this.self,
+      fromClient: false,
+      to: this.self,
+      type,
+      head,
+      windowBytes: BODY_WINDOW_BYTES,
+      bodyIdleTimeoutMs: this.#channelLimits.bodyIdleTimeoutMs,
+      options,
+    })
+  }
+
+  send<Request>(to: PeerId, type: MessageType<Request, void>, head: Request): void {
+    const packed = pack(head)
+    const { headBytesMax } = this.#channelLimits
+    // Thrown here, so that the caller hears of it with and without a connection.
+    if (packed.byteLength > headBytesMax)
+      throw tooLarge(`head of ${type.name}`, packed.byteLength, headBytesMax)
+    if (to === this.self) {
+      setImmediate(() => this.#onNote(this.self, 'peer', type.name, packed))
+      return
+    }
+    // Notes that wait for a dial go first, also when the channel has just opened.
+    const waiting = this.#notesWaiting.get(to)
+    if (waiting !== undefined) {
+      waiting.push({ type: type.name, head: packed })
+      if (waiting.length > this.#limits.notesWaitingMax) waiting.shift()
+      return
+    }
+    const live = this.#channels.live(to)
+    if (live !== undefined) {
+      live.note(type.name, packed)
+      return
+    }
+    this.#notesWaiting.set(to, [{ type: type.name, head: packed }])
+    this.#channels.dialler.connect(to).then(
+      channel => {
+        for (const note of this.#takeNotes(to)) channel.note(note.type, note.head)
+      },
+      (error: unknown) => {
+        this.#takeNotes(to)
+        this.#logger.debug({ peer: to, type: type.name, error }, 'one-way message dropped: no connection')
+      },
+    )
+  }
+
+  /**
+   * Connects to the peer at an address. New peers join a mesh this way.
+   * @throws UNREACHABLE, NOT_ADMITTED, MESH_MISMATCH
+   */
+  async dialAddress(address: string, options: { signal?: AbortSignal | undefined } = {}): Promise<PeerId> {
+    return this.#channels.dialler.dialAddress(address, options.signal)
+  }
+
+  // ---- answering ----
+
+  handle<Request, ReplyHead>(
+    type: MessageType<Request, ReplyHead>,
+    handler: Handler<Request, ReplyHead>,
+  ): void {
+    this.#dispatcher.handle(type, handler)
+  }
+
+  /** Tells of each request that this peer answers, its own included. */
+  watchRequests(watcher: RequestWatcher): void {
+    this.#dispatcher.watcher = watcher
+  }
+
+  /** All handlers are set. Requests of other types are answered with UNKNOWN_MESSAGE from now on. */
+  handlersComplete(): void {
+    this.#dispatcher.complete()
+  }
+
+  /** @throws TOO_LARGE */
+  publish(topic: string, data: Uint8Array): void {
+    this.#gossip.publish(topic, data)
+  }
+
+  subscribe(topic: string, listener: (from: PeerId, data: Uint8Array) => void): void {
+    this.#gossip.subscribe(topic, listener)
+  }
+
+  /** A connection is open when its channel is: both ends have said hello. */
+  onConnection(listener: (peer: PeerId, state: 'open' | 'closed') => void): void {
+    this.#watchers.push(listener)
+  }
+
+  addAddresses(peer: PeerId, addresses: readonly string[]): void {
+    this.#channels.learn(peer, addresses)
+  }
+
+  /**
+   * Closes the connections to these peers and allows no new ones, until a later call leaves them out. Makes a
+   * partition on purpose.
+   */
+  refuse(peers: readonly PeerId[]): void {
+    this.#refused.clear()
+    for (const peer of peers) this.#refused.add(peer)
+    for (const connection of this.host.getConnections()) {
+      const peer = connection.remotePeer.toString()
+      if (this.#refused.has(peer))
+        abortConnection(connection, new Error(`connections with ${peer} are refused`))
+    }
+  }
+
+  async close(): Promise<void> {
+    if (this.#closing.signal.aborted) return
+    this.#closing.abort(new ShoalError('CANCELLED', { what: 'transport' }, 'the transport is closed'))
+    this.#channels.close()
+    using deadline = withDeadline('stop of libp2p', CLOSE_TIMEOUT_MS)
+    await raceAbort(Promise.all([this.#relays?.close(), this.host.stop()]), deadline)
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close()
+  }
+
+  async #dialBefore(
+    peer: PeerId,
+    what: string,
+    timeoutMs: number,
+    signal: AbortSignal | undefined,
+  ): Promise<FrameChannel> {
+    using deadline = withDeadline(what, timeoutMs, signal)
+    try {
+      return await raceAbort(this.#channels.dialler.connect(peer), deadline)
+    } catch (error) {
+      if (signal?.aborted !== true || error instanceof ShoalError) throw error
+      throw new ShoalError('CANCELLED', { what }, `${what} was cancelled`, { cause: error })
+    }
+  }
+
+  #takeNotes(peer: PeerId): WaitingNote[] {
+    const notes = this.#notesWaiting.get(peer) ?? []
+    this.#notesWaiting.delete(peer)
+    return notes
+  }
+
+  async #onNote(from: PeerId, role: Role, type: string, head: Uint8Array): Promise<void> {
+    try {
+      const fromClient = role === 'client'
+      // A late note is worth nothing, so it does not wait for a handler.
+      if (this.#dispatcher.typeOf(type) === undefined) return
+      await this.#dispatcher.dispatch({
+        type,
+        head,
+        from,
+        fromClient,
+        body: bodyOf(),
+        signal: this.#closing.signal,
+      })
+    } catch (error) {
+      this.#logger.debug({ peer: from, type, error }, 'one-way message refused')
+    }
+  }
+
+  #tell(peer: PeerId, state: 'open' | 'closed'): void {
+    for (const watcher of this.#watchers) {
+      try {
+        watcher(peer, state)
+      } catch (error) {
+        this.#logger.error({ peer, state, error }, 'a connection listener threw')
+      }
+    }
+  }
+}

@@ -1,0 +1,206 @@
+import { ShoalError } from '../../base/index.ts'
+import type { BodyClass } from '../../base/index.ts'
+import { discard, inlineBody } from './body-streams.ts'
+import type { BodyStreams } from './body-streams.ts'
+import { ECHO } from './call-timer.ts'
+import type { RawAnswer } from './dispatcher.ts'
+import { encodeCredit, encodeFrame, encodeReply, FRAME } from './frame-codec.ts'
+import type { FrameMessage } from './frame-codec.ts'
+import type { FrameWriter } from './frame-writer.ts'
+import type { IncomingBody } from './incoming-bodies.ts'
+import type { OutboundBody } from './outbound-body.ts'
+import { busy, tooLarge, violation } from './refusals.ts'
+import { encodeError } from './wire-error.ts'
+
+export interface ChannelRequest {
+  type: string
+  head: Uint8Array
+  body: AsyncIterable<Uint8Array>
+  readonly signal: AbortSignal
+  onProgress: () => void
+}
+
+export interface InboundRequestsOptions {
+  writer: FrameWriter
+  bodies: BodyStreams
+  /** The remote's id, for errors. */
+  remote: string
+  /** Requests under way, and handlers running; more are answered with BUSY. */
+  requestsMax: number
+  /** Bytes of an answer's head. For a longer one the caller gets an error. */
+  headBytesMax: number
+  /** The caller hears of a handler's progress at most this often. */
+  progressIntervalMs: number
+  /** The class of a request's body. */
+  classOf(type: string, head: Uint8Array): BodyClass
+  onRequest(request: ChannelRequest): Promise<RawAnswer>
+  /** Called when a request arrives. */
+  onBegin: () => void
+}
+
+interface Served {
+  what: string
+  controller: AbortController | undefined
+  /** The reason for which the request was aborted, also when no handler has asked for a signal. */
+  aborted: ShoalError | undefined
+  /** When the caller was last told of the handler's progress. */
+  toldMs: number
+  requestBody?: IncomingBody
+  replyBody?: OutboundBody
+}
+
+/** The requests of the remote, each from its head to the end of our answer's body. */
+export class InboundRequests {
+  readonly #options: InboundRequestsOptions
+  readonly #served = new Map<number, Served>()
+  /** Number of running handlers, those included whose caller has given up. */
+  #handling = 0
+
+  constructor(options: InboundRequestsOptions) {
+    this.#options = options
+  }
+
+  get size(): number {
+    return this.#served.size
+  }
+
+  /** Aborts all requests, as the channel is gone. */
+  failAll(error: ShoalError): void {
+    for (const [id, served] of this.#served) this.#abort(id, served, error)
+  }
+
+  // ---- frames of the remote ----
+
+  onRequest(id: number, message: FrameMessage): void {
+    const { writer, bodies, remote, requestsMax, onBegin } = this.#options
+    if (this.#served.has(id)) throw violation(`request id ${id} is in use`)
+    if (Math.max(this.#served.size, this.#handling) >= requestsMax) {
+      writer.control(encodeFrame(FRAME.error, id, encodeError(busy('requests', requestsMax))))
+      return
+    }
+    const served: Served = {
+      what: `${message.type} from ${remote}`,
+      controller: undefined,
+      aborted: undefined,
+      toldMs: -Infinity,
+    }
+    this.#served.set(id, served)
+    if (message.type === ECHO) return this.#answer(id, served, { head: new Uint8Array() })
+    onBegin()
+    let body: AsyncIterable<Uint8Array> = inlineBody(message.inline)
+    if (message.bodyFollows) {
+      served.requestBody = bodies.receive(id, {
+        what: `the body of ${served.what}`,
+        bodyClass: this.#options.classOf(message.type, message.head),
+        isReadInTurn: false,
+        onCancel: () => writer.control(encodeFrame(FRAME.cancel, id)),
+      })
+      body = served.requestBody.body
+    }
+    this.#handle(id, served, {
+      type: message.type,
+      head: message.head,
+      body,
+      onProgress: () => this.#onProgress(id, served),
+      // A getter, because most handlers never ask for a signal, and making one costs time.
+      get signal() {
+        served.controller ??= new AbortController()
+        if (served.aborted !== undefined) served.controller.abort(served.aborted)
+        return served.controller.signal
+      },
+    })
+  }
+
+  onData(id: number, bytes: Uint8Array): void {
+    this.#served.get(id)?.requestBody?.push(bytes)
+  }
+
+  onEnd(id: number): void {
+    this.#served.get(id)?.requestBody?.body.end()
+  }
+
+  /** The source of the request's body failed. */
+  onError(id: number, error: ShoalError): void {
+    this.#served.get(id)?.requestBody?.body.fail(error)
+  }
+
+  onCredit(id: number, bytes: number): void {
+    this.#served.get(id)?.replyBody?.grant(bytes)
+  }
+
+  onCancel(id: number): void {
+    const served = this.#served.get(id)
+    if (served !== undefined) this.#abort(id, served, new ShoalError('CANCELLED', { what: served.what }))
+  }
+
+  // ---- one request ----
+
+  #handle(id: number, served: Served, request: ChannelRequest): void {
+    this.#handling += 1
+    this.#options.onRequest(request).then(
+      answer => {
+        this.#handling -= 1
+        this.#answer(id, served, answer)
+      },
+      (error: unknown) => {
+        this.#handling -= 1
+        this.#answerError(id, served, error)
+      },
+    )
+  }
+
+  #onProgress(id: number, served: Served): void {
+    const { writer, progressIntervalMs } = this.#options
+    const nowMs = performance.now()
+    if (nowMs - served.toldMs < progressIntervalMs || this.#served.get(id) !== served) return
+    served.toldMs = nowMs
+    served.requestBody?.body.restartTimeout()
+    writer.control(encodeCredit(id, 0))
+  }
+
+  #answer(id: number, served: Served, answer: RawAnswer): void {
+    const { writer, bodies, headBytesMax } = this.#options
+    const { head, body } = answer
+    const what = `the reply to ${served.what}`
+    if (head.byteLength > headBytesMax) {
+      discard(body)
+      this.#answerError(id, served, tooLarge(`head of ${what}`, head.byteLength, headBytesMax))
+      return
+    }
+    writer.whenWritable(() => {
+      if (this.#served.get(id) !== served) return discard(body)
+      const inline = bodies.inlineOf(body)
+      const follows = body !== undefined && inline === undefined
+      writer.write(encodeReply(id, head, inline ?? [], follows))
+      if (!follows) return this.#finish(id, served)
+      served.replyBody = bodies.send(id, `the body of ${what}`, body, () => {
+        delete served.replyBody
+        this.#finish(id, served)
+      })
+    })
+  }
+
+  #answerError(id: number, served: Served, error: unknown): void {
+    const { writer } = this.#options
+    writer.whenWritable(() => {
+      if (this.#served.get(id) !== served) return
+      writer.write(encodeFrame(FRAME.error, id, encodeError(error)))
+      this.#finish(id, served)
+    })
+  }
+
+  /** The answer is out. The rest of the request's body is not needed. */
+  #finish(id: number, served: Served): void {
+    if (this.#served.get(id) !== served) return
+    this.#served.delete(id)
+    served.requestBody?.body.cancel()
+  }
+
+  #abort(id: number, served: Served, error: ShoalError): void {
+    this.#served.delete(id)
+    served.aborted = error
+    served.controller?.abort(error)
+    served.requestBody?.body.fail(error)
+    served.replyBody?.stop()
+  }
+}

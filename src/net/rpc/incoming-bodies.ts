@@ -1,0 +1,130 @@
+import type { BodyClass } from '../../base/index.ts'
+import type { ChannelLimits } from '../config.ts'
+import type { BodyBudget } from './body-budget.ts'
+import { encodeCredit } from './frame-codec.ts'
+import type { FrameWriter } from './frame-writer.ts'
+import { InboundBody } from './inbound-body.ts'
+import { violation } from './refusals.ts'
+import { keepable } from './tls-records.ts'
+
+export interface IncomingBodiesOptions {
+  writer: FrameWriter
+  budgets: Record<BodyClass, BodyBudget>
+  limits: ChannelLimits
+}
+
+export interface IncomingBodyOptions {
+  /** Names the body in errors. */
+  what: string
+  bodyClass: BodyClass
+  /** True for replies: a caller may open several and read them in turn, as a shuffle's merge does. */
+  isReadInTurn: boolean
+  /** Tells the remote that its bytes are not wanted any further. */
+  onCancel(): void
+  onProgress?: (() => void) | undefined
+}
+
+/** A body that the remote sends, and how much of it the remote may still send. */
+export interface IncomingBody {
+  readonly body: InboundBody
+  /** @throws BAD_MESSAGE when the remote sends more than it may. */
+  push(bytes: Uint8Array): void
+}
+
+/**
+ * The bodies that a channel receives. Each tells its sender every `progressIntervalMs` that it is being read, or waits behind
+ * bodies that are, by a credit frame, which may be of 0 bytes. That restarts the timeouts of both ends. What a body can wait
+ * behind is finite, so a stalled one times out on a busy channel too.
+ */
+export class IncomingBodies {
+  readonly #options: IncomingBodiesOptions
+  /** Of all bodies together. */
+  #receivedBytes = 0
+  /** What the remote may still send of them: no more than this can be queued on the way. */
+  #creditBytes = 0
+
+  constructor(options: IncomingBodiesOptions) {
+    this.#options = options
+  }
+
+  /** The remote has no credit until the class's budget admits the body. */
+  receive(id: number, options: IncomingBodyOptions): IncomingBody {
+    const { writer, limits } = this.#options
+    const budget = this.#options.budgets[options.bodyClass]
+    const openedMs = performance.now()
+    const activity = { openedMs, movedMs: -Infinity }
+    let windowBytes = 0
+    let creditBytes = 0
+    let takenBytes = 0
+    /** When the channel has received so many bytes, those that were queued before this body's next ones are through. */
+    let queueEnd: number | undefined
+    let checked = { atMs: openedMs, receivedBytes: this.#receivedBytes }
+
+    const addCredit = (bytes: number): void => {
+      creditBytes += bytes
+      this.#creditBytes += bytes
+    }
+    const grant = (bytes: number): void => {
+      addCredit(bytes)
+      writer.control(encodeCredit(id, bytes))
+    }
+    const grantTaken = (): void => {
+      grant(body.open ? takenBytes : 0)
+      takenBytes = 0
+    }
+    const isMoving = (nowMs: number): boolean => {
+      if (activity.movedMs > checked.atMs) return true
+      if (windowBytes === 0) return budget.hasMoved({ sinceMs: checked.atMs, openedByMs: Infinity })
+      if (!body.isAwaited) {
+        const openedByMs = Math.max(openedMs, activity.movedMs) + limits.bodyIdleTimeoutMs
+        return options.isReadInTurn && budget.hasMoved({ sinceMs: checked.atMs, openedByMs })
+      }
+      queueEnd ??= this.#receivedBytes + this.#creditBytes - creditBytes
+      if (this.#receivedBytes === checked.receivedBytes || checked.receivedBytes >= queueEnd) return false
+      activity.movedMs = nowMs
+      return true
+    }
+    const timer = setInterval(() => {
+      const nowMs = performance.now()
+      if (isMoving(nowMs)) {
+        body.restartTimeout()
+        grantTaken()
+        options.onProgress?.()
+      }
+      checked = { atMs: nowMs, receivedBytes: this.#receivedBytes }
+    }, limits.progressIntervalMs).unref()
+
+    let release = (): void => {}
+    const body = new InboundBody({
+      what: options.what,
+      idleTimeoutMs: limits.bodyIdleTimeoutMs,
+      onTake: bytes => {
+        activity.movedMs = performance.now()
+        queueEnd = undefined
+        takenBytes += bytes
+        // A quarter of the window at a time takes few frames, and the sender never has to wait.
+        if (takenBytes >= windowBytes / 4 && body.open) grantTaken()
+      },
+      onCancel: () => options.onCancel(),
+      onSettled: () => {
+        clearInterval(timer)
+        this.#creditBytes -= creditBytes
+        release()
+      },
+    })
+    release = budget.admit(bytes => {
+      windowBytes = bytes
+      grant(bytes)
+    }, activity)
+    return {
+      body,
+      push: bytes => {
+        if (bytes.byteLength > creditBytes) throw violation('more bytes of a body than it has credit')
+        this.#receivedBytes += bytes.byteLength
+        if (!body.open) return
+        addCredit(-bytes.byteLength)
+        body.push(keepable(bytes))
+      },
+    }
+  }
+}

@@ -1,0 +1,167 @@
+import type { Link } from '../../base/index.ts'
+
+/** Bytes that a ping confirms at least. Smaller frames say nothing about the rate. */
+const CONFIRM_BYTES = 16 * 1024
+/** The rate is unknown before so many bytes were timed: a short burst passes a rate limit unhindered. */
+const KNOWN_BYTES = 128 * 1024
+/** Time of transfer after which a sample counts about a third. */
+const RATE_MEMORY_MS = 2_000
+/** A rate that no transfer has confirmed for so long is unknown again. */
+const RATE_EXPIRY_MS = 600_000
+/** A longer pause between two frames ends a burst. */
+const BURST_GAP_MS = 10
+/** While much is sent, a ping follows about so much time's worth of bytes. */
+const CONFIRM_MS = 25
+/** `#recentBytes` is what was confirmed in about this time. */
+const RECENT_MS = 100
+/** The send window when nothing is known. */
+const WINDOW_BYTES_MIN = 64 * 1024
+/** The window begins as if the link had this rate, 20 Mbit/s: on a long link it would else take many round trips to grow. */
+const ASSUMED_BYTES_PER_MS = 2_500
+/** Unanswered pings; more are not sent. */
+const PINGS_MAX = 1024
+
+interface Ping {
+  sentMs: number
+  /** Bytes written before it. */
+  offset: number
+  /** Bytes of the burst that it ends, and when that began. */
+  burstBytes: number
+  burstMs: number
+}
+
+/** The rate of a link, from the transfers on all of its connections. */
+export class LinkRate {
+  #timed = { bytes: 0, ms: 0, totalBytes: 0, atMs: 0 }
+  /** The rate towards this end, as the remote has measured it. */
+  #inbound: number | undefined
+
+  /** Of the slower direction. */
+  bytesPerSecond(nowMs: number): number | undefined {
+    const rate = Math.min(this.#outbound(nowMs) ?? Infinity, this.#inbound ?? Infinity)
+    return rate === Infinity ? undefined : Math.round(rate)
+  }
+
+  /** The id of a ping tells the remote the rate, in KiB/s. */
+  pingId(nowMs: number): number {
+    return Math.min(Math.ceil((this.#outbound(nowMs) ?? 0) / 1024), 0xffff_ffff)
+  }
+
+  /** The remote's ping has arrived. That of version 0.2.0 has the id 0. */
+  onPing(id: number): void {
+    this.#inbound = id === 0 ? undefined : id * 1024
+  }
+
+  /** So many bytes took so long. */
+  add(bytes: number, ms: number, nowMs: number): void {
+    const timed = this.#timed
+    const kept = nowMs - timed.atMs > RATE_EXPIRY_MS ? 0 : Math.exp(-ms / RATE_MEMORY_MS)
+    this.#timed = {
+      bytes: timed.bytes * kept + bytes,
+      ms: timed.ms * kept + ms,
+      totalBytes: timed.totalBytes + bytes,
+      atMs: nowMs,
+    }
+  }
+
+  #outbound(nowMs: number): number | undefined {
+    const { bytes, ms, totalBytes, atMs } = this.#timed
+    const isKnown = totalBytes >= KNOWN_BYTES && ms > 0 && nowMs - atMs <= RATE_EXPIRY_MS
+    return isKnown ? (bytes / ms) * 1000 : undefined
+  }
+}
+
+/**
+ * Measures a connection by its real traffic. A ping follows each burst of large frames. Pongs come in the order of their
+ * pings, so each tells when the remote had read so far.
+ */
+export class LinkMeter {
+  readonly #pings: Ping[] = []
+  #writtenBytes = 0
+  #pingedBytes = 0
+  #confirmedBytes = 0
+  #recentBytes = 0
+  #pongMs = 0
+  #burst = { bytes: 0, startMs: 0, lastMs: 0 }
+  #rttMs: number | undefined
+  /** A bulk connection is given that of its control connection. */
+  rate = new LinkRate()
+
+  get writtenBytes(): number {
+    return this.#writtenBytes
+  }
+
+  /** Written bytes that the remote is known to have read. */
+  get confirmedBytes(): number {
+    return this.#confirmedBytes
+  }
+
+  /** Written bytes that no ping follows yet. */
+  get unpingedBytes(): number {
+    return this.#writtenBytes - this.#pingedBytes
+  }
+
+  link(nowMs: number): Link {
+    const bytesPerSecond = this.rate.bytesPerSecond(nowMs)
+    return {
+      ...(this.#rttMs === undefined ? {} : { rttMs: this.#rttMs }),
+      ...(bytesPerSecond === undefined ? {} : { bytesPerSecond }),
+    }
+  }
+
+  /** Unconfirmed bytes that keep the link busy, and hold up a message behind them for about `RECENT_MS`. */
+  windowBytes(nowMs: number): number {
+    return WINDOW_BYTES_MIN + Math.max(this.#recent(nowMs), (this.#rttMs ?? 0) * ASSUMED_BYTES_PER_MS)
+  }
+
+  isWindowFull(clock: () => number): boolean {
+    const bytes = this.#writtenBytes - this.#confirmedBytes
+    return bytes >= WINDOW_BYTES_MIN && bytes >= this.windowBytes(clock())
+  }
+
+  /** A whole frame was written. @returns true when a ping should follow it */
+  wrote(bytes: number, clock: () => number): boolean {
+    this.#writtenBytes += bytes
+    const { unpingedBytes } = this
+    if (unpingedBytes < CONFIRM_BYTES) return false
+    const nowMs = clock()
+    if (bytes >= CONFIRM_BYTES) {
+      const burst = this.#burst
+      const wasIdle = this.#pings.length === 0 && nowMs - burst.lastMs > BURST_GAP_MS
+      if (burst.bytes === 0 || wasIdle) this.#burst = { bytes: 0, startMs: nowMs, lastMs: nowMs }
+      this.#burst.bytes += bytes
+      this.#burst.lastMs = nowMs
+    }
+    return unpingedBytes >= (this.#recent(nowMs) * CONFIRM_MS) / RECENT_MS
+  }
+
+  /** A ping is about to leave. @returns its id; undefined when too many are unanswered */
+  ping(nowMs: number): number | undefined {
+    if (this.#pings.length >= PINGS_MAX) return undefined
+    const { bytes, startMs, lastMs } = this.#burst
+    const burstBytes = nowMs - lastMs > BURST_GAP_MS && this.#pings.length === 0 ? 0 : bytes
+    this.#pings.push({ sentMs: nowMs, offset: this.#writtenBytes, burstBytes, burstMs: startMs })
+    this.#pingedBytes = this.#writtenBytes
+    this.#burst.bytes = 0
+    return this.rate.pingId(nowMs)
+  }
+
+  /** @returns true when it confirms large frames */
+  onPong(nowMs: number): boolean {
+    const ping = this.#pings.shift()
+    if (ping === undefined) return false
+    this.#rttMs = Math.min(this.#rttMs ?? Infinity, nowMs - ping.sentMs)
+    // Neither the way there and back nor the time of earlier bytes counts.
+    if (ping.burstBytes > 0)
+      this.rate.add(ping.burstBytes, nowMs - Math.max(this.#pongMs, ping.burstMs + this.#rttMs), nowMs)
+    const bytes = ping.offset - this.#confirmedBytes
+    this.#recentBytes = this.#recent(nowMs) + bytes
+    this.#confirmedBytes = ping.offset
+    this.#pongMs = nowMs
+    return bytes >= CONFIRM_BYTES
+  }
+
+  #recent(nowMs: number): number {
+    return this.#recentBytes * Math.exp((this.#pongMs - nowMs) / (RECENT_MS + (this.#rttMs ?? 0)))
+  }
+}

@@ -1,0 +1,252 @@
+import { ShoalError } from '../../base/index.ts'
+import type { BodyClass } from '../../base/index.ts'
+import { inlineBody } from './body-streams.ts'
+import type { BodyStreams } from './body-streams.ts'
+import { CallTimer, ECHO, type TimedLink } from './call-timer.ts'
+import { encodeFrame, encodeRequest, FRAME } from './frame-codec.ts'
+import type { FrameMessage } from './frame-codec.ts'
+import type { FrameWriter } from './frame-writer.ts'
+import type { IncomingBody } from './incoming-bodies.ts'
+import type { OutboundBody } from './outbound-body.ts'
+import { abortReason, busy, violation } from './refusals.ts'
+
+export interface ChannelCallOptions {
+  bodyClass: BodyClass
+  /** How long the call may make no progress before the reply's head. */
+  timeoutMs: number
+  body?: AsyncIterable<Uint8Array> | undefined
+  signal?: AbortSignal | undefined
+  onProgress?: (() => void) | undefined
+}
+
+export interface ChannelReply {
+  head: Uint8Array
+  body: AsyncIterable<Uint8Array>
+}
+
+export interface OutboundRequestsOptions {
+  writer: FrameWriter
+  bodies: BodyStreams
+  /** The remote's id, for errors. */
+  remote: string
+  /** 1 at the end that dialled, 2 at the other: so both number their requests without asking. */
+  firstId: 1 | 2
+  /** Calls under way; more reject with BUSY. */
+  requestsMax: number
+  /** All bytes that have come from the remote. */
+  receivedBytes: () => number
+  /** Called when a call begins. */
+  onBegin: () => void
+}
+
+interface Asked {
+  what: string
+  bodyClass: BodyClass
+  /** False once the reply's head is here. */
+  waiting: boolean
+  resolve(reply: ChannelReply): void
+  reject(error: Error): void
+  timer: CallTimer
+  onProgress: (() => void) | undefined
+  unlisten: () => void
+  /** Sends the request. It waits in the writer's queue while the remote takes no more. */
+  write: () => void
+  requestBody?: OutboundBody
+  replyBody?: IncomingBody
+}
+
+/** Exchange ids are u32. */
+const ID_MAX = 0xffff_fffd
+
+/** The calls of this end of a channel, each from its request to the end of the reply's body. */
+export class OutboundRequests {
+  readonly #options: OutboundRequestsOptions
+  readonly #asked = new Map<number, Asked>()
+  readonly #link: TimedLink
+  #nextId: number
+  /** The echo that is out, who waits for it, and who waits for the next one. */
+  #echo: { id: number; waiting: (() => void)[]; next: (() => void)[] } | undefined
+
+  constructor(options: OutboundRequestsOptions) {
+    this.#options = options
+    this.#nextId = options.firstId
+    this.#link = {
+      receivedBytes: options.receivedBytes,
+      echo: onEcho => {
+        if (this.#echo === undefined) this.#sendEcho([onEcho])
+        else this.#echo.next.push(onEcho)
+      },
+    }
+  }
+
+  get size(): number {
+    return this.#asked.size
+  }
+
+  call(type: string, head: Uint8Array, options: ChannelCallOptions): Promise<ChannelReply> {
+    return new Promise((resolve, reject) => {
+      const { remote, requestsMax, writer, onBegin } = this.#options
+      if (this.#asked.size >= requestsMax) return reject(busy(`calls to ${remote}`, requestsMax))
+      const { signal, timeoutMs, onProgress } = options
+      const refusal = abortReason(signal, type)
+      if (refusal !== undefined) return reject(refusal)
+      const id = this.#takeId()
+      const what = `${type} to ${remote}`
+      const giveUp = (error: Error): void => this.#giveUp(id, error)
+      const onAbort = (): void => giveUp(abortReason(signal, what)!)
+      signal?.addEventListener('abort', onAbort, { once: true })
+      const asked: Asked = {
+        what,
+        bodyClass: options.bodyClass,
+        waiting: true,
+        resolve,
+        reject,
+        timer: new CallTimer({
+          timeoutMs,
+          link: this.#link,
+          onQueued: () => onProgress?.(),
+          onTimeout: () => {
+            giveUp(new ShoalError('TIMEOUT', { what, timeoutMs }, `${what} got no reply in ${timeoutMs} ms`))
+          },
+        }),
+        onProgress,
+        unlisten: () => signal?.removeEventListener('abort', onAbort),
+        write: () => {
+          if (this.#asked.get(id) === asked) this.#write(id, asked, type, head, options.body)
+        },
+      }
+      this.#asked.set(id, asked)
+      onBegin()
+      writer.whenWritable(asked.write)
+    })
+  }
+
+  /** Fails all calls, as the channel is gone. */
+  failAll(error: Error): void {
+    for (const [id, asked] of this.#asked) this.#fail(id, asked, error)
+  }
+
+  // ---- frames of the remote ----
+
+  onReply(id: number, message: FrameMessage): void {
+    const asked = this.#asked.get(id)
+    if (asked === undefined) return this.#onEcho(id)
+    if (!asked.waiting) throw violation('a second reply to one request')
+    asked.waiting = false
+    asked.timer.stop()
+    if (!message.bodyFollows) {
+      this.#finish(id, asked)
+      asked.resolve({ head: message.head, body: inlineBody(message.inline) })
+      return
+    }
+    asked.replyBody = this.#options.bodies.receive(id, {
+      what: `the body of the reply to ${asked.what}`,
+      bodyClass: asked.bodyClass,
+      isReadInTurn: true,
+      onCancel: () => this.#giveUp(id, new ShoalError('CANCELLED', { what: asked.what })),
+      onProgress: asked.onProgress,
+    })
+    asked.resolve({ head: message.head, body: asked.replyBody.body })
+  }
+
+  onData(id: number, bytes: Uint8Array): void {
+    this.#asked.get(id)?.replyBody?.push(bytes)
+  }
+
+  /** The reply has arrived whole. The exchange is over, also when its reader is not done. */
+  onEnd(id: number): void {
+    const asked = this.#asked.get(id)
+    if (asked?.replyBody === undefined) return
+    asked.replyBody.body.end()
+    this.#finish(id, asked)
+  }
+
+  onError(id: number, error: ShoalError): void {
+    const asked = this.#asked.get(id)
+    // A peer of 0.2.0 answers an echo with UNKNOWN_MESSAGE, which serves as well.
+    if (asked === undefined) this.#onEcho(id)
+    else this.#fail(id, asked, error)
+  }
+
+  /** Any credit, also of 0 bytes, says that the remote makes progress with the call. */
+  onCredit(id: number, bytes: number): void {
+    const asked = this.#asked.get(id)
+    if (asked === undefined) return
+    asked.requestBody?.grant(bytes)
+    if (asked.waiting) asked.timer.restart()
+    else asked.replyBody?.body.restartTimeout()
+    asked.onProgress?.()
+  }
+
+  /** The remote needs no more of the request's body. Its reply may still come. */
+  onCancel(id: number): void {
+    this.#asked.get(id)?.requestBody?.stop()
+  }
+
+  // ---- echoes: one at a time, for all calls that want one ----
+
+  #sendEcho(waiting: (() => void)[]): void {
+    const { writer } = this.#options
+    const id = this.#takeId()
+    this.#echo = { id, waiting, next: [] }
+    writer.whenWritable(() =>
+      writer.write(encodeRequest(FRAME.request, id, ECHO, new Uint8Array(), [], false)),
+    )
+  }
+
+  #onEcho(id: number): void {
+    if (this.#echo?.id !== id) return
+    const { waiting, next } = this.#echo
+    this.#echo = undefined
+    if (next.length > 0) this.#sendEcho(next)
+    for (const onEcho of waiting) onEcho()
+  }
+
+  // ---- one request ----
+
+  #takeId(): number {
+    // Ids begin anew after four billion calls. Those that are still in use are skipped.
+    do {
+      if (this.#nextId > ID_MAX) this.#nextId = this.#options.firstId
+      this.#nextId += 2
+    } while (this.#asked.has(this.#nextId - 2))
+    return this.#nextId - 2
+  }
+
+  #write(
+    id: number,
+    asked: Asked,
+    type: string,
+    head: Uint8Array,
+    body: AsyncIterable<Uint8Array> | undefined,
+  ): void {
+    const { writer, bodies } = this.#options
+    const inline = bodies.inlineOf(body)
+    const follows = body !== undefined && inline === undefined
+    writer.write(encodeRequest(FRAME.request, id, type, head, inline ?? [], follows))
+    if (!follows) return
+    asked.requestBody = bodies.send(id, `the body of ${asked.what}`, body, () => delete asked.requestBody)
+  }
+
+  /** The caller has given up, and the remote is told. */
+  #giveUp(id: number, error: Error): void {
+    const asked = this.#asked.get(id)
+    if (asked === undefined) return
+    this.#fail(id, asked, error)
+    this.#options.writer.control(encodeFrame(FRAME.cancel, id))
+  }
+
+  #fail(id: number, asked: Asked, error: Error): void {
+    this.#finish(id, asked)
+    asked.reject(error)
+    asked.replyBody?.body.fail(error)
+  }
+
+  #finish(id: number, asked: Asked): void {
+    this.#asked.delete(id)
+    asked.timer.stop()
+    asked.unlisten()
+    this.#options.writer.forget(asked.write)
+    asked.requestBody?.stop()
+  }
+}

@@ -1,0 +1,52 @@
+import { WholeBody } from '../../base/index.ts'
+
+/** Hears of one request that a peer answers. */
+export interface RequestWatch {
+  /** `in` is the request's body, `out` the reply's. */
+  onBytes(direction: 'in' | 'out', bytes: number): void
+  /** Called once, when the reply and its body are over. */
+  onEnd(error?: unknown): void
+}
+
+/** Called for each request with the name of its message. It returns undefined for those that it does not care about. */
+export type RequestWatcher = (type: string) => RequestWatch | undefined
+
+/** The same body, counted as it is read. A reader that leaves early ends it without an error. */
+export function watchedBody(
+  body: AsyncIterable<Uint8Array>,
+  onBytes: (bytes: number) => void,
+  onEnd?: (error?: unknown) => void,
+): AsyncIterable<Uint8Array> {
+  // It must stay whole to travel in the frame of its head.
+  if (body instanceof WholeBody) {
+    onBytes(body.sizeBytes)
+    onEnd?.()
+    return body
+  }
+  let isOver = false
+  const end = (error?: unknown): void => {
+    if (!isOver) onEnd?.(error)
+    isOver = true
+  }
+  const chunks = body[Symbol.asyncIterator]()
+  // A generator would not pass on a `return` that comes before its first step, or while it waits.
+  const watched: AsyncIterator<Uint8Array> = {
+    async next() {
+      try {
+        const step = await chunks.next()
+        if (step.done === true) end()
+        else onBytes(step.value.byteLength)
+        return step
+      } catch (error) {
+        end(error)
+        throw error
+      }
+    },
+    async return() {
+      end()
+      await chunks.return?.()
+      return { done: true, value: undefined }
+    },
+  }
+  return { [Symbol.asyncIterator]: () => watched }
+}

@@ -1,0 +1,139 @@
+import { randomBytes } from 'node:crypto'
+import {
+  access,
+  chmod,
+  chown,
+  link,
+  open,
+  readFile,
+  realpath,
+  rename,
+  rm,
+  stat,
+  writeFile,
+} from 'node:fs/promises'
+import { basename, dirname, join } from 'node:path'
+import { ShoalError } from '../../base/index.ts'
+
+/** Bytes of a key or seed; the file holds them in hexadecimal. */
+export const SECRET_BYTES = 32
+
+/** What file systems say that have no hard links: FAT, some network drives, some folders shared with a virtual machine. */
+const NO_LINKS = ['EPERM', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS', 'EMLINK']
+
+/**
+ * Creates a file that only its owner may read, durable and whole or not at all, in a directory that is there.
+ * @returns false when there is one already: it is left as it is.
+ * @throws DATA_DIR_INVALID when it cannot be written.
+ */
+export async function createSecretFile(
+  path: string,
+  secret: Uint8Array,
+  linkFile: typeof link = link,
+): Promise<boolean> {
+  const directory = dirname(path)
+  const draft = draftOf(path)
+  try {
+    const file = await open(draft, 'wx', 0o600)
+    try {
+      await file.writeFile(`${Buffer.from(secret).toString('hex')}\n`)
+      await file.sync()
+    } finally {
+      await file.close()
+    }
+    try {
+      // Unlike a rename, a link never replaces a key that somebody else made meanwhile.
+      await linkFile(draft, path)
+    } catch (error) {
+      if (isErrno(error, 'EEXIST')) return false
+      if (!NO_LINKS.some(code => isErrno(error, code))) throw error
+      if (await isThere(path)) return false
+      await rename(draft, path)
+    } finally {
+      await rm(draft, { force: true })
+    }
+    await syncDirectory(directory)
+    return true
+  } catch (error) {
+    throw invalid(directory, `cannot write ${basename(path)}: ${textOf(error)}`, error)
+  }
+}
+
+/**
+ * Replaces a file by one line, durable and whole or not at all. Its mode, its owner and symbolic links to it stay.
+ * @throws LOCAL_FILE
+ */
+export async function replaceSecretFile(path: string, line: string): Promise<void> {
+  const target = await realpath(path).catch(() => path)
+  const before = await stat(target).catch(() => undefined)
+  const draft = draftOf(target)
+  try {
+    await writeFile(draft, `${line}\n`, { flag: 'wx', mode: 0o600, flush: true })
+    // Some file systems refuse to change owners and modes, and give all files the same.
+    const made = await stat(draft)
+    const { uid, gid, mode } = before ?? made
+    if (uid !== made.uid || gid !== made.gid) await chown(draft, uid, gid)
+    if (mode !== made.mode) await chmod(draft, mode)
+    await rename(draft, target)
+    await syncDirectory(dirname(target))
+  } catch (error) {
+    await rm(draft, { force: true }).catch(() => {})
+    const reason = textOf(error)
+    throw new ShoalError('LOCAL_FILE', { path, reason }, `cannot replace ${path}: ${reason}`, {
+      cause: error,
+    })
+  }
+}
+
+function draftOf(path: string): string {
+  return join(dirname(path), `.${basename(path)}.${randomBytes(6).toString('hex')}`)
+}
+
+/** @returns undefined when there is no such file. @throws DATA_DIR_INVALID when it holds anything but 64 hexadecimal digits. */
+export async function readSecretFile(path: string): Promise<Uint8Array | undefined> {
+  let text: string
+  try {
+    text = await readFile(path, 'utf8')
+  } catch (error) {
+    if (isErrno(error, 'ENOENT')) return undefined
+    throw invalid(dirname(path), `cannot read ${basename(path)}: ${textOf(error)}`, error)
+  }
+  const digits = text.trim()
+  if (/^[0-9a-f]{64}$/.test(digits)) return Buffer.from(digits, 'hex')
+  throw invalid(
+    dirname(path),
+    `${basename(path)} does not hold ${SECRET_BYTES * 2} hexadecimal digits`,
+    undefined,
+  )
+}
+
+async function isThere(path: string): Promise<boolean> {
+  return await access(path).then(
+    () => true,
+    () => false,
+  )
+}
+
+/** Makes the names in a directory durable. */
+export async function syncDirectory(directory: string): Promise<void> {
+  const handle = await open(directory, 'r')
+  try {
+    await handle.sync()
+  } finally {
+    await handle.close()
+  }
+}
+
+export function isErrno(error: unknown, code: string): boolean {
+  return error instanceof Error && 'code' in error && error.code === code
+}
+
+export function textOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error)
+}
+
+function invalid(directory: string, reason: string, cause: unknown): ShoalError {
+  return new ShoalError('DATA_DIR_INVALID', { directory, reason }, `data directory ${directory}: ${reason}`, {
+    cause,
+  })
+}

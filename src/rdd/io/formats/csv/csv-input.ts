@@ -1,0 +1,247 @@
+import { isAscii } from 'node:buffer'
+import { badContent } from '../../../../base/content/bad-content.ts'
+import { corruptFile } from '../../../../base/content/corrupt-file.ts'
+import { CsvQuotes } from '../../../../base/content/csv-quotes.ts'
+import { textBytes } from '../../../../base/content/text-bytes.ts'
+import { LineText } from '../../../task/blocks/line-text.ts'
+import { newlinesIn } from '../../../task/blocks/text-place.ts'
+import { DROP_ADVICE, isDropping } from '../bad-record-options.ts'
+import { wholeLines } from '../corrupt-files.ts'
+import { behindLines, headOf, type CsvHead } from './csv-head.ts'
+import { isInferring, type CommonTypes, type CsvOptions } from './csv-options.ts'
+import { CsvError } from './csv-parser.ts'
+import { lineCount } from './csv-shape.ts'
+import type { FileInput } from '../file-input.ts'
+
+/** So much is parsed at once: large enough that a call costs nothing, small enough that its records do not matter. */
+const PARSE_BYTES = 256 * 1024
+
+/** Of a file with an error, so much is read again to count the lines before it. */
+const COUNTED_BYTES_MAX = 2 ** 28
+
+/** Of records as long as the first: so many are looked at before their values are taken for numbers or dates. */
+const TYPED_RECORDS_MIN = 16
+
+/** Whole records as text, and where they begin: bytes behind the beginning of the range, as it is read. */
+export interface Piece {
+  text: string
+  start: number
+}
+
+/** A range of a file as text. */
+export class CsvInput {
+  readonly #input: FileInput
+  readonly #options: CsvOptions
+  /** A file that is read from one end to the other may be packed, or in any encoding. */
+  readonly #isWhole: boolean
+  /** A file that the head has read to its end is not read again. */
+  #content: Buffer[] | undefined
+  /** What lies above the first row, once the head is known. */
+  #above = { lines: 0, bytes: 0 }
+
+  constructor(input: FileInput, options: CsvOptions) {
+    this.#input = input
+    this.#options = options
+    this.#isWhole = input.start === 0 && input.end === input.sizeBytes
+  }
+
+  /** Inspects the first records of the file: the same bytes, whichever range a task reads and however they arrive. */
+  async head(common: CommonTypes = [], sampleBytes: number = PARSE_BYTES): Promise<CsvHead> {
+    const gathered: Uint8Array[] = []
+    let bytes = 0
+    let limit = sampleBytes
+    for await (const chunk of this.#bytes(0, this.#input.sizeBytes)) {
+      gathered.push(new Uint8Array(chunk))
+      bytes += chunk.length
+      while (bytes > limit) {
+        const first = Buffer.concat(gathered).subarray(0, limit)
+        const end = this.#sampleEnd(first)
+        if (end > 0) return await this.#headOf(first.subarray(0, end), false, common)
+        limit *= 2
+      }
+    }
+    const all = Buffer.concat(gathered)
+    if (this.#isWhole) this.#content = [all]
+    return await this.#headOf(all, true, common)
+  }
+
+  /** Behind the last whole record; 0 if there are too few. One record of 50,000 columns is longer than most samples. */
+  #sampleEnd(first: Buffer): number {
+    const start = bytesOfLines(first, this.#options.skip ?? 0)
+    const body = first.subarray(start)
+    const recordsEnd = new RecordCutter(this.#quotes(undefined)).lastEnd(body)
+    // A quote that is never closed must not shorten the sample, or extend it to the whole file.
+    const end =
+      isDropping(this.#options) && 2 * recordsEnd < body.length ? body.lastIndexOf(NEWLINE) + 1 : recordsEnd
+    const least = isInferring(this.#options) ? TYPED_RECORDS_MIN * (body.indexOf(NEWLINE) + 1) : 0
+    return end > 0 && end >= least ? start + end : 0
+  }
+
+  async #headOf(bytes: Buffer, isAll: boolean, common: CommonTypes): Promise<CsvHead> {
+    const text = this.#reader(true, () => {})(bytes)
+    try {
+      const head = headOf(text, isAll, this.#options, common)
+      this.#above = { lines: head.lines, bytes: bytesOfLines(bytes, head.lines) }
+      // No piece has these lines, whose encoding may be wrong, too.
+      if (this.#input.start === 0)
+        this.#reader(true, lines => this.#input.noticeMalformed(lines))(bytes.subarray(0, this.#above.bytes))
+      return head
+    } catch (error) {
+      if (!(error instanceof CsvError)) throw error
+      // No record can be read without the header.
+      throw corruptFile(
+        this.#input.path,
+        `line ${lineCount(text, error.position) + 1}: ${error.message}`,
+        error,
+      )
+    }
+  }
+
+  /** The rows, without the header: at least PARSE_BYTES each where there are so many. For `dropMalformed` they end at any newline. */
+  async *pieces({ syntax }: CsvHead): AsyncGenerator<Piece, void, undefined> {
+    const { start, end } = this.#input
+    const quotes = this.#quotes(syntax.delimiter, isDropping(this.#options) ? '' : syntax.quote)
+    const cutter = new RecordCutter(quotes)
+    const reader = this.#reader(start === 0 && this.#above.bytes === 0, lines =>
+      this.#input.noticeMalformed(lines),
+    )
+    let at = Math.max(0, this.#above.bytes - start)
+    let skipped = 0
+    for await (const chunk of this.#content ?? this.#bytes(start, end)) {
+      const from = Math.min(chunk.length, Math.max(0, this.#above.bytes - start - skipped))
+      skipped += from
+      if (from === chunk.length) continue
+      const whole = cutter.push(chunk.subarray(from))
+      this.#input.hold(cutter.heldBytes)
+      if (whole === undefined) continue
+      yield { text: reader(whole), start: at }
+      at += whole.length
+    }
+    const last = cutter.end()
+    if (quotes.isOpen && !this.#isWhole) throw this.openAtEnd(`; if the quote is a mistake, ${DROP_ADVICE}`)
+    if (last.length > 0) yield { text: reader(last), start: at }
+  }
+
+  /** The text behind the range, up to so many bytes. */
+  async following(bytes: number): Promise<string> {
+    const { end, sizeBytes } = this.#input
+    if (end === sizeBytes) return ''
+    return new TextDecoder(this.#options.encoding).decode(await this.#input.gather(end, end + bytes))
+  }
+
+  openAtEnd(advice: string): Error {
+    const { path, end } = this.#input
+    return badContent(
+      path,
+      `a quote is open where a record must end (byte ${end}): values with newlines need { multiLine: true }, ` +
+        `or the file stored with format 'csv'${advice}`,
+    )
+  }
+
+  /** Names the line of the file, where it costs little to count, and what may be the cause. */
+  async malformed({ text, start }: Piece, position: number, error: CsvError): Promise<Error> {
+    const { path, start: rangeStart } = this.#input
+    const before = rangeStart + start
+    const lines = lineCount(text, position) + 1
+    const place =
+      before > COUNTED_BYTES_MAX
+        ? `line ${lines} behind byte ${before}`
+        : `line ${lines + (await this.#newlinesBefore(before))}`
+    const hint = this.#isWhole ? '' : '; if it has values with newlines, read it with { multiLine: true }'
+    return badContent(path, `${place}: ${error.message}${hint}; ${DROP_ADVICE}`, error)
+  }
+
+  async #newlinesBefore(end: number): Promise<number> {
+    if (end === 0) return 0
+    if (end === this.#above.bytes) return this.#above.lines
+    return await newlinesIn(this.#bytes(0, this.#isWhole ? this.#input.sizeBytes : end), end)
+  }
+
+  #bytes(start: number, end: number): AsyncGenerator<Uint8Array, void, undefined> {
+    const { path } = this.#input
+    const bytes = this.#input.bytes(start, end)
+    const text = this.#isWhole ? textBytes(path, bytes, this.#options) : bytes
+    return this.#input.isTruncated === true ? wholeLines(text, this.#input) : text
+  }
+
+  /** Whole lines as text. @param isFileStart The first ones may begin with a byte-order mark. */
+  #reader(isFileStart: boolean, onMalformed: (lines: number) => void): (lines: Buffer) => string {
+    const { path } = this.#input
+    const { encoding = 'utf-8', strict = false } = this.#options
+    const reading = this.#isWhole ? { strict } : { encoding, strict }
+    const text = new LineText(path, reading, (_, lines) => onMalformed(lines))
+    let isMarked = isFileStart
+    return lines => {
+      const read = isAscii(lines) ? lines.toString('latin1') : text.read(lines)
+      const mark = isMarked && read.startsWith('\ufeff') ? 1 : 0
+      isMarked = false
+      return read.slice(mark)
+    }
+  }
+
+  #quotes(delimiter: string | undefined, quote = this.#options.quote ?? '"'): CsvQuotes {
+    const { escape = quote } = this.#options
+    const usual = [',', ';', '\t', '|'].map(each => each.charCodeAt(0))
+    return new CsvQuotes({
+      quote: quote === '' ? undefined : quote.charCodeAt(0),
+      escape: escape.charCodeAt(0),
+      delimiters: delimiter === undefined ? usual : [delimiter.charCodeAt(0)],
+    })
+  }
+}
+
+const NEWLINE = 0x0a
+
+/** Line ends are the same bytes in all encodings that are read here. */
+function bytesOfLines(bytes: Buffer, lines: number): number {
+  return lines === 0 ? 0 : behindLines(bytes.toString('latin1'), lines)
+}
+
+/** Cuts bytes behind newlines that stand outside quotes. */
+class RecordCutter {
+  readonly #quotes: CsvQuotes
+  #held: Uint8Array[] = []
+  heldBytes = 0
+
+  constructor(quotes: CsvQuotes) {
+    this.#quotes = quotes
+  }
+
+  push(chunk: Uint8Array): Buffer | undefined {
+    const bytes = Buffer.from(chunk)
+    const cut = this.lastEnd(bytes)
+    if (cut === 0 || this.heldBytes + cut < PARSE_BYTES) {
+      this.#hold(bytes)
+      return undefined
+    }
+    const whole = Buffer.concat([...this.#held, bytes.subarray(0, cut)])
+    this.#held = []
+    this.heldBytes = 0
+    this.#hold(bytes.subarray(cut))
+    return whole
+  }
+
+  /** Behind the last record that ends in the chunk; 0 when none does. */
+  lastEnd(chunk: Buffer): number {
+    let cut = 0
+    for (let from = 0; from < chunk.length;) {
+      const { isQuoted } = this.#quotes
+      const to = this.#quotes.stretchEnd(chunk, from)
+      if (!isQuoted && to > from) {
+        const newline = chunk.lastIndexOf(NEWLINE, to - 1)
+        if (newline >= from) cut = newline + 1
+      }
+      from = to
+    }
+    return cut
+  }
+
+  end(): Buffer {
+    return Buffer.concat(this.#held)
+  }
+
+  #hold(bytes: Uint8Array): void {
+    this.#held.push(bytes)
+    this.heldBytes += bytes.length
+  }
+}

@@ -1,0 +1,116 @@
+import type { AbortOptions } from '../../../base/deadline.ts'
+import { sizeOf } from '../../plan/inputs/file-layout.ts'
+import type { FileResolver } from '../../plan/job-runner.ts'
+import type { FileRange, StoredFile } from '../../plan/plan.ts'
+import type { TaskInput, TaskMetrics, TaskPorts } from '../../plan/task.ts'
+import type { PieceDrops } from '../../shared/drop-report.ts'
+import type { MemoryHolding } from '../../task/task-memory.ts'
+
+/** What a reader of a file format gets: one range of one version of a file. */
+export interface FileInput {
+  path: string
+  /** The size of the whole file. */
+  sizeBytes: number
+  start: number
+  end: number
+  /** Reads bytes [start, end) of the file, with their checksums verified. */
+  bytes(start: number, end: number): AsyncGenerator<Uint8Array, void, undefined>
+  /** Reads bytes [start, end) in one piece, and charges them to the task. */
+  gather(start: number, end: number): Promise<Uint8Array<ArrayBuffer>>
+  /** Charges the task for what the reader has in memory now. @throws TASK_MEMORY */
+  hold(bytes: number): void
+  /** So many lines of the file are not in the encoding in which they were read. */
+  noticeMalformed(lines: number): void
+  /** Warns the program, once for each topic. */
+  warn(topic: string, text: string): void
+  /** Counts what is left out, where the source tolerates faults. */
+  drops?: PieceDrops | undefined
+  /** `bytes` gives what could be decompressed of a truncated file, so it breaks off anywhere. */
+  isTruncated?: boolean
+}
+
+/** What the reading of a file uses of its task. */
+export interface ReadingTask {
+  input: Pick<TaskInput, 'holders'>
+  ports: Pick<TaskPorts, 'readBlock'>
+  metrics: Pick<TaskMetrics, 'bytesRead'>
+  holding(operator: string): Pick<MemoryHolding, 'bytes' | 'resize'>
+  noticeMalformed(path: string, lines: number): void
+  warn(topic: string, text: string): void
+}
+
+/** A function over a range of a file, as a builtin. */
+export type FileReader = (input: FileInput, signal: AbortSignal) => AsyncIterable<readonly unknown[]>
+
+export function fileInput(
+  task: ReadingTask,
+  { path, blocks }: StoredFile,
+  { start, end }: Omit<FileRange, 'file'>,
+  operator: string,
+): FileInput {
+  const sizeBytes = blocks.reduce((sum, block) => sum + block.bytes, 0)
+  const memory = task.holding(operator)
+  async function* bytes(from: number, to: number): AsyncGenerator<Uint8Array, void, undefined> {
+    let at = 0
+    for (const block of blocks) {
+      const first = Math.max(from - at, 0)
+      const last = Math.min(to - at, block.bytes)
+      at += block.bytes
+      if (first >= last) continue
+      const { blockId, offset = 0 } = block
+      const holders = task.input.holders[blockId] ?? []
+      for await (const chunk of task.ports.readBlock(blockId, offset + first, offset + last, holders)) {
+        task.metrics.bytesRead += chunk.length
+        yield chunk
+      }
+    }
+  }
+  return {
+    path,
+    sizeBytes,
+    start,
+    end,
+    bytes,
+    async gather(from, to) {
+      const length = Math.max(0, Math.min(to, sizeBytes) - from)
+      if (length > memory.bytes) memory.resize(length)
+      const whole = new Uint8Array(length)
+      let at = 0
+      for await (const chunk of bytes(from, to)) {
+        whole.set(chunk, at)
+        at += chunk.length
+      }
+      return whole
+    },
+    hold: held => memory.resize(held),
+    noticeMalformed: lines => task.noticeMalformed(path, lines),
+    warn: (topic, text) => task.warn(topic, `${path}: ${text}`),
+  }
+}
+
+/** The whole file, read by the requester. */
+export function requesterInput(
+  file: StoredFile,
+  resolver: Pick<FileResolver, 'readStored'>,
+  options: AbortOptions,
+): FileInput {
+  const sizeBytes = sizeOf(file.blocks)
+  async function* bytes(start: number, end: number): AsyncGenerator<Uint8Array, void, undefined> {
+    yield* resolver.readStored(file, start, Math.min(end, sizeBytes), options)
+  }
+  return {
+    path: file.path,
+    sizeBytes,
+    start: 0,
+    end: sizeBytes,
+    bytes,
+    async gather(start, end) {
+      const chunks: Uint8Array[] = []
+      for await (const chunk of bytes(start, end)) chunks.push(chunk)
+      return new Uint8Array(Buffer.concat(chunks))
+    },
+    hold() {},
+    noticeMalformed() {},
+    warn() {},
+  }
+}

@@ -1,0 +1,127 @@
+import { constants, createGzip, createZstdCompress } from 'node:zlib'
+import { Readable } from 'node:stream'
+import { encodeRows } from '../../../rows/codec/index.ts'
+import { csvLayout, csvText, type CsvLayout } from './csv/csv-text.ts'
+import { ENGINE } from '../../task/config.ts'
+import { jsonText } from './json-text.ts'
+import {
+  binaryFiles,
+  deltaFiles,
+  inFolders,
+  keyByFolder,
+  keyPackedByFolder,
+  namedPart,
+  namedTableFiles,
+} from './named-files.ts'
+import { lookAtRows } from './rows-seen.ts'
+import { packedSummary, packRows, routePacked, shareSummary, unpackRows, writePacked } from './packed-rows.ts'
+import { parquetBytes, parquetColumns, type ParquetSaveOptions } from './parquet/parquet-bytes.ts'
+import { lineText } from './plain-text.ts'
+import type { BuiltinMaker } from '../../engine/builtins/shared-builtins.ts'
+import type { Chunks, StreamContext, StreamFunction } from '../../task/stream-step.ts'
+
+export type SaveCodec = 'gzip' | 'zstd'
+export type Bytes = AsyncIterable<Uint8Array>
+
+/** Builtins of `stream` steps that make the bytes of a part file, for the action `saveBytes`. */
+export const FILE_WRITERS: Record<string, BuiltinMaker> = {
+  textBytes: (codec: SaveCodec | null): StreamFunction => saved(chunks => inText(chunks, lines), codec),
+  jsonBytes: (codec: SaveCodec | null): StreamFunction => saved(chunks => inText(chunks, jsonLines), codec),
+  csvBytes: csvWriter,
+  objectBytes: (codec: SaveCodec | null): StreamFunction => saved(objectBytes, codec),
+  parquetBytes: parquetWriter,
+
+  // These name their files.
+  binaryFiles,
+  namedPart,
+  namedTableFiles,
+  deltaFiles,
+  keyByFolder,
+  keyPackedByFolder,
+  inFolders,
+
+  // These infer the columns of a save.
+  lookAtRows,
+  packRows,
+  unpackRows: () => unpackRows,
+  packedSummary: () => packedSummary,
+  routePacked,
+  shareSummary,
+  packedCsvBytes: (options: CsvLayout, codec: SaveCodec | null): StreamFunction =>
+    writePacked(seen => csvWriter(csvLayout(options, seen), codec)),
+  packedParquetBytes: (options: ParquetSaveOptions): StreamFunction =>
+    writePacked(seen => parquetWriter({ ...options, columns: parquetColumns(seen) })),
+}
+
+function csvWriter(layout: CsvLayout, codec: SaveCodec | null): StreamFunction {
+  return saved(chunks => inText(chunks, csvText(layout)), codec)
+}
+
+function parquetWriter(options: ParquetSaveOptions, operator?: string): StreamFunction {
+  return saved((chunks, task) => parquetBytes(chunks, options, task, operator), null)
+}
+
+function saved(
+  bytesOf: (chunks: Chunks, task: StreamContext) => Bytes,
+  codec: SaveCodec | null,
+): StreamFunction {
+  return async function* (chunks, _partition, _signal, task) {
+    const bytes = bytesOf(chunks, task)
+    for await (const chunk of codec === null ? bytes : compressed(bytes, codec)) yield [chunk]
+  }
+}
+
+function lines(rows: Iterable<unknown>): string {
+  let text = ''
+  for (const row of rows) text += lineText(row) + '\n'
+  return text
+}
+
+function jsonLines(rows: Iterable<unknown>): string {
+  let text = ''
+  for (const row of rows) text += jsonText(row, 'saveAsJsonLines') + '\n'
+  return text
+}
+
+async function* inText(
+  chunks: Chunks,
+  textOf: (rows: Iterable<unknown>) => string,
+): AsyncGenerator<Uint8Array, void, undefined> {
+  let text = ''
+  for await (const rows of chunks) {
+    text += textOf(rows)
+    if (text.length < ENGINE.saveChunkChars) continue
+    yield Buffer.from(text)
+    text = ''
+  }
+  // Also of no rows: that may have a head.
+  text += textOf([])
+  if (text !== '') yield Buffer.from(text)
+}
+
+async function* objectBytes(chunks: Chunks): AsyncGenerator<Uint8Array, void, undefined> {
+  for await (const rows of chunks) {
+    const bytes = encodeRows(rows)
+    if (bytes.length > 0) yield bytes
+  }
+}
+
+/** Compresses with level 3 of zstd, or 6 of gzip: their defaults, which text files are usually stored with. */
+async function* compressed(bytes: Bytes, codec: SaveCodec): AsyncGenerator<Uint8Array, void, undefined> {
+  const encoder =
+    codec === 'gzip' ? createGzip() : createZstdCompress({ params: { [constants.ZSTD_c_checksumFlag]: 1 } })
+  const input = Readable.from(bytes, { objectMode: false })
+  const failure: { error?: Error } = {}
+  input.on('error', error => {
+    failure.error = error
+    encoder.destroy(error)
+  })
+  try {
+    for await (const chunk of input.pipe(encoder)) yield new Uint8Array(chunk as Buffer)
+  } catch (error) {
+    throw failure.error ?? error
+  } finally {
+    input.destroy()
+    encoder.destroy()
+  }
+}

@@ -1,0 +1,123 @@
+import { decimalOf, safeNumber, type ParquetValueOptions } from './parquet/parquet-values.ts'
+
+/** Gives the rows of a Delta table's files the table's columns. Older files lack columns, and none has the partition columns. */
+
+/** A primitive type by its name in Delta Lake, a list, a map or a struct. */
+export type ValueShape = string | { items: ValueShape } | { values: ValueShape } | { fields: TableColumn[] }
+
+export interface TableColumn {
+  name: string
+  shape: ValueShape
+  /** Of a partition column: its index among the values of a file. */
+  partition?: number
+}
+
+export interface TableRows {
+  columns: TableColumn[]
+  /** By path, in the spelling of `canonicalValue`. Text, because the arguments in a plan would lose digits. */
+  partitions: Record<string, (string | null)[]>
+}
+
+type Row = Record<string, unknown>
+
+export interface FileRows {
+  /** Those to read of the file. */
+  columns: string[]
+  rowOf: (stored: Row) => Row
+}
+
+/** @param names The columns of the file. @throws ParquetValueError */
+export function fileRows(
+  { columns, partitions }: TableRows,
+  path: string,
+  names: readonly string[],
+  options: ParquetValueOptions,
+): FileRows {
+  const read: string[] = []
+  const makers = columns.map((column): [string, (stored: Row) => unknown] => {
+    const { name, shape, partition } = column
+    if (partition !== undefined) return [name, partitionValue(column, partitions[path]![partition]!, options)]
+    const own = storedName(names, name)
+    if (own === undefined) return [name, () => null]
+    read.push(own)
+    const fit = fitterOf(shape)
+    return [name, fit === undefined ? stored => stored[own] : stored => fit(stored[own])]
+  })
+  return {
+    columns: read,
+    rowOf(stored) {
+      const row: Row = {}
+      for (const [name, make] of makers) row[name] = make(stored)
+      return row
+    },
+  }
+}
+
+function storedName(names: readonly string[], name: string): string | undefined {
+  return names.includes(name) ? name : names.find(each => each.toLowerCase() === name.toLowerCase())
+}
+
+/** Undefined for values without a struct in them, which stay as they are. */
+function fitterOf(shape: ValueShape): ((value: unknown) => unknown) | undefined {
+  if (typeof shape === 'string') return undefined
+  if ('items' in shape) {
+    const fit = fitterOf(shape.items)
+    return fit && (list => (Array.isArray(list) ? list.map(fit) : list))
+  }
+  if ('values' in shape) {
+    const fit = fitterOf(shape.values)
+    return (
+      fit &&
+      (map =>
+        isRow(map) ? Object.fromEntries(Object.entries(map).map(([key, value]) => [key, fit(value)])) : map)
+    )
+  }
+  const fields = shape.fields.map(field => ({ name: field.name, fit: fitterOf(field.shape) }))
+  // All structs of one column of a file have the same keys.
+  let names: (string | undefined)[] | undefined
+  return struct => {
+    if (!isRow(struct)) return struct
+    names ??= fields.map(({ name }) => storedName(Object.keys(struct), name))
+    const fitted: Row = {}
+    for (const [index, { name, fit }] of fields.entries()) {
+      const own = names[index]
+      const value = own === undefined ? null : struct[own]
+      fitted[name] = fit === undefined ? value : fit(value)
+    }
+    return fitted
+  }
+}
+
+function isRow(value: unknown): value is Row {
+  return typeof value === 'object' && value !== null
+}
+
+/** Each row gets a Date or bytes of its own. */
+function partitionValue(
+  column: TableColumn,
+  text: string | null,
+  options: ParquetValueOptions,
+): () => unknown {
+  const { shape } = column
+  if (text === null) return () => null
+  if (shape === 'date' || shape === 'timestamp' || shape === 'timestamp_ntz') {
+    const ms = Date.parse(shape === 'timestamp_ntz' ? `${text}Z` : text)
+    return () => new Date(ms)
+  }
+  if (shape === 'binary') {
+    const bytes = Buffer.from(text.replaceAll('\\x', ''), 'hex')
+    return () => (options.binary === 'string' ? bytes.toString() : new Uint8Array(bytes))
+  }
+  const value = primitiveOf(column, text, options)
+  return () => value
+}
+
+function primitiveOf({ name, shape }: TableColumn, text: string, options: ParquetValueOptions): unknown {
+  if (shape === 'string') return text
+  if (shape === 'boolean') return text === 'true'
+  if (shape === 'float') return Math.fround(Number(text))
+  if (shape === 'long') return options.integers === 'number' ? safeNumber(BigInt(text), name) : BigInt(text)
+  if (typeof shape !== 'string' || !shape.startsWith('decimal')) return Number(text)
+  const [whole, fraction = ''] = text.split('.')
+  return decimalOf(fraction.length, options.decimals ?? 'number', name)(BigInt(whole + fraction))
+}

@@ -1,0 +1,118 @@
+import type { AbortOptions } from '../../../base/deadline.ts'
+import type { FoundFile } from '../../plan/inputs/file-layout.ts'
+import type {
+  CheckOptions,
+  FileResolver,
+  ListOptions,
+  ResolveOptions,
+  SmallReadOptions,
+} from '../../plan/job-runner.ts'
+import type { Plan, StoredFile, TextSplit } from '../../plan/plan.ts'
+import { isRemotePath } from '../../plan/remote-access.ts'
+import type { RemoteFinder } from './remote-finder.ts'
+
+/** Adds `s3://` and `https://` paths to a resolver. The code for them is loaded with the first one. */
+export class RemoteFiles implements FileResolver {
+  readonly keep: FileResolver['keep'] = (...given) => this.#inner.keep(...given)
+  readonly newResultPath: FileResolver['newResultPath'] = () => this.#inner.newResultPath()
+  readonly discard: FileResolver['discard'] = path => this.#inner.discard(path)
+  readonly stageOutput: FileResolver['stageOutput'] = (...given) => this.#inner.stageOutput(...given)
+  readonly commitOutput: FileResolver['commitOutput'] = (...given) => this.#inner.commitOutput(...given)
+  readonly holdOutput: NonNullable<FileResolver['holdOutput']> = (...given) =>
+    this.#inner.holdOutput?.(...given) ?? new DisposableStack()
+  readonly #inner: FileResolver
+  #finder: RemoteFinder | undefined
+
+  constructor(inner: FileResolver) {
+    this.#inner = inner
+  }
+
+  get store(): FileResolver['store'] {
+    return this.#inner.store
+  }
+
+  get cacheScope(): object | undefined {
+    return this.#inner.cacheScope
+  }
+
+  async resolveText(
+    paths: readonly string[],
+    minPartitions: number,
+    options: AbortOptions & { isWhole?: boolean } = {},
+  ): Promise<TextSplit[]> {
+    return await this.#byKind(
+      paths,
+      some => this.#inner.resolveText(some, minPartitions, options),
+      (finder, some) => finder.text(some, minPartitions, options.isWhole === true, options),
+    )
+  }
+
+  async resolveFiles(paths: readonly string[], options: ResolveOptions = {}): Promise<FoundFile[]> {
+    return await this.#byKind(
+      paths,
+      some => this.#inner.resolveFiles(some, options),
+      (finder, some) => finder.files(some, options),
+    )
+  }
+
+  async checkOutput(path: string, options: CheckOptions = {}): Promise<void> {
+    if (!isRemotePath(path)) return await this.#inner.checkOutput(path, options)
+    await (await import('./s3-output.ts')).checkS3Output(path, options)
+  }
+
+  async namesIn(directory: string, limit: number, options: ListOptions = {}): Promise<string[]> {
+    return (
+      (await (isRemotePath(directory) ? await this.#loaded() : this.#inner).namesIn?.(
+        directory,
+        limit,
+        options,
+      )) ?? []
+    )
+  }
+
+  readStored(
+    file: StoredFile,
+    start: number,
+    end: number,
+    options: AbortOptions = {},
+  ): AsyncIterable<Uint8Array> {
+    return this.#finder?.has(file) === true
+      ? this.#finder.read(file, start, end, options)
+      : this.#inner.readStored(file, start, end, options)
+  }
+
+  async *readSmall(
+    files: readonly StoredFile[],
+    options: SmallReadOptions = {},
+  ): AsyncGenerator<Uint8Array | undefined, void> {
+    yield* this.#inner.readSmall?.(files, options) ?? files.map(() => undefined)
+  }
+
+  /** Adds what the tasks of a plan need to read its remote objects. @param isStored For a detached job: no secrets. */
+  async withAccess(plan: Plan, isStored: boolean, options: AbortOptions): Promise<Plan> {
+    return (await this.#finder?.withAccess(plan, isStored, options)) ?? plan
+  }
+
+  async #loaded(): Promise<RemoteFinder> {
+    const { RemoteFinder } = await import('./remote-finder.ts')
+    return (this.#finder ??= new RemoteFinder(this.#inner))
+  }
+
+  /** Resolves each run of paths of one kind together, and keeps their order. */
+  async #byKind<T>(
+    paths: readonly string[],
+    inner: (paths: readonly string[]) => Promise<T[]>,
+    remote: (finder: RemoteFinder, paths: readonly string[]) => Promise<T[]>,
+  ): Promise<T[]> {
+    if (!paths.some(isRemotePath)) return await inner(paths)
+    const finder = await this.#loaded()
+    const runs: string[][] = []
+    for (const [index, path] of paths.entries()) {
+      if (index === 0 || isRemotePath(path) !== isRemotePath(paths[index - 1]!)) runs.push([])
+      runs.at(-1)!.push(path)
+    }
+    const found: T[][] = []
+    for (const run of runs) found.push(await (run.some(isRemotePath) ? remote(finder, run) : inner(run)))
+    return found.flat()
+  }
+}

@@ -1,0 +1,114 @@
+import { sleep, withDeadline, type AbortOptions } from '../../../base/deadline.ts'
+import { hasCode, ShoalError } from '../../../base/errors.ts'
+import { REMOTE } from './config.ts'
+
+/** Retries and errors of requests. No error has a cause, because those of HTTP clients hold URLs and keys. */
+
+export function remoteFailure(
+  path: string,
+  reason: string,
+  options?: ErrorOptions,
+): ShoalError<'REMOTE_FILE'> {
+  return new ShoalError('REMOTE_FILE', { path, reason }, `${path}: ${reason}`, options)
+}
+
+export function changed(path: string): ShoalError<'NOT_FOUND'> {
+  return new ShoalError(
+    'NOT_FOUND',
+    { path, replaced: true },
+    `${path} was changed or deleted after the dataset found it: create the dataset again to read what is there now`,
+  )
+}
+
+/** A failure that another attempt may not have. */
+export class Transient extends Error {
+  readonly retryAfterMs: number
+  readonly isUnreachable: boolean
+
+  constructor(reason: string, { retryAfter = '', isUnreachable = false } = {}) {
+    super(reason)
+    this.retryAfterMs = Number(retryAfter) * 1000 || 0
+    this.isUnreachable = isUnreachable
+  }
+}
+
+export function isTransientStatus(status: number): boolean {
+  return status === 408 || status === 429 || (status >= 500 && status !== 501)
+}
+
+/** Classifies an error of a socket or a response body. */
+export function networkFailure(path: string, error: unknown): ShoalError | Transient {
+  if (error instanceof ShoalError || error instanceof Transient) return error
+  const code = error instanceof Error && 'code' in error ? String(error.code) : ''
+  const reason = (error instanceof Error && error.message) || code
+  if (/CERT|SIGNATURE|^ERR_(?:TLS|SSL|INVALID)|^EPROTO$/.test(code)) return remoteFailure(path, reason)
+  const isUnreachable = code === 'ENOTFOUND' || code === 'ECONNREFUSED'
+  return new Transient(`the connection failed (${reason})`, { isUnreachable })
+}
+
+/** Counts the failed attempts at one thing, and pauses between them. */
+export class Backoff {
+  readonly #path: string
+  readonly #signal: AbortSignal | undefined
+  #tries = 0
+
+  constructor(path: string, { signal }: AbortOptions) {
+    this.#path = path
+    this.#signal = signal
+  }
+
+  reset(): void {
+    this.#tries = 0
+  }
+
+  /** Resolves when it is time for the next attempt. @throws the error if there is to be none */
+  async after(error: unknown): Promise<void> {
+    this.#signal?.throwIfAborted()
+    const failure = hasCode(error, 'TIMEOUT') ? new Transient('the server did not answer in time') : error
+    if (!(failure instanceof Transient)) throw failure
+    if (++this.#tries >= (failure.isUnreachable ? REMOTE.unreachableTriesMax : REMOTE.triesMax))
+      throw remoteFailure(this.#path, `${failure.message}; gave up after ${this.#tries} attempts`, {
+        cause: failure,
+      })
+    const pauseMs = Math.max(
+      failure.retryAfterMs,
+      REMOTE.retryMs * 2 ** (this.#tries - 1) * (0.5 + Math.random()),
+    )
+    await sleep(Math.min(pauseMs, REMOTE.retryMaxMs), { signal: this.#signal })
+  }
+}
+
+export async function retried<T>(
+  path: string,
+  { signal, timeoutMs = REMOTE.silenceMs }: AbortOptions & { timeoutMs?: number },
+  attempt: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  for (const backoff = new Backoff(path, { signal }); ;) {
+    try {
+      // Disposed of on return, so that it does not end a body that is read later.
+      using deadline = withDeadline(path, timeoutMs, signal)
+      return await attempt(deadline).catch((error: unknown) => Promise.reject(deadline.reason ?? error))
+    } catch (error) {
+      await backoff.after(error)
+    }
+  }
+}
+
+/** Maps with `REMOTE.requestsAtOnce` calls at a time. After the first error it begins no more, and waits for those that run. */
+export async function mapRequests<T, R>(items: readonly T[], request: (item: T) => Promise<R>): Promise<R[]> {
+  const results: R[] = []
+  const errors: unknown[] = []
+  const pending = items.entries()
+  const work = async (): Promise<void> => {
+    for (const [index, item] of pending) {
+      if (errors.length > 0) return
+      await request(item).then(
+        result => (results[index] = result),
+        (error: unknown) => errors.push(error),
+      )
+    }
+  }
+  await Promise.all(Array.from({ length: Math.min(items.length, REMOTE.requestsAtOnce) }, work))
+  if (errors.length > 0) throw errors[0]
+  return results
+}

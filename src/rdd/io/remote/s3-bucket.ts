@@ -1,0 +1,225 @@
+import { Readable } from 'node:stream'
+import type { AbortOptions } from '../../../base/deadline.ts'
+import { hasCode, invalidPath } from '../../../base/errors.ts'
+import { shownPath } from '../../plan/remote-access.ts'
+import { REMOTE } from './config.ts'
+import { changed, remoteFailure } from './requests.ts'
+import type { RangeRequest, RemoteObject } from './response-body.ts'
+import type { S3Client } from './s3-client.ts'
+
+export interface S3Object extends RemoteObject {
+  key: string
+}
+
+export interface Listing {
+  objects: S3Object[]
+  /** Prefixes that end with a slash. */
+  folders: string[]
+}
+
+export interface Upload {
+  key: string
+  uploadId: string
+}
+
+/** The metadata by which a save recognizes its own objects. */
+const WRITER = 'shoal-writer'
+
+/** Splits `s3://bucket/key`. @throws INVALID_PATH */
+export function bucketOf(
+  client: S3Client,
+  path: string,
+  options: AbortOptions,
+): { bucket: Bucket; key: string } {
+  if (shownPath(path) !== path)
+    throw invalidPath(
+      shownPath(path),
+      'credentials belong in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, not in the path',
+    )
+  const [, root, name, key = ''] = /^(\w+:\/\/([\w.-]+))(?:\/([^]*))?$/.exec(path) ?? []
+  if (root === undefined || name === undefined)
+    throw invalidPath(path, 'it must be s3://BUCKET/KEY, with no pattern in the bucket')
+  return { bucket: new Bucket(client, root, name, options), key }
+}
+
+/** The requests to one bucket, all under one signal. They throw NOT_FOUND and REMOTE_FILE. */
+export class Bucket {
+  readonly #client: S3Client
+  readonly #root: string
+  readonly #name: string
+  readonly #options: AbortOptions
+
+  constructor(client: S3Client, root: string, name: string, { signal }: AbortOptions) {
+    this.#client = client
+    this.#root = root
+    this.#name = name
+    this.#options = { signal }
+  }
+
+  /** The same bucket under another signal. */
+  under(options: AbortOptions): Bucket {
+    return new Bucket(this.#client, this.#root, this.#name, options)
+  }
+
+  pathOf(key: string): string {
+    return `${this.#root}/${key}`
+  }
+
+  async head(Key: string): Promise<(S3Object & { writer: string | undefined }) | undefined> {
+    try {
+      const { ETag, ContentLength, Metadata } = await this.#client.send(
+        this.pathOf(Key),
+        this.#options,
+        (s3, how) => s3.headObject({ Bucket: this.#name, Key }, how),
+      )
+      return { ...this.#object(Key, ETag, ContentLength), writer: Metadata?.[WRITER] }
+    } catch (error) {
+      if (hasCode(error, 'NOT_FOUND')) return undefined
+      throw error
+    }
+  }
+
+  /** @param limit Stops after so many entries. @param isShallow Lists the folders below the prefix, not their objects. */
+  async list(
+    Prefix: string,
+    {
+      isShallow = false,
+      limit = Infinity,
+      startAfter,
+    }: { isShallow?: boolean; limit?: number; startAfter?: string | undefined } = {},
+  ): Promise<Listing> {
+    const path = this.pathOf(Prefix)
+    const listing: Listing = { objects: [], folders: [] }
+    const request = {
+      Bucket: this.#name,
+      Prefix,
+      MaxKeys: Math.min(limit, REMOTE.listedPerPage),
+      ...(isShallow && { Delimiter: '/' }),
+      ...(startAfter !== undefined && { StartAfter: Prefix + startAfter }),
+    }
+    for (let ContinuationToken: string | undefined; ;) {
+      const page = await this.#client.send(path, this.#options, (s3, how) =>
+        s3.listObjectsV2({ ...request, ContinuationToken }, how),
+      )
+      for (const { Key = '', ETag, Size } of page.Contents ?? [])
+        listing.objects.push(this.#object(Key, ETag, Size))
+      for (const folder of page.CommonPrefixes ?? []) listing.folders.push(folder.Prefix ?? '')
+      const count = listing.objects.length + listing.folders.length
+      if (count > REMOTE.objectsMax) throw tooMany(path)
+      if (page.IsTruncated !== true || count >= limit) return listing
+      if (!page.NextContinuationToken || page.NextContinuationToken === ContinuationToken)
+        throw remoteFailure(path, 'the server cut the listing short and did not say where it continues')
+      ContinuationToken = page.NextContinuationToken
+    }
+  }
+
+  ranges(Key: string, { path, version }: RemoteObject): RangeRequest {
+    return async (Range, signal) => {
+      const { Body, ETag, ContentRange } = await this.#client
+        .sendOnce(path, signal, (s3, how) =>
+          s3.getObject({ Bucket: this.#name, Key, Range, IfMatch: version }, how),
+        )
+        .catch((error: unknown) => Promise.reject(hasCode(error, 'NOT_FOUND') ? changed(path) : error))
+      if (!(Body instanceof Readable)) throw remoteFailure(path, 'the response has no body')
+      return { body: Body, version: ETag && quoted(ETag), contentRange: ContentRange }
+    }
+  }
+
+  async putEmpty(Key: string, writer: string): Promise<void> {
+    await this.#client.send(this.pathOf(Key), this.#options, (s3, how) =>
+      s3.putObject({ Bucket: this.#name, Key, Body: new Uint8Array(), Metadata: { [WRITER]: writer } }, how),
+    )
+  }
+
+  async delete(Key: string): Promise<void> {
+    await this.#client
+      .send(this.pathOf(Key), this.#options, (s3, how) => s3.deleteObject({ Bucket: this.#name, Key }, how))
+      .catch(unlessGone)
+  }
+
+  async beginUpload(Key: string, writer: string): Promise<Upload> {
+    const { UploadId } = await this.#client.send(this.pathOf(Key), this.#options, (s3, how) =>
+      s3.createMultipartUpload({ Bucket: this.#name, Key, Metadata: { [WRITER]: writer } }, how),
+    )
+    if (UploadId === undefined) throw remoteFailure(this.pathOf(Key), 'the server began no upload')
+    return { key: Key, uploadId: UploadId }
+  }
+
+  /** @returns the part's ETag */
+  async uploadPart(upload: Upload, PartNumber: number, Body: Uint8Array): Promise<string> {
+    const { ETag = '' } = await this.#client
+      .send(this.pathOf(upload.key), this.#writing, (s3, how) =>
+        s3.uploadPart({ ...this.#named(upload), PartNumber, Body }, how),
+      )
+      .catch((error: unknown) => Promise.reject(hasCode(error, 'NOT_FOUND') ? this.#aborted(upload) : error))
+    return ETag
+  }
+
+  /** It may be repeated: the writer shows that an earlier request has succeeded. */
+  async completeUpload(upload: Upload, tags: readonly string[], writer: string): Promise<void> {
+    const MultipartUpload = { Parts: tags.map((ETag, index) => ({ ETag, PartNumber: index + 1 })) }
+    try {
+      await this.#client.send(this.pathOf(upload.key), this.#writing, (s3, how) =>
+        s3.completeMultipartUpload({ ...this.#named(upload), MultipartUpload }, how),
+      )
+    } catch (error) {
+      if ((await this.head(upload.key).catch(() => undefined))?.writer === writer) return
+      throw hasCode(error, 'NOT_FOUND') ? this.#aborted(upload) : error
+    }
+  }
+
+  async abortUpload(upload: Upload): Promise<void> {
+    await this.#client
+      .send(this.pathOf(upload.key), this.#options, (s3, how) =>
+        s3.abortMultipartUpload(this.#named(upload), how),
+      )
+      .catch(unlessGone)
+  }
+
+  /** Those that are neither completed nor aborted. */
+  async uploads(Prefix: string): Promise<Upload[]> {
+    const uploads: Upload[] = []
+    for (let KeyMarker: string | undefined, UploadIdMarker: string | undefined; ;) {
+      const page = await this.#client.send(this.pathOf(Prefix), this.#options, (s3, how) =>
+        s3.listMultipartUploads({ Bucket: this.#name, Prefix, KeyMarker, UploadIdMarker }, how),
+      )
+      for (const { Key = '', UploadId = '' } of page.Uploads ?? [])
+        uploads.push({ key: Key, uploadId: UploadId })
+      if (page.IsTruncated !== true || page.NextUploadIdMarker === UploadIdMarker) return uploads
+      KeyMarker = page.NextKeyMarker
+      UploadIdMarker = page.NextUploadIdMarker
+    }
+  }
+
+  get #writing(): AbortOptions & { timeoutMs: number } {
+    return { ...this.#options, timeoutMs: REMOTE.writeTimeoutMs }
+  }
+
+  #named({ key, uploadId }: Upload): { Bucket: string; Key: string; UploadId: string } {
+    return { Bucket: this.#name, Key: key, UploadId: uploadId }
+  }
+
+  #aborted({ key }: Upload): Error {
+    return remoteFailure(this.pathOf(key), 'its upload was aborted, perhaps by another save to the same path')
+  }
+
+  #object(key: string, tag = '', sizeBytes = 0): S3Object {
+    return { key, path: this.pathOf(key), version: quoted(tag), sizeBytes }
+  }
+}
+
+export function tooMany(path: string): Error {
+  return remoteFailure(
+    path,
+    `it has more than ${REMOTE.objectsMax} objects: name a narrower prefix or pattern`,
+  )
+}
+
+/** Some servers quote an ETag in headers, but not in listings. */
+function quoted(tag: string): string {
+  return `"${tag.replace(/^(?:W\/)?"|"$/g, '')}"`
+}
+
+function unlessGone(error: unknown): void {
+  if (!hasCode(error, 'NOT_FOUND')) throw error
+}

@@ -1,0 +1,131 @@
+import { hasCode, ShoalError } from '../../../base/errors.ts'
+import { hiddenFrom, isHidden, isPattern, nameMatcher, spellings, unescaped } from '../../../base/glob.ts'
+import { REMOTE } from './config.ts'
+import { mapRequests } from './requests.ts'
+import { tooMany, type Bucket, type S3Object } from './s3-bucket.ts'
+
+/** Finds the objects that a key, a directory or a pattern stands for. A directory is a prefix that ends with a slash. */
+
+export interface Match extends S3Object {
+  /** What was named or matched: the object's key, or a directory above it, without the slash. */
+  named: string
+}
+
+/** In the order of a directory tree, each once, hidden ones included. @throws NOT_FOUND, REMOTE_FILE, INVALID_PATH */
+export async function matchesOf(bucket: Bucket, key: string): Promise<Match[]> {
+  const path = bucket.pathOf(key)
+  const found = new Map<string, Match>()
+  const add = (matches: readonly Match[]): void => {
+    for (const match of matches) found.set(match.key.replaceAll('/', '\0'), match)
+    if (found.size > REMOTE.objectsMax) throw tooMany(path)
+  }
+  for (const spelling of spellings(key)) {
+    if (isPattern(spelling)) await walk(bucket, spelling.replace(/\/$/, '').split('/'), add)
+    else add(await exactly(bucket, unescaped(spelling)))
+  }
+  if (found.size === 0)
+    throw new ShoalError(
+      'NOT_FOUND',
+      { path },
+      isPattern(key) ? `nothing matches ${path}` : `${path} does not exist`,
+    )
+  return [...found.keys()]
+    .sort()
+    .flatMap(order => (isFolderMarker(found.get(order)!) ? [] : found.get(order)!))
+}
+
+/** What datasets read of them: no names that begin with `_` or `.`, unless the path names them. */
+export function visible(matches: readonly Match[], key: string): Match[] {
+  const isOut = isPattern(key) ? hiddenFrom(key) : () => false
+  return matches.filter(
+    match => !isOut(match.named) && !match.key.slice(match.named.length).split('/').some(isHidden),
+  )
+}
+
+/** Consoles and Hadoop write these for directories. */
+export function isFolderMarker({ key, sizeBytes }: S3Object): boolean {
+  return sizeBytes === 0 && (key.endsWith('/') || key.endsWith('_$folder$'))
+}
+
+async function exactly(bucket: Bucket, key: string): Promise<Match[]> {
+  if (key === '' || key.endsWith('/')) return await below(bucket, key)
+  // Reading an object and listing a prefix are separate permissions, and either is enough.
+  const [head] = await Promise.allSettled([bucket.head(key)])
+  const objects =
+    head.status === 'fulfilled' && head.value !== undefined ? [{ ...head.value, named: key }] : []
+  if (objects.some(({ sizeBytes }) => sizeBytes > 0)) return objects
+  // An empty object may stand for a directory.
+  const inside = await below(bucket, `${key}/`).catch((error: unknown) =>
+    objects.length > 0 && hasCode(error, 'REMOTE_FILE') ? [] : Promise.reject(error),
+  )
+  if (inside.length > 0) return inside
+  if (head.status === 'rejected') throw head.reason
+  return objects
+}
+
+async function below(bucket: Bucket, folder: string): Promise<Match[]> {
+  return (await bucket.list(folder)).objects.map(object => ({ ...object, named: folder.slice(0, -1) }))
+}
+
+/** Lists level by level, so that folders which cannot match cost nothing. */
+async function walk(
+  bucket: Bucket,
+  names: readonly string[],
+  add: (matches: Match[]) => void,
+): Promise<void> {
+  let folders = ['']
+  for (const [level, name] of names.entries()) {
+    const isLast = level === names.length - 1
+    if (name === '**') {
+      const matcher = deepMatcher(names.slice(level))
+      await mapRequests(folders, async folder =>
+        add(deepMatches(folder, (await bucket.list(folder)).objects, matcher)),
+      )
+      return
+    }
+    if (!isPattern(name) && !isLast) {
+      folders = folders.map(folder => `${folder}${unescaped(name)}/`)
+      continue
+    }
+    const fits = nameMatcher(name)
+    const start = unescaped(/^(?:\\.|[^*?[\\])*/.exec(name)?.[0] ?? '')
+    const next = await mapRequests(folders, async folder => {
+      const listing = await bucket.list(folder + start, { isShallow: true })
+      const objects = isLast
+        ? listing.objects.filter(({ key }) => key !== folder && fits(key.slice(folder.length)))
+        : []
+      add(objects.map(object => ({ ...object, named: object.key })))
+      return listing.folders.filter(each => fits(each.slice(folder.length, -1)))
+    })
+    folders = next.flat()
+  }
+  await mapRequests(folders, async folder => add(await below(bucket, folder)))
+}
+
+function deepMatches(
+  folder: string,
+  objects: readonly S3Object[],
+  matcher: (names: string[]) => number,
+): Match[] {
+  return objects.flatMap(object => {
+    const names = object.key.slice(folder.length).split('/')
+    const depth = matcher(names)
+    return depth > 0 ? { ...object, named: folder + names.slice(0, depth).join('/') } : []
+  })
+}
+
+/** Gives the greatest number of a key's first names that a pattern with `**` matches; 0 for none. */
+function deepMatcher(pattern: readonly string[]): (names: string[]) => number {
+  const tests = pattern.map(name => (name === '**' ? undefined : nameMatcher(name)))
+  return names => {
+    let depths = [0]
+    for (const fits of tests) {
+      const [least = Infinity] = depths
+      depths =
+        fits === undefined
+          ? [...names.keys(), names.length].filter(depth => depth >= least)
+          : depths.flatMap(depth => (depth < names.length && fits(names[depth]!) ? depth + 1 : []))
+    }
+    return depths.at(-1) ?? 0
+  }
+}

@@ -1,0 +1,210 @@
+import { randomUUID } from 'node:crypto'
+import { sleep, withDeadline, type AbortOptions } from '../../../base/deadline.ts'
+import { hasCode, invalidPath, ShoalError } from '../../../base/errors.ts'
+import { isHidden } from '../../../base/glob.ts'
+import { checkAppend, FileNames, SUCCESS_NAME, type SaveMode } from '../../../base/output-layout.ts'
+import { partName } from '../../plan/detached-job.ts'
+import type { FilePiece } from '../../plan/inputs/file-pieces.ts'
+import type { CheckOptions } from '../../plan/job-runner.ts'
+import { isS3Path, shownPath, type S3Access } from '../../plan/remote-access.ts'
+import { REMOTE } from './config.ts'
+import { mapRequests } from './requests.ts'
+import { bucketOf, type Bucket, type S3Object, type Upload } from './s3-bucket.ts'
+import { S3Client } from './s3-client.ts'
+import { isFolderMarker } from './s3-matches.ts'
+import { abortUploads, stageObjects, type StagedObject } from './s3-uploads.ts'
+
+/**
+ * A dataset is saved in two phases. Tasks upload objects without completing them. The commit completes those of the accepted
+ * attempts, aborts the others, and writes `_SUCCESS`.
+ */
+
+export interface S3Output {
+  path: string
+  access: S3Access
+  /** Begins the writer of each of its objects. */
+  id: string
+  mode: SaveMode
+  /** The sink's stream has a marker before each file. */
+  isNamed: boolean
+  /** What follows `part-00000` in the names of its files. Absent where the user names them. */
+  ending?: string
+}
+
+/** A directory in a bucket. */
+interface Place {
+  bucket: Bucket
+  /** Empty, or with a slash at its end. */
+  prefix: string
+}
+
+function placeOf(client: S3Client, path: string, options: AbortOptions): Place {
+  const { bucket, key } = bucketOf(client, path, options)
+  return { bucket, prefix: key.replace(/(?<=[^/])$/, '/') }
+}
+
+async function clientFor(path: string): Promise<S3Client> {
+  if (!isS3Path(path)) throw invalidPath(shownPath(path), 'a web address can only be read')
+  return await S3Client.own()
+}
+
+/** With this process's endpoint, and no credentials. @throws INVALID_PATH, NOT_FOUND for the bucket */
+export async function newOutput(
+  terms: Omit<S3Output, 'access' | 'id'>,
+  options: AbortOptions,
+): Promise<S3Output> {
+  const { path, mode } = terms
+  const client = await clientFor(path)
+  const { bucket, prefix } = placeOf(client, path, options)
+  if (mode === 'overwrite' && prefix === '')
+    throw invalidPath(path, 'a save does not overwrite a whole bucket')
+  // The commit needs this permission, so it fails now and not after the job.
+  await bucket.list(prefix, { limit: 1 })
+  return { ...terms, access: client.place, id: randomUUID() }
+}
+
+export async function withCredentials(output: S3Output, options: AbortOptions): Promise<S3Output> {
+  return { ...output, access: await S3Client.of(output.access).access(options) }
+}
+
+/** As `FileResolver.checkOutput`. */
+export async function checkS3Output(path: string, { append, signal }: CheckOptions): Promise<void> {
+  const place = placeOf(await clientFor(path), path, { signal })
+  const objects = await objectsAt(place, REMOTE.listedPerPage)
+  if (objects.length === 0) return
+  if (append === undefined) throw exists(path)
+  if (!objects[0]!.key.startsWith(place.prefix))
+    throw new ShoalError('NOT_A_DIRECTORY', { path }, `${path} is an object, not a directory`)
+  const first = objects
+    .map(({ key }) => key.slice(place.prefix.length))
+    .find(name => !name.split('/').some(isHidden))
+  if (first !== undefined) checkAppend(path, first, append)
+}
+
+/** One attempt at one partition. */
+export async function stagePartition(
+  { path, access, id, isNamed, ending = '' }: S3Output,
+  partition: number,
+  chunks: AsyncIterable<Iterable<FilePiece>>,
+  options: AbortOptions,
+): Promise<StagedObject[]> {
+  const { bucket, prefix } = placeOf(S3Client.of(access), path, options)
+  async function* pieces(): AsyncGenerator<FilePiece, void> {
+    if (!isNamed) yield { file: partName(partition, ending) }
+    for await (const chunk of chunks) yield* chunk
+  }
+  return await stageObjects(bucket, prefix, pieces(), `${id}/${randomUUID()}`)
+}
+
+/**
+ * It may be repeated after a crash at any point.
+ * @returns false when the uploads of other attempts could not be listed @throws ALREADY_EXISTS, REMOTE_FILE
+ */
+export async function commitOutput(
+  output: S3Output,
+  staged: readonly StagedObject[],
+  options: AbortOptions,
+): Promise<boolean> {
+  const { path, access, id, mode } = output
+  const place = placeOf(S3Client.of(access), path, options)
+  const { bucket, prefix } = place
+  const names = new FileNames()
+  for (const { key } of staged) names.add(key.slice(prefix.length))
+  const isOurs = async (key: string): Promise<boolean> =>
+    (await bucket.head(key))?.writer?.startsWith(id) === true
+  const marker = prefix + SUCCESS_NAME
+  if (await isOurs(marker)) return await sweep(output, staged)
+  const keys = new Set(staged.map(({ key }) => key))
+  // The names of appended part files are unique.
+  const found = mode === 'append' && output.ending !== undefined ? [] : await objectsAt(place)
+  const inTheWay = mode === 'overwrite' ? [] : found.filter(({ key }) => mode !== 'append' || keys.has(key))
+  try {
+    await mapRequests(inTheWay, async ({ key }) => {
+      if (!(await isOurs(key))) throw exists(mode === 'append' ? bucket.pathOf(key) : path)
+    })
+  } catch (error) {
+    if (mode !== 'ignore' || !hasCode(error, 'ALREADY_EXISTS')) throw error
+    await discardStaged(output, staged)
+    return true
+  }
+  await bucket.delete(marker)
+  await mapRequests(staged, object => bucket.completeUpload(object, object.tags, object.writer))
+  const replaced = mode === 'append' ? [] : found.filter(({ key }) => !keys.has(key))
+  await mapRequests(replaced, ({ key }) => bucket.delete(key))
+  const isSwept = await sweep(output, staged)
+  await bucket.putEmpty(marker, id)
+  return isSwept
+}
+
+/** After a refused commit. It leaves other uploads alone, because they may be those of the save that came first. */
+export async function discardStaged({ path, access }: S3Output, staged: readonly Upload[]): Promise<void> {
+  await abortUploads(placeOf(S3Client.of(access), path, {}).bucket, staged)
+}
+
+/** After a failed job. It never rejects. @returns false when uploads may remain */
+export async function abandonOutput(output: S3Output, staged: readonly Upload[] = []): Promise<boolean> {
+  await sleep(REMOTE.abortAfterMs)
+  if (await sweep(output, staged)) return true
+  await discardStaged(output, staged).catch(() => undefined)
+  return false
+}
+
+/**
+ * Deletes the objects that a failed commit has completed, so that a repeated save does not add their rows twice. It never rejects.
+ * @returns false when some may remain. Those of an overwrite always do, because they have replaced others.
+ */
+export async function revertCommit(
+  { path, access, id, mode }: S3Output,
+  staged: readonly StagedObject[],
+): Promise<boolean> {
+  if (mode === 'overwrite') return false
+  try {
+    using signal = withDeadline('deleting objects', REMOTE.abortTimeoutMs)
+    const { bucket, prefix } = placeOf(S3Client.of(access), path, { signal })
+    const remove = async ({ key }: { key: string }): Promise<void> => {
+      if ((await bucket.head(key))?.writer?.startsWith(id) === true) await bucket.delete(key)
+    }
+    await remove({ key: prefix + SUCCESS_NAME })
+    await mapRequests(staged, remove)
+    return true
+  } catch {
+    return false
+  }
+}
+
+/** Aborts the unfinished uploads that have the names of this save. */
+async function sweep({ path, access, mode, ending }: S3Output, staged: readonly Upload[]): Promise<boolean> {
+  const keys = new Set(staged.map(({ key }) => key))
+  // Other appends may be under way, and S3 does not list who began an upload.
+  const isOurs = ({ key }: Upload): boolean =>
+    ending === undefined
+      ? mode !== 'append' || keys.has(key)
+      : /(?:^|\/)part-\d+([^/]*)$/.exec(key)?.[1] === ending
+  try {
+    using signal = withDeadline('aborting uploads', REMOTE.abortTimeoutMs)
+    const { bucket, prefix } = placeOf(S3Client.of(access), path, { signal })
+    await mapRequests((await bucket.uploads(prefix)).filter(isOurs), upload => bucket.abortUpload(upload))
+    return true
+  } catch {
+    return false
+  }
+}
+
+/** The object that has the directory's own name, which readers would take for it, and those below. */
+async function objectsAt({ bucket, prefix }: Place, limit = Infinity): Promise<S3Object[]> {
+  const { objects } = await bucket.list(prefix, { limit })
+  // A policy may allow only what is below the prefix.
+  const own = prefix === '' ? undefined : await bucket.head(prefix.slice(0, -1)).catch(() => undefined)
+  return [
+    ...(own !== undefined && own.sizeBytes > 0 ? [own] : []),
+    ...objects.filter(each => !isFolderMarker(each)),
+  ]
+}
+
+function exists(path: string): ShoalError<'ALREADY_EXISTS'> {
+  return new ShoalError(
+    'ALREADY_EXISTS',
+    { path },
+    `${path} exists already: remove it or save to another path`,
+  )
+}

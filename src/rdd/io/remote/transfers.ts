@@ -1,0 +1,132 @@
+import { randomUUID } from 'node:crypto'
+import { posix } from 'node:path'
+import type { AbortOptions } from '../../../base/deadline.ts'
+import { invalidPath, ShoalError } from '../../../base/errors.ts'
+import type { FilePiece } from '../../plan/inputs/file-pieces.ts'
+import { isS3Path, shownPath } from '../../plan/remote-access.ts'
+import { blockIdOf, readRemote } from './remote-blocks.ts'
+import { remoteFailure, Transient } from './requests.ts'
+import type { RemoteObject } from './response-body.ts'
+import { bucketOf, type Bucket } from './s3-bucket.ts'
+import { S3Client } from './s3-client.ts'
+import { matchesOf } from './s3-matches.ts'
+import { abortUploads, stageObjects } from './s3-uploads.ts'
+import { openWebFile } from './web-source.ts'
+
+/** Whole objects as streams, for `shoal fs put` and `get`. */
+
+export interface RemoteSource {
+  /** Its path, without secrets. */
+  label: string
+  sizeBytes?: number
+  /** Undefined when it can be read only once. */
+  openAt: ((start: number) => AsyncIterable<Uint8Array>) | undefined
+  bytes: AsyncIterable<Uint8Array>
+}
+
+/** An object, or a directory with the objects below it. */
+export interface RemoteTree {
+  name: string
+  isFolder: boolean
+  /** `relative` begins with the tree's name. */
+  files: { relative: string; source: RemoteSource }[]
+}
+
+/** What a path or pattern stands for, hidden names included. @throws NOT_FOUND, REMOTE_FILE */
+export async function remoteTrees(path: string, options: AbortOptions): Promise<RemoteTree[]> {
+  if (!isS3Path(path)) {
+    const opened = await openWebFile(path, options)
+    const label = shownPath(path)
+    const name = webName(label)
+    const source =
+      'object' in opened
+        ? sourceOf(opened.object, path, options)
+        : { label, openAt: undefined, bytes: once(label, opened.chunks) }
+    return [{ name, isFolder: false, files: [{ relative: name, source }] }]
+  }
+  const { bucket, key } = bucketOf(await S3Client.own(), path, options)
+  return Array.from(
+    Map.groupBy(await matchesOf(bucket, key), ({ named }) => named),
+    ([named, all]) => {
+      const inside = all.filter(match => match.key !== named)
+      const name = posix.basename(bucket.pathOf(named))
+      const matches = inside.length > 0 ? inside : all
+      const files = matches.map(match => ({
+        relative: named === '' ? `${name}/${match.key}` : name + match.key.slice(named.length),
+        source: sourceOf(match, match.path, options),
+      }))
+      return { name, isFolder: inside.length > 0, files }
+    },
+  )
+}
+
+function webName(url: string): string {
+  const name = posix.basename(url)
+  try {
+    return posix.basename(decodeURIComponent(name))
+  } catch {
+    return name
+  }
+}
+
+function sourceOf(object: RemoteObject, url: string, options: AbortOptions): RemoteSource {
+  const { path: label, sizeBytes } = object
+  const blockId = blockIdOf(object, url)
+  const openAt = (start: number): AsyncIterable<Uint8Array> =>
+    readRemote(blockId, { start, end: sizeBytes }, { urls: { [blockId]: url } }, options)
+  return { label, sizeBytes, openAt, bytes: openAt(0) }
+}
+
+async function* once(path: string, chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+  try {
+    yield* chunks
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : String(error)
+    throw error instanceof Transient ? remoteFailure(path, `${reason}, and the server cannot resume`) : error
+  }
+}
+
+/** A place in S3 to copy to. */
+export class S3Target {
+  readonly key: string
+  readonly #bucket: Bucket
+
+  private constructor({ bucket, key }: { bucket: Bucket; key: string }) {
+    this.#bucket = bucket
+    this.key = key
+  }
+
+  static async of(path: string, options: AbortOptions): Promise<S3Target> {
+    if (!isS3Path(path)) throw invalidPath(shownPath(path), 'a web address can only be read')
+    return new S3Target(bucketOf(await S3Client.own(), path, options))
+  }
+
+  /** Whether the path ends with a slash, or has objects below it. */
+  async isDirectory(): Promise<boolean> {
+    if (this.key === '' || this.key.endsWith('/')) return true
+    return (await this.#bucket.list(`${this.key}/`, { limit: 1 })).objects.length > 0
+  }
+
+  /** The object appears whole or not at all. @throws ALREADY_EXISTS, REMOTE_FILE */
+  async put(
+    key: string,
+    bytes: AsyncIterable<Uint8Array>,
+    { overwrite, signal }: AbortOptions & { overwrite: boolean },
+  ): Promise<void> {
+    const bucket = this.#bucket.under({ signal })
+    const path = bucket.pathOf(key)
+    if (!overwrite && (await bucket.head(key)) !== undefined)
+      throw new ShoalError('ALREADY_EXISTS', { path }, `${path} exists already; replace it with --overwrite`)
+    async function* pieces(): AsyncGenerator<FilePiece, void> {
+      yield { file: key }
+      yield* bytes
+    }
+    const staged = await stageObjects(bucket, '', pieces(), randomUUID())
+    try {
+      for (const object of staged) await bucket.completeUpload(object, object.tags, object.writer)
+    } catch (error) {
+      await abortUploads(bucket, staged)
+      throw error
+    }
+  }
+}

@@ -1,0 +1,226 @@
+import { decodeBatches, decodePairBatches, estimateBytes } from '../../../rows/codec/index.ts'
+import type { SpillFile } from '../../plan/task.ts'
+import { pairsBlock, pulledBlock, rowsBlock, textBlock, type Block, type Pulled } from './block.ts'
+import { isIterable } from './iterables.ts'
+import type { MemoryHolding } from '../task-memory.ts'
+import type { Slices } from './row-iterator.ts'
+import type { TextLines } from './text-lines.ts'
+import type { LineText } from './line-text.ts'
+import type { TextOrigin } from './text-place.ts'
+
+/**
+ * Where a loop gets its blocks from: they are there at once, or are made of chunks of bytes that the task may have to
+ * wait for.
+ */
+export type BlockSource =
+  /** `made`: the blocks hold elements that the task has read, and counted, before. */
+  | { kind: 'blocks'; blocks: Iterable<Block>; made?: true }
+  /** Several sources. The engine opens each when the one before has ended. */
+  | { kind: 'parts'; parts: readonly (() => Promise<BlockSource>)[]; made?: true }
+  /** What a pipeline gives, in blocks of the shape `returned`. */
+  | ({ kind: 'pulled' } & PulledRows)
+  /**
+   * The blocks are made by functions of the user that wait. `memory` is charged when the engine must gather all
+   * blocks first.
+   */
+  | { kind: 'stream'; blocks: AsyncIterable<Block>; memory: MemoryHolding; made?: true }
+  | {
+      kind: 'chunks'
+      chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>
+      decoder: ChunkDecoder
+      /** `memory` is charged when the engine must gather all chunks first. */
+      memory: MemoryHolding
+    }
+
+/** The elements of one partition, for a reader that can wait and for one that cannot. Only one of these is called. */
+export interface PulledRows {
+  later(): AsyncIterable<Iterator<unknown>>
+  /** What comes asynchronously is gathered first. */
+  now(): Promise<Slices>
+}
+
+export interface ChunkDecoder {
+  push(chunk: Uint8Array): Iterable<Block>
+  end(): Iterable<Block>
+}
+
+/** Gives the blocks of a source one after the other. It waits between chunks only. */
+export async function* blocksOf(source: BlockSource): AsyncGenerator<Block, void, undefined> {
+  if (source.kind === 'blocks') {
+    yield* source.blocks
+    return
+  }
+  if (source.kind === 'parts') {
+    for (const open of source.parts) yield* blocksOf(await open())
+    return
+  }
+  if (source.kind === 'pulled') {
+    for await (const slice of source.later()) yield* slicedBlocks([slice])
+    return
+  }
+  if (source.kind === 'stream') {
+    yield* source.blocks
+    return
+  }
+  const { decoder } = source
+  for await (const chunk of source.chunks) {
+    for (const block of decoder.push(chunk)) yield block
+  }
+  for (const block of decoder.end()) yield block
+}
+
+/**
+ * Gives the blocks of a source without waiting between them, for iterators that the user gets. Chunks that come
+ * asynchronously are gathered first: as bytes, and on disk where the task has no memory for them. Local chunks are
+ * read as the iterator needs them.
+ */
+export async function blocksNow(source: BlockSource): Promise<Iterable<Block>> {
+  if (source.kind === 'blocks') return source.blocks
+  if (source.kind === 'pulled') return slicedBlocks(await source.now())
+  if (source.kind === 'parts') {
+    const opened: Iterable<Block>[] = []
+    for (const open of source.parts) opened.push(await blocksNow(await open()))
+    return joined(opened)
+  }
+  if (source.kind === 'stream') {
+    const blocks: Block[] = []
+    for await (const block of source.blocks) {
+      source.memory.grow(rowsEstimate(block))
+      blocks.push(block)
+    }
+    return blocks
+  }
+  const { chunks, decoder, memory } = source
+  if (isSync(chunks)) return decoded(chunks, decoder)
+  const gathered: Uint8Array[] = []
+  let onDisk: { file: SpillFile; extents: [start: number, end: number][] } | undefined
+  for await (const chunk of chunks) {
+    if (onDisk === undefined && memory.tryGrow(chunk.length)) {
+      gathered.push(chunk)
+      continue
+    }
+    onDisk ??= { file: memory.spill.open(), extents: [] }
+    const start = onDisk.file.append(chunk)
+    onDisk.extents.push([start, start + chunk.length])
+    memory.spill.bytes += chunk.length
+  }
+  return decoded(onDisk === undefined ? gathered : chunksOf(gathered, onDisk), decoder)
+}
+
+function* chunksOf(
+  gathered: readonly Uint8Array[],
+  { file, extents }: { file: SpillFile; extents: readonly [start: number, end: number][] },
+): Generator<Uint8Array, void, undefined> {
+  yield* gathered
+  for (const [start, end] of extents) yield file.read(start, end)
+}
+
+/** The estimate measures one row in so many. */
+const MEASURE_EVERY = 16
+/** A block and its array, which count where each row has its own. */
+const BLOCK_BYTES = 176
+
+function rowsEstimate({ a, end }: Block): number {
+  let bytes = BLOCK_BYTES
+  for (let i = 0; i < end; i += MEASURE_EVERY) bytes += Math.min(MEASURE_EVERY, end - i) * estimateBytes(a[i])
+  return bytes
+}
+
+function* joined(parts: readonly Iterable<Block>[]): Generator<Block, void, undefined> {
+  for (const part of parts) yield* part
+}
+
+function* decoded(chunks: Iterable<Uint8Array>, decoder: ChunkDecoder): Generator<Block, void, undefined> {
+  for (const chunk of chunks) yield* decoder.push(chunk)
+  yield* decoder.end()
+}
+
+function isSync(chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): chunks is Iterable<Uint8Array> {
+  return Symbol.iterator in chunks
+}
+
+/** Decodes rows of the row codec, a block for each batch. */
+export function* rowBlocks(bytes: Uint8Array): Generator<Block, void, undefined> {
+  for (const rows of decodeBatches(bytes)) yield rowsBlock(rows)
+}
+
+/** Decodes the chunks of a kept partition. Each chunk has whole batches. */
+export function* keptBlocks(chunks: Iterable<Uint8Array>): Generator<Block, void, undefined> {
+  for (const chunk of chunks) yield* rowBlocks(chunk)
+}
+
+/** Decodes chunks that have whole batches of rows. */
+export const rowDecoder: ChunkDecoder = {
+  push: rowBlocks,
+  end: () => [],
+}
+
+/** No slice is longer, and positions stay small integers. */
+const SLICE_END = 2 ** 30 - 1
+
+/** Makes a block of the shape `returned` of each slice. */
+function* slicedBlocks(slices: Slices): Generator<Block, void, undefined> {
+  for (const iterator of slices) {
+    try {
+      yield pulledBlock({ iterator, isDone: false, input: undefined }, SLICE_END)
+    } finally {
+      iterator.return?.()
+    }
+  }
+}
+
+/** Decodes chunks that are whole buckets of pairs in the row codec. */
+export const pairDecoder: ChunkDecoder = {
+  *push(chunk) {
+    for (const { keys, values, count } of decodePairBatches(chunk)) yield pairsBlock(keys, values, count)
+  },
+  end: () => [],
+}
+
+/** Decodes chunks of text into blocks of lines. @param free Gets each chunk when its lines have gone by. */
+export function lineDecoder(
+  lines: TextLines,
+  reader: LineText,
+  originAt: (pieceAt: number) => TextOrigin,
+  free: (chunk: Uint8Array) => void = () => {},
+): ChunkDecoder {
+  const block = (piece: Buffer): Block => {
+    const { pieceAt } = lines
+    return textBlock(piece, reader, () => originAt(pieceAt))
+  }
+  return {
+    *push(chunk) {
+      for (const piece of lines.push(chunk)) yield block(piece)
+      free(chunk)
+    },
+    *end() {
+      for (const piece of lines.end()) yield block(piece)
+    },
+  }
+}
+
+/** A loop takes at most so many elements from an iterator at once: each may be large, or slow to make. */
+const PULLED_MAX = 64
+
+/** Makes blocks of the shape `returned` of what a function over a partition has returned. */
+export function* returnedBlocks(
+  value: unknown,
+  operator: string,
+  input?: Pulled['input'],
+): Generator<Block, void, undefined> {
+  if (Array.isArray(value)) {
+    yield rowsBlock(value)
+    return
+  }
+  if (!isIterable(value)) {
+    throw new TypeError(`the function of ${operator} returned ${String(value)}; it must return an iterable`)
+  }
+  const pulled: Pulled = { iterator: value[Symbol.iterator](), isDone: false, input }
+  try {
+    // Blocks decide where batches end, and attempts on peers of two versions must give the same bytes.
+    for (let count = 1; !pulled.isDone; count = Math.min(2 * count, PULLED_MAX))
+      yield pulledBlock(pulled, count)
+  } finally {
+    if (!pulled.isDone) pulled.iterator.return?.()
+  }
+}

@@ -1,0 +1,90 @@
+import { atCaller } from '../../rdd/call-site.ts'
+import { sqlInvalid } from '../duckdb/sql-errors.ts'
+import type {
+  QueryOptions,
+  QueryOrigin,
+  ScriptQuery,
+  StatementCommand,
+  StatementReport,
+} from './query-engine.ts'
+import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
+import { RDD } from '../../rdd/dataset/rdd.ts'
+import type { ActionOptions } from '../../rdd/dataset/run.ts'
+import type { SqlOptions, TableRegistry } from './table-registry.ts'
+import { writeTable, type Table } from './table.ts'
+
+export interface StatementResult<Row extends object = Record<string, unknown>> extends StatementReport {
+  /** The rows of a query or of EXPLAIN. Its tables are looked up and its columns checked, but it runs with its first action. */
+  table?: Table<Row>
+}
+
+export interface ExecuteOptions<Row extends object = Record<string, unknown>>
+  extends Omit<SqlOptions, 'columns'>, ActionOptions {
+  /** Called with the kinds of all statements, before the first one runs. If it throws, none does. */
+  onStart?: (commands: readonly StatementCommand[]) => unknown
+  /** Called after each statement, and awaited. With it, a query runs only if you run it. */
+  onResult?: (result: StatementResult<Row>) => unknown
+}
+
+interface HostedQuery<Row extends object> extends ScriptQuery {
+  table: Table<Row>
+  /** Computes all rows, and drops them. */
+  drain(): Promise<unknown>
+}
+
+/** Runs a script. @returns the result of its last statement */
+export async function execute<Row extends object>(
+  environment: DatasetEnvironment,
+  registry: TableRegistry,
+  text: string,
+  given: ExecuteOptions<Row>,
+): Promise<StatementResult<Row>> {
+  if (typeof text !== 'string')
+    throw sqlInvalid(
+      `execute() takes the text of statements, as in execute('insert into t values ($1)', { values: [1] })`,
+    )
+  const { onStart, onResult, signal, name, taskTimeoutMs, speculation, tags, ...sqlOptions } = given
+  const action: ActionOptions = {
+    signal,
+    ...(name !== undefined && { name }),
+    ...(taskTimeoutMs !== undefined && { taskTimeoutMs }),
+    ...(speculation !== undefined && { speculation }),
+    ...(tags !== undefined && { tags }),
+  }
+  const scope = registry.scope(text, sqlOptions)
+  const hosted = (sql: string, options: QueryOptions, origin: QueryOrigin): HostedQuery<Row> => {
+    const table = scope.query<Row>(sql, options, origin)
+    return {
+      table,
+      columns: () => table.columns({ signal }),
+      explain: analyze => table.explain({ analyze, signal }),
+      write: (path, how) => writeTable(table, path, { ...action, ...how }),
+      save: (path, saved, mode) => {
+        if (saved.format === 'csv') return table.saveAsCsv(path, { ...saved, ...action, mode })
+        if (saved.format === 'json') return table.saveAsJsonLines(path, { ...saved, ...action, mode })
+        return table.saveAsParquet(path, { ...saved, ...action, mode })
+      },
+      // A table's own count would skip the columns, and with them an error() that is to stop the script.
+      drain: () => RDD.prototype.count.call(scope.query(sql, { ...options, asText: true }, origin), action),
+    }
+  }
+  let last: StatementResult<Row> | undefined
+  try {
+    const { runScript } = await import('./query-engine.ts')
+    await runScript<HostedQuery<Row>>(text, scope.options, {
+      files: environment.files,
+      signal,
+      isRegistered: table => scope.has(table),
+      query: (sql, values, origin) => hosted(sql, { ...scope.options, values }, origin),
+      onStart: commands => onStart?.(commands),
+      onResult: async (report, rows, isLast) => {
+        last = { ...report, ...(rows && { table: rows.table }) }
+        if (onResult !== undefined) await onResult(last)
+        else if (!isLast) await rows?.drain()
+      },
+    })
+  } catch (error) {
+    throw atCaller(error)
+  }
+  return last!
+}

@@ -1,0 +1,53 @@
+import type { ComputedSource, Occasion, TableSource } from './query-engine.ts'
+import type { Lazy } from '../../rdd/dataset/lazy.ts'
+
+/**
+ * A deterministic result can be computed again only while its files are there. A small one is cheap to store, so that is done
+ * in the background: after a delay, which spares short programs and short-lived names.
+ */
+const BACKGROUND = { bytesMax: 64 * 2 ** 20, delayMs: 3_000 } as const
+
+export interface HeldSource {
+  source: Pick<Lazy<ComputedSource, Occasion['options']>, 'get'>
+  release(): void
+}
+
+/** A query or a dataset under a name. Queries that were made with the name go on reading it after it is released. */
+export class NamedResult implements TableSource {
+  readonly #held: HeldSource
+  #isRegistered: boolean
+  #storing: NodeJS.Timeout | undefined
+
+  /** @param isRegistered False for a name in one query. */
+  constructor(held: HeldSource, isRegistered: boolean) {
+    this.#held = held
+    this.#isRegistered = isRegistered
+  }
+
+  async columns(occasion: Occasion): ReturnType<TableSource['columns']> {
+    return await (await this.#held.source.get(occasion.options)).columns(occasion)
+  }
+
+  async relation(occasion: Occasion): ReturnType<TableSource['relation']> {
+    const source = await this.#held.source.get(occasion.options)
+    const result = await source.relation(occasion)
+    const isSmall = result.relation.kind === 'exchange' && result.relation.bytes <= BACKGROUND.bytesMax
+    if (occasion.runsJobs && this.#isRegistered && isSmall) this.#storeSoon(source)
+    return result
+  }
+
+  release(): void {
+    this.#isRegistered = false
+    clearTimeout(this.#storing)
+    this.#held.release()
+  }
+
+  #storeSoon(source: ComputedSource): void {
+    const store = (): void => {
+      const labels = { tags: [], speculation: true }
+      // The next read tries again.
+      source.store({ runsJobs: true, options: { labels } }).catch(() => (this.#storing = undefined))
+    }
+    this.#storing ??= setTimeout(store, BACKGROUND.delayMs).unref()
+  }
+}

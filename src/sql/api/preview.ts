@@ -1,0 +1,187 @@
+import { bodyOf } from '../../base/body.ts'
+import { hasCode, invariant } from '../../base/errors.ts'
+import { escaped } from '../../base/glob.ts'
+import { Database } from '../duckdb/database.ts'
+import type { FragmentHost } from '../duckdb/fragment-host.ts'
+import { loadLibrary } from '../duckdb/library.ts'
+import { JOINED } from '../sources/files/joined-files.ts'
+import { DuckError, sqlInvalid } from '../duckdb/sql-errors.ts'
+import { temporaryPrefix } from '../duckdb/temporary-folders.ts'
+import type { Column, Reading, Scan } from '../../rdd/plan/fragment.ts'
+import { sizeOf } from '../../rdd/plan/inputs/file-layout.ts'
+import type { FileResolver } from '../../rdd/plan/job-runner.ts'
+import { filesSource } from '../sources/stored-table.ts'
+import { firstRecords } from '../sources/files/text-sample.ts'
+import { plainSettings } from '../statements/select/sql-query.ts'
+import { fragmentOf } from '../planner/steps/fragment-of.ts'
+import type { Piece, StoredTable } from '../planner/steps/relation.ts'
+import { allOf } from '../planner/steps/step.ts'
+
+export interface Preview {
+  columns: Column[]
+  /** As DuckDB formats them; long values are cut. */
+  rows: (string | null)[][]
+  moreRows: boolean
+  moreColumns: boolean
+  warnings: string[]
+  /** Of CSV that `mesh.csv` reads alike: its first line is its header, and it has the usual quotes. */
+  delimiter?: string
+}
+
+const ROWS = 100
+/** Of text. Blank lines count as records, but are no rows. */
+const RECORDS = 4 * ROWS
+const COLUMNS = 200
+const CELL_CHARS = 500
+/** DuckDB decodes 2,048 rows at a time. */
+const DECODED_ROWS = 4_096
+/** Further row groups or files are read only while those before them are so few and so small. */
+const PIECES = { count: 16, bytes: 2 ** 20 } as const
+const MEMORY_BYTES = 512 * 2 ** 20
+
+/**
+ * The first rows of a file or directory, with the schema that a query would get. No job runs: one task reads the beginning in
+ * this process, whereas a query with LIMIT scans every partition.
+ */
+export async function preview(path: string, resolver: FileResolver, signal: AbortSignal): Promise<Preview> {
+  const warnings: string[] = []
+  const table = await tableAt(path, resolver, text => warnings.push(text), signal)
+  const { scan } = table
+  const columns = table.columns.slice(0, COLUMNS)
+  let isCut = firstPieces(table).length < startingPieces(table).length
+  const host = hostOf(scan, resolver, () => (isCut = true), signal)
+  const rows = await firstRows(table, columns, { ...host, firstRows: DECODED_ROWS }, signal).catch(
+    async (error: unknown) => {
+      // The first rows may have longer lists than the pages that were fetched.
+      const isUnreadable = hasCode(error, 'BAD_CONTENT') || hasCode(error, 'SQL_FAILED')
+      if (scan.format !== 'parquet' || !isUnreadable) throw error
+      return await firstRows(table, columns, host, signal)
+    },
+  )
+  const delimiter = scan.format === 'csv' ? plainDelimiter(scan.readings[0]!) : undefined
+  return {
+    columns,
+    rows: rows.slice(0, ROWS),
+    moreRows: rows.length > ROWS || isCut,
+    moreColumns: table.columns.length > COLUMNS,
+    warnings,
+    ...(delimiter !== undefined && { delimiter }),
+  }
+}
+
+/** One more than are shown, if there is one. */
+async function firstRows(
+  table: StoredTable,
+  columns: Column[],
+  host: FragmentHost,
+  signal: AbortSignal,
+): Promise<Preview['rows']> {
+  const inputs = [allOf({ name: 'previewed', columns }, { ...table, pieces: firstPieces(table) })]
+  const node = fragmentOf(
+    { how: 'whole', what: 'preview', parts: 1, sql: `FROM previewed LIMIT ${ROWS + 1}`, columns, inputs },
+    { kind: 'rows', options: { asText: true } },
+    plainSettings(),
+  )
+  // Programs that only plan queries do not load it.
+  const { runFragment } = await import('../execution/run-fragment.ts')
+  const rows: Preview['rows'] = []
+  for await (const batch of runFragment(node.fragment, host, signal))
+    for (const row of batch) rows.push(columns.map(({ name }) => cut(Reflect.get(Object(row), name))))
+  return rows
+}
+
+function plainDelimiter({ headLines, headOptions, options, quoting }: Reading): string | undefined {
+  const isPlain =
+    headLines === 1 &&
+    headOptions.includes('header = true') &&
+    quoting?.quote === '"' &&
+    quoting.escape === '"' &&
+    quoting.delimiter.length === 1 &&
+    !options.some(option => /^comment = '[^']/.test(option))
+  return isPlain ? quoting.delimiter : undefined
+}
+
+async function tableAt(
+  path: string,
+  resolver: FileResolver,
+  warn: (text: string) => void,
+  signal: AbortSignal,
+): Promise<StoredTable> {
+  await using database = await Database.open(loadLibrary(), { signal })
+  try {
+    await database.adopt(plainSettings())
+    const source = await filesSource({ paths: [escaped(path)] }, { resolver, database, signal, warn })
+    const { relation } = await source.relation({ runsJobs: false, options: { signal } })
+    invariant(relation.kind === 'stored', 'files are a stored table')
+    return relation
+  } catch (error) {
+    throw error instanceof DuckError ? sqlInvalid(error.reason) : error
+  }
+}
+
+/** Text is read from the start of its file, whatever the piece. */
+function startingPieces({ pieces, scan }: StoredTable): Piece[] {
+  return scan.format === 'parquet' ? pieces : pieces.filter(({ start }) => start === 0)
+}
+
+function firstPieces(table: StoredTable): Piece[] {
+  const taken: Piece[] = []
+  let rows = 0
+  let bytes = 0
+  for (const piece of startingPieces(table)) {
+    taken.push(piece)
+    rows += piece.rows ?? 0
+    bytes += piece.end - piece.start
+    if (rows > ROWS || bytes >= PIECES.bytes || taken.length === PIECES.count) break
+  }
+  return taken
+}
+
+function hostOf(scan: Scan, resolver: FileResolver, onCut: () => void, signal: AbortSignal): FragmentHost {
+  const { format, files, readings } = scan
+  return {
+    partition: 0,
+    partitions: 1,
+    operator: 'preview',
+    native: {
+      peer: 'local',
+      pathPrefix: `${temporaryPrefix()}preview-`,
+      workers: 1,
+      tasksBytes: MEMORY_BYTES,
+      diskReserveBytes: 0,
+    },
+    open(file) {
+      const sizeBytes = sizeOf(file.blocks)
+      const stored = {
+        path: file.path,
+        sizeBytes,
+        bytes: (start: number, end: number) =>
+          resolver.readStored(file, start, Math.min(end, sizeBytes), { signal }),
+      }
+      // A JSON document (reading 1) cannot be cut, and small files among others are joined as they are stored.
+      const { reading } = files.find(({ path }) => path === file.path)!
+      const isDocument = format === 'json' && reading === 1
+      const isJoined = files.length > 1 && sizeBytes <= JOINED.fileBytes
+      if (format === 'parquet' || isDocument || isJoined) return stored
+      // An error's line number includes the lines of the empty range before the piece.
+      return {
+        ...stored,
+        bytes: (start, end) =>
+          start === end
+            ? bodyOf(new Uint8Array())
+            : firstRecords(stored, scan, readings[reading]!, RECORDS, onCut),
+      }
+    },
+    readParent: () => Promise.reject(new Error('a preview has no parents')),
+    reserve: () => true,
+    economize: () => {},
+    free: () => {},
+    warn: () => {},
+    countRead: () => {},
+  }
+}
+
+function cut(value: unknown): string | null {
+  if (typeof value !== 'string') return null
+  return value.length <= CELL_CHARS ? value : `${value.slice(0, CELL_CHARS).toWellFormed()}…`
+}

@@ -1,0 +1,18 @@
+/** What datasets need of SQL. They load it with their first query. */
+export { writablePath } from '../sources/catalog/catalog.ts'
+export { storedNames } from '../sources/catalog/listing.ts'
+export { preview, type Preview } from './preview.ts'
+export type { SavedFormat } from '../statements/select/saved-formats.ts'
+export type { TableSource } from '../sources/table-source.ts'
+export type { DeclaredColumns, QueryOptions } from '../statements/select/sql-options.ts'
+export {
+  datasetSource,
+  SqlQuery,
+  type ComputedSource,
+  type DatasetSource,
+} from '../statements/select/sql-query.ts'
+export { runScript, type QueryOrigin } from '../statements/run-script.ts'
+export type { ScriptQuery, StatementCommand, StatementReport } from '../statements/session.ts'
+export type { Workers } from '../planner/steps/locality.ts'
+export type { Occasion } from '../planner/steps/step-runner.ts'
+export type { SqlStep } from '../planner/steps/step.ts'

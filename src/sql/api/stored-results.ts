@@ -1,0 +1,99 @@
+import { collectGarbage } from '../../base/garbage.ts'
+import { origin } from '../../rdd/lineage/builders.ts'
+import { builtin, type Lineage } from '../../rdd/lineage/lineage.ts'
+import { objectSink } from '../../rdd/lineage/saved-lineage.ts'
+import type { TableVersion } from '../../rdd/plan/fragment.ts'
+import type { FileResolver } from '../../rdd/plan/job-runner.ts'
+import type { PlanNode } from '../../rdd/plan/plan.ts'
+import type { Occasion } from './query-engine.ts'
+import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
+import { writeParts } from '../../rdd/dataset/saving.ts'
+
+/**
+ * Results that would come out differently if they were computed again, as replicated files of the session. Any lazy query or RDD
+ * that the program still holds may read one, so only the garbage collector knows when its files can go.
+ */
+
+const COLLECT_AFTER_MS = 1_000
+/** Forced collections take at most one part in so many of the program's time. */
+const COLLECT_SHARE = 50
+
+const unreachable = new FinalizationRegistry<{ files: WeakRef<FileResolver>; path: string }>(
+  ({ files, path }) => {
+    storedCount--
+    const resolver = files.deref()
+    resolver?.discard(path)
+    if (resolver !== undefined) tablesOfResults.get(resolver)?.delete(path)
+  },
+)
+/** By the path of each stored result, the Delta tables that it was computed from. */
+const tablesOfResults = new WeakMap<FileResolver, Map<string, TableVersion[]>>()
+let storedCount = 0
+let noCollectionBeforeMs = 0
+let nextCollection: NodeJS.Timeout | undefined
+
+/** Computes a lineage once. @returns one with the same partitions, which reads them from files */
+export async function storeResult(
+  environment: DatasetEnvironment,
+  lineage: Lineage,
+  { options }: Occasion,
+): Promise<Lineage> {
+  const { files, runner } = environment
+  const { signal, taskTimeoutMs, labels = runner.labels() } = options
+  const path = files.newResultPath()
+  const sink = { ...objectSink(), name: 'sql: store the result' }
+  const saving = { signal, ...(taskTimeoutMs !== undefined && { taskTimeoutMs }) }
+  const stored: Lineage = {
+    op: 'files',
+    ...origin('stored result'),
+    paths: [path],
+    layout: { by: 'file' },
+    read: builtin('readObjects'),
+  }
+  let tables: TableVersion[]
+  try {
+    tables = tablesReadBy(files, await writeParts({ lineage, environment }, path, sink, saving, labels))
+    stored.marks.files = await files.resolveFiles([path], { signal })
+  } catch (error) {
+    files.discard(path)
+    throw error
+  }
+  // A loop that makes one result after the other leaves garbage on the peers' disks, but little in this heap.
+  freeUnreachableResults()
+  storedCount++
+  tablesOfResults.set(
+    files,
+    (tablesOfResults.get(files) ?? new Map<string, TableVersion[]>()).set(path, tables),
+  )
+  // Lineages, frozen nodes and the plans of running jobs all hold the marks.
+  unreachable.register(stored.marks, { files: new WeakRef(files), path })
+  return stored
+}
+
+/** The versions of Delta tables that a plan reads, also through stored results. Each is named once. */
+export function tablesReadBy(files: FileResolver, nodes: readonly PlanNode[]): TableVersion[] {
+  const tables = nodes.flatMap(node => {
+    if (node.op === 'files') return node.table ?? tablesOfResults.get(files)?.get(node.path) ?? []
+    if (node.op !== 'fragment') return []
+    return node.fragment.inputs.flatMap(({ source }) =>
+      source.kind === 'files' ? (source.scan.table ?? []) : [],
+    )
+  })
+  return [...new Map(tables.map(table => [JSON.stringify(table), table])).values()]
+}
+
+/** Soon removes the stored results that nothing can read any more. */
+export function freeUnreachableResults(): void {
+  if (storedCount === 0) return
+  const delayMs = Math.max(COLLECT_AFTER_MS, noCollectionBeforeMs - performance.now())
+  nextCollection ??= setTimeout(collect, delayMs).unref()
+}
+
+function collect(): void {
+  nextCollection = undefined
+  // Processor time, because a busy machine would multiply the pause before the next collection.
+  const before = process.threadCpuUsage()
+  collectGarbage('all')
+  const { user, system } = process.threadCpuUsage(before)
+  noCollectionBeforeMs = performance.now() + (COLLECT_SHARE * (user + system)) / 1_000
+}

@@ -1,0 +1,173 @@
+import type { AbortOptions } from '../../base/deadline.ts'
+import { callSite } from '../../rdd/call-site.ts'
+import { sqlInvalid } from '../duckdb/sql-errors.ts'
+import { folded } from '../duckdb/sql-text.ts'
+import { parquetColumns } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
+import type { ParquetType } from '../../rdd/io/formats/parquet/parquet-types.ts'
+import { checkOptions, type OptionNames } from '../../rdd/known-options.ts'
+import { shownPath } from '../../rdd/plan/remote-access.ts'
+import type {
+  ComputedSource,
+  DeclaredColumns,
+  Occasion,
+  QueryOptions,
+  QueryOrigin,
+  Workers,
+} from './query-engine.ts'
+import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
+import { Lazy } from '../../rdd/dataset/lazy.ts'
+import { NamedResult } from './named-result.ts'
+import { insideOf, RDD } from '../../rdd/dataset/rdd.ts'
+import { inferColumns } from '../../rdd/dataset/saved-columns.ts'
+import { freeUnreachableResults, storeResult } from './stored-results.ts'
+import { holdQuery, Table } from './table.ts'
+import { typedSource } from './typed-source.ts'
+
+/** A dataset of objects with the types of its columns, named as for `saveAsParquet`. */
+interface TypedRows {
+  rows: RDD<object>
+  columns?: Readonly<Record<string, ParquetType>>
+}
+
+const TYPED_ROWS = { rows: true, columns: true } satisfies OptionNames<TypedRows>
+
+/** What a name in a query may stand for: a path of the mesh, the result of another query, or a dataset of objects. */
+export type TableContent = string | RDD<object> | TypedRows
+
+export interface SqlOptions<Row = Record<string, unknown>> extends Omit<QueryOptions, 'columns'> {
+  /** Names for this query, beside the registered ones. */
+  tables?: Readonly<Record<string, TableContent>>
+  /** What each column of `Row` is. The query is refused, before it runs, when its real columns differ. */
+  columns?: DeclaredColumns<Row>
+}
+
+export interface TableOptions<Row = Record<string, unknown>> extends Omit<
+  SqlOptions<Row>,
+  'tables' | 'values'
+> {
+  /** An earlier version of a stored table. @default the latest when the first action runs */
+  version?: number
+}
+
+/** The names and options of one query or script. */
+export interface QueryScope {
+  options: QueryOptions
+  has(name: string): boolean
+  query<Row extends object>(sql: string, options: QueryOptions, origin?: QueryOrigin): Table<Row>
+}
+
+export type WorkersOf = (options: AbortOptions) => Promise<Workers>
+
+/** The names of tables in one context, and the queries over them. */
+export class TableRegistry {
+  readonly #environment: DatasetEnvironment
+  readonly #workersFor: (occasion: Occasion) => Promise<Workers>
+  /** By folded name. */
+  readonly #registered = new Map<string, { name: string; shown: string; source: string | NamedResult }>()
+
+  constructor(environment: DatasetEnvironment, workers: WorkersOf = async () => new Map()) {
+    this.#environment = environment
+    this.#workersFor = ({ options }) => workers(options)
+  }
+
+  register(name: string, content: TableContent): void {
+    const source = this.#sourceOf('registerTable', name, content)
+    const shown =
+      typeof content === 'string' ? shownPath(content) : content instanceof Table ? 'a query' : 'a dataset'
+    this.#release(name)
+    this.#registered.set(folded(name), { name, shown, source })
+  }
+
+  unregister(name: string): boolean {
+    this.#release(name)
+    return this.#registered.delete(folded(name))
+  }
+
+  list(): { name: string; source: string }[] {
+    return Array.from(this.#registered.values(), ({ name, shown }) => ({ name, source: shown }))
+  }
+
+  /** Names and values mean what they mean now, whenever the queries of this text run. */
+  scope(text: string, { tables = {}, ...given }: QueryOptions & Pick<SqlOptions, 'tables'>): QueryScope {
+    // A query holds only the results that it may read. Errors still list the other names.
+    const names = new Map(
+      [...this.#registered].map(([key, { source }]) => [
+        key,
+        typeof source === 'string' || mayName(text, key) ? source : '',
+      ]),
+    )
+    // A dataset with two names is computed once.
+    const sources = new Map<TableContent, string | NamedResult>()
+    for (const [name, content] of Object.entries(tables)) {
+      const source = sources.get(content) ?? this.#sourceOf('sql', name, content)
+      sources.set(content, source)
+      names.set(folded(name), source)
+    }
+    const context = {
+      environment: this.#environment,
+      workers: this.#workersFor,
+      store: storeResult.bind(undefined, this.#environment),
+    }
+    return {
+      options: copyOf(given),
+      has: name => names.has(folded(name)),
+      query: (sql, options, { view, statement = sql } = {}) =>
+        new Table(this.#environment, statement, async () => {
+          const { SqlQuery } = await import('./query-engine.ts')
+          return new SqlQuery(sql, options, names, { ...context, view })
+        }),
+    }
+  }
+
+  #release(name: string): void {
+    const { source } = this.#registered.get(folded(name)) ?? {}
+    if (source instanceof NamedResult) source.release()
+  }
+
+  #sourceOf(method: string, name: string, content: TableContent): string | NamedResult {
+    if (typeof name !== 'string' || name === '')
+      throw sqlInvalid('the name of a table is a text that is not empty')
+    if (typeof content === 'string') return content
+    const typed: TypedRows = content instanceof RDD ? { rows: content } : { ...content }
+    if (!(typed.rows instanceof RDD))
+      throw sqlInvalid(
+        `table ${name} must be a path, a query or an RDD of objects; parallelize() makes one of an array`,
+      )
+    checkOptions(method, callSite(), typed, TYPED_ROWS, this.#environment.onWarning)
+    if (insideOf(typed.rows).environment !== this.#environment)
+      throw sqlInvalid(`table ${name} belongs to another connection`)
+    const isRegistered = method === 'registerTable'
+    if (content instanceof Table) return new NamedResult(holdQuery(content), isRegistered)
+    const source = new Lazy((options: Occasion['options']) => ofDataset(name, typed, options))
+    return new NamedResult({ source, release: freeUnreachableResults }, isRegistered)
+  }
+}
+
+/** False only where the text of a query cannot have that name. One with other than plain characters may be written with escapes. */
+function mayName(text: unknown, key: string): boolean {
+  if (typeof text !== 'string' || !/^\w+$/.test(key) || text.includes('\\')) return true
+  return new RegExp(`\\b${key}\\b`, 'i').test(text)
+}
+
+function copyOf<Options>(options: Options): Options {
+  try {
+    return structuredClone(options)
+  } catch {
+    throw sqlInvalid('the values of a query are plain data, without functions or symbols')
+  }
+}
+
+/** Its rows become Parquet where they are computed, and wait for all steps and queries that read them. */
+async function ofDataset(
+  name: string,
+  { rows, columns }: TypedRows,
+  options: Occasion['options'],
+): Promise<ComputedSource> {
+  const naming = { operator: 'sql', subject: `table ${name}` }
+  if (columns !== undefined) return await typedSource(naming, insideOf(rows), columns, options)
+  using inferred = await inferColumns(insideOf(rows), 'sql', 'parquet', options)
+  const source = await typedSource(naming, inferred.dataset, parquetColumns(inferred.seen), options)
+  // The stored result takes over from the cache, whether or not a query goes on to run.
+  if (inferred.isCached) await source.relation({ runsJobs: true, options })
+  return source
+}

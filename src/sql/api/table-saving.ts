@@ -1,0 +1,153 @@
+import type { GivenColumn, TableFiles } from '../delta/write/table-layout.ts'
+import type { TableMode, TableRows, TableWrite, WrittenTable } from '../delta/write/table-write.ts'
+import { parquetColumns } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
+import type { ParquetType } from '../../rdd/io/formats/parquet/parquet-types.ts'
+import { invalid } from '../../rdd/lineage/arguments.ts'
+import { deferred } from '../../rdd/lineage/builders.ts'
+import type { Lineage } from '../../rdd/lineage/lineage.ts'
+import { deltaSink } from '../../rdd/lineage/saved-lineage.ts'
+import type { JobLabels } from '../../rdd/plan/job-runner.ts'
+import type { Occasion, SqlQuery } from './query-engine.ts'
+import type { Dataset } from '../../rdd/dataset/dataset.ts'
+import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
+import type { ActionOptions } from '../../rdd/dataset/run.ts'
+import { inferColumns } from '../../rdd/dataset/saved-columns.ts'
+import { modeOf, writeParts } from '../../rdd/dataset/saving.ts'
+import { tablesReadBy } from './stored-results.ts'
+import { typedSource } from './typed-source.ts'
+import { isEmpty } from '../../rdd/dataset/actions/element-actions.ts'
+
+/** Writes queries and datasets to Delta tables. */
+
+export interface TableSaveOptions extends ActionOptions {
+  /**
+   * What happens when the table exists: 'append' adds the rows, 'overwrite' replaces its rows and columns, 'overwritePartitions'
+   * replaces the partitions that get rows, and 'ignore' saves nothing. @default 'errorIfExists': ALREADY_EXISTS
+   */
+  mode?: TableMode
+  /** The same as `mode: 'overwrite'`. @default false */
+  overwrite?: boolean
+  /** The partition columns of a new table. @default those of the table, if it exists */
+  partitionBy?: string | readonly string[]
+  /** Copies of the data files, 1–16. @default the mesh's, 3 */
+  replication?: number
+}
+
+export interface TypedColumns {
+  /** Names and types of the columns, as for `saveAsParquet`. @default inferred from the rows */
+  columns?: Readonly<Record<string, ParquetType>>
+}
+
+type WriteOptions = TableWrite & ActionOptions & { replication?: number }
+
+/** Rows with known columns. */
+interface OpenRows extends Disposable {
+  columns: readonly GivenColumn[]
+  /** Accumulators have counted them. */
+  isCounted: boolean
+  /** Its elements are the files. */
+  lineageOf(files: TableFiles): Lineage
+}
+
+export type RowsOpener = (occasion: Occasion) => Promise<OpenRows>
+
+export function queryRows(ready: (occasion: Occasion) => Promise<SqlQuery>): RowsOpener {
+  return async occasion => {
+    const query = await ready(occasion)
+    return {
+      columns: await query.columns(occasion),
+      isCounted: false,
+      lineageOf: files => deferred([], 'sql', probe => query.files(files, false, probe)),
+      [Symbol.dispose]() {},
+    }
+  }
+}
+
+/** The tasks that compute the rows also write the files, with no shuffle between. */
+export function datasetRows(dataset: Dataset, { columns }: TypedColumns = {}): RowsOpener {
+  return async occasion => {
+    const { signal } = occasion.options
+    using stack = new DisposableStack()
+    const inferred =
+      columns === undefined
+        ? stack.use(await inferColumns(dataset, 'saveAsTable', 'parquet', occasion.options))
+        : undefined
+    const types = columns ?? parquetColumns(inferred!.seen)
+    const hasColumns = Object.keys(types).length > 0
+    if (!hasColumns && (inferred === undefined || !(await isEmpty(inferred.dataset, { signal }))))
+      throw invalid('saveAsTable(): rows must be objects with at least one column')
+    const source = hasColumns
+      ? await typedSource(
+          { operator: 'saveAsTable', subject: 'saveAsTable(): the dataset' },
+          inferred?.dataset ?? dataset,
+          types,
+          occasion.options,
+        )
+      : undefined
+    const described = (await source?.columns()) ?? []
+    const held = stack.move()
+    return {
+      columns: described.map(column => ({
+        ...column,
+        isNumber: inferred !== undefined && column.type === 'DOUBLE',
+      })),
+      isCounted: inferred?.isCached ?? false,
+      lineageOf: files => source!.files(files),
+      [Symbol.dispose]: () => held.dispose(),
+    }
+  }
+}
+
+/** @throws PLAN_INVALID for options that make no sense, and as `writeRows` does */
+export async function saveAsTable(
+  environment: DatasetEnvironment,
+  name: string,
+  open: RowsOpener,
+  given: TableSaveOptions = {},
+): Promise<void> {
+  const { overwrite: _overwrite, partitionBy, ...options } = given
+  if (typeof name !== 'string')
+    throw invalid(`saveAsTable() takes the name of a table, as in saveAsTable('sales')`)
+  const mode = modeOf('saveAsTable', given, ['overwritePartitions'])
+  const names = partitionBy === undefined ? undefined : [partitionBy].flat()
+  if (names?.some(each => typeof each !== 'string'))
+    throw invalid(`saveAsTable(): partitionBy is a list of column names, such as ['year', 'month']`)
+  const labels = environment.runner.labels(options)
+  const { writablePath } = await import('./query-engine.ts')
+  const path = await writablePath(environment.files, name, { signal: options.signal })
+  await writeToTable(
+    environment,
+    path,
+    open,
+    { name: 'saveAsTable', ...options, mode, partitionBy: names },
+    labels,
+  )
+}
+
+export async function writeToTable(
+  environment: DatasetEnvironment,
+  path: string,
+  open: RowsOpener,
+  options: WriteOptions,
+  labels: JobLabels = environment.runner.labels(options),
+): Promise<WrittenTable | undefined> {
+  const { signal, taskTimeoutMs } = options
+  const openRows = async (): Promise<TableRows> => {
+    const rows = await open({ runsJobs: true, options: { signal, taskTimeoutMs, labels } })
+    let { isCounted } = rows
+    return {
+      columns: rows.columns,
+      async save(files, directory, prefix) {
+        const dataset = { environment, lineage: rows.lineageOf(files) }
+        const sink = deltaSink(files.partitionBy, prefix)
+        const saving = { ...options, mode: 'errorIfExists' } as const
+        const nodes = await writeParts(dataset, directory, sink, saving, labels, isCounted)
+        isCounted = true
+        return tablesReadBy(environment.files, nodes)
+      },
+      [Symbol.dispose]: () => rows[Symbol.dispose](),
+    }
+  }
+  const { writeRows } = await import('../delta/write/table-write.ts')
+  return await writeRows(environment.files, path, options, openRows, { signal, warn: environment.onWarning })
+}

@@ -1,0 +1,61 @@
+import { buffer } from 'node:stream/consumers'
+import { badContent } from '../../../base/content/bad-content.ts'
+import type { AbortOptions } from '../../../base/deadline.ts'
+import { hasCode } from '../../../base/errors.ts'
+import { escaped } from '../../../base/glob.ts'
+import { sizeOf, type FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
+import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+
+/** Finds and reads files below a table by their exact names, in the mesh, on this machine or in S3. */
+
+const READ_AT_ONCE = 16
+
+/** One file for each name. @throws as `isMissing` tells */
+export async function filesBelow(
+  resolver: FileResolver,
+  table: string,
+  names: readonly string[],
+  { signal }: AbortOptions,
+): Promise<FoundFile[]> {
+  if (names.length === 0) return []
+  const paths = names.map(name => patternOf(table, name))
+  const found = await resolver.resolveFiles(paths, { signal, areFiles: true, undividedBlocks: Infinity })
+  if (found.length !== names.length)
+    throw badContent(table, 'its Delta log names a directory where a file should be')
+  return found
+}
+
+export function isMissing(error: unknown): boolean {
+  return hasCode(error, 'NOT_FOUND') || (hasCode(error, 'LOCAL_FILE') && isAbsent(error.cause))
+}
+
+function isAbsent(cause: unknown): boolean {
+  return cause instanceof Error && 'code' in cause && cause.code === 'ENOENT'
+}
+
+/** Each file with all its bytes, in order. */
+export async function* contentsOf(
+  resolver: FileResolver,
+  files: readonly FoundFile[],
+  { signal }: AbortOptions,
+): AsyncGenerator<{ file: FoundFile; content: Uint8Array }, void> {
+  const waiting: { file: FoundFile; small: Uint8Array | undefined }[] = []
+  const readWaiting = (): Promise<{ file: FoundFile; content: Uint8Array }[]> =>
+    Promise.all(
+      waiting.splice(0).map(async ({ file, small }) => ({
+        file,
+        content: small ?? (await buffer(resolver.readStored(file, 0, sizeOf(file.blocks), { signal }))),
+      })),
+    )
+  let index = 0
+  for await (const small of resolver.readSmall?.(files, { signal }) ?? files.map(() => undefined))
+    if (waiting.push({ file: files[index++]!, small }) === READ_AT_ONCE) yield* await readWaiting()
+  yield* await readWaiting()
+}
+
+/** The pattern that matches only this file. A `file://` URL is decoded before it is matched. */
+function patternOf(table: string, name: string): string {
+  if (!/^file:\/\//i.test(table)) return escaped(`${table}/${name}`)
+  const root = escaped(table).replaceAll(/%(?:2A|3F|5[B-D]|7[BD])/gi, '\\$&')
+  return `${root}/${escaped(name).replaceAll('%', '%25')}`
+}

@@ -1,0 +1,178 @@
+import { LRUCache } from 'lru-cache'
+import { z } from 'zod'
+import { badContent } from '../../../base/content/bad-content.ts'
+import type { AbortOptions } from '../../../base/deadline.ts'
+import type { FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
+import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import { actionsOf, type Action } from './actions.ts'
+import { checkpointActions } from './checkpoint.ts'
+import {
+  checkpointAt,
+  commitsBetween,
+  LAST_CHECKPOINT,
+  listingOf,
+  LOG_FOLDER,
+  missingVersion,
+  paddedVersion,
+  segmentOf,
+  type LogListing,
+  type Segment,
+} from './log-files.ts'
+import { Replay, type Snapshot } from './snapshot.ts'
+import { contentsOf, filesBelow, isMissing } from './table-files.ts'
+
+/** Loads snapshots from a table's log. The latest is cached, and each use checks it and applies only the commits behind it. */
+
+/** Live and removed files of all cached snapshots. */
+const CACHED_FILES_MAX = 500_000
+/** With more new commits than this, a new checkpoint is the cheaper start. */
+const NEW_COMMITS_MAX = 100
+const HINT = z.object({ version: z.int().nonnegative() })
+
+interface Loaded {
+  snapshot: Snapshot
+  /** The last file of the log that it was made of. Another file under that name means another table. */
+  anchor: { name: string; identity: string }
+}
+
+const PROCESS = {}
+const caches = new WeakMap<object, LRUCache<string, Loaded>>()
+
+function cacheOf({ cacheScope = PROCESS }: FileResolver): LRUCache<string, Loaded> {
+  const cache =
+    caches.get(cacheScope) ??
+    new LRUCache<string, Loaded>({
+      maxSize: CACHED_FILES_MAX,
+      sizeCalculation: ({ snapshot }) => snapshot.files.size + snapshot.tombstones.size + 100,
+    })
+  caches.set(cacheScope, cache)
+  return cache
+}
+
+/**
+ * The latest version of a table, or the given one. Undefined if the directory has no commit.
+ * @param path No pattern.
+ * @throws BAD_CONTENT for a corrupt log or a feature that Shoal lacks, NOT_FOUND for a version that the log does not have
+ */
+export async function loadSnapshot(
+  files: FileResolver,
+  path: string,
+  { signal, version }: AbortOptions & { version?: number | undefined } = {},
+): Promise<Snapshot | undefined> {
+  const table = path.replace(/\/+$/, '')
+  const log = new TableLog(files, table, { signal })
+  if (version !== undefined) return (await log.load(version))?.snapshot
+  const cache = cacheOf(files)
+  const cached = cache.get(table)
+  const loaded = await (async () => (cached && (await log.update(cached))) ?? (await log.load()))().catch(
+    // Between the listing and the reading, the table was dropped or its log was cleaned.
+    (error: unknown) => (isMissing(error) ? log.load() : Promise.reject(error)),
+  )
+  cache.set(table, loaded)
+  return loaded?.snapshot
+}
+
+class TableLog {
+  readonly #files: FileResolver
+  readonly #table: string
+  readonly #options: AbortOptions
+
+  constructor(files: FileResolver, table: string, options: AbortOptions) {
+    this.#files = files
+    this.#table = table
+    this.#options = options
+  }
+
+  /** Undefined where the snapshot is of no use. */
+  async update(cached: Loaded): Promise<Loaded | undefined> {
+    const { version, checkpointVersion } = cached.snapshot
+    const [listing, isSame] = await Promise.all([this.#list(version), this.#hasAnchor(cached)])
+    const { latest } = listing
+    if (!isSame || latest === undefined) return undefined
+    const checkpoint = checkpointAt(listing, latest) ?? checkpointVersion
+    if (latest === version)
+      return checkpoint === checkpointVersion
+        ? cached
+        : { ...cached, snapshot: { ...cached.snapshot, checkpointVersion: checkpoint } }
+    const commits = commitsBetween(listing, version + 1, latest)
+    if (commits === undefined || (checkpoint ?? -1) > version + NEW_COMMITS_MAX) return undefined
+    const replay = new Replay(this.#table, cached.snapshot)
+    const anchor = await this.#replay({ checkpoint: [], commits }, replay)
+    // These commits may be those of a table that has replaced it meanwhile.
+    return (await this.#hasAnchor(cached))
+      ? { snapshot: replay.finish(latest, checkpoint), anchor }
+      : undefined
+  }
+
+  async load(wanted?: number): Promise<Loaded | undefined> {
+    const hint = await this.#lastCheckpoint()
+    const isOfUse = hint !== undefined && hint <= (wanted ?? hint)
+    let listing = await this.#list(isOfUse ? hint : undefined)
+    const hasSegment =
+      listing.latest !== undefined && segmentOf(listing, wanted ?? listing.latest) !== undefined
+    if (isOfUse && !hasSegment) listing = await this.#list()
+    const { latest } = listing
+    if (latest === undefined) return undefined
+    // The second look tells a truncated log from a table that was replaced meanwhile.
+    if (hint !== undefined && hint > latest && hint === (await this.#lastCheckpoint()))
+      throw badContent(
+        this.#table,
+        `its Delta log ends at version ${latest}, but ${LAST_CHECKPOINT} names ${hint}`,
+      )
+    const version = wanted ?? latest
+    const segment = segmentOf(listing, version)
+    if (segment === undefined) throw missingVersion(this.#table, listing, version)
+    const replay = new Replay(this.#table)
+    const anchor = await this.#replay(segment, replay)
+    return { snapshot: replay.finish(version, checkpointAt(listing, version)), anchor }
+  }
+
+  async #replay({ checkpoint, commits }: Segment, replay: Replay): Promise<Loaded['anchor']> {
+    const names = [...checkpoint, ...commits]
+    const found = await this.#find(names)
+    const parts: Action[][] = []
+    for await (const { file, content } of contentsOf(this.#files, found, this.#options)) {
+      if (parts.length === checkpoint.length) replay.apply(actionsOf(file.path, content))
+      else {
+        parts.push(await checkpointActions(this.#table, file, content, this.#options.signal))
+        if (parts.length === checkpoint.length) replay.apply(parts.flat())
+      }
+    }
+    return { name: names.at(-1)!, identity: identityOf(found.at(-1)!) }
+  }
+
+  async #hasAnchor({ anchor }: Loaded): Promise<boolean> {
+    const [file] = await this.#find([anchor.name]).catch((error: unknown) =>
+      isMissing(error) ? [] : Promise.reject(error),
+    )
+    return file !== undefined && identityOf(file) === anchor.identity
+  }
+
+  /** The version in `_last_checkpoint`, which only says where to start the listing. */
+  async #lastCheckpoint(): Promise<number | undefined> {
+    try {
+      const files = await this.#find([LAST_CHECKPOINT])
+      for await (const { content } of contentsOf(this.#files, files, this.#options))
+        return HINT.parse(JSON.parse(new TextDecoder().decode(content))).version
+    } catch {
+      // It is absent, malformed, or being replaced. The listing meets any other fault again.
+      this.#options.signal?.throwIfAborted()
+    }
+    return undefined
+  }
+
+  async #list(from?: number): Promise<LogListing> {
+    const options = { ...this.#options, ...(from !== undefined && { startAfter: paddedVersion(from) }) }
+    return listingOf((await this.#files.namesIn?.(`${this.#table}/${LOG_FOLDER}`, Infinity, options)) ?? [])
+  }
+
+  #find(names: readonly string[]): Promise<FoundFile[]> {
+    const below = names.map(name => `${LOG_FOLDER}/${name}`)
+    return filesBelow(this.#files, this.#table, below, this.#options)
+  }
+}
+
+/** Small files of this machine share one id. */
+function identityOf({ fileId, blocks }: FoundFile): string {
+  return JSON.stringify([fileId, blocks])
+}

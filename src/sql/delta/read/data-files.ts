@@ -1,0 +1,111 @@
+import { posix } from 'node:path'
+import { badContent } from '../../../base/content/bad-content.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { sizeOf, type FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
+import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import type { Add } from '../log/actions.ts'
+import { fieldNamed, type Field } from '../log/schema.ts'
+import type { Snapshot } from '../log/snapshot.ts'
+import { filesBelow, isMissing } from '../log/table-files.ts'
+import { canonicalValue } from './partition-values.ts'
+import { despiteVacuum, type VersionOptions } from './vacuumed-files.ts'
+
+/** The live files of a snapshot, and where their blocks are. */
+
+export interface DataFile {
+  /** Below the table. */
+  path: string
+  add: Add
+  /** Of the `partitionFields`, as `canonicalValue` spells them. */
+  values: (string | null)[]
+}
+
+/** Up to so many files are looked up for each query, which costs one request and notices a lost file at once. */
+const UNCACHED_FILES_MAX = 64
+/** Data files never change, but their holders do, which decide where tasks run. */
+const CACHED_MS = 600_000
+
+const listed = new WeakMap<Snapshot['files'], readonly DataFile[]>()
+const located = new WeakMap<Add, { file: FoundFile; untilMs: number }>()
+
+export function partitionFields({ fields, metadata }: Snapshot): Field[] {
+  return metadata.partitionColumns.map(name => fieldNamed(fields, name)!)
+}
+
+/** In the order of their writes, whether the snapshot came from commits or from a checkpoint. @throws BAD_CONTENT */
+export function dataFilesOf(snapshot: Snapshot): readonly DataFile[] {
+  const known = listed.get(snapshot.files)
+  if (known !== undefined) return known
+  const readers = partitionFields(snapshot).map(field => valueReader(snapshot.path, field))
+  const files = Array.from(snapshot.files, ([path, add]) => ({
+    path,
+    add,
+    values: readers.map(read => read(path, add)),
+  })).sort((a, b) => a.add.modificationTime - b.add.modificationTime || (a.path < b.path ? -1 : 1))
+  listed.set(snapshot.files, files)
+  return files
+}
+
+function valueReader(table: string, { name, type }: Field): (path: string, add: Add) => string | null {
+  const spellings = new Map<string, string>()
+  return (path, { partitionValues: given }) => {
+    const key = Object.hasOwn(given, name)
+      ? name
+      : Object.keys(given).find(each => each.toLowerCase() === name.toLowerCase())
+    const text = key === undefined ? null : given[key]
+    if (!text) return null
+    const value = spellings.get(text) ?? canonicalValue(type, text)
+    if (value === undefined)
+      throw badContent(
+        `${table}/${path}`,
+        `the Delta log gives it ${JSON.stringify(text)} for the partition column "${name}" of type ${JSON.stringify(type)}`,
+      )
+    spellings.set(text, value)
+    return value
+  }
+}
+
+/** One for each of the files. @throws NOT_FOUND, BAD_CONTENT */
+export async function locateFiles(
+  resolver: FileResolver,
+  snapshot: Snapshot,
+  files: readonly DataFile[],
+  options: VersionOptions,
+): Promise<FoundFile[]> {
+  const nowMs = performance.now()
+  // The copies of this machine's files end with their session.
+  const usesCache = files.length > UNCACHED_FILES_MAX && !/^file:/i.test(snapshot.path)
+  const known = files.map(({ add }) => {
+    const entry = usesCache ? located.get(add) : undefined
+    return entry !== undefined && entry.untilMs > nowMs ? entry.file : undefined
+  })
+  const unknown = files.filter((_, index) => known[index] === undefined)
+  const paths = unknown.map(({ path }) => path)
+  const found = await despiteVacuum(resolver, snapshot, options, async trashed => {
+    if (trashed.size === 0) return await filesBelow(resolver, snapshot.path, paths, options)
+    const shown = paths.map(path => posix.join(snapshot.path, path))
+    const belowRoot = paths.map((path, index) => (trashed.get(path) ?? shown[index]!).slice(1))
+    const moved = await filesBelow(resolver, '', belowRoot, options)
+    return moved.map((file, index) => ({ ...file, path: shown[index]! }))
+  }).catch((error: unknown) => {
+    throw error instanceof ShoalError && isMissing(error) ? lostFile(snapshot, error) : error
+  })
+  for (const [index, file] of found.entries()) {
+    const { add } = unknown[index]!
+    const sizeBytes = sizeOf(file.blocks)
+    if (sizeBytes !== add.size)
+      throw badContent(file.path, `it has ${sizeBytes} bytes, but the Delta log says ${add.size}`)
+    if (usesCache) located.set(add, { file, untilMs: nowMs + CACHED_MS })
+  }
+  let next = 0
+  return known.map(file => file ?? found[next++]!)
+}
+
+function lostFile({ path, version }: Snapshot, cause: ShoalError): ShoalError {
+  return new ShoalError(
+    'NOT_FOUND',
+    { path },
+    `a data file of version ${version} of ${path} is missing; VACUUM or DROP may have removed it: ${cause.message}`,
+    { cause },
+  )
+}

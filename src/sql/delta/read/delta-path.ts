@@ -1,0 +1,71 @@
+import { badContent } from '../../../base/content/bad-content.ts'
+import type { AbortOptions } from '../../../base/deadline.ts'
+import { isPattern, unescaped } from '../../../base/glob.ts'
+import type { FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
+import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import { shownPath } from '../../../rdd/plan/remote-access.ts'
+import { LOG_FOLDER } from '../log/log-files.ts'
+import type { Snapshot } from '../log/snapshot.ts'
+import { loadSnapshot } from '../log/table-log.ts'
+
+const CHECKED_AT_ONCE = 16
+
+/** Whether a directory has a Delta log. @param path No pattern. */
+export async function isDeltaTable(
+  files: FileResolver,
+  path: string,
+  options: AbortOptions = {},
+): Promise<boolean> {
+  const { signal } = options
+  const names = await files.namesIn?.(`${path.replace(/\/+$/, '')}/${LOG_FOLDER}`, 1, { signal })
+  return names !== undefined && names.length > 0
+}
+
+export interface TableChoice extends AbortOptions {
+  /** @default the latest */
+  version?: number | undefined
+  /** Anything else is an error, as it is with a version. */
+  mustBeTable?: boolean
+  /** Makes the error for paths that cannot be read as they were asked for. */
+  invalid: (reason: string) => Error
+}
+
+/**
+ * The Delta table that the paths of a source name, or else their files.
+ * @param resolve Finds the files. It reads of each, and uploads those of this machine, so a likely table is checked before.
+ * @throws as `loadSnapshot`
+ */
+export async function tableOrFiles(
+  resolver: FileResolver,
+  paths: readonly string[],
+  { version, mustBeTable = version !== undefined, invalid, signal }: TableChoice,
+  resolve: () => Promise<FoundFile[]>,
+): Promise<Snapshot | FoundFile[]> {
+  const literals = paths.filter(path => !isPattern(path)).map(unescaped)
+  const only = paths.length === 1 ? literals[0] : undefined
+  const load = async (path: string): Promise<Snapshot> => {
+    const snapshot = await loadSnapshot(resolver, path, { signal, version })
+    if (snapshot === undefined) throw badContent(path, `its ${LOG_FOLDER} has no commit`)
+    return snapshot
+  }
+  const isCheckedFirst = only !== undefined && (mustBeTable || !/\.(?:parquet|pq)$/i.test(only))
+  if (isCheckedFirst && (await isDeltaTable(resolver, only, { signal }))) return await load(only)
+  const found = await resolve()
+  if (mustBeTable) {
+    const needs = version === undefined ? '' : ', so it has no versions'
+    throw invalid(`${paths.map(shownPath).join(', ')} is not the directory of a Delta table${needs}`)
+  }
+  const files = new Set(found.map(({ path }) => path))
+  const directories = isCheckedFirst ? [] : literals.filter(path => !files.has(path))
+  for (let at = 0; at < directories.length; at += CHECKED_AT_ONCE) {
+    const some = directories.slice(at, at + CHECKED_AT_ONCE)
+    const verdicts = await Promise.all(some.map(path => isDeltaTable(resolver, path, { signal })))
+    const table = some[verdicts.indexOf(true)]
+    if (table === undefined) continue
+    if (only !== undefined) return await load(only)
+    throw invalid(
+      `${table} is a Delta table, which cannot be one of several paths: read it alone, and use a union`,
+    )
+  }
+  return found
+}

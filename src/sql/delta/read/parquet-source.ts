@@ -1,0 +1,73 @@
+import { badContent } from '../../../base/content/bad-content.ts'
+import type { ParquetOptions } from '../../../rdd/io/formats/parquet/parquet-reader.ts'
+import type { TableColumn, TableRows, ValueShape } from '../../../rdd/io/formats/table-rows.ts'
+import { invalid } from '../../../rdd/lineage/arguments.ts'
+import { builtin, type Lineage } from '../../../rdd/lineage/lineage.ts'
+import { parquet, type Paths } from '../../../rdd/lineage/sources.ts'
+import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import { warnOfTableFormats } from '../../../rdd/plan/table-formats.ts'
+import type { DeltaType } from '../log/schema.ts'
+import type { Snapshot } from '../log/snapshot.ts'
+import { dataFilesOf, locateFiles, partitionFields } from './data-files.ts'
+import { tableOrFiles } from './delta-path.ts'
+
+/** `mesh.parquet()`: Parquet files, or the rows of a Delta table. */
+export function parquetSource(
+  path: Paths,
+  { version, ...options }: ParquetOptions,
+  resolver: FileResolver,
+  warn: (message: string) => void,
+): Lineage {
+  if (version !== undefined && !(Number.isSafeInteger(version) && version >= 0))
+    throw invalid(`parquet(): version is a whole number from 0 on, not ${version}`)
+  const source = parquet(path, options)
+  return {
+    ...source,
+    async find(resolve, abort) {
+      const choice = { ...abort, version, invalid: (reason: string) => invalid(`parquet(): ${reason}`) }
+      const found = await tableOrFiles(resolver, source.paths, choice, resolve)
+      if (Array.isArray(found)) {
+        await warnOfTableFormats(found, resolver, warn, abort)
+        return { files: found }
+      }
+      const columns = columnsOf(found, options.columns)
+      const live = dataFilesOf(found)
+      const isLatest = version === undefined
+      const files = await locateFiles(resolver, found, live, { ...abort, isLatest })
+      const partitions = columns.some(({ partition }) => partition !== undefined)
+        ? Object.fromEntries(files.map((file, index) => [file.path, live[index]!.values]))
+        : {}
+      const rows: TableRows = { columns, partitions }
+      return {
+        files,
+        read: builtin('readParquet', [], [options, rows]),
+        table: { path: found.path, id: found.metadata.id, version: found.version, isLatest },
+      }
+    },
+  }
+}
+
+function columnsOf(snapshot: Snapshot, wanted: readonly string[] | undefined): TableColumn[] {
+  const { path, fields } = snapshot
+  const missing = wanted?.find(name => !fields.some(field => field.name === name))
+  if (missing !== undefined)
+    throw badContent(
+      path,
+      `it has no column "${missing}"; there are ${fields.map(({ name }) => name).join(', ')}`,
+    )
+  const partitions = partitionFields(snapshot)
+  return fields
+    .filter(({ name }) => wanted?.includes(name) !== false)
+    .map(field => ({
+      name: field.name,
+      shape: shapeOf(field.type),
+      ...(partitions.includes(field) && { partition: partitions.indexOf(field) }),
+    }))
+}
+
+function shapeOf(type: DeltaType): ValueShape {
+  if (typeof type === 'string') return type
+  if (type.type === 'array') return { items: shapeOf(type.elementType) }
+  if (type.type === 'map') return { values: shapeOf(type.valueType) }
+  return { fields: type.fields.map(field => ({ name: field.name, shape: shapeOf(field.type) })) }
+}

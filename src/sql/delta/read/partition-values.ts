@@ -1,0 +1,82 @@
+import { decimalText } from '../../../rdd/io/formats/parquet/parquet-values.ts'
+import { decimalOf, type DeltaType } from '../log/schema.ts'
+
+/** The values of partition columns, which a log has as text in each writer's own spelling. */
+
+const INTEGER_BITS = new Map([
+  ['byte', 8],
+  ['short', 16],
+  ['integer', 32],
+  ['long', 64],
+])
+const NUMBER = /^([+-]?)(?=\.?\d)(\d*)(?:\.(\d*))?(?:e([+-]?\d{1,3}))?$/i
+const TIMESTAMP = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d)(\.\d{1,6})?0*(Z|[+-]\d\d:\d\d)?$/
+
+/** The one spelling of a value, which DuckDB casts to its type whatever the session's zone. Undefined if it is not of this type. */
+export function canonicalValue(type: DeltaType, text: string): string | undefined {
+  if (typeof type !== 'string') return undefined
+  const bits = INTEGER_BITS.get(type)
+  if (bits !== undefined)
+    return /^[+-]?\d+$/.test(text) && BigInt.asIntN(bits, BigInt(text)) === BigInt(text)
+      ? String(BigInt(text))
+      : undefined
+  switch (type) {
+    case 'string':
+      return text
+    case 'boolean':
+      return /^(?:true|false)$/i.test(text) ? text.toLowerCase() : undefined
+    case 'float':
+    case 'double':
+      return fractionOf(text)
+    case 'date':
+      return dateMs(text) === undefined ? undefined : text
+    case 'timestamp':
+    case 'timestamp_ntz':
+      return timestampOf(text, type === 'timestamp')
+    case 'binary':
+      return bytesOf(text).toString('hex').replaceAll(/../g, '\\x$&')
+    default:
+      return decimalValue(type, text)
+  }
+}
+
+/** Milliseconds since 1970 of `2025-03-01`. Undefined for other text. */
+export function dateMs(text: string): number | undefined {
+  const ms = /^\d{4}-\d\d-\d\d$/.test(text) ? Date.parse(text) : NaN
+  // V8 takes February 30 for a day in March.
+  return !Number.isNaN(ms) && new Date(ms).toISOString().startsWith(text) ? ms : undefined
+}
+
+function fractionOf(text: string): string | undefined {
+  if (/^nan$/i.test(text)) return 'NaN'
+  if (/^[+-]?inf(?:inity)?$/i.test(text)) return text.startsWith('-') ? '-Infinity' : 'Infinity'
+  if (!NUMBER.test(text)) return undefined
+  return Object.is(Number(text), -0) ? '-0.0' : String(Number(text))
+}
+
+/** The log does not say in which zone a timestamp without an offset was written, so it is taken for UTC. */
+function timestampOf(text: string, hasZone: boolean): string | undefined {
+  const [, day = '', time, fraction = '', zone = 'Z'] = TIMESTAMP.exec(text) ?? []
+  const local = `${day}T${time}${fraction}`
+  if (dateMs(day) === undefined || Number.isNaN(Date.parse(local + zone))) return undefined
+  return hasZone ? local + zone : zone === 'Z' ? local : undefined
+}
+
+/** deltalake writes each byte as six characters, such as `\u00FF`. Spark writes the text that the bytes are in UTF-8. */
+function bytesOf(text: string): Buffer {
+  return /^(?:\\u00[\dA-F]{2})+$/i.test(text)
+    ? Buffer.from(text.replaceAll(/\\u00/gi, ''), 'hex')
+    : Buffer.from(text)
+}
+
+function decimalValue(type: string, text: string): string | undefined {
+  const decimal = decimalOf(type)
+  const [match, sign, whole, fraction = '', exponent = '0'] = NUMBER.exec(text) ?? []
+  if (decimal === undefined || match === undefined) return undefined
+  const shift = decimal.scale + Number(exponent) - fraction.length
+  const [digits, power] = [BigInt(whole + fraction), 10n ** BigInt(Math.abs(shift))]
+  if (shift < 0 && digits % power !== 0n) return undefined
+  const unscaled = shift < 0 ? digits / power : digits * power
+  if (unscaled >= 10n ** BigInt(decimal.precision)) return undefined
+  return decimalText(sign === '-' ? -unscaled : unscaled, decimal.scale)
+}

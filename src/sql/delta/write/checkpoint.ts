@@ -1,0 +1,94 @@
+import { readFile, writeFile } from 'node:fs/promises'
+import type { AbortOptions } from '../../../base/deadline.ts'
+import { hasCode } from '../../../base/errors.ts'
+import { Database } from '../../duckdb/database.ts'
+import { loadLibrary } from '../../duckdb/library.ts'
+import { columnsOption, literal } from '../../duckdb/sql-text.ts'
+import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import type { Action } from '../log/actions.ts'
+import { checkpointName, LAST_CHECKPOINT, LOG_FOLDER } from '../log/log-files.ts'
+import type { Snapshot } from '../log/snapshot.ts'
+import { loadSnapshot } from '../log/table-log.ts'
+import { actionLines } from './commit-actions.ts'
+import { retentionMs } from './retention.ts'
+import { checkWriterProtocol, mayCheckpoint } from './writer-features.ts'
+
+/** A checkpoint costs time in proportion to all files, and a hundred small commits are read in one request. */
+const CHECKPOINT_VERSIONS = 100
+/** When one is overdue, only the writer of one version in so many tries, so that concurrent writers do not all do it. */
+const TRY_EVERY_VERSIONS = 10
+
+const TEXTS = 'MAP(VARCHAR, VARCHAR)'
+const COLUMNS = Object.entries({
+  txn: 'appId VARCHAR, version BIGINT, lastUpdated BIGINT',
+  add: `path VARCHAR, partitionValues ${TEXTS}, size BIGINT, modificationTime BIGINT, dataChange BOOLEAN, stats VARCHAR, tags ${TEXTS}`,
+  remove: `path VARCHAR, deletionTimestamp BIGINT, dataChange BOOLEAN, extendedFileMetadata BOOLEAN, partitionValues ${TEXTS}, size BIGINT`,
+  metaData:
+    `id VARCHAR, name VARCHAR, description VARCHAR, format STRUCT(provider VARCHAR, options ${TEXTS}), ` +
+    `schemaString VARCHAR, partitionColumns VARCHAR[], createdTime BIGINT, configuration ${TEXTS}`,
+  protocol:
+    'minReaderVersion INTEGER, minWriterVersion INTEGER, readerFeatures VARCHAR[], writerFeatures VARCHAR[]',
+}).map(([name, fields]) => ({ name, type: `STRUCT(${fields})` }))
+
+/**
+ * Writes a checkpoint if one is due after a commit.
+ * @param base The table before the write.
+ * @param folder That of the write. Files enter the log by a rename from there, which fails if the table has been dropped.
+ */
+export async function checkpointIfDue(
+  files: FileResolver,
+  base: Snapshot,
+  version: number,
+  folder: string,
+  options: AbortOptions,
+): Promise<void> {
+  const isDue = ({ checkpointVersion = 0 }: Snapshot): boolean =>
+    version - checkpointVersion >= CHECKPOINT_VERSIONS
+  if (version % TRY_EVERY_VERSIONS !== 0 || !isDue(base)) return
+  const { path } = base
+  const snapshot = await loadSnapshot(files, path, options)
+  if (snapshot === undefined || !isDue(snapshot) || !mayCheckpoint(snapshot)) return
+  // A newer protocol may have actions that the snapshot has dropped.
+  checkWriterProtocol(snapshot)
+  const actions = stateOf(snapshot)
+  const publish = async (name: string, content: Uint8Array, overwrite: boolean): Promise<void> => {
+    const temporary = `${path}/${folder}/_checkpoint`
+    await files.store.put(temporary, content, options)
+    try {
+      await files.store.rename(temporary, `${path}/${LOG_FOLDER}/${name}`, { ...options, overwrite })
+    } catch (error) {
+      await files.store.remove(temporary, { ...options, skipTrash: true })
+      if (!hasCode(error, 'ALREADY_EXISTS')) throw error
+    }
+  }
+  await publish(checkpointName(snapshot.version), await parquetOf(actions, options), false)
+  await publish(
+    LAST_CHECKPOINT,
+    Buffer.from(JSON.stringify({ version: snapshot.version, size: actions.length })),
+    true,
+  )
+}
+
+function stateOf(snapshot: Snapshot): Action[] {
+  const { protocol, metadata, transactions, files, tombstones } = snapshot
+  const expiredMs = Date.now() - (retentionMs(snapshot) ?? Infinity)
+  return [
+    { protocol },
+    { metaData: metadata },
+    ...transactions.values().map(txn => ({ txn })),
+    ...files.values().map(add => ({ add: { ...add, dataChange: false } })),
+    ...tombstones
+      .values()
+      .filter(({ deletionTimestamp = 0 }) => deletionTimestamp > expiredMs)
+      .map(remove => ({ remove: { ...remove, deletionVector: undefined, dataChange: false } })),
+  ]
+}
+
+async function parquetOf(actions: readonly Action[], options: AbortOptions): Promise<Uint8Array> {
+  await using database = await Database.open(loadLibrary(), options)
+  const [json, parquet] = [database.newPath(), database.newPath()]
+  await writeFile(json, actionLines(actions), options)
+  const rows = `read_json(${literal(json)}, format = 'newline_delimited', hive_partitioning = false, ${columnsOption(COLUMNS)})`
+  await database.run(`COPY (FROM ${rows}) TO ${literal(parquet)} (format parquet)`)
+  return await readFile(parquet, options)
+}

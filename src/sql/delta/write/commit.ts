@@ -1,0 +1,148 @@
+import { z } from 'zod'
+import { sleep, withDeadline, type AbortOptions } from '../../../base/deadline.ts'
+import { hasCode, ShoalError, type ErrorCode } from '../../../base/errors.ts'
+import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import { actionsOf } from '../log/actions.ts'
+import { commitName, LOG_FOLDER } from '../log/log-files.ts'
+import { loadSnapshot } from '../log/table-log.ts'
+import { CommitMachine, type CommitEvent, type CommitOutcome, type CommitRequest } from './commit.machine.ts'
+import { checkPremise, conflict, type Premise } from './conflicts.ts'
+import { isTransient, PENDING_COMMIT, type StagedWrite } from './staged-write.ts'
+
+/** For each request that settles a write, which goes on after its caller has cancelled it. */
+const SETTLE_TIMEOUT_MS = 30_000
+
+const commitInfo = z.object({ txnId: z.string() })
+
+/** A write whose commit waits among its staged files. */
+export interface PendingWrite {
+  path: string
+  /** The `txnId` of its commit. */
+  id: string
+  staged: StagedWrite
+  /** Undefined for a new table. */
+  premise: Premise | undefined
+}
+
+/**
+ * Drives a `CommitMachine`.
+ * @returns the new version; undefined if somebody else has made the directory of a new table
+ * @throws UNKNOWN_OUTCOME; after any other error the write has not taken effect
+ */
+export async function commit(
+  files: FileResolver,
+  write: PendingWrite,
+  { signal }: AbortOptions,
+): Promise<number | undefined> {
+  const machine = new CommitMachine(write.premise === undefined)
+  let effect = machine.start()
+  while ('request' in effect) {
+    const { request, pauseMs } = effect
+    const isSettling = request.type === 'withdraw' || request.type === 'read' || request.type === 'discard'
+    using deadline = isSettling
+      ? withDeadline(`settling a write to ${write.path}`, SETTLE_TIMEOUT_MS)
+      : undefined
+    const options = { signal: deadline ?? signal }
+    let event: CommitEvent
+    try {
+      if (pauseMs > 0) await sleep(pauseMs, options)
+      options.signal?.throwIfAborted()
+      event = await perform(files, write, request, options)
+    } catch (error) {
+      event = { type: 'failed', error, isTransient: options.signal?.aborted !== true && isTransient(error) }
+    }
+    effect = machine.step(event)
+    machine.assertInvariants()
+  }
+  return versionOf(write.path, effect.outcome)
+}
+
+async function perform(
+  files: FileResolver,
+  write: PendingWrite,
+  request: CommitRequest,
+  options: AbortOptions,
+): Promise<CommitEvent> {
+  const { store } = files
+  const { path, staged, premise } = write
+  const folder = `${path}/${staged.folder}`
+  const pending = premise === undefined ? staged.table : `${folder}/${PENDING_COMMIT}`
+  switch (request.type) {
+    case 'move':
+      // An earlier try may have worked, or the table may be gone. The next steps tell.
+      await renamed(store.rename(`${staged.table}/${staged.folder}`, folder, options), 'ALREADY_EXISTS')
+      return { type: 'done' }
+    case 'look': {
+      const latest = await loadSnapshot(files, path, options)
+      checkPremise(premise!, latest)
+      return { type: 'looked', version: latest.version }
+    }
+    case 'publish':
+      if (premise === undefined)
+        return await renamed(
+          store.rename(pending, path, { ...options, overwrite: true, parents: true }),
+          'DIRECTORY_NOT_EMPTY',
+        )
+      return await renamed(
+        store.rename(pending, `${path}/${LOG_FOLDER}/${commitName(request.version)}`, options),
+        'ALREADY_EXISTS',
+      )
+    case 'withdraw':
+      return { type: 'withdrawn', wasThere: await store.remove(pending, { ...options, skipTrash: true }) }
+    case 'read':
+      return { type: 'read', found: await ownerOf(files, write, request.version, options) }
+    case 'discard':
+      await store.remove(folder, { ...options, skipTrash: true })
+      return { type: 'done' }
+  }
+}
+
+/** @param taken The error for a target that somebody else has made. */
+async function renamed(renaming: Promise<void>, taken: ErrorCode): Promise<CommitEvent> {
+  try {
+    await renaming
+    return { type: 'done' }
+  } catch (error) {
+    if (hasCode(error, 'NOT_FOUND')) return { type: 'missing' }
+    if (hasCode(error, taken)) return { type: 'taken' }
+    throw error
+  }
+}
+
+async function ownerOf(
+  files: FileResolver,
+  { path, id, premise }: PendingWrite,
+  version: number,
+  options: AbortOptions,
+): Promise<'ours' | 'not ours' | 'unknown'> {
+  const file = `${path}/${LOG_FOLDER}/${commitName(version)}`
+  const content = await files.store.read(file, options)
+  const actions = content === undefined ? [] : actionsOf(file, content)
+  if (actions.some(action => commitInfo.safeParse(action.commitInfo).data?.txnId === id)) return 'ours'
+  // Only the same table can show that the commit is not there: it may have gone to the trash with its table.
+  const latest = await loadSnapshot(files, path, options)
+  return latest !== undefined && latest.metadata.id === premise?.snapshot.metadata.id ? 'not ours' : 'unknown'
+}
+
+function versionOf(path: string, outcome: CommitOutcome): number | undefined {
+  switch (outcome.type) {
+    case 'committed':
+      return outcome.version
+    case 'taken':
+      return undefined
+    case 'lost':
+      throw conflict(path, 'it was dropped, or the files of this write were removed before their commit')
+    case 'failed':
+      throw outcome.error
+    case 'unknown': {
+      const { error: cause } = outcome
+      const reason = cause instanceof Error ? cause.message : String(cause)
+      throw new ShoalError(
+        'UNKNOWN_OUTCOME',
+        { what: `the write to ${path}` },
+        `the write to ${path} may or may not have taken effect (${reason}): look at the table before you repeat it`,
+        { cause },
+      )
+    }
+  }
+}

@@ -1,0 +1,106 @@
+import { sqlInvalid } from '../../duckdb/sql-errors.ts'
+import { parseSqlType, type SqlType } from '../../duckdb/sql-types.ts'
+import type { Column } from '../../../rdd/plan/fragment.ts'
+import type { DeltaType, Field } from '../log/schema.ts'
+
+/** Each holds all values of DuckDB's type, but for HUGEINT and nanoseconds, whose values are checked when they are written. */
+const SCALARS = new Map([
+  ['BOOLEAN', 'boolean'],
+  ['TINYINT', 'byte'],
+  ['SMALLINT', 'short'],
+  ['INTEGER', 'integer'],
+  ['"NULL"', 'integer'],
+  ['BIGINT', 'long'],
+  ['UTINYINT', 'short'],
+  ['USMALLINT', 'integer'],
+  ['UINTEGER', 'long'],
+  ['UBIGINT', 'decimal(20,0)'],
+  ['HUGEINT', 'decimal(38,0)'],
+  ['UHUGEINT', 'decimal(38,0)'],
+  ['FLOAT', 'float'],
+  ['DOUBLE', 'double'],
+  ['VARCHAR', 'string'],
+  ['JSON', 'string'],
+  ['UUID', 'string'],
+  ['BLOB', 'binary'],
+  ['DATE', 'date'],
+  ['TIMESTAMP', 'timestamp_ntz'],
+  ['TIMESTAMP_S', 'timestamp_ntz'],
+  ['TIMESTAMP_MS', 'timestamp_ntz'],
+  ['TIMESTAMP_NS', 'timestamp_ntz'],
+  ['TIMESTAMP WITH TIME ZONE', 'timestamp'],
+])
+
+/** The schema of a table for these columns. @throws SQL_INVALID for types and names that Delta Lake lacks */
+export function schemaFor(columns: readonly Column[]): Field[] {
+  return structFields(columns.map(({ name, type }) => ({ name, type: parseSqlType(type) })))
+}
+
+function structFields(members: readonly { name: string; type: SqlType }[], column?: string): Field[] {
+  const names = new Map<string, string>()
+  return members.map(({ name, type }) => {
+    if (name === '')
+      throw sqlInvalid(`column "${column}" has a struct without field names: write it as {'a': 1, 'b': 2}`)
+    const other = names.get(name.toLowerCase())
+    if (other !== undefined)
+      throw sqlInvalid(`the names "${other}" and "${name}" differ only in case, which a table does not allow`)
+    names.set(name.toLowerCase(), name)
+    return { name, type: deltaTypeOf(type, column ?? name), nullable: true, metadata: {} }
+  })
+}
+
+function deltaTypeOf(type: SqlType, column: string): DeltaType {
+  switch (type.kind) {
+    case 'list':
+      return { type: 'array', elementType: deltaTypeOf(type.item, column), containsNull: true }
+    case 'map':
+      return {
+        type: 'map',
+        keyType: deltaTypeOf(type.key, column),
+        valueType: deltaTypeOf(type.value, column),
+        valueContainsNull: true,
+      }
+    case 'struct':
+      return { type: 'struct', fields: structFields(type.fields, column) }
+    case 'scalar': {
+      const { text } = type
+      if (text.startsWith('DECIMAL(')) return text.toLowerCase()
+      const scalar = text.startsWith('ENUM(') ? 'string' : SCALARS.get(text)
+      if (scalar !== undefined) return scalar
+      const advice =
+        text === 'INTERVAL' ? 'cast it to VARCHAR, or store its seconds with epoch()' : 'cast it to VARCHAR'
+      throw sqlInvalid(`column "${column}" has the type ${text}, which Delta Lake tables lack: ${advice}`)
+    }
+  }
+}
+
+/** A table stores these types as text and cannot check them, so nobody may declare them. @throws SQL_INVALID */
+export function checkDeclared(type: SqlType, column: string): void {
+  if (type.kind === 'list') checkDeclared(type.item, column)
+  else if (type.kind === 'map') for (const part of [type.key, type.value]) checkDeclared(part, column)
+  else if (type.kind === 'struct') for (const field of type.fields) checkDeclared(field.type, column)
+  else {
+    const [name] = /^(?:ENUM|UUID|JSON)\b/.exec(type.text) ?? []
+    if (name !== undefined)
+      throw sqlInvalid(
+        `column "${column}" has the type ${name}, which Delta Lake tables lack: declare it as VARCHAR`,
+      )
+  }
+}
+
+/** These fields, and those of all structs in them. */
+export function allFields(fields: readonly Field[]): Field[] {
+  const structs = fields.flatMap(({ type }) => typesIn(type))
+  return [
+    ...fields,
+    ...structs.flatMap(type => (typeof type !== 'string' && type.type === 'struct' ? type.fields : [])),
+  ]
+}
+
+/** A type, and all types in it. */
+export function typesIn(type: DeltaType): DeltaType[] {
+  if (typeof type === 'string') return [type]
+  if (type.type === 'array') return [type, ...typesIn(type.elementType)]
+  if (type.type === 'map') return [type, ...typesIn(type.keyType), ...typesIn(type.valueType)]
+  return [type, ...type.fields.flatMap(field => typesIn(field.type))]
+}

@@ -1,0 +1,130 @@
+import { z } from 'zod'
+import { badContent } from '../../../base/content/bad-content.ts'
+import { sleep, type AbortOptions } from '../../../base/deadline.ts'
+import { hasCode, ShoalError, type ErrorCode } from '../../../base/errors.ts'
+import { SUCCESS_NAME } from '../../../base/output-layout.ts'
+import { MANIFESTS, type WrittenFile } from '../../../rdd/plan/inputs/file-pieces.ts'
+import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import { commitName, LOG_FOLDER } from '../log/log-files.ts'
+import { COMMIT } from './commit.machine.ts'
+
+export const PENDING_COMMIT = '_commit.json'
+/** The folder of one write in its table. */
+export const DATA_FOLDER = /^data-[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/
+/** Requests to the store that one write or VACUUM has under way. */
+const REQUESTS_AT_ONCE = 16
+
+/** Who says CANCELLED without having been told to is a peer that stops. */
+const TRANSIENT: readonly ErrorCode[] = [
+  'CONNECTION_LOST',
+  'UNREACHABLE',
+  'CANCELLED',
+  'TIMEOUT',
+  'UNKNOWN_OUTCOME',
+  'BUSY',
+  'UNDER_REPLICATED',
+  'BLOCK_UNAVAILABLE',
+  'LEASE_LOST',
+]
+
+const count = z.number().int().nonnegative()
+const manifest: z.ZodType<WrittenFile[]> = z.array(
+  z.object({
+    path: z.string(),
+    values: z.array(z.string().nullable()),
+    bytes: count,
+    statistics: z.object({ rows: count, json: z.string() }),
+  }),
+)
+
+/** The files of a write before they enter the table. They belong to the session, so a client that dies leaves nothing. */
+export class StagedWrite implements Disposable {
+  /** What the job saves to. */
+  readonly directory: string
+  /** Becomes a new table. */
+  readonly table: string
+  /** The name of the write's folder, here and in the table. */
+  readonly folder: string
+  /** That folder, relative to `directory`. */
+  readonly prefix: string
+  readonly #files: FileResolver
+  readonly #options: AbortOptions
+  #hasFiles = false
+
+  constructor(files: FileResolver, id: string, options: AbortOptions) {
+    this.directory = files.newResultPath()
+    this.table = `${this.directory}/table`
+    this.folder = `data-${id}`
+    this.prefix = `table/${this.folder}`
+    this.#files = files
+    this.#options = options
+  }
+
+  /** What the tasks have stored. */
+  async writtenFiles(): Promise<WrittenFile[]> {
+    const { store } = this.#files
+    const folder = `${this.directory}/${MANIFESTS}`
+    const entries = await this.#repeated(() => store.list(folder, this.#options))
+    const lists = await inBatches(entries, async ({ name }) => {
+      const path = `${folder}/${name}`
+      const content = await this.#repeated(() => store.read(path, this.#options))
+      if (content === undefined) throw this.#expired()
+      const { data } = manifest.safeParse(JSON.parse(new TextDecoder().decode(content)))
+      if (data === undefined) throw badContent(path, 'it is no list of written files')
+      return data
+    })
+    await this.#checkIntact()
+    this.#hasFiles = lists.length > 0
+    return lists.flat()
+  }
+
+  async putCommit(content: Uint8Array, isCreation: boolean): Promise<void> {
+    const name = isCreation ? `${LOG_FOLDER}/${commitName(0)}` : `${this.folder}/${PENDING_COMMIT}`
+    const options = { ...this.#options, overwrite: true, parents: true }
+    await this.#repeated(() => this.#files.store.put(`${this.table}/${name}`, content, options))
+    if (this.#hasFiles) await this.#checkIntact()
+  }
+
+  [Symbol.dispose](): void {
+    this.#files.discard(this.directory)
+  }
+
+  /** The leader removes the files of a session that seems dead. What is left of the write then would pass for one without rows. */
+  async #checkIntact(): Promise<void> {
+    const entries = await this.#repeated(() => this.#files.store.list(this.directory, this.#options))
+    if (!entries.some(({ name }) => name === SUCCESS_NAME)) throw this.#expired()
+  }
+
+  #expired(): ShoalError {
+    const text =
+      'nothing was written: the session expired while it was cut off from the mesh, and its files were removed'
+    return new ShoalError('LEASE_LOST', { path: this.directory }, text)
+  }
+
+  async #repeated<T>(request: () => Promise<T>): Promise<T> {
+    for (let tries = 1; ; tries++) {
+      try {
+        return await request()
+      } catch (error) {
+        if (tries === COMMIT.triesMax || !isTransient(error)) throw error
+        await sleep(COMMIT.firstPauseMs * 2 ** (tries - 1), this.#options)
+      }
+    }
+  }
+}
+
+/** The same request may succeed a moment later, through another peer. */
+export function isTransient(error: unknown): boolean {
+  return TRANSIENT.some(code => hasCode(error, code))
+}
+
+/** The results, in order. */
+export async function inBatches<Item, Result>(
+  items: readonly Item[],
+  request: (item: Item) => Promise<Result>,
+): Promise<Result[]> {
+  const results: Result[] = []
+  for (let at = 0; at < items.length; at += REQUESTS_AT_ONCE)
+    results.push(...(await Promise.all(items.slice(at, at + REQUESTS_AT_ONCE).map(request))))
+  return results
+}

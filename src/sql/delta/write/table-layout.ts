@@ -1,0 +1,119 @@
+import { PARTITION_COLUMNS_MAX } from '../../../base/output-layout.ts'
+import { sqlInvalid } from '../../duckdb/sql-errors.ts'
+import { identifier } from '../../duckdb/sql-text.ts'
+import type { Column } from '../../../rdd/plan/fragment.ts'
+import { duckTypeOf, fieldNamed, type Field } from '../log/schema.ts'
+import type { Snapshot } from '../log/snapshot.ts'
+import { schemaFor } from './delta-types.ts'
+import { fittedValue } from './fitted-values.ts'
+import { partitionText } from './partition-values.ts'
+
+/** How the columns of a query become those of a table's files. */
+
+export interface TableSchema {
+  fields: Field[]
+  /** Some of the fields, in the order of their folders. */
+  partitionFields: Field[]
+}
+
+/** What the tasks of a write are to store. */
+export interface TableFiles {
+  format: 'delta'
+  /** Those of the files, followed by the partition columns as text. */
+  columns: Column[]
+  partitionBy: string[]
+  /** Gives these columns of the rows of a query. */
+  select(sql: string): string
+}
+
+export interface GivenColumn extends Column {
+  /** Its values are JavaScript's numbers, so whole ones have no `.0` as text. */
+  isNumber?: boolean
+}
+
+/** By name, by position, or to the listed columns in turn. The table's other columns get NULL. */
+export type ColumnMatch = 'name' | 'position' | readonly string[]
+
+export function schemaOf({ fields, metadata }: Snapshot): TableSchema {
+  return { fields, partitionFields: metadata.partitionColumns.map(name => fieldNamed(fields, name)!) }
+}
+
+/** The schema of a table that these columns define. @throws SQL_INVALID */
+export function newSchema(
+  columns: readonly Column[],
+  partitionBy: readonly string[],
+  notNull: readonly string[],
+): TableSchema {
+  const fields = schemaFor(columns)
+  for (const name of notNull) named(fields, name, 'the query').nullable = false
+  const partitionFields = partitionBy.map(name =>
+    named(fields, name, 'cannot partition the table: the query'),
+  )
+  if (new Set(partitionFields).size < partitionFields.length)
+    throw sqlInvalid(`the partition columns ${partitionBy.join(', ')} name a column twice`)
+  if (partitionFields.some(({ name }) => name === '__proto__'))
+    throw sqlInvalid('a partition column cannot be named __proto__')
+  if (partitionFields.length > PARTITION_COLUMNS_MAX)
+    throw sqlInvalid(`a table has at most ${PARTITION_COLUMNS_MAX} partition columns`)
+  return { fields, partitionFields }
+}
+
+/** @throws SQL_INVALID where the columns do not match */
+export function tableFiles(
+  table: string,
+  { fields, partitionFields }: TableSchema,
+  columns: readonly GivenColumn[],
+  match: ColumnMatch,
+): TableFiles {
+  const targets = targetsOf(table, fields, columns, match)
+  const stored = fields.filter(field => !partitionFields.includes(field))
+  if (stored.length === 0)
+    throw sqlInvalid(`all columns of ${table} are partition columns, so none is left for its files`)
+  const fitted = fields.map(field => {
+    const at = targets.indexOf(field)
+    if (at < 0 && !field.nullable)
+      throw sqlInvalid(`column "${field.name}" of ${table} is NOT NULL, and the query gives no values for it`)
+    if (at < 0) return `NULL::${duckTypeOf(field.type)} AS ${identifier(field.name)}`
+    const { type, isNumber = false } = columns[at]!
+    const value =
+      isNumber && field.type === 'string'
+        ? fittedValue(`regexp_replace(__c${at}::VARCHAR, '[.]0$', '')`, 'VARCHAR', field)
+        : fittedValue(`__c${at}`, type, field)
+    return `${value} AS ${identifier(field.name)}`
+  })
+  const items = [
+    ...stored.map(({ name }) => identifier(name)),
+    ...partitionFields.map(field => partitionText(`__fitted.${identifier(field.name)}`, field)),
+  ]
+  const given = columns.map((_, at) => `__c${at}`).join(', ')
+  return {
+    format: 'delta',
+    columns: [
+      ...stored.map(({ name, type }) => ({ name, type: duckTypeOf(type) })),
+      ...partitionFields.map(({ name }) => ({ name, type: 'VARCHAR' })),
+    ],
+    partitionBy: partitionFields.map(({ name }) => name),
+    select: sql =>
+      `SELECT ${items.join(', ')} FROM (SELECT ${fitted.join(', ')} FROM (${sql}) AS __q(${given})) AS __fitted`,
+  }
+}
+
+/** The field of each column. */
+function targetsOf(table: string, fields: Field[], columns: readonly Column[], match: ColumnMatch): Field[] {
+  const names = match === 'name' ? columns.map(({ name }) => name) : match
+  const targets = names === 'position' ? fields : names.map(name => named(fields, name, table))
+  const shown = targets.map(({ name }) => name).join(', ')
+  if (targets.length !== columns.length)
+    throw sqlInvalid(
+      `the query gives ${columns.length} column${columns.length === 1 ? '' : 's'} for the ${targets.length} of ${table} (${shown})`,
+    )
+  const twice = targets.find((field, at) => targets.indexOf(field) < at)
+  if (twice !== undefined) throw sqlInvalid(`column "${twice.name}" of ${table} is given twice`)
+  return targets
+}
+
+function named(fields: readonly Field[], name: string, owner: string): Field {
+  const field = fieldNamed(fields, name)
+  if (field !== undefined) return field
+  throw sqlInvalid(`${owner} has no column "${name}"; it has ${fields.map(each => each.name).join(', ')}`)
+}

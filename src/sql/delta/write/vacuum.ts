@@ -1,0 +1,141 @@
+import type { AbortOptions } from '../../../base/deadline.ts'
+import { sqlInvalid } from '../../duckdb/sql-errors.ts'
+import type { FileStore, StoreEntry } from '../../../rdd/plan/file-store.ts'
+import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import { actionsOf } from '../log/actions.ts'
+import { commitName, listingOf, LOG_FOLDER } from '../log/log-files.ts'
+import { Replay, type Snapshot } from '../log/snapshot.ts'
+import { loadSnapshot } from '../log/table-log.ts'
+import { DAY_MS, RETENTION_PROPERTY, retentionMs } from './retention.ts'
+import { DATA_FOLDER, inBatches, PENDING_COMMIT } from './staged-write.ts'
+import { noTable } from './table-write.ts'
+import { checkWriterProtocol } from './writer-features.ts'
+
+export interface VacuumOptions extends AbortOptions {
+  /** Spares the files of all versions since so long ago. @default the table's property, or a week */
+  retainMs?: number | undefined
+  /** Only counts. */
+  dryRun?: boolean
+}
+
+/** A file or folder, by its path below the table. */
+interface Found extends StoreEntry {
+  path: string
+}
+
+/**
+ * Moves the files that no recent version needs to the trash, where running tasks still find their blocks. A file that the log
+ * does not know may belong to an unfinished write, and stays for a day however short the retention is.
+ * @returns what it has removed
+ * @throws NOT_FOUND without a table
+ */
+export async function vacuum(
+  files: FileResolver,
+  table: string,
+  { retainMs: given, dryRun = false, signal }: VacuumOptions = {},
+): Promise<{ files: number; bytes: number }> {
+  const { store } = files
+  const options = { signal }
+  const before = await loadSnapshot(files, table, options)
+  if (before === undefined) throw noTable(table)
+  checkWriterProtocol(before)
+  const { path: root } = before
+  const retainMs = given ?? retentionMs(before)
+  if (retainMs === undefined || !(retainMs >= 0))
+    throw sqlInvalid(`${root} has no valid ${RETENTION_PROPERTY}: name a retention, as in RETAIN 168 HOURS`)
+  const expiredMs = Date.now() - retainMs
+  const abandonedMs = Math.min(expiredMs, Date.now() - DAY_MS)
+
+  const { found, foreign } = await everythingBelow(store, root, options)
+  const pending = found.filter(({ path }) => path === `${writeFolderOf(path)}/${PENDING_COMMIT}`)
+  const { abandoned = [], unfinished = [] } = Object.groupBy(pending, ({ modifiedMs }) =>
+    modifiedMs <= abandonedMs ? 'abandoned' : 'unfinished',
+  )
+  // First these writes lose their commits, and then the snapshot shows which of them were published before that.
+  if (!dryRun)
+    await inBatches(abandoned, ({ path }) => store.remove(`${root}/${path}`, { signal, skipTrash: true }))
+  const snapshot = await loadSnapshot(files, root, options)
+  if (snapshot?.metadata.id !== before.metadata.id) throw noTable(root)
+  checkWriterProtocol(snapshot)
+
+  const isLonger = retainMs > (retentionMs(snapshot) ?? 0) && snapshot.checkpointVersion !== undefined
+  const tombstones = isLonger
+    ? await tombstonesSince(store, snapshot, expiredMs, options)
+    : snapshot.tombstones
+  const writing = new Set(unfinished.map(({ path }) => writeFolderOf(path)))
+  const isGarbage = ({ path, modifiedMs }: Found): boolean => {
+    if (snapshot.files.has(path) || writing.has(writeFolderOf(path))) return false
+    const tombstone = tombstones.get(path)
+    return tombstone === undefined
+      ? modifiedMs <= abandonedMs
+      : (tombstone.deletionTimestamp ?? 0) <= expiredMs
+  }
+  const data = found.filter(({ isDirectory, name }) => !isDirectory && !isHidden(name))
+  const { garbage = [], spared = [] } = Object.groupBy(data, file => (isGarbage(file) ? 'garbage' : 'spared'))
+  const needed = [...snapshot.files.keys(), ...spared.map(({ path }) => path), ...foreign].map(writeFolderOf)
+  const inUse = new Set([...writing, ...needed])
+  // The folder of a write goes as a whole, with its empty partition folders.
+  const folders = found.filter(
+    ({ path, isDirectory }) => isDirectory && DATA_FOLDER.test(path) && !inUse.has(path),
+  )
+  const single = garbage.filter(({ path }) => writeFolderOf(path) === '' || inUse.has(writeFolderOf(path)))
+  if (!dryRun)
+    await inBatches([...folders, ...single], ({ path }) => store.remove(`${root}/${path}`, options))
+  return { files: garbage.length, bytes: garbage.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) }
+}
+
+/** A checkpoint drops the tombstones that are older than the table's own retention, but the commits still have them. */
+async function tombstonesSince(
+  store: FileStore,
+  snapshot: Snapshot,
+  sinceMs: number,
+  options: AbortOptions,
+): Promise<Snapshot['tombstones']> {
+  const { path, version } = snapshot
+  const entries = await store.list(`${path}/${LOG_FOLDER}`, options)
+  const { commits } = listingOf(
+    entries.filter(({ modifiedMs }) => modifiedMs > sinceMs).map(({ name }) => name),
+  )
+  const removes = await inBatches([...commits], async commit => {
+    const file = `${path}/${LOG_FOLDER}/${commitName(commit)}`
+    const content = await store.read(file, options)
+    return content === undefined ? [] : actionsOf(file, content).filter(({ remove }) => remove !== undefined)
+  })
+  const replay = new Replay(path, snapshot)
+  replay.apply(removes.flat())
+  return replay.finish(version, undefined).tombstones
+}
+
+/** @returns `foreign`: the folders that were not entered, which are hidden or other tables */
+async function everythingBelow(
+  store: FileStore,
+  root: string,
+  options: AbortOptions,
+): Promise<{ found: Found[]; foreign: string[] }> {
+  const levels: Found[][] = []
+  const foreign: string[] = []
+  for (let folders = ['']; folders.length > 0;) {
+    const lists = await inBatches(folders, async folder => {
+      const isEntered = !isHidden(folder.split('/').at(-2) ?? '')
+      const entries = isEntered ? await store.list(`${root}/${folder}`.slice(0, -1), options) : []
+      if (isEntered && (folder === '' || !entries.some(({ name }) => name === LOG_FOLDER)))
+        return entries.map(entry => ({ ...entry, path: folder + entry.name }))
+      foreign.push(folder)
+      return []
+    })
+    levels.push(lists.flat())
+    folders = lists.flat().flatMap(({ isDirectory, path }) => (isDirectory ? [`${path}/`] : []))
+  }
+  return { found: levels.flat(), foreign }
+}
+
+/** The name of a partition column may begin with an underscore. */
+function isHidden(name: string): boolean {
+  return /^[._][^=]*$/.test(name)
+}
+
+/** Empty for the files of other writers. */
+function writeFolderOf(path: string): string {
+  const [first = ''] = path.split('/', 1)
+  return first !== path && DATA_FOLDER.test(first) ? first : ''
+}

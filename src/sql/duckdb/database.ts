@@ -1,0 +1,250 @@
+import { randomUUID } from 'node:crypto'
+import { existsSync, mkdirSync, rmSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
+import { setImmediate, setTimeout } from 'node:timers/promises'
+import { isMainThread } from 'node:worker_threads'
+import type {
+  DuckDBConnection,
+  DuckDBDataChunk,
+  DuckDBInstance,
+  DuckDBPendingResult,
+  DuckDBResult,
+  DuckDBType,
+  JS,
+} from '@duckdb/node-api'
+import type { AbortOptions } from '../../base/deadline.ts'
+import { invariant } from '../../base/errors.ts'
+import { decodeRows } from '../../rows/codec/index.ts'
+import type { Column, QuerySettings } from '../../rdd/plan/fragment.ts'
+import type { Library } from './library.ts'
+import { boundValue } from './parameters.ts'
+import { DuckError } from './sql-errors.ts'
+import { identifier, literal, literalList } from './sql-text.ts'
+import { temporaryPrefix } from './temporary-folders.ts'
+
+/** Opening an instance costs more than a small query, so some wait for the next one. */
+const IDLE_MAX = 2
+/** An interrupt is lost when it comes before the statement has begun, so it is repeated. */
+const INTERRUPT_EVERY_MS = 20
+/** What Shoal sets for each use. All other settings are locked. */
+const OPEN_SETTINGS = [
+  'threads',
+  'memory_limit',
+  'max_temp_directory_size',
+  'TimeZone',
+  'preserve_insertion_order',
+  'partitioned_write_flush_threshold',
+  'allocator_bulk_deallocation_flush_threshold',
+] as const
+/** The folder in its directory for what it has no memory for. */
+const SPILL = 'spill'
+
+interface Instance {
+  duckdb: DuckDBInstance
+  /** The only one that it may read and write. It exists while the instance is in use. */
+  directory: string
+  settings: Map<string, string>
+}
+
+/** By the prefix of their directories. */
+const idle = new Map<string, Instance[]>()
+
+export interface DatabaseOptions extends AbortOptions {
+  /** The path of its directory begins with this. @default in the system's temporary directory */
+  prefix?: string
+}
+
+/** A DuckDB for one user at a time. It sees nothing of the machine but an empty directory, and loads no extension. */
+export class Database implements AsyncDisposable {
+  readonly library: Library
+  readonly #instance: Instance
+  readonly #connection: DuckDBConnection
+  readonly #prefix: string
+  readonly #signal: AbortSignal | undefined
+  /** A connection runs one statement at a time. */
+  #last: Promise<unknown> = Promise.resolve()
+  #files = 0
+  #isSpoiled = false
+  #isClosed = false
+
+  private constructor(
+    library: Library,
+    instance: Instance,
+    connection: DuckDBConnection,
+    prefix: string,
+    signal: AbortSignal | undefined,
+  ) {
+    this.library = library
+    this.#instance = instance
+    this.#connection = connection
+    this.#prefix = prefix
+    this.#signal = signal
+  }
+
+  static async open(
+    library: Library,
+    { prefix = temporaryPrefix(), signal }: DatabaseOptions,
+  ): Promise<Database> {
+    const instance =
+      idle.get(prefix)?.pop() ?? (await lockedInstance(library, resolve(prefix + randomUUID())))
+    return new Database(library, instance, await instance.duckdb.connect(), prefix, signal)
+  }
+
+  /** Most uses of an instance want what the one before had, and each statement costs a millisecond. */
+  async set(name: (typeof OPEN_SETTINGS)[number], value: string): Promise<void> {
+    const { settings } = this.#instance
+    if (settings.get(name) === value) return
+    settings.delete(name)
+    await this.run(`SET GLOBAL ${name} = ${literal(value)}`)
+    settings.set(name, value)
+  }
+
+  /** Its instance closes with it, which returns all its memory to the system. */
+  discard(): void {
+    this.#isSpoiled = true
+  }
+
+  /** Sets the time zone, and binds the values of the parameters. */
+  async adopt({ timeZone, values }: QuerySettings): Promise<void> {
+    await this.set('TimeZone', timeZone)
+    for (const [name, given] of decodeRows<[string, unknown]>(values)) {
+      const { value, type } = boundValue(this.library, name, given)
+      await this.#inTurn(() => this.#connection.run(`SET VARIABLE ${identifier(name)} = $1`, [value], [type]))
+    }
+  }
+
+  /** Its directory, which is made when it is first asked for, and goes when the database is closed. */
+  directory(): string {
+    const { directory } = this.#instance
+    this.#checkOpen()
+    if (this.#files++ === 0) {
+      mkdirSync(dirname(directory), { recursive: true })
+      mkdirSync(directory, { mode: 0o700 })
+    }
+    return directory
+  }
+
+  newPath(): string {
+    return join(this.directory(), `${this.#files}.data`)
+  }
+
+  /** @returns how many rows the last statement wrote @throws DuckError, or the signal's reason */
+  async run(sql: string): Promise<number> {
+    const connection = this.#connection
+    return (
+      await this.#inTurn(() => (isMainThread ? connection.run(sql) : this.#stepwise(connection.start(sql))))
+    ).rowsChanged
+  }
+
+  /** DuckDB expands a PIVOT whose data decide its columns to several statements, and `run` then counts no rows. */
+  async isExpanded(sql: string): Promise<boolean> {
+    return /pivot/i.test(sql) && (await this.#inTurn(() => this.#connection.extractStatements(sql))).count > 1
+  }
+
+  /** All rows of a small result. `Row` says what the caller's own query gives. */
+  async rows<Row extends JS[]>(sql: string): Promise<Row[]> {
+    const result = await this.#inTurn(() => this.#connection.run(sql))
+    const rows: JS[][] = []
+    for (let index = 0; index < result.chunkCount; index++)
+      rows.push(...result.getChunk(index).convertRows(this.library.JSDuckDBValueConverter))
+    return rows as Row[]
+  }
+
+  async describe(sql: string): Promise<Column[]> {
+    const rows = await this.rows<[string, string]>(`DESCRIBE ${sql}`)
+    return rows.map(([name, type]) => ({ name, type }))
+  }
+
+  /** Of the first column of a query without rows. */
+  async typeOf(sql: string): Promise<DuckDBType> {
+    return (await this.#inTurn(() => this.#connection.run(sql))).columnType(0)
+  }
+
+  /** The result as DuckDB computes it, no faster than it is taken. */
+  async *chunks(sql: string): AsyncGenerator<DuckDBDataChunk, void> {
+    const connection = this.#connection
+    const result = await this.#inTurn(() =>
+      isMainThread ? connection.stream(sql) : this.#stepwise(connection.startStream(sql)),
+    )
+    for (;;) {
+      const chunk = await this.#inTurn(() => result.fetchChunk())
+      if (chunk === null || chunk.rowCount === 0) break
+      yield chunk
+    }
+    if (result.returnType !== this.library.ResultReturnType.INVALID) return
+    // A stream that fails just ends, and the library does not say why. Computed again in one go, it does.
+    await this.run(`SELECT max(hash(COLUMNS(*))) FROM (${sql})`)
+    throw new DuckError('the query failed after its first rows, and DuckDB reports no cause')
+  }
+
+  /** A thread cannot be ended while a native call of it is under way, so it computes in short calls. */
+  async #stepwise(started: Promise<DuckDBPendingResult>): Promise<DuckDBResult> {
+    const pending = await started
+    const { RESULT_READY, NO_TASKS_AVAILABLE } = this.library.DuckDBPendingResultState
+    for (let state = pending.runTask(); state !== RESULT_READY; state = pending.runTask())
+      await (state === NO_TASKS_AVAILABLE ? setTimeout(1) : setImmediate())
+    return await pending.getResult()
+  }
+
+  #inTurn<T>(call: () => Promise<T>): Promise<T> {
+    const result = this.#last.then(() => this.#interruptible(call))
+    this.#last = result.catch(() => undefined)
+    return result
+  }
+
+  async #interruptible<T>(call: () => Promise<T>): Promise<T> {
+    const signal = this.#signal
+    this.#checkOpen()
+    let timer: NodeJS.Timeout | undefined
+    const interrupt = (): void => {
+      timer = setInterval(() => this.#connection.interrupt(), INTERRUPT_EVERY_MS)
+    }
+    signal?.addEventListener('abort', interrupt)
+    try {
+      return await call()
+    } catch (cause) {
+      signal?.throwIfAborted()
+      const error = new DuckError(cause)
+      this.#isSpoiled ||= error.kind === 'INTERNAL' || error.kind === 'FATAL'
+      throw error
+    } finally {
+      signal?.removeEventListener('abort', interrupt)
+      clearInterval(timer)
+    }
+  }
+
+  #checkOpen(): void {
+    this.#signal?.throwIfAborted()
+    invariant(!this.#isClosed, 'nobody uses a database that is closed')
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#isClosed = true
+    await this.#last
+    const { duckdb, directory } = this.#instance
+    this.#connection.closeSync()
+    const waiting = idle.get(this.#prefix) ?? []
+    // An instance that has spilled counts on its directory to stay.
+    const isKept = !this.#isSpoiled && waiting.length < IDLE_MAX && !existsSync(join(directory, SPILL))
+    if (isKept) idle.set(this.#prefix, [...waiting, this.#instance])
+    else duckdb.closeSync()
+    if (this.#files > 0) rmSync(directory, { recursive: true, force: true })
+  }
+}
+
+async function lockedInstance({ DuckDBInstance }: Library, directory: string): Promise<Instance> {
+  const duckdb = await DuckDBInstance.create(':memory:', {
+    threads: '1',
+    autoinstall_known_extensions: 'false',
+    autoload_known_extensions: 'false',
+    temp_directory: join(directory, SPILL),
+  })
+  const connection = await duckdb.connect()
+  await connection.run(
+    `SET enable_external_file_cache = false; SET allowed_directories = [${literal(directory)}]; ` +
+      `SET GLOBAL partitioned_write_max_open_files = 512; SET GLOBAL Calendar = 'gregorian'; ` +
+      `SET enable_external_access = false; SET allowed_configs = ${literalList(OPEN_SETTINGS)}; SET lock_configuration = true`,
+  )
+  connection.closeSync()
+  return { duckdb, directory, settings: new Map() }
+}

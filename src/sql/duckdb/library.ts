@@ -1,0 +1,46 @@
+import { createRequire } from 'node:module'
+import type * as DuckDB from '@duckdb/node-api'
+import { ShoalError } from '../../base/errors.ts'
+import { DUCKDB_PACKAGE } from '../../rdd/plan/fragment.ts'
+
+export type Library = typeof DuckDB
+
+const require = createRequire(import.meta.url)
+
+/** The version of DuckDB that is installed beside Shoal, such as '1.5.6', found without loading it. */
+export function duckdbVersion(): string | undefined {
+  try {
+    const { version } = require(`${DUCKDB_PACKAGE}/package.json`) as { version: string }
+    return version.replace(/-r\.\d+$/, '')
+  } catch {
+    return undefined
+  }
+}
+
+/**
+ * Loads DuckDB. It is required rather than imported, because an import would scan each of its files for names first.
+ * @param wanted The version that a query was planned with. @default any
+ * @throws PACKAGE_MISSING
+ */
+export function loadLibrary(wanted?: string): Library {
+  const have = duckdbVersion()
+  if (wanted !== undefined && have !== undefined && have !== wanted) {
+    throw new ShoalError(
+      'PACKAGE_MISSING',
+      { package: DUCKDB_PACKAGE, peer: '', wanted, have },
+      `the query was planned with DuckDB ${wanted}, and no peer has that version (the last one asked has ${have}): ` +
+        `install the same version of ${DUCKDB_PACKAGE} for your program and the peers`,
+    )
+  }
+  try {
+    return require('@duckdb/node-api') as Library
+  } catch (cause) {
+    const where = wanted === undefined ? 'on this machine' : 'on the peers'
+    throw new ShoalError(
+      'PACKAGE_MISSING',
+      { package: DUCKDB_PACKAGE, peer: '', ...(wanted !== undefined && { wanted }) },
+      `SQL needs DuckDB, which cannot be loaded ${where}: run \`npm install ${DUCKDB_PACKAGE}\` where Shoal is installed`,
+      { cause },
+    )
+  }
+}

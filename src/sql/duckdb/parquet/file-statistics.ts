@@ -1,0 +1,129 @@
+import { isUtf8 } from 'node:buffer'
+import { createReadStream, statSync } from 'node:fs'
+import type { Column } from '../../../rdd/plan/fragment.ts'
+import {
+  CHUNK_METADATA,
+  GROUP,
+  METADATA,
+  ParquetFooter,
+  STATISTICS,
+  type RowGroup,
+} from './parquet-footer.ts'
+import { ThriftReader } from './thrift-reader.ts'
+
+/** The statistics of a file in a Delta table's log, from the footer that DuckDB has written. */
+
+/** As in Delta's defaults. */
+const COLUMNS_MAX = 32
+const TEXT_CHARACTERS_MAX = 32
+const LAST_CHARACTER = '\u{10FFFF}'
+
+interface Chunk {
+  values: number
+  nulls?: number
+  min?: Buffer
+  max?: Buffer
+}
+
+type Side = 'min' | 'max'
+
+/** @returns JSON. A bound that is unknown, or that JSON cannot hold, is left out. */
+export async function fileStatistics(path: string, columns: readonly Column[]): Promise<string> {
+  const { groups } = await ParquetFooter.read({
+    path,
+    sizeBytes: statSync(path).size,
+    bytes: (start, end) => createReadStream(path, { start, end: end - 1 }),
+  })
+  const all = groups.map(scalarChunks)
+  const members: Record<Side | 'nulls', string[]> = { min: [], max: [], nulls: [] }
+  for (const { name, type } of columns.slice(0, COLUMNS_MAX)) {
+    const chunks = all.map(group => group.get(name))
+    if (!chunks.every(chunk => chunk?.nulls !== undefined)) continue
+    const known = chunks.filter(chunk => chunk !== undefined)
+    const key = JSON.stringify(name)
+    members.nulls.push(`${key}:${known.reduce((sum, { nulls = 0 }) => sum + nulls, 0)}`)
+    const filled = known.filter(({ nulls, values }) => nulls !== values)
+    for (const side of ['min', 'max'] as const) {
+      const bounds = filled.flatMap(chunk => chunk[side] ?? [])
+      const bound =
+        bounds.length > 0 && bounds.length === filled.length ? boundOf(bounds, type, side) : undefined
+      if (bound !== undefined) members[side].push(`${key}:${bound}`)
+    }
+  }
+  const rows = groups.reduce((sum, group) => sum + group.rows, 0)
+  return `{"numRecords":${rows},"minValues":{${members.min.join()}},"maxValues":{${members.max.join()}},"nullCount":{${members.nulls.join()}}}`
+}
+
+/** By the name of their column. */
+function scalarChunks({ encoded }: RowGroup): Map<string, Chunk> {
+  const reader = new ThriftReader(Buffer.from(encoded))
+  const chunks = new Map<string, Chunk>()
+  const readMetadata = (): void => {
+    const chunk: Chunk = { values: 0 }
+    reader.struct(field => {
+      if (field === METADATA.values) chunk.values = reader.integer()
+      else if (field === METADATA.path) {
+        const path = reader.list(() => reader.binary())
+        if (path.length === 1) chunks.set(String(path[0]), chunk)
+      } else if (field === METADATA.statistics)
+        reader.struct(statistic => {
+          if (statistic === STATISTICS.nulls) chunk.nulls = reader.integer()
+          else if (statistic === STATISTICS.min) chunk.min = reader.binary()
+          else if (statistic === STATISTICS.max) chunk.max = reader.binary()
+        })
+    })
+  }
+  reader.struct(field => {
+    if (field === GROUP.chunks)
+      reader.list(() => reader.struct(part => (part === CHUNK_METADATA ? readMetadata() : undefined)))
+  })
+  return chunks
+}
+
+/** The outermost of the bounds of all row groups, as JSON. */
+function boundOf(bounds: Buffer[], type: string, side: Side): string | undefined {
+  const outermost = <T>(values: T[], compare: (a: T, b: T) => number): T =>
+    values.sort(compare).at(side === 'min' ? 0 : -1)!
+  if (type === 'VARCHAR')
+    return textBound(
+      outermost(bounds, (a, b) => a.compare(b)),
+      side,
+    )
+  if (type === 'FLOAT' || type === 'DOUBLE') {
+    const values = bounds.map(bytes => (type === 'FLOAT' ? bytes.readFloatLE() : bytes.readDoubleLE()))
+    return values.every(Number.isFinite) ? JSON.stringify(outermost(values, (a, b) => a - b)) : undefined
+  }
+  if (!/^(?:TINYINT|SMALLINT|INTEGER|BIGINT|DECIMAL|DATE|TIMESTAMP)\b/.test(type)) return undefined
+  const value = outermost(bounds.map(integerOf), (a, b) => Number(a - b))
+  if (type === 'DATE') return timeBound(value * 86_400_000_000n, text => text.slice(0, 10))
+  if (type.startsWith('TIMESTAMP'))
+    return timeBound(value, text => (type === 'TIMESTAMP' ? text : `${text}Z`))
+  const scale = Number(/, ?(\d+)\)$/.exec(type)?.[1] ?? 0)
+  if (scale === 0) return String(value)
+  const digits = String(value < 0n ? -value : value).padStart(scale + 1, '0')
+  return `${value < 0n ? '-' : ''}${digits.slice(0, -scale)}.${digits.slice(-scale)}`
+}
+
+/** DuckDB's wide decimals have 16 bytes, the highest first. */
+function integerOf(bytes: Buffer): bigint {
+  if (bytes.length === 4) return BigInt(bytes.readInt32LE())
+  if (bytes.length === 8) return bytes.readBigInt64LE()
+  return BigInt.asIntN(8 * bytes.length, BigInt(`0x${bytes.toString('hex')}`))
+}
+
+function timeBound(micros: bigint, shown: (text: string) => string): string | undefined {
+  const fraction = ((micros % 1_000_000n) + 1_000_000n) % 1_000_000n
+  const date = new Date(Number((micros - fraction) / 1_000n))
+  const year = date.getUTCFullYear()
+  if (!(year >= 1 && year <= 9999)) return undefined
+  return JSON.stringify(shown(`${date.toISOString().slice(0, 19)}.${String(fraction).padStart(6, '0')}`))
+}
+
+function textBound(bytes: Buffer, side: Side): string | undefined {
+  if (!isUtf8(bytes)) return undefined
+  const characters = Array.from(bytes.toString())
+  const head = characters.slice(0, TEXT_CHARACTERS_MAX).join('')
+  const next = characters[TEXT_CHARACTERS_MAX]
+  if (side === 'min' || next === undefined) return JSON.stringify(head)
+  return next === LAST_CHARACTER ? undefined : JSON.stringify(head + LAST_CHARACTER)
+}

@@ -1,0 +1,60 @@
+import type { Column, Scan } from '../../rdd/plan/fragment.ts'
+
+/** Names and texts as SQL has them. Whatever comes from a user or a file enters a query through one of these. */
+
+export function identifier(name: string): string {
+  return `"${name.replaceAll('"', '""')}"`
+}
+
+export function literal(text: string | null): string {
+  return text === null ? 'NULL' : `'${text.replaceAll("'", "''")}'`
+}
+
+export function blobLiteral(hex: string): string {
+  return `unhex(${literal(hex)})`
+}
+
+export function literalList(texts: readonly (string | null)[]): string {
+  return `[${texts.map(literal).join(', ')}]`
+}
+
+/** Names are equal whatever the case of their ASCII letters: DuckDB tells Ä from ä. */
+export function folded(name: string): string {
+  return name.replaceAll(/[A-Z]+/g, letters => letters.toLowerCase())
+}
+
+export function nameList(columns: readonly Column[]): string {
+  return columns.map(({ name }) => identifier(name)).join(', ')
+}
+
+/** A query as an item of FROM whose columns have these names. */
+export function renamed(sql: string, columns: readonly Column[]): string {
+  return `(${sql}) AS __q(${nameList(columns)})`
+}
+
+/** A query with these columns and no row. */
+export function noRows(columns: readonly Column[]): string {
+  const items = columns.map(({ name, type }) => `NULL::${type} AS ${identifier(name)}`)
+  return `SELECT ${items.join(', ')} WHERE false`
+}
+
+/** A call of DuckDB's reader over files of this machine. */
+export function reader(format: Scan['format'], paths: readonly string[], options: readonly string[]): string {
+  return `read_${format}(${[literalList(paths), 'hive_partitioning = false', ...options].join(', ')})`
+}
+
+/** The option of a reader that names columns and types. */
+export function columnsOption(columns: readonly Column[]): string {
+  return `columns = {${columns.map(({ name, type }) => `${literal(name)}: ${literal(type)}`).join(', ')}}`
+}
+
+/** Results may have a name twice, but rows and files may not: the second `k` becomes `k_1`, as in DuckDB's own subqueries. */
+export function withUniqueNames(columns: readonly Column[]): Column[] {
+  const taken = new Set<string>()
+  return columns.map(column => {
+    let { name } = column
+    for (let number = 1; taken.has(folded(name)); number++) name = `${column.name}_${number}`
+    taken.add(folded(name))
+    return { ...column, name }
+  })
+}

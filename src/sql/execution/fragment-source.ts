@@ -1,0 +1,95 @@
+import { collectGarbage } from '../../base/garbage.ts'
+import type { FragmentHost } from '../duckdb/fragment-host.ts'
+import { temporaryPrefix } from '../duckdb/temporary-folders.ts'
+import { PIECE_BYTES } from '../../rdd/plan/fragment.ts'
+import type { PlanNode } from '../../rdd/plan/plan.ts'
+import type { NativePorts } from '../../rdd/plan/task.ts'
+import { branchOf, invalid, operatorName, type Branch } from '../../rdd/engine/branch.ts'
+import { fileInput } from '../../rdd/io/formats/file-input.ts'
+import type { SinkCode } from '../../rdd/engine/loop-spec.ts'
+import type { SinkHooks } from '../../rdd/engine/pipeline.ts'
+import { rowsSink, type RowsState } from '../../rdd/engine/sinks/sinks.ts'
+import type { StreamFunction } from '../../rdd/task/stream-step.ts'
+import type { TaskContext } from '../../rdd/engine/task-context.ts'
+
+/** The rest of a task's memory is left to the operators behind a fragment. */
+const CHARGED_SHARE_MAX = 3 / 4
+
+/** V8 lets 64 MiB of dead buffers and more pile up. A task that is short of memory collects them after so many bytes. */
+const GARBAGE_BYTES_MAX = 8 * 2 ** 20
+
+/** Runs the partitions of parents. */
+interface Driver {
+  drive(
+    branch: Branch,
+    destination: { name: string; sink: () => SinkCode; state: RowsState; hooks: SinkHooks },
+  ): Promise<void>
+}
+
+/** Gives the elements of one partition of a fragment of SQL. Only a worker that gets one loads DuckDB. */
+export function fragmentSource(
+  task: TaskContext,
+  driver: Driver,
+  node: PlanNode & { op: 'fragment' },
+  partition: number,
+): StreamFunction {
+  const { ports, plan, metrics } = task
+  const operator = operatorName(node)
+  const held = task.holding(operator)
+  let isEconomizing = false
+  let garbageBytes = 0
+  const passed = (bytes: number): void => {
+    garbageBytes += bytes
+    if (!isEconomizing || garbageBytes < GARBAGE_BYTES_MAX) return
+    garbageBytes = 0
+    collectGarbage('young')
+  }
+  const host: FragmentHost = {
+    partition,
+    partitions: node.partitions,
+    operator,
+    native: ports.native ?? withoutPeer(ports.memoryLimitBytes),
+    open: file => fileInput(task, file, { start: 0, end: 0 }, operator),
+    async readParent(parent, bucket, take) {
+      const state: RowsState = { rows: [] }
+      const slice = (): undefined => {
+        for (const piece of state.rows.splice(0)) {
+          if (!(piece instanceof Uint8Array)) throw invalid(`an input of ${operator} is no file`)
+          take(piece)
+          passed(piece.length)
+        }
+      }
+      const branch = branchOf(plan, node.parents[parent]!, bucket)
+      await driver.drive(branch, { name: 'fragment', sink: () => rowsSink, state, hooks: { slice } })
+    },
+    reserve: (totalBytes, isNeeded) => ports.reserveMemory(totalBytes, isNeeded),
+    economize(totalBytes) {
+      isEconomizing = true
+      // Rows may go to a function of the user's, which cannot use the disk instead.
+      if (node.fragment.output.kind !== 'rows')
+        held.hold(Math.min(totalBytes, CHARGED_SHARE_MAX * held.limitBytes) - held.bytes)
+    },
+    free: bytes => ports.free?.(bytes),
+    warn: (topic, text) => task.warn(topic, text),
+    countRead: bytes => void (metrics.bytesRead += bytes),
+    countSaved: rows => void (metrics.recordsWritten = rows),
+  }
+  return async function* (_none, _partition, signal) {
+    const { runFragment } = await import('./run-fragment.ts')
+    for await (const elements of runFragment(node.fragment, host, signal)) {
+      yield elements
+      // Files go on in pieces, one at a time.
+      if (node.fragment.output.kind !== 'rows') passed(PIECE_BYTES)
+    }
+  }
+}
+
+function withoutPeer(tasksBytes: number): NativePorts {
+  return {
+    peer: 'local',
+    pathPrefix: `${temporaryPrefix()}task-`,
+    workers: 1,
+    tasksBytes,
+    diskReserveBytes: 0,
+  }
+}

@@ -1,0 +1,263 @@
+import { appendFileSync } from 'node:fs'
+import { badContent } from '../../base/content/bad-content.ts'
+import type { ShoalError } from '../../base/errors.ts'
+import {
+  ofPart,
+  type Column,
+  type Fragment,
+  type FragmentInput,
+  type InputSource,
+  type Reading,
+  type Scan,
+  type ScannedRange,
+} from '../../rdd/plan/fragment.ts'
+import { unpacked } from '../duckdb/carried-types.ts'
+import { CheckedScan, SUSPECTS } from '../sources/csv/checked-scan.ts'
+import type { Database } from '../duckdb/database.ts'
+import { fileError } from '../sources/files/file-errors.ts'
+import type { FragmentHost } from '../duckdb/fragment-host.ts'
+import { isSmall, stageJoined, type Staged, type Stager } from '../sources/files/joined-files.ts'
+import { parquetJoiner } from '../sources/parquet/joined-parquet.ts'
+import { textJoiner } from '../sources/csv/joined-text.ts'
+import { unknownKey } from '../sources/json/json-keys.ts'
+import { hasOpenQuote, mayDropRecords, strictOptions } from '../sources/csv/open-quotes.ts'
+import { withPlainNumbers } from '../sources/csv/plain-numbers.ts'
+import { DuckError } from '../duckdb/sql-errors.ts'
+import { folded, identifier, noRows, reader } from '../duckdb/sql-text.ts'
+import { footerOf, stageParquet, stageText } from '../sources/files/staged-files.ts'
+import { TableSchema } from '../sources/parquet/table-schema.ts'
+
+type Source<Kind> = Extract<InputSource, { kind: Kind }>
+
+/** Fetches the inputs of one task into the directory of its DuckDB, and gives them their names there. */
+export class InputViews {
+  /** What stands for stored files, by range. A table that a query names twice is fetched once. */
+  readonly staged = new Map<string, Staged[]>()
+  readonly #database: Database
+  readonly #host: FragmentHost
+  readonly #signal: AbortSignal
+  readonly #inputs: readonly FragmentInput[]
+  /** The result of the task has whole structs, not only fields that the query names. */
+  readonly #givesStructs: boolean
+  readonly #scans: CheckedScan[] = []
+
+  constructor(
+    database: Database,
+    { inputs, columns, output }: Fragment,
+    host: FragmentHost,
+    signal: AbortSignal,
+  ) {
+    this.#database = database
+    this.#inputs = inputs
+    this.#givesStructs = output.kind !== 'exchange' && columns.some(hasStruct)
+    this.#host = host
+    this.#signal = signal
+  }
+
+  /** A WITH would be cheaper, but over one DuckDB refuses some joins in correlated subqueries. */
+  async create(): Promise<void> {
+    const views: string[] = []
+    for (const { name, columns, source, where } of this.#inputs) {
+      const selects =
+        source.kind === 'files' ? await this.#stored(source, columns) : await this.#exchanged(source, columns)
+      const rows = selects.join(' UNION ALL ') || noRows(columns)
+      const sql = where === undefined ? rows : `FROM (${rows}) WHERE ${ofPart(where, this.#host.partition)}`
+      views.push(`CREATE TEMP VIEW ${identifier(name)} AS ${sql}`)
+    }
+    if (this.#hasChecks()) views.unshift(`CREATE TEMP SEQUENCE ${SUSPECTS}`)
+    if (views.length > 0) await this.#database.run(views.join(';'))
+  }
+
+  /** Warns of the suspect values that the query has read. */
+  async warn(): Promise<void> {
+    if (!this.#hasChecks()) return
+    if ((await this.#database.rows(`SELECT 1 WHERE nextval('${SUSPECTS}') > 1`)).length === 0) return
+    for (const scan of this.#scans) await scan.warn(this.#database)
+  }
+
+  /** DuckDB's error as one about a stored file. Undefined if no file is to blame. */
+  async blame(error: DuckError): Promise<ShoalError | undefined> {
+    for (const scan of this.#scans) {
+      const fault = await scan.blame(error, this.#database)
+      if (fault !== undefined) return fault
+    }
+    return undefined
+  }
+
+  #hasChecks(): boolean {
+    return this.#scans.some(({ hasChecks }) => hasChecks)
+  }
+
+  async #exchanged({ parent, buckets }: Source<'exchange'>, columns: readonly Column[]): Promise<string[]> {
+    const paths: string[] = []
+    for (const bucket of ofPart(buckets, this.#host.partition)) {
+      let isOpen = false
+      await this.#host.readParent(parent, bucket, piece => {
+        this.#signal.throwIfAborted()
+        if (!isOpen && piece.length > 0) paths.push(this.#database.newPath())
+        isOpen = piece.length > 0
+        if (isOpen) appendFileSync(paths.at(-1)!, piece)
+      })
+    }
+    return paths.length === 0
+      ? []
+      : [`SELECT ${columns.map(unpacked).join(', ')} FROM ${reader('parquet', paths, [])}`]
+  }
+
+  /** One SELECT for each run of ranges that are read in the same way. */
+  async #stored({ scan, ranges }: Source<'files'>, columns: readonly Column[]): Promise<string[]> {
+    const wanted = this.#wantedOf(scan)
+    const stored = columns.filter(({ name }) => !scan.constants.includes(name))
+    const runs: { way: string; where: string | undefined; scan: CheckedScan }[] = []
+    const unsure: Staged[] = []
+    const schema = scan.table && new TableSchema(this.#database, stored)
+    const own = ofPart(ranges, this.#host.partition)
+    // A query fails at the first open quote that it reads, but its filters may skip all files of a kind.
+    const failing = new Set<string>()
+    let followsPlain = false
+    for (const { kind, group } of groupsOf(scan, own, columns)) {
+      const { where, file: first } = group[0]!
+      const index = scan.files[first]!.reading
+      const reading = scan.readings[index]!
+      for (const staging of await this.#stage(group, scan, wanted)) {
+        const fitted = await schema?.fit(staging)
+        const names = fitted?.names ?? reading.names
+        // A column of that name hides the number by which one reader tells its files apart.
+        const isAlone = scan.constants.length > 0 && names.some(name => folded(name) === 'file_index')
+        if (reading.mayHaveMore === true) unsure.push(staging)
+        // Matching one small file costs more than checking it in SQL, but far less than a reader of its own.
+        const isMinor: boolean = !followsPlain && !staging.split && isSmall(scan, staging.file, staging.range)
+        const plain: Reading | undefined = isMinor ? undefined : withPlainNumbers(staging, reading, stored)
+        followsPlain = plain !== undefined
+        const { options: always } = plain ?? reading
+        const given = staging.range.start === 0 ? [...always, ...reading.headOptions] : always
+        const isOpen =
+          !failing.has(kind) &&
+          mayDropRecords(own.length, given) &&
+          (await hasOpenQuote(staging, reading, given, this.#database))
+        if (isOpen) failing.add(kind)
+        const options = isOpen ? strictOptions(given) : given
+        const way = `${fitted?.kind ?? index} ${options.length} ${plain === undefined} ${isAlone || isOpen ? runs.length : ''}`
+        if (runs.at(-1)?.way !== way || runs.at(-1)?.where !== where)
+          runs.push({
+            way,
+            where,
+            scan: new CheckedScan(scan, plain ?? reading, options, columns, fitted?.values),
+          })
+        runs.at(-1)!.scan.files.push(staging)
+      }
+    }
+    // All readings of JSON have the same names.
+    if (unsure.length > 0) await this.#checkKeys(unsure, scan.readings[0]!.names, columns)
+    for (const run of runs) this.#scans.push(run.scan)
+    return runs.map(run =>
+      run.where === undefined ? run.scan.select() : `FROM (${run.scan.select()}) WHERE ${run.where}`,
+    )
+  }
+
+  async #stage(group: readonly ScannedRange[], scan: Scan, wanted: ReadonlySet<string>): Promise<Staged[]> {
+    const { format, encoding } = scan
+    const task = { host: this.#host, signal: this.#signal, format }
+    const files = group.map(({ file, start, end }) => ({
+      ...task,
+      file: scan.files[file]!,
+      range: { start, end },
+    }))
+    const first = files[0]!
+    const reading = scan.readings[first.file.reading]!
+    const key = JSON.stringify([
+      files.map(({ file, range }) => [file.path, file.fileId, range]),
+      format,
+      encoding,
+      files.length > 1 ? [reading, first.file.constants] : [reading.quoting, reading.footerLines],
+      [...wanted],
+    ])
+    const known = this.staged.get(key)
+    if (known !== undefined) return files.length > 1 ? known : [{ ...known[0]!, file: first.file }]
+    const stager: Stager = {
+      newPath: () => this.#database.newPath(),
+      alone: async file => {
+        const staging = { ...file, path: stager.newPath() }
+        if (format !== 'parquet') {
+          await stageText(staging, scan)
+          return staging
+        }
+        const footer = await footerOf(staging)
+        const names = scan.table === undefined ? reading.names : footer.names()
+        const columns = names.flatMap((name, at) => (wanted.has(name.toLowerCase()) ? [at] : []))
+        await stageParquet(staging, footer, new Set(columns))
+        return { ...staging, footer }
+      },
+    }
+    const staged = !isSmall(scan, first.file, first.range)
+      ? [await stager.alone(first)]
+      : format === 'parquet'
+        ? await stageJoined(files, parquetJoiner(reading), stager)
+        : await stageJoined(files, textJoiner(scan, reading), stager)
+    this.staged.set(key, staged)
+    return staged
+  }
+
+  /** A query that wants all columns must not miss a key, and one that returns a struct should not miss a field. */
+  async #checkKeys(
+    staged: readonly Staged[],
+    names: readonly string[],
+    columns: readonly Column[],
+  ): Promise<void> {
+    const wantsAll = names.every(name => columns.some(each => each.name === name))
+    const structs = this.#givesStructs ? columns.filter(hasStruct) : []
+    if (!wantsAll && structs.length === 0) return
+    const { file, split } = staged[0]!
+    const paths = staged.map(({ path }) => path)
+    const found = await unknownKey(this.#database, paths, wantsAll ? columns : structs, wantsAll).catch(
+      (error: unknown) => {
+        if (!(error instanceof DuckError)) throw error
+        return error
+      },
+    )
+    if (found === undefined) return
+    if (staged.length > 1 || split !== undefined) {
+      for (const each of staged.length === 1 && split ? await split() : staged)
+        await this.#checkKeys([each], names, columns)
+      return
+    }
+    if (found instanceof DuckError) throw (await fileError(found, staged)) ?? found
+    const fault = `it has a key "${found}" that the first records have not; read_json(path, sample_size = -1) finds all keys, and columns = {…} names those to read`
+    if (wantsAll) throw badContent(file.path, fault)
+    this.#host.warn(`key ${found}`, `${file.path}: ${fault}`)
+  }
+
+  /** Names of the columns that any input has of these files, in lower case. */
+  #wantedOf({ files }: Scan): Set<string> {
+    const same = this.#inputs.filter(
+      ({ source }) => source.kind === 'files' && source.scan.files[0]?.path === files[0]?.path,
+    )
+    return new Set(same.flatMap(({ columns }) => columns.map(({ name }) => name.toLowerCase())))
+  }
+}
+
+interface RangeGroup {
+  /** Equal for ranges whose rows the query cannot tell apart by their file. */
+  kind: string
+  group: ScannedRange[]
+}
+
+/** Each range by itself, but for neighbouring small files of one kind. */
+function groupsOf(scan: Scan, ranges: readonly ScannedRange[], columns: readonly Column[]): RangeGroup[] {
+  const used = scan.constants.map(constant => columns.some(({ name }) => name === constant))
+  const groups: RangeGroup[] = []
+  let joinedKind: string | undefined
+  for (const range of ranges) {
+    const file = scan.files[range.file]!
+    const kind = JSON.stringify([file.reading, range.where, file.constants.filter((_, at) => used[at])])
+    const mayJoin = isSmall(scan, file, range)
+    if (!mayJoin || kind !== joinedKind) groups.push({ kind, group: [] })
+    groups.at(-1)!.group.push(range)
+    joinedKind = mayJoin ? kind : undefined
+  }
+  return groups
+}
+
+function hasStruct({ type }: Column): boolean {
+  return type.includes('STRUCT(')
+}

@@ -1,0 +1,64 @@
+import { ShoalError } from '../../base/errors.ts'
+import type { Fragment, Scan } from '../../rdd/plan/fragment.ts'
+import { DuckError } from '../duckdb/sql-errors.ts'
+import { namesGroupRows } from './written-files.ts'
+
+/** TASK_MEMORY of fragments. DuckDB does not say which operator ran out, so the message names those that the query has. */
+
+const MIB = 2 ** 20
+/** Aggregates whose state grows with their values. The variance is merged through a short list. */
+const HOLISTIC =
+  /(?<!list_reduce\()\b(list|array_agg|string_agg|group_concat|listagg|median|mad|mode|quantile(?:_cont|_disc)?|histogram|entropy|json_group_\w+)"?\(/gi
+
+/** A full disk has the same kind. */
+export function isOutOfMemory(error: unknown): boolean {
+  return (
+    error instanceof DuckError &&
+    error.kind === 'Out of Memory' &&
+    !error.reason.includes('max_temp_directory_size')
+  )
+}
+
+export function inputTooLarge({ format, files }: Scan, operator: string, limitBytes: number): ShoalError {
+  const path = `${files[0]?.path}${files.length > 1 ? ' or another file of its table' : ''}`
+  const cause =
+    format === 'parquet'
+      ? `A row group of ${path} is too large to read: select fewer columns, or store it with smaller row groups`
+      : `The records of ${path} are too large to read: select fewer columns, or lower the reader's limit for one record`
+  return taskMemory(operator, limitBytes, [cause])
+}
+
+/** @param isComputed The query has given all its rows, so its operators are not the cause. */
+export function queryTooLarge(
+  { sql, output, splitBy = [] }: Fragment,
+  operator: string,
+  { limitBytes, isComputed }: { limitBytes: number; isComputed: boolean },
+): ShoalError {
+  const code = isComputed ? '' : sql.replaceAll(/'[^']*'|"[^"]*"(?!\()/g, '')
+  const holistic = new Set(Array.from(code.matchAll(HOLISTIC), ([, name]) => `${name!.toLowerCase()}()`))
+  const isSplit = splitBy.length > 0
+  const isApproximable = /median|quantile/.test([...holistic].join())
+  const causes = [
+    holistic.size > 0 &&
+      `All values of ${isSplit ? 'a group' : 'the groups'} stay in memory for ${[...holistic].join(' and ')}: ` +
+        `aggregate fewer values${isApproximable ? ', or use approx_quantile()' : ''}`,
+    /\bOVER \(/i.test(code) &&
+      'One task holds a whole partition of a window: partition by more columns, or select fewer',
+    /\bJOIN\b/i.test(code) &&
+      'A join holds all rows of one key, or a table that is not cut: filter its sides, or select fewer columns',
+    output.kind === 'file' &&
+      namesGroupRows(output.options) &&
+      'A row group is held until it is written: lower rowGroupRows',
+  ].filter(cause => cause !== false)
+  const plain = 'Its rows are too wide or too many for one task: select fewer columns, or shorter values'
+  return taskMemory(operator, limitBytes, causes.length > 0 ? causes : [plain])
+}
+
+function taskMemory(operator: string, limitBytes: number, causes: readonly string[]): ShoalError {
+  return new ShoalError(
+    'TASK_MEMORY',
+    { operator, bytes: limitBytes, limitBytes },
+    `${operator} needs more than ${Math.round(limitBytes / MIB)} MiB of memory at once. ${causes.join('. ')}. ` +
+      'Or give peers more --memory (createLocal: memoryLimitBytes)',
+  )
+}

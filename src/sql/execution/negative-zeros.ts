@@ -1,0 +1,55 @@
+import type { Column } from '../../rdd/plan/fragment.ts'
+import { fitsTable, keepingZeros } from '../duckdb/carried-types.ts'
+import { DuckError } from '../duckdb/sql-errors.ts'
+import { identifier, literal } from '../duckdb/sql-text.ts'
+import { withLists, type SqlType } from '../duckdb/sql-types.ts'
+
+const FOUND = 'a negative zero needs a file without dictionaries'
+
+/**
+ * Writes Parquet that keeps −0. DuckDB's dictionaries take it for 0, and can only be turned off for all columns, which makes
+ * files with text much larger. So the first attempt uses them and stops at the first −0, and only then a second one does without.
+ * @param write Copies a query to a file, with these further options.
+ */
+export async function withNegativeZeros<T>(
+  sql: string,
+  columns: readonly Column[],
+  write: (sql: string, options: readonly string[]) => Promise<T>,
+): Promise<T> {
+  const options = keepingZeros(columns)
+  if (options.length === 0) return await write(sql, [])
+  if (columns.some(({ type }) => !fitsTable(type) || type.includes('UNION(')))
+    return await write(sql, options)
+  const items = columns.map(column => {
+    const name = identifier(column.name)
+    const { value, type } = withLists(name, column.type)
+    const found = hasNegativeZero(value, type, 0)
+    return found === undefined
+      ? name
+      : `CASE WHEN ${found} THEN error(${literal(FOUND)}) ELSE ${value} END AS ${name}`
+  })
+  try {
+    return await write(`SELECT ${items.join(', ')} FROM (${sql})`, [])
+  } catch (error) {
+    if (!(error instanceof DuckError) || !error.reason.includes(FOUND)) throw error
+    return await write(sql, options)
+  }
+}
+
+/** A condition; undefined for types without floats. */
+function hasNegativeZero(value: string, type: SqlType, depth: number): string | undefined {
+  const inList = (list: string, item: SqlType): string | undefined => {
+    const found = hasNegativeZero(`__z${depth}`, item, depth + 1)
+    return found && `list_contains(list_transform(${list}, lambda __z${depth}: ${found}), true)`
+  }
+  if (type.kind === 'scalar')
+    return /^(?:FLOAT|DOUBLE)$/.test(type.text) ? `(${value} = 0 AND signbit(${value}))` : undefined
+  if (type.kind === 'list') return inList(value, type.item)
+  const parts =
+    type.kind === 'map'
+      ? [inList(`map_keys(${value})`, type.key), inList(`map_values(${value})`, type.value)]
+      : type.fields.map((field, at) =>
+          hasNegativeZero(`struct_extract_at(${value}, ${at + 1})`, field.type, depth),
+        )
+  return parts.filter(part => part !== undefined).join(' OR ') || undefined
+}

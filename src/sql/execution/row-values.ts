@@ -1,0 +1,130 @@
+import type { DuckDBDecimalValue, DuckDBValue } from '@duckdb/node-api'
+import type { Column, RowOptions } from '../../rdd/plan/fragment.ts'
+import type { Database } from '../duckdb/database.ts'
+import type { Library } from '../duckdb/library.ts'
+import { sqlFailed } from '../duckdb/sql-errors.ts'
+import { identifier, renamed } from '../duckdb/sql-text.ts'
+
+/** What the values of a column are in JavaScript, where they are not null. */
+export type ValueKind = 'string' | 'number' | 'bigint' | 'boolean' | 'date' | 'bytes' | 'array' | 'object'
+
+/** Undefined for UNION and VARIANT, whose values are of several kinds. */
+export function kindOf(
+  type: string,
+  { integers, decimals, dates, asText }: RowOptions,
+): ValueKind | undefined {
+  // Of a struct without names, such as (1, 2), the library would give the last field only.
+  if (asText === true || /STRUCT\([A-Z_]+(?:[,()[]| WITH TIME)/.test(type)) return 'string'
+  if (type.endsWith(']')) return 'array'
+  if (/^(?:STRUCT|MAP)\(/.test(type)) return 'object'
+  if (/^(?:UNION\(|VARIANT$)/.test(type)) return undefined
+  if (/^(?:U?(?:TINYINT|SMALLINT|INTEGER)|FLOAT|DOUBLE)$/.test(type)) return 'number'
+  if (/^(?:U?(?:BIGINT|HUGEINT)|BIGNUM)$/.test(type)) return integers ?? 'bigint'
+  if (type.startsWith('DECIMAL')) return decimals ?? 'number'
+  if (type === 'DATE' || type.startsWith('TIMESTAMP')) return dates ?? 'date'
+  return type === 'BOOLEAN' ? 'boolean' : type === 'BLOB' ? 'bytes' : 'string'
+}
+
+/** The rows of a query as objects by column, some thousand at a time. */
+export async function* rowsOf(
+  database: Database,
+  sql: string,
+  columns: readonly Column[],
+  options: RowOptions,
+): AsyncGenerator<object[], void> {
+  const items = columns.map(({ name, type }) => {
+    const fetched = fetchedType(type, options)
+    return identifier(name) + (fetched === type ? '' : `::${fetched}`)
+  })
+  const converters = columns.map(({ name }) => converter(database.library, name, options))
+  // Copies of it have all their properties, also one named __proto__.
+  const blank: Record<string, unknown> = Object.fromEntries(columns.map(({ name }) => [name, null]))
+  for await (const chunk of database.chunks(`SELECT ${items.join(', ')} FROM ${renamed(sql, columns)}`)) {
+    const rows = Array.from({ length: chunk.rowCount }, () => ({ ...blank }))
+    for (const [index, { name }] of columns.entries()) {
+      const vector = chunk.getColumnVector(index)
+      const convert = converters[index]!
+      for (let row = 0; row < rows.length; row++) rows[row]![name] = convert(vector.getItem(row))
+    }
+    yield rows
+  }
+}
+
+/** Quoted names are matched too, so that they are skipped. */
+const ZONED_TIME = /"[^"]*"|'[^']*'|(MAP\()?TIMESTAMP WITH TIME ZONE/g
+
+/** DuckDB formats all times that become text, map keys included: only it knows the query's time zone. */
+function fetchedType(type: string, options: RowOptions): string {
+  if (kindOf(type, options) === 'string') return 'VARCHAR'
+  return type.replaceAll(ZONED_TIME, (found, map: string | undefined) => {
+    const isText = !/^['"]/.test(found) && (map !== undefined || options.dates === 'string')
+    return isText ? `${map ?? ''}VARCHAR` : found
+  })
+}
+
+const DAY_MS = 86_400_000
+
+function converter(duckdb: Library, column: string, options: RowOptions): (value: DuckDBValue) => unknown {
+  const unfit = (value: DuckDBValue, holder: string, advice: string): never => {
+    throw sqlFailed(`column "${column}" has ${String(value)}, which no ${holder} holds exactly; ${advice}`)
+  }
+  const convert = (value: DuckDBValue): unknown => {
+    if (typeof value === 'bigint' && options.integers === 'number') {
+      const number = Number(value)
+      return Number.isSafeInteger(number)
+        ? number
+        : unfit(value, 'number', `leave out { integers: 'number' } to read it as bigint`)
+    }
+    if (typeof value !== 'object' || value === null) return value
+    if (value instanceof duckdb.DuckDBDecimalValue && options.decimals !== 'string')
+      return (
+        numberOf(value) ?? unfit(value, 'number', `read it with { decimals: 'string' }, or cast it to DOUBLE`)
+      )
+    const ms = options.dates === 'string' ? undefined : millisecondsOf(duckdb, value)
+    if (ms !== undefined) {
+      const date = new Date(ms)
+      return Number.isNaN(date.getTime()) ? unfit(value, 'Date', `read it with { dates: 'string' }`) : date
+    }
+    if (value instanceof duckdb.DuckDBListValue || value instanceof duckdb.DuckDBArrayValue)
+      return value.items.map(convert)
+    if (value instanceof duckdb.DuckDBStructValue)
+      return Object.fromEntries(Object.entries(value.entries).map(([name, field]) => [name, convert(field)]))
+    if (value instanceof duckdb.DuckDBMapValue)
+      return Object.fromEntries(value.entries.map(entry => [String(entry.key), convert(entry.value)]))
+    if (value instanceof duckdb.DuckDBUnionValue || value instanceof duckdb.DuckDBVariantValue)
+      return convert(value.value)
+    // In a VARIANT, which DuckDB prints in UTC. The library would use the zone of the peer.
+    if (value instanceof duckdb.DuckDBTimestampTZValue && value.isFinite)
+      return `${String(new duckdb.DuckDBTimestampValue(value.micros))}+00`
+    return value instanceof duckdb.DuckDBBlobValue ? new Uint8Array(value.bytes) : String(value)
+  }
+  return convert
+}
+
+/** Since 1970, rounded down. Undefined for what is no date or timestamp. */
+function millisecondsOf(duckdb: Library, value: DuckDBValue): number | undefined {
+  const floor = (count: bigint, perMs: bigint): number => Number(count / perMs) - (count % perMs < 0n ? 1 : 0)
+  if (value instanceof duckdb.DuckDBDateValue) return value.days * DAY_MS
+  if (value instanceof duckdb.DuckDBTimestampValue || value instanceof duckdb.DuckDBTimestampTZValue)
+    return floor(value.micros, 1_000n)
+  if (value instanceof duckdb.DuckDBTimestampNanosecondsValue)
+    return value.isFinite ? floor(value.nanos, 1_000_000n) : NaN
+  if (value instanceof duckdb.DuckDBTimestampMillisecondsValue) return Number(value.millis)
+  return value instanceof duckdb.DuckDBTimestampSecondsValue ? Number(value.seconds) * 1_000 : undefined
+}
+
+/** Each number with fewer digits comes back from the nearest double unchanged. */
+const EXACT_BELOW = 1e15
+/** Powers of ten up to this are doubles, so that one division rounds once. */
+const EXACT_SCALE_MAX = 22
+
+/** The nearest number, if it says the same as the decimal. */
+function numberOf(decimal: DuckDBDecimalValue): number | undefined {
+  const digits = Number(decimal.value)
+  if (Math.abs(digits) < EXACT_BELOW && decimal.scale <= EXACT_SCALE_MAX) return digits / 10 ** decimal.scale
+  const text = String(decimal)
+    .replace(/(\.\d*?)0+$/, '$1')
+    .replace(/\.$/, '')
+  const nearest = Number(text)
+  return nearest.toFixed(text.split('.')[1]?.length ?? 0) === text ? nearest : undefined
+}

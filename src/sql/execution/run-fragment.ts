@@ -1,0 +1,95 @@
+import { PART_NUMBER, type Fragment } from '../../rdd/plan/fragment.ts'
+import { bucketRowsOf } from './bucket-rows.ts'
+import { Database } from '../duckdb/database.ts'
+import { checkRoom, diskFull, spareBytesIn } from '../duckdb/disk-room.ts'
+import type { FragmentHost } from '../duckdb/fragment-host.ts'
+import { InputViews } from './input-views.ts'
+import { loadLibrary } from '../duckdb/library.ts'
+import { sweepCopies } from '../duckdb/parquet/parquet-copy.ts'
+import { rowsOf } from './row-values.ts'
+import { savedFiles } from './saved-files.ts'
+import { DuckError, sqlFailed } from '../duckdb/sql-errors.ts'
+import { renamed } from '../duckdb/sql-text.ts'
+import { withinMemory } from './within-memory.ts'
+import { exchangePairs, writeExchange, type Buffers } from './written-files.ts'
+
+const MIB = 2 ** 20
+/** Copies of Parquet columns wait for the next query in this part of the spare disk, and in no more than so much. */
+const COPIES = { diskShare: 1 / 4, bytesMax: 8_192 * MIB } as const
+
+/** Runs one task of a fragment, and gives the elements that its output asks for. */
+export async function* runFragment(
+  fragment: Fragment,
+  host: FragmentHost,
+  signal: AbortSignal,
+): AsyncGenerator<readonly unknown[], void> {
+  const { settings } = fragment
+  await using database = await Database.open(loadLibrary(settings.version), {
+    prefix: host.native.pathPrefix,
+    signal,
+  })
+  const views = new InputViews(database, fragment, host, signal)
+  try {
+    const spareBytes = spareBytesIn(database.directory(), host)
+    checkRoom(fragment.fetchedBytes, database.directory(), host)
+    // Rounded, it seldom changes from task to task.
+    const spillBytes = Number(spareBytes.toPrecision(2))
+    await database.adopt(settings)
+    if (fragment.sql.includes(PART_NUMBER)) await database.run(`SET VARIABLE __part = ${host.partition}`)
+    const stage = (): Promise<void> =>
+      views.create().finally(() => {
+        const { copiesDirectory } = host.native
+        if (copiesDirectory !== undefined && views.staged.size > 0)
+          void sweepCopies(copiesDirectory, Math.min(COPIES.diskShare * spareBytes, COPIES.bytesMax))
+      })
+    yield* withinMemory({
+      database,
+      fragment,
+      host,
+      signal,
+      spillBytes,
+      stage,
+      outputOf: (sql, buffers) => outputOf(database, { ...fragment, sql }, host, buffers),
+    })
+    await views.warn()
+  } catch (error) {
+    if (
+      error instanceof Error &&
+      /^ENOSPC|IO Error.*No space left|max_temp_directory_size/s.test(error.message)
+    )
+      throw diskFull(host, 0, 'has filled the disk of its peer')
+    if (!(error instanceof DuckError)) throw error
+    throw (await views.blame(error)) ?? sqlFailed(error.reason)
+  }
+}
+
+async function* outputOf(
+  database: Database,
+  { sql, columns, output }: Fragment,
+  host: FragmentHost,
+  buffers: Buffers | undefined,
+): AsyncGenerator<readonly unknown[], void> {
+  switch (output.kind) {
+    case 'rows':
+      return yield* rowsOf(database, sql, columns, output.options)
+    case 'columns':
+      yield await database.describe(`FROM (${sql})`)
+      return
+    case 'file': {
+      const rows = yield* savedFiles(database, sql, columns, output, buffers)
+      return host.countSaved?.(rows)
+    }
+    case 'exchange': {
+      const written = await writeExchange(
+        database,
+        renamed(sql, columns),
+        columns,
+        output.cut,
+        host.partition,
+        buffers,
+      )
+      const bucketRows = output.countsBuckets && (await bucketRowsOf(written))
+      for (const pair of exchangePairs(written, output.sizesBucket, bucketRows)) yield [pair]
+    }
+  }
+}

@@ -1,0 +1,46 @@
+import { SLICES_MAX, type Fragment } from '../../rdd/plan/fragment.ts'
+import type { Database } from '../duckdb/database.ts'
+import { isOutOfMemory } from './memory-errors.ts'
+import { identifier, noRows } from '../duckdb/sql-text.ts'
+
+/** Splits a task: its query runs over one slice of its inputs after the other, and a slice that fails is split again. */
+
+const FAN_OUT = 4
+const RESULT = '__result'
+
+/**
+ * Computes the rows of a task into a table, which DuckDB moves to disk as needed.
+ * @param isSplit False tries all rows as one slice, and nothing else.
+ * @returns the query that reads them
+ */
+export async function computeInSlices(
+  database: Database,
+  { sql, columns, splitBy = [] }: Fragment,
+  isSplit: boolean,
+): Promise<string> {
+  await database.run(`CREATE OR REPLACE TEMP TABLE ${RESULT} AS ${noRows(columns)}`)
+  // A statement that fails adds no row.
+  const compute = (): Promise<number> => database.run(`INSERT INTO ${RESULT} FROM (${sql})`)
+  const split = async (slice: number, slices: number): Promise<void> => {
+    const finer = FAN_OUT * slices
+    for (let own = slice; own < finer; own += slices) {
+      // The remainder of the whole hash has chosen the bucket.
+      for (const [at, { input, hash }] of splitBy.entries())
+        await database.run(
+          `CREATE OR REPLACE TEMP VIEW ${identifier(input)} AS FROM __unsplit${at} WHERE (${hash} >> 32) % ${finer} = ${own}`,
+        )
+      try {
+        await compute()
+      } catch (error) {
+        if (!isOutOfMemory(error) || finer >= SLICES_MAX) throw error
+        await split(own, finer)
+      }
+    }
+  }
+  if (isSplit) {
+    for (const [at, { input }] of splitBy.entries())
+      await database.run(`ALTER VIEW ${identifier(input)} RENAME TO __unsplit${at}`)
+    await split(0, 1)
+  } else await compute()
+  return `FROM ${RESULT}`
+}

@@ -1,0 +1,125 @@
+import { FRAGMENT_BYTES_MIN, type Fragment } from '../../rdd/plan/fragment.ts'
+import type { Database } from '../duckdb/database.ts'
+import type { FragmentHost } from '../duckdb/fragment-host.ts'
+import { inputTooLarge, isOutOfMemory, queryTooLarge } from './memory-errors.ts'
+import { DuckError } from '../duckdb/sql-errors.ts'
+import { identifier } from '../duckdb/sql-text.ts'
+import { attemptsOf, fillsMemory, isOverbooked, isStreamed, type Attempt } from '../duckdb/task-attempts.ts'
+import { computeInSlices } from './task-slices.ts'
+import type { Buffers } from './written-files.ts'
+
+/** Runs the task of a fragment in ever more frugal ways until one fits. */
+
+const MIB = 2 ** 20
+/** An idle DuckDB retains what it has used. Where workers are short of memory, it is closed after a task that took more. */
+const IDLE_BYTES_MAX = 64 * MIB
+/** Freed memory returns to the system from so much on. That costs time, so only tasks that will fill theirs do it early. */
+const RETURNED = { early: '16MiB', late: '512MiB' } as const
+/** Of writers in large steps. Those of exchanges are the same on all peers, so that plain attempts write the same bytes. */
+const BUFFERS = { exchangeBytes: 32 * MIB, dealtRows: 65_536 } as const
+/** A row group of a saved file has this part of the task's memory at most, so that such a task can read it again. */
+const SAVED_SHARE = 1 / 16
+/** Only a last resort: the writer holds a description of each row group, and narrow rows would make too many. */
+const WIDE_ROW_BUFFERS = { exchangeBytes: 4 * MIB, dealtRows: 2_048 } as const
+
+export interface FragmentTask {
+  database: Database
+  fragment: Fragment
+  host: FragmentHost
+  signal: AbortSignal
+  /** The disk that DuckDB may use. */
+  spillBytes: number
+  /** Fetches the inputs. That takes memory too, so it waits for the first grant. */
+  stage(): Promise<void>
+  /** Gives the task's elements of the rows of a query. */
+  outputOf(sql: string, buffers: Buffers | undefined): AsyncIterable<readonly unknown[]>
+}
+
+/** @throws TASK_MEMORY */
+export async function* withinMemory(task: FragmentTask): AsyncGenerator<readonly unknown[], void> {
+  const { database, fragment, host, signal } = task
+  const { output, splitBy = [] } = fragment
+  // Rows that were handed over cannot be taken back, so a task that may have to be split computes all of them first.
+  const isAtRisk = output.kind === 'rows' && fillsMemory(fragment, host) && !isStreamed(fragment)
+  const residentBytes = process.memoryUsage.rss()
+  let staging: Promise<void> | undefined
+  let failed = { limitBytes: 0, isComputed: false }
+  let hasGiven = false
+  for await (const attempt of attemptsOf(fragment, host, signal)) {
+    const isFrugal = attempt.way === 'frugal'
+    const isTight = isFrugal || fillsMemory(fragment, host)
+    if (isTight) {
+      database.discard()
+      host.economize(attempt.bytes)
+    }
+    await (staging ??= task.stage())
+    let { sql } = fragment
+    try {
+      await configure(task, attempt, isTight)
+      if (isFrugal) await copyFiles(task, attempt.bytes)
+      if (splitBy.length > 0 && (isFrugal || isAtRisk))
+        sql = await computeInSlices(database, fragment, isFrugal)
+      for await (const elements of outputOf(task, sql, attempt)) {
+        hasGiven = true
+        yield elements
+      }
+      if (isOverbooked(host) && process.memoryUsage.rss() > residentBytes + IDLE_BYTES_MAX) database.discard()
+      return
+    } catch (error) {
+      const wantsDisk =
+        attempt.way === 'trial' && error instanceof DuckError && error.kind === 'Out of Memory'
+      if (!wantsDisk && !isOutOfMemory(error)) throw error
+      failed = { limitBytes: attempt.bytes, isComputed: sql !== fragment.sql }
+      if (hasGiven) break
+    }
+  }
+  database.discard()
+  throw queryTooLarge(fragment, host.operator, failed)
+}
+
+async function configure(
+  { database, spillBytes }: FragmentTask,
+  { way, bytes, threads }: Attempt,
+  isTight: boolean,
+): Promise<void> {
+  await database.set('allocator_bulk_deallocation_flush_threshold', isTight ? RETURNED.early : RETURNED.late)
+  await database.set('max_temp_directory_size', `${way === 'trial' ? 0 : spillBytes}B`)
+  await database.set('preserve_insertion_order', 'true')
+  await database.set('threads', String(threads))
+  await database.set('memory_limit', `${bytes}B`)
+}
+
+async function* outputOf(
+  task: FragmentTask,
+  sql: string,
+  { way, bytes, threads }: Attempt,
+): AsyncGenerator<readonly unknown[], void> {
+  const { weightBytes = 0, output } = task.fragment
+  const isFrugal = way === 'frugal'
+  if (threads > 1 || (!isFrugal && weightBytes <= FRAGMENT_BYTES_MIN))
+    return yield* task.outputOf(sql, undefined)
+  const buffers = { ...BUFFERS, savedBytes: SAVED_SHARE * bytes, isFrugal }
+  try {
+    yield* task.outputOf(sql, buffers)
+  } catch (error) {
+    // An exchange is written before any of it is handed over.
+    if (!isFrugal || output.kind !== 'exchange' || !isOutOfMemory(error)) throw error
+    yield* task.outputOf(sql, { ...buffers, ...WIDE_ROW_BUFFERS })
+  }
+}
+
+/**
+ * A reader of Parquet needs memory for whole pages, which a sort or a join does not leave to it. DuckDB reads its own tables in
+ * small blocks, and moves them to disk.
+ */
+async function copyFiles({ database, fragment, host }: FragmentTask, limitBytes: number): Promise<void> {
+  for (const [at, { name, source }] of fragment.inputs.entries()) {
+    if (source.kind !== 'files') continue
+    try {
+      await database.run(`CREATE TEMP TABLE __copy${at} AS FROM ${identifier(name)}`)
+    } catch (error) {
+      throw isOutOfMemory(error) ? inputTooLarge(source.scan, host.operator, limitBytes) : error
+    }
+    await database.run(`CREATE OR REPLACE TEMP VIEW ${identifier(name)} AS FROM __copy${at}`)
+  }
+}

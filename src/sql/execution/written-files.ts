@@ -1,0 +1,194 @@
+import { closeSync, existsSync, openSync, readdirSync, readSync, rmSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import {
+  PIECE_BYTES,
+  SLICES_MAX,
+  type BucketRows,
+  type Column,
+  type Cut,
+  type ExchangeSizes,
+} from '../../rdd/plan/fragment.ts'
+import { keepingZeros, packed } from '../duckdb/carried-types.ts'
+import type { Database } from '../duckdb/database.ts'
+import { blobLiteral, literal } from '../duckdb/sql-text.ts'
+
+/** What fragments write: the buckets of exchanges, and saved files. */
+
+/** The second version's encodings make files as small as compression would, in less time. */
+const EXCHANGE_FORMAT = [
+  'format parquet',
+  'parquet_version v2',
+  'compression uncompressed',
+  'write_bloom_filter false',
+]
+/** DuckDB holds a row group for each bucket: so many rows of all together, within its own default for one. */
+const HELD_ROWS = { all: 500_000, min: 8_192, max: 122_880 } as const
+
+/** A file of one bucket has row groups of this part of the buffers, so that its readers need little memory too. */
+const UNCUT_GROUPS = 4
+/** DuckDB's default of the rows that it collects before it deals them out to the files of buckets. */
+const DEALT_ROWS = 524_288
+
+/** Bounds of what a writer holds. Without them DuckDB counts only rows, however wide they are. They need a single thread. */
+export interface Buffers {
+  /** One row group of a saved file. */
+  savedBytes: number
+  /** The row groups of all buckets of an exchange. */
+  exchangeBytes: number
+  dealtRows: number
+  /** The task has run out of memory before, so its rows are not copied to count them. It may have run in slices. */
+  isFrugal: boolean
+}
+
+export interface WrittenExchange {
+  rows: number
+  files: { bucket: number; path: string }[]
+  /** The buckets that any attempt of this task may fill. Readers are planned once, and skip the others. */
+  filled: number[]
+  /** Of rows that were too few to cut: how many belong to each bucket. */
+  uncutRows?: BucketRows
+}
+
+/** @param groupBytes The most that a row group of Parquet has. */
+async function writeFile(
+  database: Database,
+  sql: string,
+  options: readonly string[],
+  groupBytes: number | undefined,
+): Promise<{ path: string; rows: number }> {
+  const path = database.newPath()
+  const all =
+    groupBytes === undefined ? options : [...options, `row_group_size_bytes ${Math.ceil(groupBytes)}`]
+  const isExpanded = await database.isExpanded(sql)
+  if (isExpanded) await database.run(`CREATE OR REPLACE TEMP TABLE __pivoted AS ${sql}`)
+  const query = isExpanded ? 'FROM __pivoted' : sql
+  try {
+    // DuckDB takes that option only without this setting. A single thread keeps the order all the same.
+    if (groupBytes !== undefined) await database.set('preserve_insertion_order', 'false')
+    return { path, rows: await database.run(`COPY (${query}) TO ${literal(path)} (${all.join(', ')})`) }
+  } catch (error) {
+    rmSync(path, { recursive: true, force: true })
+    throw error
+  }
+}
+
+/** Row groups of a size that the user has named stay so. */
+export async function writeSaved(
+  database: Database,
+  sql: string,
+  options: readonly string[],
+  buffers: Buffers | undefined,
+): Promise<{ path: string; rows: number }> {
+  const isBounded = options.includes(`format 'parquet'`) && !namesGroupRows(options)
+  return await writeFile(database, sql, options, isBounded ? buffers?.savedBytes : undefined)
+}
+
+export function namesGroupRows(options: readonly string[]): boolean {
+  return options.some(each => each.startsWith('row_group_size '))
+}
+
+/** @param from An item of FROM with these columns. */
+export async function writeExchange(
+  database: Database,
+  from: string,
+  columns: readonly Column[],
+  cut: Cut,
+  partition: number,
+  buffers: Buffers | undefined,
+): Promise<WrittenExchange> {
+  const items = columns.map(packed).join(', ')
+  const format = [...EXCHANGE_FORMAT, ...keepingZeros(columns)]
+  const uncut = async (source: string, bucket: number): Promise<WrittenExchange> => {
+    const { path, rows } = await writeFile(
+      database,
+      `SELECT ${items} FROM ${source}`,
+      format,
+      buffers && buffers.exchangeBytes / UNCUT_GROUPS,
+    )
+    return rows === 0
+      ? { rows, files: [], filled: [] }
+      : { rows, files: [{ bucket, path }], filled: [bucket] }
+  }
+  if (cut.by === 'nothing' || cut.by === 'part') return uncut(from, cut.by === 'part' ? partition : 0)
+  let source = from
+  let mayFill: number[] | undefined
+  if (cut.by === 'hash' && cut.rowsMin > 0) {
+    const isFrugal = buffers?.isFrugal === true
+    if (!isFrugal) {
+      source = '__counted'
+      await database.run(`CREATE OR REPLACE TEMP TABLE ${source} AS FROM ${from}`)
+    }
+    const uncutRows = await database.rows<BucketRows[number]>(
+      `SELECT (${cut.hash} % ${cut.buckets})::INTEGER, count(*)::DOUBLE ` +
+        `FROM (FROM ${source} LIMIT ${cut.rowsMin}) GROUP BY 1 ORDER BY 1`,
+    )
+    const count = uncutRows.reduce((sum, [, rows]) => sum + rows, 0)
+    // Each slice may repeat a partial group, so one attempt may cut the rows that another leaves uncut.
+    if ((isFrugal || count < cut.rowsMin) && count * SLICES_MAX >= cut.rowsMin)
+      mayFill = Array.from({ length: cut.buckets + 1 }, (_, bucket) => bucket)
+    if (count < cut.rowsMin) {
+      const written = await uncut(source, cut.buckets)
+      return { ...written, filled: mayFill ?? written.filled, uncutRows }
+    }
+  }
+  const buckets = cut.by === 'hash' ? cut.buckets : cut.bounds.length + 1
+  const bucket = cut.by === 'hash' ? `${cut.hash} % ${buckets}` : rangeNumber(cut.bounds, 0)
+  if (cut.by === 'range') source = `(SELECT *, ${cut.key} AS __sort_key FROM ${source})`
+  await database.set('partitioned_write_flush_threshold', String(buffers?.dealtRows ?? DEALT_ROWS))
+  const groupRows = Math.min(HELD_ROWS.max, Math.max(HELD_ROWS.min, Math.floor(HELD_ROWS.all / buckets)))
+  const { path, rows } = await writeFile(
+    database,
+    `SELECT (${bucket})::INTEGER AS __bucket, ${items} FROM ${source}`,
+    [...format, 'partition_by (__bucket)', `row_group_size ${groupRows}`],
+    buffers && buffers.exchangeBytes / Math.max(UNCUT_GROUPS, buckets),
+  )
+  const files = Array.from({ length: buckets }, (_, number) => {
+    const folder = join(path, `__bucket=${number}`)
+    const names = existsSync(folder) ? readdirSync(folder).sort() : []
+    return names.map(name => ({ bucket: number, path: join(folder, name) }))
+  }).flat()
+  return { rows, files, filled: mayFill ?? files.map(file => file.bucket) }
+}
+
+/** A binary search, as an expression. @param first The number of the range below these bounds. */
+function rangeNumber(bounds: readonly string[], first: number): string {
+  if (bounds.length === 0) return String(first)
+  const middle = bounds.length >> 1
+  const below = rangeNumber(bounds.slice(0, middle), first)
+  const above = rangeNumber(bounds.slice(middle + 1), first + middle + 1)
+  return `CASE WHEN __sort_key < ${blobLiteral(bounds[middle]!)} THEN ${below} ELSE ${above} END`
+}
+
+/** The pairs of the shuffle that carries the files. */
+export function* exchangePairs(
+  { rows, files, filled }: WrittenExchange,
+  sizesBucket: number,
+  bucketRows?: BucketRows,
+): Generator<[number, Uint8Array | ExchangeSizes], void> {
+  let bytes = 0
+  for (const { bucket, path } of files) {
+    for (const piece of takePieces(path)) {
+      bytes += piece.length
+      yield [bucket, piece]
+    }
+    yield [bucket, new Uint8Array()]
+  }
+  yield [sizesBucket, { rows, bytes, filled, ...(bucketRows && { bucketRows }) }]
+}
+
+/** Reads a file and removes it. */
+export function* takePieces(path: string): Generator<Uint8Array, void> {
+  const descriptor = openSync(path, 'r')
+  try {
+    for (let left = statSync(path).size; left > 0;) {
+      const piece = new Uint8Array(Math.min(left, PIECE_BYTES))
+      const read = readSync(descriptor, piece)
+      if (read === 0) throw new Error(`${path} ends ${left} bytes early`)
+      left -= read
+      yield piece.subarray(0, read)
+    }
+  } finally {
+    closeSync(descriptor)
+    rmSync(path, { force: true })
+  }
+}

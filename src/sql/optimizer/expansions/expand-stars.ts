@@ -1,0 +1,92 @@
+import { folded } from '../../duckdb/sql-text.ts'
+import type { Planning } from '../../planner/planning.ts'
+import { select } from '../../parser/nodes.ts'
+import {
+  copied,
+  ownExpressions,
+  rewritten,
+  type Expression,
+  type From,
+  type Select,
+} from '../../parser/tree.ts'
+import { Unproven } from '../../parser/unproven.ts'
+import { FromColumns, withoutStars } from '../from-columns.ts'
+import type { Rewrite } from '../rewrite.ts'
+import { named } from '../trees.ts'
+
+/**
+ * Writes out COLUMNS, and the stars beside aggregates, so that each item of the SELECT is one column.
+ *
+ *   SELECT max(COLUMNS('^price')) FROM t
+ *
+ *   SELECT max(t.price_net) AS price_net, max(t.price_gross) AS price_gross FROM t
+ */
+export const expandStars: Rewrite = {
+  name: 'expand-stars',
+  stage: 'inlined',
+  async apply(query, context) {
+    if (query.type !== 'SELECT_NODE') return undefined
+    const stars = ownExpressions(query.select_list).filter(each => each.class === 'STAR')
+    const hinders = stars.some(each => each.columns === true || context.functions.isGrouped(query))
+    return hinders ? await withPlainItems(query, context) : undefined
+  },
+}
+
+/** The same SELECT with one item for each of its columns. Its tables get aliases. @throws Unproven */
+export async function withPlainItems(query: Select, planning: Planning): Promise<Select> {
+  const { from_table: from } = query
+  const columns = await planning.binder.describe(query)
+  const items: Expression[] = []
+  for (const item of query.select_list) {
+    if (starIn(item) === undefined) items.push(item)
+    else
+      for (const each of await expansionOf(await unpacked(item, from, planning), from, planning))
+        items.push(named(each, columns[items.length]?.name ?? ''))
+  }
+  if (items.length !== columns.length) throw new Unproven('an item gives several columns')
+  return { ...query, select_list: items }
+}
+
+function starIn(tree: unknown): Expression | undefined {
+  return ownExpressions(tree).find(each => each.class === 'STAR')
+}
+
+/** `greatest(*COLUMNS(…))` with one argument for each column. */
+async function unpacked(item: Expression, from: From, planning: Planning): Promise<Expression> {
+  const isUnpack = ({ type }: Expression): boolean => type === 'OPERATOR_UNPACK'
+  const copy = copied(item)
+  for (const call of ownExpressions(copy).filter(each => each.children?.some(isUnpack))) {
+    const children: Expression[] = []
+    for (const child of call.children!)
+      children.push(...(isUnpack(child) ? await expansionOf(child.children![0]!, from, planning) : [child]))
+    call.children = children
+  }
+  return copy
+}
+
+/** One expression for each column of its star. DuckDB demands that all COLUMNS in it are the same. */
+async function expansionOf(expression: Expression, from: From, planning: Planning): Promise<Expression[]> {
+  const star = starIn(expression)
+  if (star === undefined) return [expression]
+  if (star !== expression && star.columns !== true) throw new Unproven('it filters a star by a pattern')
+  const values = await valuesOf(star, from, planning)
+  return values.map(value =>
+    rewritten(expression, each => (each.class === 'STAR' ? copied(value) : undefined)),
+  )
+}
+
+async function valuesOf(star: Expression, from: From, planning: Planning): Promise<Expression[]> {
+  // The values name their tables by these aliases.
+  await FromColumns.of(from, planning)
+  const plain = select([{ ...star, alias: '', columns: false, expr: null }], from)
+  const all = (await withoutStars(plain, planning)).select_list
+  if (!star.expr) return all
+  const chosen = await planning.binder.describe(select([named(star, '')], from))
+  return chosen.map(({ name }) => {
+    const [only, other] = all.filter(
+      each => folded(each.alias || each.column_names!.at(-1)!) === folded(name),
+    )
+    if (only === undefined || other !== undefined) throw new Unproven(`${name} may mean two things`)
+    return only
+  })
+}

@@ -1,0 +1,115 @@
+import { withUniqueNames } from '../../duckdb/sql-text.ts'
+import type { Column } from '../../../rdd/plan/fragment.ts'
+import { haveSameTypes } from '../../planner/aggregation.ts'
+import { resultOf } from '../../planner/inner-queries.ts'
+import { bucketsFor, byKey, hashCut, isFew } from '../../planner/planning.ts'
+import { weightOfAll, type Exchange } from '../../planner/steps/relation.ts'
+import { allOf, keyText, type Step } from '../../planner/steps/step.ts'
+import type { Binder } from '../../parser/binder.ts'
+import { column, constant, select, star, table, typed } from '../../parser/nodes.ts'
+import {
+  become,
+  isFrom,
+  nodesIn,
+  rewritten,
+  type Expression,
+  type From,
+  type Pivot,
+  type Select,
+} from '../../parser/tree.ts'
+import { Unproven } from '../../parser/unproven.ts'
+import type { Rewrite, RewriteContext } from '../rewrite.ts'
+import { expressionOf, named } from '../trees.ts'
+
+/**
+ * Computes the cells of a PIVOT by a plain GROUP BY. Then each task turns the cells of its groups into rows.
+ *
+ *   PIVOT t ON kind IN ('a', 'b') USING sum(n) GROUP BY shop
+ *
+ *   PIVOT (SELECT shop, kind::VARCHAR AS kind, sum(n) AS n FROM t GROUP BY 1, 2) ON kind IN ('a', 'b') USING any_value(n) GROUP BY shop
+ */
+export const pivotCellsFirst: Rewrite = {
+  name: 'pivot-cells-first',
+  stage: 'inlined',
+  async apply(query, context) {
+    const pivot = nodesIn(query, isFrom).find(isPivot)
+    if (pivot === undefined) return undefined
+    const name = await context.catalog.add(await pivoted(pivot, context))
+    become(pivot, { ...table(name), alias: pivot.alias })
+    return query
+  },
+}
+
+function isPivot(from: From): from is Pivot {
+  return from.type === 'PIVOT' && from.aggregates.length > 0
+}
+
+async function pivoted(pivot: Pivot, context: RewriteContext): Promise<Exchange> {
+  const { binder, catalog, functions, runner } = context
+  const calls = pivot.aggregates.map(each => {
+    const [call, other] = functions.aggregatesIn(each)
+    // DuckDB ignores the FILTER if there are few columns.
+    if (call === undefined || other !== undefined || call.filter) throw new Unproven('its PIVOT has a FILTER')
+    return call
+  })
+  const columns = withUniqueNames(await binder.describe(select([star()], pivot)))
+  if (columns.some(({ name }) => name === '')) throw new Unproven('a column of its PIVOT has no name')
+  const unnamed = await binder.describe(select([star()], { ...pivot, column_name_alias: [] }))
+  const width = pivot.pivots.reduce((product, { entries }) => product * entries.length, calls.length)
+  const groups = unnamed.slice(0, -width).map(({ name }, at) => named(column(name), `__g${at}`))
+  // A PIVOT compares texts.
+  const texts: Expression[] = []
+  const pivots: Pivot['pivots'] = []
+  for (const each of pivot.pivots) {
+    const first = texts.length
+    for (const value of each.pivot_expressions)
+      texts.push(named(await expressionOf(binder, 'value::VARCHAR', { value }), `__p${texts.length}`))
+    pivots.push({ ...each, pivot_expressions: texts.slice(first).map(({ alias }) => column(alias)) })
+  }
+  const keys = [...groups, ...texts]
+  const cells: Select = {
+    ...select([...keys, ...calls.map((call, at) => named(call, `__a${at}`))], pivot.source),
+    group_expressions: keys.map((_, at) => constant(at + 1)),
+    group_sets: [[...keys.keys()]],
+  }
+  const aggregates: Expression[] = []
+  for (const [at, each] of pivot.aggregates.entries()) {
+    const cell = await cellOf(calls[at]!, `__a${at}`, pivot.source, binder)
+    aggregates.push(
+      named(
+        rewritten(each, part => (part === calls[at] ? cell : undefined)),
+        `__a${at}`,
+      ),
+    )
+  }
+  const passed: Column[] = await binder.describe(cells)
+  const view = { name: await catalog.declare(passed), columns: passed }
+  const overCells = { source: table(view.name), aggregates, pivots, groups: groups.map(({ alias }) => alias) }
+  const rows = select([star()], { ...pivot, ...overCells, column_name_alias: [] })
+  if (!haveSameTypes(await binder.describe(rows), columns))
+    throw new Unproven('its PIVOT would change its types')
+  const step = await context.plan(cells)
+  const buckets = bucketsFor(step.parts, weightOfAll(step.inputs), context)
+  const relation = await runner.exchange(
+    step,
+    groups.length === 0
+      ? { by: 'nothing' }
+      : hashCut(passed.slice(0, groups.length).map(keyText), buckets, context, true),
+  )
+  const placement: Pick<Step, 'how' | 'parts' | 'inputs'> =
+    groups.length === 0 || isFew(relation, context)
+      ? { how: 'merge', parts: 1, inputs: [allOf(view, relation)] }
+      : byKey([{ view, relation }], step.parts, context)
+  return await resultOf({ ...placement, what: 'PIVOT', sql: await binder.print(rows), columns }, context)
+}
+
+/** A cell without rows is NULL, or 0 for the aggregates that count. */
+async function cellOf(call: Expression, name: string, source: From, binder: Binder): Promise<Expression> {
+  const empty = { ...select([named(call, '')], source), where_clause: typed('f', 'BOOLEAN') }
+  const [row] = await binder.database.rows<[string | null]>(
+    `SELECT COLUMNS(*)::VARCHAR FROM (${await binder.print(empty)})`,
+  )
+  if (row![0] === null) return await binder.expression(`any_value(${name})`)
+  if (Number(row![0]) !== 0) throw new Unproven(`its PIVOT calls ${call.function_name}()`)
+  return await binder.expression(`coalesce(any_value(${name}), 0)`)
+}

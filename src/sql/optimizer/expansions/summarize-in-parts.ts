@@ -1,0 +1,53 @@
+import { renamed } from '../../duckdb/sql-text.ts'
+import { knowsDistinctCount } from '../../planner/aggregates/sketches.ts'
+import { resultOf } from '../../planner/inner-queries.ts'
+import { standInFor } from '../../planner/null-columns.ts'
+import { checkCarried } from '../../planner/steps/step-runner.ts'
+import { allOf } from '../../planner/steps/step.ts'
+import { derivedTable } from '../../parser/nodes.ts'
+import { become, isFrom, nodesIn } from '../../parser/tree.ts'
+import type { Rewrite } from '../rewrite.ts'
+import { summaryOf } from './summary-sql.ts'
+
+/**
+ * Each task summarizes its rows, in one row for each column. One task merges these.
+ *
+ *   SUMMARIZE SELECT a, b FROM t
+ *
+ *   parts: SELECT unnest([1, 2]) AS place, unnest([min(a), min(b)]) AS min, … FROM (SELECT a, b FROM t)
+ *   SELECT ['a', 'b'][place] AS column_name, min(min)::VARCHAR AS min, … FROM parts GROUP BY place ORDER BY place
+ */
+export const summarizeInParts: Rewrite = {
+  name: 'summarize-in-parts',
+  stage: 'inlined',
+  async apply(query, context) {
+    const { binder, catalog, runner } = context
+    const from = nodesIn(query, isFrom).find(each => each.type === 'SHOW_REF' && each.show_type === 'SUMMARY')
+    if (from?.type !== 'SHOW_REF' || from.query === null) return undefined
+    if (!(await knowsDistinctCount(binder))) return undefined
+    const columns = await binder.describe(from.query)
+    checkCarried(columns)
+    const { values, partial, merge } = summaryOf(columns)
+    const passed = await binder.describeText(partial(await catalog.declare(values)))
+    const view = { name: await catalog.declare(passed), columns: passed }
+    const sql = merge(view.name)
+    const source = await context.plan(from.query)
+    const parts = await runner.exchange(
+      {
+        ...source,
+        what: `partial summaries of ${source.what}`,
+        sql: partial(renamed(source.sql, values)),
+        columns: passed,
+      },
+      { by: 'nothing' },
+    )
+    const merged = await binder.describeText(sql)
+    const result = await resultOf(
+      { how: 'merge', what: 'SUMMARIZE', parts: 1, sql, columns: merged, inputs: [allOf(view, parts)] },
+      context,
+    )
+    const rows = await standInFor((await binder.parse(sql))!, await catalog.add(result), context)
+    become(from, derivedTable(rows, from.alias))
+    return query
+  },
+}

@@ -1,0 +1,47 @@
+import { folded } from '../../duckdb/sql-text.ts'
+import type { Column } from '../../../rdd/plan/fragment.ts'
+import type { Binder } from '../../parser/binder.ts'
+import { column, derivedTable, select } from '../../parser/nodes.ts'
+import type { Query, SetOperation } from '../../parser/tree.ts'
+import type { Rewrite } from '../rewrite.ts'
+
+/**
+ * Gives each side of a UNION BY NAME all columns, in the order of the result.
+ *
+ *   SELECT a, b FROM t UNION ALL BY NAME SELECT c, a FROM u
+ *
+ *   SELECT a, b, NULL::DATE AS c FROM (SELECT a, b FROM t) UNION ALL SELECT a, NULL::INTEGER AS b, c FROM (SELECT c, a FROM u)
+ */
+export const unionByPosition: Rewrite = {
+  name: 'union-by-position',
+  stage: 'inlined',
+  async apply(query, { binder, columns }) {
+    if (query.type !== 'SET_OPERATION_NODE' || query.setop_type !== 'UNION_BY_NAME') return undefined
+    const { setop_all: isAll } = query
+    const chain = async (link: SetOperation): Promise<Query> => ({
+      ...link,
+      setop_type: 'UNION',
+      left: await side(link.left),
+      right: await side(link.right),
+    })
+    // A chain of equal unions is one operation, whose types come from all its sides.
+    const side = (node: Query): Promise<Query> =>
+      isLink(node, isAll) ? chain(node) : aligned(node, columns, binder)
+    return await chain(query)
+  },
+}
+
+function isLink(query: Query, isAll: boolean): query is SetOperation {
+  if (query.type !== 'SET_OPERATION_NODE' || query.modifiers.length > 0 || query.cte_map.map.length > 0)
+    return false
+  return query.setop_type === 'UNION_BY_NAME' && query.setop_all === isAll
+}
+
+async function aligned(side: Query, columns: readonly Column[], binder: Binder): Promise<Query> {
+  const own = new Set((await binder.describe(side)).map(({ name }) => folded(name)))
+  const items = columns.map(async ({ name, type }) => ({
+    ...(own.has(folded(name)) ? column(name) : await binder.expression(`NULL::${type}`)),
+    alias: name,
+  }))
+  return select(await Promise.all(items), derivedTable(side))
+}

@@ -1,0 +1,197 @@
+import { folded } from '../duckdb/sql-text.ts'
+import type { Planning } from '../planner/planning.ts'
+import { column, select, signature, star } from '../parser/nodes.ts'
+import {
+  copied,
+  isExpression,
+  nodesIn,
+  ownExpressions,
+  type Expression,
+  type From,
+  type Join,
+  type Select,
+} from '../parser/tree.ts'
+import { Unproven } from '../parser/unproven.ts'
+import { named, qualified } from './trees.ts'
+
+/** A column that `*` gives. */
+export interface FromColumn {
+  name: string
+  /** The item of FROM whose value it has. Undefined where a FULL join has merged two. */
+  leaf: From | undefined
+  /** By USING. */
+  isMerged: boolean
+}
+
+/** The items of a FROM that are no joins. */
+export function leavesOf(from: From): From[] {
+  if (from.type === 'JOIN') return [...leavesOf(from.left), ...leavesOf(from.right)]
+  return from.type === 'EMPTY' ? [] : [from]
+}
+
+/** From the top down. */
+export function joinsOf(from: From): Join[] {
+  return from.type === 'JOIN' ? [from, ...joinsOf(from.left), ...joinsOf(from.right)] : []
+}
+
+/** The joins that have a part of a FROM on one of their sides. */
+export function joinsAbove(part: From, from: From): Join[] {
+  return joinsOf(from).filter(join => [join.left, join.right].some(side => isWithin(part, side)))
+}
+
+export function isWithin(part: From, from: From): boolean {
+  return [...joinsOf(from), ...leavesOf(from)].includes(part)
+}
+
+/** Whether an expression may name a column of the join's USING. */
+export function namesUsing(expression: Expression | null, { using_columns: using }: Join): boolean {
+  const names = nodesIn(expression, isExpression).map(each =>
+    folded(each.column_names?.[0] ?? (each.catalog || each.schema) ?? ''),
+  )
+  return using.some(name => names.includes(folded(name)))
+}
+
+/**
+ * Whether a name may mean one column in a part of FROM and another one in WHERE, where the USING of a join beside the part
+ * wins. NATURAL must have become USING.
+ */
+export function isMergedBeside(expression: Expression | null, part: From, from: From): boolean {
+  return joinsOf(from).some(
+    join => !isWithin(join, part) && !isWithin(part, join) && namesUsing(expression, join),
+  )
+}
+
+/** The leaves that the rest of a query can name. */
+export function visibleLeavesOf(from: From): From[] {
+  if (from.type !== 'JOIN') return leavesOf(from)
+  return [...visibleLeavesOf(from.left), ...(isSemi(from) ? [] : visibleLeavesOf(from.right))]
+}
+
+function isSemi({ join_type: type }: Join): boolean {
+  return type === 'SEMI' || type === 'ANTI'
+}
+
+/** The names of the columns in one FROM. */
+export class FromColumns {
+  readonly #names: ReadonlyMap<From, readonly string[]>
+
+  private constructor(names: ReadonlyMap<From, readonly string[]>) {
+    this.#names = names
+  }
+
+  /** Changes the tree: each leaf gets an alias, and NATURAL becomes USING. @throws Unproven */
+  static async of(from: From, { binder, catalog }: Planning): Promise<FromColumns> {
+    const leaves = leavesOf(from)
+    for (const leaf of leaves) leaf.alias ||= catalog.freshName('f')
+    if (new Set(leaves.map(({ alias }) => folded(alias))).size < leaves.length)
+      throw new Unproven('two of its tables have one alias')
+    const names = new Map<From, string[]>()
+    for (const leaf of leaves) {
+      const isPlain = leaf.type === 'BASE_TABLE' && leaf.column_name_alias.length === 0
+      const columns =
+        (isPlain ? catalog.relations.get(leaf.table_name)?.columns : undefined) ??
+        (await binder.describe(select([star()], leaf)).catch((error: unknown) => {
+          if (!(error instanceof Unproven)) throw error
+          // It is lateral.
+          return binder.describe(select([{ ...star(), relation_name: leaf.alias }], from))
+        }))
+      names.set(
+        leaf,
+        columns.map(({ name }) => name),
+      )
+    }
+    const known = new FromColumns(names)
+    for (const join of joinsOf(from).toReversed()) {
+      if (join.ref_type !== 'NATURAL') continue
+      const common = known.starOf(join.left).filter(({ name }) => known.find(join.right, name) !== undefined)
+      Object.assign(join, { ref_type: 'REGULAR', using_columns: common.map(({ name }) => name) })
+    }
+    return known
+  }
+
+  namesOf(leaf: From): readonly string[] {
+    return this.#names.get(leaf) ?? []
+  }
+
+  /** What `*` gives of a part of the FROM. */
+  starOf(from: From): FromColumn[] {
+    if (from.type !== 'JOIN') return this.namesOf(from).map(name => ({ name, leaf: from, isMerged: false }))
+    const left = this.starOf(from.left)
+    if (isSemi(from)) return left
+    const right = this.starOf(from.right)
+    for (const name of from.using_columns) {
+      const [a, b] = [meantBy(name, left), meantBy(name, right)]
+      if (a === undefined || b === undefined) throw new Unproven(`${name} may mean two things`)
+      right.splice(right.indexOf(b), 1)
+      a.leaf = from.join_type === 'FULL' ? undefined : from.join_type === 'RIGHT' ? b.leaf : a.leaf
+      a.isMerged = true
+    }
+    return [...left, ...right]
+  }
+
+  /** The column that a bare name means in a part of the FROM. Undefined if there is none, or several. */
+  find(from: From, name: string): FromColumn | undefined {
+    return meantBy(name, this.starOf(from))
+  }
+}
+
+function meantBy(name: string, columns: readonly FromColumn[]): FromColumn | undefined {
+  const all = columns.filter(each => folded(each.name) === folded(name))
+  const [only, other] = all.some(each => each.isMerged) ? all.filter(each => each.isMerged) : all
+  return other === undefined ? only : undefined
+}
+
+/** A copy whose select list names each column. @throws Unproven for COLUMNS, RENAME, `#1` and the like */
+export async function withoutStars(query: Select, planning: Planning): Promise<Select> {
+  const copy = copied(query)
+  await expandStars(copy, planning)
+  return copy
+}
+
+/** As `withoutStars`, but it changes the tree. */
+export async function expandStars(query: Select, planning: Planning): Promise<void> {
+  const { from_table: from } = query
+  const items: Expression[] = []
+  for (const item of query.select_list) {
+    if (item.class !== 'STAR') {
+      items.push(item)
+      continue
+    }
+    const expanded = expansionOf(item, from, await FromColumns.of(from, planning))
+    const wanted = await planning.binder.describe(select([item], from))
+    if (signature(await planning.binder.describe(select(expanded, from))) !== signature(wanted))
+      throw new Unproven('the columns of its * are in doubt')
+    items.push(...expanded)
+  }
+  query.select_list = items
+  const rest = [items, from, query.where_clause, query.group_expressions, query.having, query.qualify]
+  if (
+    ownExpressions(rest).some(each => each.class === 'STAR') ||
+    ownExpressions([rest, query.modifiers]).some(
+      each => each.class === 'POSITIONAL_REFERENCE' || (each.class === 'STAR' && each.expr),
+    )
+  )
+    throw new Unproven('it has COLUMNS or #1')
+}
+
+interface Star extends Expression {
+  replace_list?: { key: string; value: Expression }[]
+  qualified_exclude_list?: { table: string; column: string }[]
+  rename_list?: unknown[]
+}
+
+function expansionOf(item: Star, from: From, columns: FromColumns): Expression[] {
+  const { relation_name: alias = '', exclude_list: excluded = [], replace_list: replaced = [] } = item
+  const source = alias === '' ? from : leavesOf(from).find(leaf => folded(leaf.alias) === folded(alias))
+  if (source === undefined || item.columns === true || item.alias !== '' || item.rename_list?.length)
+    throw new Unproven('it has COLUMNS, RENAME or the fields of a struct')
+  return columns.starOf(source).flatMap(({ name, leaf, isMerged }) => {
+    const is = (other: string): boolean => folded(other) === folded(name)
+    const tables = (item.qualified_exclude_list ?? []).filter(each => is(each.column))
+    if (isMerged && tables.length > 0) throw new Unproven('it excludes one side of a USING column')
+    if (excluded.some(is) || tables.some(each => folded(each.table) === folded(leaf!.alias))) return []
+    const replacement = replaced.find(({ key }) => is(key))
+    if (replacement !== undefined) return [named(copied(replacement.value), replacement.key)]
+    return [isMerged ? column(name) : qualified(leaf!.alias, name)]
+  })
+}

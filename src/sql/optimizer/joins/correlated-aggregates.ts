@@ -1,0 +1,151 @@
+/**
+ * An aggregate over a large table for each row of another one.
+ *
+ *   SELECT … FROM events e WHERE amount > (SELECT 2 * avg(amount) FROM events o WHERE o.kind = e.kind AND o.ok)
+ *
+ *   SELECT … FROM events e WHERE amount > (
+ *     SELECT 2 * any_value(a) FROM (SELECT o.kind AS k, avg(amount) AS a FROM events o WHERE o.ok GROUP BY 1) WHERE k = e.kind)
+ *
+ * The groups run first, in two phases. What is left to join has one row for each key, however few keys there are.
+ */
+import { hasCode } from '../../../base/errors.ts'
+import type { Facts } from '../../planner/facts.ts'
+import { typeOf } from '../../planner/keys/key-types.ts'
+import { termOf, type Occurrence } from '../../planner/scope.ts'
+import { keyType } from '../../planner/steps/step.ts'
+import { windowsOf } from '../../parser/functions.ts'
+import { column, conjuncts, select } from '../../parser/nodes.ts'
+import {
+  become,
+  isQuery,
+  nodesIn,
+  rewritten,
+  tablesIn,
+  type Expression,
+  type Query,
+  type Select,
+} from '../../parser/tree.ts'
+import { Unproven, unlessUnproven } from '../../parser/unproven.ts'
+import type { Rewrite, SettledContext } from '../rewrite.ts'
+import { conjunction, expressionOf, named } from '../trees.ts'
+import { outlookOf, readBy } from './outlook.ts'
+
+const COUNTS = new Set(['count', 'count_star'])
+/** They give NULL for no rows. */
+const OTHERS = new Set([
+  'sum',
+  'avg',
+  'mean',
+  'min',
+  'max',
+  'median',
+  'bool_and',
+  'bool_or',
+  'count_if',
+  'arg_min',
+  'arg_max',
+  'min_by',
+  'max_by',
+  'stddev',
+  'stddev_samp',
+  'stddev_pop',
+  'variance',
+  'var_samp',
+  'var_pop',
+  'quantile_cont',
+  'quantile_disc',
+])
+
+export const correlatedAggregates: Rewrite = {
+  name: 'correlated-aggregates',
+  stage: 'settled',
+  async apply(query, context) {
+    const inner = nodesIn(Object.values(query), isQuery).filter(each => isOneGroup(each, context))
+    const outlook = inner.length === 0 ? undefined : await outlookOf(context.facts, context)
+    if (outlook === undefined) return undefined
+    // Ranges need no shuffle, and the keys of a small table may leave few rows to aggregate.
+    const isWorthIt = (table: Occurrence): boolean =>
+      !(outlook.by === 'range' && outlook.cut.includes(table)) &&
+      (context.catalog.filtered.has(table.name) || !outlook.extractor.hasSieve(table))
+    for (const each of inner) {
+      if (!readBy(each.from_table, outlook.large).some(isWorthIt)) continue
+      const made = await unlessUnproven(
+        () => overGroups(each, context),
+        () => undefined,
+      )
+      if (made === undefined) continue
+      become(each, made)
+      return query
+    }
+    return undefined
+  },
+}
+
+function isOneGroup(query: Query, { functions }: SettledContext): query is Select {
+  if (query.type !== 'SELECT_NODE' || query.modifiers.length > 0 || query.cte_map.map.length > 0) return false
+  const isPlain = query.group_sets.length === 0 && query.aggregate_handling === 'STANDARD_HANDLING'
+  return isPlain && query.having === null && windowsOf(query).length === 0 && functions.isGrouped(query)
+}
+
+/** @throws Unproven */
+async function overGroups(query: Select, context: SettledContext): Promise<Select> {
+  const { binder, catalog, facts, functions } = context
+  const keys: Expression[] = []
+  const local: Expression[] = []
+  const matches: Expression[] = []
+  for (const conjunct of conjuncts(query.where_clause)) {
+    const sides = await sidesOf(conjunct, query, facts, context)
+    if (sides === undefined) local.push(conjunct)
+    else {
+      const name = catalog.freshName('k')
+      keys.push(named(sides.inner, name))
+      matches.push({ ...conjunct, left: column(name), right: sides.outer })
+    }
+  }
+  if (keys.length === 0) throw new Unproven('no equality correlates it')
+  const values: Expression[] = []
+  const readers = new Map<Expression, Expression>()
+  for (const aggregate of functions.aggregatesIn(query.select_list)) {
+    const name = aggregate.function_name!
+    if (!COUNTS.has(name) && !OTHERS.has(name)) throw new Unproven(`${name}() may have a value for no rows`)
+    const value = column(catalog.freshName('a'))
+    values.push(named(aggregate, value.column_names![0]!))
+    const template = COUNTS.has(name) ? 'coalesce(any_value(value), 0)' : 'any_value(value)'
+    readers.set(aggregate, await expressionOf(binder, template, { value }))
+  }
+  const groups: Select = {
+    ...select([...keys, ...values], query.from_table),
+    where_clause: conjunction(local),
+    group_expressions: keys.map(key => named(key, '')),
+    group_sets: [[...keys.keys()]],
+  }
+  // It fails to bind if anything else is correlated.
+  await binder.describe(groups)
+  const items = rewritten(query.select_list, each => readers.get(each))
+  const result = await context.run(groups).catch((error: unknown) => {
+    // DuckDB may aggregate only the groups that a row asks for, and never meet the error.
+    throw hasCode(error, 'SQL_FAILED') ? new Unproven('one of its groups fails', { cause: error }) : error
+  })
+  return {
+    ...select(items, { ...result, alias: catalog.freshName('g') }),
+    where_clause: conjunction(matches),
+  }
+}
+
+/** Of an equality between the subquery's rows and the row around it. @throws Unproven */
+async function sidesOf(
+  { type, left, right }: Expression,
+  query: Select,
+  facts: Facts,
+  { binder }: SettledContext,
+): Promise<{ inner: Expression; outer: Expression } | undefined> {
+  if (type !== 'COMPARE_EQUAL' && type !== 'COMPARE_NOT_DISTINCT_FROM') return undefined
+  const [a, b] = [left!, right!].map(side => termOf(side, facts.scopeOf(query)))
+  if (a === undefined || b === undefined) return undefined
+  const [isLeft, isRight] = [a, b].map(term => tablesIn(query.from_table).includes(term.occurrence.table))
+  if (isLeft === isRight) return undefined
+  // '1' and '01' are two groups, and both equal 1.
+  if (keyType(await typeOf(a, binder)) !== keyType(await typeOf(b, binder)))
+    throw new Unproven('its keys have two types')
+  return isLeft ? { inner: left!, outer: right! } : { inner: right!, outer: left! }
+}

@@ -1,0 +1,79 @@
+/**
+ * IN and NOT IN over a large subquery, where NULL and false differ.
+ *
+ *   SELECT … FROM users WHERE id NOT IN (SELECT user_id FROM events)
+ *
+ *   SELECT … FROM users WHERE NOT CASE
+ *     WHEN EXISTS (FROM s WHERE y = id) THEN true
+ *     WHEN (SELECT max(CASE WHEN y IS NULL THEN 2 ELSE 1 END) FROM s) + (id IS NULL)::INTEGER > 1 THEN NULL
+ *     ELSE false END
+ *
+ * s(y) is the result of the subquery. EXISTS follows the key. The scalar subquery runs once: it tells whether s is empty or has
+ * a NULL, which is all else that IN needs of it. For rows, DuckDB takes a NULL in any field as it takes a NULL value.
+ */
+import { comparedType, typeOf } from '../../planner/keys/key-types.ts'
+import { termOf, type Scope } from '../../planner/scope.ts'
+import { conjuncts, fieldsOf } from '../../parser/nodes.ts'
+import { become, isQuery, nodesIn, ownExpressions, type Expression } from '../../parser/tree.ts'
+import { unlessUnproven } from '../../parser/unproven.ts'
+import type { Rewrite, SettledContext } from '../rewrite.ts'
+import { expressionOf, named } from '../trees.ts'
+import { outlookOf, readBy } from './outlook.ts'
+
+/** `=` and IN do not treat the NULLs within them alike. */
+const NESTED = /^(?:STRUCT|MAP|UNION|VARIANT)|\]$/
+
+export const inAsExists: Rewrite = {
+  name: 'in-as-exists',
+  stage: 'settled',
+  async apply(query, context) {
+    const tests = nodesIn(query, isQuery).flatMap(holder =>
+      holder.type === 'SELECT_NODE'
+        ? ownExpressions([holder.where_clause, holder.select_list])
+            .filter(each => each.subquery_type === 'ANY' && each.comparison_type === 'COMPARE_EQUAL')
+            .filter(each => !conjuncts(holder.where_clause).includes(each))
+            .map(test => ({ holder, test }))
+        : [],
+    )
+    const outlook = tests.length === 0 ? undefined : await outlookOf(context.facts, context)
+    let hasChanged = false
+    for (const { holder, test } of tests) {
+      const [result] = readBy(test.subquery, outlook?.uncut ?? [])
+      if (result === undefined || !context.catalog.results.has(result.name)) continue
+      const made = await unlessUnproven(
+        () => asExists(test, context.facts.scopeOf(holder), context),
+        () => undefined,
+      )
+      if (made === undefined) continue
+      become(test, named(made, test.alias))
+      hasChanged = true
+    }
+    return hasChanged ? query : undefined
+  },
+}
+
+async function asExists(
+  { child, subquery }: Expression,
+  scope: Scope,
+  { binder, catalog, functions }: SettledContext,
+): Promise<Expression | undefined> {
+  const columns = await binder.describe(subquery!.node)
+  const operands = fieldsOf(child!)
+  if (operands.length !== columns.length || functions.aggregatesIn(operands).length > 0) return undefined
+  for (const [at, operand] of operands.entries()) {
+    const term = termOf(operand, scope)
+    const type = term && (await comparedType(await typeOf(term, binder), columns[at]!.type, binder))
+    if (type === undefined || NESTED.test(type)) return undefined
+  }
+  const inner = operands.map(() => catalog.freshName('y'))
+  const outer = operands.map((_, at) => `x${at}`)
+  const from = `FROM result ${catalog.freshName('s')}(${inner.join(', ')})`
+  const anyNull = (names: readonly string[]): string => names.map(name => `${name} IS NULL`).join(' OR ')
+  return await expressionOf(
+    binder,
+    `CASE WHEN EXISTS (SELECT 1 ${from} WHERE ${inner.map((name, at) => `${name} = ${outer[at]}`).join(' AND ')}) THEN true
+      WHEN (SELECT max(CASE WHEN ${anyNull(inner)} THEN 2 ELSE 1 END) ${from}) + (${anyNull(outer)})::INTEGER > 1 THEN NULL
+      ELSE false END`,
+    { result: subquery!.node, ...Object.fromEntries(operands.map((operand, at) => [outer[at]!, operand])) },
+  )
+}

@@ -1,0 +1,81 @@
+import { sidesOf } from '../../planner/facts.ts'
+import type { Planning } from '../../planner/planning.ts'
+import type { Occurrence } from '../../planner/scope.ts'
+import { conjuncts, constant, select, signature, truth } from '../../parser/nodes.ts'
+import { become, type From, type Join, type Select } from '../../parser/tree.ts'
+import { Unproven } from '../../parser/unproven.ts'
+import { expandStars, FromColumns, isMergedBeside, joinsOf } from '../from-columns.ts'
+import { conjunction } from '../trees.ts'
+import { readBy } from './outlook.ts'
+
+/**
+ * Reorders the inner joins that a FROM begins with, so that these tables are joined first. Their ON moves to WHERE.
+ * It changes the tree. @returns the join of the tables @throws Unproven
+ */
+export async function joinedFirst(
+  query: Select,
+  tables: readonly Occurrence[],
+  planning: Planning,
+): Promise<From> {
+  let top = query.from_table
+  while (top.type === 'JOIN' && !isMovable(top) && sidesOf(top).linear[0] === 'left') top = top.left
+  const joins = movableJoinsOf(top)
+  const units = unitsOf(top)
+  const first = units.filter(unit => readBy(unit, tables).length > 0)
+  if (first.length < 2) throw new Unproven('its joins keep their order')
+  // A name in ON that means a column of an outer query might mean another one in WHERE.
+  await planning.binder.describe(select([constant(1)], query.from_table))
+  await expandStars(query, planning)
+  await FromColumns.of(query.from_table, planning)
+  if (joins.some(join => isMergedBeside(join.condition, join, query.from_table)))
+    throw new Unproven('a name in ON would mean a column of USING')
+  const conditions = joins.flatMap(join => conjuncts(join.condition))
+  query.where_clause = conjunction([
+    ...conditions.filter(each => signature(each) !== signature(truth())),
+    ...conjuncts(query.where_clause),
+  ])
+  const crossed = (left: From, right: From): From => ({ ...joins[0]!, left, right, condition: truth() })
+  const part = first.reduce(crossed)
+  const rest = units.filter(unit => !first.includes(unit))
+  become(top, rest.reduce(crossed, part))
+  return rest.length === 0 ? top : part
+}
+
+/**
+ * `a, unnest(a.tags) JOIN b ON …` joins the unnest to b first, although it cannot run without a.
+ * @returns the joins from the right side of such a comma down to its first item, or none for any other join
+ */
+export function joinsAfterComma(comma: Join): Join[] {
+  if (!isMovable(comma) || signature(comma.condition) !== signature(truth())) return []
+  const joins: Join[] = []
+  let first = comma.right
+  for (; first.type === 'JOIN' && sidesOf(first).linear[0] === 'left'; first = first.left) joins.push(first)
+  return first.type === 'TABLE_FUNCTION' || first.type === 'SUBQUERY' ? joins : []
+}
+
+/** Makes such a comma bind as CROSS JOIN does. It changes the tree. @returns the cross join @throws Unproven */
+export async function commaFirst(query: Select, comma: Join, planning: Planning): Promise<From> {
+  const { from_table: from } = query
+  await planning.binder.describe(select([constant(1)], from))
+  await FromColumns.of(from, planning)
+  if (joinsOf(comma.left).some(join => join.using_columns.length > 0))
+    throw new Unproven('a name in ON might mean a column of USING')
+  const last = joinsAfterComma(comma).at(-1)!
+  const crossed = { ...comma, right: last.left }
+  last.left = crossed
+  become(comma, comma.right)
+  return crossed
+}
+
+function isMovable(join: Join): boolean {
+  return join.join_type === 'INNER' && join.ref_type === 'REGULAR' && join.using_columns.length === 0
+}
+
+function movableJoinsOf(from: From): Join[] {
+  if (from.type !== 'JOIN' || !isMovable(from)) return []
+  return [from, ...movableJoinsOf(from.left), ...movableJoinsOf(from.right)]
+}
+
+function unitsOf(from: From): From[] {
+  return from.type === 'JOIN' && isMovable(from) ? [...unitsOf(from.left), ...unitsOf(from.right)] : [from]
+}

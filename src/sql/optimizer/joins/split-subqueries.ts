@@ -1,0 +1,103 @@
+/**
+ * Large subqueries that are correlated by different keys.
+ *
+ *   SELECT id FROM events e
+ *   WHERE EXISTS (FROM users u WHERE u.id = e.user_id) OR EXISTS (FROM pages p WHERE p.id = e.page_id)
+ *
+ *   SELECT id FROM (SELECT id, page_id, EXISTS (FROM users u WHERE u.id = e.user_id) AS found FROM events e OFFSET 0) j
+ *   WHERE found OR EXISTS (FROM pages p WHERE p.id = j.page_id)
+ *
+ * FROM runs first, with the conjuncts and the subqueries that its key cuts. The others are then cut by a key of the result.
+ * So does the FROM of a derived table or a subquery, with the subqueries in its WHERE.
+ */
+import { conjuncts, select } from '../../parser/nodes.ts'
+import { copied, isExpression, isQuery, walk, type Expression, type Select } from '../../parser/tree.ts'
+import { unlessUnproven } from '../../parser/unproven.ts'
+import type { Rewrite, SettledContext } from '../rewrite.ts'
+import { dropStarOfExists, selectsIn, stage } from '../staging.ts'
+import { outlookOf, readBy, type Outlook } from './outlook.ts'
+
+export const splitSubqueries: Rewrite = {
+  name: 'split-subqueries',
+  stage: 'settled',
+  async apply(query, context) {
+    const outlook = await outlookOf(context.facts, context)
+    if (!outlook?.uncut.some(each => context.facts.graph.isKeyed(each))) return undefined
+    for (const at of selectsIn(query).keys()) {
+      const copy = copied(query)
+      const isSplit = await unlessUnproven(
+        () => (at === 0 ? splitOutermost(copy, outlook, context) : splitNested(copy, at, outlook, context)),
+        () => false,
+      )
+      if (isSplit) return copy
+    }
+    return undefined
+  },
+}
+
+/** Changes the tree. @returns whether that has gained anything @throws Unproven */
+async function splitOutermost(
+  query: Select,
+  { uncut, large }: Outlook,
+  context: SettledContext,
+): Promise<boolean> {
+  const { binder, facts, functions } = context
+  const isCut = (tree: unknown): boolean => readBy(tree, uncut).length === 0
+  const late = readBy([query.where_clause, query.select_list], uncut)
+  if (!late.some(each => facts.graph.isKeyed(each))) return false
+  const outside = conjuncts(query.where_clause).filter(each => !isCut(each))
+  // A scalar subquery of the select list may fail for rows that WHERE drops.
+  const results = functions.isGrouped(query) ? functions.aggregatesIn(query.select_list) : query.select_list
+  const computed: Expression[] = []
+  for (const each of subqueriesIn([outside, outside.length === 0 ? results : []])) {
+    if (!isCut(each) || readBy(each, large).length === 0) continue
+    const binds = await unlessUnproven(
+      async () => (await binder.describe(select([each], query.from_table))).length > 0,
+      () => false,
+    )
+    if (binds) computed.push(each)
+  }
+  const inner = await stage(query, query.from_table, context, { moves: isCut, computed })
+  // Else the outer query would be as it was.
+  return readBy([inner.where_clause, inner.select_list], large).length > 0
+}
+
+/** The same for a SELECT within the query. All of its WHERE runs first that names nothing around it. @throws Unproven */
+async function splitNested(
+  query: Select,
+  at: number,
+  { large }: Outlook,
+  context: SettledContext,
+): Promise<boolean> {
+  const holder = selectsIn(query)[at]!
+  if (readBy(holder.where_clause, large).length === 0) return false
+  dropStarOfExists(holder, query, context)
+  const moves = (conjunct: Expression): boolean =>
+    !subqueriesIn(conjunct).some(each => mayFail(each, context))
+  const inner = await stage(holder, holder.from_table, context, { moves })
+  await context.binder.describe(inner)
+  return readBy(inner.where_clause, large).some(each => context.facts.graph.isKeyed(each))
+}
+
+/** A scalar subquery fails for a row with several matches, also if nothing asks for that row. */
+function mayFail(
+  { subquery, subquery_type: kind }: Expression,
+  { catalog, functions }: SettledContext,
+): boolean {
+  const { node } = subquery!
+  if (kind !== 'SCALAR' || node.type !== 'SELECT_NODE') return kind === 'SCALAR'
+  const { from_table: from, where_clause: where } = node
+  const hasRun = from.type === 'BASE_TABLE' && catalog.results.has(from.table_name) && where === null
+  return !hasRun && !(node.group_sets.length === 0 && functions.isGrouped(node))
+}
+
+/** The outermost ones. */
+function subqueriesIn(tree: unknown): Expression[] {
+  const found: Expression[] = []
+  walk(tree, node => {
+    const isSubquery = isExpression(node) && node.class === 'SUBQUERY'
+    if (isSubquery) found.push(node)
+    return !isSubquery && !isQuery(node)
+  })
+  return found
+}

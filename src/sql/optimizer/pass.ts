@@ -1,0 +1,91 @@
+import { withUniqueNames } from '../duckdb/sql-text.ts'
+import { haveSameTypes } from '../planner/aggregation.ts'
+import { Facts } from '../planner/facts.ts'
+import { checkRunsFirst, isFenced, resultOf } from '../planner/inner-queries.ts'
+import { isLargeInput, partsOfTables, type Planning } from '../planner/planning.ts'
+import type { Step } from '../planner/steps/step.ts'
+import { table } from '../parser/nodes.ts'
+import { copied, isExpression, isQuery, nodesIn, tablesIn, type Query } from '../parser/tree.ts'
+import { Unproven, unlessUnproven } from '../parser/unproven.ts'
+import { REWRITES } from './list.ts'
+import type { Rewrite, RewriteContext } from './rewrite.ts'
+
+const REWRITTEN_BY = '; rewritten by '
+
+/**
+ * Tries the rules of a stage, and plans the first valid tree that one of them gives. Undefined if none does.
+ * @param plan Plans a query from the top, so that further rules apply to it.
+ */
+export async function planRewritten(
+  stage: Rewrite['stage'],
+  query: Query,
+  planning: Planning,
+  plan: (query: Query) => Promise<Step>,
+): Promise<Step | undefined> {
+  const { binder, catalog } = planning
+  const columns = await binder.describe(query)
+  const planOther = async (other: Query): Promise<Step> => await plan(await normalized(other, planning))
+  const context: RewriteContext = {
+    ...planning,
+    columns,
+    plan: planOther,
+    run: async other => table(await catalog.add(await resultOf(await planOther(other), planning))),
+  }
+  for (const rule of REWRITES.filter(each => each.stage === stage)) {
+    const tree = await unlessUnproven(
+      async () => {
+        const made = await applied(rule, copied(query), context)
+        return made && (await checked(await normalized(made, planning), context))
+      },
+      () => undefined,
+    )
+    if (tree === undefined) continue
+    const step = await plan(tree)
+    const [what, later] = step.what.split(REWRITTEN_BY)
+    const names = new Set([rule.name, ...(later?.split(', ') ?? [])])
+    return { ...step, what: what + REWRITTEN_BY + [...names].join(', '), columns: withUniqueNames(columns) }
+  }
+  return undefined
+}
+
+async function applied(rule: Rewrite, query: Query, context: RewriteContext): Promise<Query | undefined> {
+  if (rule.stage !== 'settled') return await rule.apply(query, context)
+  if (query.type !== 'SELECT_NODE') return undefined
+  let facts: Facts | undefined
+  const factsOf = (): Facts => (facts ??= new Facts(query, context))
+  return await rule.apply(query, {
+    ...context,
+    get facts() {
+      return factsOf()
+    },
+    isLarge: input => isLargeInput(input, partsOfTables(factsOf().occurrences, context), context),
+  })
+}
+
+/** A copy in the form that the parser gives, in which no two places read a table under one name. */
+async function normalized(query: Query, { catalog }: Planning): Promise<Query> {
+  const tree = copied(query)
+  for (const node of nodesIn(tree, isExpression).toReversed()) {
+    if (node.class === 'CONJUNCTION')
+      node.children = node.children!.flatMap(child => (child.type === node.type ? child.children! : [child]))
+  }
+  const seen = new Set<string>()
+  for (const each of tablesIn(tree)) {
+    if (seen.has(each.table_name) && catalog.relations.has(each.table_name))
+      each.table_name = await catalog.addAgain(each.table_name)
+    seen.add(each.table_name)
+  }
+  return tree
+}
+
+/** @throws Unproven */
+async function checked(query: Query, context: RewriteContext): Promise<Query> {
+  if (!haveSameTypes(await context.binder.describe(query), context.columns))
+    throw new Unproven('a rewrite would change its types')
+  // A fenced query that stayed in place would match the same rule again. One that reads a WITH binds only once that has run.
+  const isOwn = (inner: Query): boolean =>
+    tablesIn(inner).every(each => context.catalog.relations.has(each.table_name))
+  for (const inner of nodesIn(Object.values(query), isQuery))
+    if (isFenced(inner) && isOwn(inner)) await checkRunsFirst(inner, context)
+  return query
+}

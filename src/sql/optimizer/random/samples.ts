@@ -1,0 +1,81 @@
+import { NeededColumns } from '../../planner/needed-columns.ts'
+import type { Planning } from '../../planner/planning.ts'
+import { isUnnest } from '../../parser/functions.ts'
+import { column, conjuncts, derivedTable, select, star } from '../../parser/nodes.ts'
+import {
+  become,
+  isFrom,
+  isQuery,
+  nodesIn,
+  ownExpressions,
+  type From,
+  type Query,
+  type Sample,
+  type Select,
+} from '../../parser/tree.ts'
+import { Unproven } from '../../parser/unproven.ts'
+import { stage } from '../staging.ts'
+import { conjunction, selectOf } from '../trees.ts'
+
+/**
+ * Says samples with `random()`. A percentage takes each row with that chance, also where DuckDB would take runs of 2,048 rows.
+ *
+ *   FROM t USING SAMPLE 10%            FROM t WHERE random() < 10 / 100
+ *   FROM t USING SAMPLE 5 ROWS         FROM (FROM t ORDER BY random() LIMIT 5) t
+ *
+ * It changes the tree. @throws Unproven
+ */
+export async function replaceSamples(query: Query, planning: Planning): Promise<void> {
+  const selects = nodesIn(query, isQuery).flatMap(each =>
+    each.type === 'SELECT_NODE' && each.sample ? [each] : [],
+  )
+  const tables = nodesIn(query, isFrom).filter(each => each.sample !== null)
+  if (selects.length + tables.length === 0) return
+  const needed = new NeededColumns(query)
+  const sampleTable = async (from: From, sample: Sample): Promise<void> => {
+    if (from.type !== 'BASE_TABLE' && from.type !== 'SUBQUERY')
+      throw new Unproven('it draws a sample of a join')
+    const relation = from.type === 'BASE_TABLE' ? planning.catalog.relations.get(from.table_name) : undefined
+    const isPruned =
+      from.type === 'BASE_TABLE' && relation !== undefined && from.column_name_alias.length === 0
+    const items = isPruned ? needed.of(from, relation).map(({ name }) => column(name)) : [star()]
+    become(
+      from,
+      derivedTable(await sampled(select(items, { ...from, sample: null }), sample, planning), from.alias),
+    )
+  }
+  for (const from of tables) await sampleTable(from, from.sample!)
+  for (const each of selects) {
+    const sample = each.sample!
+    each.sample = null
+    // A number of rows is drawn before WHERE.
+    if (sample.is_percentage || isPlain(each, planning)) become(each, await sampled(each, sample, planning))
+    else {
+      if (each.from_table.type === 'JOIN')
+        await stage(each, each.from_table, planning, { moves: () => false })
+      await sampleTable(each.from_table, sample)
+    }
+  }
+}
+
+async function sampled(query: Select, sample: Sample, { binder }: Planning): Promise<Select> {
+  // A seed promises the same rows each time, but the tasks depend on the mesh.
+  if (sample.seed !== -1 || (sample.is_percentage && sample.method === 'Reservoir'))
+    throw new Unproven('it draws a sample with a seed, or an exact percentage')
+  const size = JSON.stringify(sample.sample_size.value)
+  if (!sample.is_percentage) {
+    const { modifiers } = await selectOf(binder, `SELECT 1 ORDER BY random() LIMIT ${size}`, {})
+    return { ...query, modifiers }
+  }
+  const isTaken = await binder.expression(`random() < '${size}'::DOUBLE / 100`)
+  return { ...query, where_clause: conjunction([...conjuncts(query.where_clause), isTaken]) }
+}
+
+/** One row for each of its FROM. */
+function isPlain(query: Select, { functions }: Planning): boolean {
+  return (
+    query.where_clause === null &&
+    functions.isLinear(query) &&
+    !ownExpressions(query.select_list).some(isUnnest)
+  )
+}

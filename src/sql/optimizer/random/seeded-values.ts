@@ -1,0 +1,41 @@
+import { randomBytes } from 'node:crypto'
+import { nameList } from '../../duckdb/sql-text.ts'
+import { PART_NUMBER, type Column } from '../../../rdd/plan/fragment.ts'
+import { isDraw } from '../../parser/functions.ts'
+import { isExpression, nodesIn } from '../../parser/tree.ts'
+
+/** Random values as pure functions of a seed and a row's number, so that each attempt of a task computes the same ones. */
+
+/** Unique among the rows of all tasks of a step, as long as each reads its rows in one go and in one order. */
+export const ROW_NUMBER = `(${PART_NUMBER}::UBIGINT << 44) + (row_number() OVER ())::UBIGINT`
+
+/**
+ * Adds `ROW_NUMBER` as `__row` to rows whose order may differ between attempts, as that of groups and joins does once a task spills.
+ * They are counted in the order of their values. Floats only break ties, for the last digits of a sum may differ too.
+ * @param keepsOrder The rows come out as they came in.
+ */
+export function numberedByValues(rows: string, columns: readonly Column[], keepsOrder: boolean): string {
+  const { floats = [], exact = [] } = Object.groupBy(columns, ({ type }) =>
+    type === 'FLOAT' || type === 'DOUBLE' ? 'floats' : 'exact',
+  )
+  const terms = [exact.length > 0 && `hash(${nameList(exact)})`, nameList(floats)].filter(Boolean)
+  const placed = keepsOrder ? `(SELECT *, row_number() OVER () AS __place FROM ${rows})` : rows
+  const numbered = `SELECT *, ${ROW_NUMBER} AS __row FROM (FROM ${placed} ORDER BY ${terms.join(', ')})`
+  return keepsOrder ? `${numbered} ORDER BY __place` : numbered
+}
+
+/** What stands for one call of `random()` or `uuid()`, with a new seed. @param row A column with `ROW_NUMBER`. */
+export function seededValue(name: string, row: string): string {
+  if (name === 'random') {
+    const seed = randomBytes(8).readBigUInt64LE()
+    return `(hash(xor(hash(${row}), ${seed}::UBIGINT)) >> 11)::DOUBLE / ${2 ** 53}`
+  }
+  const digits = `sha256('${randomBytes(16).toString('hex')}' || ${row})`
+  const variant = `translate(${digits}[17], '0123456789abcdef', '89ab89ab89ab89ab')`
+  return `(${digits}[1:12] || '4' || ${digits}[14:16] || ${variant} || ${digits}[18:32])::UUID`
+}
+
+/** Whether it calls `random()` or `uuid()`, also in a subquery. */
+export function draws(tree: unknown): boolean {
+  return nodesIn(tree, isExpression).some(isDraw)
+}

@@ -1,0 +1,260 @@
+import { folded } from '../duckdb/sql-text.ts'
+import { sidesOf } from '../planner/facts.ts'
+import type { Planning } from '../planner/planning.ts'
+import { isMethodCall } from '../planner/scope.ts'
+import { bareName, column, conjuncts, constant, isPlainStar, select } from '../parser/nodes.ts'
+import {
+  become,
+  copied,
+  isExpression,
+  isFrom,
+  isQuery,
+  nodesIn,
+  ownExpressions,
+  tablesIn,
+  walk,
+  type Expression,
+  type From,
+  type Query,
+  type Select,
+} from '../parser/tree.ts'
+import { Unproven, unlessUnproven } from '../parser/unproven.ts'
+import {
+  expandStars,
+  FromColumns,
+  isMergedBeside,
+  isWithin,
+  joinsAbove,
+  joinsOf,
+  leavesOf,
+  namesUsing,
+  visibleLeavesOf,
+} from './from-columns.ts'
+import { conjunction, fenced, named, qualified } from './trees.ts'
+
+/**
+ * Makes a part of a FROM run first, as a derived table.
+ *
+ *   SELECT u.name, topic FROM e JOIN u USING (user_id) JOIN p USING (page_id) WHERE e.n > 0
+ *
+ *   SELECT j.name, topic FROM (SELECT u.name, page_id FROM e JOIN u USING (user_id) WHERE e.n > 0) j JOIN p USING (page_id)
+ *
+ * Bare names are never resolved. The derived table has each one that the rest of the query mentions and that means one column
+ * in the part, so they mean what they meant. A reference that is missed no longer binds, and the rewrite is dropped.
+ */
+
+interface StageOptions {
+  /** Whether a conjunct of WHERE is to move inside, if it can. @default all do */
+  moves?: (conjunct: Expression) => boolean
+  /** Expressions of the query that are to be computed inside. */
+  computed?: readonly Expression[]
+}
+
+/** A copy of the query whose FROM and WHERE run first. Conjuncts that use aliases of its select list stay outside. @throws Unproven */
+export async function fromFirst(query: Select, planning: Planning): Promise<Select> {
+  const copy = copied(query)
+  await stage(copy, copy.from_table, planning)
+  return copy
+}
+
+/** The SELECTs of a query, itself first. */
+export function selectsIn(query: Query): Select[] {
+  return nodesIn(query, isQuery).filter(each => each.type === 'SELECT_NODE')
+}
+
+/** Changes `EXISTS (SELECT * …)` to need no column, so that its FROM passes on none for the `*` when it is staged. */
+export function dropStarOfExists(holder: Select, query: Query, { functions }: Planning): void {
+  const isExists = nodesIn(query, isExpression).some(
+    each => each.subquery_type === 'EXISTS' && each.subquery?.node === holder,
+  )
+  if (isExists && holder.select_list.every(isPlainStar) && functions.isLinear(holder))
+    holder.select_list = [constant(1)]
+}
+
+/** Changes the tree. @param part A node of the query's FROM. @returns the SELECT that runs first @throws Unproven */
+export async function stage(
+  query: Select,
+  part: From,
+  planning: Planning,
+  { moves = () => true, computed = [] }: StageOptions = {},
+): Promise<Select> {
+  if (query.sample !== null) throw new Unproven('it draws a sample')
+  await expandStars(query, planning)
+  const columns = await FromColumns.of(query.from_table, planning)
+  const inside: Expression[] = []
+  const outside: Expression[] = []
+  for (const conjunct of conjuncts(query.where_clause)) {
+    const isMoved = moves(conjunct) && (await canFilter(conjunct, query.from_table, part, planning))
+    ;(isMoved ? inside : outside).push(conjunct)
+  }
+  query.where_clause = conjunction(outside)
+  const exposed = new Exposed(part, columns, planning)
+  for (const expression of computed) exposed.compute(expression)
+  exposed.redirect(query)
+  const inner = { ...select(exposed.items, { ...part }), where_clause: conjunction(inside) }
+  become(part, fenced(inner, exposed.alias))
+  return inner
+}
+
+/** Whether a conjunct of WHERE may be applied to a part of FROM instead. */
+async function canFilter(
+  conjunct: Expression,
+  from: From,
+  part: From,
+  { binder }: Planning,
+): Promise<boolean> {
+  // A name of USING has the value of the left side, or of the right one in a RIGHT join.
+  const isSafe = joinsAbove(part, from).every(join => {
+    const side = isWithin(part, join.left) ? 'left' : 'right'
+    const { linear } = sidesOf(join)
+    return linear.includes(side) && (side === linear[0] || !namesUsing(conjunct, join))
+  })
+  if (!isSafe || isMergedBeside(conjunct, part, from)) return false
+  return await unlessUnproven(
+    async () =>
+      (await binder.describe({ ...select([constant(1)], part), where_clause: conjunct })).length > 0,
+    () => false,
+  )
+}
+
+/** The columns that a staged part of FROM gives to the rest of its query. */
+class Exposed {
+  readonly alias: string
+  readonly #part: From
+  readonly #columns: FromColumns
+  readonly #planning: Planning
+  /** By folded alias. */
+  readonly #leaves: ReadonlyMap<string, From>
+  /** By what they mean. */
+  readonly #items = new Map<string, Expression>()
+
+  constructor(part: From, columns: FromColumns, planning: Planning) {
+    this.alias = planning.catalog.freshName('j')
+    this.#part = part
+    this.#columns = columns
+    this.#planning = planning
+    this.#leaves = new Map(visibleLeavesOf(part).map(leaf => [folded(leaf.alias), leaf]))
+  }
+
+  get items(): Expression[] {
+    return this.#items.size > 0 ? [...this.#items.values()] : [named(constant(1), '__row')]
+  }
+
+  compute(expression: Expression): void {
+    const name = this.#planning.catalog.freshName('q')
+    this.#items.set(name, named(expression, name))
+    become(expression, named(qualified(this.alias, name), expression.alias))
+  }
+
+  /** Points the query's references to the part's tables at the derived table. */
+  redirect(query: Select): void {
+    const outside = joinsOf(query.from_table).filter(join => !joinsOf(this.#part).includes(join))
+    const using = outside.flatMap(join => join.using_columns).map(folded)
+    for (const name of using) this.#bare(name)
+    const terms = query.modifiers.flatMap(each => (each.type === 'ORDER_MODIFIER' ? each.orders : []))
+    const aliases = new Set(query.select_list.map(({ alias }) => folded(alias)))
+    const results = terms
+      .map(term => term.expression)
+      .filter(each => aliases.has(folded(bareName(each) ?? '.')))
+    this.#redirectIn(query, new Set(), new Set(), results)
+    // A name of USING wins over the column of a later table. As a column of the derived table, it would be ambiguous.
+    const own = ownExpressions([
+      query.select_list,
+      query.where_clause,
+      query.group_expressions,
+      query.having,
+      query.qualify,
+    ])
+    const taken = new Set([...using, ...aliases, ...own.flatMap(parametersOf)])
+    const later = leavesOf(query.from_table).filter(leaf => !leavesOf(this.#part).includes(leaf))
+    for (const each of own) {
+      const name = bareName(each)
+      if (name === undefined || taken.has(folded(name))) continue
+      const isShared = later.some(leaf => this.#columns.find(leaf, name) !== undefined)
+      if (isShared && this.#columns.find(this.#part, name)?.isMerged === true)
+        each.column_names = [this.alias, name]
+    }
+  }
+
+  /**
+   * @param hidden Aliases that the tables of a nested query have, too.
+   * @param doubtful Names of its columns and of the parameters of lambdas, whose fields look like columns of a table.
+   * @param results Terms of ORDER BY that name a column of the result.
+   */
+  #redirectIn(
+    query: Query,
+    hidden: ReadonlySet<string>,
+    doubtful: ReadonlySet<string>,
+    results: readonly Expression[] = [],
+  ): void {
+    const parameters = ownExpressions(Object.values(query)).flatMap(parametersOf)
+    const unclear = new Set([...doubtful, ...parameters])
+    const items = query.type === 'SELECT_NODE' ? query.select_list : []
+    walk(Object.values(query), node => {
+      if (isQuery(node)) {
+        const aliases =
+          node.type === 'SELECT_NODE' ? leavesOf(node.from_table).map(each => folded(each.alias)) : []
+        this.#redirectIn(
+          node,
+          new Set([...hidden, ...aliases]),
+          new Set([...unclear, ...this.#namesIn(node)]),
+        )
+      }
+      if (!isExpression(node)) return node !== this.#part && !isQuery(node)
+      const receiver = isMethodCall(node) ? [node.catalog ?? '', node.schema!].filter(Boolean) : undefined
+      const [first, second, ...fields] = receiver ?? node.column_names ?? []
+      if (first === undefined) return true
+      const leaf = hidden.has(folded(first)) ? undefined : this.#leaves.get(folded(first))
+      const name = leaf && this.#columns.namesOf(leaf).find(each => folded(each) === folded(second ?? ''))
+      if (leaf === undefined || name === undefined) {
+        const isColumn = this.#bare(first) || unclear.has(folded(first)) || results.includes(node)
+        if (leaf !== undefined && !isColumn) throw new Unproven(`it may use the whole row of ${first}`)
+        return true
+      }
+      if (unclear.has(folded(first))) throw new Unproven(`${first} may mean two things`)
+      const exposed = this.#qualified(leaf, name)
+      if (receiver !== undefined) Object.assign(node, { catalog: this.alias, schema: exposed })
+      else {
+        if (exposed !== name && fields.length === 0 && items.includes(node)) node.alias ||= name
+        node.column_names = [this.alias, exposed, ...fields]
+      }
+      return true
+    })
+  }
+
+  #namesIn(query: Query): string[] {
+    const { relations } = this.#planning.catalog
+    return [
+      ...tablesIn(query).flatMap(
+        each => relations.get(each.table_name)?.columns.map(({ name }) => name) ?? [],
+      ),
+      ...nodesIn(query, isFrom).flatMap(each => ('column_name_alias' in each ? each.column_name_alias : [])),
+      ...nodesIn(query, isExpression).map(({ alias }) => alias),
+    ].map(folded)
+  }
+
+  /** @returns whether the part has such a column */
+  #bare(name: string): boolean {
+    const found = this.#columns.find(this.#part, name)
+    if (found === undefined) return false
+    const value = found.isMerged ? column(found.name) : qualified(found.leaf!.alias, found.name)
+    this.#items.set(folded(name), named(value, found.name))
+    return true
+  }
+
+  /** `e.x` and `x` stay one column where they were one, for GROUP BY may have either. */
+  #qualified(leaf: From, name: string): string {
+    const meaning = JSON.stringify([leaf.alias, name])
+    if (this.#columns.find(this.#part, name)?.leaf === leaf && this.#bare(name)) return name
+    const item =
+      this.#items.get(meaning) ?? named(qualified(leaf.alias, name), this.#planning.catalog.freshName('q'))
+    this.#items.set(meaning, item)
+    return item.alias
+  }
+}
+
+function parametersOf(expression: Expression & { lhs?: Expression }): string[] {
+  return ownExpressions(expression.lhs).flatMap(each =>
+    bareName(each) === undefined ? [] : [folded(bareName(each)!)],
+  )
+}

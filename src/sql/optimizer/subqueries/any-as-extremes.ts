@@ -1,0 +1,58 @@
+/*
+ *   FROM offers WHERE price > ALL (SELECT price FROM sales)
+ *
+ *   FROM offers WHERE price > ALL (SELECT unnest([min(price), max(price)]) FROM sales GROUP BY price IS NULL)
+ *
+ * If any value meets `<`, `<=`, `>`, `>=` or `<>`, the least or the greatest one does. The groups keep a NULL if there is one,
+ * and give no row for no rows. The parser has turned ALL into NOT and ANY.
+ */
+import type { Binder } from '../../parser/binder.ts'
+import { isPlainStar } from '../../parser/nodes.ts'
+import { isExpression, nodesIn } from '../../parser/tree.ts'
+import type { Rewrite } from '../rewrite.ts'
+import { selectOf } from '../trees.ts'
+
+/** Two extremes and two NULLs. */
+const RESULT_ROWS_MAX = 4
+
+/** Types whose order no cast of a comparison changes. */
+const ORDERED_TYPE =
+  /^(?:U?(?:TINYINT|SMALLINT|INTEGER|BIGINT|HUGEINT)|FLOAT|DOUBLE|DECIMAL\(\d+,\d+\)|VARCHAR|DATE|TIMESTAMP WITH TIME ZONE)$/
+
+export const anyAsExtremes: Rewrite = {
+  name: 'any-as-extremes',
+  stage: 'settled',
+  async apply(query, context) {
+    const { binder, catalog } = context
+    for (const { subquery, subquery_type: kind, comparison_type: comparison } of nodesIn(
+      query,
+      isExpression,
+    )) {
+      if (subquery === undefined || kind !== 'ANY' || comparison === 'COMPARE_EQUAL') continue
+      // A subquery that is not correlated has run by now, and reads its result.
+      const { node } = subquery
+      if (node.type !== 'SELECT_NODE' || node.from_table.type !== 'BASE_TABLE') continue
+      const relation = catalog.relations.get(node.from_table.table_name)
+      const isResult =
+        node.select_list.every(isPlainStar) && node.where_clause === null && context.functions.isLinear(node)
+      if (!isResult || relation?.kind !== 'exchange' || relation.rows <= RESULT_ROWS_MAX) continue
+      const { columns } = relation
+      if (columns.length > 1 || !context.isLarge({ relation, columns })) continue
+      if (!(await isOrdered(columns[0]!.type, binder))) continue
+      subquery.node = await selectOf(
+        binder,
+        'SELECT unnest([low, high]) FROM (SELECT min(y) AS low, max(y) AS high FROM source AS s(y) GROUP BY y IS NULL)',
+        { source: node },
+      )
+      return query
+    }
+    return undefined
+  },
+}
+
+/** Where clocks are set forward, a later TIMESTAMP may become an earlier instant. */
+async function isOrdered(type: string, { database }: Binder): Promise<boolean> {
+  if (type !== 'TIMESTAMP') return ORDERED_TYPE.test(type)
+  const [zone] = await database.rows<[string]>(`SELECT current_setting('TimeZone')`)
+  return zone![0] === 'UTC'
+}

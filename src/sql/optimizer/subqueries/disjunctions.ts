@@ -1,0 +1,35 @@
+import { isConstant } from '../../planner/grouping.ts'
+import { conjuncts } from '../../parser/nodes.ts'
+import { ownExpressions, type Expression, type Select } from '../../parser/tree.ts'
+import { joinsOf } from '../from-columns.ts'
+
+/** What the rules for join conditions under OR share. */
+
+/** Each operand of OR costs a join of its own. */
+export const BRANCHES_MAX = 8
+
+/** None for a condition that is no OR. */
+export function disjuncts({ type, children = [] }: Expression): Expression[] {
+  return type === 'CONJUNCTION_OR' ? children : []
+}
+
+export function disjunction(conditions: Expression[]): Expression {
+  return { class: 'CONJUNCTION', type: 'CONJUNCTION_OR', alias: '', children: conditions }
+}
+
+/** An equality that may join two tables. */
+export function isJoinEquality(condition: Expression): boolean {
+  const { type, left, right } = condition
+  return (
+    type === 'COMPARE_EQUAL' &&
+    !isConstant(left!) &&
+    !isConstant(right!) &&
+    !ownExpressions(condition).some(each => each.class === 'SUBQUERY')
+  )
+}
+
+/** Those of WHERE and of each ON. Not those of ASOF joins, whose equalities mean more than a filter. */
+export function conjunctsOf({ where_clause: where, from_table: from }: Select): Expression[] {
+  const joins = joinsOf(from).filter(join => join.ref_type !== 'ASOF')
+  return [where, ...joins.map(join => join.condition)].flatMap(conjuncts)
+}

@@ -1,0 +1,64 @@
+/*
+ *   FROM leads l WHERE EXISTS (FROM users u WHERE u.mail = l.mail OR u.phone = l.phone)
+ *
+ *   FROM leads l WHERE EXISTS (FROM users u WHERE u.mail = l.mail) OR EXISTS (FROM users u WHERE u.phone = l.phone)
+ *
+ * Each subquery then has a key by which its table can be partitioned.
+ */
+import { conjuncts, constant, select } from '../../parser/nodes.ts'
+import { become, ownExpressions, tablesIn, type Expression, type Select } from '../../parser/tree.ts'
+import { unlessUnproven } from '../../parser/unproven.ts'
+import type { Rewrite, SettledContext } from '../rewrite.ts'
+import { conjunction, named } from '../trees.ts'
+import { BRANCHES_MAX, disjunction, disjuncts, isJoinEquality } from './disjunctions.ts'
+
+export const existsOverOr: Rewrite = {
+  name: 'exists-over-or',
+  stage: 'settled',
+  async apply(query, context) {
+    for (const test of ownExpressions([query.where_clause, query.select_list])) {
+      const inner = test.subquery_type === 'EXISTS' ? test.subquery?.node : undefined
+      if (inner?.type !== 'SELECT_NODE' || !context.functions.isLinear(inner)) continue
+      const branches = await branchesOf(inner, context)
+      if (branches === undefined) continue
+      become(
+        test,
+        named(disjunction(branches.map(node => ({ ...test, alias: '', subquery: { node } }))), test.alias),
+      )
+      return query
+    }
+    return undefined
+  },
+}
+
+/** Undefined if the subquery is small, has a key already, or would lack one in some branch. */
+async function branchesOf(inner: Select, context: SettledContext): Promise<Select[] | undefined> {
+  const conditions = conjuncts(inner.where_clause)
+  const candidates = conditions.filter(
+    each => disjuncts(each).length > 0 && disjuncts(each).length <= BRANCHES_MAX,
+  )
+  if (candidates.length === 0) return undefined
+  const tables = tablesIn(inner.from_table)
+  if (!context.facts.occurrences.some(each => tables.includes(each.table) && context.isLarge(each)))
+    return undefined
+  const isCorrelated = (condition: Expression): Promise<boolean> =>
+    unlessUnproven(
+      () =>
+        context.binder
+          .describe({ ...select([constant(1)], inner.from_table), where_clause: condition })
+          .then(() => false),
+      () => true,
+    )
+  const hasKey = async (some: Expression[]): Promise<boolean> =>
+    (await Promise.all(some.filter(isJoinEquality).map(isCorrelated))).includes(true)
+  if (await hasKey(conditions)) return undefined
+  for (const candidate of candidates) {
+    const branches = disjuncts(candidate)
+    if ((await Promise.all(branches.map(branch => hasKey(conjuncts(branch))))).includes(false)) continue
+    return branches.map(branch => ({
+      ...inner,
+      where_clause: conjunction(conditions.map(each => (each === candidate ? branch : each))),
+    }))
+  }
+  return undefined
+}

@@ -1,0 +1,103 @@
+/*
+ *   SELECT l.id, u.name FROM leads l JOIN users u ON l.mail = u.mail OR l.phone = u.phone
+ *
+ *   SELECT id, name FROM (
+ *     SELECT l.id, u.name FROM leads l JOIN users u ON l.mail = u.mail
+ *     UNION ALL
+ *     SELECT l.id, u.name FROM leads l JOIN users u ON l.phone = u.phone AND (l.mail = u.mail) IS NOT TRUE)
+ *
+ * Each pair of rows is in the branch of the first condition that it meets. Equi-joins take the place of a nested loop.
+ */
+import { sidesOf } from '../../planner/facts.ts'
+import { overOneTable } from '../../planner/scope.ts'
+import { conjuncts, truth, typed } from '../../parser/nodes.ts'
+import {
+  copied,
+  ownExpressions,
+  tablesIn,
+  type BaseTable,
+  type Expression,
+  type From,
+  type Query,
+} from '../../parser/tree.ts'
+import { joinsOf } from '../from-columns.ts'
+import type { Rewrite, SettledContext } from '../rewrite.ts'
+import { stage } from '../staging.ts'
+import { conjunction, unionAll } from '../trees.ts'
+import { BRANCHES_MAX, conjunctsOf, disjuncts, isJoinEquality } from './disjunctions.ts'
+
+export const joinOverOr: Rewrite = {
+  name: 'join-over-or',
+  stage: 'settled',
+  async apply(query, context) {
+    const split = [...conjuncts(query.where_clause), ...filtersOf(query.from_table)].find(condition => {
+      const branches = disjuncts(condition)
+      if (branches.length === 0 || branches.length > BRANCHES_MAX) return false
+      if (ownExpressions(condition).some(each => each.class === 'SUBQUERY')) return false
+      const isJoinedBy = (conditions: Expression[], pair: BaseTable[]): boolean =>
+        largePairs(conditions, context).some(other => other.every(table => pair.includes(table)))
+      return largePairs(conjuncts(branches[0]!), context).some(
+        pair =>
+          lacksKey(pair, context) &&
+          branches.every(branch => isJoinedBy(conjuncts(branch), pair)) &&
+          !isJoinedBy(conjunctsOf(query), pair) &&
+          !isJoinedByName(query.from_table, pair),
+      )
+    })
+    if (split === undefined) return undefined
+    await stage(query, query.from_table, context)
+    const staged = query.from_table.type === 'SUBQUERY' ? query.from_table.subquery : undefined
+    // A condition that uses an alias of the select list has stayed outside.
+    if (staged?.node.type !== 'SELECT_NODE' || !conjunctsOf(staged.node).includes(split)) return undefined
+    const rows = { ...staged.node, modifiers: [] }
+    staged.node = disjuncts(split)
+      .map((branch, at, all): Query => {
+        const condition = conjunction([branch, ...all.slice(0, at).map(isNotTrue)])!
+        return copied(rows, node => (node === split ? condition : undefined))
+      })
+      .reduce(unionAll)
+    return query
+  },
+}
+
+/** The conditions of inner joins whose rows add up to those of the FROM: not on a side that an outer join fills with NULL. */
+function filtersOf(from: From): Expression[] {
+  if (from.type !== 'JOIN') return []
+  const isInner = from.join_type === 'INNER' && from.ref_type === 'REGULAR'
+  return [
+    ...(isInner ? conjuncts(from.condition) : []),
+    ...sidesOf(from).linear.flatMap(side => filtersOf(from[side])),
+  ]
+}
+
+/** The large tables that these conditions join by an equality. */
+function largePairs(conditions: readonly Expression[], context: SettledContext): BaseTable[][] {
+  return conditions.filter(isJoinEquality).flatMap(({ left, right }) => {
+    const [a, b] = [left!, right!].map(side => overOneTable(side, context.facts.rows)?.occurrence)
+    return a && b && a !== b && context.isLarge(a) && context.isLarge(b) ? [[a.table, b.table]] : []
+  })
+}
+
+/** Between tables that both have other keys, the condition is rather a filter. */
+function lacksKey(pair: readonly BaseTable[], { facts }: SettledContext): boolean {
+  return facts.occurrences.some(each => pair.includes(each.table) && !facts.graph.isKeyed(each))
+}
+
+function isJoinedByName(from: From, pair: readonly BaseTable[]): boolean {
+  return joinsOf(from).some(
+    join =>
+      (join.using_columns.length > 0 || join.ref_type === 'NATURAL') &&
+      [join.left, join.right].every(side => tablesIn(side).some(table => pair.includes(table))),
+  )
+}
+
+/** In CASE, unlike IS NOT TRUE, the left operand of an AND still guards a cast in the right one. */
+function isNotTrue(condition: Expression): Expression {
+  return {
+    class: 'CASE',
+    type: 'CASE_EXPR',
+    alias: '',
+    case_checks: [{ when_expr: condition, then_expr: typed('f', 'BOOLEAN') }],
+    else_expr: truth(),
+  }
+}

@@ -1,0 +1,50 @@
+/*
+ *   FROM orders o, users u WHERE (o.user_id = u.id AND u.is_new) OR (o.user_id = u.id AND o.total > 100)
+ *
+ *   FROM orders o, users u WHERE o.user_id = u.id AND (u.is_new OR o.total > 100)
+ *
+ * AND distributes over OR with NULL, too. DuckDB does the same, but only within a task.
+ */
+import { conjuncts, signature } from '../../parser/nodes.ts'
+import { become, isQuery, nodesIn, type Expression } from '../../parser/tree.ts'
+import type { Rewrite } from '../rewrite.ts'
+import { conjunction } from '../trees.ts'
+import { conjunctsOf, disjunction, disjuncts, isJoinEquality } from './disjunctions.ts'
+
+export const keyOutOfOr: Rewrite = {
+  name: 'key-out-of-or',
+  stage: 'settled',
+  async apply(query, context) {
+    const changes = nodesIn(query, isQuery)
+      .flatMap(each => (each.type === 'SELECT_NODE' ? conjunctsOf(each) : []))
+      .flatMap(condition => {
+        const made = factored(condition)
+        return made === undefined ? [] : [{ condition, made }]
+      })
+    if (changes.length === 0) return undefined
+    const { occurrences, graph } = context.facts
+    const large = occurrences.filter(context.isLarge)
+    // Between tables that have keys, such an equality is rather a filter. As a key, its few values would multiply the rows.
+    if (large.length < 2 || large.every(each => graph.isKeyed(each))) return undefined
+    for (const { condition, made } of changes) become(condition, made)
+    return query
+  },
+}
+
+function factored(condition: Expression): Expression | undefined {
+  const branches = disjuncts(condition).map(conjuncts)
+  const keys = (branches[0] ?? [])
+    .filter(isJoinEquality)
+    .filter(key => branches.every(branch => branch.some(each => isSameEquality(each, key))))
+  if (keys.length === 0) return undefined
+  const rests = branches.flatMap(
+    branch => conjunction(branch.filter(each => !keys.some(key => isSameEquality(each, key)))) ?? [],
+  )
+  // A branch with nothing but the keys makes the others needless.
+  return conjunction(rests.length < branches.length ? keys : [...keys, disjunction(rests)])!
+}
+
+function isSameEquality(condition: Expression, key: Expression): boolean {
+  const turned = { ...key, left: key.right, right: key.left }
+  return [key, turned].some(each => signature(each) === signature(condition))
+}

@@ -1,0 +1,114 @@
+/*
+ *   SELECT e.page, sum(amount) FROM events e GROUP BY 1 HAVING sum(amount) > (SELECT avg(price) FROM prices p WHERE p.page = e.page)
+ *
+ *   SELECT page, total FROM (SELECT page, sum(amount) AS total FROM events GROUP BY 1) e
+ *   WHERE total > (SELECT avg(price) FROM prices p WHERE p.page = e.page)
+ *
+ * The groups are then a table, with which that of the subquery can be partitioned. The subqueries stay unchanged: of the rows
+ * around them they can name only keys, which keep their names. A reference that is missed no longer binds.
+ */
+import { folded } from '../../duckdb/sql-text.ts'
+import { isConstant } from '../../planner/grouping.ts'
+import { resultsOf } from '../../parser/functions.ts'
+import { column, conjuncts, select } from '../../parser/nodes.ts'
+import {
+  isExpression,
+  nodesIn,
+  ownExpressions,
+  rewritten,
+  tablesIn,
+  type Expression,
+  type Select,
+} from '../../parser/tree.ts'
+import { Unproven } from '../../parser/unproven.ts'
+import { leavesOf } from '../from-columns.ts'
+import type { Rewrite, SettledContext } from '../rewrite.ts'
+import { conjunction, fenced, named, qualified } from '../trees.ts'
+import { spelledOut, type SpelledOut } from '../windows/spelled-out.ts'
+
+export const subqueryOverGroups: Rewrite = {
+  name: 'subquery-over-groups',
+  stage: 'settled',
+  async apply(given, context) {
+    const { catalog, functions } = context
+    if (!functions.isGrouped(given) || !hasLargeSubquery(given, context)) return undefined
+    const spelled = await spelledOut(given, context)
+    const { query, meaningOf } = spelled
+    if (subqueriesIn(query.group_expressions).length > 0) return undefined
+    const alias = qualifierOf(query) ?? catalog.freshName('j')
+    const passed = namedKeys(spelled, given, alias)
+    const keys = new Set(query.group_expressions.filter(key => !isConstant(key)).map(meaningOf))
+    const { inside = [], outside = [] } = Object.groupBy(conjuncts(query.having), each =>
+      subqueriesIn(each).length > 0 ? 'outside' : 'inside',
+    )
+    const { select_list: items, qualify, modifiers } = query
+    // Nothing larger moves inside: a cast must not fail for a group that HAVING drops.
+    const outer = rewritten({ items, where: conjunction(outside), qualify, modifiers }, each => {
+      const meaning = meaningOf(each)
+      if (!keys.has(meaning) && !functions.isAggregate(each) && each.type !== 'GROUPING_FUNCTION')
+        return each.class === 'LAMBDA' ? each : undefined
+      const item = passed.get(meaning) ?? named(each, catalog.freshName('g'))
+      passed.set(meaning, item)
+      return qualified(alias, item.alias)
+    })
+    const groups = {
+      ...query,
+      select_list: [...passed.values()],
+      having: conjunction(inside),
+      qualify: null,
+      modifiers: [],
+    }
+    if (passed.size === 0 || !functions.isGrouped(groups)) return undefined
+    return {
+      ...select(outer.items, fenced(groups, alias)),
+      where_clause: outer.where,
+      qualify: outer.qualify,
+      modifiers: outer.modifiers,
+    }
+  },
+}
+
+function subqueriesIn(tree: unknown): Expression[] {
+  return ownExpressions(tree).filter(each => each.class === 'SUBQUERY')
+}
+
+/** One in the argument of an aggregate sees single rows. */
+function hasLargeSubquery(query: Select, context: SettledContext): boolean {
+  const overRows = subqueriesIn(context.functions.aggregatesIn(resultsOf(query)))
+  const overGroups = subqueriesIn(resultsOf(query)).filter(each => !overRows.includes(each))
+  const tables = tablesIn(overGroups.map(({ subquery }) => subquery))
+  return (
+    tables.length > 0 &&
+    context.facts.occurrences.some(each => tables.includes(each.table) && context.isLarge(each))
+  )
+}
+
+/** The table of FROM that the subqueries name. The groups take its alias. @throws Unproven */
+function qualifierOf(query: Select): string | undefined {
+  const bodies = subqueriesIn(resultsOf(query)).map(({ subquery }) => subquery)
+  const mentioned = nodesIn(bodies, isExpression).flatMap(({ column_names: [first, second] = [] }) =>
+    second === undefined ? [] : [folded(first!)],
+  )
+  const [only, other] = leavesOf(query.from_table).filter(({ alias }) => mentioned.includes(folded(alias)))
+  if (other !== undefined) throw new Unproven('its subqueries name several tables around them')
+  return only?.alias
+}
+
+/** The keys that are columns, under their own names and by their meaning. @throws Unproven where a name may mean something else */
+function namedKeys({ query, meaningOf }: SpelledOut, given: Select, alias: string): Map<string, Expression> {
+  const columns = query.group_expressions.filter(key => key.class === 'COLUMN_REF')
+  const nameOf = (key: Expression): string => key.column_names!.at(-1)!
+  const passed = new Map<string, Expression>()
+  for (const key of columns) {
+    const [name, meaning] = [nameOf(key), meaningOf(key)]
+    if (folded(name) === folded(alias)) throw new Unproven(`${name} may mean two things`)
+    const namesakes = [
+      ...columns.filter(each => folded(nameOf(each)) === folded(name)),
+      ...given.select_list.filter(each => folded(each.alias) === folded(name)),
+    ]
+    const isCalledSo = [column(name), qualified(alias, name)].some(each => meaningOf(each) === meaning)
+    if (isCalledSo && namesakes.every(each => meaningOf(each) === meaning))
+      passed.set(meaning, named(key, name))
+  }
+  return passed
+}

@@ -1,0 +1,90 @@
+import { fence } from '../planner/inner-queries.ts'
+import type { Binder } from '../parser/binder.ts'
+import { bareName, column, derivedTable } from '../parser/nodes.ts'
+import {
+  copied,
+  isExpression,
+  isFrom,
+  isQuery,
+  type Expression,
+  type From,
+  type Query,
+  type Select,
+} from '../parser/tree.ts'
+import { Unproven } from '../parser/unproven.ts'
+
+/** Builders of the trees that rewrites return. */
+
+/** What the bare columns and the tables of a template stand for. */
+type Holes = Record<string, Expression | Expression[] | Query | From>
+
+/** A derived table that runs before the query around it, also if it is linear. */
+export function fenced(query: Query, alias: string, names: string[] = []): From {
+  const hasLimit = query.modifiers.some(({ type }) => type.startsWith('LIMIT'))
+  return derivedTable(hasLimit ? query : { ...query, modifiers: [...query.modifiers, fence()] }, alias, names)
+}
+
+/** `WITH name AS (shared) query`. If the query reads it twice, it runs once. */
+export function withShared<Outer extends Query>(query: Outer, name: string, shared: Query): Outer {
+  const value = { aliases: [], query: { node: shared }, materialized: 'CTE_MATERIALIZE_DEFAULT' }
+  return { ...query, cte_map: { map: [{ key: name, value }, ...query.cte_map.map] } }
+}
+
+export function conjunction(conditions: readonly Expression[]): Expression | null {
+  if (conditions.length < 2) return conditions[0] ?? null
+  const children = conditions.flatMap(each => (each.type === 'CONJUNCTION_AND' ? each.children! : [each]))
+  return { class: 'CONJUNCTION', type: 'CONJUNCTION_AND', alias: '', children }
+}
+
+export function unionAll(left: Query, right: Query): Query {
+  const parts = { modifiers: [], cte_map: { map: [] }, left, right }
+  return { type: 'SET_OPERATION_NODE', setop_type: 'UNION', setop_all: true, ...parts }
+}
+
+export function qualified(table: string, name: string): Expression {
+  return { ...column(name), column_names: [table, name] }
+}
+
+export function named(expression: Expression, alias: string): Expression {
+  return { ...expression, alias }
+}
+
+/** As `selectOf`, for one expression. */
+export async function expressionOf(binder: Binder, template: string, holes: Holes): Promise<Expression> {
+  return (await selectOf(binder, `SELECT ${template}`, holes)).select_list[0]!
+}
+
+/**
+ * Parses a template in which a bare column or a table `x` becomes a copy of `holes.x`, under the alias that the template gives.
+ * An array is spliced into the list around it, and its items keep their aliases. What fills a hole is not searched for holes.
+ */
+export async function selectOf(binder: Binder, template: string, holes: Holes): Promise<Select> {
+  const query = await binder.parse(template)
+  if (query?.type !== 'SELECT_NODE') throw new Unproven(`${template} is no SELECT`)
+  const holeOf = (name: string | undefined): Holes[string] | undefined =>
+    name !== undefined && Object.hasOwn(holes, name) ? copied(holes[name]) : undefined
+  const fill = (node: object): object | undefined => {
+    if (isExpression(node)) {
+      const hole = holeOf(bareName(node))
+      if (hole !== undefined) return Array.isArray(hole) ? hole : { ...hole, alias: node.alias }
+    }
+    if (isFrom(node) && node.type === 'BASE_TABLE') {
+      const hole = holeOf(node.table_name)
+      const { alias, column_name_alias: names } = node
+      if (hole !== undefined && isQuery(hole)) return derivedTable(hole, alias, names)
+      if (hole !== undefined && !Array.isArray(hole))
+        return {
+          ...hole,
+          ...(alias !== '' && { alias }),
+          ...(names.length > 0 && { column_name_alias: names }),
+        }
+    }
+    const fields = Object.entries(node).map(([key, value]: [string, unknown]) => {
+      const filled = copied(value, fill)
+      const isList = Array.isArray(value) && value.some(each => each?.class === 'COLUMN_REF')
+      return [key, isList && Array.isArray(filled) ? filled.flat() : filled]
+    })
+    return Object.fromEntries(fields)
+  }
+  return copied(query, fill)
+}

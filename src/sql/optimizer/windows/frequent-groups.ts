@@ -1,0 +1,57 @@
+/**
+ * SELECT k, median(x) FROM t GROUP BY k
+ *
+ * SELECT k, median(x) FROM t WHERE hash(k) IN (…) GROUP BY k
+ * UNION ALL SELECT k, median(x) FROM t WHERE hash(k) NOT IN (…) GROUP BY k
+ *
+ * For a few huge groups among many small ones. The quantiles of the former are then selected by counting, and the latter are
+ * spread by their hash.
+ */
+import type { Sample } from '../../planner/sampled-ranges.ts'
+import { windowsOf } from '../../parser/functions.ts'
+import { conjuncts, isOrderByAll, positionOf } from '../../parser/nodes.ts'
+import { copied, ownExpressions, type Modifier, type Select } from '../../parser/tree.ts'
+import type { Rewrite } from '../rewrite.ts'
+import { conjunction, expressionOf, unionAll } from '../trees.ts'
+import { GROUPS_MAX, hasOnlyQuantilesAndFormulas, isFew, skewOfGroups } from './exact-quantiles.ts'
+import { spelledOut } from './spelled-out.ts'
+
+export const frequentGroups: Rewrite = {
+  name: 'frequent-groups',
+  stage: 'settled',
+  async apply(given, context) {
+    const { binder } = context
+    const isSplit = ownExpressions(given.where_clause).some(each => each.function_name === 'hash')
+    if (isSplit || windowsOf(given).length > 0 || !hasOnlyQuantilesAndFormulas(given, context))
+      return undefined
+    const { query } = await spelledOut(given, context)
+    const { group_expressions: keys, modifiers } = query
+    if (keys.length === 0 || !modifiers.every(isOverResults)) return undefined
+    const sample = await skewOfGroups(keys, context)
+    if (sample === undefined || isFew(sample)) return undefined
+    const hashes = frequentOf(sample).map(hash => `${hash}::UBIGINT`)
+    // The condition may be applied to rows that the query drops, for which a key fails.
+    const tried = await Promise.all(keys.map(k => expressionOf(binder, 'TRY(k)', { k })))
+    const side = async (operator: string): Promise<Select> => {
+      const test = await expressionOf(binder, `hash(k) ${operator} (${hashes.join(', ')})`, { k: tried })
+      const where = conjunction([...conjuncts(query.where_clause), test])
+      return copied({ ...query, where_clause: where, modifiers: [] })
+    }
+    return { ...unionAll(await side('IN'), await side('NOT IN')), modifiers }
+  },
+}
+
+/** The hashes of the groups that have more than their part of the rows, were there only `GROUPS_MAX` groups. At least one. */
+function frequentOf({ drawn }: Sample): string[] {
+  return [...Map.groupBy(drawn, each => each.group)]
+    .sort(([, a], [, b]) => b.length - a.length)
+    .filter(([, some], at) => at === 0 || some.length > drawn.length / GROUPS_MAX)
+    .map(([hash]) => hash)
+}
+
+function isOverResults(modifier: Modifier): boolean {
+  if (modifier.type === 'DISTINCT_MODIFIER')
+    return modifier.distinct_on_targets.every(each => positionOf(each) !== undefined)
+  if (modifier.type !== 'ORDER_MODIFIER' || isOrderByAll(modifier.orders)) return true
+  return modifier.orders.every(each => positionOf(each.expression) !== undefined)
+}

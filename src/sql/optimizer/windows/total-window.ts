@@ -1,0 +1,101 @@
+/**
+ * SELECT (x - avg(x) OVER ()) / stddev(x) OVER () FROM t WHERE c
+ *
+ * WITH totals AS (SELECT avg(x) AS a0, stddev(x) AS a1 FROM t WHERE c)
+ * SELECT (x - (SELECT a0 FROM totals)) / (SELECT a1 FROM totals) FROM t WHERE c
+ *
+ * The aggregates then run in phases, and no row is shuffled. With a PARTITION BY of few, large partitions the totals are grouped
+ * by it, and the subqueries look up their row.
+ */
+import { kindOf } from '../../planner/windows/window-frames.ts'
+import { commonKeysOf } from '../../planner/windows/window-keys.ts'
+import type { Binder } from '../../parser/binder.ts'
+import { windowsOf } from '../../parser/functions.ts'
+import { select, signature } from '../../parser/nodes.ts'
+import { rewritten, type Expression, type Select } from '../../parser/tree.ts'
+import { Unproven } from '../../parser/unproven.ts'
+import type { Rewrite, SettledContext } from '../rewrite.ts'
+import { expressionOf, named, withShared } from '../trees.ts'
+import { isTotal, largeWindowsOf, readsOneTable, skewOf } from './placing.ts'
+import { spelledOut } from './spelled-out.ts'
+
+export const totalWindow: Rewrite = {
+  name: 'total-window',
+  stage: 'settled',
+  async apply(given, context) {
+    const { binder, catalog } = context
+    const windows = largeWindowsOf(given, context)
+    if (!windows.some(isTotal) || !readsOneTable(given, context.facts)) return undefined
+    const lead = await leadOf(windows, context)
+    if (lead === undefined) return undefined
+    const { query, meaningOf } = await spelledOut(given, context)
+    const { partitions = [] } = lead
+    const name = catalog.freshName('totals')
+    const matches = partitions.map((_, at) => `__key${at} IS NOT DISTINCT FROM key${at}`)
+    const where = matches.length === 0 ? '' : ` WHERE ${matches.join(' AND ')}`
+    const holes = Object.fromEntries(partitions.map((key, at) => [`key${at}`, key]))
+    const aggregates = new Map<string, Expression>()
+    const lookups = new Map<Expression, Expression>()
+    for (const window of windowsOf(query)) {
+      if (!isTotal(window) || signature(window.partitions) !== signature(partitions)) continue
+      const meaning = meaningOf(window)
+      const item =
+        aggregates.get(meaning) ?? named(await aggregateOf(window, binder), `__total${aggregates.size}`)
+      aggregates.set(meaning, item)
+      lookups.set(window, await expressionOf(binder, `(SELECT ${item.alias} FROM ${name}${where})`, holes))
+    }
+    if (lookups.size === 0) return undefined
+    const keys = partitions.map((key, at) => named(key, `__key${at}`))
+    const totals: Select = {
+      ...select([...keys, ...aggregates.values()], query.from_table),
+      where_clause: query.where_clause,
+      group_expressions: partitions,
+      group_sets: keys.length === 0 ? [] : [[...keys.keys()]],
+    }
+    const { select_list: items, qualify, modifiers } = query
+    const outer = {
+      ...query,
+      ...rewritten({ select_list: items, qualify, modifiers }, each => lookups.get(each)),
+    }
+    return withShared(await withValidQualify(outer, binder), name, totals)
+  },
+}
+
+/** A window whose partitions are to be totalled. */
+async function leadOf(
+  windows: readonly Expression[],
+  context: SettledContext,
+): Promise<Expression | undefined> {
+  const totals = windows.filter(isTotal)
+  const overAll = totals.find(({ partitions }) => partitions?.length === 0)
+  if (overAll !== undefined) return overAll
+  // Other windows over large partitions are cut by ranges.
+  const holistic = totals.find(each => kindOf(each) === undefined)
+  const keys = holistic && commonKeysOf([holistic], context.facts)
+  if (keys === undefined || keys.keys.length < holistic!.partitions!.length) return undefined
+  return (await skewOf(keys, context)) && holistic
+}
+
+async function aggregateOf(window: Expression, binder: Binder): Promise<Expression> {
+  const { function_name: name = '', children = [], distinct = false, arg_orders: orders = [] } = window
+  const plain = await binder.expression('count(*)')
+  return {
+    ...plain,
+    ...(!(name === 'count' && children.length === 0) && { function_name: name }),
+    schema: window.schema ?? '',
+    children,
+    distinct,
+    filter: window.filter_expr ?? null,
+    order_bys: { ...plain.order_bys, orders },
+  }
+}
+
+/** QUALIFY needs a window. In WHERE, its condition still must not see the rows that the others drop: a cast may fail for them. */
+async function withValidQualify(query: Select, binder: Binder): Promise<Select> {
+  const { where_clause: where, qualify } = query
+  if (qualify === null || windowsOf({ ...query, modifiers: [] }).length > 0) return query
+  const both = where && (await expressionOf(binder, 'w AND CASE WHEN w THEN q END', { w: where, q: qualify }))
+  // A window in ORDER BY sees the rows that QUALIFY drops.
+  if (windowsOf(query).length > 0) throw new Unproven('it is ordered by a window')
+  return { ...query, where_clause: both ?? qualify, qualify: null }
+}

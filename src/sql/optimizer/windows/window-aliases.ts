@@ -1,0 +1,27 @@
+/**
+ * SELECT month(ts) AS m, sum(x) OVER (PARTITION BY m) AS s, s / 2 FROM t
+ *
+ * SELECT month(ts), sum(x) OVER (PARTITION BY month(ts)), sum(x) OVER (PARTITION BY month(ts)) / 2 FROM t
+ *
+ * A table can be partitioned only by expressions over its own columns.
+ */
+import { bareName } from '../../parser/nodes.ts'
+import { resultsOf } from '../../parser/functions.ts'
+import { ownExpressions } from '../../parser/tree.ts'
+import { folded } from '../../duckdb/sql-text.ts'
+import type { Rewrite } from '../rewrite.ts'
+import { largeWindowsOf } from './placing.ts'
+import { spelledOut } from './spelled-out.ts'
+
+export const windowAliases: Rewrite = {
+  name: 'window-aliases',
+  stage: 'settled',
+  async apply(query, context) {
+    if (largeWindowsOf(query, context).length === 0) return undefined
+    const aliases = new Set(query.select_list.map(({ alias }) => folded(alias)))
+    const names = ownExpressions(resultsOf(query)).flatMap(each => bareName(each) ?? [])
+    if (!names.some(name => aliases.has(folded(name)))) return undefined
+    const spelled = await spelledOut(query, context)
+    return spelled.usedAliases ? spelled.query : undefined
+  },
+}

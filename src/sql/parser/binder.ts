@@ -1,0 +1,175 @@
+import { LRUCache } from 'lru-cache'
+import { hasCode, ShoalError } from '../../base/errors.ts'
+import type { Database } from '../duckdb/database.ts'
+import { DuckError, sqlInvalid } from '../duckdb/sql-errors.ts'
+import { identifier, literal } from '../duckdb/sql-text.ts'
+import type { Column } from '../../rdd/plan/fragment.ts'
+import { derivedTable, select, signature, star, truth, typed } from './nodes.ts'
+import { located } from './source-text.ts'
+import {
+  become,
+  copied,
+  isExpression,
+  isFrom,
+  isQuery,
+  walk,
+  type Expression,
+  type Query,
+  type Select,
+} from './tree.ts'
+import { Unproven } from './unproven.ts'
+
+declare global {
+  interface JSON {
+    rawJSON(text: string): object
+  }
+}
+
+type Parsed =
+  | { error: false; statements: { node: Query }[] }
+  | { error: true; error_type: string; error_message: string; position?: string }
+
+/** By their text, of which so many characters are remembered. */
+const parsed = new LRUCache<string, Query>({ maxSize: 200_000, sizeCalculation: (_, sql) => sql.length + 1 })
+
+/** DuckDB as the planner's parser and type checker. Its tables have the columns of the real ones, and no row. */
+export class Binder {
+  readonly database: Database
+  readonly #printed = new Map<string, string>()
+  readonly #described = new Map<string, Column[]>()
+
+  constructor(database: Database) {
+    this.database = database
+  }
+
+  /** Undefined for statements that DuckDB has no tree for. @throws SQL_INVALID */
+  async parse(sql: string): Promise<Query | undefined> {
+    const query = parsed.get(sql) ?? (await this.#parse(sql))
+    parsed.set(sql, query)
+    return copied(query)
+  }
+
+  async #parse(sql: string): Promise<Query | undefined> {
+    const json = await this.#text(`json_serialize_sql(${literal(sql)})`)
+    // Places would tell equal trees apart, and JSON has no word for 1e400.
+    const plain = json
+      .replaceAll(/,"query_location":\d+/g, '')
+      .replaceAll(/(?<=,"value":-?)Infinity/g, '1e999')
+    const answer = JSON.parse(plain, keepingDigits) as Parsed
+    if (!answer.error)
+      return answer.statements.length === 1 ? printable(answer.statements[0]!.node) : undefined
+    if (answer.error_message.startsWith('Only SELECT')) return undefined
+    if (answer.error_message.startsWith('Cannot serialize non-constant type parameter'))
+      throw sqlInvalid(
+        `a cast cannot name ENUM inside a list, map or struct: cast the items, as in list_transform(l, lambda v: v::ENUM('a', 'b')), or use VARCHAR`,
+      )
+    throw syntaxError(sql, answer.error_message, answer.position)
+  }
+
+  async expression(sql: string): Promise<Expression> {
+    const query = await this.parse(`SELECT ${sql}`)
+    if (query?.type !== 'SELECT_NODE') throw new Unproven(`${sql} is no expression`)
+    return query.select_list[0]!
+  }
+
+  /** DuckDB prints some trees as other queries, so the text is parsed again. @throws Unproven where the trees differ */
+  async print(query: Query): Promise<string> {
+    const wanted = signature(query)
+    const known = this.#printed.get(wanted)
+    if (known !== undefined) return known
+    try {
+      const sql = await this.#unchecked(query)
+      if (signature(await this.parse(sql)) === wanted) return this.#printed.set(wanted, sql).get(wanted)!
+    } catch (error) {
+      if (!(error instanceof DuckError) && !hasCode(error, 'SQL_INVALID')) throw error
+    }
+    throw new Unproven('DuckDB does not print its tree as the same query')
+  }
+
+  async printExpression(expression: Expression): Promise<string> {
+    return (await this.print(select([{ ...expression, alias: '' }]))).slice('SELECT '.length)
+  }
+
+  /** @throws Unproven when it does not bind on its own */
+  async describe(query: Query): Promise<Column[]> {
+    const sql = await this.print(query)
+    try {
+      return await this.describeText(sql.startsWith('SUMMARIZE') ? `(${sql})` : sql)
+    } catch (error) {
+      if (error instanceof DuckError)
+        throw new Unproven('its parts do not stand on their own', { cause: error })
+      throw error
+    }
+  }
+
+  /** @throws DuckError */
+  async describeText(sql: string): Promise<Column[]> {
+    const columns = this.#described.get(sql) ?? (await this.database.describe(sql))
+    this.#described.set(sql, columns)
+    return columns
+  }
+
+  async declare(name: string, columns: readonly Column[]): Promise<void> {
+    const fields = columns.map(each => `${identifier(each.name)} ${each.type}`)
+    await this.database.run(`CREATE TEMP TABLE ${identifier(name)} (${fields.join(', ')})`)
+  }
+
+  #unchecked(node: Query): Promise<string> {
+    return this.#text(
+      `json_deserialize_sql(${literal(JSON.stringify({ error: false, statements: [{ node }] }))})`,
+    )
+  }
+
+  async #text(expression: string): Promise<string> {
+    return (await this.database.rows<[string]>(`SELECT ${expression}`))[0]![0]
+  }
+}
+
+/** JSON.parse alone would round constants of 64 bits. */
+function keepingDigits(_key: string, value: unknown, { source }: { source?: string } = {}): unknown {
+  return typeof value === 'number' && source !== undefined && String(value) !== source
+    ? JSON.rawJSON(source)
+    : value
+}
+
+/** Says in another way what DuckDB would print wrongly: a cross join as a comma, which binds less, and 1e9 as a decimal. */
+function printable(query: Query): Query {
+  walk(query, node => {
+    if (isFrom(node) && node.type === 'JOIN' && node.ref_type === 'CROSS') {
+      node.ref_type = 'REGULAR'
+      node.condition = truth()
+    }
+    if (isExpression(node) && node.value?.type.id === 'DOUBLE')
+      become(node, { ...typed(JSON.stringify(node.value.value), 'DOUBLE'), alias: node.alias })
+    if (!isQuery(node) || node.type !== 'SELECT_NODE') return
+    unwrapValues(node)
+    if (node.group_sets.length > 1) sortKeys(node)
+  })
+  return query
+}
+
+/** Each printing wraps VALUES in one more subquery. */
+function unwrapValues(query: Select): void {
+  const { from_table: from } = query
+  const inner = from.type === 'SUBQUERY' && from.alias === 'valueslist' ? from.subquery.node : undefined
+  if (inner?.type !== 'SELECT_NODE' || inner.from_table.type !== 'EXPRESSION_LIST') return
+  if (signature(from) === signature(derivedTable(select([star()], inner.from_table), from.alias)))
+    query.from_table = inner.from_table
+}
+
+/** Grouping sets are printed one by one, so the parser numbers their keys by the first set that has them. */
+function sortKeys(query: Select): void {
+  const order = [...new Set(query.group_sets.flat())]
+  query.group_expressions = order.map(index => query.group_expressions[index]!)
+  query.group_sets = query.group_sets.map(set => set.map(index => order.indexOf(index)).sort((a, b) => a - b))
+}
+
+/** @param place In code points. */
+function syntaxError(sql: string, reason: string, place: string | undefined): ShoalError {
+  if (place === undefined) return new ShoalError('SQL_INVALID', { reason }, reason)
+  const position = Array.from(sql).slice(0, Number(place)).join('').length
+  const advice = /\b(?:from|join)\s+[/‘“]/i.test(sql)
+    ? `; a path stands in straight quotes, as in FROM '/a.csv'`
+    : ''
+  return located(new ShoalError('SQL_INVALID', { reason }, reason + advice), sql, position)
+}

@@ -1,0 +1,94 @@
+import { literal } from '../duckdb/sql-text.ts'
+import type { Binder } from './binder.ts'
+import { Functions } from './functions.ts'
+import {
+  isExpression,
+  isFrom,
+  isQuery,
+  nodesIn,
+  walk,
+  type Expression,
+  type From,
+  type Query,
+} from './tree.ts'
+
+/** Aggregates that do not depend on the order of their rows. */
+const ORDER_FREE = new Set([
+  'count',
+  'count_star',
+  'count_if',
+  'countif',
+  'min',
+  'max',
+  'bool_and',
+  'bool_or',
+  'bit_and',
+  'bit_or',
+  'bit_xor',
+  'median',
+  'quantile',
+  'quantile_cont',
+  'quantile_disc',
+])
+/** The same, except over floating-point numbers. */
+const SUMS = new Set(['sum', 'avg', 'mean'])
+/** Window functions that give tied rows the same value. */
+const RANKS = new Set(['rank', 'dense_rank', 'rank_dense', 'percent_rank', 'cume_dist'])
+
+/**
+ * Whether a query provably gives the same rows whenever it runs over the same tables, in whatever order it meets their rows.
+ * The clock must be settled, and the tables declared to the binder.
+ */
+export async function isDeterministic(query: Query, binder: Binder): Promise<boolean> {
+  const expressions = nodesIn(query, isExpression)
+  if (nodesIn(query, isQuery).some(picksRows) || nodesIn(query, isFrom).some(dependsOnOrder)) return false
+  if (expressions.some(each => each.class === 'COLLATE' || (each.class === 'WINDOW' && seesTies(each))))
+    return false
+  const calls = expressions.filter(
+    each => each.class === 'FUNCTION' && !each.is_operator && !isOrderFree(each),
+  )
+  if (calls.length > 0) {
+    const functions = await Functions.of(binder.database)
+    if (calls.some(each => functions.isUnstable(each) || functions.isAggregate(each))) return false
+  }
+  return !expressions.some(each => SUMS.has(each.function_name ?? '')) || (await sumsAreExact(query, binder))
+}
+
+function isOrderFree({ function_name: name = '' }: Expression): boolean {
+  return ORDER_FREE.has(name) || SUMS.has(name)
+}
+
+/** A sample, a LIMIT or a DISTINCT ON. Nothing proves that an ORDER BY beside it has no ties. */
+function picksRows(query: Query): boolean {
+  if (query.type === 'SELECT_NODE' && query.sample !== null) return true
+  // USING KEY keeps any one row of each key.
+  if (query.type === 'RECURSIVE_CTE_NODE' && query.key_targets?.length) return true
+  return query.modifiers.some(each =>
+    each.type === 'DISTINCT_MODIFIER' ? each.distinct_on_targets.length > 0 : each.type !== 'ORDER_MODIFIER',
+  )
+}
+
+function dependsOnOrder(from: From): boolean {
+  if (from.sample !== null) return true
+  if (from.type === 'JOIN') return from.ref_type === 'POSITIONAL' || from.ref_type === 'ASOF'
+  return from.type === 'SHOW_REF' && from.show_type !== 'DESCRIBE'
+}
+
+function seesTies(window: Expression): boolean {
+  const { function_name: name = '', start = '', end = '' } = window
+  return !RANKS.has(name) && (!isOrderFree(window) || start.endsWith('ROWS') || end.endsWith('ROWS'))
+}
+
+/** Only the bound plan has the types of arguments. */
+async function sumsAreExact(query: Query, binder: Binder): Promise<boolean> {
+  const sql = `SELECT json_serialize_plan(${literal(await binder.print(query))})`
+  const [row] = await binder.database.rows<[string]>(sql)
+  if (!row![0].startsWith('{"error":false')) return false
+  let areExact = true
+  // JSON has no word for the constants that DuckDB prints so.
+  walk(JSON.parse(row![0].replaceAll(/\b(?:NaN|Infinity)\b/g, '0')), node => {
+    if ('name' in node && 'arguments' in node && SUMS.has(String(node.name)))
+      areExact &&= !/"(?:FLOAT|DOUBLE)"/.test(JSON.stringify(node.arguments))
+  })
+  return areExact
+}

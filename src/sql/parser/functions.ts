@@ -1,0 +1,94 @@
+import type { Database } from '../duckdb/database.ts'
+import { ownExpressions, type Expression, type Query, type Select } from './tree.ts'
+
+type Listed = [name: string, type: string, stability: string | null, definition: string | null]
+
+const DRAWS = new Set(['random', 'uuid', 'uuidv4', 'gen_random_uuid'])
+
+let known: Functions | undefined
+
+/** What DuckDB says of its functions, and what follows for a SELECT that calls them. */
+export class Functions {
+  readonly tableFunctions: ReadonlySet<string>
+  readonly #aggregates: ReadonlySet<string>
+  readonly #unstable: ReadonlySet<string>
+
+  private constructor(listed: readonly Listed[]) {
+    const named = (is: (row: Listed) => boolean): Set<string> =>
+      new Set(listed.filter(is).map(([name]) => name))
+    const macros = listed.filter(([, type]) => type === 'macro')
+    const others = named(([, type]) => !type.startsWith('table'))
+    this.tableFunctions = named(([name]) => !others.has(name))
+    this.#unstable = withCallers(
+      named(([, , stability]) => stability !== null && stability !== 'CONSISTENT').add('current_timestamp'),
+      macros,
+    )
+    this.#aggregates = withCallers(
+      named(([, type]) => type === 'aggregate'),
+      macros.filter(([, , , definition]) => definition?.includes('SELECT') === false),
+    )
+  }
+
+  /** The list takes DuckDB a tenth of a second, once in a process. */
+  static async of(database: Database): Promise<Functions> {
+    const sql = `SELECT DISTINCT function_name, function_type, stability, macro_definition FROM duckdb_functions() WHERE function_type <> 'pragma'`
+    return (known ??= new Functions(await database.rows<Listed>(sql)))
+  }
+
+  isAggregate({ class: kind, function_name: name = '' }: Expression): boolean {
+    return kind === 'FUNCTION' && this.#aggregates.has(name)
+  }
+
+  /** Two tasks may get different values of it. `age(x)` is counted from today. */
+  isUnstable({ function_name: name = '', children }: Expression): boolean {
+    return this.#unstable.has(name) || (name === 'age' && children?.length !== 2)
+  }
+
+  aggregatesIn(tree: unknown): Expression[] {
+    return ownExpressions(tree).filter(each => this.isAggregate(each))
+  }
+
+  isGrouped(query: Select): boolean {
+    const isSaid =
+      query.group_sets.length > 0 || query.aggregate_handling !== 'STANDARD_HANDLING' || query.having !== null
+    return isSaid || this.aggregatesIn(resultsOf(query)).length > 0
+  }
+
+  /** Each of its rows follows from one row of its FROM, and from nothing else. */
+  isLinear(query: Query): boolean {
+    if (query.type !== 'SELECT_NODE' || query.modifiers.length > 0 || query.cte_map.map.length > 0)
+      return false
+    if (ownExpressions([query.select_list, query.where_clause]).some(isDraw)) return false
+    return query.sample === null && !this.isGrouped(query) && windowsOf(query).length === 0
+  }
+}
+
+/** A call that gives each row a random value of its own. */
+export function isDraw({ function_name: name = '', children, schema }: Expression): boolean {
+  return DRAWS.has(name) && children?.length === 0 && schema === ''
+}
+
+export function isUnnest({ function_name: name }: Expression): boolean {
+  return name === 'unnest' || name === 'unlist'
+}
+
+/** What a SELECT computes of the rows that its WHERE has left. */
+export function resultsOf(query: Select): unknown[] {
+  return [query.select_list, query.having, query.qualify, query.modifiers]
+}
+
+export function windowsOf(query: Select): Expression[] {
+  return ownExpressions(resultsOf(query)).filter(each => each.class === 'WINDOW')
+}
+
+/** Adds the macros that call any of them: `geomean` is an aggregate, too. */
+function withCallers(names: Set<string>, macros: readonly Listed[]): Set<string> {
+  for (let before = 0; before !== names.size;) {
+    before = names.size
+    for (const [name, , , definition] of macros) {
+      const called = definition?.match(/\w+(?="?\()|current_\w+/g) ?? []
+      if (called.some(each => names.has(each))) names.add(name)
+    }
+  }
+  return names
+}

@@ -1,0 +1,152 @@
+import { hasCode } from '../../base/errors.ts'
+import { literalList } from '../duckdb/sql-text.ts'
+import type { Binder } from './binder.ts'
+import { bareName, derivedTable, select, star } from './nodes.ts'
+import { edited, editedAgain, type Edit } from './source-text.ts'
+import type { Statement } from './statement.ts'
+import { isSign, isWord, tokensOf, type Token } from './tokens.ts'
+import { copied, isExpression, isFrom, isQuery, walk, type Query } from './tree.ts'
+import { Unproven } from './unproven.ts'
+
+/**
+ * DuckDB has no tree for a PIVOT whose data decide its columns. So its values are found first, as DuckDB would find them.
+ *
+ *   PIVOT t ON kind USING sum(n)
+ *
+ *   SELECT DISTINCT kind::VARCHAR FROM t WHERE kind IS NOT NULL ORDER BY 1
+ *   PIVOT t ON kind IN ('a', 'b') USING sum(n)
+ */
+
+/** With more, the lists would be too long to plan. */
+const VALUES_MAX = 10_000
+const MARK = '__pivot_values_'
+
+/**
+ * The statement with a list of values in each PIVOT. It stays as it is where they cannot be listed.
+ * @param run Gives the texts of a query with one column, in any order.
+ */
+export async function withPivotValues(
+  statement: Statement,
+  binder: Binder,
+  run: (values: Statement) => Promise<string[]>,
+): Promise<Statement> {
+  const tokens = statement.tree === undefined ? tokensOf(statement.sql) : []
+  const lists = placesOfLists(tokens).map((at, index): Edit => ({
+    start: at,
+    end: at,
+    text: inList([MARK + index]),
+  }))
+  // A collation would decide the order of the values.
+  if (lists.length === 0 || tokens.some(token => isWord(token, 'collate'))) return statement
+  try {
+    // One at a time, for an outer PIVOT may read the columns of an inner one.
+    for (let left = lists.length; left > 0; left--) {
+      const tree = await binder.parse(edited(statement.sql, lists).sql)
+      const first = tree && (await firstUnknown(tree, binder))
+      if (first === undefined) return statement
+      const list = lists[first.index]!
+      const sql = await binder.print(first.query)
+      const values = await run({
+        ...statement,
+        sql,
+        tree: first.query,
+        origin: () => statement.origin(list.start),
+      })
+      if (values.length === 0 || values.length > VALUES_MAX || values.some(isUnfit)) return statement
+      list.text = inList(values.sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b))))
+    }
+    const listed = editedAgain(statement, lists)
+    return { ...statement, ...listed, tree: await binder.parse(listed.sql) }
+  } catch (error) {
+    // The query itself fails in the user's own words.
+    if (error instanceof Unproven || hasCode(error, 'SQL_INVALID') || hasCode(error, 'NOT_FOUND'))
+      return statement
+    throw error
+  }
+}
+
+function inList(values: readonly string[]): string {
+  return ` IN (${literalList(values).slice(1, -1)})`
+}
+
+/** No literal can hold a NUL. */
+function isUnfit(value: string): boolean {
+  return value.includes('\0') || value.startsWith(MARK)
+}
+
+/** Where the items of ON end that have no IN. */
+function placesOfLists(tokens: readonly Token[]): number[] {
+  return tokens.flatMap((token, index) => {
+    if (!isWord(token, 'pivot', 'pivot_wider')) return []
+    const own = outermost(tokens.slice(index + 1))
+    const on = own.findLastIndex(each => isWord(each, 'on'))
+    if (on < 0 || isStandardForm(tokens.slice(index + 1))) return []
+    const items: Token[][] = [[]]
+    for (const each of own.slice(on + 1)) {
+      if (isWord(each, 'using', 'group', 'order', 'limit', 'offset')) break
+      if (isSign(each, ',')) items.push([])
+      else items.at(-1)!.push(each)
+    }
+    return items.flatMap(item => (item.some(each => isWord(each, 'in')) ? [] : (item.at(-1)?.end ?? [])))
+  })
+}
+
+/** `t PIVOT (sum(n) FOR kind IN (…))` has its values. */
+function isStandardForm([open, ...rest]: readonly Token[]): boolean {
+  return isSign(open, '(') && outermost(rest).some(each => isWord(each, 'for'))
+}
+
+/** Up to the end of the query that they begin in. Of brackets, only the closing one is left. */
+function outermost(tokens: readonly Token[]): Token[] {
+  const own: Token[] = []
+  let depth = 0
+  for (const token of tokens) {
+    if (isSign(token, '(', '[', '{')) depth++
+    if (isSign(token, ')', ']', '}') && --depth < 0) break
+    if (depth > 0) continue
+    if (isWord(token, 'union', 'except', 'intersect')) break
+    own.push(token)
+  }
+  return own
+}
+
+/** The first marked list that depends on no other, and the query for its values. */
+async function firstUnknown(
+  tree: Query,
+  binder: Binder,
+): Promise<{ index: number; query: Query } | undefined> {
+  const texts = await binder.parse(
+    `SELECT DISTINCT __value::VARCHAR AS value FROM __source WHERE __value IS NOT NULL LIMIT ${VALUES_MAX + 1}`,
+  )
+  const found: { index: number; query: Query }[] = []
+  const visit = (part: unknown, scopes: readonly Query['cte_map'][]): void =>
+    walk(part, node => {
+      if (isQuery(node)) {
+        const { cte_map: ctes, ...rest } = node
+        for (const [at, { value }] of ctes.map.entries())
+          visit(value, [...scopes, { map: ctes.map.slice(0, at) }])
+        visit(rest, [...scopes, ctes])
+        return false
+      }
+      if (!isFrom(node) || node.type !== 'PIVOT') return true
+      visit(node.source, scopes)
+      for (const {
+        entries,
+        pivot_expressions: [value],
+      } of node.pivots) {
+        const mark = String(entries[0]?.values[0]?.value)
+        if (!mark.startsWith(MARK)) continue
+        const own = copied(texts!, each => {
+          if (isFrom(each)) return node.source
+          return isExpression(each) && bareName(each) === '__value' ? value : undefined
+        })
+        const query = scopes
+          .filter(({ map }) => map.length > 0)
+          .reduceRight((inner, ctes) => ({ ...select([star()], derivedTable(inner)), cte_map: ctes }), own)
+        found.push({ index: Number(mark.slice(MARK.length)), query })
+      }
+      return false
+    })
+  visit(tree, [])
+  return found[0]
+}

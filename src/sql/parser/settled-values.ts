@@ -1,0 +1,79 @@
+import { folded, literal } from '../duckdb/sql-text.ts'
+import type { Binder } from './binder.ts'
+import { bareName, derivedTable, select, star } from './nodes.ts'
+import {
+  become,
+  isExpression,
+  isQuery,
+  nodesIn,
+  ownExpressions,
+  type Expression,
+  type Query,
+} from './tree.ts'
+
+const CLOCK_FUNCTIONS = new Set([
+  'now',
+  'today',
+  'current_date',
+  'get_current_timestamp',
+  'get_current_time',
+  'transaction_timestamp',
+  'current_localtime',
+  'current_localtimestamp',
+])
+/** The parser takes these for columns. */
+const CLOCK_WORDS = new Set([
+  'current_date',
+  'current_time',
+  'current_timestamp',
+  'localtime',
+  'localtimestamp',
+])
+
+/** A bare SUMMARIZE can take no LIMIT, so it becomes a derived table. */
+export function settleSummary(query: Query): void {
+  const from = query.type === 'SELECT_NODE' ? query.from_table : undefined
+  if (from?.type === 'SHOW_REF' && from.show_type === 'SUMMARY')
+    become(query, select([star()], derivedTable({ ...query })))
+}
+
+/** Writes down the names that DuckDB would take from expressions, before the planner changes these. */
+export async function settleNames(query: Query, binder: Binder): Promise<void> {
+  const willChange = (each: Expression): boolean =>
+    each.class === 'SUBQUERY' || each.function_name === 'getvariable' || clockText(each) !== undefined
+  for (const item of nodesIn(query, isQuery).flatMap(node =>
+    node.type === 'SELECT_NODE' ? node.select_list : [],
+  )) {
+    const parts = ownExpressions(item)
+    if (item.alias !== '' || !parts.some(willChange) || parts.some(each => each.class === 'STAR')) continue
+    item.alias =
+      bareName(item) ?? (await binder.printExpression(item)).replaceAll(/getvariable\('(\w+)'\)/g, '$$$1')
+  }
+  for (const { function_name: name, children = [] } of nodesIn(query, isExpression)) {
+    if (name === 'struct_pack') for (const field of children) field.alias ||= field.column_names?.at(-1) ?? ''
+  }
+}
+
+/** Reads the clock once, so that all tasks have the same `now()`. @param columns Folded names of those that tables have. */
+export async function settleClock(query: Query, columns: ReadonlySet<string>, binder: Binder): Promise<void> {
+  const all = nodesIn(query, isExpression)
+  const aliases = new Set(all.filter(each => each.alias !== bareName(each)).map(({ alias }) => folded(alias)))
+  const clocks = all.filter(each => {
+    const text = clockText(each)
+    return text !== undefined && (each.class === 'FUNCTION' || !(columns.has(text) || aliases.has(text)))
+  })
+  if (clocks.length === 0) return
+  const items = clocks.map(clockText).map(text => `[(${text})::VARCHAR, typeof(${text})]`)
+  const [read] = await binder.database.rows<[string, string][]>(`SELECT ${items.join(', ')}`)
+  for (const [index, clock] of clocks.entries()) {
+    const [value, type] = read![index]!
+    become(clock, { ...(await binder.expression(`${literal(value)}::${type}`)), alias: clock.alias })
+  }
+}
+
+function clockText(expression: Expression): string | undefined {
+  const { function_name: name = '', children } = expression
+  if (CLOCK_FUNCTIONS.has(name) && children?.length === 0) return `${name}()`
+  const word = folded(bareName(expression) ?? '')
+  return CLOCK_WORDS.has(word) ? word : undefined
+}

@@ -1,0 +1,37 @@
+import { rewritten, type Expression } from '../../parser/tree.ts'
+
+/** A fold merges states that no aggregate of DuckDB can merge. It gives such a state again, so its results can be folded in turn. */
+
+/**
+ * @param state What a task computes of a group: NULL without rows.
+ * @param sum Of the states `a` and `b`. It must be associative and commutative.
+ */
+export function fold(state: string, sum: string): string {
+  return `list_reduce(${listOf(state)}, lambda a, b: ${sum})`
+}
+
+/** The fold of states that are sets. */
+export function union(state: string): string {
+  return `list_distinct(flatten(${listOf(state)}))`
+}
+
+function listOf(state: string): string {
+  return `list(${state}) FILTER (${state} IS NOT NULL)`
+}
+
+/** Only for a SELECT that merges partial results: there each `list` without DISTINCT comes from a formula. */
+export function isFold({ function_name: name, children: [first] = [] }: Expression): boolean {
+  const isUnion = name === 'list_distinct' && first?.function_name === 'flatten'
+  return isUnion ? isList(first.children![0]) : name === 'list_reduce' && isList(first)
+}
+
+function isList(call: Expression | undefined): boolean {
+  return call?.function_name === 'list' && call.distinct === false
+}
+
+/** The same fold over other states. */
+export function foldOver(same: Expression, state: Expression): Expression {
+  return rewritten(same, each =>
+    isList(each) ? { ...each, children: [state], filter: { ...each.filter!, children: [state] } } : undefined,
+  )
+}

@@ -1,0 +1,68 @@
+import { PART_NUMBER } from '../../../rdd/plan/fragment.ts'
+import type { Binder } from '../../parser/binder.ts'
+import { union } from './folds.ts'
+
+/** Approximate aggregates. Each task sends a summary of bounded size in place of its values. */
+
+/**
+ * DuckDB's HyperLogLog has 64 registers. The low bits of a value's hash choose one, which keeps the greatest rank: the place of the
+ * lowest 1 among the other bits. A task sends the ranks that it has seen, as `64 * register + rank`: a thousand or so at most.
+ */
+export function ranksOf(x: string): string {
+  const rest = `((hash(${x}) >> 6) | (1::UBIGINT << 58))`
+  const rank = `(hash(${x}) & 63) * 64 + bit_count(xor(${rest}, ${rest} - 1))`
+  return `list(DISTINCT CASE WHEN ${x} IS NOT NULL THEN (${rank})::SMALLINT END)`
+}
+
+/** Ertl's estimator, as in DuckDB. Its series for the empty registers has converged after twelve terms. */
+function estimateOf(ranks: string): string {
+  const greatest = 'list_filter(r, lambda k, i: k // 64 IS DISTINCT FROM r[i + 1] // 64)'
+  const ofFilled = 'list_sum(list_transform(r, lambda k: pow(0.5, k % 64)))'
+  const ofEmpty =
+    '64 - len(r) + 64 * list_sum(list_transform(range(1, 13), lambda k: pow(1 - len(r) / 64, 1 << k) * (1 << (k - 1))))'
+  const registers = `list_transform([list_sort(${ranks})], lambda r: ${greatest})`
+  return `coalesce(list_transform(${registers}, lambda r: round(64 * 64 / (2 * ln(2)) / (${ofFilled} + ${ofEmpty})))[1], 0)::BIGINT`
+}
+
+/** The registers do not depend on how the rows are divided, so the estimate is the one of a single DuckDB. */
+export function distinctCountOf(ranks: string): string {
+  return estimateOf(union(ranks))
+}
+
+export const DISTINCT_COUNT = distinctCountOf(ranksOf('x'))
+
+let isEstimateKnown: boolean | undefined
+
+/** Whether the installed DuckDB counts as `DISTINCT_COUNT` does. It does not promise to. */
+export async function knowsDistinctCount({ database }: Binder): Promise<boolean> {
+  const counts = `SELECT ${ranksOf('x')} AS ranks, approx_count_distinct(x) AS n FROM range(5000) t(x) GROUP BY floor(ln(x + 1))`
+  const sql = `SELECT bool_and(${estimateOf('ranks')} = n) FROM (${counts})`
+  return (isEstimateKnown ??= (await database.rows<[boolean]>(sql))[0]![0])
+}
+
+const POINTS = 512
+/** Up to so many values, DuckDB's digest does not depend on their order. */
+const FEW_VALUES = 256
+/** Shifts the points of each task by the golden ratio. Else tasks with like values would all leave the same gaps. */
+const SHIFT = `(coalesce(${PART_NUMBER}, 0) * 0.618034::DOUBLE + 0.5) % 1`
+
+/** A task's values, or evenly spaced quantiles of them. They are too coarse for quantiles near 0 and 1. */
+export function pointsOf(x: string): string {
+  const spaced = `approx_quantile(${x}, list_transform(range(${POINTS}), lambda i: ((i + ${SHIFT}) / ${POINTS})::FLOAT))`
+  return `CASE WHEN count(${x}) <= ${POINTS} THEN min(${x}, ${POINTS}) ELSE ${spaced} END`
+}
+
+/** Takes points from each task in proportion to its `count` of values, and sorts them. */
+export function sampleOf(count: string, points: string): string {
+  const taken = `round(part.n * least(1, ${POINTS} * count(*) / sum(${count})))::BIGINT`
+  const spaced = `list_transform(range(${taken}), lambda i: part.points[1 + (2 * i + 1) * len(part.points) // (2 * ${taken})])`
+  const parts = `list({n: ${count}, points: ${points}}) FILTER (${points} IS NOT NULL)`
+  return `list_sort(flatten(list_transform(${parts}, lambda part: ${spaced})))`
+}
+
+/** Of few values they are DuckDB's own, which interpolates. Of many, a second digest would only add its error. */
+export function quartilesOf(sample: string, count: string): string {
+  const interpolated = `list_aggregate(${sample}, 'approx_quantile', [0.25, 0.5, 0.75]::FLOAT[])`
+  const picked = `list_transform([1, 2, 3], lambda k: ${sample}[(len(${sample}) * k + 3) // 4])`
+  return `CASE WHEN ${count} <= ${FEW_VALUES} THEN ${interpolated} ELSE ${picked} END`
+}

@@ -1,0 +1,144 @@
+import type { Column } from '../../rdd/plan/fragment.ts'
+import { weightOfAll } from './steps/relation.ts'
+import { checkCarried } from './steps/step-runner.ts'
+import { allOf, isCut, type Step } from './steps/step.ts'
+import { windowsOf } from '../parser/functions.ts'
+import { table } from '../parser/nodes.ts'
+import { tablesIn, type Query, type Select } from '../parser/tree.ts'
+import { Unproven, unlessUnproven } from '../parser/unproven.ts'
+import { Grouping } from './grouping.ts'
+import { phasesOf, type Passing, type Phases } from './phases.ts'
+import type { Placement } from './placement.ts'
+import { bucketsFor, byKey, hashCut, isFew, type Planning } from './planning.ts'
+
+/** A SELECT with aggregates and without an ending, and where its tables are. */
+export interface Aggregation {
+  query: Select
+  columns: Column[]
+  grouping: Grouping
+  placement: Placement
+  /** A WITH that computes the query's only table from all inputs of the placement. */
+  prelude?: string
+}
+
+interface Proven extends Phases {
+  passing: Passing
+  /** The result of the first phase, as the second one reads it. */
+  view: { name: string; columns: Column[] }
+}
+
+/** Runs the first phase. @returns the step that merges it @throws Unproven */
+export async function aggregated(aggregation: Aggregation, planning: Planning): Promise<Step> {
+  const phases = await unlessUnproven(
+    () => proven(aggregation, 'groups', planning),
+    () => proven(aggregation, 'rows', planning),
+  )
+  return await merging(aggregation, phases, planning)
+}
+
+/** The second phase has to bind over the first alone, and to give the types of the query. */
+async function proven(
+  { query, columns, grouping, placement }: Aggregation,
+  passing: Passing,
+  planning: Planning,
+): Promise<Proven> {
+  const { binder, catalog } = planning
+  const phases = await phasesOf(query, grouping, passing, planning)
+  if (inputsOf(phases.second, placement).some(isCut))
+    throw new Unproven('a subquery beside its aggregates needs a table that is cut')
+  const passed = await binder.describe(phases.first)
+  checkCarried(passed)
+  const view = { name: await catalog.declare(passed), columns: passed }
+  phases.second.from_table = table(view.name)
+  if (!haveSameTypes(await binder.describe(phases.second), columns))
+    throw new Unproven('its aggregates would change their types')
+  return { ...phases, passing, view }
+}
+
+/**
+ * The second phase as two more, where its keys alone would not spread the work: a grouping set may lack them all, and a few groups
+ * may have many distinct values. Undefined where it stays one.
+ */
+async function splitAgain(
+  { columns, placement }: Aggregation,
+  { second: query, view, passing, arguments: values }: Proven,
+  planning: Planning,
+): Promise<(Aggregation & { phases: Proven }) | undefined> {
+  const hasSets = query.group_sets.length > 1
+  if (passing === 'rows' || windowsOf(query).length > 0 || (!hasSets && values.length === 0)) return undefined
+  const leaf = {
+    alias: '',
+    columns: new Map(view.columns.map(({ name }) => [name, undefined])),
+    isOpen: false,
+  }
+  return await unlessUnproven(
+    async () => {
+      const grouping = await Grouping.of(query, { leaves: [leaf], merged: new Map() }, planning)
+      const again = { query, columns, grouping, placement }
+      return { ...again, phases: await proven(again, hasSets ? 'sets' : 'distinct groups', planning) }
+    },
+    () => undefined,
+  )
+}
+
+async function merging(aggregation: Aggregation, phases: Proven, planning: Planning): Promise<Step> {
+  const { binder, runner } = planning
+  const { columns, placement, prelude } = aggregation
+  const { first, second, view, passing } = phases
+  const again = await splitAgain(aggregation, phases, planning)
+  // A window needs all groups.
+  const keys = again
+    ? [...phases.keys, ...phases.arguments]
+    : windowsOf(second).length > 0
+      ? []
+      : phases.commonKeys
+  const cut =
+    keys.length === 0
+      ? ({ by: 'nothing' } as const)
+      : hashCut(
+          keys,
+          bucketsFor(placement.parts, weightOfAll(placement.inputs), planning),
+          planning,
+          passing !== 'rows',
+        )
+  const what = `${passing === 'rows' ? 'values to aggregate' : 'partial groups'} of ${placement.what}`
+  const sql = await binder.print(first)
+  const parts = await runner.exchange(
+    {
+      ...placement,
+      what,
+      sql: prelude === undefined ? sql : `${prelude} ${sql}`,
+      columns: view.columns,
+      inputs: prelude === undefined ? inputsOf(first, placement) : placement.inputs,
+    },
+    cut,
+  )
+  const others = inputsOf(second, placement)
+  const inOnePlace: Step = {
+    how: 'merge',
+    what: 'groups',
+    parts: 1,
+    sql: await binder.print(second),
+    columns,
+    inputs: [allOf(view, parts), ...others],
+  }
+  if (cut.by !== 'hash' || parts.rows === 0 || isFew(parts, planning)) return inOnePlace
+  const keyed = byKey([{ view, relation: parts }], placement.parts, planning)
+  const byBucket: Step = { ...inOnePlace, ...keyed, inputs: [...keyed.inputs, ...others] }
+  if (again === undefined) return byBucket
+  const of = again.phases.passing === 'sets' ? 'grouping sets' : 'distinct values'
+  return await merging(
+    { ...again, placement: { ...byBucket, what: of, isTogether: false } },
+    again.phases,
+    planning,
+  )
+}
+
+function inputsOf(query: Query, { inputs }: Placement): Placement['inputs'] {
+  const names = new Set(tablesIn(query).map(each => each.table_name))
+  return inputs.filter(({ name }) => names.has(name))
+}
+
+export function haveSameTypes(some: readonly Column[], others: readonly Column[]): boolean {
+  return some.length === others.length && some.every(({ type }, index) => type === others[index]!.type)
+}

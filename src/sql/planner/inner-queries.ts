@@ -1,0 +1,151 @@
+import type { Exchange } from './steps/relation.ts'
+import { checkCarried } from './steps/step-runner.ts'
+import { allOf, type Step } from './steps/step.ts'
+import { constant, derivedTable, limit, select, signature } from '../parser/nodes.ts'
+import {
+  become,
+  copied,
+  isExpression,
+  isFrom,
+  isQuery,
+  tablesIn,
+  walk,
+  type Modifier,
+  type Query,
+} from '../parser/tree.ts'
+import { unlessUnproven } from '../parser/unproven.ts'
+import { hasBareNull, standInFor } from './null-columns.ts'
+import type { Planning } from './planning.ts'
+
+/** A small result in more buckets than this is put into one, or each of its readers would ask for each of them. */
+const SCATTERED_BUCKETS = 8
+
+/** Runs the queries within a query that bind on their own, and so see nothing of it. Their results take their places. */
+export class InnerQueries {
+  readonly #planning: Planning
+  readonly #plan: (query: Query) => Promise<Step>
+
+  constructor(planning: Planning, plan: (query: Query) => Promise<Step>) {
+    this.#planning = planning
+    this.#plan = plan
+  }
+
+  /** Changes the tree. The sides of a set operation are left to whoever plans it. */
+  async settle(query: Query): Promise<void> {
+    await this.#settleCtes(query)
+    const inner: { holder: { node: Query }; isTable: boolean; isExists: boolean }[] = []
+    walk(Object.values(query), node => {
+      if (isExpression(node) && node.subquery !== undefined)
+        inner.push({ holder: node.subquery, isTable: false, isExists: node.subquery_type === 'EXISTS' })
+      if (isFrom(node) && node.type === 'SUBQUERY')
+        inner.push({ holder: node.subquery, isTable: true, isExists: false })
+      return !isQuery(node)
+    })
+    for (const { holder, isTable, isExists } of inner) {
+      const { node } = holder
+      if (this.#isResult(node)) continue
+      // A linear derived table is cut with the query around it.
+      const stays = tablesIn(node).length === 0 || (isTable && this.#planning.functions.isLinear(node))
+      const asked = isExists ? anyRowOf(node) : node
+      const result = stays ? undefined : await this.#result(asked)
+      if (result === undefined) {
+        await this.settle(node)
+        continue
+      }
+      const name = await this.#planning.catalog.add(result)
+      this.#planning.catalog.results.add(name)
+      holder.node = await standInFor(asked, name, this.#planning)
+    }
+  }
+
+  /** It ran before the query was rewritten. */
+  #isResult(query: Query): boolean {
+    if (query.type !== 'SELECT_NODE' || query.from_table.type !== 'BASE_TABLE') return false
+    const { catalog, functions } = this.#planning
+    const isPlain = query.where_clause === null && tablesIn(query).length === 1 && functions.isLinear(query)
+    return isPlain && catalog.results.has(query.from_table.table_name)
+  }
+
+  /** One that is named once becomes a derived table. One that is named more often runs once. */
+  async #settleCtes(query: Query): Promise<void> {
+    for (const entry of query.cte_map.map) {
+      const {
+        aliases,
+        query: { node },
+      } = entry.value
+      const uses = tablesIn(query).filter(each => each.table_name === entry.key)
+      if (node.type === 'RECURSIVE_CTE_NODE' || !(await this.#standsAlone(node))) continue
+      const result = uses.length > 1 ? await this.#result(node) : undefined
+      if (uses.length > 1 && result === undefined) continue
+      const { length } = await this.#planning.binder.describe(node)
+      for (const use of uses) {
+        const names = [...use.column_name_alias, ...aliases.slice(use.column_name_alias.length, length)]
+        const name = result && (await this.#planning.catalog.add(result))
+        if (name !== undefined && !hasBareNull(node))
+          Object.assign(use, { table_name: name, column_name_alias: names })
+        else {
+          const rows = name === undefined ? node : await standInFor(node, name, this.#planning)
+          become(use, { ...derivedTable(rows, use.alias, names), sample: use.sample })
+        }
+      }
+      query.cte_map.map = query.cte_map.map.filter(each => each !== entry)
+    }
+  }
+
+  #standsAlone(query: Query): Promise<boolean> {
+    return unlessUnproven(
+      async () => (await this.#planning.binder.describe(query)).length > 0,
+      () => false,
+    )
+  }
+
+  /** Undefined for a query that has to stay where it is. */
+  async #result(query: Query): Promise<Exchange | undefined> {
+    if (!(await this.#standsAlone(query))) return undefined
+    return await unlessUnproven<Exchange | undefined>(
+      async () => resultOf(await this.#plan(unfenced(query)), this.#planning),
+      () => undefined,
+    )
+  }
+}
+
+/** OFFSET 0, which changes no result. A derived table with it is not linear, and so runs before the query around it. */
+export function fence(): Modifier {
+  return { type: 'LIMIT_MODIFIER', limit: null, offset: constant(0) }
+}
+
+export function isFenced({ modifiers }: Query): boolean {
+  return modifiers.length > 0 && signature(modifiers.at(-1)) === signature(fence())
+}
+
+export function unfenced(query: Query): Query {
+  return copied(isFenced(query) ? { ...query, modifiers: query.modifiers.slice(0, -1) } : query)
+}
+
+/** @throws Unproven for an inner query that would stay where it is */
+export async function checkRunsFirst(query: Query, { binder }: Planning): Promise<void> {
+  checkCarried(await binder.describe(query))
+}
+
+/** Runs a step, so that other queries can read its rows in their order. */
+export async function resultOf(
+  step: Step,
+  { runner, tuning }: Pick<Planning, 'runner' | 'tuning'>,
+): Promise<Exchange> {
+  const result = await runner.exchange(step, { by: 'part' })
+  if (step.parts <= SCATTERED_BUCKETS || result.bytes >= tuning.wholeBytes || result.rows > tuning.mergeRows)
+    return result
+  const { columns } = result
+  const inputs = [allOf({ name: '__parts', columns }, result)]
+  return await runner.exchange(
+    { how: 'merge', what: 'a small result', parts: 1, sql: 'FROM __parts', columns, inputs },
+    { by: 'nothing' },
+  )
+}
+
+function anyRowOf(query: Query): Query {
+  return {
+    ...select([constant(1)], derivedTable(query)),
+    modifiers: [limit(1)],
+  }
+}

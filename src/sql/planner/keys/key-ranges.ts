@@ -1,0 +1,115 @@
+import { folded, identifier } from '../../duckdb/sql-text.ts'
+import { bytesOfPieces, RANGED_TYPE, type Piece } from '../steps/relation.ts'
+import { evenPieces } from '../steps/shares.ts'
+import { hashOf, keyText, type Input } from '../steps/step.ts'
+import type { Origin } from '../scope.ts'
+
+/**
+ * Tables are often stored in the order of an id or a day. The footers then tell which row groups have a range of that key, and
+ * a cut by key needs no exchange: each task reads its range of each table.
+ */
+
+/** Tasks may read so much of a table together, beside two row groups twice at each border. */
+const OVERLAP_MAX = 1.25
+/** Days from 1970 that DuckDB can add, far short of its infinite dates. */
+const DAYS_MAX = 10_000_000n
+
+/** Both ends belong to it. */
+interface Range {
+  min: bigint
+  max: bigint
+}
+
+/** Ranges of about the same size that have each value once. Undefined where the table is not stored in the order of the key. */
+export function rangesOf(key: Origin, parts: number): Range[] | undefined {
+  const bounded = boundedPieces(key)?.toSorted((a, b) => Number(a.min - b.min)) ?? []
+  const starts = [...new Set(evenPieces(bounded, parts).map(([first]) => first!.min))]
+  if (starts.length < 2 || starts.length <= parts / 2) return undefined
+  if (key.column.type === 'DATE' && starts.some(days => days > DAYS_MAX || days < -DAYS_MAX)) return undefined
+  const ranges = starts.map((min, at) => ({
+    min: at === 0 ? -(2n ** 63n) : min,
+    max: (starts[at + 1] ?? 2n ** 63n) - 1n,
+  }))
+  // Row groups in no order all begin near the least key, and the last task would get them all.
+  const bytesMax = (OVERLAP_MAX / ranges.length + 2 / bounded.length) * bytesOfPieces(bounded)
+  return piecesIn(key, ranges)?.every(pieces => bytesOfPieces(pieces) <= bytesMax) === true
+    ? ranges
+    : undefined
+}
+
+/**
+ * What each task reads of a key's table, and of those followers that are stored in its order. None where the table itself is not.
+ * @param isTogether Rows with the same key must be in one task.
+ */
+export function inputsByRange(
+  [key, ...followers]: readonly Origin[],
+  ranges: readonly Range[],
+  isTogether: boolean,
+): Input[] {
+  const overlapping = piecesIn(key!, ranges)
+  if (overlapping === undefined) return []
+  // DuckDB takes a condition to leave a fifth of the rows, and joins in a worse order. So tasks get whole row groups where they can.
+  const own = overlapping.map((pieces, at) => pieces.filter(({ min }) => min >= ranges[at]!.min))
+  const isSifted = own.some(
+    ({ length }, at) => length < overlapping[at]!.length && (isTogether || length === 0),
+  )
+  const needed = isSifted
+    ? ranges
+    : ranges.map(({ min, max }, at) => ({
+        min,
+        max: own[at]!.reduce((most, piece) => (piece.max > most ? piece.max : most), max),
+      }))
+  const inputOf = (
+    { occurrence: { name, columns, relation }, column }: Origin,
+    pieces: Piece[][] | undefined,
+  ): Input[] =>
+    pieces === undefined || relation.kind !== 'stored'
+      ? []
+      : [
+          {
+            name,
+            columns,
+            relation,
+            pieces,
+            hash: hashOf([keyText(column)]),
+            ...(isSifted && { where: conditionsOf(column, ranges) }),
+          },
+        ]
+  return [
+    ...inputOf(key!, isSifted ? overlapping : own),
+    ...followers.flatMap(each => inputOf(each, piecesIn(each, needed))),
+  ]
+}
+
+function conditionsOf({ name, type }: Origin['column'], ranges: readonly Range[]): string[] {
+  const borders = ranges
+    .slice(1)
+    .map(({ min }) => (type === 'DATE' ? `DATE '1970-01-01' + (${min})` : String(min)))
+  const test = (sign: string, border: string | undefined): string[] =>
+    border === undefined ? [] : [`${identifier(name)} ${sign} ${border}`]
+  return ranges.map((_, at) => [...test('>=', borders[at - 1]), ...test('<', borders[at])].join(' AND '))
+}
+
+/** The row groups that overlap each range. Undefined where the tasks would read too many of them twice. */
+function piecesIn(key: Origin, ranges: readonly Range[]): (Piece & Range)[][] | undefined {
+  const bounded = boundedPieces(key)
+  if (bounded === undefined) return undefined
+  const pieces = ranges.map(({ min, max }) => bounded.filter(piece => piece.max >= min && piece.min <= max))
+  const bytesMax = (OVERLAP_MAX + (2 * (ranges.length - 1)) / bounded.length) * bytesOfPieces(bounded)
+  return bytesOfPieces(pieces.flat()) > bytesMax ? undefined : pieces
+}
+
+function boundedPieces({ occurrence: { relation }, column }: Origin): (Piece & Range)[] | undefined {
+  if (
+    relation.kind !== 'stored' ||
+    !RANGED_TYPE.test(column.type) ||
+    relation.scan.constants.includes(column.name)
+  )
+    return undefined
+  const name = folded(column.name)
+  const bounded = relation.pieces.flatMap(piece => {
+    const bounds = piece.bounds?.get(name)
+    return bounds === undefined ? [] : [{ ...piece, ...bounds }]
+  })
+  return bounded.length === relation.pieces.length ? bounded : undefined
+}

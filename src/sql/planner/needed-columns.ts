@@ -1,0 +1,133 @@
+import { folded } from '../duckdb/sql-text.ts'
+import type { Column, ValueCheck } from '../../rdd/plan/fragment.ts'
+import { bytesOf, type Relation } from './steps/relation.ts'
+import { allOf, type Input } from './steps/step.ts'
+import { isOrderByAll, isPlainStar } from '../parser/nodes.ts'
+import {
+  isExpression,
+  isFrom,
+  isQuery,
+  nodesIn,
+  ownExpressions,
+  tablesIn,
+  walk,
+  type BaseTable,
+  type Expression,
+  type From,
+  type Query,
+  type Select,
+} from '../parser/tree.ts'
+import type { Catalog } from './planning.ts'
+
+/**
+ * Finds the columns that a query needs of its tables: those whose names it mentions anywhere. That may be too many, but since
+ * all tables keep a name that is mentioned, it means what it meant.
+ */
+export class NeededColumns {
+  readonly #names = new Set<string>()
+  /** What stands without a table may be one: `SELECT t FROM t`. */
+  readonly #bare = new Set<string>()
+  /** Each mention, as its names: ['t', 'item', 'price']. */
+  readonly #paths: string[][] = []
+  /** Tables of which all columns count. */
+  readonly #entire = new Set<BaseTable>()
+  /** Queries whose `*` gives only what is mentioned around them. */
+  readonly #passing = new Set<Query>()
+  #hasStar = false
+
+  /** @param without Conditions that are to leave the query. */
+  constructor(query: Query, without: readonly Expression[] = []) {
+    walk(query, node => {
+      if (isFrom(node) && node.type === 'JOIN')
+        for (const name of node.using_columns) this.#mention([folded(name)])
+      if (!isExpression(node)) return true
+      if (without.includes(node)) return false
+      const names = (node.column_names ?? [node.catalog ?? '', node.schema ?? '']).filter(Boolean).map(folded)
+      this.#mention(names)
+      this.#hasStar ||= node.class === 'STAR'
+      if (names.length === 1) this.#bare.add(names[0]!)
+      if (node.subquery_type === 'EXISTS' && isStarOnly(node.subquery!.node))
+        this.#passing.add(node.subquery!.node)
+      return true
+    })
+    for (const node of nodesIn(query, isQuery)) if (node.type === 'SELECT_NODE') this.#lookAt(node)
+  }
+
+  /** One at least, for the number of rows. */
+  of(table: BaseTable, relation: Relation): Column[] {
+    const { columns } = relation
+    const needed = columns.filter(({ name }) => this.#entire.has(table) || this.#names.has(folded(name)))
+    if (needed.length > 0) return needed
+    const shareOf = ({ name }: Column): number =>
+      relation.kind === 'stored' ? (relation.shares?.get(folded(name)) ?? 0) : 0
+    return [columns.reduce((least, each) => (shareOf(each) < shareOf(least) ? each : least))]
+  }
+
+  /** Whether the query may use a value nested in a column. `item.price` uses no other field of `item`. */
+  mayUse({ column, path }: Pick<ValueCheck, 'column' | 'path'>): boolean {
+    const differs = (name: string, depth: number): boolean =>
+      path.slice(0, depth + 1).every(step => step.startsWith('.')) &&
+      depth < path.length &&
+      folded(path[depth]!) !== `.${name}`
+    const isMentioned = this.#paths.some(names =>
+      names.some((name, at) => name === folded(column) && !names.slice(at + 1).some(differs)),
+    )
+    return isMentioned || this.#entire.size > 0 || this.#hasStar
+  }
+
+  #mention(names: string[]): void {
+    for (const name of names) this.#names.add(name)
+    if (names.length > 0) this.#paths.push(names)
+  }
+
+  #lookAt(query: Select): void {
+    const { select_list: items, modifiers, ...rest } = query
+    // ORDER BY ALL is a star, too, but over the result.
+    const orders = modifiers.flatMap((each): unknown[] =>
+      each.type === 'ORDER_MODIFIER' && isOrderByAll(each.orders) ? [] : [each],
+    )
+    const looked = [this.#passing.has(query) ? [] : items, orders, Object.values(rest)]
+    this.#mark(
+      query.from_table,
+      ownExpressions(looked).some(each => each.class === 'STAR' || each.class === 'POSITIONAL_REFERENCE'),
+    )
+  }
+
+  #mark(from: From, isStarred: boolean): void {
+    const isEntire =
+      isStarred ||
+      this.#bare.has(folded(from.alias)) ||
+      ('column_name_alias' in from && from.column_name_alias.length > 0)
+    if (from.type === 'JOIN') {
+      for (const side of [from.left, from.right]) this.#mark(side, isEntire || from.ref_type === 'NATURAL')
+    } else if (from.type === 'SUBQUERY') {
+      if (!isEntire && isStarOnly(from.subquery.node)) this.#passing.add(from.subquery.node)
+    } else if (isEntire || from.type === 'PIVOT') {
+      for (const table of tablesIn(from)) this.#entire.add(table)
+    }
+  }
+}
+
+function isStarOnly(query: Query): boolean {
+  if (query.type !== 'SELECT_NODE' || query.from_table.type === 'JOIN' || query.modifiers.length > 0)
+    return false
+  const isGrouped = query.group_sets.length > 0 || query.aggregate_handling !== 'STANDARD_HANDLING'
+  return !isGrouped && query.select_list.length === 1 && isPlainStar(query.select_list[0]!)
+}
+
+/** All rows of each table of a query, with the columns that it needs. */
+export function plainInputs(query: Query, { relations }: Catalog): Input[] {
+  const needed = new NeededColumns(query)
+  const inputs = new Map<string, Input>()
+  for (const table of tablesIn(query)) {
+    const name = table.table_name
+    const relation = relations.get(name)
+    if (relation !== undefined)
+      inputs.set(name, allOf({ name, columns: needed.of(table, relation) }, relation))
+  }
+  return [...inputs.values()]
+}
+
+export function bytesRead(inputs: readonly Input[]): number {
+  return inputs.reduce((sum, { relation, columns }) => sum + bytesOf(relation, columns), 0)
+}

@@ -1,0 +1,45 @@
+import type { Binder } from '../parser/binder.ts'
+import { column, select, star, table } from '../parser/nodes.ts'
+import { isQuery, nodesIn, type Query, type Select } from '../parser/tree.ts'
+import type { Planning } from './planning.ts'
+
+/**
+ * A column of bare NULLs takes any type from the query around it, but is an INTEGER once it has been written down. So whoever
+ * reads the result of such a query says NULL again.
+ *
+ *   SELECT max(note) FROM (SELECT k, NULL AS note FROM t GROUP BY k)
+ *
+ *   SELECT max(note) FROM (SELECT k, NULL AS note FROM result)
+ *
+ * @param result The table of the catalog that has the rows of the query.
+ */
+export async function standInFor(
+  query: Query,
+  result: string,
+  { binder, catalog }: Planning,
+): Promise<Select> {
+  const types = hasBareNull(query) ? await boundTypes(query, binder) : []
+  if (!types.includes('"NULL"')) return select([star()], table(result))
+  const nothing = await binder.expression('NULL')
+  return select(
+    catalog.relations
+      .get(result)!
+      .columns.map(({ name }, at) => (types[at] === '"NULL"' ? { ...nothing, alias: name } : column(name))),
+    table(result),
+  )
+}
+
+export function hasBareNull(query: Query): boolean {
+  return nodesIn(query, isQuery).some(
+    each => each.type === 'SELECT_NODE' && each.select_list.some(({ value }) => value?.is_null === true),
+  )
+}
+
+/** DESCRIBE would say INTEGER. */
+async function boundTypes(query: Query, binder: Binder): Promise<string[]> {
+  const noRows = `FROM (${await binder.print(query)}) LIMIT 0`
+  const [types] = await binder.database.rows<string[]>(
+    `SELECT typeof(COLUMNS(q.*)) FROM (SELECT 1) LEFT JOIN (${noRows}) q ON true`,
+  )
+  return types!
+}

@@ -1,0 +1,209 @@
+import { folded } from '../duckdb/sql-text.ts'
+import type { Binder } from '../parser/binder.ts'
+import { resultsOf } from '../parser/functions.ts'
+import { bareName, column, constant, derivedTable, select } from '../parser/nodes.ts'
+import { ownExpressions, rewritten, type Expression, type Select } from '../parser/tree.ts'
+import { Unproven } from '../parser/unproven.ts'
+import { distinctValue, inSetOf, withFieldNames } from './aggregates/distinct-aggregates.ts'
+import { foldOver, isFold } from './aggregates/folds.ts'
+import { copyNumber, distinctSets, groupedBySets, groupingOf } from './aggregates/grouping-sets.ts'
+import { DISTINCT_COUNT, knowsDistinctCount } from './aggregates/sketches.ts'
+import { isConstant, type Grouping } from './grouping.ts'
+import { formulaOf } from './merge-formulas.ts'
+import type { Planning } from './planning.ts'
+import { isMethodCall } from './scope.ts'
+
+/**
+ * What the first phase passes on.
+ * - `groups`: partial results. The arguments of DISTINCT aggregates are keys beside those of the groups.
+ * - `rows`: the arguments of the aggregates, row by row.
+ *
+ * A second phase over many partial results can be split again.
+ * - `sets`: like `groups`, but for each grouping set.
+ * - `distinct groups`: partial results of DISTINCT aggregates too, for no two tasks have the same argument in one group.
+ */
+export type Passing = 'groups' | 'rows' | 'sets' | 'distinct groups'
+
+export interface Phases {
+  /** Its columns are the keys `__g0…` and `__s0…`, the arguments `__d0…` and the partial results `__a0…`. */
+  first: Select
+  /** Over these columns. It has no FROM yet. */
+  second: Select
+  /** Names of its keys, of those that all its grouping sets have, and of the arguments. */
+  keys: string[]
+  commonKeys: string[]
+  arguments: string[]
+}
+
+/** Expressions that the first phase computes, each once. */
+class Passed {
+  readonly items: Expression[] = []
+  readonly #names = new Map<string, string>()
+  readonly #prefix: string
+  readonly #grouping: Grouping
+
+  constructor(prefix: string, grouping: Grouping) {
+    this.#prefix = prefix
+    this.#grouping = grouping
+  }
+
+  get names(): string[] {
+    return this.items.map(({ alias }) => alias)
+  }
+
+  find(expression: Expression): string | undefined {
+    return this.#names.size === 0 ? undefined : this.#names.get(this.#grouping.meaningOf(expression))
+  }
+
+  add(expression: Expression): string {
+    const known = this.find(expression)
+    if (known !== undefined) return known
+    const alias = this.#prefix + this.items.length
+    this.#names.set(this.#grouping.meaningOf(expression), alias)
+    this.items.push({ ...expression, alias })
+    return alias
+  }
+}
+
+/**
+ * Splits a SELECT with aggregates in two. What the second phase still wants of single rows stays in it, and does not bind.
+ * @throws Unproven
+ */
+export async function phasesOf(
+  query: Select,
+  grouping: Grouping,
+  passing: Passing,
+  { binder, functions }: Planning,
+): Promise<Phases> {
+  const keys = new Passed('__g', grouping)
+  const setKeys = new Passed('__s', grouping)
+  const values = new Passed('__d', grouping)
+  const partials = new Passed('__a', grouping)
+  const keyNames = grouping.keys.map(key => keys.add(key))
+  const hasSets = grouping.sets.length > 1
+  if (hasSets && (keys.items.length < keyNames.length || grouping.keys.some(isConstant)))
+    throw new Unproven('its grouping sets have a key twice, or a constant')
+  if (passing === 'sets') {
+    if (keyNames.length === 0) throw new Unproven('its grouping sets have no keys')
+    setKeys.add(groupingOf(keyNames))
+    const copy = copyNumber(keyNames, grouping.sets)
+    if (copy !== undefined) setKeys.add(await binder.expression(copy))
+  }
+  const inKeys = new Set(ownExpressions(grouping.keys).flatMap(each => each.column_names?.map(folded) ?? []))
+  const aggregates = functions.aggregatesIn(resultsOf(query))
+  const formulas = await formulasOf(aggregates, binder)
+  const passesValues = passing === 'groups' || passing === 'sets'
+  const hasSetForEachValue =
+    passesValues && aggregates.every(each => !each.distinct || formulas.has(formulaOf(each)))
+
+  const over = (passed: Passed, aggregate: Expression): Expression =>
+    rewritten(aggregate, each =>
+      each === aggregate ? undefined : isConstant(each) ? each : column(passed.add(each)),
+    )
+
+  const merged = (aggregate: Expression): Expression => {
+    const { function_name: name, children = [], filter = null, distinct = false } = aggregate
+    if (isMethodCall(aggregate) || aggregate.export_state === true)
+      throw new Unproven(`of the way it calls ${name}()`)
+    if (passing === 'rows') return over(values, aggregate)
+    if (distinct && hasSetForEachValue)
+      return { ...aggregate, children: [column(values.add(distinctValue(aggregate)))], filter: null }
+    if (distinct && passesValues && !children.every(isConstant)) return over(values, aggregate)
+    const formula = formulas.get(formulaOf(aggregate))
+    if (formula === undefined || (distinct && passesValues))
+      throw new Unproven(`${name}() needs all its rows`)
+    const overArguments = (inner: Expression): Expression => ({
+      ...rewritten(inner, part => children[['x', 'y'].indexOf(bareName(part) ?? '')]),
+      filter,
+      distinct: distinct || inner.distinct === true,
+    })
+    const passed = (part: Expression): Expression =>
+      part.type === 'OPERATOR_IS_NOT_NULL'
+        ? { ...part, children: part.children!.map(passed) }
+        : column(partials.add(withAggregates(part, overArguments)))
+    return withAggregates(formula, outer =>
+      rewritten(outer, part => (part === outer ? undefined : passed(part))),
+    )
+  }
+
+  const withAggregates = (tree: Expression, replace: (aggregate: Expression) => Expression): Expression =>
+    rewritten(tree, each => (functions.isAggregate(each) ? replace(each) : undefined))
+
+  const overGroups = <Tree>(tree: Tree, mayBeAlias: boolean): Tree =>
+    rewritten(tree, each => {
+      if (functions.isAggregate(each)) return merged(withFieldNames(each))
+      if ((passing === 'sets' || passing === 'distinct groups') && isFold(each))
+        return foldOver(each, column(partials.add(each)))
+      if (passing === 'sets' && each.type === 'GROUPING_FUNCTION')
+        return column(setKeys.add({ ...each, children: overGroups(each.children!, false) }))
+      const key = isConstant(each) ? undefined : keys.find(each)
+      if (key !== undefined) return column(key)
+      if (each.class === 'LAMBDA' && functions.aggregatesIn(each).length > 0)
+        throw new Unproven('a lambda has an aggregate')
+      if (each.class === 'LAMBDA') return each
+      // A column that is not grouped cannot be meant here: `sum(a) AS a … HAVING a > 1`.
+      const item =
+        mayBeAlias && !inKeys.has(folded(bareName(each) ?? '')) ? grouping.aliased(each) : undefined
+      return item && overGroups(grouping.withoutAliases(item), false)
+    })
+
+  const results = overGroups(
+    grouping.withoutAliases({ items: query.select_list, having: query.having, qualify: query.qualify }),
+    true,
+  )
+  const allKeys = [...keys.names, ...setKeys.names]
+  const second: Select = {
+    ...select(results.items.map((item, index) => ({ ...item, alias: `__r${index}` }))),
+    ...groupedBy(allKeys.map(column)),
+    ...(passing !== 'sets' && (hasSets || keyNames.length === 0) && { group_sets: grouping.sets }),
+    having: results.having,
+    qualify: results.qualify,
+  }
+  const byRow = [...keys.items, ...values.items]
+  if (byRow.length + partials.items.length === 0) throw new Unproven('it aggregates nothing but constants')
+  const overRows = (items: Expression[]): Select => ({
+    ...select([...byRow, ...items], query.from_table),
+    where_clause: grouping.withoutAliases(query.where_clause),
+  })
+  const keySets =
+    passing === 'sets' ? distinctSets(grouping.sets).map(set => set.map(at => keyNames[at]!)) : [keys.names]
+  const valueSets =
+    hasSetForEachValue && values.names.length > 1 ? values.names.map(name => [name]) : [values.names]
+  const sets = keySets.flatMap(some => valueSets.map(others => [...some, ...others]))
+
+  /** Over a derived table, for DuckDB takes a key and an argument that are written alike for one. */
+  const bySets = (): Select => {
+    const inputs = new Passed('__v', grouping)
+    const items = partials.items
+      .map(partial => withAggregates(partial, aggregate => over(inputs, aggregate)))
+      .map(partial => (valueSets.length > 1 ? inSetOf(values.names[0]!, partial) : partial))
+    const passed = [...byRow.map(({ alias }) => column(alias)), ...setKeys.items, ...items]
+    return { ...select(passed, derivedTable(overRows(inputs.items))), ...groupedBySets(sets) }
+  }
+
+  const first =
+    passing === 'sets' || sets.length > 1
+      ? bySets()
+      : {
+          ...overRows(partials.items),
+          ...(passing !== 'rows' && groupedBy(byRow.map((_, index) => constant(index + 1)))),
+        }
+  const commonKeys = passing === 'sets' ? allKeys : grouping.commonKeys.map(key => keys.add(key))
+  return { first, second, keys: allKeys, commonKeys, arguments: values.names }
+}
+
+/** By their text. */
+async function formulasOf(
+  aggregates: readonly Expression[],
+  binder: Binder,
+): Promise<Map<string | undefined, Expression>> {
+  const formulas = new Map<string | undefined, Expression>()
+  for (const text of new Set(aggregates.map(formulaOf)))
+    if (text !== undefined && (text !== DISTINCT_COUNT || (await knowsDistinctCount(binder))))
+      formulas.set(text, await binder.expression(text))
+  return formulas
+}
+
+function groupedBy(keys: Expression[]): Pick<Select, 'group_expressions' | 'group_sets'> {
+  return { group_expressions: keys, group_sets: keys.length === 0 ? [] : [[...keys.keys()]] }
+}

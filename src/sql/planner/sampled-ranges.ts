@@ -1,0 +1,299 @@
+import { blobLiteral, identifier, literal, nameList, renamed } from '../duckdb/sql-text.ts'
+import { PART_NUMBER, type Column } from '../../rdd/plan/fragment.ts'
+import { bytesOfPieces, VALUE_BYTES, weightOfAll } from './steps/relation.ts'
+import { evenPieces, evenRuns } from './steps/shares.ts'
+import { checkCarried } from './steps/step-runner.ts'
+import type { Input, Step } from './steps/step.ts'
+import { bucketsMax, exceedsTask, fitBytes, partsFor, type Planning } from './planning.ts'
+
+/**
+ * Cuts rows by ranges of a key, with bounds from a sample. The key is a BLOB whose bytes compare as the rows are ordered, so
+ * one comparison covers all types, directions and NULLs. The sample decides only how even the ranges are.
+ */
+
+/** Keys to draw: so many for the rows of each task, at least `min`, and about `max` at most. */
+const SAMPLED = { perTask: 64, min: 2_000, max: 20_000 } as const
+/** A sample that overflows is drawn again, thinner by this factor. */
+const THINNING = 16
+/** Keys that agree in so many bytes stay in one range. */
+const KEY_BYTES_MAX = 1_024
+/** Each has its bounds in the plan. */
+const RANGES_MAX = 2_048
+
+/** A key is frequent from the rows of so many ranges on. */
+const FREQUENT_RANGES = 1.5
+/** A first look for skew reads one piece in `stride`, but no fewer than `piecesMin`. Its estimate counts `margin` times. */
+const PRETEST = { stride: 8, piecesMin: 12, margin: 1.5 } as const
+/** Its multiples, modulo 1, follow no period that the layout of files may have. */
+const GOLDEN_RATIO = 0.618034
+
+export interface Drawn {
+  /** In hexadecimal digits. */
+  key: string
+  /** A hash. */
+  group: string
+  shown: string | null
+  /** The weight of the rows that it stands for. */
+  bytes: number
+}
+
+export interface Sample {
+  /** The step whose rows it was drawn from, and the expression over them. */
+  source: Step
+  key: string
+  /** By ascending key. */
+  drawn: Drawn[]
+  /** Of all rows, and of those of the most frequent group. */
+  weight: number
+  groupWeight: number
+  /** Of its ranges, where these are not to be simply even. */
+  bounds?: string[]
+}
+
+interface SampleOptions {
+  /** An expression whose frequent values are of interest. */
+  group?: string
+  /** An expression whose text is wanted of each drawn row. */
+  shown?: string
+  /** So many rows at least, about. */
+  rows?: number
+}
+
+/** The keys from `from` on and below `to`, as SQL. */
+export interface KeyRange {
+  from: string
+  to: string
+}
+
+/** Above the first byte of the key of each value. */
+export const ABOVE_KEYS = blobLiteral('FF')
+
+/** Whether rows of this weight are worth further steps that spread them over tasks. */
+export function isHeavy(weight: number, planning: Planning): boolean {
+  return weight > planning.tuning.broadcastBytes || exceedsTask(weight, planning)
+}
+
+/** Whether a hash of the groups would overload the task that gets the most frequent one. */
+export function isSkewed(sample: Sample, planning: Planning): boolean {
+  const { weight, groupWeight } = sample
+  return (
+    groupWeight > fitBytes(planning) ||
+    (isHeavy(groupWeight, planning) && groupWeight > weight / rangesFor(sample, planning))
+  )
+}
+
+/** ORDER BY compares some types in another form than their sort keys have. */
+export function hasSortKey({ type }: Pick<Column, 'type'>): boolean {
+  return type === 'INTERVAL' || !/\b(?:INTERVAL|TIME WITH TIME ZONE|BIT|BIGNUM|VARIANT)\b/.test(type)
+}
+
+export interface SortTerm {
+  text: string
+  type: string
+  /** @default 'ASC NULLS LAST' */
+  direction?: string
+}
+
+/** Keys may be joined with `||`: of the same expressions, none begins with another. */
+export function sortKey(terms: readonly SortTerm[]): string {
+  if (terms.length === 0) return blobLiteral('')
+  const items = terms.map(({ text, type, direction = 'ASC NULLS LAST' }) => {
+    // `1 month` equals `30 days`.
+    return `${type === 'INTERVAL' ? `normalized_interval(${text})` : text}, ${literal(direction)}`
+  })
+  // Without a text among them, DuckDB gives keys of up to eight bytes as numbers.
+  return `create_sort_key(${items.join(', ')}, '', 'ASC NULLS LAST')`
+}
+
+/** Behind a key, it lets rows that tie lie in several ranges. */
+export function tieBreaker(columns: readonly Column[]): string {
+  return sortKey([{ text: `hash(${nameList(columns)})`, type: 'UBIGINT' }])
+}
+
+/**
+ * Draws rows with a chance in proportion to their bytes, so each stands for the same weight. The same rows give the same sample.
+ * @throws Unproven for columns that no exchange carries
+ */
+export async function sampleOf(
+  source: Step,
+  key: string,
+  planning: Planning,
+  options: SampleOptions = {},
+): Promise<Sample> {
+  checkCarried(source.columns)
+  const guessed = weightOfAll(source.inputs)
+  const wanted = Math.max(options.rows ?? SAMPLED.min, SAMPLED.perTask * source.parts)
+  const widestBytes = Math.max(fitBytes(planning) / SAMPLED.perTask, guessed / SAMPLED.max)
+  let strideBytes = Math.max(1, guessed / SAMPLED.max, Math.min(widestBytes, guessed / wanted))
+  let drawn = await draw(source, key, Math.ceil(strideBytes), options, planning)
+  // The rows weigh more than was guessed, and a task may have stopped at its LIMIT.
+  while (drawn !== undefined && drawn.length >= SAMPLED.max && strideBytes < widestBytes) {
+    strideBytes = Math.min(widestBytes, THINNING * strideBytes)
+    drawn = await draw(source, key, Math.ceil(strideBytes), options, planning)
+  }
+  if (drawn === undefined) {
+    const madeUp = Array.from({ length: RANGES_MAX }, (_, at) => String(at).padStart(4, '0'))
+    drawn = madeUp.map(each => ({ key: each, group: each, shown: null, bytes: 0 }))
+    return { source, key, drawn, weight: guessed, groupWeight: 0 }
+  }
+  const groups = Map.groupBy(drawn, each => each.group).values()
+  return {
+    source,
+    key,
+    drawn: drawn.sort((a, b) => Number(a.key > b.key) - Number(a.key < b.key)),
+    weight: weightOfDrawn(drawn),
+    groupWeight: groups.reduce((most, some) => Math.max(most, weightOfDrawn(some)), 0),
+  }
+}
+
+/** As `sampleOf`, but undefined unless it is skewed. @throws Unproven */
+export async function skewedSampleOf(
+  source: Step,
+  key: string,
+  group: string,
+  planning: Planning,
+): Promise<Sample | undefined> {
+  if (!(await mayBeSkewed(source, group, planning))) return undefined
+  const sample = await sampleOf(source, key, planning, { group })
+  return isSkewed(sample, planning) ? sample : undefined
+}
+
+/** False if a few pieces of the scanned table show no frequent group. @throws Unproven */
+export async function mayBeSkewed(scan: Step, group: string, planning: Planning): Promise<boolean> {
+  const thin = thinned(scan)
+  if (thin === undefined) return true
+  const some = await sampleOf(thin.step, blobLiteral(''), planning, { group })
+  const weight = some.weight / thin.share
+  const groupWeight = (PRETEST.margin * some.groupWeight) / thin.share
+  // A filter may have left nothing of these pieces, and much of others.
+  return some.drawn.length === 0 || isSkewed({ ...some, weight, groupWeight }, planning)
+}
+
+/** A scan of some pieces of each task, and their part of the bytes. Undefined where that would save little. */
+function thinned(scan: Step): { step: Step; share: number } | undefined {
+  const [table, ...others] = scan.inputs
+  if (table === undefined || !('pieces' in table)) return undefined
+  const all = table.pieces.flat()
+  const stride = Math.min(PRETEST.stride, all.length / PRETEST.piecesMin)
+  let picked = 0
+  const pieces = table.pieces.map(own =>
+    evenPieces(own, Math.ceil(own.length / stride)).map(
+      run => run[Math.floor(run.length * ((++picked * GOLDEN_RATIO) % 1))]!,
+    ),
+  )
+  const share = bytesOfPieces(pieces.flat()) / bytesOfPieces(all)
+  if (!(share <= 1 / 2)) return undefined
+  // The weight of a scan is guessed from its relation.
+  const input = { ...table, relation: { ...table.relation, pieces: pieces.flat() }, pieces }
+  return { step: { ...scan, what: `some parts of ${scan.what}`, inputs: [input, ...others] }, share }
+}
+
+function weightOfDrawn(drawn: readonly Drawn[]): number {
+  return drawn.reduce((sum, { bytes }) => sum + bytes, 0)
+}
+
+/** About one row for each `strideBytes`. Undefined where nothing runs. */
+function draw(
+  source: Step,
+  key: string,
+  strideBytes: number,
+  { group = '0', shown = 'NULL' }: SampleOptions,
+  { runner }: Planning,
+): Promise<Drawn[] | undefined> {
+  const rows = `SELECT *, row_number() OVER () AS __drawn FROM ${renamed(source.sql, source.columns)}`
+  const bytes = source.columns.map(bytesText).join(' + ')
+  return runner.rowsOf<Drawn>({
+    ...source,
+    what: `a sample of ${source.what}`,
+    columns: [
+      { name: 'key', type: 'VARCHAR' },
+      { name: 'group', type: 'VARCHAR' },
+      { name: 'shown', type: 'VARCHAR' },
+      { name: 'bytes', type: 'DOUBLE' },
+    ],
+    sql:
+      `SELECT left(hex(${key}), ${2 * KEY_BYTES_MAX}), hash(${group})::VARCHAR, (${shown})::VARCHAR, ` +
+      `greatest(${bytes}, ${strideBytes})::DOUBLE FROM (${rows}) ` +
+      `WHERE hash(hash(__drawn, ${PART_NUMBER})) % ${strideBytes} < ${bytes} LIMIT ${SAMPLED.max}`,
+  })
+}
+
+function rangesFor({ source, weight }: Sample, planning: Planning): number {
+  const fitting = planning.tuning.parts ?? Math.ceil(weight / fitBytes(planning))
+  return Math.min(RANGES_MAX, Math.max(fitting, source.parts, partsFor(weight, weight, planning)))
+}
+
+/** What a value takes in memory, about. */
+function bytesText({ name, type }: Column): string {
+  if (!/^(?:VARCHAR|JSON|BLOB|STRUCT|MAP)|\]$/.test(type)) return String(2 * VALUE_BYTES)
+  const length =
+    type === 'BLOB' ? `octet_length(${identifier(name)})` : `strlen(${identifier(name)}::VARCHAR)`
+  return `${2 * VALUE_BYTES} + coalesce(${length}, 0)`
+}
+
+/**
+ * Runs the source of the sample into an exchange. Each task of the input gets one range, in their order. Where there are more
+ * ranges than buckets can be written at once, several tasks read a bucket and filter it.
+ */
+export async function cutByRanges(
+  name: string,
+  sample: Sample,
+  planning: Planning,
+): Promise<{ input: Input; ranges: KeyRange[] }> {
+  const { source, key, bounds = boundsOf(sample, planning) } = sample
+  const ranges = ['', ...bounds].map((from, at) => ({
+    from: blobLiteral(from),
+    to: blobLiteral(bounds[at] ?? 'FFFF'),
+  }))
+  const runs = evenRuns([...ranges.keys()], bucketsMax(planning), () => 1)
+  const cut = { by: 'range', key, bounds: runs.slice(1).map(([first]) => bounds[first! - 1]!) } as const
+  const relation = await planning.runner.exchange(source, cut)
+  const buckets = runs.flatMap((run, bucket) => run.map(() => [bucket]))
+  const where = ranges.map(({ from, to }) => `${key} >= ${from} AND ${key} < ${to}`)
+  return {
+    input: {
+      name,
+      columns: source.columns,
+      relation,
+      buckets,
+      ...(runs.length < ranges.length && { where }),
+    },
+    ranges,
+  }
+}
+
+/** Spreads the rows of each frequent key over ranges that hold no other key. Undefined if no key is frequent. */
+export function withFrequentKeysSplit(sample: Sample, planning: Planning): Sample | undefined {
+  const { source, key, drawn } = sample
+  const perRange = drawn.length / rangesFor(sample, planning)
+  const groups = [...Map.groupBy(drawn, each => each.key)]
+  const even = new Set(boundsOf(sample, planning))
+  const added: string[] = []
+  for (const [at, [frequent, { length }]] of groups.entries()) {
+    // A key that was cut short may stand for several.
+    if (length < Math.max(2, FREQUENT_RANGES * perRange) || frequent.length >= 2 * KEY_BYTES_MAX) continue
+    const next = groups[at + 1]?.[0] ?? frequent
+    for (const bound of even) if (bound > (groups[at - 1]?.[0] ?? '') && bound <= next) even.delete(bound)
+    const ranges = Math.round(length / perRange)
+    // A tie breaker begins with 01 for "not NULL", and goes on with its hash.
+    const within = Array.from({ length: Math.max(0, ranges - 1) }, (_, before) =>
+      (0x1_0000 + Math.floor(((before + 1) * 0x1_0000) / ranges)).toString(16).toUpperCase().padStart(6, '0'),
+    )
+    added.push(...['', ...within, 'FF'].map(suffix => frequent + suffix))
+  }
+  if (added.length === 0) return undefined
+  const bounds = [...even, ...added].filter(bound => bound !== '').sort()
+  return { ...sample, key: `${key} || ${tieBreaker(source.columns)}`, bounds }
+}
+
+/** Between runs of about as many keys, the shortest texts that part them. */
+function boundsOf(sample: Sample, planning: Planning): string[] {
+  const keys = sample.drawn.map(each => each.key)
+  const firsts = new Set(evenRuns(keys, rangesFor(sample, planning), () => 1).map(([first]) => first!))
+  return [...firsts].slice(1).map(first => {
+    const before = keys[keys.indexOf(first) - 1]!
+    let digits = 2
+    while (before.startsWith(first.slice(0, digits))) digits += 2
+    return first.slice(0, digits)
+  })
+}

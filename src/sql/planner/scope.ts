@@ -1,0 +1,168 @@
+import { folded } from '../duckdb/sql-text.ts'
+import type { Column } from '../../rdd/plan/fragment.ts'
+import type { Relation } from './steps/relation.ts'
+import type { View } from './steps/step.ts'
+import { column } from '../parser/nodes.ts'
+import { ownExpressions, rewritten, type BaseTable, type Expression } from '../parser/tree.ts'
+
+/** One place in a query that reads a table. */
+export interface Occurrence extends View {
+  table: BaseTable
+  relation: Relation
+  /** Rows that fail one of these do not matter to the query. `own` names the columns as the table does. */
+  conditions: { conjunct: Expression; own: Expression }[]
+}
+
+/** A column of a table, from which values come unchanged or as NULL. */
+export interface Origin {
+  occurrence: Occurrence
+  column: Column
+}
+
+/** An expression over one row of a table, whose values come unchanged or as NULL. It names the columns as the table does. */
+interface Computed {
+  occurrence: Occurrence
+  own: Expression
+}
+
+export type Term = Origin | Computed
+
+/** An item of FROM that is no join. */
+export interface Leaf {
+  alias: string
+  /** By folded name; undefined for those that do not come from one table. */
+  columns: ReadonlyMap<string, Term | undefined>
+  /** It may have other columns, too. */
+  isOpen: boolean
+}
+
+/** What names mean in one place of a query. */
+export interface Scope {
+  leaves: readonly Leaf[]
+  /** Columns of USING, which two leaves share. */
+  merged: ReadonlyMap<string, Term | undefined>
+  /** Tables that no outer join has filled with NULL, among others. */
+  linear?: readonly Occurrence[]
+  /** Names that a SELECT has given, and that hide those further out. */
+  aliases?: ReadonlySet<string>
+  outer?: Scope | undefined
+}
+
+export function isSameOrigin(a: Origin | undefined, b: Origin | undefined): boolean {
+  return a !== undefined && a.occurrence === b?.occurrence && a.column.name === b.column.name
+}
+
+export function isOrigin(term: Term | undefined): term is Origin {
+  return term !== undefined && 'column' in term
+}
+
+/** The column that an expression is, where that is certain. */
+export function originOf(
+  expression: Expression | null | undefined,
+  scope: Scope | undefined,
+): Origin | undefined {
+  const term = resolved(expression?.column_names ?? [], scope)
+  return isOrigin(term) ? term : undefined
+}
+
+/** The query is known to bind, so no name is ambiguous. */
+function resolved(names: readonly string[], scope: Scope | undefined): Term | undefined {
+  const [first, second] = names.map(folded)
+  if (scope === undefined || first === undefined) return undefined
+  const { leaves, merged } = scope
+  const isQualified = second !== undefined && leaves.some(leaf => leaf.alias === first)
+  const name = isQualified ? second : first
+  const fields = names.slice(isQualified ? 2 : 1)
+  const having = leaves.filter(leaf => leaf.columns.has(name) && (!isQualified || leaf.alias === first))
+  const isMerged = !isQualified && merged.has(first)
+  if (isMerged || having.length > 0) {
+    const term = isMerged ? merged.get(first) : having.length === 1 ? having[0]!.columns.get(name) : undefined
+    if (fields.length === 0) return term
+    if (!isOrigin(term) || !term.column.type.startsWith('STRUCT(')) return undefined
+    return {
+      occurrence: term.occurrence,
+      own: { ...column(''), column_names: [term.column.name, ...fields] },
+    }
+  }
+  const mayBeHere =
+    scope.aliases?.has(first) === true ||
+    leaves.some(leaf => leaf.isOpen || leaf.alias === first || leaf.columns.has(first))
+  return mayBeHere ? undefined : resolved(names, scope.outer)
+}
+
+/** Whether no outer join has filled the table with NULL. */
+export function isPreserved(occurrence: Occurrence, scope: Scope | undefined): boolean {
+  return (
+    scope !== undefined &&
+    (scope.linear?.includes(occurrence) === true || isPreserved(occurrence, scope.outer))
+  )
+}
+
+/** Undefined unless the expression is a function of one table's row. It must have no aggregate, and nothing volatile. */
+export function termOf(written: Expression, scope: Scope): Term | undefined {
+  const expression = withoutMethodCalls(written)
+  if (expression.class === 'COLUMN_REF') return resolved(expression.column_names!, scope)
+  const parts = ownExpressions(expression)
+  if (parts.some(each => !PLAIN_CLASSES.has(each.class) || isMethodCall(each))) return undefined
+  const references = parts.filter(each => each.class === 'COLUMN_REF')
+  const terms = new Map(references.map(each => [each, resolved(each.column_names!, scope)]))
+  const [occurrence, ...others] = new Set([...terms.values()].map(term => term?.occurrence))
+  // `coalesce(b.x, 0)` is 0 in rows that have no row of b.
+  if (occurrence === undefined || others.length > 0 || !isPreserved(occurrence, scope)) return undefined
+  const own = rewritten(expression, each => {
+    const term = terms.get(each)
+    return term && (isOrigin(term) ? column(term.column.name) : term.own)
+  })
+  return { occurrence, own: { ...own, alias: '' } }
+}
+
+/** What a call can name besides `main`. Any other name before a function is a column. */
+const NAMESPACES = new Set(['memory', 'system', 'temp', 'pg_catalog', 'information_schema'])
+
+/** `t.x.lower()` as `lower(t.x)`. */
+function withoutMethodCalls(tree: Expression): Expression {
+  return rewritten(tree, call => {
+    const names = [call.catalog ?? '', call.schema ?? ''].filter(Boolean)
+    if (call.class !== 'FUNCTION' || !isMethodCall(call) || names.some(name => NAMESPACES.has(folded(name))))
+      return undefined
+    const children = [{ ...column(''), column_names: names }, ...call.children!.map(withoutMethodCalls)]
+    return { ...call, catalog: '', schema: '', children }
+  })
+}
+
+const PLAIN_CLASSES = new Set([
+  'COLUMN_REF',
+  'CONSTANT',
+  'FUNCTION',
+  'CAST',
+  'COMPARISON',
+  'CONJUNCTION',
+  'OPERATOR',
+  'BETWEEN',
+  'CASE',
+  'TYPE',
+])
+
+/** `x.lower()` hides a column in the place of a schema. */
+export function isMethodCall({ schema = '' }: Expression): boolean {
+  return schema !== '' && schema !== 'main'
+}
+
+/** The same expression over the one table that all its columns come from. Undefined when there is no such table. */
+export function overOneTable(
+  expression: Expression,
+  scope: Scope,
+): { occurrence: Occurrence; own: Expression } | undefined {
+  const parts = ownExpressions(expression)
+  if (parts.some(each => !PLAIN_CLASSES.has(each.class) || isMethodCall(each))) return undefined
+  const owners = new Set(
+    parts.filter(each => each.class === 'COLUMN_REF').map(each => originOf(each, scope)?.occurrence),
+  )
+  const [occurrence] = owners
+  if (occurrence === undefined || owners.size > 1) return undefined
+  const own = rewritten(expression, each => {
+    const origin = originOf(each, scope)
+    return origin && column(origin.column.name)
+  })
+  return { occurrence, own }
+}

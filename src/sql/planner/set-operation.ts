@@ -1,0 +1,67 @@
+import { identifier, renamed } from '../duckdb/sql-text.ts'
+import type { Column } from '../../rdd/plan/fragment.ts'
+import { weightOfAll } from './steps/relation.ts'
+import { keyText, type Input, type Step } from './steps/step.ts'
+import type { Query, SetOperation } from '../parser/tree.ts'
+import { Unproven } from '../parser/unproven.ts'
+import { ended, endingOf } from './ending.ts'
+import { bucketsFor, byKey, hashCut, type Planning } from './planning.ts'
+
+/** Plans each side by itself. UNION ALL puts their parts one after the other; the others cut both by the hash of whole rows. */
+export async function cutSetOperation(
+  query: SetOperation,
+  planning: Planning,
+  plan: (query: Query) => Promise<Step>,
+): Promise<Step> {
+  const { binder, runner } = planning
+  if (query.setop_type === 'UNION_BY_NAME') throw new Unproven('it has UNION BY NAME')
+  const ending = await endingOf(query, binder)
+  const { columns } = ending
+  const operator = query.setop_type + (query.setop_all ? ' ALL' : '')
+  const sides: Step[] = []
+  for (const side of sidesOf(query, query)) sides.push(asSide(await plan(side), columns, !query.setop_all))
+  const views = sides.map((_, index) => ({ name: `__side${index}`, columns }))
+  const common = {
+    what: operator,
+    columns,
+    sql: views.map(({ name }) => `FROM ${name}`).join(` ${operator} `),
+  }
+  if (operator !== 'UNION ALL') {
+    const parts = Math.max(...sides.map(side => side.parts))
+    const buckets = bucketsFor(parts, weightOfAll(sides.flatMap(side => side.inputs)), planning)
+    const cut = hashCut(columns.map(keyText), buckets, planning, true)
+    const exchanges = await Promise.all(
+      sides.map(async (side, index) => ({ view: views[index]!, relation: await runner.exchange(side, cut) })),
+    )
+    return await ended({ ...common, ...byKey(exchanges, parts, planning) }, ending, planning)
+  }
+  const results = await Promise.all(sides.map(side => runner.exchange(side, { by: 'part' })))
+  const inputs = results.map((relation, index): Input => ({
+    ...views[index]!,
+    relation,
+    buckets: results.flatMap(each => each.filled.map(bucket => (each === relation ? [bucket] : []))),
+  }))
+  return await ended(
+    { ...common, how: 'in place', parts: sides.reduce((sum, { parts }) => sum + parts, 0), inputs },
+    ending,
+    planning,
+  )
+}
+
+/** A chain of equal unions is one operation, whose types come from all its sides. */
+function sidesOf(query: Query, top: SetOperation): Query[] {
+  if (query.type !== 'SET_OPERATION_NODE') return [query]
+  const isPlain = query.modifiers.length === 0 && query.cte_map.map.length === 0
+  const isLink =
+    isPlain && top.setop_type === 'UNION' && query.setop_type === 'UNION' && query.setop_all === top.setop_all
+  return query === top || isLink ? [query.left, query.right].flatMap(side => sidesOf(side, top)) : [query]
+}
+
+function asSide(step: Step, columns: Column[], isDistinct: boolean): Step {
+  const items = columns.map(({ name, type }) => `${identifier(name)}::${type}`)
+  return {
+    ...step,
+    columns,
+    sql: `SELECT ${isDistinct ? 'DISTINCT ' : ''}${items.join(', ')} FROM ${renamed(step.sql, columns)}`,
+  }
+}

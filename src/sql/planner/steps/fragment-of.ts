@@ -1,0 +1,86 @@
+import { fitsTable } from '../../duckdb/carried-types.ts'
+import type { Lineage } from '../../../rdd/lineage/lineage.ts'
+import type {
+  FragmentInput,
+  FragmentOutput,
+  QuerySettings,
+  ScannedRange,
+} from '../../../rdd/plan/fragment.ts'
+import type { TracedStep } from '../../../rdd/plan/query-trace.ts'
+import { traceOf } from './loads.ts'
+import { weightOfAll, type Piece } from './relation.ts'
+import { isCut, plannedPeers, type Step } from './step.ts'
+
+export type StepLineage = Lineage & { op: 'fragment'; step: TracedStep }
+
+/** The lineage that runs a step. */
+export function fragmentOf(step: Step, output: FragmentOutput, settings: QuerySettings): StepLineage {
+  const parents: Lineage[] = []
+  let fetchedBytes = 0
+  const inputs = step.inputs.map((input): FragmentInput => {
+    const { name, columns, where } = input
+    const view = { name, columns, ...(where !== undefined && { where }) }
+    if ('pieces' in input)
+      return {
+        ...view,
+        source: {
+          kind: 'files',
+          scan: input.relation.scan,
+          ranges: input.pieces.map(rangesOf),
+        },
+      }
+    fetchedBytes += Math.floor(input.relation.bytes / input.buckets.length)
+    return {
+      ...view,
+      source: { kind: 'exchange', parent: parents.push(input.relation.lineage) - 1, buckets: input.buckets },
+    }
+  })
+  // Slices collect their rows in a table.
+  const canSplit = step.columns.every(({ type }) => fitsTable(type))
+  // The only task of a step may also do what needs all rows, such as a LIMIT. And what every task gets whole, every slice must.
+  const splitBy = step.inputs.flatMap(input =>
+    canSplit && input.hash !== undefined && isCut(input) ? [{ input: input.name, hash: input.hash }] : [],
+  )
+  const weightBytes = Math.ceil(weightOfAll(step.inputs))
+  const peers = plannedPeers(step)
+  const fragment = {
+    sql: step.sql,
+    columns: step.columns,
+    inputs,
+    fetchedBytes,
+    weightBytes,
+    splitBy,
+    ...(peers && { peers }),
+    output,
+    settings,
+  }
+  return {
+    op: 'fragment',
+    label: labelOf(step),
+    marks: { keptAs: new Set() },
+    parents,
+    fragment,
+    partitions: step.parts,
+    step: traceOf(step),
+  }
+}
+
+/** Names of jobs and stages have so much of what a step does. */
+const LABEL_CHARS_MAX = 80
+
+function labelOf({ how, what }: Step): string {
+  const label = `sql: ${how}, ${what}`
+  return label.length <= LABEL_CHARS_MAX ? label : `${label.slice(0, LABEL_CHARS_MAX)}…`
+}
+
+/** Neighbouring row groups of one block are one range. Most ranges are then the same in all queries, which share their copies. */
+function rangesOf(pieces: readonly Piece[]): ScannedRange[] {
+  const ranges: ScannedRange[] = []
+  for (const [index, { file, start, end, blockId, where }] of pieces.entries()) {
+    const last = ranges.at(-1)
+    const isNext = last?.file === file && last.end === start && last.where === where
+    if (isNext && pieces[index - 1]?.blockId === blockId) last.end = end
+    else ranges.push({ file, start, end, ...(where !== undefined && { where }) })
+  }
+  return ranges
+}

@@ -1,0 +1,113 @@
+import type { TracedStep } from '../../../rdd/plan/query-trace.ts'
+import { shownPath } from '../../../rdd/plan/remote-access.ts'
+import { shareOf, type Exchange, type Piece, type Relation } from './relation.ts'
+import { isCut, type Input, type Load, type SqlStep, type Step, type StepInput } from './step.ts'
+
+/** What the tasks of a step read. It is known before the step runs: from footers, and from the sizes of earlier steps. */
+
+/** The step as `steps()` reports it. @param isMeasured The steps before it have run, so their sizes are no guesses. */
+export function reportOf(step: Step, isMeasured: boolean): SqlStep {
+  const { how, what, parts } = step
+  // Nothing is known of the rows of an RDD before a step has read them.
+  const known = step.inputs.filter(({ relation }) => relation.kind === 'stored' || relation.bucketRows)
+  if (!isMeasured || known.length === 0) return { how, what, parts }
+  const inputs: StepInput[] = []
+  const partitioned: Load[][] = []
+  for (const input of known) {
+    const loads = loadsOf(input)
+    const isBroadcast = parts > 1 && !isCut(input)
+    if (!isBroadcast) partitioned.push(loads)
+    inputs.push({
+      tables: tablesOf(input.relation),
+      isBroadcast,
+      ...sumOf(loads),
+      fullestTask: fullestOf(loads),
+    })
+  }
+  const tasks = Array.from({ length: parts }, (_, task) =>
+    sumOf(partitioned.flatMap(loads => loads[task] ?? [])),
+  )
+  return { how, what, parts, inputs, fullestTask: fullestOf(tasks) }
+}
+
+/** The step as the plan of a query shows it. */
+export function traceOf({ how, what, parts, inputs }: Step): TracedStep {
+  return {
+    how,
+    what,
+    tasks: parts,
+    inputs: inputs.map(input => {
+      const { relation } = input
+      const isBroadcast = parts > 1 && !isCut(input)
+      if (relation.kind === 'stored')
+        return { isBroadcast, table: tablesOf(relation).join(', '), ...sumOf(loadsOf(input)) }
+      return { isBroadcast, ...(relation.step ? { from: relation.step } : { table: 'a dataset' }) }
+    }),
+  }
+}
+
+function fullestOf(tasks: readonly Load[]): Load {
+  const measure = sumOf(tasks).rows === undefined ? 'bytes' : 'rows'
+  return tasks.reduce((most, each) => (each[measure]! > most[measure]! ? each : most), tasks[0] ?? sumOf([]))
+}
+
+/** The paths of the stored tables that its rows come from. */
+export function tablesOf(relation: Relation): string[] {
+  if (relation.kind === 'exchange') return relation.tables ?? []
+  const { paths, files } = relation.scan
+  return paths ?? files.slice(0, 1).map(({ path }) => shownPath(path))
+}
+
+export function sumOf(loads: readonly Load[]): Load {
+  const bytes = Math.round(loads.reduce((sum, each) => sum + each.bytes, 0))
+  if (loads.some(({ rows }) => rows === undefined)) return { bytes }
+  return { rows: Math.round(loads.reduce((sum, each) => sum + each.rows!, 0)), bytes }
+}
+
+/** The part of a whole that a load is: by rows, where both have them. */
+export function fractionOf(load: Load, whole: Load): number {
+  const hasRows = load.rows !== undefined && whole.rows !== undefined
+  return (hasRows ? load.rows! / whole.rows! : load.bytes / whole.bytes) || 0
+}
+
+/** One for each task, or a single one for all. Tasks that filter the same piece or range are taken to share it evenly. */
+function loadsOf(input: Input): Load[] {
+  const isFiltered = input.where !== undefined
+  if ('buckets' in input) {
+    const { rows, bytes } = input.relation
+    return rowsByTask(input.relation, input.buckets, isFiltered).map(own =>
+      sumOf([{ rows: own, bytes: rows === 0 ? 0 : (bytes * own) / rows }]),
+    )
+  }
+  const share = shareOf(input.relation, input.columns)
+  const placeOf = ({ file, start }: Piece): string => `${file} ${start}`
+  const readers = Map.groupBy(
+    input.pieces.flat().filter(({ where }) => isFiltered || where !== undefined),
+    placeOf,
+  )
+  const loadOf = (piece: Piece): Load => {
+    const tasks = readers.get(placeOf(piece))?.length ?? 1
+    const bytes = (share * (piece.end - piece.start)) / tasks
+    return piece.rows === undefined ? { bytes } : { rows: piece.rows / tasks, bytes }
+  }
+  return input.pieces.map(pieces => sumOf(pieces.map(loadOf)))
+}
+
+function rowsByTask(
+  { cut, rows, filled, bucketRows = [] }: Exchange,
+  buckets: readonly number[][],
+  isFiltered: boolean,
+): number[] {
+  if (buckets.length === 1 && buckets[0]!.length === filled.length) return [filled.length === 0 ? 0 : rows]
+  if (cut.by === 'hash' && isFiltered) {
+    // Each task also picks its keys from the rows that were too few to cut, which count for the buckets of their keys.
+    const byTask = buckets.map(() => 0)
+    for (const [bucket, count] of bucketRows) byTask[bucket % byTask.length]! += count
+    return byTask
+  }
+  const counts = new Map(bucketRows)
+  const readers = Map.groupBy(isFiltered ? buckets.flat() : [], bucket => bucket)
+  return buckets.map(own =>
+    own.reduce((sum, bucket) => sum + (counts.get(bucket) ?? 0) / (readers.get(bucket)?.length ?? 1), 0),
+  )
+}

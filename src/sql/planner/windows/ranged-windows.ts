@@ -1,0 +1,220 @@
+import type { Column } from '../../../rdd/plan/fragment.ts'
+import { weightOfAll } from '../steps/relation.ts'
+import { allOf, type Input, type Step } from '../steps/step.ts'
+import { windowsOf } from '../../parser/functions.ts'
+import { column, isPlainStar, signature } from '../../parser/nodes.ts'
+import { ownExpressions, tablesIn, type Expression, type Select } from '../../parser/tree.ts'
+import { Unproven, unlessUnproven } from '../../parser/unproven.ts'
+import { haveSameTypes } from '../aggregation.ts'
+import { ended, endedInEachTask, type Ending } from '../ending.ts'
+import type { Extractor } from '../extractor.ts'
+import type { Facts } from '../facts.ts'
+import type { Placement, Placer } from '../placement.ts'
+import { dealtOut, type Planning } from '../planning.ts'
+import {
+  ABOVE_KEYS,
+  cutByRanges,
+  isHeavy,
+  sampleOf,
+  skewedSampleOf,
+  tieBreaker,
+  withFrequentKeysSplit,
+  type KeyRange,
+  type Sample,
+} from '../sampled-ranges.ts'
+import { overOneTable } from '../scope.ts'
+import { movingFrames, OWN_ROWS, type MovingFrames } from './moving-frames.ts'
+import { runningTotals, type RunningTotals } from './running-totals.ts'
+import { maySplitPeers, rangingOf } from './window-frames.ts'
+import { isWorthSampling, rangeKeysOf, type RangeKeys } from './window-keys.ts'
+
+/**
+ * Windows whose partitions are too large for one task each. Rows are cut by ranges of PARTITION BY and ORDER BY together, and one
+ * more step tells each task what it needs of the other ranges. Windows without any key take the table's parts as their ranges.
+ */
+
+/** A SELECT with windows and without aggregates. */
+export interface Windowed {
+  /** Without its ending, and with the hidden columns of that. */
+  body: Select
+  columns: Column[]
+  ending: Ending
+  facts: Facts
+  extractor: Extractor
+  placer: Placer
+}
+
+interface Proof {
+  keys: RangeKeys
+  queries: RunningTotals | MovingFrames
+  /** Undefined for windows without keys. */
+  sample: Sample | undefined
+}
+
+/** The last step of the query. Undefined where the partitions are small, or where a window needs all of its partition. */
+export async function rangedWindows(windowed: Windowed, planning: Planning): Promise<Step | undefined> {
+  const proof = await unlessUnproven(
+    () => proofOf(windowed, planning),
+    () => undefined,
+  )
+  if (proof === undefined) return undefined
+  const { keys, queries } = proof
+  const { placement, ranges } = await placed(proof, windowed, planning)
+  const step =
+    'totals' in queries
+      ? await withTotals(queries, keys, placement, ranges, planning)
+      : await withEdges(queries, keys, placement, planning)
+  const body = { ...step, columns: windowed.columns }
+  return followsRanges(keys, windowed)
+    ? endedInEachTask(body, windowed.ending)
+    : await ended(body, windowed.ending, planning)
+}
+
+/** @throws Unproven */
+async function proofOf(
+  { body, columns, facts, extractor }: Windowed,
+  planning: Planning,
+): Promise<Proof | undefined> {
+  const ranging = rangingOf(windowsOf(body))
+  if (ranging === undefined || !isHeavy(weightOfAll(facts.rows.linear), planning)) return undefined
+  const keys = await rangeKeysOf(ranging, body, facts, planning)
+  const { driving, inTable } = keys
+  const isPartitioned = keys.partitions.length > 0
+  if (isPartitioned ? !isWorthSampling(driving, planning) : !isHeavy(weightOfAll([driving]), planning))
+    return undefined
+  const source = await extractor.scan(driving)
+  const queries =
+    keys.kind === 'running'
+      ? await runningTotals(body, keys, planning)
+      : await movingFrames(body, keys, source.columns, facts, planning)
+  if (!haveSameTypes(await planning.binder.describe(queries.result), columns))
+    throw new Unproven('its windows would change their types')
+  if (keys.terms.length === 0) return { keys, queries, sample: undefined }
+  const key = [inTable.partition, inTable.order, ...(keys.mayPartTies ? [tieBreaker(source.columns)] : [])]
+  const sample = isPartitioned
+    ? await skewedSampleOf(source, key.join(' || '), inTable.partition, planning)
+    : await sampleOf(source, key.join(' || '), planning)
+  // Without skew a cut by hash does, which needs no further step.
+  if (sample === undefined) return undefined
+  const split =
+    !keys.mayPartTies && windowsOf(body).every(maySplitPeers)
+      ? withFrequentKeysSplit(sample, planning)
+      : undefined
+  if (split === undefined) return { keys, queries, sample }
+  return {
+    keys: { ...keys, mayPartTies: true },
+    queries: await runningTotals(body, keys, planning, true),
+    sample: split,
+  }
+}
+
+async function placed(
+  { keys: { driving }, sample }: Proof,
+  { extractor, placer }: Windowed,
+  planning: Planning,
+): Promise<{ placement: Placement; ranges?: KeyRange[] }> {
+  if (sample === undefined) {
+    const { input, parts } = dealtOut(driving, driving.relation, planning, true)
+    return {
+      placement: await placer.withOthers({ how: 'in place', parts, inputs: [input], isTogether: false }),
+    }
+  }
+  extractor.adopt(driving, sample.source)
+  const { input, ranges } = await cutByRanges(driving.name, sample, planning)
+  const placement = await placer.withOthers({
+    how: 'by range',
+    key: 'the order of its windows',
+    parts: ranges.length,
+    inputs: [input],
+    isTogether: false,
+  })
+  return { placement, ranges }
+}
+
+async function withTotals(
+  { totals, view, result }: RunningTotals,
+  { driving, inTable: { partition } }: RangeKeys,
+  placement: Placement,
+  ranges: readonly KeyRange[] | undefined,
+  { binder, runner }: Planning,
+): Promise<Omit<Step, 'columns'>> {
+  // Only partitions that cross a bound have other pieces.
+  const crossing = (input: Input): Input => {
+    if (ranges === undefined || input.name !== driving.name) return input
+    const where = ranges.map(
+      ({ from, to }, part) =>
+        `${input.where?.[part] ?? 'true'} AND (${partition} < ${from} OR ${partition} || ${ABOVE_KEYS} > ${to})`,
+    )
+    return { ...input, where }
+  }
+  const read = new Set(tablesIn(totals).map(each => each.table_name))
+  const pieces = await runner.exchange(
+    {
+      ...placement,
+      what: `totals of ${placement.what}`,
+      sql: await binder.print(totals),
+      columns: view.columns,
+      inputs: placement.inputs.filter(({ name }) => read.has(name)).map(crossing),
+    },
+    { by: 'nothing' },
+  )
+  const others: Input = {
+    ...allOf(view, pieces),
+    ...(ranges && {
+      where: ranges.map(({ from, to }) => `__key < ${to} AND __key || ${ABOVE_KEYS} > ${from}`),
+    }),
+  }
+  return { ...placement, sql: await binder.print(result), inputs: [...placement.inputs, others] }
+}
+
+async function withEdges(
+  { edges, view, result, prefix }: MovingFrames,
+  { driving }: RangeKeys,
+  placement: Placement,
+  { binder, runner }: Planning,
+): Promise<Omit<Step, 'columns'>> {
+  const inputs = placement.inputs.map(input =>
+    input.name === driving.name ? { ...input, name: OWN_ROWS } : input,
+  )
+  const found = await runner.exchange(
+    {
+      ...placement,
+      what: `the first and last rows of ${placement.what}`,
+      sql: edges,
+      columns: view.columns,
+      inputs: inputs.filter(({ name }) => name === OWN_ROWS),
+    },
+    { by: 'nothing' },
+  )
+  return { ...placement, sql: prefix + (await binder.print(result)), inputs: [...inputs, allOf(view, found)] }
+}
+
+/** Whether the query ends in nothing but an ORDER BY by which each range comes after the one before it. */
+function followsRanges({ driving, terms, mayPartTies }: RangeKeys, windowed: Windowed): boolean {
+  const { orders, isDistinct, distinctOn, limit, offset } = windowed.ending
+  if (orders.length === 0 || isDistinct || distinctOn.length > 0 || limit !== undefined || offset > 0n)
+    return false
+  if (orders.length > terms.length && mayPartTies) return false
+  return orders.slice(0, terms.length).every(({ position, direction }, at) => {
+    const item = itemAt(position, windowed)
+    const found = item && overOneTable({ ...item, alias: '' }, windowed.facts.rows)
+    const term = terms[at]!
+    return (
+      found?.occurrence === driving &&
+      signature(found.own) === signature(term.own) &&
+      direction === term.direction
+    )
+  })
+}
+
+/** Undefined unless each item is one column, but for a leading `*` of one table. */
+function itemAt(position: number, { body, columns, facts }: Windowed): Expression | undefined {
+  const [first, ...rest] = body.select_list
+  const starred = isPlainStar(first!) && facts.rows.leaves.length === 1
+  const items = starred ? rest : body.select_list
+  const isOdd = (each: Expression): boolean =>
+    each.class === 'STAR' || /^un(?:nest|list)$/.test(each.function_name ?? '')
+  if (ownExpressions(items).some(isOdd)) return undefined
+  const before = columns.length - items.length
+  return position < before ? column(columns[position]!.name) : items[position - before]
+}

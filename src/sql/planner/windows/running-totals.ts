@@ -1,0 +1,210 @@
+import { withUniqueNames } from '../../duckdb/sql-text.ts'
+import { PART_NUMBER } from '../../../rdd/plan/fragment.ts'
+import { checkCarried } from '../steps/step-runner.ts'
+import type { View } from '../steps/step.ts'
+import { windowsOf } from '../../parser/functions.ts'
+import { rewritten, type Expression, type Select } from '../../parser/tree.ts'
+import { Unproven } from '../../parser/unproven.ts'
+import { directionOf } from '../ending.ts'
+import type { Planning } from '../planning.ts'
+import { framesPeers, piecesOf, wholeNumberOf, type Pieces } from './window-frames.ts'
+import type { RangeKeys } from './window-keys.ts'
+
+/**
+ * Running windows over partitions that are split into pieces. A first step totals each piece. Each task then computes the
+ * windows over its own pieces, and corrects them by the totals of the others.
+ */
+
+export interface RunningTotals {
+  /** Gives a row for each partition of a task: its sort key `__key`, the task's `__part`, and the totals. */
+  totals: Select
+  /** The rows of `totals`, as `result` reads them. */
+  view: View
+  result: Select
+}
+
+/** The other pieces that count: by their number, or by how their rows compare with the task's own in the window's order. */
+type Counted = Pieces | 'before' | 'before, peers once' | 'before or peers' | 'behind or peers'
+
+/** Where no rows that tie lie in two pieces. */
+const BY_NUMBER = new Map<Counted, Pieces>([
+  ['before', '<'],
+  ['before, peers once', '<'],
+  ['before or peers', '<'],
+  ['behind or peers', '>'],
+])
+/** Else pieces that hold peers have the same first key, `__first`. */
+const BY_KEY = new Map<Counted, string>([
+  ['before', '__first < __own'],
+  ['before, peers once', '__first < __own QUALIFY row_number() OVER (PARTITION BY __key, __first) = 1'],
+  ['before or peers', `__first <= __own AND __part <> ${PART_NUMBER}`],
+  ['behind or peers', `__first >= __own AND __part <> ${PART_NUMBER}`],
+])
+
+/** The parts of one window as SQL, from which its formula is made. */
+interface Parts {
+  /** The window over the task's own rows. */
+  own: string
+  pieces: Counted
+  /** Its argument, and the sort key of its ORDER BY. */
+  x: string
+  order: string
+  /** Its PARTITION BY and ORDER BY. */
+  over: string
+  /** An aggregate of its argument, with its FILTER. */
+  call(name: string): string
+  /** Another aggregate in the same frame, over the task's own rows. */
+  framed(name: string): Promise<string>
+  /** The totals of other pieces, merged by an aggregate over `__total`. NULL where there are none. */
+  others(total: string, merge: string, pieces: Counted): string
+}
+
+/**
+ * The queries share the FROM and WHERE of `body`.
+ * @param splitsPeers Rows that tie may lie in several pieces, which then hold no other rows.
+ * @throws Unproven
+ */
+export async function runningTotals(
+  body: Select,
+  keys: RangeKeys,
+  planning: Planning,
+  splitsPeers = false,
+): Promise<RunningTotals> {
+  const { binder, catalog } = planning
+  const { partition, order } = keys.inQuery
+  const name = catalog.freshName('totals')
+  const aggregates: string[] = []
+  const others: Parts['others'] = (total, merge, pieces) => {
+    if (!aggregates.includes(total)) aggregates.push(total)
+    const from =
+      splitsPeers && BY_KEY.has(pieces)
+        ? `(SELECT *, max(__first) FILTER (__part = ${PART_NUMBER}) OVER (PARTITION BY __key) AS __own FROM ${name}) WHERE ${BY_KEY.get(pieces)}`
+        : `${name} WHERE __part ${BY_NUMBER.get(pieces) ?? pieces} ${PART_NUMBER}`
+    const some = `SELECT __key, __part, __a${aggregates.indexOf(total)} AS __total FROM ${from}`
+    // A correlated subquery would make DuckDB hold all rows once more.
+    const lookup = `SELECT map(list(__key), list(__all)) FROM (SELECT __key, ${merge} AS __all FROM (${some}) GROUP BY 1)`
+    return `map_extract_value((${lookup}), ${partition})`
+  }
+  const over = await overText(keys, planning)
+  const formulas = new Map<Expression, Expression>()
+  for (const window of windowsOf(body)) {
+    const { children: [argument] = [], filter_expr: filter } = window
+    const x = argument === undefined ? '*' : await binder.printExpression(argument)
+    const only = filter ? ` FILTER (${await binder.printExpression(filter)})` : ''
+    const formula = await formulaOf(window, {
+      own: await binder.printExpression(window),
+      pieces: countedBy(window),
+      x,
+      order,
+      over,
+      call: aggregate => `${aggregate}(${x})${only}`,
+      framed: aggregate => binder.printExpression({ ...window, function_name: aggregate }),
+      others,
+    })
+    formulas.set(window, await binder.expression(formula))
+  }
+  const items = aggregates.map((each, at) => `${each} AS __a${at}`)
+  if (splitsPeers) items.push(`min(${order}) AS __first`)
+  const head = await binder.parse(
+    `SELECT ${partition} AS __key, ${PART_NUMBER}::INTEGER AS __part, ${items.join(', ')} GROUP BY 1`,
+  )
+  if (head?.type !== 'SELECT_NODE') throw new Unproven('its windows have no totals')
+  const totals: Select = { ...head, from_table: body.from_table, where_clause: body.where_clause }
+  const columns = withUniqueNames(await binder.describe(totals))
+  checkCarried(columns)
+  await binder.declare(name, columns)
+  const results = rewritten({ select_list: body.select_list, qualify: body.qualify }, each =>
+    formulas.get(each),
+  )
+  return { totals, view: { name, columns }, result: { ...body, ...results } }
+}
+
+function countedBy(window: Expression): Counted {
+  const pieces = piecesOf(window)!
+  if (window.type !== 'WINDOW_AGGREGATE' || !framesPeers(window)) return pieces
+  return pieces === '<' ? 'before or peers' : 'behind or peers'
+}
+
+async function overText({ partitions, orders }: RangeKeys, { binder }: Planning): Promise<string> {
+  const keys: string[] = []
+  const terms: string[] = []
+  for (const key of partitions) keys.push(await binder.printExpression(key))
+  for (const term of orders)
+    terms.push(`${await binder.printExpression(term.expression)} ${directionOf(term)}`)
+  return (
+    (keys.length === 0 ? '' : `PARTITION BY ${keys.join(', ')}`) +
+    (terms.length === 0 ? '' : ` ORDER BY ${terms.join(', ')}`)
+  )
+}
+
+/** The window over all pieces. */
+async function formulaOf(window: Expression, parts: Parts): Promise<string> {
+  const { own, pieces, x, order, over } = parts
+  const counted = (local: string, total: string, which: Counted): string =>
+    `(${local} + coalesce(${parts.others(total, 'sum(__total)', which)}, 0)::BIGINT)`
+  const summed = (local: string, total: string): string => {
+    const rest = parts.others(total, 'sum(__total)', pieces)
+    return `coalesce(${local} + ${rest}, ${local}, ${rest})`
+  }
+  const ranked = (call: string, which: Counted): string =>
+    counted(`${call} OVER (${over})`, 'count(*)', which)
+  // With the same ORDER BY it shares the sort of the other windows.
+  const size = (): string =>
+    counted(
+      `count(*) OVER (${over} ROWS BETWEEN UNBOUNDED PRECEDING AND UNBOUNDED FOLLOWING)`,
+      'count(*)',
+      '<>',
+    )
+  switch (window.type === 'WINDOW_AGGREGATE' ? window.function_name : window.type) {
+    case 'WINDOW_ROW_NUMBER':
+      return counted(own, 'count(*)', '<')
+    case 'WINDOW_RANK':
+      return counted(own, 'count(*)', 'before')
+    case 'WINDOW_RANK_DENSE':
+      return counted(own, `count(DISTINCT ${order})`, 'before, peers once')
+    case 'WINDOW_PERCENT_RANK':
+      return `(${ranked('rank()', 'before')} - 1)::DOUBLE / greatest(${size()} - 1, 1)`
+    case 'WINDOW_CUME_DIST':
+      return `${ranked('count(*)', 'before or peers')}::DOUBLE / ${size()}`
+    case 'WINDOW_NTILE': {
+      // The first `size % tiles` tiles have one row more.
+      const tiles = wholeNumberOf(window.children?.[0])!
+      const [before, small, large] = [
+        `(${ranked('row_number()', '<')} - 1)`,
+        `(${size()} // ${tiles})`,
+        `(${size()} % ${tiles})`,
+      ]
+      return `greatest(${before} // (${small} + 1), (${before} - ${large}) // ${small}) + 1`
+    }
+    case 'WINDOW_LAG':
+    case 'WINDOW_LEAD':
+    case 'WINDOW_FIRST_VALUE':
+    case 'WINDOW_LAST_VALUE': {
+      const best =
+        window.type === 'WINDOW_FIRST_VALUE' || window.type === 'WINDOW_LEAD' ? 'arg_min' : 'arg_max'
+      const nearest = (value: string): string =>
+        parts.others(`${best}(${value}, ${order})`, `${best}(__total, __part)`, pieces)
+      if (window.ignore_nulls === true) return `coalesce(${own}, ${nearest(x)})`
+      // In a list, a NULL is told from a partition that has no totals.
+      return `coalesce(${nearest(`[${x}]`)}, [${own}])[1]`
+    }
+    case 'count':
+      return counted(own, parts.call('count'), pieces)
+    case 'sum':
+    case 'count_if':
+      return summed(own, parts.call(window.function_name!))
+    case 'avg':
+    case 'mean': {
+      const count = counted(await parts.framed('count'), parts.call('count'), pieces)
+      return `${summed(await parts.framed('sum'), parts.call('sum'))}::DOUBLE / ${count}`
+    }
+    case 'min':
+    case 'bool_and':
+      return `least(${own}, ${parts.others(parts.call(window.function_name!), 'min(__total)', pieces)})`
+    case 'max':
+    case 'bool_or':
+      return `greatest(${own}, ${parts.others(parts.call(window.function_name!), 'max(__total)', pieces)})`
+    default:
+      throw new Unproven(`${window.function_name}() needs its whole partition`)
+  }
+}

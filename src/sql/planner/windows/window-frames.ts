@@ -1,0 +1,141 @@
+import { positionOf, signature } from '../../parser/nodes.ts'
+import { ownExpressions, type Expression, type Order } from '../../parser/tree.ts'
+
+/**
+ * What a window needs of the rest of its partition when that is split into pieces, one for each task.
+ * - 'running': a total of each other piece (running-totals.ts).
+ * - 'moving': a few rows of the neighbouring pieces (moving-frames.ts).
+ */
+export type WindowKind = 'running' | 'moving'
+
+/** How the number of a piece that counts compares with that of the task's own. */
+export type Pieces = '<' | '<=' | '>' | '>=' | '<>'
+
+/** What the windows of one step have in common. */
+export interface Ranging {
+  kind: WindowKind
+  partitions: Expression[]
+  orders: Order[]
+  /** No window needs the rows together that tie in the order. */
+  mayPartTies: boolean
+}
+
+/** Every task reads so many rows of each end of each range, at most. */
+const REACH_MAX = 1_000
+
+const TOTALLED = new Set(['count', 'sum', 'avg', 'mean', 'min', 'max', 'bool_and', 'bool_or', 'count_if'])
+/** They ignore their frames. By whether they give rows that tie different values. */
+const RANKINGS = new Map([
+  ['WINDOW_ROW_NUMBER', true],
+  ['WINDOW_NTILE', true],
+  ['WINDOW_RANK', false],
+  ['WINDOW_RANK_DENSE', false],
+  ['WINDOW_PERCENT_RANK', false],
+  ['WINDOW_CUME_DIST', false],
+])
+const FRAMED = new Set(['WINDOW_AGGREGATE', 'WINDOW_FIRST_VALUE', 'WINDOW_LAST_VALUE', 'WINDOW_NTH_VALUE'])
+
+/** Undefined unless one step over ranges computes all these windows. */
+export function rangingOf(windows: readonly Expression[]): Ranging | undefined {
+  const ordered = windows.filter(each => !isOverAll(each))
+  const kind = windows[0] && kindOf(windows[0])
+  const partitions = windows[0]?.partitions ?? []
+  const orders = ordered[0]?.orders ?? []
+  const agree =
+    windows.every(each => kindOf(each) === kind && signature(each.partitions) === signature(partitions)) &&
+    ordered.every(each => signature(each.orders) === signature(orders))
+  const mayPartTies = kind === 'moving' || ordered.every(each => RANKINGS.get(each.type) ?? countsRows(each))
+  // Without keys all rows tie.
+  const hasKeys = partitions.length + orders.length > 0
+  return kind !== undefined && agree && (hasKeys || mayPartTies)
+    ? { kind, partitions, orders, mayPartTies }
+    : undefined
+}
+
+export function kindOf(window: Expression): WindowKind | undefined {
+  // COLUMNS() makes several windows of one.
+  if (ownExpressions(window).some(each => each.class === 'STAR')) return undefined
+  if (piecesOf(window) !== undefined) return 'running'
+  return reachOf(window) === undefined ? undefined : 'moving'
+}
+
+/** An aggregate of its whole partition. */
+export function isOverAll(window: Expression): boolean {
+  return window.type === 'WINDOW_AGGREGATE' && window.exclude_clause === 'NO_OTHER' && framed(window) === '<>'
+}
+
+/** The other pieces whose totals a running window needs. Undefined for other windows. */
+export function piecesOf(window: Expression): Pieces | undefined {
+  const { type, function_name: name = '', children = [], orders = [] } = window
+  if (window.arg_orders?.length || window.distinct === true) return undefined
+  if (type === 'WINDOW_NTILE') return (wholeNumberOf(children[0]) ?? 0) > 0 ? '<' : undefined
+  if (RANKINGS.has(type)) return '<'
+  if (type === 'WINDOW_LAG' || type === 'WINDOW_LEAD') {
+    const isFill = window.ignore_nulls === true && orders.length > 0 && !window.offset_expr
+    return isFill ? (type === 'WINDOW_LAG' ? '<' : '>') : undefined
+  }
+  const pieces = window.exclude_clause === 'NO_OTHER' ? framed(window) : undefined
+  if (type === 'WINDOW_AGGREGATE') return TOTALLED.has(name) && children.length <= 1 ? pieces : undefined
+  if (orders.length === 0 || (type !== 'WINDOW_FIRST_VALUE' && type !== 'WINDOW_LAST_VALUE')) return undefined
+  const [towards, away] = type === 'WINDOW_FIRST_VALUE' ? (['<', '>'] as const) : (['>', '<'] as const)
+  // Forward and backward fill.
+  if (window.ignore_nulls === true) return pieces === away ? away : undefined
+  const hasOwnRow = !window.start_expr && !window.end_expr
+  return hasOwnRow && (pieces === towards || pieces === '<>') ? `${towards}=` : undefined
+}
+
+/** How many rows before or behind its own a moving window sees. Undefined for other windows. */
+export function reachOf(window: Expression): number | undefined {
+  const { type, orders = [], offset_expr: offset } = window
+  if (orders.length === 0) return undefined
+  let reaches: (number | undefined)[] = [undefined]
+  if ((type === 'WINDOW_LAG' || type === 'WINDOW_LEAD') && !window.ignore_nulls && !window.arg_orders?.length)
+    reaches = [offset ? wholeNumberOf(offset) : 1]
+  if (FRAMED.has(type) && /^(?:NO_OTHER|CURRENT_ROW)$/.test(window.exclude_clause ?? ''))
+    reaches = [rowsTo(window.start, window.start_expr), rowsTo(window.end, window.end_expr)]
+  const reach = Math.max(...reaches.map(each => Math.abs(each ?? Infinity)))
+  return reach <= REACH_MAX ? reach : undefined
+}
+
+/** Whether its frame ends with the last row that ties with its own, or begins with the first. */
+export function framesPeers(window: Expression): boolean {
+  return [window.start, window.end].includes('CURRENT_ROW_RANGE') && framed(window) !== '<>'
+}
+
+/** Whether rows that tie may lie in several pieces, as long as these hold no other rows. A fill gives them all one value. */
+export function maySplitPeers(window: Expression): boolean {
+  return !(FRAMED.has(window.type) && window.ignore_nulls === true && framesPeers(window))
+}
+
+export function wholeNumberOf(expression: Expression | null | undefined): number | undefined {
+  const position = expression ? positionOf(expression) : undefined
+  return position === undefined ? undefined : position + 1
+}
+
+function rowsTo(bound: string | undefined, amount: Expression | null | undefined): number | undefined {
+  if (bound === 'CURRENT_ROW_ROWS') return 0
+  return bound?.endsWith('_ROWS') ? wholeNumberOf(amount) : undefined
+}
+
+/** The other pieces that the frame covers, if it covers each either whole or not at all. */
+function framed(window: Expression): Pieces | undefined {
+  const { start, end, orders = [] } = window
+  const isAtRow = (
+    bound: string | undefined,
+    amount: Expression | null | undefined,
+    beside: string,
+  ): boolean =>
+    bound === 'CURRENT_ROW_ROWS' ||
+    bound === 'CURRENT_ROW_RANGE' ||
+    (bound === beside && wholeNumberOf(amount) === 1)
+  // Without ORDER BY all rows are peers.
+  const isAll = (bound: string | undefined): boolean =>
+    bound?.startsWith('UNBOUNDED') === true || (bound === 'CURRENT_ROW_RANGE' && orders.length === 0)
+  if (isAll(start) && isAll(end)) return '<>'
+  if (isAll(start) && isAtRow(end, window.end_expr, 'EXPR_PRECEDING_ROWS')) return '<'
+  return isAll(end) && isAtRow(start, window.start_expr, 'EXPR_FOLLOWING_ROWS') ? '>' : undefined
+}
+
+function countsRows({ start = '', end = '' }: Expression): boolean {
+  return [start, end].every(bound => bound.startsWith('UNBOUNDED') || bound.endsWith('_ROWS'))
+}

@@ -1,0 +1,118 @@
+import { weightOfAll } from '../steps/relation.ts'
+import { conjuncts, isPlainStar, select, signature } from '../../parser/nodes.ts'
+import type { Expression, Select } from '../../parser/tree.ts'
+import { Unproven } from '../../parser/unproven.ts'
+import { directionOf } from '../ending.ts'
+import { sizeOf } from '../extractor.ts'
+import type { Facts } from '../facts.ts'
+import { exceedsTask, largest, type Planning } from '../planning.ts'
+import { hasSortKey, isHeavy, sortKey, type SortTerm } from '../sampled-ranges.ts'
+import { overOneTable, type Occurrence } from '../scope.ts'
+import type { Ranging } from './window-frames.ts'
+
+/** The keys of windows as expressions over the table that is partitioned by them. */
+
+export interface RangeKeys extends Ranging {
+  driving: Occurrence
+  /** PARTITION BY, then ORDER BY, as the table names them. */
+  terms: { own: Expression; direction: string }[]
+  /** Sort keys of PARTITION BY and of ORDER BY: as the query names its columns, and as the table does. */
+  inQuery: { partition: string; order: string }
+  inTable: { partition: string; order: string }
+}
+
+/** @throws Unproven */
+export async function rangeKeysOf(
+  ranging: Ranging,
+  query: Select,
+  facts: Facts,
+  { binder }: Planning,
+): Promise<RangeKeys> {
+  const { partitions, orders } = ranging
+  const { rows } = facts
+  if (ranging.kind === 'moving' && scannedBy(query, facts) === undefined)
+    throw new Unproven('its windows look at the neighbours of rows that are joined or computed')
+  const expressions = [...partitions, ...orders.map(each => each.expression)]
+  const directions = [...partitions.map(() => 'ASC NULLS LAST'), ...orders.map(directionOf)]
+  const found = expressions.map(each => overOneTable(each, rows))
+  const driving = expressions.length === 0 ? largest(rows.linear, sizeOf) : found[0]?.occurrence
+  if (
+    driving === undefined ||
+    !rows.linear.includes(driving) ||
+    found.some(each => each?.occurrence !== driving)
+  )
+    throw new Unproven('the keys of its windows are not of one table')
+  if (found.some(each => isComputed(each!)) && scannedBy(query, facts) === undefined)
+    throw new Unproven('a key of its windows may fail for rows that the query drops')
+  const types = expressions.length === 0 ? [] : await binder.describe(select(expressions, query.from_table))
+  if (!types.every(hasSortKey)) throw new Unproven('a key of its windows has no sort key')
+  const keysOf = async (some: readonly Expression[]): Promise<RangeKeys['inQuery']> => {
+    const terms: SortTerm[] = []
+    for (const [at, each] of some.entries())
+      terms.push({
+        text: await binder.printExpression(each),
+        type: types[at]!.type,
+        direction: directions[at]!,
+      })
+    return {
+      partition: sortKey(terms.slice(0, partitions.length)),
+      order: sortKey(terms.slice(partitions.length)),
+    }
+  }
+  const terms = found.map((each, at) => ({ own: each!.own, direction: directions[at]! }))
+  const inTable = await keysOf(terms.map(({ own }) => own))
+  return { ...ranging, driving, terms, inQuery: await keysOf(expressions), inTable }
+}
+
+/** Such a key may fail, as a cast does. */
+export function isComputed({ own }: { own: Expression }): boolean {
+  return own.class !== 'COLUMN_REF'
+}
+
+/** The keys that all windows are partitioned by, of the largest table that has any. Undefined if there are none. */
+export function commonKeysOf(
+  windows: readonly Expression[],
+  { rows }: Facts,
+): { driving: Occurrence; keys: { key: Expression; own: Expression }[] } | undefined {
+  const [first = [], ...others] = windows.map(({ partitions = [] }) =>
+    partitions.flatMap(key => {
+      const found = overOneTable(key, rows)
+      return found !== undefined && rows.linear.includes(found.occurrence)
+        ? [{ ...found, key, meaning: found.occurrence.name + signature(found.own) }]
+        : []
+    }),
+  )
+  const common = first.filter(({ meaning }) =>
+    others.every(keys => keys.some(key => key.meaning === meaning)),
+  )
+  const driving = largest(
+    common.map(({ occurrence }) => occurrence),
+    sizeOf,
+  )
+  return driving && { driving, keys: common.filter(({ occurrence }) => occurrence === driving) }
+}
+
+/** The table whose rows FROM gives unchanged, if a scan of it can apply all of WHERE. */
+export function scannedBy(
+  { from_table: from, where_clause: where }: Select,
+  { rows }: Facts,
+): Occurrence | undefined {
+  const [only] = rows.linear
+  const inner = from.type === 'SUBQUERY' ? from.subquery.node : undefined
+  const isStarOfTable =
+    inner?.type === 'SELECT_NODE' &&
+    inner.from_table.type === 'BASE_TABLE' &&
+    inner.where_clause === null &&
+    inner.select_list.length === 1 &&
+    inner.select_list.every(isPlainStar)
+  const isScan =
+    (from.type === 'BASE_TABLE' || isStarOfTable) &&
+    conjuncts(where).every(conjunct => only?.conditions.some(each => each.conjunct === conjunct))
+  return isScan ? only : undefined
+}
+
+/** Whether the skew of a table's keys is worth a scan to find out. To parse text once more pays only against running out of memory. */
+export function isWorthSampling(table: Occurrence, planning: Planning): boolean {
+  const isText = table.relation.kind === 'stored' && table.relation.shares === undefined
+  return (isText ? exceedsTask : isHeavy)(weightOfAll([table]), planning)
+}

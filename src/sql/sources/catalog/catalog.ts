@@ -1,0 +1,170 @@
+import { z } from 'zod'
+import { badContent } from '../../../base/content/bad-content.ts'
+import type { AbortOptions } from '../../../base/deadline.ts'
+import { hasCode, ShoalError } from '../../../base/errors.ts'
+import { isDeltaTable } from '../../delta/read/delta-path.ts'
+import { sqlInvalid, sqlRefused } from '../../duckdb/sql-errors.ts'
+import { folded } from '../../duckdb/sql-text.ts'
+import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import { shownPath } from '../../../rdd/plan/remote-access.ts'
+import { isPathName } from '../../parser/table-names.ts'
+
+/**
+ * The names that all clients of a mesh share. A table has no entry: it exists if its directory is a Delta table, so creating it
+ * is one commit, and dropping it one move to the trash. A view is one small file in the directory that a table of its
+ * name would have. A table is only created in an empty directory, so no name is both.
+ */
+
+export const TABLES = '/tables'
+const VIEW_FILE = '_view.json'
+const ENTRY_VERSION = 1
+const NAME_BYTES_MAX = 200
+
+const VERSIONED = z.object({ version: z.int().positive() })
+const VIEW_ENTRY = z.object({ version: z.literal(ENTRY_VERSION), type: z.literal('view'), sql: z.string() })
+
+/** What a name stands for: a view, a table, or neither. */
+export interface StoredName {
+  /** Not parsed, so that a damaged one can be dropped or replaced. */
+  view: Uint8Array | undefined
+  isTable: boolean
+}
+
+export function tablePath(name: string): string {
+  return `${TABLES}/${folded(name)}`
+}
+
+export function viewPath(name: string): string {
+  return `${tablePath(name)}/${VIEW_FILE}`
+}
+
+/** Why no table or view can have this name. */
+function faultOf(name: string): string | undefined {
+  if (name === '') return 'it is empty'
+  if (/[/\\:*?[\]{}\p{Cc}]/u.test(name) || !name.isWellFormed())
+    return 'it has a control character or one of / \\ : * ? [ ] { }'
+  if (isPathName(name)) return 'it would be read as the path of a file'
+  if (name.includes('.')) return 'it has a dot, and there are no schemas'
+  if (Buffer.byteLength(name) > NAME_BYTES_MAX) return `it is longer than ${NAME_BYTES_MAX} bytes`
+  return undefined
+}
+
+/** @throws SQL_INVALID */
+export function checkName(name: string): void {
+  const fault = faultOf(name)
+  if (fault !== undefined)
+    throw sqlInvalid(`${JSON.stringify(shownPath(name))} cannot name a table or view: ${fault}`)
+}
+
+/** Checks the name or path of a table that is written, without a lookup. @throws SQL_INVALID, SQL_REFUSED */
+export function targetPath(name: string): string {
+  if (typeof name !== 'string') throw sqlInvalid('the name of a table is a string')
+  if (/^(?:file:|\w+:\/\/)/i.test(name))
+    throw sqlRefused(
+      `tables are written in the mesh, not at ${shownPath(name)}: use a name, or a path such as '/lake/events'`,
+    )
+  if (!name.startsWith('/')) {
+    checkName(name)
+    return tablePath(name)
+  }
+  const parts = name.split('/').filter(part => part !== '')
+  if (parts.length === 0 || /[\\*?[{]/.test(name) || parts.some(part => part === '.' || part === '..'))
+    throw sqlInvalid(`the path of a table names one directory, without a pattern, . or ..: not ${name}`)
+  const path = `/${parts.join('/')}`
+  if (path === TABLES) throw sqlInvalid(`${TABLES} holds the named tables, and cannot be a table itself`)
+  return path
+}
+
+/** The directory that a write to a name or path goes to. @throws SQL_INVALID for the name of a view, too */
+export async function writablePath(
+  files: FileResolver,
+  name: string,
+  options: AbortOptions,
+): Promise<string> {
+  const path = targetPath(name)
+  if ((await findStored(files, name, options)).view !== undefined)
+    throw sqlInvalid(`${name} is a view, not a table`)
+  return path
+}
+
+export async function findStored(
+  files: FileResolver,
+  name: string,
+  options: AbortOptions,
+): Promise<StoredName> {
+  if (faultOf(name) !== undefined) return { view: undefined, isTable: false }
+  const [view, isTable] = await Promise.all([
+    files.store.read(viewPath(name), options),
+    isDeltaTable(files, tablePath(name), options),
+  ])
+  // In a table, the file is that of a CREATE VIEW which has come too late.
+  return { view: isTable ? undefined : view, isTable }
+}
+
+/** Sorted. Only `findStored` tells whether a directory is a table. */
+export async function candidateNames(files: FileResolver, options: AbortOptions): Promise<string[]> {
+  return (await files.store.list(TABLES, options))
+    .filter(({ name, isDirectory }) => isDirectory && name === folded(name) && faultOf(name) === undefined)
+    .map(({ name }) => name)
+    .sort()
+}
+
+/** The query of a view. @throws BAD_CONTENT */
+export function viewSql(name: string, entry: Uint8Array): string {
+  const path = viewPath(name)
+  const json = jsonOf(entry)
+  const version = VERSIONED.safeParse(json).data?.version ?? 0
+  if (version > ENTRY_VERSION)
+    throw badContent(
+      path,
+      `a newer Shoal wrote this view (format ${version}; this one reads ${ENTRY_VERSION})`,
+    )
+  const { data } = VIEW_ENTRY.safeParse(json)
+  if (data === undefined)
+    throw badContent(path, `it defines no view: DROP VIEW or CREATE OR REPLACE VIEW repairs that`)
+  return data.sql
+}
+
+function jsonOf(entry: Uint8Array): unknown {
+  try {
+    return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(entry))
+  } catch {
+    return undefined
+  }
+}
+
+/** @returns what has the name instead: a table, or another view if `overwrite` is not set */
+export async function storeView(
+  files: FileResolver,
+  name: string,
+  sql: string,
+  options: AbortOptions & { overwrite: boolean },
+): Promise<'table' | 'view' | undefined> {
+  const { signal } = options
+  const isPut = await putEntry(files, name, sql, options)
+  // From here on no table can be created, but one may have been since the caller looked.
+  if (!(await isDeltaTable(files, tablePath(name), { signal }))) return isPut ? undefined : 'view'
+  await files.store.remove(viewPath(name), { signal, skipTrash: true })
+  return 'table'
+}
+
+async function putEntry(
+  files: FileResolver,
+  name: string,
+  sql: string,
+  options: AbortOptions & { overwrite: boolean },
+): Promise<boolean> {
+  const path = viewPath(name)
+  const entry = Buffer.from(`${JSON.stringify({ version: ENTRY_VERSION, type: 'view', sql })}\n`)
+  try {
+    await files.store.put(path, entry, { ...options, parents: true })
+    return true
+  } catch (error) {
+    if (!(error instanceof ShoalError) || options.signal?.aborted === true) throw error
+    // Only the reply may have been lost.
+    const stored = await files.store.read(path, { signal: options.signal }).catch(() => undefined)
+    if (stored !== undefined && entry.equals(stored)) return true
+    if (hasCode(error, 'ALREADY_EXISTS') && !options.overwrite) return false
+    throw error
+  }
+}

@@ -1,0 +1,71 @@
+import type { AbortOptions } from '../../../base/deadline.ts'
+import { toWire } from '../../../base/errors.ts'
+import { literal, literalList, nameList, noRows } from '../../duckdb/sql-text.ts'
+import type { Column } from '../../../rdd/plan/fragment.ts'
+import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import { candidateNames, findStored, tablePath } from './catalog.ts'
+
+const LOOKUPS_AT_ONCE = 16
+
+const BRIEF = ['name', 'type', 'path'].map(name => ({ name, type: 'VARCHAR' }))
+const DETAILS = [
+  { name: 'column_names', type: 'VARCHAR[]' },
+  { name: 'column_types', type: 'VARCHAR[]' },
+  { name: 'error', type: 'VARCHAR' },
+]
+
+export interface ListedName {
+  name: string
+  type: 'table' | 'view' | 'registered'
+  path: string | null
+}
+
+export interface StoredName extends ListedName {
+  type: 'table' | 'view'
+}
+
+/** The stored tables and views, by name. */
+export async function storedNames(files: FileResolver, options: AbortOptions): Promise<StoredName[]> {
+  const found = await inBatches(await candidateNames(files, options), async (name): Promise<StoredName[]> => {
+    const { view, isTable } = await findStored(files, name, options)
+    if (view !== undefined) return [{ name, type: 'view', path: null }]
+    return isTable ? [{ name, type: 'table', path: tablePath(name) }] : []
+  })
+  return found.flat()
+}
+
+/**
+ * A query whose rows are those of SHOW TABLES.
+ * @param columnsOf For SHOW ALL TABLES. One table that cannot be read does not hide the others.
+ */
+export async function listingSql(
+  names: readonly ListedName[],
+  columnsOf: ((name: string) => Promise<Column[]>) | undefined,
+  { signal }: AbortOptions,
+): Promise<string> {
+  const columns = columnsOf === undefined ? BRIEF : [...BRIEF, ...DETAILS]
+  if (names.length === 0) return noRows(columns)
+  const detailsOf = async ({ name, type }: ListedName): Promise<string[]> => {
+    if (columnsOf === undefined) return []
+    if (type === 'registered') return ['NULL', 'NULL', 'NULL']
+    try {
+      const own = await columnsOf(name)
+      return [literalList(own.map(each => each.name)), literalList(own.map(each => each.type)), 'NULL']
+    } catch (error) {
+      signal?.throwIfAborted()
+      return ['NULL', 'NULL', literal(toWire(error).message.replaceAll('\0', ''))]
+    }
+  }
+  const rows = await inBatches(names, async each => {
+    const items = [...[each.name, each.type, each.path].map(literal), ...(await detailsOf(each))]
+    return `(${items.map((item, index) => `${item}::${columns[index]!.type}`).join(', ')})`
+  })
+  return `FROM (VALUES ${rows.join(', ')}) AS tables(${nameList(columns)})`
+}
+
+async function inBatches<T, R>(all: readonly T[], map: (each: T) => Promise<R>): Promise<R[]> {
+  const results: R[] = []
+  for (let at = 0; at < all.length; at += LOOKUPS_AT_ONCE)
+    results.push(...(await Promise.all(all.slice(at, at + LOOKUPS_AT_ONCE).map(map))))
+  return results
+}

@@ -1,0 +1,253 @@
+import { hasCode, ShoalError } from '../../../base/errors.ts'
+import { sqlInvalid, sqlRefused } from '../../duckdb/sql-errors.ts'
+import { folded } from '../../duckdb/sql-text.ts'
+import { isRemotePath, shownPath, withShownPaths } from '../../../rdd/plan/remote-access.ts'
+import { findStored, tablePath, viewSql } from './catalog.ts'
+import { listingSql, storedNames, type ListedName } from './listing.ts'
+import { filesSource, type NamedFiles, type TableLookup } from '../stored-table.ts'
+import type { TableSource } from '../table-source.ts'
+import type { Occasion } from '../../planner/steps/step-runner.ts'
+import { withPosition } from '../../parser/source-text.ts'
+import { LISTINGS, type Statement } from '../../parser/statement.ts'
+import {
+  defaultAlias,
+  guessedTables,
+  isPathName,
+  nameOf,
+  namePosition,
+  outerTables,
+} from '../../parser/table-names.ts'
+import { copied } from '../../parser/tree.ts'
+import { View } from './views.ts'
+
+/** Paths of the mesh, datasets and other queries, by folded name. */
+export type TableNames = ReadonlyMap<string, string | TableSource>
+
+/** Views that one view may expand to, and how deeply they may nest. */
+const VIEWS = { countMax: 1_000, depthMax: 32 } as const
+/** Of the names that an error suggests. */
+const SUGGESTED_MAX = 20
+
+/** What a query has in common with its views. */
+export interface SharedLookup {
+  meshOnly: boolean
+  queryOf(sql: string, tables: NamedTables): TableSource
+  /** By paths and options, so that all of them read the same version of a table. */
+  files: Map<string, TableSource>
+}
+
+/** Finds what the names in a query's FROM stand for. Each is looked up once, so all actions read the same versions of files. */
+export class NamedTables {
+  readonly #names: TableNames
+  readonly #shared: SharedLookup
+  /** The views that this query is part of, the outermost first. */
+  readonly #views: readonly string[]
+  readonly #expanded: { count: number }
+  /** Views are not shared between queries: a cycle would go unnoticed. */
+  readonly #found = new Map<string, TableSource>()
+
+  constructor(
+    names: TableNames,
+    shared: SharedLookup,
+    views: readonly string[] = [],
+    expanded = { count: 0 },
+  ) {
+    this.#names = names
+    this.#shared = shared
+    this.#views = views
+    this.#expanded = expanded
+  }
+
+  /** Holds nothing that this one has found. */
+  emptied(): NamedTables {
+    return new NamedTables(new Map(), { ...this.#shared, files: new Map() })
+  }
+
+  /** What a table is called that has no alias. */
+  aliasOf(name: string, { readers }: Statement): string {
+    return this.#names.has(folded(name)) ? name : (readers.get(name)?.name ?? defaultAlias(name))
+  }
+
+  /** The tables of a statement, by the names that it has for them. @throws SQL_INVALID for a name that nobody has given */
+  async findAll(
+    statement: Statement,
+    lookup: TableLookup,
+    occasion: Occasion,
+  ): Promise<Map<string, TableSource>> {
+    const { tree } = statement
+    const names =
+      tree === undefined ? await this.#guess(statement, lookup) : outerTables(copied(tree)).map(nameOf)
+    const blame = (name: string) => (error: unknown) => {
+      throw isAboutTable(error)
+        ? withPosition(error, statement.origin(namePosition(statement.sql, name)))
+        : error
+    }
+    const found = await Promise.all(
+      [...new Set(names)].map(async name => {
+        const key = isPathName(name) ? name : folded(name)
+        const source = this.#found.get(key) ?? (await this.#find(name, statement, lookup).catch(blame(name)))
+        return [name, firstOf(this.#found, key, source)] as const
+      }),
+    )
+    // The errors of a view or a registered query have positions in its own text.
+    for (const [name, source] of found) await source.columns(occasion).catch(blame(name))
+    return new Map(found)
+  }
+
+  async #guess({ sql, readers, versions }: Statement, { resolver, signal }: TableLookup): Promise<string[]> {
+    const stored = new Set((await storedNames(resolver, { signal })).map(({ name }) => name))
+    const isOwn = (name: string): boolean => [readers, versions, LISTINGS].some(each => each.has(name))
+    return guessedTables(
+      sql,
+      (name, startsTable) =>
+        isOwn(name) || this.#names.has(folded(name)) || (startsTable && stored.has(folded(name))),
+    )
+  }
+
+  async #find(given: string, statement: Statement, lookup: TableLookup): Promise<TableSource> {
+    const { resolver, database, signal } = lookup
+    if (LISTINGS.has(given)) return await this.#listing(LISTINGS.get(given)!, lookup)
+    const at = statement.versions.get(given)
+    const name = at?.name ?? given
+    const version = at && { version: await versionOf(at.sql, lookup) }
+    const registered = this.#names.get(folded(name))
+    if (registered !== undefined && this.#views.length > 0)
+      throw sqlRefused(`a view is stored for all connections, so it cannot read the registered name ${name}`)
+    if (typeof registered === 'string') return await this.#files({ paths: [registered], ...version }, lookup)
+    const call = statement.readers.get(name)
+    if (call !== undefined) {
+      const paths = (await database.rows(`SELECT ${call.paths}`))[0]!.flat()
+      if (paths.length === 0 || !paths.every(path => typeof path === 'string'))
+        throw sqlInvalid(`${call.name}() takes a path or a list of paths, not ${call.paths}`)
+      return await this.#files({ paths, format: call.format, options: call.options, ...version }, lookup)
+    }
+    if (registered === undefined && isPathName(name)) {
+      // The tasks of such a query get the user's text, and their errors would quote it.
+      if (statement.tree === undefined && shownPath(name) !== name)
+        throw sqlInvalid(
+          `this PIVOT cannot name a URL with a query directly: write read_csv('${shownPath(name)}?…'), or use another reader`,
+        )
+      return await this.#files({ paths: [name], ...version }, lookup)
+    }
+    const source = registered ?? (await this.#stored(name, version, lookup))
+    if (source === undefined) throw noTable(name, await this.#listed({ resolver, signal }))
+    if (at !== undefined && (source === registered || source instanceof View))
+      throw sqlInvalid(`${name} is not a stored table, so it has no versions`)
+    return source
+  }
+
+  async #stored(
+    name: string,
+    at: { version: number } | undefined,
+    lookup: TableLookup,
+  ): Promise<TableSource | undefined> {
+    const views = [...this.#views, folded(name)]
+    if (this.#views.includes(folded(name)))
+      throw sqlInvalid(`a view cannot read itself: ${views.join(' → ')}`)
+    const { view, isTable } = await findStored(lookup.resolver, name, { signal: lookup.signal })
+    if (view === undefined)
+      return isTable
+        ? await this.#files({ paths: [tablePath(name)], format: 'delta', ...at }, lookup)
+        : undefined
+    const expanded = this.#views.length === 0 ? { count: 0 } : this.#expanded
+    if (views.length > VIEWS.depthMax || ++expanded.count > VIEWS.countMax)
+      throw sqlRefused(
+        `a view reads at most ${VIEWS.countMax} other views, nested at most ${VIEWS.depthMax} deep`,
+      )
+    return this.#view(name, viewSql(name, view), new NamedTables(new Map(), this.#shared, views, expanded))
+  }
+
+  #view(name: string, sql: string, tables: NamedTables): View {
+    return new View(name, sql, tables, this.#shared.queryOf(sql, tables))
+  }
+
+  async #files(named: NamedFiles, lookup: TableLookup): Promise<TableSource> {
+    const { meshOnly, files } = this.#shared
+    const { paths, format, options = [], version } = named
+    for (const path of paths) {
+      if (meshOnly) checkInMesh(path)
+      if (this.#views.length > 0 && isLocal(path))
+        throw sqlRefused(`a view is stored for all machines, so it cannot read the local file ${path}`)
+    }
+    const key = JSON.stringify([paths, format, [...options], version])
+    try {
+      return firstOf(files, key, files.get(key) ?? (await filesSource(named, lookup)))
+    } catch (error) {
+      // The outer error would tell that the planner's machine has such a file.
+      throw meshOnly && hasCode(error, 'NOT_FOUND') && hasCode(error.cause, 'NOT_FOUND') ? error.cause : error
+    }
+  }
+
+  async #listed({ resolver, signal }: Pick<TableLookup, 'resolver' | 'signal'>): Promise<ListedName[]> {
+    const registered = Array.from(this.#names, ([name, source]): ListedName => {
+      return {
+        name,
+        type: 'registered',
+        path: typeof source === 'string' && source !== '' ? shownPath(source) : null,
+      }
+    })
+    return [...registered, ...(await storedNames(resolver, { signal }))]
+  }
+
+  async #listing(hasColumns: boolean, lookup: TableLookup): Promise<View> {
+    const { signal } = lookup
+    if (this.#views.length > 0) throw sqlRefused('a view cannot use SHOW TABLES')
+    const columnsOf: (name: string) => ReturnType<TableSource['columns']> = async name => {
+      const source = await this.#stored(name, undefined, lookup)
+      if (source === undefined) throw noTable(name, [])
+      return await source.columns({ runsJobs: false, options: { signal } })
+    }
+    const sql = await listingSql(await this.#listed(lookup), hasColumns ? columnsOf : undefined, { signal })
+    return this.#view('SHOW TABLES', sql, this.emptied())
+  }
+}
+
+/** Of two lookups at the same time, both go on with the result of the first. */
+function firstOf(found: Map<string, TableSource>, key: string, source: TableSource): TableSource {
+  if (!found.has(key)) found.set(key, source)
+  return found.get(key)!
+}
+
+async function versionOf(sql: string, { database }: TableLookup): Promise<number> {
+  const [row] = await database.rows<[string | null]>(`SELECT (${sql}\n)::VARCHAR`)
+  const [text] = row!
+  if (text !== null && /^\d{1,15}$/.test(text)) return Number(text)
+  throw sqlInvalid(`the version of a table is a whole number from 0 on, not ${text ?? 'NULL'}`)
+}
+
+function noTable(name: string, known: readonly ListedName[]): ShoalError {
+  const names = known.slice(0, SUGGESTED_MAX).map(each => each.name)
+  const others =
+    known.length === 0 ? '' : `; there are ${names.join(', ')}${known.length > names.length ? ', …' : ''}`
+  return sqlInvalid(
+    `there is no table ${name}${others}. Write a path in quotes, as in FROM '/sales/*.csv', or give the name with CREATE TABLE or registerTable()`,
+  )
+}
+
+function isAboutTable(error: unknown): error is ShoalError {
+  return (['SQL_INVALID', 'SQL_REFUSED', 'NOT_FOUND', 'BAD_CONTENT'] as const).some(code =>
+    hasCode(error, code),
+  )
+}
+
+function isLocal(path: string): boolean {
+  return /^file:/i.test(path)
+}
+
+/** For the option `meshOnly`. @throws SQL_REFUSED */
+function checkInMesh(path: string): void {
+  if (isLocal(path) || isRemotePath(path))
+    throw sqlRefused(
+      `only files of the mesh are available here, not ${shownPath(path)}: store it first, with \`shoal fs put\``,
+    )
+}
+
+/** The errors of a query with a signed URL do not show it. */
+export function withoutUrlSecrets(error: unknown, text: string): unknown {
+  if (!hasCode(error, 'SQL_INVALID') || withShownPaths(text) === text) return error
+  return new ShoalError(
+    'SQL_INVALID',
+    { ...error.details, reason: withShownPaths(error.details.reason) },
+    withShownPaths(error.message),
+  )
+}

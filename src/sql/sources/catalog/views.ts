@@ -1,0 +1,86 @@
+import { ShoalError } from '../../../base/errors.ts'
+import type { TableLookup } from '../stored-table.ts'
+import type { TableSource } from '../table-source.ts'
+import type { Occasion } from '../../planner/steps/step-runner.ts'
+import type { Binder } from '../../parser/binder.ts'
+import { derivedTable } from '../../parser/nodes.ts'
+import { settleNames } from '../../parser/settled-values.ts'
+import { withoutLine } from '../../parser/source-text.ts'
+import { readStatement, type Statement } from '../../parser/statement.ts'
+import { nameOf, outerTables } from '../../parser/table-names.ts'
+import { become, type Query } from '../../parser/tree.ts'
+
+/** Further views of a query are computed, each once, so that its tree stays small. */
+const INLINED_MAX = 100
+
+type Sources = ReadonlyMap<string, TableSource>
+
+/** Finds the tables of a query. */
+interface Scope {
+  findAll(statement: Statement, lookup: TableLookup, occasion: Occasion): Promise<Sources>
+  aliasOf(name: string, statement: Statement): string
+}
+
+/** A query under a stored name. It is bound alone first: else a column that its tables have lost could bind to the outer query. */
+export class View implements TableSource {
+  readonly name: string
+  readonly sql: string
+  readonly scope: Scope
+  readonly #query: TableSource
+
+  constructor(name: string, sql: string, scope: Scope, query: TableSource) {
+    this.name = name
+    this.sql = sql
+    this.scope = scope
+    this.#query = query
+  }
+
+  async columns(occasion: Occasion): ReturnType<TableSource['columns']> {
+    try {
+      return await this.#query.columns(occasion)
+    } catch (error) {
+      if (!(error instanceof ShoalError) || error === occasion.options.signal?.reason) throw error
+      throw new ShoalError(error.code, error.details, `in the view ${this.name}: ${withoutLine(error)}`)
+    }
+  }
+
+  relation(occasion: Occasion): ReturnType<TableSource['relation']> {
+    return this.#query.relation(occasion)
+  }
+}
+
+/**
+ * Replaces each view by its query, so that filters and projections reach its tables.
+ * @returns the sources with those of the views, under keys that no query can spell
+ */
+export async function inlineViews(
+  tree: Query,
+  given: Sources,
+  { binder, lookup, occasion }: { binder: Binder; lookup: TableLookup; occasion: Occasion },
+): Promise<Sources> {
+  if (!given.values().some(source => source instanceof View)) return given
+  const sources = new Map(given)
+  const queue = outerTables(tree)
+  let inlined = 0
+  for (const table of queue) {
+    const view = sources.get(nameOf(table))
+    if (!(view instanceof View) || inlined === INLINED_MAX) continue
+    const statement = await readStatement(view.sql, new Map(), binder)
+    const { tree: body } = statement
+    if (body === undefined) continue
+    const own = await view.scope.findAll(statement, lookup, occasion)
+    await settleNames(body, binder)
+    inlined++
+    for (const inner of outerTables(body)) {
+      const name = nameOf(inner)
+      const key = `\0${inlined} ${name}`
+      sources.set(key, own.get(name)!)
+      inner.alias ||= view.scope.aliasOf(name, statement)
+      Object.assign(inner, { table_name: key, schema_name: '', catalog_name: '' })
+      queue.push(inner)
+    }
+    const { alias, column_name_alias: names, sample } = table
+    become(table, { ...derivedTable(body, alias || table.table_name, names), sample })
+  }
+  return sources
+}

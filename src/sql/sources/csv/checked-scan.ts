@@ -1,0 +1,228 @@
+import { createReadStream } from 'node:fs'
+import { createInterface } from 'node:readline'
+import { badContent } from '../../../base/content/bad-content.ts'
+import type { ShoalError } from '../../../base/errors.ts'
+import type { Column, Reading, Scan, ValueCheck } from '../../../rdd/plan/fragment.ts'
+import type { Database } from '../../duckdb/database.ts'
+import { fileError, linesBefore, notWholeText } from '../files/file-errors.ts'
+import type { Staged } from '../files/joined-files.ts'
+import { nameOf, refusalOf, suspicionOf, type Misfit } from '../inference/misfits.ts'
+import { DuckError } from '../../duckdb/sql-errors.ts'
+import { folded, identifier, literal, literalList, reader } from '../../duckdb/sql-text.ts'
+import type { Staging } from '../files/staged-files.ts'
+import { CHANGED, leafVerdict, leavesAt, parsed, SUSPECT, verdictOf } from '../inference/value-checks.ts'
+
+/** The error with which a SELECT stops at a value that would change. */
+const MISFIT = 'a value does not fit its column'
+/** A sequence that advances at each suspect value: the one side effect that an expression can have. */
+export const SUSPECTS = '__suspects'
+const PATH = '__path'
+/** NaN is the largest number in SQL, but pyarrow leaves it out of the statistics by which DuckDB skips row groups. */
+const WITH_NAN = 'can_have_nan = true'
+
+type Found = Misfit & { staging: Staging; type: string; verdict: string }
+
+/** Staged files that one call of a reader reads. The SELECT over them checks the values that the query uses. */
+export class CheckedScan {
+  readonly files: Staged[] = []
+  readonly #scan: Scan
+  readonly #reading: Reading
+  readonly #options: readonly string[]
+  readonly #columns: readonly Column[]
+  readonly #values: ReadonlyMap<string, string> | undefined
+  /** By folded name. */
+  readonly #checks: Map<string, ValueCheck[]>
+
+  /**
+   * @param columns Those of the table that the query uses.
+   * @param values Of a Delta table: the SQL for each of these columns that the files have.
+   */
+  constructor(
+    scan: Scan,
+    reading: Reading,
+    options: readonly string[],
+    columns: readonly Column[],
+    values?: ReadonlyMap<string, string>,
+  ) {
+    this.#values = values
+    this.#scan = scan
+    this.#reading = reading
+    this.#options = options
+    this.#columns = columns
+    const used = new Set(columns.map(({ name }) => folded(name)))
+    for (const name of scan.constants) used.delete(folded(name))
+    this.#checks = Map.groupBy(
+      (reading.checks ?? []).filter(({ column }) => used.has(folded(column))),
+      ({ column }) => folded(column),
+    )
+  }
+
+  get hasChecks(): boolean {
+    return this.#checks.size > 0
+  }
+
+  select(): string {
+    const items = this.#columns.map(
+      (column, index) => `(${this.#valueOf(column, index)})::${column.type} AS ${identifier(column.name)}`,
+    )
+    return `SELECT ${items.join(', ')} FROM ${this.#rows(this.files)}`
+  }
+
+  /** After the SELECT has failed. Undefined if none of these files is to blame. */
+  async blame(error: DuckError, database: Database): Promise<ShoalError | undefined> {
+    const split = this.files.find(({ path }) => error.reason.includes(path))?.split
+    const scan = split === undefined ? this : await this.#over(split)
+    try {
+      // Other errors quote the file, which may have the same words.
+      if (error.reason.endsWith(MISFIT)) return await scan.#refusal(database)
+      if (split === undefined) return await fileError(error, this.files)
+      // The query may not have read the values, so malformed records come first.
+      for (const item of ['count(*)', 'max(hash(COLUMNS(*)))'])
+        await database.run(`SELECT ${item} FROM (${scan.select()})`)
+      return undefined
+    } catch (again) {
+      if (!(again instanceof DuckError)) throw again
+      // Also the search for a misfit may meet a malformed record, further on.
+      return await scan.blame(again, database)
+    }
+  }
+
+  async #refusal(database: Database): Promise<ShoalError | undefined> {
+    const [found] = await this.#misfits(database, CHANGED)
+    if (found === undefined) return undefined
+    const { staging, type, verdict } = found
+    const { format } = this.#scan
+    const line =
+      format === 'parquet' ? undefined : await this.#lineOf(database, staging, verdict, found.value)
+    return badContent(staging.file.path, refusalOf(format, { ...found, line }, type))
+  }
+
+  /** After the SELECT has advanced SUSPECTS. */
+  async warn(database: Database): Promise<void> {
+    for (const found of await this.#misfits(database, SUSPECT)) {
+      const { host, file } = found.staging
+      const topic = `${this.#scan.files[0]!.path} ${nameOf(found.check)}`
+      host.warn(topic, `${file.path}: ${suspicionOf(this.#scan.format, found)}`)
+    }
+  }
+
+  /** The same scan over the files that were joined into one of its inputs. */
+  async #over(split: () => Promise<Staging[]>): Promise<CheckedScan> {
+    const apart = new CheckedScan(this.#scan, this.#reading, this.#options, this.#columns, this.#values)
+    apart.files.push(...(await split()))
+    return apart
+  }
+
+  /** The rows of the files, with each checked column a second time in the type of the table. */
+  #rows(files: readonly Staging[], more: readonly string[] = []): string {
+    const { names, skipsEmptyRows, isLenient } = this.#reading
+    const { format, constants } = this.#scan
+    const paths = files.map(({ path }) => path)
+    const isUnsaid =
+      format === 'parquet' && !this.#options.some(option => option.startsWith('"can_have_nan" = '))
+    const read = reader(format, paths, [...this.#options, ...more, ...(isUnsaid ? [WITH_NAN] : [])])
+    if (!this.hasChecks && skipsEmptyRows !== true) return read
+    const items = constants.length > 0 && files.length > 1 ? ['*', 'file_index'] : ['*']
+    const conditions = skipsEmptyRows
+      ? [names.map(name => `${identifier(name)} IS NOT NULL`).join(' OR ')]
+      : []
+    for (const [index, { name, type }] of this.#columns.entries()) {
+      const [check] = this.#checks.get(folded(name)) ?? []
+      if (check === undefined) continue
+      const raw = identifier(name)
+      const isText = check.kind === 'parsed' && check.path.length === 0
+      items.push(`${isText ? parsed(check, raw) : `TRY_CAST(${raw} AS ${type})`} AS ${typed(index)}`)
+      if (isLenient && format === 'csv') conditions.push(`${typed(index)} IS NOT NULL OR ${raw} IS NULL`)
+    }
+    const where = conditions.map(condition => `(${condition})`).join(' AND ')
+    return `(SELECT ${items.join(', ')} FROM ${read}${where && ` WHERE ${where}`})`
+  }
+
+  #valueOf({ name }: Column, index: number): string {
+    const { constants, guessedWhole } = this.#scan
+    const ofFile = (values: (string | null)[]): string =>
+      values.length === 1 ? literal(values[0]!) : `${literalList(values)}[file_index::BIGINT + 1]`
+    const constant = constants.indexOf(name)
+    if (constant >= 0) return ofFile(this.files.map(({ file }) => file.constants[constant] ?? null))
+    if (this.#values !== undefined) return this.#values.get(name) ?? 'NULL'
+    if (!this.#reading.names.some(each => folded(each) === folded(name))) return 'NULL'
+    const raw = identifier(name)
+    if (guessedWhole.includes(name)) {
+      const failure = `error(${notWholeText(ofFile(this.files.map(({ path }) => path)), name, raw)})`
+      return `CASE WHEN ${raw} <> trunc(${raw}) OR abs(${raw}) > ${Number.MAX_SAFE_INTEGER} THEN ${failure} ELSE ${raw} END`
+    }
+    const verdicts = (this.#checks.get(folded(name)) ?? []).map(check => this.#verdict(check, index))
+    if (verdicts.length === 0) return raw
+    const worst = verdicts.length === 1 ? verdicts[0] : `greatest(${verdicts.join(', ')})`
+    return (
+      `CASE WHEN ${worst} IS NULL THEN ${typed(index)} WHEN ${worst} = ${CHANGED} THEN error('${MISFIT}') ` +
+      `WHEN nextval('${SUSPECTS}') > 0 THEN ${typed(index)} END`
+    )
+  }
+
+  #verdict(check: ValueCheck, index: number): string {
+    return verdictOf(check, identifier(check.column), typed(index), this.#reading.isLenient === true)
+  }
+
+  /** Reads the files again for one value of each check that has this verdict. */
+  async #misfits(database: Database, wanted: number): Promise<Found[]> {
+    const all = this.#columns.flatMap(({ name, type }, index) =>
+      (this.#checks.get(folded(name)) ?? []).map(check => ({
+        check,
+        type,
+        verdict: this.#verdict(check, index),
+      })),
+    )
+    if (all.length === 0) return []
+    const items = all.map(({ check, verdict }) => {
+      const leaves = leavesAt(check.path, identifier(check.column))
+      const isWanted = `${leafVerdict(check, '__v', parsed(check, '__v'))} = ${wanted}`
+      const leaf = `${check.kind === 'widened' ? leaves : `list_filter(${leaves}, lambda __v: ${isWanted})`}[1]`
+      const found = `[${PATH}, ${leaf}::VARCHAR, (${parsed(check, leaf)} IS NOT NULL)::VARCHAR]`
+      return `any_value(CASE WHEN ${verdict} = ${wanted} THEN ${found} END)`
+    })
+    const [row = []] = await database.rows<(string[] | null)[]>(
+      `SELECT ${items.join(', ')} FROM ${this.#rows(this.files, [`filename = '${PATH}'`])}`,
+    )
+    const misfits: Found[] = []
+    for (const [index, each] of all.entries()) {
+      const [path, value = '', isParsed] = row[index] ?? []
+      const staging = this.files.find(file => file.path === path)
+      if (staging?.split !== undefined) {
+        const within = await (await this.#over(staging.split)).#misfits(database, wanted)
+        misfits.push(...within.filter(({ check }) => check === each.check))
+      } else if (staging !== undefined)
+        misfits.push({ ...each, staging, value, isParsed: isParsed === 'true' })
+    }
+    return misfits
+  }
+
+  /** DuckDB counts records. The value's line is the first that has it, from the record's number on. */
+  async #lineOf(
+    database: Database,
+    staging: Staging,
+    verdict: string,
+    value: string,
+  ): Promise<number | undefined> {
+    const numbered = `SELECT row_number() OVER () AS __n, ${verdict} AS __verdict FROM ${this.#rows([staging])}`
+    const [[record] = []] = await database.rows<[number]>(
+      `SELECT __n::DOUBLE FROM (${numbered}) WHERE __verdict = ${CHANGED} LIMIT 1`,
+    )
+    const before = await linesBefore(staging)
+    if (record === undefined || before === undefined) return undefined
+    const first = record + (staging.range.start === 0 ? (this.#reading.headLines ?? 0) : 0)
+    const input = createReadStream(staging.path)
+    try {
+      let number = 0
+      for await (const line of createInterface({ input, signal: staging.signal }))
+        if (++number >= first && line.includes(value)) return before + number
+      return undefined
+    } finally {
+      input.destroy()
+    }
+  }
+}
+
+function typed(column: number): string {
+  return `__typed${column}`
+}

@@ -1,0 +1,168 @@
+import { badContent } from '../../../base/content/bad-content.ts'
+import { literal, reader } from '../../duckdb/sql-text.ts'
+import type { Column, Reading } from '../../../rdd/plan/fragment.ts'
+import { withCheckedHeader } from './csv-header.ts'
+import { ofSample, type FileLook } from '../files/file-look.ts'
+import { passedOn } from '../files/reader-options.ts'
+import type { Sample } from '../files/text-sample.ts'
+
+/** How a CSV file is written, said so that each of its blocks is read alike. */
+export interface Dialect extends Required<Pick<Reading, 'options' | 'headOptions' | 'quoting'>> {
+  columns: Column[]
+  /** Lines before the first record. */
+  headLines: number
+  hasHeader: boolean
+  /** Of the types DATE and TIMESTAMP, where the sniffer has found another format than ISO 8601. */
+  formats: ReadonlyMap<string, string>
+  /** A space follows each delimiter. */
+  isSpaced: boolean
+  warnings: string[]
+}
+
+type Sniffed = [
+  delimiter: string,
+  quote: string,
+  escape: string,
+  comment: string,
+  skip: number,
+  header: boolean,
+  columns: { name: string; type: string }[],
+  date: string | null,
+  timestamp: string | null,
+]
+
+export const TYPE_OPTIONS = ['columns', 'types', 'dtypes', 'column_types']
+export const DATE_OPTIONS = ['dateformat', 'date_format']
+export const TIMESTAMP_OPTIONS = ['timestampformat', 'timestamp_format']
+const DELIMITER_OPTIONS = ['delim', 'sep', 'delimiter', 'separator']
+/** What the sniffer's answer has taken in. */
+const SETTLED = [
+  ...TYPE_OPTIONS,
+  ...DELIMITER_OPTIONS,
+  'quote',
+  'escape',
+  'comment',
+  'skip',
+  'header',
+  'names',
+  'column_names',
+  ...DATE_OPTIONS,
+  ...TIMESTAMP_OPTIONS,
+  'auto_detect',
+  'all_varchar',
+  'auto_type_candidates',
+  'normalize_names',
+]
+
+/**
+ * Asks DuckDB's sniffer, but refuses its ways out of a ragged file: skipping the lines that do not fit, or taking each line
+ * for one value. @param head What the file begins with.
+ */
+export async function sniffDialect(
+  path: string,
+  head: string,
+  sampled: Sample,
+  look: FileLook,
+): Promise<Dialect> {
+  const sample = sampled.path
+  const { database, options } = look
+  const { passed } = options
+  const sniffWith = (defaults: Record<string, string>): Promise<Dialect> =>
+    sniffDialect(path, head, sampled, {
+      ...look,
+      options: { ...options, passed: new Map([...Object.entries(defaults), ...passed]) },
+    })
+  // Excel names the delimiter in a line of its own.
+  const named = /^sep=(.)\n/.exec(head)?.[1]
+  if (named !== undefined && ![...DELIMITER_OPTIONS, 'skip'].some(name => passed.has(name)))
+    return await sniffWith({ delim: literal(named), skip: '1' })
+  const sniffing = `sniff_csv(${[literal(sample), 'sample_size = -1', 'force_match = false', ...unusedMarks(sampled, passed), ...passedOn(options, ['auto_detect'])].join(', ')})`
+  const sql = `SELECT Delimiter, Quote, "Escape", "Comment", SkipRows, HasHeader, "Columns", DateFormat, TimestampFormat FROM ${sniffing}`
+  const lines = head.split('\n')
+  const skipped = Number(passed.get('skip')) || 0
+  const firstLine = (lines[skipped] ?? '').replaceAll(/"[^"]*"/g, '')
+  const usual = /[,;\t|]/.exec(firstLine)?.[0]
+  const [sniffed] = await ofSample('csv', path, sample, database.rows<Sniffed>(sql))
+  const [delimiter, seenQuote, seenEscape, seenComment, skip, hasHeader, columns, date, timestamp] = sniffed!
+  const comment = seenComment.replace('(empty)', '')
+  // A record may begin with # as well, so only the lines above the header are taken for comments.
+  if (comment !== '' && !passed.has('comment'))
+    return await sniffWith({
+      comment: `''`,
+      skip: String(
+        Math.max(
+          0,
+          lines.findIndex(line => !line.startsWith(comment)),
+        ),
+      ),
+    })
+  const isRecord = (line: string): boolean => line.includes(delimiter) && !line.startsWith('#')
+  const skipsRecords = !passed.has('skip') && lines.slice(0, skip).some(isRecord)
+  const isUncut =
+    columns.length === 1 &&
+    usual !== undefined &&
+    ![...DELIMITER_OPTIONS, 'columns'].some(name => passed.has(name))
+  if (skipsRecords || isUncut) {
+    // Read by its first line, the file fails where it is ragged.
+    const plain = usual ?? delimiter
+    const fields = firstLine.split(plain).map((_, index) => `c${index}: 'VARCHAR'`)
+    const strictly = [
+      'auto_detect = false',
+      `skip = ${skipped}`,
+      `delim = ${literal(plain)}`,
+      `columns = {${fields.join(', ')}}`,
+    ]
+    await ofSample(
+      'csv',
+      path,
+      sample,
+      database.run(`SELECT count(COLUMNS(*)) FROM ${reader('csv', [sample], strictly)}`),
+    )
+    throw badContent(
+      path,
+      `its lines have different numbers of values; name its form with read_csv(path, delim = '${plain}', skip = 0)`,
+    )
+  }
+  // The first quote of a file may come behind its sample.
+  const quote = seenQuote.replace('(empty)', passed.has('quote') || /(?:^|[,;\t|])"/m.test(head) ? '' : '"')
+  const escape = seenEscape.replace('(empty)', passed.has('escape') ? '' : quote)
+  const settings = { delim: delimiter, quote, escape, comment, dateformat: date, timestampformat: timestamp }
+  const header = lines.findIndex(
+    (line, index) => index >= skip && line !== '' && !(comment !== '' && line.startsWith(comment)),
+  )
+  const hasDelimiter = DELIMITER_OPTIONS.some(name => passed.has(name))
+  const dialect: Dialect = {
+    columns,
+    headLines: hasHeader ? Math.max(header, skip) + 1 : skip,
+    hasHeader,
+    formats: new Map(
+      Object.entries({ DATE: date, TIMESTAMP: timestamp }).flatMap(([type, format]) =>
+        format === null || format === '%Y-%m-%d' ? [] : [[type, format]],
+      ),
+    ),
+    isSpaced:
+      columns.length > 1 &&
+      !hasDelimiter &&
+      lines.slice(skip, skip + 2).every(line => line.split(`${delimiter} `).length >= columns.length),
+    warnings: [],
+    quoting: { delimiter, quote, escape },
+    headOptions: [`header = ${hasHeader}`, `skip = ${skip}`],
+    options: [
+      'auto_detect = false',
+      ...Object.entries(settings).flatMap(([name, value]) =>
+        value === null ? [] : [`${name} = ${literal(value)}`],
+      ),
+      ...passedOn(options, SETTLED),
+    ],
+  }
+  if (['columns', 'names', 'column_names'].some(name => passed.has(name))) return dialect
+  const given = { delimiter: hasDelimiter, skip: passed.has('skip'), header: passed.has('header') }
+  return await withCheckedHeader(dialect, { lines: lines.slice(0, -1), skip, given }, sniffWith)
+}
+
+/** The sniffer reads the whole sample once for each dialect that fits, also for those that differ in marks that never occur. */
+function unusedMarks({ marks }: Sample, passed: ReadonlyMap<string, string>): string[] {
+  const mayQuote = marks.values().some(mark => mark !== '#') || passed.has('quote') || passed.has('escape')
+  const mayComment = marks.has('#') || passed.has('comment')
+  return [...(mayQuote ? [] : [`quote = ''`, `escape = ''`]), ...(mayComment ? [] : [`comment = ''`])]
+}

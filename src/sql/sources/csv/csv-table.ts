@@ -1,0 +1,91 @@
+import { badContent } from '../../../base/content/bad-content.ts'
+import { hasCode } from '../../../base/errors.ts'
+import { isWideEncoding } from '../../../base/content/text-bytes.ts'
+import type { Piece } from '../../planner/steps/relation.ts'
+import { csvColumns, type Kind } from './csv-columns.ts'
+import { sniffDialect } from './csv-dialect.ts'
+import { blockPieces, ofEachFile, pieceAcross, type FileLook, type Findings } from '../files/file-look.ts'
+import { HEAD_BYTES, headOf, sampleOf } from '../files/text-sample.ts'
+
+/** Of each file's beginning so much is kept, beside its first line, until the files are sorted by their headers. */
+const KEPT_HEAD_CHARS = 8_192
+/** So many records are enough to find the header by which files are sorted. */
+const HEADER_ROWS = 100
+
+/** Sniffs once for all files that have the same header, so that all tasks read by the same rules and types. */
+export async function csvTable(look: FileLook): Promise<Findings> {
+  const { files, options } = look
+  const heads = await ofEachFile(look, HEAD_BYTES, async file => {
+    const head = await headOf(file, 'csv', options.encoding)
+    return head.slice(0, head.indexOf('\n') + KEPT_HEAD_CHARS)
+  })
+  const kinds: Kind[] = []
+  const readingOf = files.map(() => -1)
+  for (let left = [...files.keys()].filter(index => heads[index]!.trim() !== ''); left.length > 0;) {
+    const kind = await kindOfFirst(left, heads, look)
+    for (const index of kind.files) readingOf[index] = kinds.length
+    kinds.push(kind)
+    left = left.filter(index => readingOf[index]! < 0)
+  }
+  if (kinds.length === 0) throw badContent(files[0]!.path, 'it is empty, so it has no columns')
+  return {
+    ...(await csvColumns(kinds, look)),
+    readingOf,
+    pieces: files.flatMap((file, index) => {
+      const quoting = kinds[readingOf[index]!]?.quoting
+      if (quoting === undefined) return []
+      // Blocks end outside of the usual quotes only. Where that misleads, DuckDB finds a quote that is not closed.
+      const mayCut = !file.packed && file.cut !== 'binary' && !isWideEncoding(options.encoding)
+      const isLenient = options.passed.has('ignore_errors') || options.passed.has('strict_mode')
+      const isSure = quoting.quote === '' || (file.cut === 'csv' && quoting.quote + quoting.escape === '""')
+      const hasOpenLine =
+        file.blocks.length > 1 &&
+        heads[index]!.split('\n')
+          .slice(0, -1)
+          .some(line => line.split(quoting.quote).length % 2 === 0)
+      const pieces = blockPieces(file, index, mayCut && (isSure || !(isLenient || hasOpenLine)))
+      return options.footerLines ? withWholeFooter(pieces) : pieces
+    }),
+  }
+}
+
+/** A footer may begin in the last block but one. */
+function withWholeFooter(pieces: readonly Piece[]): Piece[] {
+  const [before, last] = pieces.slice(-2)
+  return before && last
+    ? [...pieces.slice(0, -2), pieceAcross([before, last], before.start, last.end)]
+    : [...pieces]
+}
+
+async function kindOfFirst(left: readonly number[], heads: readonly string[], look: FileLook): Promise<Kind> {
+  const first = left[0]!
+  const { path } = look.files[first]!
+  const sniff = async (files: number[], headBytes: number, rows = look.options.sampleRows): Promise<Kind> => {
+    const sample = await sampleOf(
+      files.map(index => look.files[index]!),
+      look,
+      { format: 'csv', headBytes, rows },
+    )
+    return { ...(await sniffDialect(path, heads[first]!, sample, look)), path, sample, files }
+  }
+  const sniffAlike = async ({ headLines }: Kind): Promise<Kind> => {
+    const headerOf = (index: number): string =>
+      heads[index]!.split('\n', headLines)
+        .map(line => `${line}\n`)
+        .join('')
+    const header = headerOf(first)
+    const files = left.filter(index => headerOf(index) === header)
+    try {
+      return await sniff(files, header.length)
+    } catch (error) {
+      if (!hasCode(error, 'BAD_CONTENT')) throw error
+      // If a later file is to blame, the task that reads it names it and the line.
+      const alone = await sniff([first], 0)
+      return { ...alone, files, sample: { ...alone.sample, isComplete: false } }
+    }
+  }
+  if (left.length === 1) return await sniff([first], 0)
+  const glance = await sniff([first], 0, HEADER_ROWS)
+  const kind = await sniffAlike(glance)
+  return kind.headLines === glance.headLines ? kind : await sniffAlike(kind)
+}

@@ -1,0 +1,46 @@
+import { sqlInvalid } from '../../duckdb/sql-errors.ts'
+import { literal } from '../../duckdb/sql-text.ts'
+import { folderColumns } from '../../../rdd/io/formats/folder-columns.ts'
+import type { Column } from '../../../rdd/plan/fragment.ts'
+import type { FileLook } from './file-look.ts'
+
+export interface FileConstant extends Column {
+  /** By file. */
+  values: (string | null)[]
+}
+
+/** The first that fits all values of a folder's column is its type. Numbers with zeros in front stay text. */
+const FOLDER_TYPES = [
+  ['BIGINT', /^(?:0|-?[1-9]\d{0,17})$/],
+  ['DATE', /^\d{4}-\d\d-\d\d$/],
+  ['TIMESTAMP', /^\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d(?:\.\d+)?$/],
+] as const
+
+/** The columns that come from the paths of files: `filename`, and those of folders such as `year=2025`. */
+export async function fileConstants({ files, options, database }: FileLook): Promise<FileConstant[]> {
+  const constants: FileConstant[] = []
+  if (options.filename !== undefined)
+    constants.push({ name: options.filename, type: 'VARCHAR', values: files.map(({ path }) => path) })
+  const folders = files.map(({ path }) => folderColumns(path, true))
+  const names = Object.keys(folders[0]!).sort()
+  const odd = folders.findIndex(each => Object.keys(each).sort().join('/') !== names.join('/'))
+  if (odd >= 0 && options.hasFolders === true)
+    throw sqlInvalid(
+      `hive_partitioning: the folders of ${files[odd]!.path} name other columns than those of ${files[0]!.path}`,
+    )
+  if (odd >= 0 || options.hasFolders === false) return constants
+  for (const name of names) {
+    const values = folders.map(each => each[name] ?? null)
+    const fitting = FOLDER_TYPES.find(
+      ([, form]) => options.guessesFolderTypes && values.every(value => value === null || form.test(value)),
+    )
+    const named = Object.hasOwn(options.folderTypes, name) ? options.folderTypes[name] : undefined
+    // A named type is a text of the user's, which only DuckDB may take for SQL.
+    const [told] =
+      named === undefined
+        ? []
+        : await database.describe(`SELECT from_json(NULL, ${literal(JSON.stringify(named))})`)
+    constants.push({ name, type: told?.type ?? fitting?.[0] ?? 'VARCHAR', values })
+  }
+  return constants
+}

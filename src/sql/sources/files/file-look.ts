@@ -1,0 +1,145 @@
+import { bodyOf } from '../../../base/body.ts'
+import type { AbortOptions } from '../../../base/deadline.ts'
+import type { Database } from '../../duckdb/database.ts'
+import { unreadable } from './file-errors.ts'
+import type { ByteSource } from '../../duckdb/parquet/parquet-footer.ts'
+import { DuckError, sqlInvalid } from '../../duckdb/sql-errors.ts'
+import { sizeOf, type FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
+import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import type { Reading, Scan } from '../../../rdd/plan/fragment.ts'
+import type { Piece, StoredTable } from '../../planner/steps/relation.ts'
+import type { ReaderOptions } from './reader-options.ts'
+
+export interface LookedFile extends FoundFile, ByteSource {
+  /** All its bytes, while they are in memory. */
+  content?: Uint8Array
+}
+
+export interface LookedFiles {
+  files: readonly LookedFile[]
+  /** As `FileResolver.readSmall`. */
+  readSmall(files: readonly LookedFile[], end: number): AsyncIterable<Uint8Array | undefined> | undefined
+}
+
+/** What the planner has to find out how files are a table. */
+export interface FileLook extends LookedFiles {
+  options: ReaderOptions
+  database: Database
+}
+
+/** What it finds. */
+export interface Findings extends Pick<
+  StoredTable,
+  'columns' | 'pieces' | 'shares' | 'weights' | 'footers' | 'warnings' | 'readingsFor'
+> {
+  readings: Reading[]
+  /** For each file, the index of its reading. */
+  readingOf: number[]
+}
+
+const FILES_AT_ONCE = 16
+/** The first read of a Parquet footer has all of such a file. */
+export const SMALL_FILE_BYTES = 64 * 1024
+
+export function lookedFiles(
+  found: readonly FoundFile[],
+  resolver: FileResolver,
+  { signal }: AbortOptions,
+): LookedFiles {
+  const files = found.map(file => {
+    const sizeBytes = sizeOf(file.blocks)
+    return {
+      ...file,
+      sizeBytes,
+      bytes: (start: number, end: number) =>
+        resolver.readStored(file, start, Math.min(end, sizeBytes), { signal }),
+    }
+  })
+  return { files, readSmall: (some, end) => resolver.readSmall?.(some, { end, signal }) }
+}
+
+/** @param firstBytes So many of a small file are fetched ahead, together with those of others. */
+export async function ofEachFile<T>(
+  look: LookedFiles,
+  firstBytes: number,
+  inspect: (file: LookedFile) => Promise<T>,
+): Promise<T[]> {
+  const found: T[] = []
+  const waiting: LookedFile[] = []
+  const inspectWaiting = async (): Promise<number> =>
+    found.push(...(await Promise.all(waiting.splice(0).map(inspect))))
+  for await (const file of prefetched(look, look.files, firstBytes))
+    if (waiting.push(file) === FILES_AT_ONCE) await inspectWaiting()
+  await inspectWaiting()
+  return found
+}
+
+/** The same files. The first bytes of the small ones are in memory, and come in batches as the files are taken. */
+export async function* prefetched(
+  look: LookedFiles,
+  files: readonly LookedFile[],
+  firstBytes: number,
+): AsyncGenerator<LookedFile, void> {
+  const heads = files.length > 1 ? look.readSmall(files, firstBytes) : undefined
+  if (heads === undefined) return yield* files
+  let index = 0
+  for await (const head of heads) {
+    const file = files[index++]!
+    yield head === undefined ? file : withHead(file, head)
+  }
+}
+
+function withHead(file: LookedFile, head: Uint8Array): LookedFile {
+  return {
+    ...file,
+    ...(head.length === file.sizeBytes && { content: head }),
+    bytes: (start, end) =>
+      Math.min(end, file.sizeBytes) <= head.length
+        ? bodyOf(head.subarray(start, end))
+        : file.bytes(start, end),
+  }
+}
+
+/** One piece for each block of a file that may be cut there, else one for all of it. */
+export function blockPieces({ blocks, holders = [] }: FoundFile, file: number, mayCut: boolean): Piece[] {
+  let end = 0
+  const pieces = blocks.map(({ blockId, bytes }, index) => ({
+    file,
+    start: end,
+    end: (end += bytes),
+    blockId,
+    holders: holders[index] ?? [],
+  }))
+  return mayCut ? pieces : pieces.slice(0, 1).map(() => pieceAcross(pieces, 0, end))
+}
+
+/** Bytes [start, end) of a file as one piece. @param blocks Those in which they lie. */
+export function pieceAcross(blocks: readonly Piece[], start: number, end: number): Piece {
+  const first = blocks[0]!
+  if (blocks.length === 1) return { ...first, start, end }
+  const spans = blocks.map(({ holders, ...block }) => ({
+    bytes: Math.min(end, block.end) - Math.max(start, block.start),
+    holders,
+  }))
+  const holders = first.holders.filter(peer => blocks.every(block => block.holders.includes(peer)))
+  return { ...first, start, end, holders, spans }
+}
+
+/** Tells what DuckDB has against the sample of a file as an error of that file, or of the options. */
+export async function ofSample<T>(
+  format: Scan['format'],
+  path: string,
+  sample: string,
+  asked: Promise<T>,
+): Promise<T> {
+  try {
+    return await asked
+  } catch (error) {
+    if (!(error instanceof DuckError)) throw error
+    if (error.kind !== 'Binder' && error.kind !== 'Catalog')
+      throw unreadable(format, path, sample, error.reason)
+    throw sqlInvalid(
+      `reading ${path}: ${error.reason.split('\nCandidates')[0]!.replace('sniff_csv', 'read_csv')}`,
+    )
+  }
+}

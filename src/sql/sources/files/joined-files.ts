@@ -1,0 +1,105 @@
+import { writeFileSync } from 'node:fs'
+import { dirname } from 'node:path'
+import { collect } from '../../../base/body.ts'
+import type { Scan, ScannedFile } from '../../../rdd/plan/fragment.ts'
+import { sizeOf } from '../../../rdd/plan/inputs/file-layout.ts'
+import { checkRoom } from '../../duckdb/disk-room.ts'
+import type { Extent, ParquetFooter } from '../../duckdb/parquet/parquet-footer.ts'
+import type { Staging } from './staged-files.ts'
+
+/**
+ * Joins small files into few inputs of DuckDB: a file of its own costs more than the parsing of some kilobytes. The inputs depend
+ * only on the content of the files, so all attempts of a task have the same.
+ */
+
+/** Of a small file, and of one input. To name the file and line of a fault, the files of an input are read again one by one. */
+export const JOINED = { fileBytes: 64 * 1024, bytes: 2 ** 20, files: 1_024 } as const
+const CHECKED_BYTES = 4 * 2 ** 20
+
+export interface Staged extends Staging {
+  /** Of Parquet. Joined files have the schema of the first. */
+  footer?: ParquetFooter | undefined
+  /** Of joined files, of which `file` is the first: stages each of them by itself. */
+  split?: () => Promise<Staging[]>
+}
+
+export type Unstaged = Omit<Staging, 'path'>
+
+/** A small file in memory. */
+export interface Part {
+  /** What DuckDB reads if it stays alone. */
+  content: Buffer
+  /** Neighbours that agree in this are joined. Undefined: it stays alone. */
+  common: Buffer | undefined
+  footer?: ParquetFooter
+}
+
+/** How the files of one format are joined. */
+export interface Joiner<P extends Part> {
+  /** Undefined for a file that has to be staged as large ones are. */
+  partOf(file: Unstaged, stored: Uint8Array): Promise<P | undefined>
+  join(parts: readonly P[]): Uint8Array[]
+}
+
+export interface Stager {
+  newPath(): string
+  /** As large files are staged. */
+  alone(file: Unstaged): Promise<Staged>
+}
+
+/** The range is of a small file among others, and of text it is all. */
+export function isSmall({ files, format }: Scan, { blocks }: ScannedFile, { start, end }: Extent): boolean {
+  const sizeBytes = sizeOf(blocks)
+  return (
+    files.length > 1 && sizeBytes <= JOINED.fileBytes && (format === 'parquet' || end - start === sizeBytes)
+  )
+}
+
+/** @param files Small ones with the same reading. Their rows keep their order. */
+export async function stageJoined<P extends Part>(
+  files: readonly Unstaged[],
+  joiner: Joiner<P>,
+  stager: Stager,
+): Promise<Staged[]> {
+  const staged: Staged[] = []
+  let open: { files: Unstaged[]; parts: P[]; bytes: number } = { files: [], parts: [], bytes: 0 }
+  let uncheckedBytes = 0
+  const close = (): void => {
+    const { files: joined, parts, bytes } = open
+    if (joined.length === 0) return
+    open = { files: [], parts: [], bytes: 0 }
+    const staging = { ...joined[0]!, path: stager.newPath(), footer: parts[0]!.footer }
+    const content = parts.length === 1 ? parts[0]!.content : Buffer.concat(joiner.join(parts))
+    writeFileSync(staging.path, content, { flag: 'wx' })
+    staged.push(parts.length === 1 ? staging : { ...staging, split: splitting(joined, stager) })
+    uncheckedBytes += bytes
+    if (uncheckedBytes < CHECKED_BYTES) return
+    checkRoom(CHECKED_BYTES, dirname(staging.path), staging.host)
+    uncheckedBytes = 0
+  }
+  for (const each of files) {
+    const { host, file, signal } = each
+    signal.throwIfAborted()
+    const source = host.open(file)
+    const part = await joiner.partOf(each, await collect(source.bytes(0, source.sizeBytes), JOINED.fileBytes))
+    const isFull = open.bytes >= JOINED.bytes || open.files.length >= JOINED.files
+    if (isFull || part?.common === undefined || open.parts[0]?.common?.equals(part.common) !== true) close()
+    if (part === undefined) {
+      staged.push(await stager.alone(each))
+      continue
+    }
+    open.files.push(each)
+    open.parts.push(part)
+    open.bytes += part.content.length
+  }
+  close()
+  return staged
+}
+
+function splitting(files: readonly Unstaged[], stager: Stager): () => Promise<Staging[]> {
+  const apart: Staging[] = []
+  return async () => {
+    for (const file of files.slice(apart.length)) apart.push(await stager.alone(file))
+    return apart
+  }
+}

@@ -1,0 +1,193 @@
+import { hash } from 'node:crypto'
+import { appendFileSync, existsSync, linkSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { LRUCache } from 'lru-cache'
+import { isReadWhole, utf8MarkBytes } from '../../../base/content/text-bytes.ts'
+import { blocksWithin, sizeOf } from '../../../rdd/plan/inputs/file-layout.ts'
+import type { Scan, ScannedFile } from '../../../rdd/plan/fragment.ts'
+import { isRemoteBlock } from '../../../rdd/plan/remote-access.ts'
+import type { StoredBlock } from '../../../rdd/plan/stored-file.ts'
+import { blankEndBytes, cleanText } from './clean-text.ts'
+import { checkRoom, spareBytesIn } from '../../duckdb/disk-room.ts'
+import type { FragmentHost } from '../../duckdb/fragment-host.ts'
+import { OddRows } from './odd-rows.ts'
+import { isOverbooked } from '../../duckdb/task-attempts.ts'
+import { copyDecompressed } from '../../duckdb/parquet/decompressed-copy.ts'
+import { firstPages } from '../../duckdb/parquet/first-pages.ts'
+import { bytesOf, columnCount, copyChunks } from '../../duckdb/parquet/parquet-chunks.ts'
+import { claimCopy, ParquetCopy } from '../../duckdb/parquet/parquet-copy.ts'
+import { ParquetFooter, type ColumnChunk, type Extent } from '../../duckdb/parquet/parquet-footer.ts'
+
+/**
+ * Brings ranges of stored files into DuckDB's directory. A block of this peer that DuckDB can read as it is gets a hard link
+ * there. Everything else is copied: of Parquet only the wanted columns of the wanted row groups, into a file with holes.
+ */
+
+/** Checksums of a linked block that has not changed are verified again after so long. */
+const VERIFIED_MS = 600_000
+/** Whether a block may be read in place, by block file and period. */
+const verdicts = new LRUCache<string, boolean>({ max: 10_000 })
+/** By their column chunks, of some 200 bytes each. */
+const footers = new LRUCache<string, ParquetFooter>({
+  maxSize: 100_000,
+  sizeCalculation: ({ groups }) => groups.reduce((sum, { chunks }) => sum + chunks.length, 1),
+})
+/** Nobody knows how long a packed text is, so the disk is looked at each time that so much is written. */
+const CHECKED_BYTES = 4 * 2 ** 20
+const RETURN = 0x0d
+
+export interface Staging {
+  host: FragmentHost
+  signal: AbortSignal
+  format: Scan['format']
+  file: ScannedFile
+  range: Extent
+  /** Where DuckDB is to find it. */
+  path: string
+}
+
+export async function footerOf({ host, file }: Staging): Promise<ParquetFooter> {
+  const key = footerKey(file)
+  const footer =
+    footers.get(key) ??
+    (file.footer ? ParquetFooter.withoutBloomFilters(file.footer) : await ParquetFooter.read(host.open(file)))
+  footers.set(key, footer)
+  return footer
+}
+
+/** @param columns Those that DuckDB may read, by their index in the file. */
+export async function stageParquet(
+  staging: Staging,
+  footer: ParquetFooter,
+  columns: ReadonlySet<number>,
+): Promise<void> {
+  const { host, file, range, signal, path } = staging
+  const source = host.open(file)
+  const groups = footer.groups.filter(({ start }) => start >= range.start && start < range.end)
+  const chunks: ColumnChunk[] = []
+  for (const group of groups) {
+    const all = host.firstRows === undefined ? group.chunks : await firstPages(source, group, host.firstRows)
+    chunks.push(...all.filter(({ column }) => columns.has(column)))
+  }
+  const [only, other] = file.blocks
+  if (other === undefined && groups.length === footer.groups.length && (await linked(staging, only))) {
+    host.countRead(bytesOf(chunks))
+    return
+  }
+  const name = hash('sha256', JSON.stringify([footerKey(file), range.start, range.end]))
+  const { copiesDirectory, blocks } = host.native
+  const shared = copiesDirectory && join(copiesDirectory, name)
+  const isRemote = blocksWithin(file, range).some(
+    ({ blockId }) => isRemoteBlock(blockId) || !existsSync(blocks?.pathOf(blockId) ?? ''),
+  )
+  const spareBytes = (): number => spareBytesIn(dirname(path), host)
+  const order = { host, spareBytes, signal, path, source, footer, groups, chunks }
+  // A second copy would fetch remote bytes again, and decompressing holds a whole chunk in memory.
+  if (shared && !isRemote && !isOverbooked(host) && (await copyDecompressed(order, shared))) return
+  using _claim = shared && isRemote ? await claimCopy(shared, signal) : undefined
+  using copy = new ParquetCopy(path, shared, {
+    sizeBytes: source.sizeBytes,
+    columns: columnCount(groups),
+    tail: () => footer.tailFor(groups),
+  })
+  const missing = chunks.filter(({ column }) => !copy.has(column))
+  checkRoom(bytesOf(missing), dirname(path), host)
+  host.countRead(bytesOf(chunks) - bytesOf(missing))
+  await copyChunks(copy, missing, order)
+}
+
+function footerKey({ blocks, footer }: ScannedFile): string {
+  return JSON.stringify([blocks.at(-1), footer === undefined])
+}
+
+/** Text arrives unpacked, in UTF-8, and with one kind of line end. */
+export async function stageText(staging: Staging, scan: Scan): Promise<void> {
+  const { host, file, range, signal } = staging
+  const reading = scan.readings[file.reading]!
+  const odd = new OddRows(staging, reading)
+  const footerLines = range.end === sizeOf(file.blocks) ? (reading.footerLines ?? 0) : 0
+  const isPlain = (chunk: Uint8Array, isFirst: boolean): boolean =>
+    !(isFirst && (isReadWhole(chunk) || utf8MarkBytes(chunk) > 0)) &&
+    blankEndBytes(chunk) === 0 &&
+    !Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length).includes(RETURN) &&
+    !odd.hasEmptyRow(chunk, isFirst)
+  const mayLink = scan.encoding === 'utf-8' && footerLines === 0
+  if (
+    mayLink &&
+    (await linked(staging, blockAt(file, range), {
+      name: `text ${odd.headLines} ${odd.emptyRow}`,
+      fits: isPlain,
+    }))
+  ) {
+    host.countRead(range.end - range.start)
+    odd.warnOfTotals(staging.path)
+    return
+  }
+  const chunks = cleanText(
+    file.path,
+    host.open(file).bytes(range.start, range.end),
+    scan,
+    reading,
+    footerLines,
+  )
+  let uncheckedBytes = 0
+  let isFirst = true
+  // An old name could be a link to a block.
+  writeFileSync(staging.path, '', { flag: 'wx' })
+  for await (const chunk of chunks) {
+    signal.throwIfAborted()
+    if (odd.hasEmptyRow(chunk, isFirst)) odd.warnOfEmptyRows()
+    isFirst = false
+    appendFileSync(staging.path, chunk)
+    uncheckedBytes += chunk.length
+    if (uncheckedBytes < CHECKED_BYTES) continue
+    checkRoom(CHECKED_BYTES, dirname(staging.path), host)
+    uncheckedBytes = 0
+  }
+  odd.warnOfTotals(staging.path)
+}
+
+/** The block that has exactly this range. */
+function blockAt({ blocks }: ScannedFile, { start, end }: Extent): StoredBlock | undefined {
+  let at = 0
+  for (const block of blocks) {
+    if (at === start && block.bytes === end - start) return block
+    at += block.bytes
+  }
+  return undefined
+}
+
+/** Links a block of this peer whose checksums hold, and all of whose chunks pass the test. False when it has to be copied. */
+async function linked(
+  { host, path }: Staging,
+  block: StoredBlock | undefined,
+  test?: { name: string; fits: (chunk: Uint8Array, isFirst: boolean) => boolean },
+): Promise<boolean> {
+  const { blocks } = host.native
+  if (blocks === undefined || block === undefined || block.offset !== undefined) return false
+  const verify = async (): Promise<boolean> => {
+    let isFirst = true
+    for (const chunk of blocks.read(block.blockId)) {
+      if (test?.fits(chunk, isFirst) === false) return false
+      isFirst = false
+      host.free(chunk)
+    }
+    return true
+  }
+  try {
+    linkSync(blocks.pathOf(block.blockId), path)
+    const { ino, mtimeMs, size } = statSync(path)
+    const key = [block.blockId, ino, mtimeMs, test?.name, Math.floor(performance.now() / VERIFIED_MS)].join(
+      ' ',
+    )
+    if (size === block.bytes) {
+      const isUsable = verdicts.get(key) ?? (await verify())
+      verdicts.set(key, isUsable)
+      if (isUsable) return true
+    }
+  } catch {
+    // The block is not here or is damaged, or the disk has no hard links. The copy finds a good holder.
+  }
+  rmSync(path, { force: true })
+  return false
+}

@@ -1,0 +1,174 @@
+import { closeSync, openSync, writeFileSync } from 'node:fs'
+import { pipe } from 'it-pipe'
+import { CsvQuotes } from '../../../base/content/csv-quotes.ts'
+import { textBytes } from '../../../base/content/text-bytes.ts'
+import { cleanText, countLines, isClean, quotesOf, withoutBlankEnd, withPlainLineEnds } from './clean-text.ts'
+import type { ByteSource } from '../../duckdb/parquet/parquet-footer.ts'
+import { sqlRefused } from '../../duckdb/sql-errors.ts'
+import type { Reading, Scan } from '../../../rdd/plan/fragment.ts'
+import { prefetched, type FileLook, type LookedFile } from './file-look.ts'
+
+/** The first records of text files, which the planner fetches for DuckDB to tell their form and types. */
+
+const NEWLINE = 0x0a
+/** A file is asked for in growing ranges, so that little more comes than is looked at. */
+const READ_BYTES = { first: 16 * 1024, most: 8 * 2 ** 20 } as const
+export const HEAD_BYTES = 16 * 1024
+/** Long records end a sample early, unless all rows are asked for. */
+const SAMPLE_BYTES = { enough: 32 * 2 ** 20, max: 2 ** 30 } as const
+
+/** When a sample has enough records, so many of the other files still add their beginnings. */
+const GLANCED = { files: 32, bytes: 8 * 1024 } as const
+
+/** What DuckDB's sniffer tries as quotes, escapes and the start of a comment. */
+const CSV_MARKS = ['"', "'", '\\', '#']
+
+export interface Sample {
+  path: string
+  lines: number
+  /** It has all records of its files. */
+  isComplete: boolean
+  /** Those of CSV_MARKS that it has. */
+  marks: Set<string>
+}
+
+interface SampleOptions {
+  format: 'csv' | 'json'
+  /** Bytes that each file begins with, and that the sample has once. */
+  headBytes: number
+  rows: number
+}
+
+async function* inRanges(file: ByteSource): AsyncGenerator<Uint8Array, void> {
+  for (
+    let at = 0, bytes: number = READ_BYTES.first;
+    at < file.sizeBytes;
+    at += bytes, bytes = Math.min(8 * bytes, READ_BYTES.most)
+  )
+    yield* file.bytes(at, at + bytes)
+}
+
+function textOf(
+  file: ByteSource,
+  format: 'csv' | 'json',
+  encoding: string,
+  footerLines = 0,
+): AsyncIterable<Uint8Array> {
+  const text = textBytes(file.path, inRanges(file), { encoding, strict: true })
+  return format === 'csv' ? pipe(text, withPlainLineEnds, lines => withoutBlankEnd(lines, footerLines)) : text
+}
+
+/** The first line of a file and some kilobytes at least, a character for each byte of its UTF-8. */
+export async function headOf(file: LookedFile, format: 'csv' | 'json', encoding: string): Promise<string> {
+  const { content } = file
+  if (content !== undefined && isClean(content, encoding))
+    return Buffer.from(content.buffer, content.byteOffset, content.length).toString('latin1')
+  let head = ''
+  let hasLine = false
+  for await (const chunk of textOf(file, format, encoding)) {
+    head += Buffer.from(chunk).toString('latin1')
+    hasLine ||= chunk.includes(NEWLINE)
+    if (head.length >= (hasLine ? HEAD_BYTES / 2 : SAMPLE_BYTES.enough)) break
+  }
+  return head
+}
+
+/** Writes the first records of the files, one file after the other, into the directory of the planner's DuckDB. */
+export async function sampleOf(
+  files: readonly LookedFile[],
+  look: FileLook,
+  { format, headBytes, rows }: SampleOptions,
+): Promise<Sample> {
+  const { database, options } = look
+  const sample = { path: database.newPath(), lines: 0, isComplete: true, marks: new Set<string>() }
+  const output = openSync(sample.path, 'w')
+  using _closing = { [Symbol.dispose]: () => closeSync(output) }
+  const append = (text: Uint8Array): void => {
+    const buffer = Buffer.from(text.buffer, text.byteOffset, text.length)
+    for (const mark of CSV_MARKS) if (buffer.includes(mark)) sample.marks.add(mark)
+    writeFileSync(output, text)
+  }
+  const stride = Math.ceil(files.length / GLANCED.files)
+  let bytes = 0
+  const isEnough = (): boolean => sample.lines > rows || (rows < Infinity && bytes > SAMPLE_BYTES.enough)
+  let taken = 0
+  const add = async (file: ByteSource): Promise<void> => {
+    const isFirst = taken++ === 0
+    const quotes = format === 'csv' ? new CsvQuotes() : undefined
+    const leastBytes = bytes + (isFirst ? 0 : GLANCED.bytes)
+    let toSkip = isFirst ? 0 : headBytes
+    let last = NEWLINE
+    for await (const read of textOf(file, format, options.encoding, options.footerLines)) {
+      const chunk = read.subarray(toSkip)
+      toSkip -= read.length - chunk.length
+      const end = recordEnd(chunk, quotes)
+      if (isEnough() && bytes >= leastBytes && end !== undefined) {
+        append(chunk.subarray(0, end))
+        sample.isComplete = false
+        last = NEWLINE
+        break
+      }
+      append(chunk)
+      sample.lines += countLines(chunk)
+      bytes += chunk.length
+      last = chunk.at(-1) ?? last
+      if (bytes > SAMPLE_BYTES.max)
+        throw sqlRefused(
+          `${file.path}: types are inferred from 1 GiB of text at most; name them with columns = {…}, or store one record a line and leave out sample_size`,
+        )
+    }
+    if (last === NEWLINE) return
+    sample.lines++
+    writeFileSync(output, '\n')
+  }
+  for await (const file of prefetched(look, files, HEAD_BYTES)) {
+    await add(file)
+    if (isEnough()) break
+  }
+  const glanced = files.filter((_, index) => index >= taken && (files.length - 1 - index) % stride === 0)
+  for await (const file of prefetched(look, glanced, HEAD_BYTES)) await add(file)
+  sample.isComplete &&= taken === files.length
+  return sample
+}
+
+/** Behind the first line end that is not in quotes. */
+function recordEnd(chunk: Uint8Array, quotes: CsvQuotes | undefined): number | undefined {
+  let found: number | undefined
+  for (let at = 0; at < chunk.length;) {
+    const isQuoted = quotes?.isQuoted ?? false
+    const end = quotes?.stretchEnd(chunk, at) ?? chunk.length
+    const newline = isQuoted || found !== undefined ? -1 : chunk.subarray(at, end).indexOf(NEWLINE)
+    if (newline >= 0) found = at + newline + 1
+    at = end
+  }
+  return found
+}
+
+/**
+ * So many records from the start of a file, decompressed and in UTF-8; fewer if they are very long.
+ * @param onCut Called if the rest of the file is not read.
+ */
+export async function* firstRecords(
+  file: ByteSource,
+  scan: Scan,
+  reading: Reading,
+  records: number,
+  onCut: () => void,
+): AsyncGenerator<Uint8Array, void> {
+  const quotes = reading.quoting && quotesOf(reading.quoting)
+  let left = records + (reading.headLines ?? 0)
+  let bytes = 0
+  for await (const chunk of cleanText(file.path, inRanges(file), scan, reading, 0)) {
+    for (let at = 0; at < chunk.length;) {
+      const line = chunk.subarray(at, chunk.indexOf(NEWLINE, at) + 1 || chunk.length)
+      at += line.length
+      if (recordEnd(line, quotes) === undefined || (--left > 0 && bytes + at < READ_BYTES.most)) continue
+      onCut()
+      return yield chunk.subarray(0, at)
+    }
+    yield chunk
+    bytes += chunk.length
+    // A quote that is never closed: DuckDB names the fault.
+    if (bytes >= SAMPLE_BYTES.enough) return onCut()
+  }
+}

@@ -1,0 +1,87 @@
+import { literal } from '../../duckdb/sql-text.ts'
+import { matches } from './value-checks.ts'
+import type { Doubts } from './doubts.ts'
+import type { Classes, Guess } from './guess.ts'
+
+/** Settles whether 01/02/03 begins with the day, the month or the year, once for all columns and files of a table. */
+
+type Order = 'dmy' | 'mdy' | 'ymd'
+
+/** The class of a value that is no date in any order. */
+export const NO_DATE = '-'
+/** Part of the class of a value whose short year is read as one after 2039, and may be a year of birth. */
+const FAR = 'far'
+/** Likewise for a year after 2029, which in 24/12/31 is more likely the day. */
+const LATE = 'late'
+const FORMAT = /^%[dmyY](.)%[dmyY]\1%[dmyY](.*)$/
+
+/** The formats that a sniffed one stands for, the most likely first. */
+function formatsLike(format: string): Map<Order, string> {
+  const [, mark, time] = FORMAT.exec(format) ?? []
+  if (mark === undefined || format.startsWith('%Y')) return new Map([['ymd', format]])
+  const year = format.includes('%y') ? '%y' : '%Y'
+  const orders: Order[] =
+    year === '%Y' ? ['dmy', 'mdy'] : mark === '-' ? ['ymd', 'dmy', 'mdy'] : ['dmy', 'mdy', 'ymd']
+  const fields = (order: Order): string[] => Array.from(order, field => (field === 'y' ? year : `%${field}`))
+  return new Map(orders.map(order => [order, fields(order).join(mark) + time]))
+}
+
+/** The SQL for the orders in which a text is a date, with spaces between them. */
+export function ordersOf(format: string, text: string): string {
+  const items = Array.from(formatsLike(format), ([order, each]) => {
+    const date = `try_strptime(${text}, ${literal(each)})`
+    // strptime takes 3 for a year, so that versions such as 1.2.3 would be dates.
+    const year = each.includes('%y') ? String.raw`\d\d` : String.raw`\d{4}`
+    const form = order === 'ymd' ? String.raw`\s*${year}\D.*` : String.raw`\s*\d+\D\d+\D${year}\b.*`
+    const late = `${order} ${LATE}${order}`
+    const far = each.includes('%y')
+      ? `WHEN year(${date}) > 2039 THEN '${late} ${FAR}${order}' WHEN year(${date}) > 2029 THEN '${late}'`
+      : ''
+    return `CASE WHEN ${date} IS NULL OR NOT ${matches(text, form)} THEN NULL ${far} ELSE '${order}' END`
+  })
+  return `coalesce(nullif(concat_ws(' ', ${items.join(', ')}), ''), '${NO_DATE}')`
+}
+
+/** The orders that fit all values. */
+export function fittingOrders(format: string, classes: Classes): Order[] {
+  return [...formatsLike(format).keys()].filter(order =>
+    classes.keys().every(name => name.split(' ').includes(order)),
+  )
+}
+
+/** Gives each guess its format, and warns where the values leave it open. */
+export function settleOrders(dated: ReadonlyMap<Guess, Classes>, doubts: Doubts): void {
+  const open = [...dated].flatMap(([guess, classes]) => {
+    const { format } = guess
+    if (format === undefined || formatsLike(format).size === 1) return []
+    return [{ guess, classes, format, own: fittingOrders(format, classes) }]
+  })
+  for (const { guess, classes, format, own } of open) {
+    // Files that contradict each other are each read in their own order.
+    const common = own.filter(order => open.every(other => other.own.includes(order)))
+    const orders = common.length > 0 ? common : own
+    const formats = formatsLike(format)
+    const isLate = (order: Order): boolean =>
+      open.some(other => other.classes.keys().some(name => name.includes(LATE + order)))
+    const [order, second] = orders.toSorted((a, b) => Number(isLate(a)) - Number(isLate(b)))
+    guess.format = formats.get(order!)!
+    const [example] = classes.values().next().value?.examples ?? []
+    if (example === undefined) continue
+    const option = guess.format.includes('%M') ? 'timestampformat' : 'dateformat'
+    const isShort = format.includes('%y')
+    const isDotted = FORMAT.exec(format)?.[1] === '.'
+    const read = `read as ${guess.format}`
+    if (second !== undefined && (isShort || !isDotted))
+      doubts.add(
+        guess,
+        example,
+        `dates that are ${read} could also be ${formats.get(second)}; name the form with read_csv(path, ${option} = '${guess.format}')`,
+      )
+    else if (isShort && (isDotted || classes.keys().some(name => name.includes(FAR + order))))
+      doubts.add(
+        guess,
+        example,
+        `${read}, with years from 1969 to 2068; confirm that with read_csv(path, ${option} = '${guess.format}'), or keep the text with types = {'name': 'VARCHAR'}`,
+      )
+  }
+}

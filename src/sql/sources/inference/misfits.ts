@@ -1,0 +1,110 @@
+import type { Scan, ValueCheck } from '../../../rdd/plan/fragment.ts'
+import { TOTALS } from '../files/odd-rows.ts'
+import { identifier, literal } from '../../duckdb/sql-text.ts'
+
+/** Messages about a value that does not fit the type of its column. */
+
+export interface Misfit {
+  check: ValueCheck
+  /** As text. */
+  value: string
+  /** DuckDB can convert it, although not exactly. */
+  isParsed: boolean
+  line?: number | undefined
+}
+
+const SHOWN_CHARS = 60
+
+/** As users write it: item.prices[]. */
+export function nameOf({ column, path }: Pick<ValueCheck, 'column' | 'path'>): string {
+  return column + path.join('')
+}
+
+export function shown(value: string): string {
+  return value.length > SHOWN_CHARS ? `${value.slice(0, SHOWN_CHARS)}…` : value
+}
+
+/** The call of the reader that gives a column this type. */
+export function typeAdvice(
+  format: Scan['format'],
+  at: Pick<ValueCheck, 'column' | 'path'>,
+  type: string,
+): string {
+  const nested = at.path.reduceRight(
+    (inner, step) =>
+      step === '[]'
+        ? `${inner}[]`
+        : step === '{}'
+          ? `MAP(VARCHAR, ${inner})`
+          : `STRUCT(${identifier(step.slice(1))} ${inner}, …)`,
+    type,
+  )
+  const entry = `${literal(at.column)}: ${literal(nested)}`
+  return format === 'csv' ? `read_csv(path, types = {${entry}})` : `read_json(path, columns = {${entry}, …})`
+}
+
+/** Why the query fails. @param tableType Of the whole column. */
+export function refusalOf(format: Scan['format'], misfit: Misfit, tableType: string): string {
+  const { check, value, isParsed, line } = misfit
+  const name = nameOf(check)
+  if (check.kind === 'widened')
+    return (
+      `column "${name}" is ${check.type} here and ${tableType} in the table, which cannot hold ${shown(value)} exactly; ` +
+      `read the files of each type with a read_parquet(…) of their own, and cast the column`
+    )
+  const type = check.format === undefined ? check.type : `${check.type} (${check.format})`
+  const fault = isParsed
+    ? `column "${name}" has ${shown(value)}${line === undefined ? '' : ` in line ${line}`}, which its type ${type} would change`
+    : `${line === undefined ? '' : `Line: ${line}; `}column "${name}" has "${shown(value)}", which is no ${type}`
+  return `${fault}. The type was inferred from the first records: ${adviceOn(format, misfit)}`
+}
+
+/** What the program is warned of. */
+export function suspicionOf(format: Scan['format'], misfit: Misfit): string {
+  const { check, value } = misfit
+  const name = nameOf(check)
+  if (check.kind === 'empty')
+    return (
+      `column "${name}" is empty in the first records, so it is read as ${check.type === 'JSON' ? 'JSON ' : ''}text, ` +
+      `but later ones have values such as ${shown(value)}: ${adviceOn(format, misfit)}`
+    )
+  const fault =
+    check.kind === 'double'
+      ? `numbers beyond 2^53, such as ${shown(value)}, whose last digits DOUBLE may change`
+      : `more digits in ${shown(value)} than ${check.type} holds`
+  return `column "${name}" has ${fault}: name the type, as in ${typeAdvice(format, check, betterType(misfit))}`
+}
+
+function adviceOn(format: Scan['format'], misfit: Misfit): string {
+  const named = typeAdvice(format, misfit.check, betterType(misfit))
+  const separated = /^-?(?:[\d.]*\d,\d+|[1-9]\d{0,2}(?:\.\d{3})+)$/.test(misfit.value)
+  if (format === 'csv' && separated)
+    return `name the type, as in ${named}, or the form of the numbers, as in decimal_separator = ',', thousands = '.'`
+  if (format === 'csv' && TOTALS.test(misfit.value))
+    return `read_csv(path, skip_footer = 1) leaves a row of totals out`
+  return `name the type, as in ${named}, or infer it from all records with sample_size = -1`
+}
+
+/** A type that holds the value. */
+function betterType({ check: { kind, type, marks }, value }: Misfit): string {
+  if (marks?.decimal === ',' && value.includes('.')) return 'VARCHAR'
+  const text = value.trim().replace(/^"(.*)"$/s, '$1')
+  const isTime = /^(?:DATE|TIME)/.test(type)
+  if (/^\d{4}-\d\d-\d\d/.test(text) && (isTime || kind === 'empty')) {
+    if (text.length === 10) return 'DATE'
+    if (/\.\d{6}0*[1-9]\d*$/.test(text)) return 'TIMESTAMP_NS'
+    if (/\.\d{6}0*[1-9]/.test(text)) return 'VARCHAR'
+    return /:\d\d(?:\.\d+)? ?(?:[+-]\d|[A-Z])/.test(text) ? 'TIMESTAMPTZ' : 'TIMESTAMP'
+  }
+  const [, whole, fraction = ''] = /^-?(0|[1-9]\d*)(?:\.(\d+))?(?:e[+-]?\d+)?$/i.exec(text) ?? []
+  if (
+    whole === undefined ||
+    isTime ||
+    /e[+-]?\d{3}/i.test(text) ||
+    kind === 'double' ||
+    whole.length + fraction.length > 38
+  )
+    return 'VARCHAR'
+  if (whole.length + fraction.length <= 15) return 'DOUBLE'
+  return `DECIMAL(38,${fraction === '' && type === 'DOUBLE' ? Math.min(6, 38 - whole.length) : fraction.length})`
+}

@@ -1,0 +1,200 @@
+import type { ValueCheck } from '../../../rdd/plan/fragment.ts'
+import { literal } from '../../duckdb/sql-text.ts'
+
+/**
+ * The SQL that converts a value of a file to the type of its column, and checks that it stays the same. DuckDB's readers alone
+ * turn 007 into 7 and 1.5 into 2, and drop the offset of a time. The planner checks its sample by the same rules as tasks.
+ */
+
+/** A value that fits has the verdict NULL. A suspect one gives a warning, and a changed one fails the query. */
+export const SUSPECT = 1
+export const CHANGED = 2
+
+type Verdict = typeof SUSPECT | typeof CHANGED | 'NULL'
+/** The first condition that holds decides. Cheap ones that settle most values come first. */
+type Rules = [condition: string, verdict: Verdict][]
+
+export const PLAIN_NUMBER = String.raw`\s*-?(?:(?:0|[1-9]\d*)(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?\s*`
+export const ISO_DATE = String.raw`\s*\d{4}[-/]\d\d?[-/]\d\d?`
+/** 9,50 and 25/03/2024, which sort wrongly as text as well. */
+const LOCAL_VALUE = String.raw`\s*-?\d[\d.]*,\d+(?:\.\d+)?\s*|\s*\d\d?[-./]\d\d?[-./]\d{4}(?: \d.*)?`
+/** Above this, a DOUBLE loses cents or the last digits of an id, not just the end of a long fraction. */
+const EXACT_MAX = '1e13'
+/** The integer nearest to 0 that is written with so many characters. A lookup costs less than pow(). */
+const POWERS = Array.from({ length: 19 }, (_, zeros) => 10n ** BigInt(zeros))
+const LEAST_BY_LENGTH = `[0, ${POWERS.slice(1).join(', ')}]`
+const NEGATIVE_BY_LENGTH = `[-1, ${POWERS.map(power => -power).join(', ')}]`
+const EARLIEST = `'1000-01-01'`
+
+export function matches(text: string, pattern: string): string {
+  return `regexp_full_match(${text}, ${literal(pattern)})`
+}
+
+/** The text of a number with a decimal point and no thousands separator. */
+export function plainText({ marks }: Pick<ValueCheck, 'marks'>, raw: string): string {
+  if (marks === undefined) return raw
+  const ungrouped = marks.thousands === '' ? raw : `replace(${raw}, ${literal(marks.thousands)}, '')`
+  // Swapped, a point among decimal commas is no number.
+  return marks.decimal === ',' ? `translate(${ungrouped}, ',.', '.,')` : ungrouped
+}
+
+/** NULL where the text is no value of the type. */
+export function parsed(check: Pick<ValueCheck, 'type' | 'format' | 'marks'>, raw: string): string {
+  const { type, format } = check
+  return `TRY_CAST(${format === undefined ? plainText(check, raw) : `try_strptime(${raw}, ${literal(format)})`} AS ${type})`
+}
+
+/**
+ * @param raw A value as it was read, at the end of the check's path.
+ * @param value The same in the type of the table.
+ * @param isLenient Text that cannot be parsed is not for this check to refuse.
+ */
+export function leafVerdict(check: ValueCheck, raw: string, value: string, isLenient = false): string {
+  const rules = rulesOf(check, raw, value)
+  const isParsed = check.kind === 'parsed'
+  const unparsed = isParsed && !isLenient ? `CASE WHEN ${raw} IS NOT NULL THEN ${CHANGED} END` : 'NULL'
+  const cases = rules.map(([condition, verdict]) => `WHEN ${condition} THEN ${verdict}`)
+  return `CASE WHEN ${isParsed ? value : raw} IS NULL THEN ${unparsed} ${cases.join(' ')} END`
+}
+
+/** The worst verdict on the values at the check's path. @param raw @param value The whole column, as for `leafVerdict`. */
+export function verdictOf(check: ValueCheck, raw: string, value: string, isLenient: boolean): string {
+  const below = (path: readonly string[], text: string, typed: string | undefined): string => {
+    const [step, ...rest] = path
+    if (step === undefined) return leafVerdict(check, text, typed ?? parsed(check, text), isLenient)
+    if (isField(step)) return below(rest, field(text, step), typed && field(typed, step))
+    const each = `__e${rest.length}`
+    return `list_max(list_transform(${elements(text, step)}, lambda ${each}: ${below(rest, each, undefined)}))`
+  }
+  return below(check.path, raw, value)
+}
+
+/** The list of all values at a path. */
+export function leavesAt(path: readonly string[], raw: string): string {
+  const [step, ...rest] = path
+  if (step === undefined) return `[${raw}]`
+  if (isField(step)) return leavesAt(rest, field(raw, step))
+  const each = `__e${rest.length}`
+  return `flatten(list_transform(${elements(raw, step)}, lambda ${each}: ${leavesAt(rest, each)}))`
+}
+
+function isField(step: string): boolean {
+  return step.startsWith('.')
+}
+
+function field(struct: string, step: string): string {
+  return `struct_extract(${struct}, ${literal(step.slice(1))})`
+}
+
+function elements(collection: string, step: string): string {
+  return step === '{}' ? `map_values(${collection})` : collection
+}
+
+function rulesOf(check: ValueCheck, raw: string, value: string): Rules {
+  const { kind, type, format } = check
+  switch (kind) {
+    case 'empty': {
+      const typed = `${PLAIN_NUMBER}|${ISO_DATE}(?:[ T]\\d.*)?|${LOCAL_VALUE}`
+      return [[type === 'JSON' ? 'true' : matches(raw, typed), SUSPECT]]
+    }
+    case 'double':
+      return [[`abs(${raw}) >= ${2 ** 53} AND isfinite(${raw})`, SUSPECT]]
+    case 'widened': {
+      // By its text, a DOUBLE of 0.1 is the DECIMAL 0.1.
+      const back = `TRY_CAST(${value}${type.startsWith('DECIMAL') ? '::VARCHAR' : ''} AS ${type})`
+      return [[`${back} IS DISTINCT FROM ${raw}`, CHANGED]]
+    }
+    case 'parsed':
+      if (format !== undefined)
+        return [[`${value} < ${EARLIEST} AND NOT ${matches(raw, '.*\\d{4}.*')}`, CHANGED]]
+      return [...groupingRules(check, raw), ...parsedRules(check, plainText(check, raw), value)].filter(
+        ([, verdict]) => verdict !== SUSPECT || check.mayRound !== true,
+      )
+  }
+}
+
+/** Where points separate thousands, 1.5 is not 15. */
+function groupingRules({ marks }: ValueCheck, raw: string): Rules {
+  if (!marks?.thousands) return []
+  const mark = `\\Q${marks.thousands}\\E`
+  const grouped = matches(raw, String.raw`\s*[-+]?\d{1,3}(?:${mark}\d{2,3})*${mark}\d{3}(?:\D\d*)?\s*`)
+  return [[`contains(${raw}, ${literal(marks.thousands)}) AND NOT ${grouped}`, CHANGED]]
+}
+
+function parsedRules({ type }: ValueCheck, text: string, value: string): Rules {
+  const length = `strlen(${text})`
+  // 007.5, -007.5 and phone numbers. Most values are done with after one comparison.
+  const isPhone = `${text} < ',' AND ${matches(text, String.raw`\+\d{7,}`)}`
+  const code: Rules[number] = [
+    `${text} < '0:' AND (${text} >= '00' OR ${text} BETWEEN '-00' AND '-0:' OR ${isPhone})`,
+    CHANGED,
+  ]
+  const nanoseconds: Rules[number] = [matches(text, String.raw`.*\.\d{6}0*[1-9].*`), SUSPECT]
+  const time = String.raw`\d\d?:\d\d?(?::\d\d?(?:\.\d*)?)?`
+  switch (type) {
+    case 'BIGINT':
+    case 'HUGEINT':
+      return [
+        // The number has as many digits as the text has characters. From 0xF4240 on, so may a hexadecimal one.
+        [`${value} >= ${LEAST_BY_LENGTH}[${length}] AND (${value} < 1000000 OR ${text} >= '1')`, 'NULL'],
+        [`${value} <= ${NEGATIVE_BY_LENGTH}[${length}]`, 'NULL'],
+        // 1.000 may be a thousand, and +4930123 is a phone number.
+        [matches(text, String.raw`\s*(?:-?(?:0|[1-9]\d*)|\+\d{1,6})(?:\.(?:0{0,2}|0{4,}))?\s*`), 'NULL'],
+        [`NOT ${matches(text, String.raw`\s*-?\d(?:\.\d+)?[eE]\+?\d+\s*`)}`, CHANGED],
+        [`TRY_CAST(${text} AS DOUBLE) <> ${value}`, CHANGED],
+      ]
+    case 'DOUBLE': {
+      const digits = (number: string): string =>
+        `trim(translate(split_part(${number}, 'e', 1), '.-+ ', ''), '0')`
+      const printed = `printf('%.' || least(strlen(${digits(text)}), 400) - 1 || 'e', ${value})`
+      return [
+        code,
+        // 1e400 is not infinity, and 1e-400 is not 0.
+        [`(${value} = 0 OR isinf(${value})) AND ${matches(text, '[^eE]*[1-9][^eE]*[eE].*')}`, CHANGED],
+        [`${length} <= 15`, 'NULL'],
+        // Programs print a DOUBLE with 17 digits, with an exponent, or with as many of its exact digits as they like.
+        [`abs(${value}) < ${EXACT_MAX} AND strlen(ltrim(${text}, '-0.')) <= 18`, 'NULL'],
+        [`contains(${text}, 'e') OR contains(${text}, 'E')`, 'NULL'],
+        [`${digits(text)} = ${digits(`${value}::VARCHAR`)}`, 'NULL'],
+        [`${digits(text)} = ${digits(printed)}`, 'NULL'],
+        [`abs(${value}) >= ${EXACT_MAX}`, CHANGED],
+        ['true', SUSPECT],
+      ]
+    }
+    case 'BOOLEAN':
+      return [[`${text} <> 'true' AND ${text} <> 'false'`, CHANGED]]
+    case 'DATE':
+      return [
+        [`${length} = 10 AND ${value} >= ${EARLIEST}`, 'NULL'],
+        [
+          `NOT ${matches(text, String.raw`${ISO_DATE}(?:[ T]00:00(?::00(?:\.0*)?)?Z?)?\s*|-?infinity`)}`,
+          CHANGED,
+        ],
+      ]
+    case 'TIME':
+      return [[`${length} <= 8`, 'NULL'], [`NOT ${matches(text, `\\s*${time}\\s*`)}`, CHANGED], nanoseconds]
+    case 'TIMESTAMP': {
+      const fits = (chars: number, unit: number): string =>
+        `${length} <= ${chars} AND epoch_us(${value}) % ${unit} <> 0`
+      const utc = String.raw`\s*(?:Z|UTC|[+-]00(?::?00)?)?\s*`
+      return [
+        [`${value} < ${EARLIEST} AND NOT ${matches(text, `${ISO_DATE}.*|-infinity`)}`, CHANGED],
+        // So short a text has no room for an offset beside its fraction.
+        [`${length} <= 21`, 'NULL'],
+        [`NOT isfinite(${value}) OR ${fits(24, 100_000)} OR ${fits(26, 1_000)}`, 'NULL'],
+        [`NOT ${matches(text, `${ISO_DATE}[ T]${time}${utc}`)}`, CHANGED],
+        nanoseconds,
+      ]
+    }
+    case 'TIMESTAMP WITH TIME ZONE':
+      return [
+        [`${value} < ${EARLIEST} AND NOT ${matches(text, `${ISO_DATE}.*|-infinity`)}`, CHANGED],
+        [`${length} <= 26`, 'NULL'],
+        nanoseconds,
+      ]
+    default: {
+      const scale = /^DECIMAL\(\d+,(\d+)\)$/.exec(type)?.[1] ?? '0'
+      return [code, [`NOT ${matches(text, String.raw`\s*-?\d*(?:\.\d{0,${scale}}0*)?\s*`)}`, CHANGED]]
+    }
+  }
+}

@@ -1,0 +1,171 @@
+import { badContent } from '../../../base/content/bad-content.ts'
+import { isWideEncoding } from '../../../base/content/text-bytes.ts'
+import { unknownKey } from './json-keys.ts'
+import { columnsOption, literal, literalList, reader } from '../../duckdb/sql-text.ts'
+import type { Column, Reading, ValueCheck } from '../../../rdd/plan/fragment.ts'
+import { hasPlainDates, jsonColumns } from './json-columns.ts'
+import { DATE_OPTIONS, TIMESTAMP_OPTIONS } from '../csv/csv-dialect.ts'
+import {
+  blockPieces,
+  ofEachFile,
+  ofSample,
+  prefetched,
+  type FileLook,
+  type Findings,
+} from '../files/file-look.ts'
+import { passedOn } from '../files/reader-options.ts'
+import { HEAD_BYTES, headOf, sampleOf, type Sample } from '../files/text-sample.ts'
+
+/** The keys of so many files are the columns, as in DuckDB, and those of the last one. `union_by_name` looks at all. */
+const SAMPLED_FILES = 32
+
+type Form = 'empty' | 'lines' | 'document'
+
+/** Files with an object on each line are read block by block. Arrays and objects over several lines are read whole. */
+export async function jsonTable(look: FileLook): Promise<Findings> {
+  const { files, options } = look
+  const forms = await ofEachFile(look, HEAD_BYTES, async file =>
+    formOf(await headOf(file, 'json', options.encoding)),
+  )
+  const filled = [...files.keys()].filter(index => forms[index] !== 'empty')
+  if (filled.length === 0) throw badContent(files[0]!.path, 'it is empty, so it has no columns')
+  const isNamed = options.passed.has('columns')
+  const sampled = isNamed
+    ? filled.slice(0, 1)
+    : options.isByName || options.sampleRows === Infinity
+      ? filled
+      : [...new Set([...filled.slice(0, SAMPLED_FILES), ...filled.slice(-1)])]
+  const samples: Sample[] = []
+  for await (const file of prefetched(
+    look,
+    sampled.map(index => files[index]!),
+    HEAD_BYTES,
+  )) {
+    const rows =
+      forms[sampled[samples.length]!] === 'lines' || isNamed ? options.sampleRows / sampled.length : Infinity
+    samples.push(await sampleOf([file], look, { format: 'json', headBytes: 0, rows }))
+  }
+  const paths = samples.map(({ path }) => path)
+  const detected = await detect(paths, look).catch(async (error: unknown) => {
+    for (const [at, path] of paths.entries())
+      await ofSample('json', files[sampled[at]!]!.path, path, detect([path], look))
+    throw error
+  })
+  if (!isNamed && !options.passed.has('ignore_errors')) await checkNames(detected.columns, paths, look)
+  const isSure =
+    isNamed || (sampled.length === filled.length && samples.every(({ isComplete }) => isComplete))
+  const { common } = detected
+  const { columns, readFor, checks, warnings } = isNamed
+    ? { columns: detected.columns, readFor: () => detected.columns, checks: [], warnings: [] }
+    : await jsonColumns(
+        detected.columns,
+        { path: files[filled[0]!]!.path, isComplete: isSure },
+        named => reader('json', paths, [...common, columnsOption(named)]),
+        recordsOf(paths, look),
+        look,
+      )
+  const readingsOf = (wanted: ValueCheck[]): Reading[] =>
+    ['newline_delimited', 'auto'].map(format => ({
+      names: columns.map(({ name }) => name),
+      options: [
+        ...common,
+        columnsOption(readFor(wanted)),
+        ...(options.passed.has('format') ? [] : [`format = '${format}'`]),
+      ],
+      headOptions: [],
+      checks: wanted,
+      isLenient: options.isLenient,
+      mayHaveMore: !isSure && haveKeys(columns) && !options.passed.has('ignore_errors'),
+    }))
+  return {
+    columns,
+    warnings,
+    readings: readingsOf(checks),
+    readingsFor: mayUse => readingsOf(checks.filter(check => check.path.length === 0 || mayUse(check))),
+    readingOf: forms.map(form => (form === 'lines' ? 0 : 1)),
+    pieces: filled.flatMap(index => {
+      const file = files[index]!
+      return blockPieces(
+        file,
+        index,
+        forms[index] === 'lines' &&
+          !file.packed &&
+          file.cut !== 'binary' &&
+          !isWideEncoding(options.encoding),
+      )
+    }),
+  }
+}
+
+/**
+ * The columns of the samples, and the options that read them. DuckDB does not tell in which form it has found dates, so tasks
+ * can read only those of ISO 8601. Where that gives other values, they stay text.
+ */
+async function detect(
+  paths: string[],
+  { database, options }: FileLook,
+): Promise<{ columns: Column[]; common: string[] }> {
+  const { passed } = options
+  const detecting = [
+    ...passedOn(options),
+    ...(passed.has('columns') ? [] : ['sample_size = -1', 'maximum_sample_files = -1']),
+  ]
+  const guessed = ['dateformat', 'timestampformat'].filter(
+    name => !passed.has(name) && !passed.has('columns'),
+  )
+  const digest = (given: string[]): string =>
+    `(SELECT sum(hash(__row)) FROM ${reader('json', paths, given)} AS __row)`
+  for (;;) {
+    const columns = await database.describe(`FROM ${reader('json', paths, detecting)}`)
+    const common = [
+      ...passedOn(options, ['columns', 'auto_detect', 'records']),
+      `records = ${passed.get('records') ?? literal(String(haveKeys(columns)))}`,
+    ]
+    const next = guessed.shift()
+    if (next === undefined || !columns.some(({ type }) => /DATE|TIMESTAMP/.test(type)))
+      return { columns, common }
+    const rowsAs = (named: Column[]): string => reader('json', paths, [...common, columnsOption(named)])
+    // The digests cost more than all the rest of planning.
+    const isUsual = ![...DATE_OPTIONS, ...TIMESTAMP_OPTIONS].some(name => passed.has(name))
+    if (isUsual && (await hasPlainDates(columns, rowsAs, database).catch(() => false)))
+      return { columns, common }
+    const same = `SELECT 1 WHERE ${digest(detecting)} = ${digest([...common, columnsOption(columns)])}`
+    if ((await database.rows(same).catch(() => [])).length > 0) return { columns, common }
+    detecting.push(`${next} = 'iso'`)
+  }
+}
+
+function recordsOf(paths: string[], { options: { passed } }: FileLook): string {
+  const given = ['format', 'ignore_errors', 'maximum_object_size'].flatMap(name =>
+    passed.has(name) ? [`${name} = ${passed.get(name)}`] : [],
+  )
+  return `read_json_objects(${[literalList(paths), 'hive_partitioning = false', ...given].join(', ')})`
+}
+
+/** DuckDB renames an empty key, and one that differs from another only in case. Tasks would find NULL by the new name. */
+async function checkNames(columns: Column[], paths: string[], { database, files }: FileLook): Promise<void> {
+  if (!columns.some(({ name }) => /^C\d+$|_\d+$/.test(name))) return
+  const renamed = await unknownKey(database, paths, columns)
+  if (renamed === undefined) return
+  throw badContent(
+    files[0]!.path,
+    `its key "${renamed}" is empty or differs from another only in case; read_json(path, columns = {…}) names the keys to read`,
+  )
+}
+
+/** DuckDB makes one column `json` where values are no objects, or have too many different keys. */
+function haveKeys(columns: readonly Column[]): boolean {
+  return columns.length > 1 || columns[0]!.name !== 'json'
+}
+
+function formOf(head: string): Form {
+  const [first = '', second = ''] = head
+    .trim()
+    .split('\n', 2)
+    .map(line => line.trim())
+  if (first === '') return 'empty'
+  const isObject = first.startsWith('{') && first.endsWith('}')
+  return isObject || (first.startsWith('[') && first.endsWith(']') && second.startsWith('['))
+    ? 'lines'
+    : 'document'
+}

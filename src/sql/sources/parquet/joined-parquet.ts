@@ -1,0 +1,65 @@
+import { bodyOf } from '../../../base/body.ts'
+import type { Reading } from '../../../rdd/plan/fragment.ts'
+import { CHUNK_METADATA, GROUP, ParquetFooter, type RowGroup } from '../../duckdb/parquet/parquet-footer.ts'
+import { integerBytes, ThriftReader } from '../../duckdb/parquet/thrift-reader.ts'
+import type { Joiner, Part } from '../files/joined-files.ts'
+
+/** Parquet files are joined as they are, behind one another, with a footer that lists the row groups of all. */
+
+interface ParquetPart extends Part {
+  footer: ParquetFooter
+}
+
+/** The fields of parquet.thrift that hold positions in the file. */
+const POSITIONS = { group: [5], chunk: [2, 4, 6], metadata: [9, 10, 11, 14] } as const
+/** Writers note smaller ones where there is nothing to point at. */
+const POSITION_MIN = 4
+
+export function parquetJoiner({ options }: Reading): Joiner<ParquetPart> {
+  // Others, such as file_row_number, may tell the files apart.
+  const mayJoin = options.every(option => /^"(?:binary_as_string|can_have_nan)" = /.test(option))
+  return {
+    async partOf({ file, range }, stored) {
+      const content = Buffer.from(stored.buffer, stored.byteOffset, stored.length)
+      const footer = await ParquetFooter.read({
+        path: file.path,
+        sizeBytes: content.length,
+        bytes: (start, end) => bodyOf(content.subarray(start, end)),
+      })
+      if (!footer.groups.every(({ start }) => start >= range.start && start < range.end)) return undefined
+      // The writer's name and notes decide, beside the schema, how DuckDB reads values and statistics.
+      return { content, footer, common: mayJoin ? footer.tailFor([]) : undefined }
+    },
+    join(parts) {
+      let at = 0
+      const groups = parts.flatMap(({ content, footer }) => {
+        const start = at
+        at += content.length
+        return footer.groups.map(group => moved(group, start))
+      })
+      return [...parts.map(({ content }) => content), parts[0]!.footer.tailFor(groups)]
+    },
+  }
+}
+
+/** With its description for a place so many bytes further on. */
+function moved(group: RowGroup, bytes: number): RowGroup {
+  const { encoded } = group
+  const reader = new ThriftReader(Buffer.from(encoded.buffer, encoded.byteOffset, encoded.length))
+  const pieces: Uint8Array[] = []
+  let copied = 0
+  const struct = (positions: readonly number[], nested?: { field: number; read: () => unknown }): void =>
+    reader.struct(field => {
+      if (field === nested?.field) nested.read()
+      if (!positions.includes(field)) return
+      const start = reader.at
+      const position = reader.integer()
+      if (position < POSITION_MIN) return
+      pieces.push(encoded.subarray(copied, start), integerBytes(position + bytes))
+      copied = reader.at
+    })
+  const chunk = (): void =>
+    struct(POSITIONS.chunk, { field: CHUNK_METADATA, read: () => struct(POSITIONS.metadata) })
+  struct(POSITIONS.group, { field: GROUP.chunks, read: () => reader.list(chunk) })
+  return { ...group, encoded: Buffer.concat([...pieces, encoded.subarray(copied)]) }
+}

@@ -1,0 +1,85 @@
+import { writeFile } from 'node:fs/promises'
+import { PARQUET_MAGIC, ParquetFooter } from '../../duckdb/parquet/parquet-footer.ts'
+import { folded, reader } from '../../duckdb/sql-text.ts'
+import type { Column } from '../../../rdd/plan/fragment.ts'
+import { commonColumns, mixedTypeWarnings, wideningChecks } from '../inference/common-columns.ts'
+import type { Piece } from '../../planner/steps/relation.ts'
+import { ofEachFile, ofSample, SMALL_FILE_BYTES, type FileLook, type Findings } from '../files/file-look.ts'
+import { passedOn } from '../files/reader-options.ts'
+import { RowGroups } from './row-groups.ts'
+
+/** Reads the footers of all files. DuckDB names the columns once for each schema among them. */
+export async function parquetTable(look: FileLook): Promise<Findings> {
+  const { files, database } = look
+  const options = passedOn(look.options)
+  const footers = await ofEachFile(look, SMALL_FILE_BYTES, file => ParquetFooter.read(file))
+  const kinds = new Map<
+    string,
+    { index: number; path: string; columns: Column[]; empty: Set<string>; hasRows: boolean }
+  >()
+  const groups = new RowGroups()
+  const pieces: Piece[][] = []
+  for (const [index, footer] of footers.entries()) {
+    const file = files[index]!
+    let kind = kinds.get(footer.schema)
+    if (kind === undefined) {
+      const sample = database.newPath()
+      await writeFile(sample, [PARQUET_MAGIC, footer.tailFor([])])
+      const columns = await ofSample(
+        'parquet',
+        file.path,
+        sample,
+        database.describe(`FROM ${reader('parquet', [sample], options)}`),
+      )
+      kinds.set(
+        footer.schema,
+        (kind = {
+          index: kinds.size,
+          path: file.path,
+          columns,
+          empty: new Set(columns.map(({ name }) => name)),
+          hasRows: false,
+        }),
+      )
+    }
+    const columns = kind.columns.map(({ name, type }) => ({ name: folded(name), type }))
+    kind.hasRows ||= footer.groups.length > 0
+    for (const { column, isAllNull } of footer.groups.flatMap(({ chunks }) => chunks))
+      if (!isAllNull) kind.empty.delete(kind.columns[column]?.name ?? '')
+    // Rows are numbered from the first row group that DuckDB sees.
+    pieces.push(groups.add(file, index, footer, columns, !look.options.passed.has('file_row_number')))
+  }
+  // A file without rows counts only where its columns cannot fail the query.
+  const filled = kinds.values().find(({ hasRows }) => hasRows)
+  const namesOf = (columns: Column[]): string =>
+    columns
+      .map(({ name }) => folded(name))
+      .sort()
+      .join()
+  const schemas = [...kinds.values()].filter(
+    ({ hasRows, columns }) =>
+      hasRows ||
+      filled === undefined ||
+      look.options.isByName ||
+      namesOf(columns) === namesOf(filled.columns),
+  )
+  const common = await commonColumns(schemas, {
+    database,
+    isByName: look.options.isByName,
+    reader: 'read_parquet',
+  })
+  const types = new Map(common.columns.map(({ name, type }) => [folded(name), type]))
+  return {
+    ...groups.sizes(),
+    columns: common.columns,
+    warnings: [...common.warnings, ...mixedTypeWarnings(schemas, common.columns)],
+    readings: [...kinds.values()].map(kind => ({
+      names: kind.columns.map(({ name }) => name),
+      options,
+      headOptions: [],
+      checks: wideningChecks(kind, types),
+    })),
+    readingOf: footers.map(({ schema }) => kinds.get(schema)!.index),
+    pieces: pieces.flat(),
+  }
+}

@@ -1,0 +1,75 @@
+import type { ParquetFooter, RowGroup } from '../../duckdb/parquet/parquet-footer.ts'
+import type { Column } from '../../../rdd/plan/fragment.ts'
+import type { FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
+import {
+  bytesOfPieces,
+  RANGED_TYPE,
+  VALUE_BYTES,
+  type Piece,
+  type StoredTable,
+} from '../../planner/steps/relation.ts'
+import { blockPieces, pieceAcross } from '../files/file-look.ts'
+
+/** Footers of one table that a plan carries. A task's own first read of a footer has as much. */
+const PLANNED_FOOTER_BYTES_MAX = 64 * 1024
+
+/** What the footers of a table's Parquet files tell the planner: their pieces, and the sizes of the columns. */
+export class RowGroups {
+  readonly #columnBytes = new Map<string, number>()
+  readonly #weights = new Map<string, number>()
+  readonly #footers = new Map<number, Uint8Array>()
+  #totalBytes = 0
+
+  /** @param columns Of the file, with folded names. @param mayCut Tasks may read some of its row groups without the others. */
+  add(
+    file: FoundFile,
+    index: number,
+    footer: ParquetFooter,
+    columns: readonly Column[],
+    mayCut: boolean,
+  ): Piece[] {
+    const { groups } = footer
+    for (const { column, start, end, values, uncompressedBytes } of groups.flatMap(({ chunks }) => chunks)) {
+      const name = columns[column]?.name ?? ''
+      this.#columnBytes.set(name, (this.#columnBytes.get(name) ?? 0) + end - start)
+      this.#weights.set(name, (this.#weights.get(name) ?? 0) + uncompressedBytes + VALUE_BYTES * values)
+    }
+    if (file.blocks.length > 1) this.#footers.set(index, footer.bytes)
+    const isCut = mayCut && groups.every(({ start }, at) => at === 0 || start > groups[at - 1]!.start)
+    const blocks = blockPieces(file, index, isCut)
+    const pieces = isCut ? groupPieces(groups, blocks, columns) : blocks
+    this.#totalBytes += bytesOfPieces(pieces)
+    return pieces
+  }
+
+  /** Of the files that were added. */
+  sizes(): Pick<StoredTable, 'shares' | 'weights' | 'footers'> {
+    const relative = (sums: Map<string, number>): Map<string, number> =>
+      new Map([...sums].map(([name, bytes]) => [name, bytes / this.#totalBytes]))
+    const footerBytes = this.#footers.values().reduce((sum, { length }) => sum + length, 0)
+    return {
+      ...(footerBytes <= PLANNED_FOOTER_BYTES_MAX && { footers: this.#footers }),
+      shares: relative(this.#columnBytes),
+      weights: relative(this.#weights),
+    }
+  }
+}
+
+function groupPieces(
+  groups: readonly RowGroup[],
+  blocks: readonly Piece[],
+  columns: readonly Column[],
+): Piece[] {
+  let block = 0
+  return groups.map(({ start, end, rows, chunks }, at) => {
+    while (blocks[block]!.end <= start) block++
+    const known = chunks.flatMap(({ column, bounds }) => {
+      const { name = '', type = '' } = columns[column] ?? {}
+      return bounds !== undefined && RANGED_TYPE.test(type) ? [[name, bounds] as const] : []
+    })
+    const behind = groups[at + 1]?.start ?? end
+    let last = block
+    while (blocks[last]!.end < behind) last++
+    return { ...pieceAcross(blocks.slice(block, last + 1), start, behind), rows, bounds: new Map(known) }
+  })
+}

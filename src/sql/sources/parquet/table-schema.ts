@@ -1,0 +1,126 @@
+import type { DuckDBType } from '@duckdb/node-api'
+import { badContent } from '../../../base/content/bad-content.ts'
+import type { Column } from '../../../rdd/plan/fragment.ts'
+import type { Database } from '../../duckdb/database.ts'
+import { DuckError } from '../../duckdb/sql-errors.ts'
+import { identifier, literal, reader } from '../../duckdb/sql-text.ts'
+import { fileError } from '../files/file-errors.ts'
+import type { Staged } from '../files/joined-files.ts'
+
+/** Fits the files of a Delta table to its schema. The planner has not opened them, so each task finds their columns itself. */
+
+/** Footers give wrong bounds for wider unsigned integers, which Delta Lake does not have. */
+const INTEGER = /^(?:U?TINYINT|U?SMALLINT|INTEGER|BIGINT)$/
+const LOCAL_TIMESTAMP = /^TIMESTAMP(?:_S|_MS|_NS)?$/
+const ZONED_TIMESTAMP = 'TIMESTAMP WITH TIME ZONE'
+
+export interface FittedFile {
+  /** Equal for files that one call of the reader can read. */
+  kind: string
+  /** All columns of the file. */
+  names: readonly string[]
+  /** By the name of a column of the table: its value, as SQL. Absent where the file lacks it. */
+  values: ReadonlyMap<string, string>
+}
+
+export class TableSchema {
+  readonly #database: Database
+  readonly #columns: readonly Column[]
+  readonly #bySchema = new Map<string | undefined, FittedFile>()
+  #types: Map<string, DuckDBType> | undefined
+
+  /** @param columns Those that the query reads of the files. */
+  constructor(database: Database, columns: readonly Column[]) {
+    this.#database = database
+    this.#columns = columns
+  }
+
+  /** @throws BAD_CONTENT for a column whose type in the file cannot become that of the table */
+  async fit(staged: Staged): Promise<FittedFile> {
+    const schema = staged.footer?.schema
+    const fitted = this.#bySchema.get(schema) ?? (await this.#fit(staged))
+    this.#bySchema.set(schema, fitted)
+    return fitted
+  }
+
+  async #fit(staged: Staged): Promise<FittedFile> {
+    const values = new Map<string, string>()
+    const names = staged.footer?.names() ?? []
+    if (this.#columns.length === 0) return { kind: staged.footer?.schema ?? '', names, values }
+    const items = this.#columns.map(({ name, type }) => `${literal(name)}: NULL::${type}`)
+    this.#types ??= entriesOf(await this.#database.typeOf(`SELECT {${items.join(', ')}}`))
+    const stored = await this.#database
+      .typeOf(`SELECT struct_pack(*COLUMNS(*)) FROM ${reader('parquet', [staged.path], [])} LIMIT 0`)
+      .catch(async (error: unknown) => {
+        throw (error instanceof DuckError ? await fileError(error, [staged]) : undefined) ?? error
+      })
+    for (const [name, to] of this.#types) {
+      const [own, from] = entryNamed(stored, name) ?? []
+      if (own === undefined || from === undefined) continue
+      values.set(name, fittedValue(identifier(own), from, to, { path: staged.file.path, names: [name] }))
+    }
+    return { kind: stored.toString(), names, values }
+  }
+}
+
+interface Place {
+  path: string
+  /** From the column down to the value. */
+  names: readonly string[]
+}
+
+/** An expression whose cast to `to` changes no value. */
+function fittedValue(value: string, from: DuckDBType, to: DuckDBType, place: Place): string {
+  const [stored, wanted] = [from.toString(), to.toString()]
+  if (stored === wanted || stored === 'SQLNULL') return value
+  const below = (name: string): Place => ({ ...place, names: [...place.names, name] })
+  const item = `__v${place.names.length}`
+  if (stored.startsWith('STRUCT(') && 'entryNames' in from && 'entryNames' in to) {
+    const fields = Array.from(entriesOf(to), ([name, type]) => {
+      const found = entryNamed(from, name)
+      const field =
+        found && fittedValue(`struct_extract(${value}, ${literal(found[0])})`, found[1], type, below(name))
+      return `${literal(name)}: ${field ?? 'NULL'}`
+    })
+    return `CASE WHEN ${value} IS NOT NULL THEN {${fields.join(', ')}} END`
+  }
+  if ('keyType' in from && 'keyType' in to) {
+    const key = fittedValue(`${item}.key`, from.keyType, to.keyType, below('key'))
+    const mapped = fittedValue(`${item}.value`, from.valueType, to.valueType, below('value'))
+    return `map_from_entries(list_transform(map_entries(${value}), lambda ${item}: {'key': ${key}, 'value': ${mapped}}))`
+  }
+  if ('valueType' in from && 'valueType' in to && stored.endsWith(']') && wanted.endsWith(']'))
+    return `list_transform(${value}, lambda ${item}: ${fittedValue(item, from.valueType, to.valueType, below('element'))})`
+  const isWider = 'scale' in from && 'scale' in to && from.scale <= to.scale
+  const scalar = isWider ? value : fittedScalar(value, stored, wanted)
+  if (scalar !== undefined) return scalar
+  throw badContent(
+    place.path,
+    `its column "${place.names.join('.')}" is ${stored}, but the table's is ${wanted}`,
+  )
+}
+
+function fittedScalar(value: string, from: string, to: string): string | undefined {
+  if ((INTEGER.test(from) && INTEGER.test(to)) || (from === 'FLOAT' && to === 'DOUBLE')) return value
+  if (from === 'BLOB' && to === 'VARCHAR') return `decode(${value})`
+  if (from === 'VARCHAR' && to === 'BLOB') return `encode(${value})`
+  if (LOCAL_TIMESTAMP.test(from) && to === 'TIMESTAMP') return value
+  // Spark's INT96 has no zone in the file, and a cast would take that of the session.
+  if (LOCAL_TIMESTAMP.test(from) && to === ZONED_TIMESTAMP) return `timezone('UTC', ${value}::TIMESTAMP)`
+  if (from === ZONED_TIMESTAMP && to === 'TIMESTAMP') return `timezone('UTC', ${value})`
+  return undefined
+}
+
+function entriesOf(struct: DuckDBType): Map<string, DuckDBType> {
+  return new Map(
+    'entryNames' in struct ? struct.entryNames.map((name, at) => [name, struct.entryTypes[at]!]) : [],
+  )
+}
+
+/** Names in a Delta table are equal whatever their case. */
+function entryNamed(struct: DuckDBType, name: string): [string, DuckDBType] | undefined {
+  const entries = [...entriesOf(struct)]
+  return (
+    entries.find(([own]) => own === name) ?? entries.find(([own]) => own.toLowerCase() === name.toLowerCase())
+  )
+}

@@ -1,0 +1,88 @@
+import { createHash } from 'node:crypto'
+import { buffer } from 'node:stream/consumers'
+import { LRUCache } from 'lru-cache'
+import { badContent } from '../../../base/content/bad-content.ts'
+import { OFFICE_HEAD_BYTES, spreadsheetOf } from '../../../base/content/office-files.ts'
+import { packingOf } from '../../../base/content/packings.ts'
+import { TABLE_OPTIONS } from '../files/reader-flags.ts'
+import { sizeOf, type FoundFile } from '../../../rdd/plan/inputs/file-layout.ts'
+import type { Scan } from '../../../rdd/plan/fragment.ts'
+import type { FileResolver } from '../../../rdd/plan/job-runner.ts'
+import type { ConversionContext, Converted } from './conversion.ts'
+import { mebibytes, tooLarge, WORKBOOK_LIMITS } from './limits.ts'
+import { workbookOptions } from './workbook-options.ts'
+
+/** How a query says that files are read. Its options are SQL. */
+interface Named<Format> {
+  format?: Format | undefined
+  options?: ReadonlyMap<string, string>
+}
+
+const SPREADSHEET_ENDING = /\.(?:xls[xmb]?|xlt[xm]|ods)$/i
+const OTHER_ENDING = /\.(?:parquet|pq|[ct]sv|json|jsonl|ndjson|gz|zst)$/i
+/** Excel puts such a file beside a workbook that is open. */
+const LOCK_FILE = /[/:]~\$[^/]*$/
+const CACHED_FILES_MAX = 10_000
+
+/** Converted files last as long as the session, so each session has its own cache. */
+const caches = new WeakMap<FileResolver, LRUCache<string, Converted>>()
+
+/**
+ * Replaces workbooks with Parquet files of the session, so that peers need no reader for them. Other files stay as they are.
+ * @throws BAD_CONTENT, SQL_INVALID, SQL_REFUSED
+ */
+export async function withoutWorkbooks(
+  found: FoundFile[],
+  { format, options = new Map() }: Named<Scan['format'] | 'xlsx'>,
+  context: ConversionContext & { warn: (message: string) => void },
+): Promise<Required<Named<Scan['format']>> & { found: FoundFile[] }> {
+  if (format !== undefined && format !== 'xlsx') return { found, format, options }
+  const unlocked = found.filter(({ path }) => !LOCK_FILE.test(path))
+  const workbooks = unlocked.length > 0 ? unlocked : found
+  const first = workbooks[0]!
+  if (format === undefined) {
+    if (!(await isSpreadsheet(first, context))) return { found, format, options }
+    const odd = workbooks.find(({ path }) => path !== first.path && OTHER_ENDING.test(path))
+    if (odd !== undefined)
+      throw badContent(
+        odd.path,
+        `it has another format than ${first.path}: choose the files with a pattern, such as '*.xlsx'`,
+      )
+  }
+  const own = await workbookOptions(options, context.database)
+  checkSize(workbooks)
+  const cache = caches.get(context.resolver) ?? new LRUCache<string, Converted>({ maxSize: CACHED_FILES_MAX })
+  caches.set(context.resolver, cache)
+  const versions = workbooks.map(({ path, fileId, blocks }) => [path, fileId, blocks])
+  const key = createHash('sha256')
+    .update(JSON.stringify([versions, own]))
+    .digest('hex')
+  const converted =
+    cache.get(key) ?? (await new (await import('./conversion.ts')).Conversion(own, context).run(workbooks))
+  const { files, warnings } = converted
+  cache.set(key, converted, { size: Math.max(1, files.length) })
+  for (const warning of warnings) context.warn(warning)
+  const passed = new Map([...options].filter(([name]) => TABLE_OPTIONS.includes(name)))
+  return { found: files, format: 'parquet', options: passed }
+}
+
+/** Also one that Shoal cannot read, to give advice that fits. The content decides, for programs export CSV and HTML as `.xls`. */
+async function isSpreadsheet(file: FoundFile, { resolver, signal }: ConversionContext): Promise<boolean> {
+  if (OTHER_ENDING.test(file.path)) return false
+  const isNamedSo = SPREADSHEET_ENDING.test(file.path)
+  const headBytes = Math.min(OFFICE_HEAD_BYTES, sizeOf(file.blocks))
+  if (headBytes === 0) return isNamedSo
+  const head = await buffer(resolver.readStored(file, 0, headBytes, { signal }))
+  if (spreadsheetOf(head) !== undefined) return true
+  return isNamedSo && (packingOf(head) === 'zip' || /^\s*<[!?a-z]/i.test(head.toString()))
+}
+
+function checkSize(workbooks: readonly FoundFile[]): void {
+  const bytes = sizeOf(workbooks.flatMap(({ blocks }) => blocks))
+  if (bytes <= WORKBOOK_LIMITS.storedBytes) return
+  throw tooLarge(
+    workbooks[0]!.path,
+    `the workbooks of this table have ${mebibytes(bytes)}, and the limit is ${mebibytes(WORKBOOK_LIMITS.storedBytes)}`,
+    'read fewer at a time, or save the sheets as CSV',
+  )
+}

@@ -1,0 +1,116 @@
+import type { ShoalError } from '../../base/errors.ts'
+import { folded } from '../duckdb/sql-text.ts'
+import { isSign, isWord, type Token } from '../parser/tokens.ts'
+import { itemsOf, type Script, type Tokens } from './script.ts'
+
+/** Reads the parts of a statement that are not queries. DuckDB gives no tree for them. Its methods throw SQL_INVALID. */
+export class Cursor {
+  readonly script: Script
+  readonly tokens: Tokens
+  /** Of the statement, or of the part that this cursor reads. */
+  readonly start: number
+  #at = 0
+
+  /** @param start For a part without tokens. */
+  constructor(script: Script, tokens: Tokens, start = 0) {
+    this.script = script
+    this.tokens = tokens
+    this.start = tokens[0]?.start ?? start
+  }
+
+  get next(): Token | undefined {
+    return this.tokens[this.#at]
+  }
+
+  get rest(): Tokens {
+    return this.tokens.slice(this.#at)
+  }
+
+  get position(): number {
+    return this.next?.start ?? this.tokens.at(-1)?.end ?? this.start
+  }
+
+  over(tokens: Tokens): Cursor {
+    return new Cursor(this.script, tokens, this.position)
+  }
+
+  skip(count = 1): Tokens {
+    return this.tokens.slice(this.#at, (this.#at += count))
+  }
+
+  /** Whether these words come next. */
+  sees(...words: string[]): boolean {
+    return words.every((word, index) => isWord(this.tokens[this.#at + index], word))
+  }
+
+  /** Passes these words if they come next. */
+  takes(...words: string[]): boolean {
+    if (!this.sees(...words)) return false
+    this.#at += words.length
+    return true
+  }
+
+  expect(...words: string[]): void {
+    if (!this.takes(...words)) throw this.expected(words.join(' ').toUpperCase())
+  }
+
+  end(): void {
+    if (this.next !== undefined) throw this.expected('the end of the statement')
+  }
+
+  /** A word, a quoted name or a string. */
+  name(what: string): string {
+    const { next } = this
+    const name = next === undefined || next.kind === 'parameter' ? undefined : this.script.stringOf(next)
+    if (name === undefined || name === '') throw this.expected(what)
+    this.#at++
+    return name
+  }
+
+  /** The tokens between the parentheses that come next, if any do. */
+  parenthesized(): Tokens | undefined {
+    if (!isSign(this.next, '(')) return undefined
+    for (let index = this.#at, depth = 0; index < this.tokens.length; index++) {
+      if (isSign(this.tokens[index], '(')) depth++
+      if (isSign(this.tokens[index], ')') && --depth === 0)
+        return this.skip(index + 1 - this.#at).slice(1, -1)
+    }
+    throw this.script.invalid(this.position, 'this parenthesis is not closed')
+  }
+
+  /** `(a, b)`, if it comes next. */
+  columnNames(): string[] | undefined {
+    const { position } = this
+    const inner = this.parenthesized()
+    if (inner === undefined) return undefined
+    const names = itemsOf(inner).map(item => {
+      const part = this.over(item)
+      const name = part.name('the name of a column')
+      if (part.next !== undefined) throw part.expected('a comma or a closing parenthesis')
+      return name
+    })
+    this.checkColumns(position, names)
+    return names
+  }
+
+  checkColumns(position: number, names: readonly string[]): void {
+    if (names.length === 0) throw this.script.invalid(position, 'the list of columns is empty')
+    const keys = names.map(folded)
+    const twice = names.find((_, index) => keys.indexOf(keys[index]!) !== index)
+    if (twice !== undefined) throw this.script.invalid(position, `the column "${twice}" is named twice`)
+  }
+
+  /** All that is left. */
+  query(): Tokens {
+    if (this.next === undefined) throw this.expected('a query')
+    return this.skip(this.rest.length)
+  }
+
+  expected(what: string): ShoalError {
+    return this.script.invalid(this.position, `syntax error: expected ${what}`)
+  }
+
+  refused(reason: string): ShoalError {
+    return this.script.refused(this.position, reason)
+  }
+}

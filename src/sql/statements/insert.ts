@@ -1,0 +1,133 @@
+import { duckTypeOf } from '../delta/log/schema.ts'
+import type { Snapshot } from '../delta/log/snapshot.ts'
+import { folded } from '../duckdb/sql-text.ts'
+import type { Edit, EditedText } from '../parser/source-text.ts'
+import { isSign, isWord } from '../parser/tokens.ts'
+import type { Cursor } from './cursor.ts'
+import { indexOfWord, itemsOf, outermost, replacing, wrapping, type Script, type Tokens } from './script.ts'
+import { counted, type ParsedStatement } from './session.ts'
+import { Target } from './target.ts'
+
+const TO_REPLACE = `CREATE OR REPLACE TABLE replaces rows, and saveAsTable() with mode: 'overwritePartitions' some partitions`
+
+/** @param prefix The WITH clause before INSERT, if any. */
+export function parseInsert(cursor: Cursor, prefix: Tokens): ParsedStatement {
+  const { script } = cursor
+  cursor.expect('insert')
+  if (cursor.sees('or') || cursor.sees('overwrite'))
+    throw cursor.refused(`INSERT only appends rows: ${TO_REPLACE}`)
+  cursor.expect('into')
+  cursor.takes('table')
+  const target = new Target(cursor)
+  const isByName = cursor.takes('by', 'name')
+  if (!isByName) cursor.takes('by', 'position')
+  const { position } = cursor
+  const inner = cursor.over(cursor.rest).parenthesized()
+  const names = inner && itemsOf(inner).every(({ length }) => length <= 1) ? cursor.columnNames() : undefined
+  if (isByName && names !== undefined) throw script.invalid(position, 'BY NAME takes no list of columns')
+  if (cursor.sees('default', 'values'))
+    throw cursor.refused('columns have no defaults: write VALUES (NULL, …)')
+  const tokens = cursor.query()
+  refuseClauses(script, tokens)
+  const rows = rowsOf(cursor.over(tokens))
+  const defaults = rows.flat().filter(item => item.length === 1 && isWord(item[0], 'default'))
+  const queryWith = (casts: readonly Edit[]): EditedText => {
+    const edits = [...defaults.map(item => replacing(item, 'NULL')), ...casts]
+    if (prefix.length === 0) return script.excerpt(tokens, edits)
+    const { start, end } = replacing(tokens, '')
+    const head = { start: prefix.at(-1)!.end, end: start, text: ' FROM (' }
+    return script.excerpt([...prefix, ...tokens], [head, ...edits, { start: end, end, text: ')' }])
+  }
+  return {
+    command: 'INSERT',
+    query: queryWith([]),
+    run: async session => {
+      const snapshot = await target.snapshot(session)
+      const query = queryWith(isByName ? [] : castsOf(script, rows, typesOf(snapshot, names)))
+      const match = names ?? (isByName ? 'name' : 'position')
+      const written = await session.withQuery(query, each =>
+        each.write(target.path, { mode: 'append', mustExist: true, match }),
+      )
+      const { version, rowCount } = written!
+      const message = `inserted ${counted(rowCount, 'row')} into ${target.name} (version ${version})`
+      return { ...target.fields, version, rowCount, message }
+    },
+  }
+}
+
+function refuseClauses(script: Script, tokens: Tokens): void {
+  const returning = tokens[indexOfWord(tokens, 'returning')]
+  if (returning !== undefined) throw script.refused(returning.start, 'RETURNING is not supported')
+  const conflict = outermost(tokens).find(
+    index =>
+      isWord(tokens[index], 'on') &&
+      isWord(tokens[index + 1], 'conflict') &&
+      (isWord(tokens[index + 2], 'do', 'on') || isSign(tokens[index + 2], '(')),
+  )
+  if (conflict !== undefined)
+    throw script.refused(
+      tokens[conflict]!.start,
+      `tables have no keys, so there is no ON CONFLICT: ${TO_REPLACE}`,
+    )
+}
+
+/** The items of each row, if the query is nothing but VALUES. */
+function rowsOf(cursor: Cursor): Tokens[][] {
+  const enclosed = cursor.parenthesized()
+  if (enclosed !== undefined) return cursor.next === undefined ? rowsOf(cursor.over(enclosed)) : []
+  if (!cursor.takes('values')) return []
+  const rows: Tokens[][] = []
+  for (const item of itemsOf(cursor.rest)) {
+    const row = cursor.over(item)
+    const inner = row.parenthesized()
+    if (inner === undefined || row.next !== undefined) return []
+    rows.push(itemsOf(inner))
+  }
+  return rows.flat().some(({ length }) => length === 0) ? [] : rows
+}
+
+function typesOf({ fields }: Snapshot, names: readonly string[] | undefined): (string | undefined)[] {
+  const wanted = names?.map(name => fields.find(field => folded(field.name) === folded(name))) ?? fields
+  return wanted.map(field => field && duckTypeOf(field.type))
+}
+
+/**
+ * As a query, VALUES gives all items of a column one type: 2 below 1.5 would become the string '2.0', a large integer below
+ * 1e3 would be rounded, and a string below a number is an error. Such items travel as text, which the write casts and checks.
+ */
+function castsOf(script: Script, rows: readonly Tokens[][], types: readonly (string | undefined)[]): Edit[] {
+  const isText = ([token, next]: Tokens): boolean =>
+    next === undefined &&
+    (token!.kind === 'text' || token!.kind === 'parameter') &&
+    script.stringOf(token!) !== undefined
+  const isNull = ([token, next]: Tokens): boolean =>
+    next === undefined && (isWord(token, 'null', 'default') || script.boundTo(token!) === null)
+  const isBoundNumber = ([token, next]: Tokens): boolean =>
+    next === undefined && typeof script.boundTo(token!) === 'number'
+  return types.flatMap((type, column) => {
+    const items = rows.flatMap(row => row.slice(column, column + 1))
+    const values = items.filter(item => !isNull(item))
+    const others = values.filter(item => !isText(item))
+    // A column of NULLs would be an INTEGER.
+    if (type !== undefined && values.length === 0)
+      return items.flatMap(item => wrapping(item, 'CAST(', ` AS ${type})`))
+    const mayChange = /^(?:STRUCT|MAP)|\]$/.test(type ?? '')
+      ? /\b(?:VARCHAR|BIGINT)\b/.test(type!) && others.some(hasFraction)
+      : /^(?:BIGINT|DECIMAL)/.test(type ?? '') && !others.every(isNumeral) && !others.every(isBoundNumber)
+    const needsText = type === 'VARCHAR' || (mayChange && others.length > 1) || others.length < values.length
+    return needsText ? others.flatMap(item => wrapping(item, 'CAST(', ' AS VARCHAR)')) : []
+  })
+}
+
+/** Whether a number with a point or an exponent stands in it. */
+function hasFraction(item: Tokens): boolean {
+  return item.some(
+    ({ kind, value }, index) =>
+      kind === 'word' && /^\d/.test(value) && (value.includes('e') || isSign(item[index - 1], '.')),
+  )
+}
+
+/** An integer or a decimal, and not a DOUBLE. */
+function isNumeral(item: Tokens): boolean {
+  return /^-?[\d.]+$/.test(item.map(({ value }) => value).join(''))
+}

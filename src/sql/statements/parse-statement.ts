@@ -1,0 +1,114 @@
+import { loadSnapshot } from '../delta/log/table-log.ts'
+import { literal, literalList } from '../duckdb/sql-text.ts'
+import { findStored, tablePath } from '../sources/catalog/catalog.ts'
+import { isPathName } from '../parser/table-names.ts'
+import { isSign, isWord } from '../parser/tokens.ts'
+import { parseCopy } from './copy.ts'
+import { parseCreate } from './create.ts'
+import type { Cursor } from './cursor.ts'
+import { parseInsert } from './insert.ts'
+import { parseDrop, parseVacuum } from './removals.ts'
+import { RowChange } from './row-changes.ts'
+import { generated, outermost, wrapping, type Tokens } from './script.ts'
+import type { ParsedStatement, Session } from './session.ts'
+
+const PARSERS = new Map([
+  ['create', parseCreate],
+  ['copy', parseCopy],
+  ['drop', parseDrop],
+  ['vacuum', parseVacuum],
+  ['explain', parseExplain],
+  ['describe', parseDescribe],
+  ['desc', parseDescribe],
+])
+const ROW_CHANGES = ['update', 'delete', 'merge', 'truncate']
+/** By first words, why a statement is refused. */
+const REFUSALS = [
+  ['begin start commit end rollback abort', 'each statement commits on its own'],
+  ['alter', 'CREATE OR REPLACE TABLE … AS SELECT changes the columns of a table'],
+  ['set reset pragma', 'the time zone is the only setting, and it is an option'],
+  ['install load force', 'extensions are never loaded'],
+  ['attach detach use import export checkpoint', 'the mesh is the only database'],
+  ['prepare execute deallocate', 'parameters take their values from an option'],
+  [
+    'call analyze comment grant revoke',
+    'the statements are CREATE, INSERT, COPY, DROP, VACUUM, EXPLAIN and queries',
+  ],
+] as const
+
+/** Anything unknown counts as a query, so that it gets DuckDB's syntax error. @throws SQL_INVALID, SQL_REFUSED */
+export function parseStatement(cursor: Cursor): ParsedStatement | RowChange {
+  const prefix = cursor.skip(prefixLength(cursor.rest))
+  const word = cursor.next?.kind === 'word' ? cursor.next.value : ''
+  if (word === 'insert') return parseInsert(cursor, prefix)
+  if (ROW_CHANGES.includes(word)) return new RowChange(cursor, prefix)
+  const [, reason] = REFUSALS.find(([words]) => words.split(' ').includes(word)) ?? []
+  if (reason !== undefined) throw cursor.refused(`${word.toUpperCase()} is not supported: ${reason}`)
+  return (PARSERS.get(word) ?? parseQuery)(cursor)
+}
+
+/** Of a WITH clause that stands before a write. */
+function prefixLength(tokens: Tokens): number {
+  if (!isWord(tokens[0], 'with')) return 0
+  const end = outermost(tokens).find(
+    index =>
+      isSign(tokens[index - 1], ')') && !isSign(tokens[index], ',') && !isWord(tokens[index], 'as', 'using'),
+  )
+  return end !== undefined && isWord(tokens[end], 'insert', ...ROW_CHANGES) ? end : 0
+}
+
+function parseQuery(cursor: Cursor): ParsedStatement {
+  const query = cursor.script.excerpt(cursor.query())
+  return { command: 'SELECT', query, run: async () => ({ message: '', rows: query }) }
+}
+
+/** Of a write, it explains the query and writes nothing. */
+function parseExplain(cursor: Cursor): ParsedStatement {
+  cursor.expect('explain')
+  const analyze = cursor.takes('analyze') || cursor.takes('analyse')
+  const { position } = cursor
+  const inner = cursor.sees('explain') ? undefined : parseStatement(cursor.over(cursor.query()))
+  const query = inner instanceof RowChange ? undefined : inner?.query
+  if (query === undefined)
+    throw cursor.script.refused(position, 'EXPLAIN takes a query, CREATE, INSERT or COPY')
+  return {
+    command: 'EXPLAIN',
+    query,
+    run: async session => {
+      const plan = await session.withQuery(query, rows => rows.explain(analyze))
+      return { message: plan, rows: generated(`SELECT ${literal(plan)} AS plan`, position) }
+    },
+  }
+}
+
+/** DuckDB sees only names and types. Of a stored table, this adds NOT NULL and the partition columns. */
+function parseDescribe(cursor: Cursor): ParsedStatement {
+  const { script, rest: tokens } = cursor
+  const plain = parseQuery(cursor)
+  const [table, more] = tokens.slice(isWord(tokens[1], 'table') ? 2 : 1)
+  const name = table === undefined || more !== undefined ? undefined : script.stringOf(table)
+  if (name === undefined) return plain
+  return {
+    ...plain,
+    run: async session => {
+      const { files, signal } = session
+      const path = await storedPath(session, name)
+      const snapshot = path === undefined ? undefined : await loadSnapshot(files, path, { signal })
+      if (snapshot === undefined) return await plain.run(session)
+      const among = (names: readonly string[]): string =>
+        `list_contains(${literalList(names)}::VARCHAR[], column_name)`
+      const notNull = snapshot.fields.filter(({ nullable }) => !nullable).map(field => field.name)
+      const head =
+        `SELECT * REPLACE (CASE WHEN ${among(notNull)} THEN 'NO' ELSE 'YES' END AS "null", ` +
+        `CASE WHEN ${among(snapshot.metadata.partitionColumns)} THEN 'partition' END AS extra) FROM (`
+      return { message: '', rows: script.excerpt(tokens, wrapping(tokens, head, ')')) }
+    },
+  }
+}
+
+async function storedPath(session: Session, name: string): Promise<string | undefined> {
+  if (session.isRegistered(name)) return undefined
+  if (isPathName(name)) return /^\/[^\\*?[{]+$/.test(name) ? name.replace(/\/+$/, '') : undefined
+  const { view, isTable } = await findStored(session.files, name, { signal: session.signal })
+  return isTable && view === undefined ? tablePath(name) : undefined
+}

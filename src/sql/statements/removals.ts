@@ -1,0 +1,86 @@
+import { vacuum } from '../delta/write/vacuum.ts'
+import { findStored, viewPath } from '../sources/catalog/catalog.ts'
+import { storedNames } from '../sources/catalog/listing.ts'
+import type { Cursor } from './cursor.ts'
+import { counted, type ParsedStatement } from './session.ts'
+import { Target } from './target.ts'
+
+const HOUR_MS = 3_600_000
+
+/** DROP TABLE and DROP VIEW, which move it to the trash. */
+export function parseDrop(cursor: Cursor): ParsedStatement {
+  cursor.expect('drop')
+  const isView = cursor.takes('view')
+  if (!isView && !cursor.takes('table'))
+    throw cursor.refused('DROP removes a TABLE or a VIEW, and nothing else')
+  const mayLack = cursor.takes('if', 'exists')
+  const target = new Target(cursor)
+  const { name } = target
+  if (target.isPath) throw target.invalid('DROP takes a name; `shoal fs rm -r` removes a directory')
+  cursor.end()
+  const [kind, other] = isView ? ['view', 'table'] : ['table', 'view']
+  const path = isView ? viewPath(name) : target.path
+  return {
+    command: isView ? 'DROP VIEW' : 'DROP TABLE',
+    run: async session => {
+      const { files, signal } = session
+      target.checkNotRegistered(session)
+      const { view, isTable } = await findStored(files, name, { signal })
+      const isThere = isView ? view !== undefined : isTable
+      if (!isThere && (isTable || view !== undefined))
+        throw target.invalid(`${name} is a ${other}: use DROP ${other.toUpperCase()}`)
+      if (isThere && (await files.store.remove(path, { signal })))
+        return {
+          name,
+          path,
+          message: `dropped the ${kind} ${name}; \`shoal fs undelete ${shellWord(path)}\` restores it`,
+        }
+      if (!mayLack) throw target.invalid(`there is no ${kind} ${name}`)
+      return { name, message: `there is no ${kind} ${name} to drop` }
+    },
+  }
+}
+
+function shellWord(path: string): string {
+  return /^[\w./-]+$/.test(path) ? path : `'${path.replaceAll("'", String.raw`'\''`)}'`
+}
+
+/** VACUUM of one table, or of all that have a name. */
+export function parseVacuum(cursor: Cursor): ParsedStatement {
+  cursor.expect('vacuum')
+  const isOfAll =
+    cursor.next === undefined ||
+    cursor.sees('dry', 'run') ||
+    (cursor.sees('retain') && /^\d/.test(cursor.rest[1]?.value ?? ''))
+  const target = isOfAll ? undefined : new Target(cursor)
+  const retention = cursor.takes('retain') && { retainMs: parseHours(cursor) * HOUR_MS }
+  const dryRun = cursor.takes('dry', 'run')
+  cursor.end()
+  return {
+    command: 'VACUUM',
+    run: async session => {
+      const { files, signal } = session
+      await target?.snapshot(session)
+      const tables = target === undefined ? await storedNames(files, { signal }) : [target]
+      const paths = tables.flatMap(({ path }) => path ?? [])
+      const removed = { files: 0, bytes: 0 }
+      for (const path of paths) {
+        const result = await vacuum(files, path, { ...retention, dryRun, signal })
+        removed.files += result.files
+        removed.bytes += result.bytes
+      }
+      const what = `${counted(removed.files, 'file')} (${counted(removed.bytes, 'byte')})`
+      const where = target?.name ?? counted(paths.length, 'table')
+      return { ...target?.fields, message: `${dryRun ? 'would remove' : 'removed'} ${what} from ${where}` }
+    },
+  }
+}
+
+function parseHours(cursor: Cursor): number {
+  const length = cursor.rest.findIndex(({ value }) => !/^(?:\d+|\.)$/.test(value))
+  const text = length < 1 ? '' : cursor.script.excerpt(cursor.rest.slice(0, length)).sql
+  if (!/^\d+(?:\.\d+)?$/.test(text)) throw cursor.expected('a number of hours, as in RETAIN 168 HOURS')
+  cursor.skip(length)
+  if (!cursor.takes('hour')) cursor.expect('hours')
+  return Number(text)
+}

@@ -1,0 +1,135 @@
+import { hasCode, ShoalError } from '../../base/errors.ts'
+import { Database } from '../duckdb/database.ts'
+import { loadLibrary } from '../duckdb/library.ts'
+import type { SqlValue } from '../duckdb/parameters.ts'
+import { DuckError, sqlInvalid } from '../duckdb/sql-errors.ts'
+import { withoutUrlSecrets } from '../sources/catalog/named-tables.ts'
+import { checkOptions, parametersOf, type QueryOptions } from './select/sql-options.ts'
+import { Binder } from '../parser/binder.ts'
+import { errorPosition, located, relocated, withPosition, type EditedText } from '../parser/source-text.ts'
+import { readStatement } from '../parser/statement.ts'
+import { Cursor } from './cursor.ts'
+import { parseStatement } from './parse-statement.ts'
+import { RowChange } from './row-changes.ts'
+import { Script } from './script.ts'
+import type { ParsedStatement, ScriptQuery, Session, StatementCommand, StatementReport } from './session.ts'
+
+/** What a query of a script is for. */
+export interface QueryOrigin {
+  /** The text of the statement that it is part of. @default the query's own */
+  statement?: string
+  /** The query is to be stored as the view of this name. */
+  view?: string | undefined
+}
+
+/** The context that runs a script. */
+export interface ScriptHost<Query extends ScriptQuery> extends Omit<Session, 'withQuery' | 'meshOnly'> {
+  query(sql: string, values: Record<string, SqlValue>, origin: QueryOrigin): Query
+  onStart(commands: StatementCommand[]): unknown
+  /** The next statement waits for it. @param rows Bound, but not run. */
+  onResult(report: StatementReport, rows: Query | undefined, isLast: boolean): Promise<void>
+}
+
+/** Runs statements one after the other, up to the first that fails. All are parsed before the first one runs. */
+export async function runScript<Query extends ScriptQuery>(
+  text: string,
+  options: QueryOptions,
+  host: ScriptHost<Query>,
+): Promise<void> {
+  checkOptions(options)
+  const script = new Script(text, parametersOf(options))
+  await new ScriptRun(script, options, host).run()
+}
+
+class ScriptRun<Query extends ScriptQuery> {
+  readonly #script: Script
+  readonly #options: QueryOptions
+  readonly #host: ScriptHost<Query>
+  readonly #session: Session
+  /** Errors then say which statement they are of. */
+  readonly #hasSeveral: boolean
+  /** The text of the statement that runs. */
+  #statement = ''
+
+  constructor(script: Script, options: QueryOptions, host: ScriptHost<Query>) {
+    this.#script = script
+    this.#options = options
+    this.#host = host
+    this.#hasSeveral = script.statements.length > 1
+    this.#session = {
+      files: host.files,
+      signal: host.signal,
+      meshOnly: options.meshOnly ?? false,
+      isRegistered: name => host.isRegistered(name),
+      withQuery: (text, use, view) => this.#withQuery(text, use, view),
+    }
+  }
+
+  async run(): Promise<void> {
+    const statements: ParsedStatement[] = []
+    for (const [index, tokens] of this.#script.statements.entries())
+      await this.#inStatement(index, async () => {
+        const statement = parseStatement(new Cursor(this.#script, tokens))
+        if (statement instanceof RowChange) throw await statement.refusal(this.#session)
+        statements.push(statement)
+      })
+    if (this.#hasSeveral) await this.#checkQueries(statements)
+    await this.#host.onStart(statements.map(({ command }) => command))
+    for (const [index, statement] of statements.entries())
+      await this.#inStatement(index, async () => {
+        this.#host.signal?.throwIfAborted()
+        const { rows, ...report } = await statement.run(this.#session)
+        const bound = rows && (await this.#withQuery(rows, query => query.columns().then(() => query)))
+        await this.#host.onResult(
+          { command: statement.command, ...report },
+          bound,
+          index === statements.length - 1,
+        )
+      })
+  }
+
+  /** Only their syntax: their tables may not exist yet. */
+  async #checkQueries(statements: readonly ParsedStatement[]): Promise<void> {
+    await using database = await Database.open(loadLibrary(), { signal: this.#host.signal })
+    const binder = new Binder(database)
+    await database.set('TimeZone', this.#options.timeZone ?? 'UTC').catch((error: unknown) => {
+      throw error instanceof DuckError ? sqlInvalid(error.reason) : error
+    })
+    for (const [index, { query }] of statements.entries()) {
+      if (query === undefined) continue
+      await this.#inStatement(index, () =>
+        this.#inText(query, () => readStatement(query.sql, this.#script.valuesIn(query.sql), binder)),
+      )
+    }
+  }
+
+  #withQuery<T>(text: EditedText, use: (query: Query) => Promise<T>, view?: string): Promise<T> {
+    const values = Object.fromEntries(this.#script.valuesIn(text.sql))
+    const origin = { statement: this.#statement, view }
+    return this.#inText(text, () => use(this.#host.query(text.sql, values, origin)))
+  }
+
+  async #inText<T>({ origin }: EditedText, run: () => Promise<T>): Promise<T> {
+    try {
+      return await run()
+    } catch (error) {
+      throw relocated(error, this.#script.text, origin)
+    }
+  }
+
+  async #inStatement(index: number, run: () => Promise<unknown>): Promise<void> {
+    const { text, statements } = this.#script
+    const tokens = statements[index]!
+    this.#statement = text.slice(tokens[0]!.start, tokens.at(-1)!.end)
+    try {
+      await run()
+    } catch (caught) {
+      // Even after an abort, the caller has to learn that a write may have taken effect.
+      if (!hasCode(caught, 'UNKNOWN_OUTCOME')) this.#host.signal?.throwIfAborted()
+      const error = withoutUrlSecrets(caught, text)
+      if (!(error instanceof ShoalError)) throw error
+      const position = errorPosition(error) ?? tokens[0]!.start
+      throw this.#hasSeveral ? located(error, text, position) : withPosition(error, position)
+    }
+  }
+}

@@ -1,0 +1,286 @@
+import { Database } from '../../duckdb/database.ts'
+import { loadLibrary } from '../../duckdb/library.ts'
+import { DuckError, sqlInvalid } from '../../duckdb/sql-errors.ts'
+import { folded, identifier, withUniqueNames } from '../../duckdb/sql-text.ts'
+import type { FreezeEnvironment } from '../../../rdd/lineage/freeze.ts'
+import type { Column, QuerySettings } from '../../../rdd/plan/fragment.ts'
+import { withoutUrlSecrets, type NamedTables } from '../../sources/catalog/named-tables.ts'
+import { planQuery, planSmall } from './plan-query.ts'
+import { NeededColumns } from '../../planner/needed-columns.ts'
+import { Catalog } from '../../planner/planning.ts'
+import type { TableLookup } from '../../sources/stored-table.ts'
+import type { TableSource } from '../../sources/table-source.ts'
+import { withoutSkippedFiles } from './skipped-files.ts'
+import { bottlenecksOf } from '../../planner/steps/bottlenecks.ts'
+import { countOf, type Workers } from '../../planner/steps/locality.ts'
+import { withFooters, type Relation } from '../../planner/steps/relation.ts'
+import { StepRunner, type Occasion } from '../../planner/steps/step-runner.ts'
+import { allOf, type SqlStep, type Step } from '../../planner/steps/step.ts'
+import { budgetOf } from '../../planner/steps/traffic.ts'
+import type { SqlTuning } from '../../planner/steps/tuning.ts'
+import { bindError } from '../../parser/bind-error.ts'
+import { Binder } from '../../parser/binder.ts'
+import { isDeterministic } from '../../parser/determinism.ts'
+import { Functions } from '../../parser/functions.ts'
+import { limit } from '../../parser/nodes.ts'
+import { withPivotValues } from '../../parser/pivot-values.ts'
+import { settleClock, settleNames, settleSummary } from '../../parser/settled-values.ts'
+import { readStatement, type Statement } from '../../parser/statement.ts'
+import { nameOf, outerTables } from '../../parser/table-names.ts'
+import { tablesIn, type Query } from '../../parser/tree.ts'
+import { unlessUnproven } from '../../parser/unproven.ts'
+import { inlineViews } from '../../sources/catalog/views.ts'
+
+/** A query as it was given, and the context that can run it. */
+export interface QuerySpec {
+  text: string
+  parameters: ReadonlyMap<string, unknown>
+  settings: QuerySettings
+  tuning: SqlTuning
+  tables: NamedTables
+  environment: FreezeEnvironment & { onWarning: (text: string) => void }
+  workers(occasion: Occasion): Promise<Workers>
+}
+
+/** A query whose columns are known. */
+export interface BoundQuery {
+  columns: Column[]
+  /** Whether it provably gives the same rows each time. */
+  isDeterministic(): Promise<boolean>
+  /** Runs all steps but the last. @param rowsMax Only so many of the first rows are wanted. */
+  plan(rowsMax?: number): Promise<{ last: Step; before: SqlStep[] }>
+}
+
+/**
+ * Binds a query in a DuckDB that lasts as long as `use`. Steps that still run when it ends are cancelled.
+ * @param part Of the query, to bind in its place.
+ */
+export async function withBound<T>(
+  spec: QuerySpec,
+  given: Occasion,
+  use: (query: BoundQuery) => Promise<T>,
+  part?: Statement,
+): Promise<T> {
+  const stop = new AbortController()
+  const signal = AbortSignal.any([stop.signal, ...(given.options.signal ? [given.options.signal] : [])])
+  const occasion = { runsJobs: given.runsJobs, options: { ...given.options, signal } }
+  await using database = await Database.open(loadLibrary(), { signal })
+  try {
+    await database.adopt(spec.settings)
+    const binder = new Binder(database)
+    const written = part ?? (await readStatement(spec.text, spec.parameters, binder))
+    const before: SqlStep[] = []
+    const statement = await withPivotValues(written, binder, values =>
+      textsOf(values, spec, occasion, before),
+    )
+    return await use(await new QueryRun(spec, statement, binder, occasion).bind(before))
+  } catch (error) {
+    throw withoutUrlSecrets(error instanceof DuckError ? sqlInvalid(error.reason) : error, spec.text)
+  } finally {
+    stop.abort()
+  }
+}
+
+/** Runs the query for the values of a PIVOT, even where only its columns are wanted. @param told Gets its steps. */
+async function textsOf(
+  values: Statement,
+  spec: QuerySpec,
+  { options }: Occasion,
+  told: SqlStep[],
+): Promise<string[]> {
+  const occasion = { runsJobs: true, options }
+  const run = async (query: BoundQuery): Promise<string[]> => {
+    const { last, before } = await query.plan()
+    const runner = new StepRunner(spec.environment, spec.settings, occasion)
+    const rows = await runner.rowsOf<{ value: string }>({
+      ...last,
+      what: `the values of a PIVOT: ${last.what}`,
+    })
+    told.push(...before, ...runner.told)
+    return rows!.map(({ value }) => value)
+  }
+  return await withBound(spec, occasion, run, values)
+}
+
+/** The way from a statement to its steps. */
+class QueryRun {
+  readonly #spec: QuerySpec
+  readonly #statement: Statement
+  readonly #binder: Binder
+  readonly #occasion: Occasion
+  readonly #runner: StepRunner
+  readonly #relations = new Map<TableSource, Relation>()
+  /** The keys of the bottlenecks that have been reported. */
+  readonly #warned = new Set<string>()
+
+  constructor(spec: QuerySpec, statement: Statement, binder: Binder, occasion: Occasion) {
+    this.#spec = spec
+    this.#statement = statement
+    this.#binder = binder
+    this.#occasion = occasion
+    this.#runner = new StepRunner(spec.environment, spec.settings, occasion, step => this.#warnOf(step))
+  }
+
+  /** @param before Steps that have run for it already. */
+  async bind(before: readonly SqlStep[]): Promise<BoundQuery> {
+    this.#runner.told.push(...before)
+    const { tree } = this.#statement
+    const sources = await this.#spec.tables.findAll(this.#statement, this.#lookup, this.#occasion)
+    if (tree === undefined) return await this.#bindText(sources, 'its data decide the columns of its PIVOT')
+    return await unlessUnproven(
+      () => this.#bindTree(tree, sources),
+      reason => this.#bindText(sources, reason),
+    )
+  }
+
+  get #lookup(): TableLookup {
+    const { files: resolver, onWarning: warn } = this.#spec.environment
+    return { resolver, database: this.#binder.database, signal: this.#occasion.options.signal, warn }
+  }
+
+  async #bindTree(tree: Query, named: ReadonlyMap<string, TableSource>): Promise<BoundQuery> {
+    const binder = this.#binder
+    const { tables, tuning } = this.#spec
+    const catalog = new Catalog(binder)
+    const declared = new Map<string, TableSource>()
+    const known = new Set<string>()
+    settleSummary(tree)
+    await settleNames(tree, binder)
+    const sources = await inlineViews(tree, named, { binder, lookup: this.#lookup, occasion: this.#occasion })
+    for (const table of outerTables(tree)) {
+      const source = sources.get(nameOf(table))!
+      const columns = await source.columns(this.#occasion)
+      for (const { name } of columns) known.add(folded(name))
+      table.alias ||= tables.aliasOf(nameOf(table), this.#statement)
+      Object.assign(table, { table_name: await catalog.declare(columns), schema_name: '', catalog_name: '' })
+      declared.set(table.table_name, source)
+    }
+    await settleClock(tree, known, binder)
+    const columns = withUniqueNames(await this.#namedAsWritten(await binder.describe(tree), named))
+    return this.#bound(columns, tree, async rowsMax => {
+      if (rowsMax !== undefined && !tree.modifiers.some(({ type }) => type.startsWith('LIMIT')))
+        tree.modifiers.push(limit(rowsMax))
+      const needed = new NeededColumns(tree)
+      const skipped = await withoutSkippedFiles(tree, declared, binder, this.#occasion)
+      for (const [name, source] of declared)
+        catalog.relations.set(name, skipped.get(name) ?? checkingOnly(needed, await this.#relationOf(source)))
+      const small = await planSmall(tree, { binder, catalog, tuning })
+      if (small !== undefined) return small
+      const [functions, mesh] = await Promise.all([
+        Functions.of(binder.database),
+        this.#spec.workers(this.#occasion),
+      ])
+      const overNetwork = mesh.size > 1 && (tuning.network ?? mesh.overNetwork === true)
+      const { taskBytes } = mesh
+      const workers = Object.assign(new Map(mesh), { overNetwork }, taskBytes !== undefined && { taskBytes })
+      const { relations } = catalog
+      if (overNetwork) for (const [name, relation] of relations) relations.set(name, withFooters(relation))
+      const budgetBytes = budgetOf([...relations.values()], tuning.joinBudget)
+      const runner = this.#runner
+      return await planQuery(tree, { binder, catalog, tuning, functions, workers, budgetBytes, runner })
+    })
+  }
+
+  /** A tree has lost how lambdas and intervals were written, which shows in the names of columns without an alias. */
+  async #namedAsWritten(columns: Column[], sources: ReadonlyMap<string, TableSource>): Promise<Column[]> {
+    const mayDiffer = ({ name }: Column): boolean => / -> |\bto_\w+\(CAST\(/.test(name)
+    if (!columns.some(mayDiffer)) return columns
+    const tables = new Map<string, string>()
+    for (const [name, source] of sources) {
+      const items = (await source.columns(this.#occasion)).map(
+        each => `NULL::${each.type} AS ${identifier(each.name)}`,
+      )
+      tables.set(folded(name), `${identifier(name)} AS (SELECT ${items.join(', ')})`)
+    }
+    const prefix = tables.size === 0 ? '' : `WITH ${[...tables.values()].join(', ')} `
+    try {
+      const written = await this.#binder.describeText(`${prefix}FROM (\n${this.#statement.sql}\n)`)
+      return columns.map((each, at) =>
+        mayDiffer(each) && !each.name.includes('$')
+          ? { ...each, name: written[at]?.name ?? each.name }
+          : each,
+      )
+    } catch (error) {
+      if (error instanceof DuckError) return columns
+      throw error
+    }
+  }
+
+  /** Without a tree that prints and binds, the user's own text runs whole, or fails in its own words. */
+  async #bindText(sources: ReadonlyMap<string, TableSource>, reason: string): Promise<BoundQuery> {
+    const sql = `FROM (\n${this.#statement.sql}\n)`
+    const named = [...sources].filter(
+      ([name, source], index, all) =>
+        index === all.findIndex(other => other[1] === source && folded(other[0]) === folded(name)),
+    )
+    for (const [name, source] of named) await this.#binder.declare(name, await source.columns(this.#occasion))
+    const step = async (): Promise<Step> => {
+      const inputs = []
+      for (const [name, source] of named) {
+        const relation = await this.#relationOf(source)
+        inputs.push(allOf({ name, columns: relation.columns }, relation))
+      }
+      return { how: 'whole', what: `because ${reason}`, parts: 1, sql, columns: [], inputs }
+    }
+    const columns =
+      this.#statement.tree === undefined
+        ? await this.#runner.columnsOf(await step())
+        : await this.#binder.describeText(sql).catch(async (error: unknown) => {
+            throw await bindError(error, this.#statement, this.#binder)
+          })
+    return this.#bound(withUniqueNames(columns), undefined, step)
+  }
+
+  #bound(columns: Column[], tree: Query | undefined, last: (rowsMax?: number) => Promise<Step>): BoundQuery {
+    return {
+      columns,
+      isDeterministic: async () => tree !== undefined && (await isDeterministic(tree, this.#binder)),
+      plan: async rowsMax => {
+        const step = await last(rowsMax)
+        if (this.#occasion.runsJobs) await this.#warnOf(step)
+        return { last: { ...step, columns }, before: this.#runner.told }
+      },
+    }
+  }
+
+  async #warnOf(step: Step): Promise<void> {
+    const { tuning, environment } = this.#spec
+    const bottlenecks = bottlenecksOf(step, tuning)
+    if (bottlenecks.length === 0) return
+    // No plan would be faster on one worker.
+    if ((tuning.parts ?? countOf(await this.#spec.workers(this.#occasion))) <= 1) return
+    for (const { key, warning } of bottlenecks) {
+      if (!this.#warned.has(key)) environment.onWarning(warning)
+      this.#warned.add(key)
+    }
+  }
+
+  async #relationOf(source: TableSource): Promise<Relation> {
+    const known = this.#relations.get(source)
+    if (known !== undefined) return known
+    const { tree } = this.#statement
+    const from = tree?.type === 'SELECT_NODE' ? tree.from_table : undefined
+    if (
+      from?.type === 'SHOW_REF' &&
+      from.show_type === 'DESCRIBE' &&
+      tablesIn(from).length === tablesIn(tree).length
+    ) {
+      // DESCRIBE needs no row.
+      const { relation } = await source.relation({ ...this.#occasion, runsJobs: false })
+      return relation.kind === 'stored' ? { ...relation, pieces: [] } : { ...relation, filled: [], bytes: 0 }
+    }
+    const { relation, steps } = await source.relation(this.#occasion)
+    if (relation.kind === 'exchange') this.#runner.expectChanges()
+    this.#runner.told.push(...steps)
+    this.#relations.set(source, relation)
+    return relation
+  }
+}
+
+function checkingOnly(needed: NeededColumns, relation: Relation): Relation {
+  if (relation.kind !== 'stored' || relation.readingsFor === undefined) return relation
+  return {
+    ...relation,
+    scan: { ...relation.scan, readings: relation.readingsFor(check => needed.mayUse(check)) },
+  }
+}

@@ -1,0 +1,130 @@
+import type { TableFiles } from '../../delta/write/table-layout.ts'
+import { sqlInvalid } from '../../duckdb/sql-errors.ts'
+import { identifier, literal, renamed, withUniqueNames } from '../../duckdb/sql-text.ts'
+import type { CsvSaveOptions } from '../../../rdd/io/formats/csv/csv-text.ts'
+import { escapeFormula, FORMULA_START, NEGATIVE_NUMBER } from '../../../rdd/io/formats/formulas.ts'
+import { storedColumns } from '../../../rdd/io/formats/named-files.ts'
+import type { ParquetSaveOptions } from '../../../rdd/io/formats/parquet/parquet-bytes.ts'
+import { sqlTypeOf } from '../../../rdd/io/formats/parquet/parquet-types.ts'
+import type { PackedOptions, PartitionOptions } from '../../../rdd/lineage/saved-lineage.ts'
+import type { Column, FragmentOutput } from '../../../rdd/plan/fragment.ts'
+import type { Step } from '../../planner/steps/step.ts'
+
+/** A format that DuckDB writes, with the options that datasets have for it. */
+export type SavedFormat = PartitionOptions &
+  (
+    | ({ format: 'parquet' } & ParquetSaveOptions)
+    | ({ format: 'csv' } & CsvSaveOptions & PackedOptions)
+    | ({ format: 'json' } & PackedOptions)
+  )
+
+/** The step with the columns that the files are to have, followed by the partition columns as text, and how it is written. */
+export function savedAs(step: Step, saved: SavedFormat | TableFiles): { step: Step; output: FragmentOutput } {
+  if (saved.format === 'delta')
+    return {
+      step: { ...step, columns: saved.columns, sql: saved.select(step.sql) },
+      output: {
+        kind: 'file',
+        options: copyOptions({ format: 'parquet' }),
+        partitionBy: saved.partitionBy,
+        statistics: true,
+      },
+    }
+  const partitionBy = [saved.partitionBy ?? []].flat()
+  const all = columnsOf(step.columns, saved)
+  const stored = storedColumns(
+    all.map(({ name }) => name),
+    partitionBy,
+  )
+  const columns = all.filter(({ name }) => stored.includes(name))
+  const items = columns.map(
+    ({ name, type }) =>
+      identifier(name) +
+      (step.columns.some(each => each.name === name && each.type === type) ? '' : `::${type}`),
+  )
+  const keys = partitionBy.map(name => folderText(findColumn(step.columns, name), all))
+  const chosen = {
+    ...step,
+    columns: [...columns, ...partitionBy.map(name => ({ name, type: 'VARCHAR' }))],
+    sql: `SELECT ${[...items, ...keys].join(', ')} FROM ${renamed(step.sql, step.columns)}`,
+  }
+  const isEscaped = saved.format === 'csv' && saved.escapeFormulas === true
+  return {
+    step: isEscaped ? withFormulasEscaped(chosen, partitionBy) : chosen,
+    output: { kind: 'file', options: copyOptions(saved), ...(partitionBy.length > 0 && { partitionBy }) },
+  }
+}
+
+/** As in Spark, an empty string is null. @param declared The column may have another type there. */
+function folderText({ name, type }: Column, declared: readonly Column[]): string {
+  if (/^(?:BLOB|STRUCT|MAP|UNION)\b|\]$/.test(type))
+    throw sqlInvalid(
+      `partitionBy: column "${name}" is ${type}, which cannot name a folder: cast it to VARCHAR`,
+    )
+  const wanted = declared.find(each => each.name === name)?.type ?? type
+  return `nullif(${identifier(name)}${wanted === type ? '' : `::${wanted}`}::VARCHAR, '')`
+}
+
+const NUMERIC = /^(?:U?(?:TINYINT|SMALLINT|INTEGER|BIGINT|HUGEINT)|BIGNUM|FLOAT|DOUBLE|DECIMAL\([\d, ]+\))$/
+
+/** Applies `escapeFormula` to the names and, in SQL, to all values but numbers. */
+function withFormulasEscaped(step: Step, partitionBy: readonly string[]): Step {
+  const items = step.columns.map(({ name, type }) => {
+    if (NUMERIC.test(type) || partitionBy.includes(name)) return identifier(name)
+    const text = `${identifier(name)}::VARCHAR`
+    const matches = ({ source }: RegExp): string => `regexp_matches(${text}, ${literal(source)})`
+    return `CASE WHEN ${matches(FORMULA_START)} AND NOT ${matches(NEGATIVE_NUMBER)} THEN '''' || ${text} ELSE ${text} END`
+  })
+  const columns = step.columns.map(({ name, type }) => ({
+    name: escapeFormula(name),
+    type: NUMERIC.test(type) ? type : 'VARCHAR',
+  }))
+  return {
+    ...step,
+    columns: withUniqueNames(columns),
+    sql: `SELECT ${items.join(', ')} FROM ${renamed(step.sql, step.columns)}`,
+  }
+}
+
+function findColumn(all: readonly Column[], name: string): Column {
+  const found = all.find(each => each.name === name)
+  if (found !== undefined) return found
+  throw sqlInvalid(
+    `the query has no column "${name}" to save; it has ${all.map(each => each.name).join(', ')}`,
+  )
+}
+
+function columnsOf(all: Column[], saved: SavedFormat): Column[] {
+  const find = (name: string): Column => findColumn(all, name)
+  if (saved.format === 'json') return all
+  if (saved.format === 'csv') return saved.columns?.map(find) ?? all
+  if (saved.columns !== undefined)
+    return Object.entries(saved.columns).map(([name, type]) => ({
+      ...find(name),
+      type: sqlTypeOf(name, type),
+    }))
+  // DuckDB would write whole numbers of 128 bits, as all sums are, as DOUBLE.
+  const exact = (type: string): string =>
+    type.replaceAll(/"[^"]*"|'[^']*'|\bU?HUGEINT\b(?! )/g, found =>
+      /^['"]/.test(found) ? found : 'DECIMAL(38,0)',
+    )
+  return all.map(({ name, type }) => ({ name, type: exact(type) }))
+}
+
+function copyOptions(saved: SavedFormat): string[] {
+  const options = [
+    `format ${literal(saved.format)}`,
+    ...(saved.codec === undefined ? [] : [`compression ${literal(saved.codec.toLowerCase())}`]),
+  ]
+  if (saved.format === 'parquet' && saved.rowGroupRows !== undefined)
+    options.push(`row_group_size ${literal(String(saved.rowGroupRows))}`)
+  if (saved.format !== 'csv') return options
+  const { header = true, delimiter = ',', quote = '"' } = saved
+  return [
+    ...options,
+    `header ${header ? 'true' : 'false'}`,
+    `delimiter ${literal(delimiter)}`,
+    `quote ${literal(quote)}`,
+    `escape ${literal(quote)}`,
+  ]
+}

@@ -1,0 +1,53 @@
+import type { Column } from '../../../rdd/plan/fragment.ts'
+import { Facts } from '../../planner/facts.ts'
+import { Catalog } from '../../planner/planning.ts'
+import type { TableSource } from '../../sources/table-source.ts'
+import type { Relation, StoredTable } from '../../planner/steps/relation.ts'
+import type { Occasion } from '../../planner/steps/step-runner.ts'
+import type { Binder } from '../../parser/binder.ts'
+import { Functions } from '../../parser/functions.ts'
+import { isFrom, isQuery, nodesIn, type Query } from '../../parser/tree.ts'
+
+/**
+ * The tables of a query without the files that its conditions rule out, which then are not even looked up.
+ * @param sources By their names in the tree, each of which occurs once. The result has only those that can skip files.
+ */
+export async function withoutSkippedFiles(
+  tree: Query,
+  sources: ReadonlyMap<string, TableSource>,
+  binder: Binder,
+  occasion: Occasion,
+): Promise<Map<string, Relation>> {
+  const relations = new Map<string, Relation>()
+  // The list of functions costs a tenth of a second.
+  if (sources.values().every(source => source.skipping === undefined) || !hasConditions(tree))
+    return relations
+  const catalog = new Catalog(binder)
+  for (const [name, source] of sources)
+    catalog.relations.set(name, withoutRows(await source.columns(occasion)))
+  const facts = new Facts(tree, { catalog, functions: await Functions.of(binder.database) })
+  for (const [name, [only, other]] of Map.groupBy(facts.occurrences, occurrence => occurrence.name)) {
+    const conditions = other === undefined ? only!.conditions.map(({ own }) => own) : []
+    const relation =
+      conditions.length > 0 && (await sources.get(name)!.skipping?.(conditions, binder, occasion))
+    if (relation) relations.set(name, relation)
+  }
+  return relations
+}
+
+function hasConditions(tree: Query): boolean {
+  return (
+    nodesIn(tree, isQuery).some(query => query.type === 'SELECT_NODE' && query.where_clause !== null) ||
+    nodesIn(tree, isFrom).some(from => from.type === 'JOIN')
+  )
+}
+
+function withoutRows(columns: Column[]): StoredTable {
+  return {
+    kind: 'stored',
+    columns,
+    pieces: [],
+    warnings: [],
+    scan: { format: 'parquet', encoding: 'utf-8', files: [], readings: [], constants: [], guessedWhole: [] },
+  }
+}

@@ -1,0 +1,111 @@
+import { loadLibrary } from '../../duckdb/library.ts'
+import { boundValue, type SqlValue } from '../../duckdb/parameters.ts'
+import { kindOf, type ValueKind } from '../../execution/row-values.ts'
+import { sqlInvalid } from '../../duckdb/sql-errors.ts'
+import { folded } from '../../duckdb/sql-text.ts'
+import type { Column, RowOptions } from '../../../rdd/plan/fragment.ts'
+import type { SqlTuning } from '../../planner/steps/tuning.ts'
+
+type KindOf<T> = unknown extends T
+  ? ValueKind
+  : T extends string
+    ? 'string'
+    : T extends number
+      ? 'number'
+      : T extends bigint
+        ? 'bigint'
+        : T extends boolean
+          ? 'boolean'
+          : T extends Date
+            ? 'date'
+            : T extends Uint8Array
+              ? 'bytes'
+              : T extends readonly unknown[]
+                ? 'array'
+                : T extends object
+                  ? 'object'
+                  : never
+
+/** The type of a row as a value. The compiler checks it against the type, and the planner against the query. */
+export type DeclaredColumns<Row> = { readonly [Name in keyof Row]-?: KindOf<Row[Name]> }
+
+export interface QueryOptions extends RowOptions {
+  /** Values of `$1`, `$2` … and `?`, or of `$name`. They are bound, never pasted into the text. */
+  values?: readonly SqlValue[] | Readonly<Record<string, SqlValue>>
+  /** What the result must have. @default anything */
+  columns?: Readonly<Record<string, ValueKind>>
+  /** Of timestamps with a time zone, and of `current_date`. @default 'UTC', wherever the peers stand */
+  timeZone?: string
+  /** Refuses `file:` paths and remote addresses, for text from somebody who may only use the mesh. @default false */
+  meshOnly?: boolean
+  tuning?: Partial<SqlTuning>
+}
+
+const CHOICES = {
+  integers: ['bigint', 'number'],
+  decimals: ['number', 'string'],
+  dates: ['date', 'string'],
+} as const
+const PARTS_MAX = 10_000
+
+/** @throws SQL_INVALID */
+export function checkOptions(options: QueryOptions): void {
+  for (const name of ['integers', 'decimals', 'dates'] as const) {
+    const [given, [first, second]] = [options[name], CHOICES[name]]
+    if (given !== undefined && given !== first && given !== second)
+      throw sqlInvalid(`${name} is '${first}' or '${second}', not ${JSON.stringify(given)}`)
+  }
+  const {
+    values = [],
+    tuning: {
+      parts = 1,
+      wholeBytes = 0,
+      broadcastBytes = 0,
+      mergeRows = 0,
+      taskBytes = 1,
+      joinBudget = 0,
+    } = {},
+  } = options
+  if (typeof values !== 'object') throw sqlInvalid('values is an array for $1, $2 …, or an object for $name')
+  if (!Number.isInteger(parts) || parts < 1 || parts > PARTS_MAX)
+    throw sqlInvalid(`tuning.parts is a whole number from 1 to ${PARTS_MAX}, not ${parts}`)
+  if (![wholeBytes, broadcastBytes, mergeRows, joinBudget].every(each => each >= 0))
+    throw sqlInvalid('the sizes in tuning are numbers from 0 on')
+  if (!(taskBytes >= 1)) throw sqlInvalid(`tuning.taskBytes is a number from 1 on, not ${taskBytes}`)
+}
+
+/** By folded name, or by number from 1. @throws SQL_INVALID; PACKAGE_MISSING without DuckDB */
+export function parametersOf({ values = [] }: QueryOptions): Map<string, SqlValue> {
+  const library = loadLibrary()
+  const entries = Object.entries(values).map(
+    ([key, value]) => [Array.isArray(values) ? String(Number(key) + 1) : folded(key), value] as const,
+  )
+  for (const [name, value] of entries) boundValue(library, name, value)
+  return new Map(entries)
+}
+
+export function rowOptionsOf({
+  integers = 'bigint',
+  decimals = 'number',
+  dates = 'date',
+  asText = false,
+}: RowOptions): RowOptions {
+  return { integers, decimals, dates, asText }
+}
+
+/** @throws SQL_INVALID naming each column that differs from what was declared */
+export function checkColumns(real: readonly Column[], options: QueryOptions): void {
+  const { columns: declared } = options
+  if (declared === undefined) return
+  const differences = real.flatMap(({ name, type }) => {
+    if (!Object.hasOwn(declared, name)) return [`"${name}" is not declared`]
+    const kind = kindOf(type, options)
+    if (kind === undefined || kind === declared[name]) return []
+    const advice = kind === 'bigint' && declared[name] === 'number' ? ` (pass { integers: 'number' })` : ''
+    return [`"${name}" is declared as ${declared[name]}, but its ${type} gives ${kind}${advice}`]
+  })
+  for (const name of Object.keys(declared))
+    if (!real.some(each => each.name === name)) differences.push(`"${name}" is not in the result`)
+  if (differences.length > 0)
+    throw sqlInvalid(`the query has other columns than were declared: ${differences.join('; ')}`)
+}

@@ -1,0 +1,359 @@
+import { randomUUID } from 'node:crypto'
+import { encodeRows } from '../../../rows/codec/index.ts'
+import type { TableFiles } from '../../delta/write/table-layout.ts'
+import { canCarry } from '../../duckdb/carried-types.ts'
+import { duckdbVersion } from '../../duckdb/library.ts'
+import { sqlInvalid } from '../../duckdb/sql-errors.ts'
+import { folded, noRows } from '../../duckdb/sql-text.ts'
+import { origin } from '../../../rdd/lineage/builders.ts'
+import type { FreezeEnvironment } from '../../../rdd/lineage/freeze.ts'
+import type { Lineage } from '../../../rdd/lineage/lineage.ts'
+import type { Column, QuerySettings } from '../../../rdd/plan/fragment.ts'
+import { NamedTables, type SharedLookup, type TableNames } from '../../sources/catalog/named-tables.ts'
+import { withBound, type BoundQuery, type QuerySpec } from './query-run.ts'
+import { resultOf } from '../../planner/inner-queries.ts'
+import { savedAs, type SavedFormat } from './saved-formats.ts'
+import type { TableSource } from '../../sources/table-source.ts'
+import { checkColumns, checkOptions, parametersOf, rowOptionsOf, type QueryOptions } from './sql-options.ts'
+import { fragmentOf, type StepLineage } from '../../planner/steps/fragment-of.ts'
+import { reportOf } from '../../planner/steps/loads.ts'
+import type { Exchange } from '../../planner/steps/relation.ts'
+import { StepRunner, type Occasion } from '../../planner/steps/step-runner.ts'
+import { planText } from '../../planner/steps/step-text.ts'
+import { allOf, type SqlStep, type Step } from '../../planner/steps/step.ts'
+import { TUNING } from '../../planner/steps/tuning.ts'
+import { unlessUnproven } from '../../parser/unproven.ts'
+import { sqlTypeOf, type ParquetType } from '../../../rdd/io/formats/parquet/parquet-types.ts'
+
+type Planned = Awaited<ReturnType<BoundQuery['plan']>>
+type Result = { relation: Exchange; steps: SqlStep[] }
+
+/** Computes a lineage once, and gives one that reads its partitions from replicated files. */
+type Store = (lineage: Lineage, occasion: Occasion) => Promise<Lineage>
+
+interface QueryContext extends Pick<QuerySpec, 'environment' | 'workers'> {
+  store: Store
+  /** The query is to be stored as the view of this name. */
+  view?: string | undefined
+}
+
+/** A table that is computed: a query or a dataset. */
+export interface ComputedSource extends TableSource {
+  /** Stores its result unless that has been done, so that it needs its files no more. */
+  store(occasion: Occasion): Promise<void>
+}
+
+/**
+ * One query over its life: it is planned once, by the first action that runs it, and later ones go on from its last step.
+ * What is lost is computed again, unless the result has been stored: then all later actions read that.
+ */
+export class SqlQuery implements ComputedSource {
+  #spec: QuerySpec
+  readonly #options: QueryOptions
+  readonly #store: Store
+  #columns: Column[] | undefined
+  #planned: Planned | undefined
+  #result: Result | undefined
+  #isDeterministic: boolean | undefined
+  #isStored = false
+  /** Of a result with types that no exchange carries, only the rows in JavaScript can be stored. */
+  #storedRows: Lineage | undefined
+
+  /** @throws SQL_INVALID for options that make no sense; PACKAGE_MISSING without DuckDB */
+  constructor(
+    text: string,
+    options: QueryOptions,
+    names: TableNames | NamedTables,
+    { store, view, ...context }: QueryContext,
+  ) {
+    if (typeof text !== 'string')
+      throw sqlInvalid(`sql() takes the text of a query, as in sql('select $1', { values: [1] })`)
+    checkOptions(options)
+    const parameters = parametersOf(options)
+    const { timeZone = 'UTC', meshOnly = false } = options
+    const tuning = { ...TUNING, ...options.tuning }
+    const settings = {
+      ...plainSettings(),
+      values: encodeRows([...parameters]),
+      timeZone,
+      nonce: tuning.reuse ? '' : randomUUID(),
+    }
+    const shared: SharedLookup = {
+      meshOnly,
+      files: new Map(),
+      queryOf: viewQueries({ timeZone, tuning }, { ...context, store }),
+    }
+    const tables =
+      names instanceof NamedTables
+        ? names
+        : new NamedTables(names, shared, view === undefined ? [] : [folded(view)])
+    this.#spec = { ...context, text, parameters, settings, tuning, tables }
+    this.#options = options
+    this.#store = store
+  }
+
+  get isStored(): boolean {
+    return this.#isStored || this.#storedRows !== undefined
+  }
+
+  async columns(occasion: Occasion): Promise<Column[]> {
+    return this.#columns ?? (await this.#bound(occasion, async ({ columns }) => columns))
+  }
+
+  async steps(occasion: Occasion): Promise<SqlStep[]> {
+    const { before, last } = await this.#plan(occasion)
+    return [...before, reportOf(last, occasion.runsJobs)]
+  }
+
+  async explain(occasion: Occasion): Promise<string> {
+    return planText(await this.steps(occasion), occasion.runsJobs)
+  }
+
+  /** Its elements are the rows. @param rowsMax Others than so many of the first may be left out. */
+  async rows(occasion: Occasion, rowsMax?: number): Promise<Lineage> {
+    if (this.#storedRows !== undefined) return this.#storedRows
+    const { last } =
+      rowsMax === undefined
+        ? await this.#plan(occasion)
+        : (this.#planned ?? (await this.#bound(occasion, query => query.plan(rowsMax))))
+    const lineage = fragmentOf(
+      last,
+      { kind: 'rows', options: rowOptionsOf(this.#options) },
+      this.#spec.settings,
+    )
+    lineage.step.gives = 'rows'
+    return lineage
+  }
+
+  /** Its elements are the numbers of rows, as `{ rows }`. */
+  async counts(occasion: Occasion): Promise<Lineage> {
+    const { last } = await this.#plan(occasion)
+    const counting = {
+      ...last,
+      sql: `SELECT count(*) FROM (${last.sql})`,
+      columns: [{ name: 'rows', type: 'BIGINT' }],
+    }
+    return fragmentOf(counting, { kind: 'rows', options: { integers: 'number' } }, this.#spec.settings)
+  }
+
+  /** The elements of each partition are the bytes of a file. @param isSingle Those of all partitions, in order, are one file. */
+  async files(saved: SavedFormat | TableFiles, isSingle: boolean, occasion: Occasion): Promise<Lineage> {
+    const { last } = await this.#plan(occasion)
+    if (this.#storedRows !== undefined)
+      this.#spec.environment.onWarning(
+        'this table is not deterministic and runs again to be saved, so its rows may differ from the cached ones: ' +
+          'cast its fixed arrays, UNION values and other types that Parquet lacks',
+      )
+    if (!isSingle || last.parts === 1 || saved.format === 'json') return this.#written(last, saved)
+    if (saved.format !== 'csv')
+      return this.#written(reading((await this.#exchanged(occasion)).relation, 'one file'), saved)
+    const rows = this.#written(last, { ...saved, header: false })
+    if (saved.header === false) return rows
+    const { columns } = last
+    const header: Step = {
+      how: 'whole',
+      what: 'the header',
+      parts: 1,
+      sql: noRows(columns),
+      columns,
+      inputs: [],
+    }
+    // The header is no step of the plan that people see.
+    const { step: _step, ...first } = this.#written(header, saved)
+    return { op: 'union', ...origin('sql'), parents: [first, rows] }
+  }
+
+  #written(rows: Step, saved: SavedFormat | TableFiles): StepLineage {
+    const { step, output } = savedAs(rows, saved)
+    const lineage = fragmentOf(step, output, this.#spec.settings)
+    lineage.step.gives = 'files'
+    return lineage
+  }
+
+  /** The first result, for other queries. */
+  async relation(occasion: Occasion): Promise<Result> {
+    if (await this.#needsStoring(occasion)) await this.store(occasion)
+    return await this.#exchanged(occasion)
+  }
+
+  /**
+   * Makes all later actions give the same rows.
+   * @param isAlways Stores a deterministic query too, so that it needs its files no more.
+   */
+  async pin(occasion: Occasion, isAlways = false): Promise<void> {
+    if (this.isStored || !(isAlways || (await this.#needsStoring(occasion)))) return
+    const { last } = await this.#plan(occasion)
+    if (last.columns.every(({ type }) => canCarry(type))) return await this.store(occasion)
+    const rows = await this.#store(await this.rows(occasion), occasion)
+    this.#storedRows ??= rows
+  }
+
+  async #needsStoring(occasion: Occasion): Promise<boolean> {
+    if (!occasion.runsJobs) return false
+    this.#isDeterministic ??= await this.#bound(occasion, async query => {
+      const isDeterministic = await query.isDeterministic()
+      // The caller needs the plan next, and binding takes time.
+      const planned = this.#planned ?? (await query.plan())
+      this.#planned ??= planned
+      return isDeterministic
+    })
+    return !this.#isDeterministic
+  }
+
+  /** Of two actions that store at the same time, both go on with what the first has stored. */
+  async store(occasion: Occasion): Promise<void> {
+    if (this.#isStored) return
+    const result = await stored(await this.#exchanged(occasion), this.#store, occasion)
+    if (this.#isStored) return
+    this.#isStored = true
+    this.#isDeterministic = false
+    this.#result = result
+    this.#planned = { before: result.steps, last: bucketByBucket(result.relation, 'the stored result') }
+    // It is never bound again, and must not hold the stored results of the tables that it has read.
+    this.#spec = { ...this.#spec, tables: this.#spec.tables.emptied() }
+  }
+
+  async #exchanged(occasion: Occasion): Promise<Result> {
+    if (this.#result !== undefined) return this.#result
+    const { before, last } = await this.#plan(occasion)
+    const { environment, settings, tuning } = this.#spec
+    // What runs whole may draw random numbers.
+    const runner = new StepRunner(
+      environment,
+      last.how === 'whole' ? { ...settings, nonce: randomUUID() } : settings,
+      occasion,
+    )
+    const relation = await unlessUnproven(
+      () => resultOf(last, { runner, tuning }),
+      reason => Promise.reject(sqlInvalid(`${reason}: cast them to another type`)),
+    )
+    const result = { relation, steps: [...before, ...runner.told] }
+    return occasion.runsJobs ? (this.#result ??= result) : result
+  }
+
+  /** Of two actions that plan at the same time, both go on with what the first has made. */
+  async #plan(occasion: Occasion): Promise<Planned> {
+    const planned = this.#planned ?? (await this.#bound(occasion, query => query.plan()))
+    return occasion.runsJobs ? (this.#planned ??= planned) : planned
+  }
+
+  #bound<T>(occasion: Occasion, use: (query: BoundQuery) => Promise<T>): Promise<T> {
+    return withBound(this.#spec, occasion, query => {
+      checkColumns(query.columns, this.#options)
+      this.#columns = query.columns
+      return use(query)
+    })
+  }
+}
+
+/** Made outside of the constructor, whose scope would keep the names and their stored results alive. */
+function viewQueries(options: QueryOptions, context: QueryContext): SharedLookup['queryOf'] {
+  return (sql, tables) => new SqlQuery(sql, options, tables, context)
+}
+
+interface DatasetSpec {
+  environment: FreezeEnvironment
+  store: Store
+  /** It may give other rows when it is computed again. */
+  mayChange: boolean
+}
+
+/** A dataset as a table. @param lineage Each of its partitions is the bytes of a Parquet file with these columns. */
+export function datasetSource(
+  lineage: Lineage,
+  types: Readonly<Record<string, ParquetType>>,
+  partitions: number,
+  context: DatasetSpec,
+): DatasetSource {
+  const columns = Object.entries(types).map(([name, type]) => ({ name, type: sqlTypeOf(name, type) }))
+  const filled = Array.from({ length: partitions }, (_, partition) => partition)
+  const files: Exchange = {
+    kind: 'exchange',
+    columns,
+    lineage,
+    cut: { by: 'part' },
+    filled,
+    rows: 0,
+    bytes: 0,
+  }
+  return new DatasetSource(bucketByBucket(files, 'the rows of a dataset'), context)
+}
+
+export class DatasetSource implements ComputedSource {
+  #step: Step
+  readonly #context: DatasetSpec
+  #stored: Result | undefined
+
+  constructor(step: Step, context: DatasetSpec) {
+    this.#step = step
+    this.#context = context
+  }
+
+  async columns(): Promise<Column[]> {
+    return this.#step.columns
+  }
+
+  /** As `SqlQuery.files`, of a source that has not been stored. */
+  files(saved: TableFiles): Lineage {
+    const { step, output } = savedAs(this.#step, saved)
+    return fragmentOf(step, output, plainSettings())
+  }
+
+  async relation(occasion: Occasion): Promise<Result> {
+    if (this.#context.mayChange && occasion.runsJobs) await this.store(occasion)
+    return this.#stored ?? (await this.#exchanged(occasion))
+  }
+
+  async store(occasion: Occasion): Promise<void> {
+    if (this.#stored !== undefined) return
+    const result = await stored(await this.#exchanged(occasion), this.#context.store, occasion)
+    this.#stored ??= result
+    // The dataset may hold stored results of its own.
+    this.#step = { ...this.#step, inputs: [] }
+  }
+
+  async #exchanged(occasion: Occasion): Promise<Result> {
+    const runner = new StepRunner(this.#context.environment, plainSettings(), occasion)
+    return { relation: await resultOf(this.#step, { runner, tuning: TUNING }), steps: runner.told }
+  }
+}
+
+/** The same buckets as files. The bucket of sizes is left out. */
+async function stored({ relation, steps }: Result, store: Store, occasion: Occasion): Promise<Result> {
+  const { lineage: parent, filled } = relation
+  const lineage = await store({ op: 'prune', ...origin('sql'), parent, kept: filled }, occasion)
+  return {
+    relation: { ...relation, lineage, filled: [...filled.keys()] },
+    steps: steps.map(step => (step === steps.at(-1) ? { ...step, what: `${step.what}; stored` } : step)),
+  }
+}
+
+const ROWS = '__rows'
+
+/** One task for each bucket. */
+function bucketByBucket(relation: Exchange, what: string): Step {
+  const { columns, filled } = relation
+  const buckets = filled.length === 0 ? [[]] : filled.map(bucket => [bucket])
+  return {
+    ...reading(relation, what),
+    how: 'in place',
+    parts: buckets.length,
+    inputs: [{ name: ROWS, columns, relation, buckets }],
+  }
+}
+
+function reading(relation: Exchange, what: string): Step {
+  const { columns } = relation
+  return {
+    how: 'merge',
+    what,
+    parts: 1,
+    sql: `FROM ${ROWS}`,
+    columns,
+    inputs: [allOf({ name: ROWS, columns }, relation)],
+  }
+}
+
+export function plainSettings(): QuerySettings {
+  return { values: encodeRows([]), timeZone: 'UTC', version: duckdbVersion() ?? '', nonce: '' }
+}

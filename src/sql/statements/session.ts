@@ -1,0 +1,72 @@
+import type { AbortOptions } from '../../base/deadline.ts'
+import type { TableWrite, WrittenTable } from '../delta/write/table-write.ts'
+import { folded } from '../duckdb/sql-text.ts'
+import type { Column } from '../../rdd/plan/fragment.ts'
+import type { FileResolver } from '../../rdd/plan/job-runner.ts'
+import type { SavedFormat } from './select/saved-formats.ts'
+import type { EditedText } from '../parser/source-text.ts'
+
+/** SHOW, DESCRIBE and SUMMARIZE count as SELECT. */
+export type StatementCommand =
+  | 'SELECT'
+  | 'EXPLAIN'
+  | 'CREATE TABLE'
+  | 'CREATE VIEW'
+  | 'INSERT'
+  | 'COPY'
+  | 'DROP TABLE'
+  | 'DROP VIEW'
+  | 'VACUUM'
+
+/** What a statement has done. */
+export interface StatementReport {
+  command: StatementCommand
+  /** For people, such as `inserted 3 rows into sales (version 4)`. The plan for EXPLAIN, and empty for a query. */
+  message: string
+  /** Of the table or view. */
+  name?: string
+  /** Of the directory that was written or dropped. */
+  path?: string
+  /** The rows that were written to a table. */
+  rowCount?: number
+  /** Of the table after the write. */
+  version?: number
+}
+
+/** A query of a script, with the actions that statements run on it. */
+export interface ScriptQuery {
+  columns(): Promise<readonly Column[]>
+  explain(analyze: boolean): Promise<string>
+  write(path: string, how: TableWrite): Promise<WrittenTable | undefined>
+  save(path: string, saved: SavedFormat, mode: 'errorIfExists' | 'overwrite' | 'append'): Promise<void>
+}
+
+/** What statements work with. */
+export interface Session extends AbortOptions {
+  files: FileResolver
+  meshOnly: boolean
+  isRegistered(name: string): boolean
+  /** Errors get positions in the script. @param view Binds the query as the definition of this view. */
+  withQuery<T>(text: EditedText, use: (query: ScriptQuery) => Promise<T>, view?: string): Promise<T>
+}
+
+export interface Outcome extends Omit<StatementReport, 'command'> {
+  /** The query that gives its rows. */
+  rows?: EditedText
+}
+
+export interface ParsedStatement {
+  command: StatementCommand
+  /** For checks of its syntax, and for EXPLAIN. */
+  query?: EditedText
+  run(session: Session): Promise<Outcome>
+}
+
+export function counted(count: number, thing: string): string {
+  return `${count.toLocaleString('en-US')} ${thing}${count === 1 ? '' : 's'}`
+}
+
+/** SQL names columns without regard to case, and saves do not. */
+export function spelledAs(columns: readonly Column[], names: readonly string[]): string[] {
+  return names.map(name => columns.find(each => folded(each.name) === folded(name))?.name ?? name)
+}

@@ -1,0 +1,42 @@
+import { Session } from 'node:inspector'
+import vm from 'node:vm'
+import { afterEach, expect, test, vi } from 'vitest'
+import { locateFunction, scriptSources, sharingScripts } from '../../../src/closure/function-inspector.ts'
+
+afterEach(() => void vi.restoreAllMocks())
+
+function loaded(filename: string, body = ''): () => void {
+  return vm.runInThisContext(`() => {${body}}`, { filename })
+}
+
+/** The calls that enable and disable the debugger from now on. */
+function watchDebugger(): () => string[] {
+  const post = vi.spyOn(Session.prototype, 'post')
+  return () =>
+    post.mock.calls.map(([method]): string => method).filter(each => /^Debugger\.\w+able$/.test(each))
+}
+
+test('a capture enables the debugger once, sees scripts that load meanwhile, and pauses at no debugger statement', () => {
+  const calls = watchDebugger()
+  sharingScripts(() => {
+    expect(locateFunction(loaded('first.js'))?.url).toBe('first.js')
+    const late = loaded('late.js', 'debugger')
+    late()
+    expect(scriptSources(({ url }) => url === 'late.js')).toMatchObject([{ source: String(late) }])
+  })
+  expect(calls()).toEqual(['Debugger.enable', 'Debugger.disable'])
+})
+
+test('a large capture disables the debugger early, and a failed one at its end', () => {
+  const calls = watchDebugger()
+  const fn = loaded('large.js')
+  expect(() =>
+    sharingScripts(() => {
+      for (let i = 0; i < 20; i++) locateFunction(fn)
+      expect(calls()).toEqual(['Debugger.enable', 'Debugger.disable'])
+      locateFunction(loaded('other.js'))
+      throw new Error('refused')
+    }),
+  ).toThrow('refused')
+  expect(calls().slice(2)).toEqual(['Debugger.enable', 'Debugger.disable'])
+})

@@ -1,0 +1,237 @@
+import { afterAll, afterEach, describe, expect, test, vi } from 'vitest'
+import { createLocal, everywhere, type LocalOptions } from '../../../src/index.ts'
+import { decodeModules } from '../../../src/rdd/plan/modules-codec.ts'
+import { OwnProject } from '../../support/own-project.ts'
+
+/** What the program decides about its own modules. test/e2e/own-modules.test.ts runs them on workers. */
+
+const project = new OwnProject()
+afterAll(() => project[Symbol.dispose]())
+afterEach(() => void vi.unstubAllEnvs())
+
+type Exports = Record<string, (value?: unknown) => unknown>
+
+async function run(fn: (n: number) => unknown, options: LocalOptions = {}) {
+  const warnings: string[] = []
+  await using mesh = createLocal({ ...options, onWarning: text => warnings.push(text) })
+  const rdd = mesh.range(1, 3).map(fn)
+  return { rows: await rdd.collect(), plan: await rdd.explain(), warnings }
+}
+
+test('local tasks run no module again, and leave its variables alone', async () => {
+  const { f, set, state } = await project.program<Exports>(
+    'once.mjs',
+    `let runs = (process.runsOfOnce ?? 0) + 1, factor = 1
+    process.runsOfOnce = runs
+    class Scale { #on = true; of(n) { return n * factor } }
+    const scale = new Scale()
+    export const f = n => scale.of(n), set = value => void (factor = value), state = () => [process.runsOfOnce, factor]`,
+  )
+  set(7)
+  const { rows, plan, warnings } = await run(f)
+  expect({ rows, warnings, state: state() }).toEqual({ rows: [7, 14], warnings: [], state: [1, 7] })
+  expect(plan).toMatch(/\nmodules that run on workers: \S*once\.mjs$/)
+  Reflect.deleteProperty(process, 'runsOfOnce')
+})
+
+test('a function that can be copied runs no module, whatever else its module has', async () => {
+  const { f, g } = await project.program<Exports>(
+    'beside.mjs',
+    `const seen = new WeakSet()\nexport const f = n => n + 1, g = n => seen.has({ n })`,
+  )
+  expect((await run(g)).plan).toContain('beside.mjs')
+  expect((await run(f)).plan).not.toContain('beside.mjs')
+})
+
+test('a module with a setting counts from when the program has loaded it', async () => {
+  project.copyDayjs('late')
+  const { f } = await project.program<Exports>(
+    'late/year.mjs',
+    `import dayjs from 'dayjs'\nexport const f = n => dayjs(n).year()`,
+  )
+  expect((await run(f)).plan).toMatch(/\npackages that travel: dayjs [\d.]+$/)
+  await project.program('late/setup.mjs', `import dayjs from 'dayjs'\ndayjs.locale('en')`)
+  expect((await run(f)).plan).toMatch(/\nmodules that run on workers: \S*late\/setup\.mjs$/)
+})
+
+test('data files travel with their module, but not those of variables', async () => {
+  for (const file of ['a.txt', 'b.txt', '.env.local']) project.write(`files/${file}`, '')
+  const { f } = await project.program<Exports>(
+    'files/read.mjs',
+    `import { join } from 'node:path'
+    export const f = () => [new URL('a.txt', import.meta.url), join(import.meta.dirname, 'b.txt'), new URL('.env.local', import.meta.url)].length`,
+  )
+  expect((await run(f)).plan).toMatch(/\nfiles that travel: \S*a\.txt, \S*b\.txt$/)
+})
+
+test.each([
+  [
+    'listens',
+    `import { createServer } from 'node:net'\nexport const server = createServer()\nserver.listen(0, '127.0.0.1').close()`,
+    ':3 starts a server',
+  ],
+  [
+    'writes',
+    `import fs from 'node:fs'\nfs.writeFileSync(new URL('out.txt', import.meta.url), '')`,
+    ':2 changes a file',
+  ],
+])('a constant of a module that %s is refused with the line', async (name, top, reason) => {
+  const { f } = await project.program<Exports>(
+    `${name}.mjs`,
+    `${top}\nconst seen = new WeakSet()\nexport const f = () => seen.has({})`,
+  )
+  await expect(run(f)).rejects.toMatchObject({
+    code: 'CLOSURE_REFUSED',
+    message: expect.stringContaining(`${name}.mjs${reason}`),
+  })
+})
+
+test('a call that may change a constant warns, unless all importers run', async () => {
+  const { f } = await project.program<Exports>(
+    'marks.mjs',
+    `const marks = new WeakSet()\nexport const f = () => marks.has(Math)\nexport const mark = value => marks.add(value)`,
+  )
+  expect((await run(f)).warnings).toEqual([
+    expect.stringMatching(/^marks\.mjs:3: workers make their own marks \(marks\.mjs:1\)/),
+  ])
+  expect((await run(f, { runtimeEnv: { modules: 'import' } })).warnings).toEqual([])
+})
+
+test('a persisted RDD warns when a variable of its module has changed', async () => {
+  const { f, set } = await project.program<Exports>(
+    'persisted.mjs',
+    `let factor = 1
+    const scale = new (class { #on = true; of(n) { return n * factor } })()
+    export const f = n => scale.of(n), set = value => void (factor = value)`,
+  )
+  const warnings: string[] = []
+  await using mesh = createLocal({ onWarning: text => warnings.push(text) })
+  const cached = mesh.range(2).map(f).cache()
+  await cached.map(f).count()
+  await cached.map(f).count()
+  expect(warnings).toEqual([])
+  set(2)
+  await cached.map(f).count()
+  expect(warnings).toEqual([expect.stringMatching(/^factor has changed since a persisted RDD was computed/)])
+})
+
+test('a shuffle is reused until a variable of its module changes', async () => {
+  const { f, set } = await project.program<Exports>(
+    'shuffled.mjs',
+    `let factor = 1
+    const scale = new (class { #on = true; of(n) { return n * factor } })()
+    export const f = n => scale.of(n), set = value => void (factor = value)`,
+  )
+  await using mesh = createLocal()
+  const calls = mesh.accumulator(0)
+  const shuffled = mesh
+    .range(1, 2)
+    .map(n => (calls.add(1), f(n)))
+    .repartition(1)
+  expect([await shuffled.collect(), await shuffled.collect(), calls.value]).toEqual([[1], [1], 1])
+  set(2)
+  expect(await shuffled.collect()).toEqual([2])
+})
+
+const scaleBy = (factor: string): string =>
+  `const scale = new (class { #on = true; of(n) { return n * ${factor} } })()\nexport const f = n => scale.of(n)`
+
+test.each([
+  ['json', `import config from './config.json' with { type: 'json' }`, 'config', 'config.json'],
+  ['commonjs', `import config from './config.cjs'`, 'config', 'config.cjs'],
+  ['global', '', 'globalThis', 'globalThis'],
+])('a change of %s state that a constant reads warns', async (name, head, holder, shown) => {
+  project.write(`${name}/config.json`, '{ "ownRate": 1 }')
+  project.write(`${name}/config.cjs`, 'module.exports = { ownRate: 1 }')
+  const { f } = await project.program<Exports>(`${name}/lib.mjs`, `${head}\n${scaleBy(`${holder}.ownRate`)}`)
+  await project.program(`${name}/other.mjs`, `${head}\nexport const set = () => { ${holder}.other = 2 }`)
+  expect((await run(f)).warnings).toEqual([])
+  await project.program(`${name}/set.mjs`, `${head}\nexport const set = () => { ${holder}.ownRate = 2 }`)
+  expect((await run(f)).warnings).toEqual([
+    expect.stringContaining(`set.mjs:2: workers do not run this line, which changes ownRate of ${shown}`),
+  ])
+})
+
+test('a setting that is made of the arguments warns', async () => {
+  project.copyDayjs('argv')
+  const { f } = await project.program<Exports>(
+    'argv/lib.mjs',
+    `import dayjs from 'dayjs'
+    const locale = process.argv[99] ?? 'en'
+    dayjs.locale(locale)
+    export const f = n => dayjs(n).year()`,
+  )
+  expect((await run(f)).warnings).toEqual([
+    expect.stringMatching(/^lib\.mjs:2: each worker evaluates process\.argv again/),
+  ])
+})
+
+test('modules that configure the same package run together', async () => {
+  project.copyDayjs('rivals')
+  project.install('rival', {}, { 'index.js': 'exports.options = {}' })
+  await project.program('rivals/first.mjs', `import rival from 'rival'\nrival.options.digits = 2`)
+  const { f } = await project.program<Exports>(
+    'rivals/second.mjs',
+    `import dayjs from 'dayjs'
+    import rival from 'rival'
+    dayjs.locale('en')
+    rival.options.digits = 4
+    export const f = n => dayjs(n).year()`,
+  )
+  expect((await run(f)).plan).toMatch(/\nmodules that run on workers: .*first\.mjs/)
+})
+
+const ownSet = new WeakSet()
+
+test('a constant of a test file is refused with the remedy', async () => {
+  await expect(run(() => ownSet.has({}))).rejects.toThrow(/never run an entry file.*everywhere/)
+})
+
+test('everywhere() refuses before it calls anything', () => {
+  const make = vi.fn()
+  expect(() => everywhere(() => [ownSet, make()])).toThrow(/everywhere\(\): cannot serialize/)
+  expect(make).not.toHaveBeenCalled()
+  expect(() => everywhere(1)).toThrow('everywhere() takes a function')
+})
+
+test('modules that the codec did not write are refused', () => {
+  expect(() => decodeModules(Uint8Array.of(1, 2))).toThrow(expect.objectContaining({ code: 'PLAN_INVALID' }))
+})
+
+describe('a variable that the program has and does not name', () => {
+  const { env } = process
+  const read = (name: string): unknown => process.env[name]
+  test.each<[string, () => unknown]>([
+    ['a property', () => process.env.SHOAL_TEST_TOKEN],
+    ['a literal', () => globalThis.process.env['SHOAL_TEST_TOKEN']],
+    ['a captured env', () => env.SHOAL_TEST_TOKEN],
+    ['a helper', () => read('SHOAL_TEST_TOKEN')],
+    [
+      'a pattern',
+      () => {
+        const { SHOAL_TEST_TOKEN } = process.env
+        return SHOAL_TEST_TOKEN
+      },
+    ],
+  ])('warns when it is read through %s', async (_, fn) => {
+    expect((await run(fn)).warnings).toEqual([])
+    vi.stubEnv('SHOAL_TEST_TOKEN', 'secret')
+    const { warnings } = await run(fn)
+    expect(warnings).toEqual([
+      expect.stringMatching(/own-modules\.test\.ts:\d+: process\.env\.SHOAL_TEST_TOKEN is set/),
+    ])
+    expect(warnings[0]).not.toContain('secret')
+    expect((await run(fn, { runtimeEnv: { envVars: { SHOAL_TEST_TOKEN: 'x' } } })).warnings).toEqual([])
+  })
+
+  test('warns when a module that runs on workers reads it', async () => {
+    vi.stubEnv('SHOAL_TEST_TOKEN', 'secret')
+    const { f } = await project.program<Exports>(
+      'client.mjs',
+      `const client = new WeakRef({ token: process.env.SHOAL_TEST_TOKEN })\nexport const f = () => typeof client`,
+    )
+    expect((await run(f)).warnings).toEqual([
+      expect.stringMatching(/^client\.mjs:1: process\.env\.SHOAL_TEST_TOKEN/),
+    ])
+  })
+})

@@ -1,0 +1,195 @@
+// oxlint-disable typescript/no-extraneous-class -- only the identity of these classes matters
+import { describe, expect, test } from 'vitest'
+import { decodeRows, encodeRows, writeForOlderReaders } from '../../../../src/rows/codec/index.ts'
+import { createLocal } from '../../../../src/rdd/local/local-runner.ts'
+
+const mesh = createLocal({ onWarning() {} })
+const hidden = (object, name, value) => Object.defineProperty(object, name, { value })
+const there = fn => mesh.range(1).map(fn).first()
+const described = value => Object.getOwnPropertyDescriptor(value, 'extra')
+
+const holders = {
+  'a pair': () => [1, 2],
+  'a long array': () => Array.from({ length: 100 }, String),
+  'a map': () => new Map([[1, 2]]),
+  'a set': () => new Set([1]),
+  'a date': () => new Date(0),
+  'a regular expression': () => /a/g,
+  'an error': () => new RangeError('far'),
+  'a typed array': () => Uint8Array.of(1),
+}
+
+describe.each(Object.entries(holders))('a property of %s', (_, make) => {
+  const value = Object.assign(make(), { extra: [1] })
+  const expected = { value: [1], enumerable: true }
+
+  test('travels in closures and broadcasts', async () => {
+    const shared = mesh.broadcast(value)
+    expect(await there(() => [described(value), described(shared.value)])).toMatchObject([expected, expected])
+  })
+
+  test('travels in rows', async () => {
+    const pairs = mesh.parallelize([make(), value], 1).keyBy(() => 1)
+    const [[, [plain, extended]]] = await pairs.groupByKey().cache().collect()
+    expect([described(plain), described(extended)]).toMatchObject([undefined, expected])
+  })
+})
+
+test('a property that is not enumerable travels as such', async () => {
+  const values = [{ a: 1 }, () => 1, class {}, [1], new Error('e')].map(each => hidden(each, 'extra', 2))
+  const shared = mesh.broadcast(values[0])
+  const expected = { value: 2, enumerable: false }
+  for (const each of await there(() => [...values, shared.value].map(described)))
+    expect(each).toMatchObject(expected)
+  const rows = await mesh.parallelize([{ a: 1 }, values[0]], 1).collect()
+  expect(rows.map(described)).toMatchObject([undefined, expected])
+})
+
+test('rows keep the groups of a match, the name and fields of an error, and cycles through these', async () => {
+  class Missing extends Error {
+    code = 404
+    get name() {
+      return 'Missing'
+    }
+  }
+  const [match, error, list] = await there(() => {
+    const cyclic = []
+    cyclic.owner = { cyclic }
+    return ['xa12'.match(/a(?<id>\d+)/), new Missing('gone'), cyclic]
+  })
+  expect([match.index, match.groups.id, String(error), error.code]).toEqual([1, '12', 'Missing: gone', 404])
+  expect(list.owner.cyclic).toBe(list)
+})
+
+test('an object without a prototype stays so, as a row and as a start value', async () => {
+  const count = (counts, word) => Object.assign(counts, { [word]: (counts[word] ?? 0) + 1 })
+  const counts = await mesh
+    .parallelize(['constructor'], 1)
+    .aggregate(Object.create(null), count, Object.assign)
+  expect([Object.getPrototypeOf(counts), counts.constructor]).toEqual([null, 1])
+})
+
+test('the getter of an object that is a prototype reads the object that inherits it', async () => {
+  const twice = x => 2 * x
+  const priced = {
+    get gross() {
+      return twice(this.net)
+    },
+  }
+  const item = Object.assign(Object.create(priced), { net: 2 })
+  expect(await there(() => item.gross)).toBe(4)
+})
+
+test('a property of a row that cannot travel is refused by name', async () => {
+  await expect(there(() => Object.assign([1], { format: String }))).rejects.toThrow(
+    /element's format is the function/,
+  )
+  await expect(there(() => hidden({}, 'format', String))).rejects.toThrow(/element's format is the function/)
+})
+
+test('readers of 0.2.0 get the bytes that they know', () => {
+  const match = 'a'.match(/a/)
+  expect(encodeRows([match])[2]).toBe(3)
+  writeForOlderReaders(true)
+  const bytes = encodeRows([match])
+  writeForOlderReaders(false)
+  expect(bytes).toEqual(encodeRows([['a']]))
+  expect(decodeRows(bytes)[0].index).toBeUndefined()
+})
+
+describe('a class', () => {
+  const makeClass = () =>
+    class Price {
+      static round = x => x
+      static unit() {
+        return 'a'
+      }
+      rate() {
+        return 1
+      }
+      get net() {
+        return 1
+      }
+    }
+
+  test('travels with the members that it has now', async () => {
+    const Price = makeClass()
+    const rate = Reflect.get(Price.prototype, 'rate')
+    Price.prototype.rate = function () {
+      return rate.call(this) + 1
+    }
+    Price.round = x => x + 1
+    Price.unit = () => 'b'
+    Object.defineProperty(Price.prototype, 'net', {
+      get() {
+        return Price.round(this.rate())
+      },
+    })
+    const use = () => [new Price().rate(), new Price().net, Price.unit(), Object.keys(Price.prototype)]
+    expect(await there(use)).toEqual([2, 3, 'b', []])
+  })
+
+  test('is refused when a member was deleted', () => {
+    const Price = makeClass()
+    delete Price.prototype.rate
+    expect(() => there(() => new Price())).toThrow(/"Price".*rate was deleted/)
+  })
+})
+
+test('accessors over data stay accessors, and others say that they do not', async () => {
+  const basket = {
+    items: [],
+    get size() {
+      return this.items.length
+    },
+    set last(item) {
+      this.items.push(item)
+    },
+  }
+  expect(await there(() => ((basket.last = 'fig'), basket.size))).toBe(1)
+  let n = 0
+  const ids = {
+    get next() {
+      return ++n
+    },
+  }
+  const warnings = []
+  createLocal({ onWarning: text => warnings.push(text) })
+    .range(1)
+    .map(() => ids.next)
+  expect(warnings.join()).toMatch(/accessor next is read once/)
+})
+
+test('a replaced function of Math gets a warning', () => {
+  const warnings = []
+  const { random } = Math
+  Math.random = () => 0.5
+  try {
+    createLocal({ onWarning: text => warnings.push(text) })
+      .range(1)
+      .map(() => Math.random())
+  } finally {
+    Math.random = random
+  }
+  expect(warnings.join()).toMatch(/replaced Math\.random/)
+})
+
+test('an instance that loses its class gets one warning, unless the class is declared', async () => {
+  class Bad extends Error {}
+  class Point {}
+  class Given {}
+  class Declared {}
+  const warnings = []
+  const local = createLocal({ onWarning: text => warnings.push(/instances of (\w+) lose/.exec(text)?.[1]) })
+  local.registerClass(Declared)
+  const rows = local
+    .range(4)
+    .map(() => [new Bad(), new Point(), new Declared(), new TypeError('t'), new Map()])
+  await rows.filter(([bad]) => bad instanceof Bad).count()
+  expect(warnings).toEqual([])
+  await rows.collect()
+  await rows.cache().count()
+  local.parallelize([new Given()])
+  expect(new Set(warnings)).toEqual(new Set(['Bad', 'Given', 'Point']))
+  expect(warnings).toHaveLength(3)
+})

@@ -1,0 +1,138 @@
+import { createHash, randomBytes } from 'node:crypto'
+import { createServer } from 'node:net'
+import { afterEach, expect, test } from 'vitest'
+import { z } from 'zod'
+import { asMeshId, message, silentLogger } from '../../../src/base/index.ts'
+import { openAccess } from '../../../src/node/client/client-access.ts'
+import { parseTarget } from '../../../src/net/client/client-dial.ts'
+import { ClientTransport } from '../../../src/net/client/client-transport.ts'
+import { PeerTransport } from '../../../src/net/index.ts'
+import { passingIdentity } from '../../../src/net/security/identity.ts'
+
+/** Clients come in without libp2p; what both ends then do together is in the transport contract (peer-transport.test.ts). */
+
+const secret = randomBytes(32)
+const meshId = asMeshId('0123456789abcdef0123456789abcdef')
+const closers: (() => Promise<unknown>)[] = []
+
+afterEach(async () => {
+  await Promise.all(closers.splice(0).map(close => close()))
+})
+
+async function start(mesh = meshId): Promise<PeerTransport> {
+  const { key } = passingIdentity()
+  const peer = await PeerTransport.open({ key, secret, meshId: mesh, name: 'peer', logger: silentLogger })
+  closers.push(() => peer.close())
+  return peer
+}
+
+function newClient(given = secret): ClientTransport {
+  const client = new ClientTransport({ secret: given, name: 'repl', logger: silentLogger })
+  closers.push(() => client.close())
+  return client
+}
+
+const mirror = message({
+  name: 'test.mirror',
+  request: z.object({}),
+  reply: z.object({}),
+  from: 'everyone',
+})
+
+test('a client is one to its peer, until it lets go', async () => {
+  const peer = await start()
+  const client = newClient()
+  const gone = new Promise(resolve => {
+    peer.onConnection((who, state) => {
+      if (state === 'closed') resolve(who)
+    })
+  })
+  expect(await client.dialAddress(peer.addresses()[0]!)).toBe(peer.self)
+  expect(client.connections()).toEqual([{ peer: peer.self }])
+  await expect.poll(() => peer.connections()).toEqual([{ peer: client.self, role: 'client', name: 'repl' }])
+  await client.close()
+  expect(await gone).toBe(client.self)
+})
+
+test('16 MiB go there and come back at once, whole', async () => {
+  const peer = await start()
+  peer.handle(mirror, ({ body }) => Promise.resolve({ head: {}, body }))
+  const client = newClient()
+  await client.dialAddress(peer.addresses()[0]!)
+  const sent = createHash('sha256')
+  const body = (async function* () {
+    for (let i = 0; i < 64; i++) {
+      const piece = randomBytes(1 << 18)
+      sent.update(piece)
+      yield piece
+    }
+  })()
+  const received = createHash('sha256')
+  const reply = await client.call(peer.self, mirror, {}, { body })
+  for await (const chunk of reply.body) received.update(chunk)
+  expect(received.digest('hex')).toBe(sent.digest('hex'))
+})
+
+test('whoever lacks the secret is refused, and told so', async () => {
+  const peer = await start()
+  const outsider = newClient(randomBytes(32))
+  await expect(outsider.dialAddress(peer.addresses()[0]!)).rejects.toMatchObject({ code: 'NOT_ADMITTED' })
+  expect(peer.connections()).toEqual([])
+})
+
+test('a client of one mesh does not go on with another', async () => {
+  const [peer, other] = [await start(), await start(asMeshId('fedcba9876543210fedcba9876543210'))]
+  const client = newClient()
+  await client.dialAddress(peer.addresses()[0]!)
+  await expect(client.dialAddress(other.addresses()[0]!)).rejects.toMatchObject({ code: 'MESH_MISMATCH' })
+})
+
+test('nobody there, somebody else and something else are UNREACHABLE', async () => {
+  const [peer, gone] = [await start(), await start()]
+  const [address] = gone.addresses()
+  await gone.close()
+  const client = newClient()
+  const unreachable = { code: 'UNREACHABLE' }
+  await expect(client.dialAddress(address!)).rejects.toMatchObject(unreachable)
+  const taken = `${peer.addresses()[0]!.split('/p2p/')[0]}/p2p/${gone.self}`
+  await expect(client.dialAddress(taken)).rejects.toMatchObject(unreachable)
+  await expect(client.call(peer.self, mirror, {})).rejects.toMatchObject(unreachable)
+  const strange = createServer(socket => socket.on('error', () => {}).end('HTTP/1.1 400 Bad Request'))
+  const port = await new Promise<number>(resolve => {
+    strange.listen(0, '127.0.0.1', () => resolve((strange.address() as { port: number }).port))
+  })
+  closers.push(async () => strange.close())
+  await expect(client.dialAddress(`/ip4/127.0.0.1/tcp/${port}`)).rejects.toMatchObject(unreachable)
+})
+
+test('a peer that takes the connection and says nothing does not hold up the next one for long', async () => {
+  const peer = await start()
+  const silent = createServer(() => {})
+  await new Promise<void>(resolve => {
+    silent.listen(0, '127.0.0.1', resolve)
+  })
+  closers.push(async () => void silent.close())
+  const { port } = silent.address() as { port: number }
+  const startMs = performance.now()
+  const peers = [`127.0.0.1:${port}`, ...peer.addresses()]
+  const { access, close } = await openAccess({ peers, meshKey: secret })
+  closers.push(close)
+  expect(access.requester().relay).toBe(peer.self)
+  expect(performance.now() - startMs).toBeLessThan(4_000)
+})
+
+test('addresses are those that peers listen on', () => {
+  expect(parseTarget('/ip4/10.0.0.1/tcp/4001')).toEqual({ host: '10.0.0.1', port: 4001, peer: undefined })
+  expect(parseTarget('/ip6/::1/tcp/1/p2p/12D3')).toEqual({ host: '::1', port: 1, peer: '12D3' })
+  expect(parseTarget('/dns4/p1.example.org/tcp/4001')).toMatchObject({ host: 'p1.example.org' })
+  expect(parseTarget('10.0.0.1:4001')).toMatchObject({ host: '10.0.0.1', port: 4001 })
+  expect(parseTarget('[::1]:4001')).toMatchObject({ host: '::1', port: 4001 })
+  for (const wrong of [
+    'there',
+    '10.0.0.1:70000',
+    '/ip4/10.0.0.1',
+    '/ip4/1.2.3.4/udp/1',
+    '/ip4/1.2.3.4/tcp/70000',
+  ])
+    expect(() => parseTarget(wrong)).toThrow(expect.objectContaining({ code: 'CONFIG_INVALID' }))
+})

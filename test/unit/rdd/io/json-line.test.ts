@@ -1,0 +1,49 @@
+import * as fc from 'fast-check'
+import { describe, expect, test } from 'vitest'
+import { parseJsonLine } from '../../../../src/rdd/io/formats/json-line.ts'
+
+describe('a line of JSON', () => {
+  test('gives what JSON.parse gives, but for whole numbers that no number holds', () => {
+    fc.assert(
+      fc.property(fc.json(), text => {
+        fc.pre(!/\d{16}/.test(text))
+        expect(parseJsonLine(text)).toEqual(JSON.parse(text))
+      }),
+      { seed: 5, numRuns: 200 },
+    )
+    expect(
+      parseJsonLine('{"id":1234567890123456789,"n":[9007199254740991,-9007199254740993,0.1234567890123456]}'),
+    ).toEqual({
+      id: 1234567890123456789n,
+      n: [9007199254740991, -9007199254740993n, 0.1234567890123456],
+    })
+  })
+
+  test('has the names that are there, whatever objects were read before', () => {
+    // What JSON.parse itself makes of these depends on the first one.
+    const lines = [
+      '{"first":1,"\\\\":2}',
+      '{"first":1,"\\n":2}',
+      '{"first":1,"\\"" : 2,"a":[{"\\u0001":"\\n"}]}',
+    ]
+    expect(lines.map(parseJsonLine)).toEqual([
+      { first: 1, '\\': 2 },
+      { first: 1, '\n': 2 },
+      { first: 1, '"': 2, a: [{ '\u0001': '\n' }] },
+    ])
+    expect(() => parseJsonLine('"\\n":1"')).toThrow('"\\n":1"')
+  })
+
+  test('has NaN and Infinity where Python wrote them', () => {
+    expect(parseJsonLine('{"a":NaN,"b":[Infinity,-Infinity],"c":"NaN, \\"Infinity"}')).toEqual({
+      a: NaN,
+      b: [Infinity, -Infinity],
+      c: 'NaN, "Infinity',
+    })
+  })
+
+  test('is shown when it is no JSON', () => {
+    expect(() => parseJsonLine('{"a":1,}')).toThrow('{"a":1,}')
+    expect(() => parseJsonLine('NaNa')).toThrow('NaNa')
+  })
+})

@@ -1,0 +1,484 @@
+import { execFile } from 'node:child_process'
+import { Readable } from 'node:stream'
+import { promisify } from 'node:util'
+import { gzipSync, zstdCompressSync } from 'node:zlib'
+import { describe, expect, test } from 'vitest'
+import type { RDD } from '../../../../../src/rdd/dataset/rdd.ts'
+import { createLocal } from '../../../../../src/rdd/local/local-runner.ts'
+import { commitOutput, newOutput, stagePartition } from '../../../../../src/rdd/io/remote/s3-output.ts'
+import { commandEnvironment, QUICK_IMPORTS } from '../../../../support/cli-process.ts'
+import {
+  hasS3,
+  PROGRAM_KEYS,
+  serve,
+  setAwsVariables,
+  useS3,
+  withLimits,
+  type Seen,
+} from '../../../../support/use-s3.ts'
+
+const LINES = Array.from({ length: 3000 }, (_, n) => `${n},${'é'.repeat(n % 17)}x`)
+const TEXT = LINES.join('\n')
+
+/** Several tasks read even a small table. */
+const IN_PARTS = { tuning: { wholeBytes: 0, parts: 4 } }
+
+const isRead = ({ range }: Seen): boolean => range !== undefined
+
+async function parquetOf(rows: number): Promise<Uint8Array> {
+  await using local = createLocal()
+  await local
+    .range(0, rows, 1, 1)
+    .map(n => ({ n, text: `row ${n * 7919}` }))
+    .saveAsParquet('/out', { rowGroupRows: 500, codec: 'UNCOMPRESSED' })
+  return local.files.read('/out/part-00000.parquet')
+}
+
+test('without the SDK other paths work, and an s3:// path says what to install', async () => {
+  const program = `
+    import { registerHooks } from 'node:module'
+    registerHooks({ resolve: (name, context, next) => next(name.replace('@aws-sdk/', '@absent/'), context) })
+    const { createLocal } = await import('${new URL('../../../../../src/rdd/local/local-runner.ts', import.meta.url).href}')
+    const mesh = createLocal({ files: { '/a': 'one' } })
+    console.log(await mesh.textFile('/a').count(), await mesh.textFile('s3://bucket/a').count().catch(String))`
+  await using server = await serve((_, response) => response.writeHead(404).end())
+  const env = { ...PROGRAM_KEYS, AWS_ENDPOINT_URL: server.url, AWS_EC2_METADATA_DISABLED: 'true' }
+  const { stdout } = await promisify(execFile)(
+    process.execPath,
+    [QUICK_IMPORTS, '--input-type=module', '-e', program],
+    { env: commandEnvironment(env) },
+  )
+  expect(stdout).toMatch(/^1 ShoalError: s3:.* need the AWS SDK: run `npm install @aws-sdk\/client-s3`/)
+})
+
+describe.runIf(hasS3)('S3', () => {
+  const s3 = useS3()
+
+  describe('sources', () => {
+    test('directories, patterns and hidden names mean what they mean in the mesh', async () => {
+      const keys = [
+        'd/a.txt',
+        'd/a/b.txt',
+        'd/b c+ü&%.csv',
+        'd/_SUCCESS',
+        'd/.tmp/x.txt',
+        'd/z/y/w.txt',
+        'dd/*.txt',
+      ]
+      const bucket = await s3.bucket({
+        ...Object.fromEntries(keys.map(key => [key, key])),
+        d: '',
+        'd/z/': '',
+        'e/': '',
+      })
+      await using mesh = createLocal({ files: { '/m.txt': 'mesh' } })
+      const read = (path: string): Promise<string[]> => mesh.textFile(`${bucket}/${path}`).collect()
+      const all = ['d/a/b.txt', 'd/a.txt', 'd/b c+ü&%.csv', 'd/z/y/w.txt']
+      expect(await read('d')).toEqual(all)
+      expect(await read('d/*')).toEqual(all)
+      expect(await read('')).toEqual([...all, 'dd/*.txt'])
+      expect(await read('d/**/*.txt')).toEqual(['d/a/b.txt', 'd/a.txt', 'd/z/y/w.txt'])
+      expect(await read('?/[a-c]/b.txt')).toEqual(['d/a/b.txt'])
+      expect(await read('{dd,d/z,none}')).toEqual(['d/z/y/w.txt', 'dd/*.txt'])
+      expect(await read('d/_*')).toEqual(['d/_SUCCESS'])
+      expect(await read('dd/\\*.txt')).toEqual(['dd/*.txt'])
+      expect(await read('e')).toEqual([])
+      expect(await read(`d/a.txt,/m.txt,${bucket.replace('s3', 's3a')}/dd/`)).toEqual([
+        'd/a.txt',
+        'mesh',
+        'dd/*.txt',
+      ])
+      expect(await mesh.wholeTextFiles(`${bucket}/d/b*`).collect()).toEqual([
+        [`${bucket}/d/b c+ü&%.csv`, 'd/b c+ü&%.csv'],
+      ])
+      await expect(read('d/none')).rejects.toThrow(`${bucket}/d/none does not exist`)
+      await expect(read('d/*.json')).rejects.toThrow('nothing matches')
+      await expect(mesh.textFile('s3://no-bucket/a').count()).rejects.toThrow('the bucket does not exist')
+    })
+
+    test('a listing has all its pages', async () => {
+      using _limits = withLimits({ listedPerPage: 2 })
+      const names = ['a', 'b', 'c', 'd', 'e']
+      const bucket = await s3.bucket(Object.fromEntries(names.map(name => [`in/${name}/x`, name])))
+      await using mesh = createLocal()
+      expect(await mesh.textFile(`${bucket}/in/`).collect()).toEqual(names)
+      expect(s3.seen.filter(({ url }) => url.includes('continuation-token'))).toHaveLength(2)
+      expect(await mesh.textFile(`${bucket}/in/*/x`).collect()).toEqual(names)
+      using _few = withLimits({ objectsMax: 3 })
+      await expect(mesh.textFile(`${bucket}/in/`).count()).rejects.toThrow('more than 3 objects')
+    })
+
+    test('large text is read by ranges, and compressed text whole', async () => {
+      using _limits = withLimits({ blockBytes: 16_000, probeBytes: 16, chunkBytes: 1000 })
+      const csv = `n,text\n${TEXT}`
+      const bucket = await s3.bucket({
+        'a.txt': TEXT,
+        'csv/year=2025/a.csv': csv,
+        'csv/year=2026/b.csv.gz': gzipSync(csv, { level: 0 }),
+        'a.jsonl': LINES.map((_, n) => `{"n":${n},"pad":"padding"}\n`).join(''),
+        'no-ending': zstdCompressSync(TEXT),
+        empty: '',
+      })
+      await using mesh = createLocal()
+      const text = mesh.textFile(`${bucket}/a.txt`)
+      expect(await text.getNumPartitions()).toBe(Math.ceil(Buffer.byteLength(TEXT) / 16_000))
+      expect(await text.collect()).toEqual(LINES)
+      expect(await mesh.textFile(`${bucket}/{no-ending,empty}`, 4).collect()).toEqual(LINES)
+      const records = mesh.csv(`${bucket}/csv`, { header: true, folderColumns: true })
+      expect(await records.getNumPartitions()).toBe(6)
+      expect((await records.collect()).map(({ n, text, year }) => `${year} ${n},${text}`)).toEqual(
+        [2025, 2026].flatMap(year => LINES.map(line => `${year} ${line}`)),
+      )
+      const sum = (2999 * 3000) / 2
+      expect(
+        await mesh
+          .jsonLines<{ n: number }>(`${bucket}/a.jsonl`)
+          .map(({ n }) => n)
+          .sum(),
+      ).toBe(sum)
+      expect(Buffer.concat(await mesh.binaryFiles(`${bucket}/a.txt`).values().collect()).toString()).toBe(
+        TEXT,
+      )
+      expect(
+        await mesh
+          .sql(`select year, sum(n)::int as sum from '${bucket}/csv' group by 1 order by 1`, IN_PARTS)
+          .collect(),
+      ).toEqual([
+        { year: 2025n, sum },
+        { year: 2026n, sum },
+      ])
+      expect(
+        await mesh.sql(`select sum(a.n)::int as sum from '${bucket}/a.jsonl'`, IN_PARTS).collect(),
+      ).toEqual([{ sum }])
+    })
+
+    test('CSV with a newline in a value at the end of a range is refused, or read whole', async () => {
+      using _limits = withLimits({ blockBytes: 40_000 })
+      const plain = LINES.map((_, n) => `${n},plain text`).join('\n')
+      const bucket = await s3.bucket({
+        'a.csv': `n,text\n${plain.slice(0, plain.indexOf('\n', 39_000))}\n0,"${'1,line\n'.repeat(300)}"\n`,
+      })
+      await using mesh = createLocal()
+      const path = `${bucket}/a.csv`
+      await expect(mesh.csv(path).count()).rejects.toThrow('multiLine: true')
+      await expect(mesh.sql(`from '${path}'`, IN_PARTS).count()).rejects.toMatchObject({
+        code: 'BAD_CONTENT',
+      })
+      const rows = plain.slice(0, 39_000).split('\n').length + 1
+      expect(await mesh.csv(path, { header: true, multiLine: true }).count()).toBe(rows)
+      expect(await mesh.sql(`from read_csv('${path}', strict_mode = true)`, IN_PARTS).count()).toBe(rows)
+    })
+
+    test('Parquet is read by row groups, and a new version is read anew', async () => {
+      using _limits = withLimits({ blockBytes: 16_000 })
+      const bucket = await s3.bucket({ 't/a.parquet': await parquetOf(3000), 't/_delta_log/0.json': '{}' })
+      const warnings: string[] = []
+      await using mesh = createLocal({ onWarning: text => warnings.push(text) })
+      const rows = mesh.parquet<{ n: number }>(`${bucket}/t/*.parquet`)
+      expect(await rows.getNumPartitions()).toBeGreaterThan(2)
+      expect(await rows.map(({ n }) => n).collect()).toEqual([...LINES.keys()])
+      expect(warnings).toEqual([expect.stringContaining(`${bucket}/t is a Delta Lake table`)])
+      const query = `select count(text)::int as rows from '${bucket}/t/*.parquet'`
+      expect(await mesh.sql(query, IN_PARTS).collect()).toEqual([{ rows: 3000 }])
+      await s3.put(`${bucket}/t/a.parquet`, await parquetOf(10))
+      expect(await mesh.sql(query, IN_PARTS).collect()).toEqual([{ rows: 10 }])
+      await expect(rows.count()).rejects.toThrow(`${bucket}/t/a.parquet was changed`)
+    })
+
+    test('a table whose log may not be listed is not read as plain files without a warning', async () => {
+      const bucket = await s3.bucket({ 't/a.parquet': await parquetOf(3), 't/_delta_log/0.json': '{}' })
+      const warnings: string[] = []
+      await using mesh = createLocal({ onWarning: text => warnings.push(text) })
+      s3.fault = ({ url }) => (url.includes('_delta_log') ? 'deny' : undefined)
+      expect(await mesh.parquet(`${bucket}/t`).count()).toBe(3)
+      expect(warnings).toEqual([expect.stringContaining(`Allow the listing of ${bucket}/t/_delta_log/`)])
+    })
+
+    test('an object that changes during a job is named', async () => {
+      const bucket = await s3.bucket({ 'a.txt': TEXT })
+      await using mesh = createLocal()
+      s3.fault = async request => {
+        if (isRead(request) && !request.range?.startsWith('bytes=0-'))
+          await s3.put(`${bucket}/a.txt`, TEXT.toUpperCase())
+        return undefined
+      }
+      await expect(mesh.textFile(`${bucket}/a.txt`).count()).rejects.toMatchObject({
+        code: 'NOT_FOUND',
+        details: { path: `${bucket}/a.txt`, replaced: true },
+      })
+    })
+
+    test('a failure while the columns of Parquet are read is the only error', async () => {
+      const bucket = await s3.bucket({ 'a.parquet': await parquetOf(3000) })
+      await using mesh = createLocal()
+      let reads = 0
+      s3.fault = request => (isRead(request) && ++reads > 1 ? 'deny' : undefined)
+      const rows = mesh.parquet(`${bucket}/a.parquet`, { columns: ['n', 'text'] })
+      await expect(rows.count()).rejects.toMatchObject({ code: 'REMOTE_FILE' })
+    })
+
+    test('throttled requests and broken bodies are repeated, from the first missing byte', async () => {
+      using _limits = withLimits({ retryMs: 1 })
+      const bucket = await s3.bucket({ 'in/a.txt': TEXT })
+      await using mesh = createLocal()
+      const faults = ['throttle', 'break', 'lose', 'break', undefined] as const
+      let requests = 0
+      s3.fault = () => faults[requests++ % faults.length]
+      expect(await mesh.textFile(`${bucket}/in/`, 1).collect()).toEqual(LINES)
+      expect(s3.seen.at(-1)?.range).toMatch(/^bytes=[1-9]/)
+    })
+
+    test('a server that keeps failing is no bad content', async () => {
+      using _limits = withLimits({ retryMs: 0 })
+      const bucket = await s3.bucket({ 'a.gz': gzipSync(TEXT) })
+      await using mesh = createLocal()
+      s3.fault = request => (isRead(request) ? 'throttle' : undefined)
+      await expect(
+        mesh.textFile(`${bucket}/a.gz`, { minPartitions: 1, ignoreCorruptFiles: true }).count(),
+      ).rejects.toMatchObject({
+        code: 'REMOTE_FILE',
+        message: expect.stringMatching(/a\.gz: S3 answered 503 SlowDown.*10 attempts/),
+      })
+    })
+
+    test('malformed records have their true lines, in whichever range they lie', async () => {
+      using _limits = withLimits({ blockBytes: 9000, chunkBytes: 1000, abortAfterMs: 0 })
+      const bad = [2, 1500, 2999]
+      const text = (line: (n: number) => string): string =>
+        LINES.map((_, at) => (bad.includes(at + 1) ? '{' : line(at + 1))).join('\r\n')
+      const json = text(n => `{"n":${n}}`)
+      const bucket = await s3.bucket({
+        'in/a.jsonl': json,
+        'in/b.jsonl.gz': gzipSync(json),
+        'a.csv': text(n => `${n},text`),
+      })
+      await using mesh = createLocal({ onWarning: () => {} })
+      const source = (maxErrors: number): RDD<unknown> =>
+        mesh.jsonLines(`${bucket}/in`, { mode: 'dropMalformed', maxErrors })
+      const rows = source(6)
+      expect(await rows.getNumPartitions()).toBeGreaterThan(3)
+      await rows.saveAsJsonLines(`${bucket}/out`)
+      expect(await mesh.jsonLines(`${bucket}/out`).count()).toBe(2 * 2997)
+      expect((await rows.badRecords()).examples.map(({ path, line }) => `${path}:${line}`)).toEqual(
+        ['a.jsonl', 'b.jsonl.gz'].flatMap(name => bad.map(line => `${bucket}/in/${name}:${line}`)),
+      )
+      const records = mesh.csv(`${bucket}/a.csv`, { header: true, mode: 'dropMalformed' })
+      expect((await records.badRecords()).examples.map(({ line }) => line)).toEqual(bad)
+      await expect(source(5).saveAsJsonLines(`${bucket}/none`)).rejects.toThrow('a.jsonl, line 1500')
+      expect((await s3.keys(bucket)).filter(key => key.startsWith('none'))).toEqual([])
+    })
+
+    test.each(['textFile', 'csv', 'parquet'] as const)(
+      '%s does not take a changed object for a corrupt file',
+      async source => {
+        const content = source === 'parquet' ? await parquetOf(1000) : gzipSync(TEXT)
+        const bucket = await s3.bucket({ a: content })
+        await using mesh = createLocal()
+        let reads = 0
+        s3.fault = async request =>
+          void (isRead(request) && ++reads === 2 && (await s3.put(`${bucket}/a`, content.subarray(0, 99))))
+        await expect(mesh[source](`${bucket}/a`, { ignoreCorruptFiles: true }).count()).rejects.toThrow(
+          `${bucket}/a was changed`,
+        )
+      },
+    )
+
+    test('a job that waits for the server can be cancelled', async () => {
+      const bucket = await s3.bucket({ 'a.txt': TEXT })
+      await using mesh = createLocal()
+      s3.fault = request => (isRead(request) ? new Promise(() => void mesh.cancelAllJobs()) : undefined)
+      await expect(mesh.textFile(`${bucket}/a.txt`, 1).count()).rejects.toMatchObject({ code: 'CANCELLED' })
+    })
+
+    test('errors show no credentials, and say when there are none', async () => {
+      const bucket = await s3.bucket()
+      await s3.direct.putObject({ Bucket: bucket.slice(5), Key: 'public', Body: 'open', ACL: 'public-read' })
+      await using mesh = createLocal()
+      const failure = (path: string): Promise<string> => mesh.textFile(path).count().then(String, String)
+      expect(await failure('s3://ID:se/cret@bucket/a')).toMatch(
+        /^ShoalError: "s3:\/\/bucket\/a" is no valid path: credentials/,
+      )
+      s3.fault = () => 'deny'
+      expect(await failure(`${bucket}/a`)).toBe(
+        `ShoalError: ${bucket}/a/: S3 answered 403 AccessDenied: Not for …`,
+      )
+      setAwsVariables(
+        Object.fromEntries(Object.entries(s3.variables).filter(([name]) => !(name in PROGRAM_KEYS))),
+      )
+      expect(await failure(`${bucket}/a`)).toContain('no AWS credentials were found')
+      s3.fault = () => undefined
+      expect(await mesh.textFile(`${bucket}/public`).collect()).toEqual(['open'])
+      expect(s3.seen.at(-1)?.signer).toBeUndefined()
+    })
+  })
+
+  describe('saves', () => {
+    const ROWS = [1, 2, 3, 4].map(n => ({ n, day: `d${n % 2}` }))
+
+    test('every format is saved, and read again', async () => {
+      const bucket = await s3.bucket()
+      await using mesh = createLocal()
+      const rows = mesh.parallelize(ROWS, 2)
+      await mesh.parallelize(['a'], 2).saveAsTextFile(`${bucket}/text`)
+      expect(await s3.keys(bucket)).toEqual(['text/_SUCCESS', 'text/part-00000', 'text/part-00001'])
+      expect(await mesh.textFile(`${bucket}/text`).collect()).toEqual(['a'])
+      await rows.saveAsJsonLines(`${bucket}/json/`, { codec: 'gzip' })
+      expect(await mesh.jsonLines(`${bucket}/json/*.jsonl.gz`).collect()).toEqual(ROWS)
+      await rows.map(row => row).saveAsParquet(`${bucket}/parquet`)
+      await mesh
+        .sql(`select n::int as n, day from '${bucket}/parquet'`)
+        .saveAsCsv(`${bucket}/csv`, { partitionBy: 'day' })
+      const odd = mesh.csv(`${bucket}/csv/day=d1`, { header: true })
+      expect(await odd.collect()).toEqual([{ n: '1' }, { n: '3' }])
+      await rows.checkpoint(`${bucket}/objects`)
+      expect(await rows.collect()).toEqual(ROWS)
+      expect(await s3.uploads(bucket)).toEqual([])
+    })
+
+    test('modes mean what they mean in the mesh', async () => {
+      const bucket = await s3.bucket({ 'out/old/a.txt': 'old', outside: 'stays' })
+      await using mesh = createLocal()
+      const path = `${bucket}/out`
+      const rows = mesh.parallelize(ROWS, 1)
+      await expect(rows.saveAsCsv(path)).rejects.toMatchObject({ code: 'ALREADY_EXISTS' })
+      await expect(rows.saveAsCsv(`${bucket}/outside`)).rejects.toMatchObject({ code: 'ALREADY_EXISTS' })
+      await expect(rows.saveAsCsv(bucket, { mode: 'overwrite' })).rejects.toThrow('a whole bucket')
+      await expect(rows.saveAsCsv(s3.variables['AWS_ENDPOINT_URL']!)).rejects.toThrow('can only be read')
+      await rows.saveAsCsv(path, { mode: 'ignore' })
+      expect(await s3.keys(bucket)).toEqual(['out/old/a.txt', 'outside'])
+      await rows.saveAsJsonLines(path, { mode: 'overwrite', partitionBy: 'day' })
+      expect(await s3.keys(bucket)).toEqual([
+        'out/_SUCCESS',
+        'out/day=d0/part-00000.jsonl',
+        'out/day=d1/part-00000.jsonl',
+        'outside',
+      ])
+      const append = (): Promise<void> => rows.saveAsJsonLines(path, { mode: 'append', partitionBy: 'day' })
+      await Promise.all([append(), append()])
+      expect(await mesh.jsonLines(path).count()).toBe(12)
+      await expect(rows.saveAsJsonLines(path, { mode: 'append' })).rejects.toThrow('partitioned by day')
+    })
+
+    test('binary files have their names, and large ones several parts', async () => {
+      using _limits = withLimits({ partBytes: 5 * 2 ** 20 })
+      const bucket = await s3.bucket()
+      await using mesh = createLocal()
+      const large = Buffer.alloc(6 * 2 ** 20, 'shoal')
+      const files = (...pairs: [string, Uint8Array | string][]): RDD<[string, Uint8Array | string]> =>
+        mesh.parallelize(pairs, 2)
+      await files(['a/large', large], ['empty', '']).saveAsBinaryFiles(bucket)
+      expect(await s3.get(`${bucket}/a/large`)).toEqual(large)
+      expect(s3.seen.filter(({ url }) => /large.*partNumber/.test(url))).toHaveLength(2)
+      await expect(
+        files(['new', ''], ['empty', 'x']).saveAsBinaryFiles(bucket, { mode: 'append' }),
+      ).rejects.toThrow(`${bucket}/empty exists`)
+      await expect(
+        files(['a', ''], ['a', '']).saveAsBinaryFiles(`${bucket}/twice`, { mode: 'ignore' }),
+      ).rejects.toThrow('saved twice')
+      expect(await s3.keys(bucket)).toEqual(['_SUCCESS', 'a/large', 'empty'])
+      expect(await s3.uploads(bucket)).toEqual([])
+    })
+
+    test('names may have any characters, and a function may reuse its buffer', async () => {
+      const bucket = await s3.bucket()
+      await using mesh = createLocal()
+      const names = ['a b', 'a%20b', 'a&b#c?d', 'a+b', 'é 日本']
+      const files = mesh.range(0, 1, 1, 1).mapPartitions(async function* () {
+        const bytes = new Uint8Array(1)
+        for (const [at, name] of names.entries()) yield [name, bytes.fill(65 + at)] as [string, Uint8Array]
+      })
+      await files.saveAsBinaryFiles(`${bucket}/x y+z`)
+      expect(await mesh.wholeTextFiles(`${bucket}/x y+z`).collect()).toEqual(
+        names.map((name, at) => [`${bucket}/x y+z/${name}`, String.fromCharCode(65 + at)]),
+      )
+    })
+
+    test.each(['errorIfExists', 'append'] as const)(
+      'a save in mode %s whose commit fails leaves no rows, so it can be repeated',
+      async mode => {
+        using _limits = withLimits({ abortAfterMs: 0 })
+        const bucket = await s3.bucket(mode === 'append' ? { 'out/part-00000': '2' } : {})
+        await using mesh = createLocal()
+        const before = await s3.keys(bucket)
+        const save = (): Promise<void> => mesh.range(0, 2, 1, 2).saveAsTextFile(`${bucket}/out`, { mode })
+        s3.fault = ({ method, url }) =>
+          method === 'POST' && /part-00001.*uploadId/.test(url) ? 'deny' : undefined
+        await expect(save()).rejects.toThrow('403')
+        expect(await s3.keys(bucket)).toEqual(before)
+        expect(await s3.uploads(bucket)).toEqual([])
+        s3.fault = () => undefined
+        await save()
+        expect(await mesh.textFile(`${bucket}/out`).count()).toBe(2 + before.length)
+      },
+    )
+
+    test('an overwrite whose commit fails warns that the directory is mixed', async () => {
+      using _limits = withLimits({ abortAfterMs: 0 })
+      const bucket = await s3.bucket({ 'out/part-00000': 'old', 'out/part-00001': 'old' })
+      const warnings: string[] = []
+      await using mesh = createLocal({ onWarning: text => warnings.push(text) })
+      s3.fault = ({ method, url }) =>
+        method === 'POST' && /part-00001.*uploadId/.test(url) ? 'deny' : undefined
+      const saving = mesh.range(0, 2, 1, 2).saveAsTextFile(`${bucket}/out`, { mode: 'overwrite' })
+      await expect(saving).rejects.toThrow('403')
+      expect(await mesh.textFile(`${bucket}/out`).collect()).toEqual(['0', 'old'])
+      expect(warnings).toEqual([expect.stringContaining('some of its objects may be there')])
+    })
+
+    test('a failed job changes nothing, and aborts its uploads but not those of an append', async () => {
+      using _limits = withLimits({ abortAfterMs: 0 })
+      const bucket = await s3.bucket({ 'out/part-00000': 'old' })
+      const other = 'out/part-00000-another-append'
+      await s3.direct.createMultipartUpload({ Bucket: bucket.slice(5), Key: other })
+      await using mesh = createLocal()
+      const failing = mesh.range(0, 3, 1, 3).map(n => (n < 2 ? n : JSON.parse('{')))
+      await expect(failing.saveAsTextFile(`${bucket}/out`, { overwrite: true })).rejects.toThrow(
+        'SyntaxError',
+      )
+      expect(s3.seen.filter(({ url }) => url.includes('partNumber'))).toHaveLength(2)
+      expect(await s3.uploads(bucket)).toEqual([other])
+      expect(await s3.keys(bucket)).toEqual(['out/part-00000'])
+      expect(String(await s3.get(`${bucket}/out/part-00000`))).toBe('old')
+    })
+
+    test.each(['errorIfExists', 'ignore'] as const)('%s leaves what appears during the job', async mode => {
+      const bucket = await s3.bucket()
+      await using mesh = createLocal()
+      s3.fault = async ({ url }) =>
+        void (url.includes('partNumber') && (await s3.put(`${bucket}/out/first`, 'x')))
+      const ended = await mesh.range(0, 1, 1, 1).saveAsTextFile(`${bucket}/out`, { mode }).catch(String)
+      expect(ended).toEqual(mode === 'ignore' ? undefined : expect.stringContaining('/out exists already'))
+      expect(await s3.keys(bucket)).toEqual(['out/first'])
+      expect(await s3.uploads(bucket)).toEqual([])
+    })
+
+    test('a save survives throttling and lost answers, and leaves no upload', async () => {
+      using _limits = withLimits({ retryMs: 1 })
+      const bucket = await s3.bucket()
+      await using mesh = createLocal()
+      const faults = ['throttle', 'lose', undefined] as const
+      let requests = 0
+      s3.fault = () => faults[requests++ % faults.length]
+      await mesh.parallelize(LINES, 1).saveAsTextFile(`${bucket}/out`)
+      expect(String(await s3.get(`${bucket}/out/part-00000`))).toBe(`${TEXT}\n`)
+      expect(await s3.uploads(bucket)).toEqual([])
+    })
+
+    test.each(['errorIfExists', 'overwrite', 'append'] as const)(
+      'a commit in mode %s goes on after a failure',
+      async mode => {
+        const bucket = await s3.bucket()
+        const output = await newOutput({ path: `${bucket}/out`, mode, isNamed: true }, {})
+        const pieces = ['a', 'b'].flatMap(file => [{ file }, Buffer.from(file)])
+        const staged = await stagePartition(output, 0, Readable.from([pieces]), {})
+        s3.fault = ({ url }) => (url.includes('/out/b') ? 'deny' : undefined)
+        await expect(commitOutput(output, staged, {})).rejects.toMatchObject({ code: 'REMOTE_FILE' })
+        expect(await s3.keys(bucket)).toEqual(['out/a'])
+        s3.fault = () => undefined
+        await commitOutput(output, staged, {})
+        await commitOutput(output, staged, {})
+        expect(await s3.keys(bucket)).toEqual(['out/_SUCCESS', 'out/a', 'out/b'])
+      },
+    )
+  })
+})
