@@ -15,22 +15,19 @@ export type {
   PeerOptions,
   Placement,
 } from './node/index.ts'
-export { createLocal, everywhere, portableHash, RDD, StorageLevel, Table } from './rdd/index.ts'
+export { everywhere, portableHash, RDD, StorageLevel } from './rdd/index.ts'
+export { createLocal, Table } from './sql/index.ts'
 export type {
   ActionOptions,
   BadRecords,
   Column,
   DetachedJob,
   DetachedStatus,
-  ExecuteOptions,
-  LocalOptions,
   Pair,
   RuntimeEnvOptions,
-  SqlOptions,
-  StatementResult,
   Stats,
   StorageLevelName,
-  TableOptions,
 } from './rdd/index.ts'
+export type { ExecuteOptions, LocalOptions, SqlOptions, StatementResult, TableOptions } from './sql/index.ts'
 export { formatTaskOutput } from './rdd/index.ts'
 export type { Accumulator, AccumulatorParam, Broadcast, TaskOutput } from './rdd/index.ts'

@@ -13,7 +13,6 @@ export {
   type PackageNeed,
   type VariableUse,
 } from '../closure/index.ts'
-export { expireCopies } from '../sql/duckdb/parquet/parquet-copy.ts'
 export { JobTracer } from './events/job-tracer.machine.ts'
 export { decodePieces, type FilePiece } from './plan/inputs/file-pieces.ts'
 export { LocationCache, packLocations, type PackedLocations } from './plan/packed-locations.ts'
@@ -28,5 +27,4 @@ export { Scheduler } from './scheduler/scheduler.machine.ts'
 export type { InheritedWork } from './scheduler/scheduler-types.ts'
 export { plannedStages } from './events/stage-label.ts'
 export { portableHash } from '../rows/values/hashing.ts'
-export { createLocal, type LocalOptions } from './local/local-runner.ts'
 export { uploadsAborterOf } from './engine/builtins/s3-builtins.ts'

@@ -1,6 +1,5 @@
 /** What threads that run tasks need of this folder: each loads it anew. */
 export { usePackagesOf } from '../closure/index.ts'
-export { copiesDirectoryIn } from '../sql/duckdb/parquet/parquet-copy.ts'
 export { destroyed } from './shared/broadcast.ts'
 export {
   checkFrame,

@@ -5,13 +5,14 @@ import { fileURLToPath } from 'node:url'
 import { afterAll, expect, test } from 'vitest'
 import { hasCode, pick } from '../../src/base/index.ts'
 import type { Mesh } from '../../src/node/index.ts'
-import { createLocal, encodeRows, type DatasetContext } from '../../src/rdd/index.ts'
+import { encodeRows } from '../../src/rdd/index.ts'
 import { ChaosRounds, ROUNDS } from '../support/chaos-rounds.ts'
 import { doze } from '../support/doze.ts'
 import { peerPid } from '../support/run-record.ts'
 import type { RequesterSettings } from '../support/requester-main.ts'
 import { useCluster } from '../support/use-cluster.ts'
 import { waitFor } from '../support/wait-for.ts'
+import { createLocal, type SqlContext } from '../../src/sql/index.ts'
 
 /** Executors die all the time, and tasks, workers and requesters do what they should not. */
 const cluster = useCluster(5)
@@ -36,7 +37,7 @@ afterAll(() => {
  * Four shuffles of sums of fractions, which show any change of order, of keys of mixed types, and of lists. `waitMs` makes
  * each task last; it does not change a bit of the answer.
  */
-async function answer(datasets: DatasetContext, salt: number, waitMs: number): Promise<Uint8Array> {
+async function answer(datasets: SqlContext, salt: number, waitMs: number): Promise<Uint8Array> {
   const slowly = <T>(rows: Iterable<T>): Iterable<T> => {
     if (waitMs > 0) doze(waitMs)
     return rows

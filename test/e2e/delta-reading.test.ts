@@ -2,7 +2,6 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { describe, expect, test } from 'vitest'
 import { commitName } from '../../src/sql/delta/log/log-files.ts'
-import { createLocal } from '../../src/rdd/index.ts'
 import { LocalFiles } from '../../src/rdd/local/local-files.ts'
 import { commitOf, metaData, PROTOCOL, removeOf, WrittenLog } from '../support/delta-logs.ts'
 import { copyOut } from '../support/deltalake.ts'
@@ -12,6 +11,7 @@ import { useOwnPaths } from '../support/own-path.ts'
 import { WAYS } from '../support/sql/ways.ts'
 import { useCluster } from '../support/use-cluster.ts'
 import { hasS3, useS3, withLimits } from '../support/use-s3.ts'
+import { createLocal } from '../../src/sql/index.ts'
 
 const own = useOwnPaths()
 const cluster = useCluster(3)

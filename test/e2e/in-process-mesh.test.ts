@@ -1,7 +1,8 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { below, pick, seededRandom, type Random } from '../../src/base/index.ts'
-import { createLocal, type DatasetContext, type RDD } from '../../src/rdd/index.ts'
+import type { RDD } from '../../src/rdd/index.ts'
 import { InProcessMesh } from '../support/in-process-mesh.ts'
+import { createLocal, type SqlContext } from '../../src/sql/index.ts'
 
 let started: InProcessMesh
 
@@ -13,7 +14,7 @@ afterAll(async () => {
   await started[Symbol.asyncDispose]()
 })
 
-type Operator = (numbers: RDD<number>, partitions: number, context: DatasetContext) => RDD<number>
+type Operator = (numbers: RDD<number>, partitions: number, context: SqlContext) => RDD<number>
 
 /** Numbers to numbers, narrow and wide, so that any can follow any. */
 const OPERATORS: Record<string, Operator> = {
@@ -49,7 +50,7 @@ const OPERATORS: Record<string, Operator> = {
 
 interface Program {
   names: string[]
-  run(context: DatasetContext): RDD<number>
+  run(context: SqlContext): RDD<number>
 }
 
 function randomProgram(random: Random): Program {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { createLocal } from '../../src/rdd/index.ts'
 import { useCluster } from '../support/use-cluster.ts'
+import { createLocal } from '../../src/sql/index.ts'
 
 /** Operators that do something of their own in plans and workers. What each gives is settled by unit tests. */
 

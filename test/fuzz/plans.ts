@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { hasCode } from '../../src/base/errors.ts'
 import { below, pick, type Random } from '../../src/base/random.ts'
 import { pack, unpack } from '../../src/base/wire.ts'
-import { DatasetContext } from '../../src/rdd/dataset/context.ts'
 import { LocalFiles } from '../../src/rdd/local/local-files.ts'
 import { LocalRunner } from '../../src/rdd/local/local-runner.ts'
 import { decodePlan, encodePlan } from '../../src/rdd/messages/plan-codec.ts'
@@ -10,6 +9,7 @@ import { explain } from '../../src/rdd/plan/explain.ts'
 import type { Plan } from '../../src/rdd/plan/plan.ts'
 import { damaged } from './fuzz-input.ts'
 import type { FuzzTarget } from './target.ts'
+import { SqlContext } from '../../src/sql/index.ts'
 
 let known: Promise<Uint8Array[]> | undefined
 
@@ -18,7 +18,7 @@ async function encodedPlans(): Promise<Uint8Array[]> {
   const plans: Uint8Array[] = []
   const files = new LocalFiles({ '/t': 'a\nb\n', '/c.csv': 'a,b\n1,2\n' })
   const inner = new LocalRunner({ files })
-  const mesh = new DatasetContext({
+  const mesh = new SqlContext({
     runner: {
       run(plan, options) {
         plans.push(encodePlan(plan))

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { gzipSync } from 'node:zlib'
 import { below } from '../../src/base/random.ts'
 import { Splitter } from '../../src/dht/writes/splitter.ts'
-import { createLocal } from '../../src/rdd/index.ts'
 import { inChunks, textOf } from './fuzz-input.ts'
 import type { FuzzTarget } from './target.ts'
+import { createLocal } from '../../src/sql/index.ts'
 
 const UNITS = ['\n', '\n', '\r\n', '\r', 'a', 'bc', 'ü', '😀', '', '\ufeff', '\0', '\u2028']
 

@@ -1,6 +1,6 @@
 import { appendFileSync, existsSync, statSync } from 'node:fs'
-import type { DatasetContext } from '../../src/rdd/dataset/context.ts'
 import type { RDD } from '../../src/rdd/dataset/rdd.ts'
+import type { SqlContext } from '../../src/sql/index.ts'
 
 export interface Answer {
   id: number
@@ -8,7 +8,7 @@ export interface Answer {
 }
 
 /** Rows of a function that stands for a paid service: each call adds a byte to the file. */
-export function countedRows(mesh: DatasetContext, file: string, rows = 600, partitions = 6): RDD<Answer> {
+export function countedRows(mesh: SqlContext, file: string, rows = 600, partitions = 6): RDD<Answer> {
   return mesh.range(0, rows, 1, partitions).mapAsync(async id => {
     appendFileSync(file, '.')
     return { id, error: null }

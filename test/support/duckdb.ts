@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { DuckDBInstance, type DuckDBConnection } from '@duckdb/node-api'
-import type { createLocal } from '../../src/rdd/index.ts'
+import type { createLocal } from '../../src/sql/index.ts'
 
 /** DuckDB beside Shoal: what one writes, the other reads. Files lie in a folder that is gone when the tests are. */
 export class Duck implements AsyncDisposable {

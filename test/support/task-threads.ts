@@ -2,10 +2,11 @@ import { ShoalError } from '../../src/base/index.ts'
 import type { WorkerServices } from '../../src/node/executor/pool/worker-services.ts'
 import { WorkerProcesses } from '../../src/node/executor/pool/worker-processes.ts'
 import { WorkerThreads } from '../../src/node/executor/pool/worker-threads.ts'
-import { DatasetContext, encodePlan, type JobRunner, type Plan } from '../../src/rdd/index.ts'
+import { encodePlan, type JobRunner, type Plan } from '../../src/rdd/index.ts'
+import { SqlContext } from '../../src/sql/index.ts'
 
 /** The plan of an action, as a requester would send it. */
-export async function planOf(action: (context: DatasetContext) => Promise<unknown>): Promise<Uint8Array> {
+export async function planOf(action: (context: SqlContext) => Promise<unknown>): Promise<Uint8Array> {
   let plan: Plan | undefined
   const runner: JobRunner = {
     // The plan is all that is wanted of it.
@@ -24,7 +25,7 @@ export async function planOf(action: (context: DatasetContext) => Promise<unknow
     stageOutput: () => Promise.reject(new Error('no files here')),
     commitOutput: () => Promise.resolve(),
   }
-  const context = new DatasetContext({ runner, files })
+  const context = new SqlContext({ runner, files })
   await action(context).catch(() => {})
   return encodePlan(plan!)
 }

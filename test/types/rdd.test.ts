@@ -1,10 +1,10 @@
 import { describe, expectTypeOf, test } from 'vitest'
-import type { DatasetContext } from '../../src/rdd/dataset/context.ts'
 import type { Pair } from '../../src/rdd/dataset/dataset.ts'
 import type { RDD } from '../../src/rdd/dataset/rdd.ts'
+import type { SqlContext } from '../../src/sql/index.ts'
 
 /** Nothing here runs a job: the compiler checks the claims, the tests only hold them. */
-declare const mesh: DatasetContext
+declare const mesh: SqlContext
 
 function claim(name: string, _types: () => void): void {
   test(name, () => {})
@@ -174,7 +174,7 @@ describe('types of RDDs', () => {
       .map(([city, [mean, { canton }]]) => ({ city, mean, canton }))
       .sortBy(({ mean }) => mean)
     expectTypeOf(found).toEqualTypeOf<RDD<{ city: string; mean: number; canton: string }>>()
-    expectTypeOf(found.context).toEqualTypeOf<DatasetContext>()
+    expectTypeOf(found.context).toExtend<SqlContext>()
   })
 
   claim('what needs its result at once refuses promises', () => {

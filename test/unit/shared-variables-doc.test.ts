@@ -19,7 +19,7 @@ test.each(examples)('example %#', async code => {
   writeFileSync(
     file,
     `import { format } from 'node:util'
-     import { createLocal } from ${JSON.stringify(pathToFileURL(join(ROOT, 'src/rdd/index.ts')).href)}
+     import { createLocal } from ${JSON.stringify(pathToFileURL(join(ROOT, 'src/sql/index.ts')).href)}
      const mesh = createLocal()
      export const printed: string[] = []
      const console = { log: (...values: unknown[]) => void printed.push(format(...values)) }

@@ -1,7 +1,7 @@
-import type { StatementResult, Table } from '../../rdd/client.ts'
 import { table as drawn, type Column } from '../terminal/table.ts'
 import { colors, errorColors, note, print, printBytes } from '../terminal/terminal.ts'
 import { counted, humanMs } from '../terminal/units.ts'
+import type { StatementResult, Table } from '../../sql/client.ts'
 
 const TERMINAL_ROWS = 100
 /** So many rows are held to align them. */

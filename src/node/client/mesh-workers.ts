@@ -1,9 +1,7 @@
 import { withDeadline } from '../../base/index.ts'
-import type { DatasetOptions } from '../../rdd/index.ts'
 import { isFar } from '../far-peers.ts'
 import type { MeshOperations } from './mesh-control.ts'
-
-type WorkersOf = NonNullable<DatasetOptions['workers']>
+import type { WorkersOf } from '../../sql/client.ts'
 
 /** The answer only decides how finely queries are cut, so an old one will do. */
 const KNOWN_MS = 10_000

@@ -2,7 +2,6 @@ import { toWire, withDeadline, type Logger } from '../../base/index.ts'
 import {
   checkedRuntimeEnv,
   checkOptionsOf,
-  DatasetContext,
   DETACHED_JOB_OPTIONS,
   emitWarning,
   type DetachedJob,
@@ -25,6 +24,7 @@ import { meshWorkers } from './mesh-workers.ts'
 import { oneMachine } from './one-machine.ts'
 import { checkFileOptions, CONTROL_OPTIONS } from './option-names.ts'
 import { patient } from './patient-access.ts'
+import { SqlContext } from '../../sql/client.ts'
 
 export interface MeshOptions extends ControlOptions {
   /** Partitions of parallelize and range where the call names none. @default 8 */
@@ -50,7 +50,7 @@ export interface MeshOptions extends ControlOptions {
  * The mesh: files (`fs`) and datasets (`parallelize`, `textFile`, …). What `connect()` gives, and the `mesh` of the REPL
  * and of an embedded peer.
  */
-export class Mesh extends DatasetContext implements MeshOperations, AsyncDisposable {
+export class Mesh extends SqlContext implements MeshOperations, AsyncDisposable {
   readonly fs: FileSystem
   readonly #control: MeshControl
   readonly #client: JobClient

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { ShoalError, type Resources } from '../../base/index.ts'
-import { copiesDirectoryIn, expireCopies, Packages, partitionsKept, resultTaken } from '../../rdd/index.ts'
+import { Packages, partitionsKept, resultTaken } from '../../rdd/index.ts'
 import { Broadcasts } from '../broadcast/index.ts'
 import { EXECUTOR } from '../config.ts'
 import { BundleCache } from '../packages/bundle-cache.ts'
@@ -21,6 +21,7 @@ import { OutputStore } from './shuffle/output-store.ts'
 import { ShuffleExchange } from './shuffle/shuffle-exchange.ts'
 import { TaskAttempts } from './task-attempts.ts'
 import { setUpWorkers } from './worker-setup.ts'
+import { copiesDirectoryIn, expireCopies } from '../../sql/index.ts'
 
 /** Runs tasks for the current leader, stores their outputs and serves them. This class wires the parts together. */
 export class Executor {

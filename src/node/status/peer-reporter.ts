@@ -1,5 +1,4 @@
 import { asPeerId, hasLabels, type Resources } from '../../base/index.ts'
-import { duckdbVersion } from '../../rdd/client.ts'
 import { REPORT } from '../config.ts'
 import { MESH_VERSION } from '../log/mesh-version.machine.ts'
 import { CpuMeter, processorMs } from './cpu-meter.ts'
@@ -13,6 +12,7 @@ import {
   type PoorLink,
   type ReportedPeer,
 } from '../messages/report-messages.ts'
+import { duckdbVersion } from '../../sql/client.ts'
 
 export interface ReporterParts extends StatusParts {
   transport: StatusParts['transport'] & LinkSource

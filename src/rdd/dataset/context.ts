@@ -1,13 +1,9 @@
 import type { AbortOptions } from '../../base/deadline.ts'
 import { callSite } from '../call-site.ts'
 import { takeUndeclared } from '../../rows/codec/index.ts'
-import { sqlInvalid } from '../../sql/duckdb/sql-errors.ts'
-import { identifier } from '../../sql/duckdb/sql-text.ts'
-import { parquetSource } from '../../sql/delta/read/parquet-source.ts'
 import type { BadRecordOptions, CorruptFileOptions } from '../io/formats/bad-record-options.ts'
 import type { CsvOptions } from '../io/formats/csv/csv-options.ts'
 import type { JsonOptions } from '../io/formats/json-line.ts'
-import type { ParquetOptions } from '../io/formats/parquet/parquet-reader.ts'
 import { checkOptions, checkOptionsOf, emitWarning } from '../known-options.ts'
 import { partitionCount } from '../lineage/arguments.ts'
 import type { Lineage } from '../lineage/lineage.ts'
@@ -21,31 +17,31 @@ import { RemoteFiles } from '../io/remote/remote-files.ts'
 import type { Accumulator, AccumulatorParam } from '../shared/accumulator.ts'
 import type { Broadcast } from '../shared/broadcast.ts'
 import { isParam, noAccumulator, SharedVariables } from '../shared/shared-variables.ts'
-import type { Preview } from '../../sql/api/query-engine.ts'
 import type { Elements, Pair, Row, Rows } from './dataset.ts'
 import { runJob } from './actions/element-actions.ts'
 import type { ActionOptions } from './run.ts'
 import type { DatasetEnvironment } from './environment.ts'
-import { execute, type ExecuteOptions, type StatementResult } from '../../sql/api/execute.ts'
 import { JobGroups } from './job-groups.ts'
 import { ACCUMULATOR_PARAM, CONTEXT_OPTIONS } from './option-names.ts'
 import { insideOf, RDD } from './rdd.ts'
-import {
-  TableRegistry,
-  type SqlOptions,
-  type TableContent,
-  type TableOptions,
-  type WorkersOf,
-} from '../../sql/api/table-registry.ts'
-import type { Table } from '../../sql/api/table.ts'
+import type { TableSink } from './table-sink.ts'
 
 /** RDDs know their context, which makes them: declared here, so that neither needs to import the other. */
 declare module './environment.ts' {
-  interface DatasetEnvironment {
-    context: DatasetContext
+  interface DatasetEnvironment extends ContextExtension {
     /** RDDs that are to be kept, by id. */
     persisted: Map<number, RDD<unknown>>
   }
+}
+
+/** The type of `rdd.context`. A subclass of `DatasetContext` adds its members by declaration merging. */
+export interface ExtendedContext extends DatasetContext {}
+
+/** What a subclass registers with its context. */
+export interface ContextExtension {
+  /** Returns the instance of the subclass. */
+  context: () => ExtendedContext
+  tableSink: TableSink
 }
 
 interface JsonLinesOptions extends TextFileOptions, JsonOptions, BadRecordOptions {}
@@ -55,8 +51,6 @@ export interface DatasetOptions {
   files: FileResolver
   /** Takes on detached jobs. @default none: they are refused */
   detacher?: Detacher
-  /** Tells the workers of each peer, by which queries are cut. @default one worker */
-  workers?: WorkersOf
   /** Partitions of parallelize and range where the call names none: a constant, never who happens to be alive. @default 8 */
   defaultPartitions?: number
   /** The default of the actions' option `speculation`. @default true */
@@ -74,24 +68,20 @@ export interface DatasetOptions {
 /** Of a text file, at least, unless there are fewer default partitions: PySpark's figure; large files have more blocks. */
 const TEXT_PARTITIONS_MIN = 2
 
-export type { Preview }
+/** The internals of a context, for the subclass that extends it. */
+export let environmentOf: (context: DatasetContext) => DatasetEnvironment
 
-/** The first rows of a file or directory of the mesh, for the web UI. They are read in this process, without a job. */
-export let previewOf: (context: DatasetContext, path: string, signal: AbortSignal) => Promise<Preview>
-
-/** Where datasets come from: PySpark's SparkContext, without the cluster. */
+/** Creates RDDs, like Spark's SparkContext. Programs get its subclass `SqlContext`, which adds queries and tables. */
 export class DatasetContext {
   readonly #environment: DatasetEnvironment
   readonly #variables: SharedVariables
-  readonly #tables: TableRegistry
 
   static {
     checkOptionsOf(DatasetContext.prototype, CONTEXT_OPTIONS, context => context.#environment.onWarning)
-    previewOf = async (context, path, signal) =>
-      await (await import('../../sql/api/query-engine.ts')).preview(path, context.#environment.files, signal)
+    environmentOf = context => context.#environment
   }
 
-  constructor(options: DatasetOptions) {
+  protected constructor(options: DatasetOptions, extension: ContextExtension) {
     const {
       runner,
       files,
@@ -111,7 +101,7 @@ export class DatasetContext {
     const classes = new ClassRegistry()
     const remoteFiles = new RemoteFiles(files)
     this.#environment = {
-      context: this,
+      ...extension,
       runner: new JobGroups(runner, this.#variables, speculation, remoteFiles),
       files: remoteFiles,
       detacher,
@@ -127,7 +117,6 @@ export class DatasetContext {
       },
       onWarning,
     }
-    this.#tables = new TableRegistry(this.#environment, options.workers)
   }
 
   /**
@@ -225,75 +214,6 @@ export class DatasetContext {
   /** The values of files with JSON on each line; empty lines are none. */
   jsonLines<T = unknown>(path: string | readonly string[], options?: number | JsonLinesOptions): RDD<T> {
     return this.#made(sources.jsonLines(path, textOptions(options), this.#textPartitions))
-  }
-
-  /**
-   * Rows of Parquet files as objects by column. A stored partition of the file is a partition: of the row groups that begin in it,
-   * which may be none. Integers of 64 bits are bigints. The directory of a Delta table gives the rows of that table.
-   */
-  parquet<T = Record<string, unknown>>(
-    path: string | readonly string[],
-    options: ParquetOptions = {},
-  ): RDD<T> {
-    const { files, onWarning } = this.#environment
-    return this.#made(parquetSource(path, options, files, onWarning))
-  }
-
-  /**
-   * A SELECT in DuckDB's dialect over files of the mesh (`FROM '/sales/*.parquet'`) and registered names. Like any RDD it runs
-   * with its first action. docs/sql.md has the rest.
-   */
-  sql<Result extends object = Record<string, unknown>>(
-    text: string,
-    options: SqlOptions<NoInfer<Result>> = {},
-  ): Table<Result> {
-    const scope = this.#tables.scope(text, options)
-    return scope.query(text, scope.options)
-  }
-
-  /** A stored table, a view or a registered name, as `FROM name` reads it. */
-  table<Result extends object = Record<string, unknown>>(
-    name: string,
-    { version, ...options }: TableOptions<NoInfer<Result>> = {},
-  ): Table<Result> {
-    if (typeof name !== 'string' || name === '') throw sqlInvalid('table() takes the name of a table')
-    if (version === undefined) return this.sql<Result>(`FROM ${identifier(name)}`, options)
-    return this.sql<Result>(`FROM ${identifier(name)} AT (VERSION => $1)`, { ...options, values: [version] })
-  }
-
-  /**
-   * Runs SQL statements now, one after the other: CREATE TABLE, CREATE VIEW, INSERT, COPY, DROP, VACUUM, EXPLAIN and queries.
-   * Each commits on its own, and the first that fails ends the script. docs/tables.md has the rest.
-   * @returns the result of the last one
-   */
-  async execute<Result extends object = Record<string, unknown>>(
-    text: string,
-    options: ExecuteOptions<NoInfer<Result>> = {},
-  ): Promise<StatementResult<Result>> {
-    return await execute<Result>(this.#environment, this.#tables, text, options)
-  }
-
-  /** The stored tables and views in order of name, as SHOW TABLES lists them. It runs no job. */
-  async storedTables(
-    options: AbortOptions = {},
-  ): Promise<{ name: string; type: 'table' | 'view'; path: string | null }[]> {
-    const { storedNames } = await import('../../sql/api/query-engine.ts')
-    return await storedNames(this.#environment.files, options)
-  }
-
-  /** Gives a path, a query or a dataset of objects a name in the later queries of this context. Case does not matter. */
-  registerTable(name: string, content: TableContent): void {
-    this.#tables.register(name, content)
-  }
-
-  /** False when there was no such name. */
-  unregisterTable(name: string): boolean {
-    return this.#tables.unregister(name)
-  }
-
-  /** The registered names, each with its path, 'a query' or 'a dataset'. */
-  tables(): { name: string; source: string }[] {
-    return this.#tables.list()
   }
 
   /**

@@ -4,26 +4,24 @@ import type { BadRecordOptions, CorruptFileOptions } from '../io/formats/bad-rec
 import type { CsvOptions } from '../io/formats/csv/csv-options.ts'
 import type { CsvSaveOptions } from '../io/formats/csv/csv-text.ts'
 import type { ParquetSaveOptions } from '../io/formats/parquet/parquet-bytes.ts'
-import type { ParquetOptions } from '../io/formats/parquet/parquet-reader.ts'
 import { OR_A_NUMBER, type OptionNames } from '../known-options.ts'
 import type { AsyncOptions, BatchOptions } from '../lineage/operators/external.ts'
 import type { PackedOptions, PartitionOptions } from '../lineage/saved-lineage.ts'
 import type { TextFileOptions } from '../lineage/sources.ts'
 import type { DetachOptions, ResultOptions } from '../plan/detached-job.ts'
 import type { AccumulatorParam } from '../shared/accumulator.ts'
-import type { QueryOptions } from '../../sql/api/query-engine.ts'
 import type { ActionOptions } from './run.ts'
 import type { OutputOptions } from './saving.ts'
 
 /** The options of the methods of datasets, for `checkOptionsOf`, which has the compiler compare them with the methods. */
 
-const ABORT = { signal: true } satisfies OptionNames<AbortOptions>
+export const ABORT = { signal: true } satisfies OptionNames<AbortOptions>
 const JOB = { ...ABORT, name: true, taskTimeoutMs: true, speculation: true } as const
-const ACTION = { ...JOB, tags: true } satisfies OptionNames<ActionOptions>
+export const ACTION = { ...JOB, tags: true } satisfies OptionNames<ActionOptions>
 const ASYNC = { concurrency: true, retries: true } satisfies OptionNames<AsyncOptions>
 const OUTPUT = { mode: true, overwrite: true, replication: true } satisfies OptionNames<OutputOptions>
 const PACKED = { ...OUTPUT, codec: true } satisfies OptionNames<OutputOptions & PackedOptions>
-const CSV_TEXT = {
+export const CSV_TEXT = {
   header: true,
   columns: true,
   delimiter: true,
@@ -40,7 +38,7 @@ const PARQUET_SAVE = {
   partitionBy: true,
 } satisfies OptionNames<ParquetSaveOptions & PartitionOptions>
 const READING = { encoding: true, strict: true } satisfies OptionNames<TextReading>
-const CORRUPT = { ignoreCorruptFiles: true } satisfies OptionNames<CorruptFileOptions>
+export const CORRUPT = { ignoreCorruptFiles: true } satisfies OptionNames<CorruptFileOptions>
 const BAD_RECORDS = { ...CORRUPT, mode: true, maxErrors: true } satisfies OptionNames<BadRecordOptions>
 const TEXT_FILE = { ...READING, ...CORRUPT, minPartitions: true } satisfies OptionNames<TextFileOptions>
 const TEXT_SOURCE = { ...TEXT_FILE, [OR_A_NUMBER]: true } as const
@@ -65,36 +63,6 @@ const CSV = {
   skipEmpty: true,
   trim: true,
 } satisfies OptionNames<CsvOptions>
-const PARQUET = {
-  ...CORRUPT,
-  columns: true,
-  folderColumns: true,
-  integers: true,
-  decimals: true,
-  binary: true,
-  version: true,
-} satisfies OptionNames<ParquetOptions>
-const TUNING = {
-  wholeBytes: true,
-  broadcastBytes: true,
-  mergeRows: true,
-  taskBytes: true,
-  network: true,
-  joinBudget: true,
-  parts: true,
-  ranges: true,
-  reuse: true,
-} satisfies OptionNames<NonNullable<QueryOptions['tuning']>>
-const QUERY = {
-  timeZone: true,
-  meshOnly: true,
-  tuning: TUNING,
-  integers: true,
-  decimals: true,
-  dates: true,
-  asText: true,
-} satisfies OptionNames<Omit<QueryOptions, 'values' | 'columns'>>
-
 export const ACCUMULATOR_PARAM = { zero: true, add: true, merge: true } satisfies OptionNames<
   AccumulatorParam<unknown>
 >
@@ -107,15 +75,9 @@ export const CONTEXT_OPTIONS = {
   objectFile: [1, CORRUPT],
   jsonLines: [1, { ...TEXT_SOURCE, ...BAD_RECORDS, decimals: true, folderColumns: true }],
   csv: [1, CSV],
-  parquet: [1, PARQUET],
-  sql: [1, { values: true, columns: true, ...QUERY, tables: true }],
-  table: [1, { columns: true, ...QUERY, version: true }],
-  execute: [1, { values: true, ...QUERY, ...ACTION, tables: true, onStart: true, onResult: true }],
-  storedTables: [0, ABORT],
   runJob: [3, ACTION],
   broadcast: [1, {}],
   accumulator: [1, {}],
-  registerTable: [2, {}],
 } as const
 
 export const RDD_OPTIONS = {
@@ -183,14 +145,6 @@ export const RDD_OPTIONS = {
   partitioner: [0, ABORT],
   explain: [0, ABORT],
   toDebugString: [0, ABORT],
-} as const
-
-export const TABLE_OPTIONS = {
-  ...RDD_OPTIONS,
-  columns: [0, ABORT],
-  steps: [0, { ...ABORT, analyze: true }],
-  explain: [0, { ...ABORT, analyze: true }],
-  bytes: [1, { ...ACTION, ...CSV_TEXT }],
 } as const
 
 /** Those without names have their options in `detached()`. */

@@ -43,16 +43,11 @@ import * as keeping from './keeping.ts'
 import * as numbers from './actions/numeric-actions.ts'
 import { RDD_OPTIONS } from './option-names.ts'
 import * as pairs from './actions/pair-actions.ts'
-import {
-  datasetRows,
-  saveAsTable,
-  type TableSaveOptions,
-  type TypedColumns,
-} from '../../sql/api/table-saving.ts'
 import * as results from './actions/result-actions.ts'
 import { run, type ActionOptions } from './run.ts'
 import { saveWithColumns } from './saved-columns.ts'
 import { save, type FileContent, type PackedSaveOptions, type SaveOptions } from './saving.ts'
+import type { TableSaveOptions, TypedColumns } from './table-sink.ts'
 
 type PartitionFunc<K> = (key: K) => number
 /** A list of values for each dataset. */
@@ -948,7 +943,7 @@ export class RDD<T> implements AsyncIterable<T> {
    * @param name That of a stored table, or a path of the mesh that begins with `/`.
    */
   async saveAsTable(name: string, options?: TableSaveOptions & TypedColumns): Promise<void> {
-    return saveAsTable(this.#dataset.environment, name, datasetRows(this.#dataset, options), options)
+    return this.#dataset.environment.tableSink.save(this.#dataset, name, options)
   }
 
   /** A file for each pair of name and content. A name is relative to `path`, may have folders, and must be unique. */
@@ -1060,8 +1055,8 @@ export class RDD<T> implements AsyncIterable<T> {
   // What it is. Files are looked up for it, but no job runs.
 
   /** What it was made with: `mesh`. */
-  get context(): DatasetEnvironment['context'] {
-    return this.#dataset.environment.context
+  get context(): ReturnType<DatasetEnvironment['context']> {
+    return this.#dataset.environment.context()
   }
 
   /** Tells RDDs of this process apart. */

@@ -1,6 +1,5 @@
 import { hasCode } from '../../base/errors.ts'
 import { cannotAppend, SAVE_MODES, type SaveMode } from '../../base/output-layout.ts'
-import { isDeltaTable } from '../../sql/delta/read/delta-path.ts'
 import { invalid } from '../lineage/arguments.ts'
 import { freeze } from '../lineage/freeze.ts'
 import { foldInOrder, partials, resultPartitions } from '../lineage/requester.ts'
@@ -65,7 +64,11 @@ export async function checkOutput(
   if (mode === 'append') {
     // The path may be the folder of one of its partitions.
     const roots = new Set([path, path.replace(/(?:\/[^/=]*=[^/]*)+\/*$/, '')])
-    if ((await Promise.all([...roots].map(root => isDeltaTable(files, root, { signal })))).includes(true))
+    if (
+      (
+        await Promise.all([...roots].map(root => environment.tableSink.isTable(files, root, { signal })))
+      ).includes(true)
+    )
       throw cannotAppend(
         path,
         `it belongs to a Delta table, whose readers would not see these files: use saveAsTable() with mode: 'append', or INSERT`,

@@ -30,7 +30,6 @@ import type { FileReader } from '../io/formats/file-input.ts'
 import { cogrouping, foldingOf, type Folding } from './tables/folding.ts'
 import { joiningDecoder } from './tables/joining-decoder.ts'
 import { fileRows } from './sources/file-source.ts'
-import { fragmentSource } from '../../sql/execution/fragment-source.ts'
 import type { SinkCode } from './loop-spec.ts'
 import { PartitionWriter } from './cache/partition-writer.ts'
 import { Pipeline, returnedSource, type PullPipeline, type ResolvedStep, type SinkHooks } from './pipeline.ts'
@@ -70,14 +69,24 @@ export interface Destination<State> {
   lines?: (bytes: Uint8Array) => Promise<void>
 }
 
+/** Computes one partition of a SQL fragment, and reads its parents through the runner. SQL registers it with the task runner. */
+export type FragmentSource = (
+  task: TaskContext,
+  runner: BranchRunner,
+  node: Node<'fragment'>,
+  partition: number,
+) => StreamFunction
+
 /** Opens the leaf of a branch and runs its elements through the steps into a sink. */
 export class BranchRunner {
   readonly #task: TaskContext
   readonly #functions: StageFunctions
+  readonly #fragmentSource: FragmentSource | undefined
 
-  constructor(task: TaskContext, functions: StageFunctions) {
+  constructor(task: TaskContext, functions: StageFunctions, fragmentSource: FragmentSource | undefined) {
     this.#task = task
     this.#functions = functions
+    this.#fragmentSource = fragmentSource
   }
 
   /** Runs a branch into its destination. The pipeline is compiled at most once per (job, stage, branch). */
@@ -217,8 +226,9 @@ export class BranchRunner {
       case 'files':
         return this.#files(node, partition)
       case 'fragment': {
+        if (this.#fragmentSource === undefined) throw invalid('this task runner cannot run SQL')
         const blocks = streamedBlocks(
-          fragmentSource(this.#task, this, node, partition),
+          this.#fragmentSource(this.#task, this, node, partition),
           nothing(),
           this.#task,
         )
@@ -266,7 +276,7 @@ export class BranchRunner {
     const keeper = new PartitionWriter(kept, key, node.level ?? MEMORY_LEVEL, this.#task.spill)
     try {
       const branch = branchOf(this.#task.plan, id, partition, id)
-      const runner = new BranchRunner(this.#task, this.#functions.ofCached(id))
+      const runner = new BranchRunner(this.#task, this.#functions.ofCached(id), this.#fragmentSource)
       return { kind: 'blocks', blocks: keptBlocks(await runner.#keep(branch, keeper, operatorName(node))) }
     } catch (error) {
       keeper.abandon()

@@ -5,9 +5,10 @@ import { FILE_READERS } from '../io/formats/file-readers.ts'
 import { FILE_WRITERS } from '../io/formats/file-writers.ts'
 import { S3_BUILTINS } from './builtins/s3-builtins.ts'
 import { SAMPLING_BUILTINS } from './builtins/sampling-builtins.ts'
-import { type BuiltinMaker, SHARED_BUILTINS } from './builtins/shared-builtins.ts'
+import { SHARED_BUILTINS } from './builtins/shared-builtins.ts'
 import { SKETCH_BUILTINS } from './builtins/sketch-builtins.ts'
 import { STREAM_BUILTINS } from './builtins/stream-builtins.ts'
+import type { BuiltinMaker } from '../task/stream-step.ts'
 
 /**
  * The engine's own functions, by the name that plans call them. An operator that needs a new one adds its maker here,

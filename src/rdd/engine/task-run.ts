@@ -5,7 +5,7 @@ import { encodePieces } from '../plan/inputs/file-pieces.ts'
 import type { FunctionRef, NodeId } from '../plan/plan.ts'
 import type { SpillFile, TaskOutcome } from '../plan/task.ts'
 import { AggregationTable } from './tables/aggregation-table.ts'
-import { BranchRunner, type Destination } from './branch-runner.ts'
+import { BranchRunner, type Destination, type FragmentSource } from './branch-runner.ts'
 import { branchOf, invalid, isBuiltin, nodeOf, operatorName, type Branch } from './branch.ts'
 import { mapSideSink } from './sinks/combine-sinks.ts'
 import type { SinkCode } from './loop-spec.ts'
@@ -43,10 +43,10 @@ export class TaskRun {
   readonly #functions: StageFunctions
   readonly #runner: BranchRunner
 
-  constructor(task: TaskContext, functions: StageFunctions) {
+  constructor(task: TaskContext, functions: StageFunctions, fragmentSource: FragmentSource | undefined) {
     this.#task = task
     this.#functions = functions
-    this.#runner = new BranchRunner(task, functions)
+    this.#runner = new BranchRunner(task, functions, fragmentSource)
   }
 
   async run(): Promise<TaskOutcome> {

@@ -13,10 +13,13 @@ import { failedOutcome } from './task-error.ts'
 import { TaskContext } from './task-context.ts'
 import { TaskRun } from './task-run.ts'
 import { TaskShared } from './task-shared.ts'
+import type { FragmentSource } from './branch-runner.ts'
 
 export interface TaskRunnerOptions {
   /** Makes the function of a captured closure, anew with each call. @default reviveClosure */
   revive?: (closure: Uint8Array, context: ReviveContext) => Function
+  /** Computes the SQL fragments of plans. @default none: their tasks fail */
+  fragmentSource?: FragmentSource | undefined
 }
 
 type Job = Omit<JobCode, 'plan'> & { shared: TaskShared; setups: JobSetups | undefined }
@@ -32,6 +35,7 @@ export class TaskRunner {
   /** Nobody reads these. They only have to stay alive. */
   static readonly specimens = specimens()
   readonly #revive: (closure: Uint8Array, context: ReviveContext) => Function
+  readonly #fragmentSource: FragmentSource | undefined
   readonly #jobs = new Map<string, Job>()
   readonly #setups = new SetupCache()
   readonly #modules = new Map<string, Promise<LoadedModules | undefined>>()
@@ -41,6 +45,7 @@ export class TaskRunner {
 
   constructor(options: TaskRunnerOptions = {}) {
     this.#revive = options.revive ?? reviveClosure
+    this.#fragmentSource = options.fragmentSource
   }
 
   /** Runs one attempt. It never rejects: whatever goes wrong is in the outcome. */
@@ -75,7 +80,7 @@ export class TaskRunner {
       drops: shared.drops,
     })
     try {
-      return withUpdates(await new TaskRun(context, functions).run(), shared.updates())
+      return withUpdates(await new TaskRun(context, functions, this.#fragmentSource).run(), shared.updates())
     } catch (error) {
       return failedOutcome(error, input, await context.failedLine())
     } finally {

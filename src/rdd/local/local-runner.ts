@@ -1,18 +1,14 @@
-import type { AbortOptions } from '../../base/deadline.ts'
 import { crc32 } from 'node:zlib'
 import { fromWire, ShoalError, type WireError } from '../../base/errors.ts'
 import { destroyed } from '../shared/broadcast.ts'
-import { directCaller } from '../call-site.ts'
 import { decodeRows } from '../../rows/codec/index.ts'
-import { DatasetContext, type DatasetOptions } from '../dataset/context.ts'
 import { TaskRunner } from '../engine/task-runner.ts'
-import { checkOptions, type OptionNames } from '../known-options.ts'
 import type { JobRunner, KeptReport, OutputPart, PartialResult, RunOptions } from '../plan/job-runner.ts'
 import { LocalFiles } from './local-files.ts'
 import { MemoryKept } from './memory-kept.ts'
 import { MemorySpill } from './memory-spill.ts'
 import { setVariables } from './task-variables.ts'
-import { checkedRuntimeEnv, RUNTIME_ENV_OPTIONS, type RuntimeEnvOptions } from '../plan/runtime-env.ts'
+import { checkedRuntimeEnv, type RuntimeEnvOptions } from '../plan/runtime-env.ts'
 import type { NodeId, Plan } from '../plan/plan.ts'
 import { decodePlan, encodePlan } from '../messages/plan-codec.ts'
 import { partialOf } from '../plan/partial-of.ts'
@@ -20,6 +16,7 @@ import { planStages } from '../plan/planner.ts'
 import { decodeValue } from '../shared/shared-codec.ts'
 import type { SharedAtRequester } from '../shared/shared-variables.ts'
 import type { ShuffleInput, Stage, TaskOutcome, TaskPorts } from '../plan/task.ts'
+import type { FragmentSource } from '../engine/branch-runner.ts'
 
 export interface LocalRunnerOptions {
   files?: LocalFiles
@@ -28,7 +25,7 @@ export interface LocalRunnerOptions {
   memoryLimitBytes?: number
 }
 
-const MEMORY_LIMIT_BYTES = 256 * 1024 * 1024
+export const MEMORY_LIMIT_BYTES = 256 * 1024 * 1024
 
 /** Beyond this the oldest shuffles are dropped, and computed again when they are needed, as after the loss of a peer. */
 const SHUFFLE_BYTES_MAX = 512 * 1024 * 1024
@@ -44,7 +41,7 @@ type Result = Extract<TaskOutcome, { type: 'result' }>
 export class LocalRunner implements JobRunner {
   /** Result and map tasks that were run, by the label of their root: what a test can count. */
   readonly tasksRun = new Map<string, number>()
-  readonly #engine = new TaskRunner()
+  readonly #engine: TaskRunner
   readonly #files: LocalFiles
   readonly #memoryLimitBytes: number
   readonly #envVars: Readonly<Record<string, string>>
@@ -63,7 +60,8 @@ export class LocalRunner implements JobRunner {
     return this.#kept.bytesMax
   }
 
-  constructor(options: LocalRunnerOptions = {}) {
+  constructor(options: LocalRunnerOptions = {}, fragmentSource?: FragmentSource) {
+    this.#engine = new TaskRunner({ fragmentSource })
     this.#files = options.files ?? new LocalFiles()
     this.#envVars = checkedRuntimeEnv(options.runtimeEnv).envVars
     this.#memoryLimitBytes = options.memoryLimitBytes ?? MEMORY_LIMIT_BYTES
@@ -241,66 +239,4 @@ function sizeOf(outputs: readonly MapOutput[]): number {
 /** The executor's part of a failure: where the attempt ran. */
 function failure(error: WireError, stage: number, partition: number): ShoalError {
   return fromWire({ ...error, details: { ...error.details, peer: LOCAL, stage, partition, attempt: 0 } })
-}
-
-/** A context whose jobs run in this process. */
-export class LocalDatasets extends DatasetContext implements AsyncDisposable {
-  readonly files: LocalFiles
-  readonly runner: LocalRunner
-
-  constructor(options: LocalOptions = {}) {
-    const { files: contents, memoryLimitBytes, workers: given, ...rest } = options
-    const files = new LocalFiles(contents)
-    const runner = new LocalRunner({ ...options, files })
-    const taskBytes = memoryLimitBytes ?? MEMORY_LIMIT_BYTES
-    super({
-      ...rest,
-      runner,
-      files,
-      workers: async abort => Object.assign(new Map(await given?.(abort)), { taskBytes }),
-    })
-    this.files = files
-    this.runner = runner
-  }
-
-  /** Cancels running jobs, and releases caches, shuffles, tables and files. */
-  async close(): Promise<void> {
-    this.cancelAllJobs()
-    for (const rdd of this.getPersistentRDDs().values()) rdd.unpersist()
-    for (const { name } of this.tables()) this.unregisterTable(name)
-    this.runner.release()
-    this.files.clear()
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.close()
-  }
-}
-
-export interface LocalOptions
-  extends Omit<DatasetOptions, 'runner' | 'files' | 'workers'>, Omit<LocalRunnerOptions, 'files'> {
-  /** Tells the workers of each peer, by which queries are cut. @default one worker */
-  workers?: (options: AbortOptions) => Promise<ReadonlyMap<string, number>>
-  /** Text files by path. */
-  files?: Readonly<Record<string, string | Uint8Array>>
-}
-
-const LOCAL_OPTIONS = {
-  files: true,
-  defaultPartitions: true,
-  memoryLimitBytes: true,
-  maxClosureBytes: true,
-  speculation: true,
-  globals: true,
-  runtimeEnv: RUNTIME_ENV_OPTIONS,
-  onWarning: true,
-  detacher: true,
-  workers: true,
-} satisfies OptionNames<LocalOptions>
-
-/** Datasets without a mesh: `const mesh = createLocal({ files: { '/a.txt': 'one\ntwo' } })`. */
-export function createLocal(options: LocalOptions = {}): LocalDatasets {
-  const given = { ...options }
-  checkOptions('createLocal', directCaller(createLocal), options, LOCAL_OPTIONS, given.onWarning)
-  return new LocalDatasets(given)
 }

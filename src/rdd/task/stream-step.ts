@@ -11,6 +11,11 @@ export type StreamFunction = (
   task: StreamContext,
 ) => AsyncIterable<readonly unknown[]>
 
+/**
+ * Makes a builtin: gets the functions that it is built around, then plain arguments, and returns the function to run.
+ */
+export type BuiltinMaker = (...parts: never[]) => (...values: never[]) => unknown
+
 /** How often a task that waits for a function of the user looks whether it should stop. */
 const CANCEL_POLL_MS = 50
 

@@ -1,7 +1,6 @@
 import type { GivenColumn, TableFiles } from '../delta/write/table-layout.ts'
-import type { TableMode, TableRows, TableWrite, WrittenTable } from '../delta/write/table-write.ts'
+import type { TableRows, TableWrite, WrittenTable } from '../delta/write/table-write.ts'
 import { parquetColumns } from '../../rdd/io/formats/parquet/parquet-bytes.ts'
-import type { ParquetType } from '../../rdd/io/formats/parquet/parquet-types.ts'
 import { invalid } from '../../rdd/lineage/arguments.ts'
 import { deferred } from '../../rdd/lineage/builders.ts'
 import type { Lineage } from '../../rdd/lineage/lineage.ts'
@@ -16,26 +15,15 @@ import { modeOf, writeParts } from '../../rdd/dataset/saving.ts'
 import { tablesReadBy } from './stored-results.ts'
 import { typedSource } from './typed-source.ts'
 import { isEmpty } from '../../rdd/dataset/actions/element-actions.ts'
+import type { TableSaveOptions, TableSink, TypedColumns } from '../../rdd/dataset/table-sink.ts'
+import { isDeltaTable } from '../delta/read/delta-path.ts'
 
 /** Writes queries and datasets to Delta tables. */
 
-export interface TableSaveOptions extends ActionOptions {
-  /**
-   * What happens when the table exists: 'append' adds the rows, 'overwrite' replaces its rows and columns, 'overwritePartitions'
-   * replaces the partitions that get rows, and 'ignore' saves nothing. @default 'errorIfExists': ALREADY_EXISTS
-   */
-  mode?: TableMode
-  /** The same as `mode: 'overwrite'`. @default false */
-  overwrite?: boolean
-  /** The partition columns of a new table. @default those of the table, if it exists */
-  partitionBy?: string | readonly string[]
-  /** Copies of the data files, 1–16. @default the mesh's, 3 */
-  replication?: number
-}
-
-export interface TypedColumns {
-  /** Names and types of the columns, as for `saveAsParquet`. @default inferred from the rows */
-  columns?: Readonly<Record<string, ParquetType>>
+export const deltaTableSink: TableSink = {
+  save: (dataset, name, options) =>
+    saveAsTable(dataset.environment, name, datasetRows(dataset, options), options),
+  isTable: isDeltaTable,
 }
 
 type WriteOptions = TableWrite & ActionOptions & { replication?: number }
@@ -64,7 +52,7 @@ export function queryRows(ready: (occasion: Occasion) => Promise<SqlQuery>): Row
 }
 
 /** The tasks that compute the rows also write the files, with no shuffle between. */
-export function datasetRows(dataset: Dataset, { columns }: TypedColumns = {}): RowsOpener {
+function datasetRows(dataset: Dataset, { columns }: TypedColumns = {}): RowsOpener {
   return async occasion => {
     const { signal } = occasion.options
     using stack = new DisposableStack()

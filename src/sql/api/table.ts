@@ -19,21 +19,16 @@ import type { Column } from '../../rdd/plan/fragment.ts'
 import { beginQuery } from '../../rdd/plan/query-trace.ts'
 import type { StorageLevel, StorageLevelName } from '../../rdd/plan/storage-level.ts'
 import type { Occasion, SavedFormat, SqlQuery, SqlStep } from './query-engine.ts'
-import {
-  queryRows,
-  saveAsTable,
-  writeToTable,
-  type TableSaveOptions,
-  type TypedColumns,
-} from './table-saving.ts'
+import { queryRows, saveAsTable, writeToTable } from './table-saving.ts'
 import type { DatasetEnvironment } from '../../rdd/dataset/environment.ts'
 import { Lazy } from '../../rdd/dataset/lazy.ts'
 import type { HeldSource } from './named-result.ts'
-import { TABLE_OPTIONS } from '../../rdd/dataset/option-names.ts'
+import { TABLE_OPTIONS } from './option-names.ts'
 import { insideOf, RDD } from '../../rdd/dataset/rdd.ts'
 import { empty, type ActionOptions } from '../../rdd/dataset/run.ts'
 import { save, type PackedSaveOptions, type SaveOptions } from '../../rdd/dataset/saving.ts'
 import { freeUnreachableResults } from './stored-results.ts'
+import type { TableSaveOptions, TypedColumns } from '../../rdd/dataset/table-sink.ts'
 
 export interface ExplainOptions extends AbortOptions {
   /** Runs all steps but the last, to report their real sizes and the fullest task of each step. @default false: sizes are guessed, unless an action has run */

@@ -1,3 +1,11 @@
+import {
+  parseColumnType,
+  SQL_NAMES,
+  type ColumnType,
+  type ParquetType,
+} from '../../rdd/io/formats/parquet/parquet-types.ts'
+import { identifier } from './sql-text.ts'
+
 /** The structure of a type that DESCRIBE has named. `text` is always its whole name. */
 export type SqlType = { text: string } & (
   | { kind: 'scalar' }
@@ -48,4 +56,16 @@ export function withLists(value: string, type: string): { value: string; type: S
     token.startsWith('[') ? '[]' : token,
   )
   return { value: text === type ? value : `${value}::${text}`, type: parseSqlType(text) }
+}
+
+/** The type as DuckDB names it. @throws PLAN_INVALID */
+export function sqlTypeOf(column: string, text: ParquetType): string {
+  return sqlText(parseColumnType(column, text))
+}
+
+function sqlText(type: ColumnType): string {
+  if (type.kind === 'scalar') return SQL_NAMES[type.name]
+  if (type.kind === 'list') return `${sqlText(type.item)}[]`
+  const fields = Array.from(type.fields, ([name, field]) => `${identifier(name)} ${sqlText(field)}`)
+  return `STRUCT(${fields.join(', ')})`
 }

@@ -4,13 +4,12 @@ import { temporaryPrefix } from '../duckdb/temporary-folders.ts'
 import { PIECE_BYTES } from '../../rdd/plan/fragment.ts'
 import type { PlanNode } from '../../rdd/plan/plan.ts'
 import type { NativePorts } from '../../rdd/plan/task.ts'
-import { branchOf, invalid, operatorName, type Branch } from '../../rdd/engine/branch.ts'
+import { branchOf, invalid, operatorName } from '../../rdd/engine/branch.ts'
 import { fileInput } from '../../rdd/io/formats/file-input.ts'
-import type { SinkCode } from '../../rdd/engine/loop-spec.ts'
-import type { SinkHooks } from '../../rdd/engine/pipeline.ts'
 import { rowsSink, type RowsState } from '../../rdd/engine/sinks/sinks.ts'
 import type { StreamFunction } from '../../rdd/task/stream-step.ts'
 import type { TaskContext } from '../../rdd/engine/task-context.ts'
+import type { BranchRunner } from '../../rdd/engine/branch-runner.ts'
 
 /** The rest of a task's memory is left to the operators behind a fragment. */
 const CHARGED_SHARE_MAX = 3 / 4
@@ -18,18 +17,10 @@ const CHARGED_SHARE_MAX = 3 / 4
 /** V8 lets 64 MiB of dead buffers and more pile up. A task that is short of memory collects them after so many bytes. */
 const GARBAGE_BYTES_MAX = 8 * 2 ** 20
 
-/** Runs the partitions of parents. */
-interface Driver {
-  drive(
-    branch: Branch,
-    destination: { name: string; sink: () => SinkCode; state: RowsState; hooks: SinkHooks },
-  ): Promise<void>
-}
-
 /** Gives the elements of one partition of a fragment of SQL. Only a worker that gets one loads DuckDB. */
 export function fragmentSource(
   task: TaskContext,
-  driver: Driver,
+  driver: Pick<BranchRunner, 'drive'>,
   node: PlanNode & { op: 'fragment' },
   partition: number,
 ): StreamFunction {

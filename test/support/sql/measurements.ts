@@ -2,9 +2,9 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect } from 'vitest'
 import { answerOf, difference, Judge } from '../../../scripts/bench/tpch/judge.ts'
-import { createLocal, type LocalDatasets } from '../../../src/rdd/index.ts'
 import { tempFolder } from '../temp-folder.ts'
 import { WAYS } from './ways.ts'
+import { createLocal, type LocalDatasets } from '../../../src/sql/index.ts'
 
 /** Files of unequal sizes, so that no mean of a task is exact by luck. */
 const FILES = ['id < 701', 'id between 701 and 1903', 'id > 1903', 'false']

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import { createLocal, type LocalDatasets } from '../../../src/rdd/index.ts'
+import { createLocal, type LocalDatasets } from '../../../src/sql/index.ts'
 
 /** Runs in this process, but plans as if each file had three replicas among so many peers. Use it with `tuning.network`. */
 export function scattered(files: Record<string, Uint8Array>, peerCount: number): LocalDatasets {

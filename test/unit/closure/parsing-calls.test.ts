@@ -1,8 +1,8 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { capture, encodeClosure, reviveClosure } from '../../../src/closure/index.ts'
-import { createLocal } from '../../../src/rdd/index.ts'
 import { runs } from '../../support/thorough.ts'
+import { createLocal } from '../../../src/sql/index.ts'
 
 const asStep = fn => reviveClosure(encodeClosure(capture(fn)), { step: 'test' })
 

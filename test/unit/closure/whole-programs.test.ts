@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
-import { createLocal } from '../../../src/rdd/index.ts'
 import { checkProgram } from '../../support/programs/check-program.ts'
 import { FAMILIES, generatePrograms } from '../../support/programs/generate-program.ts'
 import { firstSeed } from '../../support/programs/first-seed.ts'
 import { runs } from '../../support/thorough.ts'
+import { createLocal } from '../../../src/sql/index.ts'
 
 const quietLocal = () => createLocal({ onWarning() {} })
 

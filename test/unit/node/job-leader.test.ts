@@ -4,7 +4,6 @@ import { JOB_LEADER } from '../../../src/node/config.ts'
 import { DeferredReplies } from '../../../src/node/jobs/leader/deferred-replies.ts'
 import { JobLeader } from '../../../src/node/jobs/leader/job-leader.ts'
 import {
-  createLocal,
   dropCached,
   encodePlan,
   forgetJob,
@@ -17,6 +16,7 @@ import {
   type GatheredChanges,
 } from '../../../src/rdd/index.ts'
 import { MemoryNetwork, type MemoryTransport } from '../../support/memory-transport.ts'
+import { createLocal } from '../../../src/sql/index.ts'
 
 /** The default second is short on a machine that is busy with other tests. */
 const PATIENCE = { timeout: 10_000 }

@@ -2,7 +2,7 @@ import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { compareValues } from '../../../src/rows/values/ordering.ts'
 import { gather } from '../../support/gather.ts'
-import { createLocal } from '../../../src/rdd/local/local-runner.ts'
+import { createLocal } from '../../../src/sql/index.ts'
 
 const mesh = createLocal()
 const partitionCounts = fc.integer({ min: 1, max: 6 })

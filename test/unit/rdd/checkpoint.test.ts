@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { createLocal } from '../../../src/rdd/index.ts'
+import { createLocal } from '../../../src/sql/index.ts'
 
 test('a checkpoint is read in place of all that came before it, also by RDDs made earlier', async () => {
   const local = createLocal({ files: { '/in': 'b\na\nc\n' } })

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { ClassRegistry } from '../../../src/rdd/plan/class-registry.ts'
 import { reviveClosure } from '../../../src/closure/index.ts'
 import { declareClass, decodeRows, encodeRows } from '../../../src/rows/codec/index.ts'
-import { createLocal } from '../../../src/rdd/index.ts'
+import { createLocal } from '../../../src/sql/index.ts'
 
 class Point {
   x: number

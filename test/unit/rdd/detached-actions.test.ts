@@ -1,19 +1,19 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { ShoalError } from '../../../src/base/errors.ts'
-import { DatasetContext } from '../../../src/rdd/dataset/context.ts'
 import type { DetachedJob, DetachedTerms } from '../../../src/rdd/plan/detached-job.ts'
 import { LocalFiles } from '../../../src/rdd/local/local-files.ts'
-import { createLocal, LocalRunner } from '../../../src/rdd/local/local-runner.ts'
+import { LocalRunner } from '../../../src/rdd/local/local-runner.ts'
 import type { Plan } from '../../../src/rdd/plan/plan.ts'
+import { SqlContext, createLocal } from '../../../src/sql/index.ts'
 
 let handed: { plan: Plan; terms: DetachedTerms; name: string }[]
-let context: DatasetContext
+let context: SqlContext
 
 beforeEach(() => {
   handed = []
   const files = new LocalFiles({ '/there/part-00000': 'x\n', '/in.txt': 'a\nb\n' })
   const refuse = (): Promise<never> => Promise.reject(new ShoalError('JOB_UNKNOWN', { job: 'a/1' }))
-  context = new DatasetContext({
+  context = new SqlContext({
     runner: new LocalRunner({ files }),
     files,
     defaultPartitions: 3,

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { RDD } from '../../../src/rdd/dataset/rdd.ts'
-import { createLocal } from '../../../src/rdd/local/local-runner.ts'
+import { createLocal } from '../../../src/sql/index.ts'
 
 /** Text with the lines of this file blanked: they move with every edit. */
 function stable(text: string): string {

@@ -1,16 +1,16 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { DatasetContext } from '../../../src/rdd/dataset/context.ts'
 import type { JobRunner } from '../../../src/rdd/plan/job-runner.ts'
 import { LocalFiles } from '../../../src/rdd/local/local-files.ts'
-import { createLocal, LocalRunner } from '../../../src/rdd/local/local-runner.ts'
+import { LocalRunner } from '../../../src/rdd/local/local-runner.ts'
 import { pack, unpack } from '../../../src/base/wire.ts'
 import { decodePlan, encodePlan } from '../../../src/rdd/messages/plan-codec.ts'
 import type { Plan, PlanNode } from '../../../src/rdd/plan/plan.ts'
 import type { RDD } from '../../../src/rdd/dataset/rdd.ts'
+import { SqlContext, createLocal } from '../../../src/sql/index.ts'
 
 /** The plans that actions of a context make, as its runner sees them. */
-function recorded(): { mesh: DatasetContext; plans: Plan[]; planOf: (rdd: RDD<unknown>) => Promise<Plan> } {
+function recorded(): { mesh: SqlContext; plans: Plan[]; planOf: (rdd: RDD<unknown>) => Promise<Plan> } {
   const plans: Plan[] = []
   const files = new LocalFiles({ '/t': 'a\nb\n' })
   const inner = new LocalRunner({ files })
@@ -25,7 +25,7 @@ function recorded(): { mesh: DatasetContext; plans: Plan[]; planOf: (rdd: RDD<un
     await rdd.collect()
     return plans.at(-1)!
   }
-  return { mesh: new DatasetContext({ runner, files, defaultPartitions: 4 }), plans, planOf }
+  return { mesh: new SqlContext({ runner, files, defaultPartitions: 4 }), plans, planOf }
 }
 
 /** Bytes as lists of numbers, whatever view of them it is. */
@@ -100,7 +100,7 @@ describe('a plan', () => {
 })
 
 describe('fingerprints', () => {
-  const fingerprint = async (build: (mesh: DatasetContext) => RDD<unknown>): Promise<string> => {
+  const fingerprint = async (build: (mesh: SqlContext) => RDD<unknown>): Promise<string> => {
     const { mesh, planOf } = recorded()
     return (await planOf(build(mesh))).nodes.at(-1)!.fingerprint
   }
@@ -110,7 +110,7 @@ describe('fingerprints', () => {
       n * factor
 
   test('are the same for the same lineage in another context, unless it runs a function', async () => {
-    const build = (mesh: DatasetContext): RDD<unknown> => mesh.textFile('/t').distinct()
+    const build = (mesh: SqlContext): RDD<unknown> => mesh.textFile('/t').distinct()
     const mapped = mesh => build(mesh).map(scaled(2))
     expect(await fingerprint(mapped)).not.toBe(await fingerprint(mapped))
     expect(await fingerprint(build)).toBe(await fingerprint(build))
@@ -118,7 +118,7 @@ describe('fingerprints', () => {
   })
 
   test('differ with data, captured values, partitions, order and action-independent operators', async () => {
-    const variants: ((mesh: DatasetContext) => RDD<unknown>)[] = [
+    const variants: ((mesh: SqlContext) => RDD<unknown>)[] = [
       mesh => mesh.range(3),
       mesh => mesh.range(4),
       mesh => mesh.range(0, 3, 1, 2),

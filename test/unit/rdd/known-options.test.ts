@@ -2,8 +2,8 @@ import { join } from 'node:path'
 import { beforeEach, describe, expect, test, vi } from 'vitest'
 import { connect, createPeer } from '../../../src/index.ts'
 import { checkOptionsOf } from '../../../src/rdd/known-options.ts'
-import { createLocal, type LocalDatasets } from '../../../src/rdd/local/local-runner.ts'
 import { isFull } from '../../support/thorough.ts'
+import { createLocal, type LocalDatasets } from '../../../src/sql/index.ts'
 
 let warnings: string[]
 let mesh: LocalDatasets

@@ -1,7 +1,7 @@
 import { inspect } from 'node:util'
 import { compileFunction } from 'node:vm'
 import { describe, expect, test } from 'vitest'
-import { createLocal } from '../../../src/rdd/local/local-runner.ts'
+import { createLocal } from '../../../src/sql/index.ts'
 
 describe('operators', () => {
   test('run nothing: no task, no file looked up, no function called, before an action', async () => {

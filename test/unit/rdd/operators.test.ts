@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { compareValues } from '../../../src/rows/values/ordering.ts'
-import { createLocal } from '../../../src/rdd/local/local-runner.ts'
+import { createLocal } from '../../../src/sql/index.ts'
 
 /** Every operator against a naive oracle, over random data and partition counts (also more partitions than elements). */
 

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest'
 import { portableHash } from '../../../src/index.ts'
-import { DatasetContext } from '../../../src/rdd/dataset/context.ts'
 import { LocalFiles } from '../../../src/rdd/local/local-files.ts'
-import { createLocal, LocalRunner } from '../../../src/rdd/local/local-runner.ts'
+import { LocalRunner } from '../../../src/rdd/local/local-runner.ts'
 import type { PartialResult, RunOptions } from '../../../src/rdd/plan/job-runner.ts'
 import type { Plan } from '../../../src/rdd/plan/plan.ts'
 import { gather } from '../../support/gather.ts'
+import { SqlContext, createLocal } from '../../../src/sql/index.ts'
 
 const mesh = createLocal()
 
@@ -71,7 +71,7 @@ test('toLocalIterator fails only where the loop comes to the partition that fail
     }
   }
   const files = new LocalFiles()
-  const eager = new DatasetContext({ runner: new Eager({ files }), files })
+  const eager = new SqlContext({ runner: new Eager({ files }), files })
   const numbers = eager.range(0, 8, 1, 4).map(n => {
     if (n === 5) throw new RangeError('no 5')
     return n

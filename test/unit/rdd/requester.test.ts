@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest'
 import { encodeRows } from '../../../src/rows/codec/index.ts'
-import { DatasetContext } from '../../../src/rdd/dataset/context.ts'
 import type { JobRunner, PartialResult, RunOptions } from '../../../src/rdd/plan/job-runner.ts'
 import { LocalFiles } from '../../../src/rdd/local/local-files.ts'
 import { LocalRunner } from '../../../src/rdd/local/local-runner.ts'
 import type { Plan } from '../../../src/rdd/plan/plan.ts'
 import { gather } from '../../support/gather.ts'
 import { partials } from '../../../src/rdd/lineage/requester.ts'
+import { SqlContext } from '../../../src/sql/index.ts'
 
 /** A runner that hands over what another computes in another order, unless order is asked for. */
 class ShufflingRunner implements JobRunner {
@@ -34,7 +34,7 @@ const orders: Record<string, (results: PartialResult[]) => PartialResult[]> = {
 describe('partial results', () => {
   for (const [name, order] of Object.entries(orders)) {
     test(`are folded in partition order when they arrive ${name}`, async () => {
-      const mesh = new DatasetContext({ runner: new ShufflingRunner(order), files: new LocalFiles() })
+      const mesh = new SqlContext({ runner: new ShufflingRunner(order), files: new LocalFiles() })
       const letters = mesh.parallelize('abcdefghij'.split(''), 7)
       expect(await letters.collect()).toEqual('abcdefghij'.split(''))
       expect(await letters.reduce((a, b) => a + b)).toBe('abcdefghij')
@@ -45,7 +45,7 @@ describe('partial results', () => {
       expect(await gather(letters)).toEqual('abcdefghij'.split(''))
       expect(await letters.keyBy(() => 1).lookup(1)).toEqual('abcdefghij'.split(''))
       const thirds = mesh.range(1, 200, 1, 7).map(n => 1 / n)
-      const inOrder = new DatasetContext({ runner: new LocalRunner(), files: new LocalFiles() })
+      const inOrder = new SqlContext({ runner: new LocalRunner(), files: new LocalFiles() })
       const expected = inOrder.range(1, 200, 1, 7).map(n => 1 / n)
       expect(await thirds.sum()).toBe(await expected.sum())
       expect(await thirds.stats()).toEqual(await expected.stats())
@@ -119,7 +119,7 @@ describe('back-pressure', () => {
       },
       forget() {},
     }
-    const mesh = new DatasetContext({ runner: counting, files: new LocalFiles() })
+    const mesh = new SqlContext({ runner: counting, files: new LocalFiles() })
     const iterator = mesh.range(0, 10, 1, 5).toLocalIterator()
     expect(asked).toEqual([])
     await iterator.next()
@@ -144,7 +144,7 @@ describe('back-pressure', () => {
       },
       forget() {},
     }
-    const mesh = new DatasetContext({ runner, files: new LocalFiles() })
+    const mesh = new SqlContext({ runner, files: new LocalFiles() })
     for await (const n of mesh.range(0, 5, 1, 5)) if (n === 1) break
     expect(ended).toBe(true)
   })
@@ -160,7 +160,7 @@ test('actions pass their name and signal on, and say whether they need order', a
     },
     forget() {},
   }
-  const mesh = new DatasetContext({ runner, files: new LocalFiles() })
+  const mesh = new SqlContext({ runner, files: new LocalFiles() })
   const abort = new AbortController()
   const { signal } = abort
   await mesh.range(3).count()
@@ -191,7 +191,7 @@ test('unpersist tells the runner which cached partitions to forget', async () =>
     },
     forget: fingerprints => void forgotten.push([...fingerprints]),
   }
-  const mesh = new DatasetContext({ runner, files: new LocalFiles() })
+  const mesh = new SqlContext({ runner, files: new LocalFiles() })
   const cached = mesh.range(3).map(n => n + 1)
   cached.unpersist()
   expect(forgotten).toEqual([])

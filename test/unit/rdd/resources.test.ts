@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { parseResources, type Resources } from '../../../src/base/resources.ts'
-import { createLocal, decodePlan, encodePlan, planStages } from '../../../src/rdd/index.ts'
+import { decodePlan, encodePlan, planStages } from '../../../src/rdd/index.ts'
+import { createLocal } from '../../../src/sql/index.ts'
 
 const GPU = { gpu: 1 }
 let mesh: ReturnType<typeof createLocal>

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { createLocal, type LocalDatasets } from '../../../src/rdd/local/local-runner.ts'
 import { callsIn, countedRows, TWO_PASSES } from '../../support/counted-calls.ts'
+import { createLocal, type LocalDatasets } from '../../../src/sql/index.ts'
 
 let mesh: LocalDatasets
 let folder: string

@@ -1,6 +1,6 @@
 import { afterEach, expect, test } from 'vitest'
 import { seededRandom } from '../../../src/base/random.ts'
-import { createLocal } from '../../../src/rdd/local/local-runner.ts'
+import { createLocal } from '../../../src/sql/index.ts'
 
 const RECORDS = 80_000
 const PARTITIONS = 3

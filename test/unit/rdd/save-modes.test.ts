@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { createLocal, type RDD } from '../../../src/rdd/index.ts'
+import type { RDD } from '../../../src/rdd/index.ts'
+import { createLocal } from '../../../src/sql/index.ts'
 
 type Local = ReturnType<typeof createLocal>
 

@@ -11,8 +11,8 @@ import {
 } from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { AccumulatorMerge } from '../../../src/rdd/shared/accumulator-merge.ts'
-import { createLocal } from '../../../src/rdd/index.ts'
 import { SharedVariables } from '../../../src/rdd/shared/shared-variables.ts'
+import { createLocal } from '../../../src/sql/index.ts'
 
 describe('accumulators', () => {
   test('sum numbers and bigints, list, and do what { zero, add, merge } says, from what they began with', async () => {

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { createLocal } from '../../../src/rdd/local/local-runner.ts'
 import { SMALL_PARTS } from '../../../src/rdd/config.ts'
 import { smallTogether } from '../../../src/rdd/plan/inputs/neighbours.ts'
+import { createLocal } from '../../../src/sql/index.ts'
 
 describe('many small files', () => {
   const names = Array.from({ length: 300 }, (_, file) => `/many/${String(file).padStart(3, '0')}.csv`)

@@ -1,6 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { ShoalError } from '../../../src/base/errors.ts'
-import { DatasetContext } from '../../../src/rdd/dataset/context.ts'
 import type { RDD } from '../../../src/rdd/dataset/rdd.ts'
 import { LocalFiles } from '../../../src/rdd/local/local-files.ts'
 import { LocalRunner } from '../../../src/rdd/local/local-runner.ts'
@@ -8,6 +7,7 @@ import { decodePlan, encodePlan } from '../../../src/rdd/messages/plan-codec.ts'
 import type { Plan } from '../../../src/rdd/plan/plan.ts'
 import { planStages } from '../../../src/rdd/plan/planner.ts'
 import { runOnceStages } from '../../../src/rdd/plan/run-once.ts'
+import { SqlContext } from '../../../src/sql/index.ts'
 
 /** For each job that was submitted, whether each of its stages may get speculative attempts. */
 let jobs: boolean[][]
@@ -23,7 +23,7 @@ function submitted(sent: Plan): void {
   jobs.push(stages.map(({ id }) => !once.includes(id)))
 }
 
-function contextOf(options: { speculation?: boolean } = {}): DatasetContext {
+function contextOf(options: { speculation?: boolean } = {}): SqlContext {
   const files = new LocalFiles()
   const runner = new (class extends LocalRunner {
     override run(...given: Parameters<LocalRunner['run']>): ReturnType<LocalRunner['run']> {
@@ -36,7 +36,7 @@ function contextOf(options: { speculation?: boolean } = {}): DatasetContext {
     submitted(plan)
     return { jobId: 'a/1', status: unknown, wait: unknown, result: unknown, cancel: unknown }
   }
-  return new DatasetContext({ ...options, runner, files, detacher: { detach }, defaultPartitions: 2 })
+  return new SqlContext({ ...options, runner, files, detacher: { detach }, defaultPartitions: 2 })
 }
 
 describe('stages with side effects get no speculative attempts', () => {
@@ -58,7 +58,7 @@ describe('stages with side effects get no speculative attempts', () => {
   })
 })
 
-describe.each<[string, (mesh: DatasetContext, options: { speculation?: boolean }) => Promise<unknown>]>([
+describe.each<[string, (mesh: SqlContext, options: { speculation?: boolean }) => Promise<unknown>]>([
   ['a sort with indexes', (mesh, options) => mesh.range(9).sortBy(String).zipWithIndex().collect(options)],
   ['a save', (mesh, options) => mesh.range(9).keyBy(String).saveAsCsv('/out', options)],
   ['a local checkpoint', (mesh, options) => mesh.range(9).localCheckpoint(options)],

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { createLocal, StorageLevel } from '../../../src/rdd/index.ts'
+import { StorageLevel } from '../../../src/rdd/index.ts'
+import { createLocal } from '../../../src/sql/index.ts'
 
 describe('storage levels', () => {
   test('have the names and texts of PySpark', () => {

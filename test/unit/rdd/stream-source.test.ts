@@ -1,8 +1,8 @@
 import { assert, asyncProperty, integer } from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { createLocal } from '../../../src/rdd/index.ts'
 import { streamed } from '../../../src/rdd/lineage/stream-source.ts'
 import type { FoundFile } from '../../../src/rdd/index.ts'
+import { createLocal } from '../../../src/sql/index.ts'
 
 /** Holds back what is stored until told. */
 class SlowStore {

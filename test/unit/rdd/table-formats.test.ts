@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { createLocal } from '../../../src/rdd/index.ts'
+import { createLocal } from '../../../src/sql/index.ts'
 
 async function meshWith(files: Record<string, string>) {
   const warnings: string[] = []

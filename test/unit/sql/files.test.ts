@@ -3,9 +3,9 @@ import { buffer } from 'node:stream/consumers'
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { withPlainLineEnds } from '../../../src/sql/sources/files/clean-text.ts'
-import { createLocal } from '../../../src/rdd/index.ts'
 import { sharesOf } from '../../../src/sql/planner/steps/shares.ts'
 import { Duck } from '../../support/duckdb.ts'
+import { createLocal } from '../../../src/sql/index.ts'
 
 const tuning = { wholeBytes: 0, parts: 3 }
 const CSV = 'town,n\nKöln,1\nOslo,2\n'

@@ -4,12 +4,12 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { answerOf, difference, Judge } from '../../../scripts/bench/tpch/judge.ts'
 import { Database } from '../../../src/sql/duckdb/database.ts'
 import { loadLibrary } from '../../../src/sql/duckdb/library.ts'
-import { createLocal, type LocalDatasets } from '../../../src/rdd/index.ts'
 import { comparedType } from '../../../src/sql/planner/keys/key-types.ts'
 import { Binder } from '../../../src/sql/parser/binder.ts'
 import { scattered } from '../../support/sql/scattered.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
 import { isFull } from '../../support/thorough.ts'
+import { createLocal, type LocalDatasets } from '../../../src/sql/index.ts'
 
 const pick = (salt: number, count: number): string => `(hash(i, ${salt}) % ${count})::bigint`
 const TABLES = {

@@ -5,9 +5,9 @@ import { fitsTable } from '../../../src/sql/duckdb/carried-types.ts'
 import { Database } from '../../../src/sql/duckdb/database.ts'
 import { duckdbVersion, loadLibrary } from '../../../src/sql/duckdb/library.ts'
 import { writeExchange, type Buffers } from '../../../src/sql/execution/written-files.ts'
-import { createLocal } from '../../../src/rdd/index.ts'
 import { tempFolder } from '../../support/temp-folder.ts'
 import { isFull } from '../../support/thorough.ts'
+import { createLocal } from '../../../src/sql/index.ts'
 
 /** Queries over more rows than a task holds. One DuckDB says what is right. */
 

@@ -2,8 +2,8 @@ import { readFile } from 'node:fs/promises'
 import { gzipSync } from 'node:zlib'
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { exchangePairs } from '../../../src/sql/execution/written-files.ts'
-import { createLocal } from '../../../src/rdd/index.ts'
 import { Duck } from '../../support/duckdb.ts'
+import { createLocal } from '../../../src/sql/index.ts'
 
 /** What the tasks of each step read, and the warnings about it. */
 

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { expect, test, vi } from 'vitest'
 import { Database } from '../../../src/sql/duckdb/database.ts'
-import { createLocal } from '../../../src/rdd/index.ts'
+import { createLocal } from '../../../src/sql/index.ts'
 
 /** By pyarrow 27: a DOUBLE `d` and a FLOAT `s.f`, each 1 and NaN, whose statistics say that all values are 1. */
 const FILE = readFileSync(new URL('../../fixtures/parquet/nan-statistics.parquet', import.meta.url))

@@ -2,7 +2,7 @@ import { buffer } from 'node:stream/consumers'
 import { parse } from 'csv-parse/sync'
 import { beforeAll, describe, expect, test } from 'vitest'
 import type { Table } from '../../../src/sql/api/table.ts'
-import { createLocal } from '../../../src/rdd/index.ts'
+import { createLocal } from '../../../src/sql/index.ts'
 
 const mesh = createLocal()
 

@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { answerOf, difference, Judge } from '../../../scripts/bench/tpch/judge.ts'
-import type { LocalDatasets } from '../../../src/rdd/index.ts'
 import { nastyTables } from '../../support/sql/nasty-tables.ts'
 import { randomSelect } from '../../support/sql/random-select.ts'
 import { agreedAnswer } from '../../support/sql/rewrite-check.ts'
 import { scattered } from '../../support/sql/scattered.ts'
 import { WAYS } from '../../support/sql/ways.ts'
 import { isFull, runs } from '../../support/thorough.ts'
+import type { LocalDatasets } from '../../../src/sql/index.ts'
 
 /** `SHOAL_SQL_SEEDS=100-999` plays other seeds, `SHOAL_SQL_SEEDS=7` one. Each is a query, and ten share their tables. */
 const [FIRST = 0, LAST = FIRST] = (process.env['SHOAL_SQL_SEEDS'] ?? `10-${runs(19, 59)}`)

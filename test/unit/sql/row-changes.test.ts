@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { createLocal } from '../../../src/rdd/index.ts'
 import { Duck } from '../../support/duckdb.ts'
 import { isFull } from '../../support/thorough.ts'
+import { createLocal } from '../../../src/sql/index.ts'
 
 /** The statement that a refusal suggests has to do what DuckDB does with the refused one. */
 

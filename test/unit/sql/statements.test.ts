@@ -1,8 +1,8 @@
 import { inspect } from 'node:util'
 import { gunzipSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
-import { createLocal } from '../../../src/rdd/index.ts'
 import { isFull } from '../../support/thorough.ts'
+import { createLocal } from '../../../src/sql/index.ts'
 
 const PETS = 'name,age\nRex,3\nTom,5\nKit,\n'
 const failure = (code: string, text: RegExp) => ({ code, message: expect.stringMatching(text) })

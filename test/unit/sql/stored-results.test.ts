@@ -1,7 +1,7 @@
 import { buffer } from 'node:stream/consumers'
 import { expect, test } from 'vitest'
-import { createLocal } from '../../../src/rdd/index.ts'
 import { collectGarbage } from '../../support/garbage.ts'
+import { createLocal } from '../../../src/sql/index.ts'
 
 const files = { '/t.csv': 'k,n,d\na,1,0.5\na,2,0.25\nb,3,1.5\n' }
 const RANDOM = 'select range as id, random() as r from range(50)'

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest'
-import { createLocal } from '../../../src/rdd/index.ts'
 import {
   existsUnderOr,
   joinUnderOr,
@@ -9,6 +8,7 @@ import {
 } from '../../support/sql/random-subqueries.ts'
 import { checkRewrite } from '../../support/sql/rewrite-check.ts'
 import { WAYS } from '../../support/sql/ways.ts'
+import { createLocal } from '../../../src/sql/index.ts'
 
 test.for([
   ['any-as-extremes', quantifiedComparison],

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { answerOf, difference, type Judge } from '../../../scripts/bench/tpch/judge.ts'
-import type { LocalDatasets } from '../../../src/rdd/index.ts'
 import { scattered } from '../../support/sql/scattered.ts'
 import { QUESTIONS, smallTpch, tables } from '../../support/sql/small-tpch.ts'
 import { WAYS } from '../../support/sql/ways.ts'
 import { isFull } from '../../support/thorough.ts'
+import type { LocalDatasets } from '../../../src/sql/index.ts'
 
 const OVER_NETWORK = { wholeBytes: 0, broadcastBytes: 100_000, parts: 5, network: true, joinBudget: 0.1 }
 

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
-import { createLocal } from '../../../src/rdd/index.ts'
 import { Duck } from '../../support/duckdb.ts'
+import { createLocal } from '../../../src/sql/index.ts'
 
 /** Reading never changes a value: it arrives as written, or a message names the file, the column and the option. */
 

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, test, vi } from 'vitest'
-import { createLocal } from '../../../src/rdd/index.ts'
 import { isFull } from '../../support/thorough.ts'
+import { createLocal } from '../../../src/sql/index.ts'
 
 const files = { '/pets.csv': 'name,age\nRex,3\nTom,5\n', '/more.csv': 'name,age\nKit,1\n' }
 const entry = (sql: string) => JSON.stringify({ version: 1, type: 'view', sql })

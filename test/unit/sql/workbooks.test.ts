@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { afterEach, describe, expect, test, vi } from 'vitest'
-import { createLocal } from '../../../src/rdd/index.ts'
 import { isFull } from '../../support/thorough.ts'
 import { formatted, raw, workbook, workbookParts, zip, type TestCell } from '../../support/workbooks.ts'
+import { createLocal } from '../../../src/sql/index.ts'
 
 type Files = Buffer | Record<string, Buffer | string>
 

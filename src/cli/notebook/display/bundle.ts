@@ -1,7 +1,7 @@
 import { inspect, stripVTControlCharacters } from 'node:util'
 import { ShoalError } from '../../../base/errors.ts'
 import { Mesh } from '../../../node/index.ts'
-import { RDD, Table } from '../../../rdd/client.ts'
+import { RDD } from '../../../rdd/client.ts'
 import { describeReport } from '../../mesh/mesh-status.ts'
 import { humanBytes } from '../../terminal/units.ts'
 import { NOTEBOOK } from '../config.ts'
@@ -9,6 +9,7 @@ import { rddBundle, tableBundle } from './dataset-bundle.ts'
 import { preformatted } from './markup.ts'
 import { isRow, isRows, rowsBundle } from './rows-table.ts'
 import { isShowable, shortened, SHOW, type Bundle } from './showable.ts'
+import { Table } from '../../../sql/client.ts'
 
 /** The first bytes of each kind of picture. */
 const PICTURES = {

@@ -1,10 +1,11 @@
-import { insideOf, sketch, type RDD, type Table } from '../../../rdd/client.ts'
+import { insideOf, sketch, type RDD } from '../../../rdd/client.ts'
 import { counted } from '../../terminal/units.ts'
 import { NOTEBOOK } from '../config.ts'
 import { dagOf } from './dag.ts'
 import { element, html, NO_FORMULAS, preBox, remark, type Markup } from './markup.ts'
 import { rowsBundle } from './rows-table.ts'
 import type { Bundle } from './showable.ts'
+import type { Table } from '../../../sql/client.ts'
 
 /** It must be true whether or not an action has run on the dataset before. */
 const PLAN_CAPTION =

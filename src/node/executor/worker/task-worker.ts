@@ -4,7 +4,6 @@ import { isMainThread, type TransferListItem } from 'node:worker_threads'
 import { asBlockId, fromWire, invariant, ShoalError, toWire, unpack } from '../../../base/index.ts'
 import { blockDataPath, readBlockFile, type DraftPlace } from '../../../dht/worker.ts'
 import {
-  copiesDirectoryIn,
   damaged,
   decodeValue,
   destroyed,
@@ -41,6 +40,7 @@ import {
   type FromWorker,
   type ToWorker,
 } from './worker-protocol.ts'
+import { copiesDirectoryIn, fragmentSource } from '../../../sql/worker.ts'
 
 /** A task whose functions left an error to nobody has so long to end by itself. */
 const STRAY_GRACE_MS = 200
@@ -61,7 +61,7 @@ const spills = new SpillFiles({
   reserveBytes: settings.diskReserveBytes,
   peer: settings.self,
 })
-const runner = new TaskRunner()
+const runner = new TaskRunner({ fragmentSource })
 /** Bytes until the first task runs, for the tasks that they came with may be taken back before. */
 const plans = new Map<string, { bytes: Uint8Array } | { plan: Plan }>()
 /** Bytes until a task reads it, its value from then on. */

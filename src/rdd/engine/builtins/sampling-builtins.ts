@@ -4,7 +4,7 @@ import { decodeRows } from '../../../rows/codec/index.ts'
 import { KeyedMap } from '../../../rows/values/keyed-map.ts'
 import { hashKey } from '../../../rows/values/hashing.ts'
 import { drawPositions, mixedSeed, poissonDraw } from '../../../rows/values/random-draws.ts'
-import type { BuiltinMaker } from './shared-builtins.ts'
+import type { BuiltinMaker } from '../../task/stream-step.ts'
 
 type Elements = Iterable<unknown>
 type Pair = readonly [unknown, unknown]

@@ -10,11 +10,7 @@ import { StatCounter } from '../../../rows/values/stat-counter.ts'
 import { keyEquals } from '../../../rows/values/key-equality.ts'
 import { compareValues } from '../../../rows/values/ordering.ts'
 import { callEach } from '../waiting-calls.ts'
-
-/**
- * Makes a builtin: gets the functions that it is built around, then plain arguments, and returns the function to run.
- */
-export type BuiltinMaker = (...parts: never[]) => (...values: never[]) => unknown
+import type { BuiltinMaker } from '../../task/stream-step.ts'
 
 /** What `sampleKeys` reports of one partition: how many pairs it has, and keys of some of them. */
 export interface KeySample {

@@ -5,7 +5,7 @@ import {
   newSketch,
   type DistinctSketch,
 } from '../../../rows/values/distinct-sketch.ts'
-import type { BuiltinMaker } from './shared-builtins.ts'
+import type { BuiltinMaker } from '../../task/stream-step.ts'
 
 /** Builtins that count distinct values. */
 export const SKETCH_BUILTINS: Record<string, BuiltinMaker> = {

@@ -4,8 +4,7 @@ import { failedWith } from '../../task/failed-element.ts'
 import { pipe, type PipeOptions } from './pipe.ts'
 import { withRetries } from './retries.ts'
 import { resultOfSetup } from './setup-cache.ts'
-import type { BuiltinMaker } from './shared-builtins.ts'
-import type { Chunks, StreamFunction } from '../../task/stream-step.ts'
+import type { Chunks, StreamFunction, BuiltinMaker } from '../../task/stream-step.ts'
 
 /** Builtins of `stream` steps: they take a whole partition as it comes, and may wait. */
 

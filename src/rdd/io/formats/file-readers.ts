@@ -10,7 +10,7 @@ import { type FileInput, type FileReader } from './file-input.ts'
 import { jsonOfLine } from './json-line.ts'
 import { parquetReader, type ParquetOptions } from './parquet/parquet-reader.ts'
 import type { TableRows } from './table-rows.ts'
-import type { BuiltinMaker } from '../../engine/builtins/shared-builtins.ts'
+import type { BuiltinMaker } from '../../task/stream-step.ts'
 
 /** Builtins that read files of some format: functions over a range of a file (file-input.ts), see `files` in plan.ts. */
 export const FILE_READERS: Record<string, BuiltinMaker> = {

@@ -17,8 +17,7 @@ import { lookAtRows } from './rows-seen.ts'
 import { packedSummary, packRows, routePacked, shareSummary, unpackRows, writePacked } from './packed-rows.ts'
 import { parquetBytes, parquetColumns, type ParquetSaveOptions } from './parquet/parquet-bytes.ts'
 import { lineText } from './plain-text.ts'
-import type { BuiltinMaker } from '../../engine/builtins/shared-builtins.ts'
-import type { Chunks, StreamContext, StreamFunction } from '../../task/stream-step.ts'
+import type { Chunks, StreamContext, StreamFunction, BuiltinMaker } from '../../task/stream-step.ts'
 
 export type SaveCodec = 'gzip' | 'zstd'
 export type Bytes = AsyncIterable<Uint8Array>

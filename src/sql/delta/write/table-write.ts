@@ -25,10 +25,9 @@ import {
   type TableSchema,
 } from './table-layout.ts'
 import { checkWritable } from './writer-features.ts'
+import type { TableMode } from '../../../rdd/dataset/table-sink.ts'
 
 /** Writes rows to a Delta table: checks, the job, and the commit. */
-
-export type TableMode = 'errorIfExists' | 'append' | 'overwrite' | 'overwritePartitions' | 'ignore'
 
 export interface TableWrite {
   mode: TableMode

@@ -5,10 +5,10 @@ import type { CsvSaveOptions } from '../../../rdd/io/formats/csv/csv-text.ts'
 import { escapeFormula, FORMULA_START, NEGATIVE_NUMBER } from '../../../rdd/io/formats/formulas.ts'
 import { storedColumns } from '../../../rdd/io/formats/named-files.ts'
 import type { ParquetSaveOptions } from '../../../rdd/io/formats/parquet/parquet-bytes.ts'
-import { sqlTypeOf } from '../../../rdd/io/formats/parquet/parquet-types.ts'
 import type { PackedOptions, PartitionOptions } from '../../../rdd/lineage/saved-lineage.ts'
 import type { Column, FragmentOutput } from '../../../rdd/plan/fragment.ts'
 import type { Step } from '../../planner/steps/step.ts'
+import { sqlTypeOf } from '../../duckdb/sql-types.ts'
 
 /** A format that DuckDB writes, with the options that datasets have for it. */
 export type SavedFormat = PartitionOptions &

@@ -23,7 +23,8 @@ import { planText } from '../../planner/steps/step-text.ts'
 import { allOf, type SqlStep, type Step } from '../../planner/steps/step.ts'
 import { TUNING } from '../../planner/steps/tuning.ts'
 import { unlessUnproven } from '../../parser/unproven.ts'
-import { sqlTypeOf, type ParquetType } from '../../../rdd/io/formats/parquet/parquet-types.ts'
+import type { ParquetType } from '../../../rdd/io/formats/parquet/parquet-types.ts'
+import { sqlTypeOf } from '../../duckdb/sql-types.ts'
 
 type Planned = Awaited<ReturnType<BoundQuery['plan']>>
 type Result = { relation: Exchange; steps: SqlStep[] }

@@ -1,7 +1,8 @@
 import { afterAll, expect, test } from 'vitest'
 import { bundleOf } from '../../../../src/cli/notebook/display/bundle.ts'
 import { dagOf } from '../../../../src/cli/notebook/display/dag.ts'
-import { createLocal, insideOf, sketch } from '../../../../src/rdd/index.ts'
+import { insideOf, sketch } from '../../../../src/rdd/index.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
 
 const mesh = createLocal()
 afterAll(() => mesh.close())

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { createLocal } from '../../../../src/rdd/local/local-runner.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
 
 const add = (a, b) => a + b
 

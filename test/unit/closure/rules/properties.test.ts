@@ -1,7 +1,7 @@
 // oxlint-disable typescript/no-extraneous-class -- only the identity of these classes matters
 import { describe, expect, test } from 'vitest'
 import { decodeRows, encodeRows, writeForOlderReaders } from '../../../../src/rows/codec/index.ts'
-import { createLocal } from '../../../../src/rdd/local/local-runner.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
 
 const mesh = createLocal({ onWarning() {} })
 const hidden = (object, name, value) => Object.defineProperty(object, name, { value })

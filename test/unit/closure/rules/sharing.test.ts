@@ -1,8 +1,8 @@
 // oxlint-disable typescript/no-extraneous-class -- only the identity of these classes matters
 import { describe, expect, test } from 'vitest'
-import { createLocal } from '../../../../src/rdd/local/local-runner.ts'
 import * as counter from './counter-module.ts'
 import { count as imported, increment } from './counter-module.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
 
 const mesh = createLocal({ onWarning() {} })
 const three = () => mesh.parallelize([1, 2, 3], 1)

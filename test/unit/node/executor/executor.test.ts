@@ -17,7 +17,6 @@ import { EXECUTOR } from '../../../../src/node/config.ts'
 import { Executor } from '../../../../src/node/executor/executor.ts'
 import { bucketHeader } from '../../../../src/node/executor/shuffle/bucket-stream.ts'
 import {
-  DatasetContext,
   encodePlan,
   fetchBuckets,
   fetchPlan,
@@ -38,6 +37,7 @@ import {
 } from '../../../../src/rdd/index.ts'
 import { MemoryNetwork, type MemoryTransport } from '../../../support/memory-transport.ts'
 import { waitFor } from '../../../support/wait-for.ts'
+import { SqlContext } from '../../../../src/sql/index.ts'
 
 let directory: string
 let executor: Executor
@@ -103,9 +103,9 @@ afterEach(async () => {
 })
 
 /** The plan of collecting these rows. */
-async function planOf(make: (mesh: DatasetContext) => RDD<unknown>): Promise<Plan> {
+async function planOf(make: (mesh: SqlContext) => RDD<unknown>): Promise<Plan> {
   const caught = Promise.withResolvers<Plan>()
-  const mesh = new DatasetContext({
+  const mesh = new SqlContext({
     runner: {
       run(plan) {
         caught.resolve(plan)

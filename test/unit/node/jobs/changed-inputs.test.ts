@@ -1,16 +1,16 @@
 import { describe, expect, test } from 'vitest'
 import { changedInput } from '../../../../src/node/jobs/detached/changed-inputs.ts'
-import { DatasetContext } from '../../../../src/rdd/dataset/context.ts'
 import { LocalFiles } from '../../../../src/rdd/local/local-files.ts'
 import { LocalRunner } from '../../../../src/rdd/local/local-runner.ts'
 import { decodePlan, encodePlan, RemoteFiles, type Plan, type RDD } from '../../../../src/rdd/index.ts'
 import { metaData, PROTOCOL, WrittenLog } from '../../../support/delta-logs.ts'
 import { Duck } from '../../../support/duckdb.ts'
 import { hasS3, useS3 } from '../../../support/use-s3.ts'
+import { SqlContext } from '../../../../src/sql/index.ts'
 
 /** The plan that a detached save of these rows stores. */
 async function storedPlan(
-  rows: (context: DatasetContext) => Pick<RDD<unknown>, 'detached'>,
+  rows: (context: SqlContext) => Pick<RDD<unknown>, 'detached'>,
   files = new LocalFiles({}),
 ): Promise<Plan> {
   const { promise, resolve, reject } = Promise.withResolvers<Plan>()
@@ -18,7 +18,7 @@ async function storedPlan(
     resolve(decodePlan(encodePlan(plan)))
     return Promise.reject(new Error('only the plan is wanted'))
   }
-  const context = new DatasetContext({ runner: new LocalRunner({ files }), files, detacher: { detach } })
+  const context = new SqlContext({ runner: new LocalRunner({ files }), files, detacher: { detach } })
   await rows(context).detached().saveAsJsonLines('/out').catch(reject)
   return await promise
 }
@@ -39,9 +39,9 @@ test('a later commit does not change the version of a Delta table that a job rea
 describe.runIf(hasS3)('objects in S3', () => {
   const s3 = useS3()
   const SOURCES = {
-    textFile: (context: DatasetContext, path: string) => context.textFile(path, { minPartitions: 5 }),
-    csv: (context: DatasetContext, path: string) => context.csv(path),
-    sql: (context: DatasetContext, path: string) => context.sql(`from '${path}'`),
+    textFile: (context: SqlContext, path: string) => context.textFile(path, { minPartitions: 5 }),
+    csv: (context: SqlContext, path: string) => context.csv(path),
+    sql: (context: SqlContext, path: string) => context.sql(`from '${path}'`),
   }
 
   test.each(Object.entries(SOURCES))('that %s reads are listed again', async (_name, source) => {

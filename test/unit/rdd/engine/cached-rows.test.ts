@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { createLocal } from '../../../../src/rdd/local/local-runner.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
 
 interface Row {
   v: number

@@ -5,11 +5,11 @@ import { encodePairBatch } from '../../../../src/rows/codec/encode-column.ts'
 import { decodeRows, encodeRows, PairEncoder } from '../../../../src/rows/codec/index.ts'
 import { TaskMemory } from '../../../../src/rdd/task/task-memory.ts'
 import { AggregationTable } from '../../../../src/rdd/engine/tables/aggregation-table.ts'
-import { createLocal } from '../../../../src/rdd/local/local-runner.ts'
 import { hashKey } from '../../../../src/rows/values/hashing.ts'
 import { KeyedMap } from '../../../../src/rows/values/keyed-map.ts'
 import { collectGarbage } from '../../../support/garbage.ts'
 import { runs } from '../../../support/thorough.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
 
 /** Each fast way of the engine against a plain one, order included. */
 

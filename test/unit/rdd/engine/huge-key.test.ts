@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { createLocal } from '../../../../src/rdd/index.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
 
 /** Of a task; each set below takes more than twice as much, and all of it has one key. */
 const LIMIT_BYTES = 256 * 1024

@@ -2,8 +2,8 @@ import { expect, test } from 'vitest'
 import { RepeatedRows } from '../../../../src/rdd/engine/cache/repeated-rows.ts'
 import { TaskMemory } from '../../../../src/rdd/task/task-memory.ts'
 import { TaskSpill } from '../../../../src/rdd/task/task-spill.ts'
-import { createLocal } from '../../../../src/rdd/index.ts'
 import { MemorySpill } from '../../../../src/rdd/local/memory-spill.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
 
 test('repeated rows are the same whether some of them are on disk or not, each time', () => {
   for (const [limitBytes, isOnDisk] of [

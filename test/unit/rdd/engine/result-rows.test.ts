@@ -4,9 +4,9 @@ import { decodeRows } from '../../../../src/rows/codec/index.ts'
 import { ResultRows } from '../../../../src/rdd/engine/result-rows.ts'
 import { TaskMemory } from '../../../../src/rdd/task/task-memory.ts'
 import { TaskSpill } from '../../../../src/rdd/task/task-spill.ts'
-import { createLocal } from '../../../../src/rdd/index.ts'
 import { MemorySpill } from '../../../../src/rdd/local/memory-spill.ts'
 import type { SpillFile } from '../../../../src/rdd/plan/task.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
 
 function results(limitBytes: number): { rows: ResultRows; spills: MemorySpill } {
   const spills = new MemorySpill()

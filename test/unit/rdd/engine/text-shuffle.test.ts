@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { decodeRows, PairEncoder } from '../../../../src/rows/codec/index.ts'
-import { createLocal } from '../../../../src/rdd/index.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
 
 const NO_BYTES = new DataView(new ArrayBuffer())
 

@@ -5,8 +5,8 @@ import { encodeTextPairs } from '../../../../src/rows/codec/text-pairs.ts'
 import { TaskMemory } from '../../../../src/rdd/task/task-memory.ts'
 import { TaskSpill } from '../../../../src/rdd/task/task-spill.ts'
 import { TextSort } from '../../../../src/rdd/engine/text/text-sort.ts'
-import { createLocal } from '../../../../src/rdd/index.ts'
 import { MemorySpill } from '../../../../src/rdd/local/memory-spill.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
 
 type TextPair = [key: string, value: string]
 

@@ -3,7 +3,8 @@ import { parquetWriteBuffer } from 'hyparquet-writer'
 import { describe, expect, test } from 'vitest'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import type { CsvOptions } from '../../../../src/rdd/io/formats/csv/csv-options.ts'
-import { createLocal, type RDD } from '../../../../src/rdd/index.ts'
+import type { RDD } from '../../../../src/rdd/index.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
 
 const DROP = { mode: 'dropMalformed' } as const
 const IGNORE = { ignoreCorruptFiles: true } as const

@@ -2,7 +2,7 @@ import { gunzipSync, gzipSync, zstdCompressSync, zstdDecompressSync } from 'node
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parquetReader } from '../../../../src/rdd/io/formats/parquet/parquet-reader.ts'
-import { createLocal } from '../../../../src/rdd/index.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
 
 const LINES = Array.from({ length: 5_000 }, (_, i) => `line ${i} ${'ü'.repeat(i % 7)}`)
 const TEXT = LINES.join('\n') + '\n'

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check'
 import { afterAll, describe, expect, test } from 'vitest'
 import type { ParquetType } from '../../../../src/rdd/io/formats/parquet/parquet-types.ts'
-import { createLocal } from '../../../../src/rdd/index.ts'
 import { Duck } from '../../../support/duckdb.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
 
 const duck = await Duck.open()
 afterAll(() => duck[Symbol.asyncDispose]())

@@ -1,7 +1,7 @@
 import { gzipSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
 import type { CsvOptions } from '../../../../src/rdd/io/formats/csv/csv-options.ts'
-import { createLocal } from '../../../../src/rdd/index.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
 
 /** A value arrives as it was written, or a message names the file, the column and the option that settles it. */
 

@@ -9,8 +9,7 @@ import {
 import { addToSketch, estimateDistinct, newSketch } from '../../../../src/rows/values/distinct-sketch.ts'
 import { wideHash } from '../../../../src/rows/values/wide-hash.ts'
 import type { JobRunner } from '../../../../src/rdd/plan/job-runner.ts'
-import { DatasetContext } from '../../../../src/rdd/dataset/context.ts'
-import { createLocal } from '../../../../src/rdd/local/local-runner.ts'
+import { SqlContext, createLocal } from '../../../../src/sql/index.ts'
 
 const mesh = createLocal()
 const partitionCounts = fc.integer({ min: 1, max: 40 })
@@ -185,7 +184,7 @@ describe('distinct counts', () => {
 })
 
 /** Partitions beyond the first few never come. */
-function slow(partitionsInTime: number): DatasetContext {
+function slow(partitionsInTime: number): SqlContext {
   const local = createLocal()
   const runner: JobRunner = {
     async *run(plan, options) {
@@ -202,7 +201,7 @@ function slow(partitionsInTime: number): DatasetContext {
     },
     forget: () => {},
   }
-  return new DatasetContext({ runner, files: local.files })
+  return new SqlContext({ runner, files: local.files })
 }
 
 describe('approximations', () => {

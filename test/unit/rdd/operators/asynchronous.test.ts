@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { createLocal } from '../../../../src/rdd/local/local-runner.ts'
 import { waitFor } from '../../../support/wait-for.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
 
 const mesh = createLocal()
 

@@ -2,8 +2,8 @@ import { randomUUID } from 'node:crypto'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { RDD } from '../../../../src/rdd/dataset/rdd.ts'
 import { backoffMs } from '../../../../src/rdd/engine/builtins/retries.ts'
-import { createLocal } from '../../../../src/rdd/local/local-runner.ts'
 import { waitFor } from '../../../support/wait-for.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
 
 const local = () => createLocal({ onWarning() {} })
 const mesh = local()

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { compareValues } from '../../../../src/rows/values/ordering.ts'
-import { createLocal } from '../../../../src/rdd/local/local-runner.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
 
 /** Operators that bring datasets together, order or index them, against plain arrays. */
 

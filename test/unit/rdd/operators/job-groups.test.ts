@@ -1,11 +1,10 @@
 import { expect, test } from 'vitest'
-import { DatasetContext } from '../../../../src/rdd/dataset/context.ts'
 import type { JobRunner, RunOptions } from '../../../../src/rdd/plan/job-runner.ts'
-import { createLocal } from '../../../../src/rdd/local/local-runner.ts'
+import { SqlContext, createLocal } from '../../../../src/sql/index.ts'
 
 /** Jobs begin and never end, unless they are cancelled. */
 function stuck(): {
-  mesh: DatasetContext
+  mesh: SqlContext
   begun: (count: number) => Promise<void>
   names: string[]
 } {
@@ -28,7 +27,7 @@ function stuck(): {
       if (names.length >= count) go()
       else waiting.push({ count, go })
     })
-  return { mesh: new DatasetContext({ runner, files: local.files }), begun, names }
+  return { mesh: new SqlContext({ runner, files: local.files }), begun, names }
 }
 
 const outcome = (action: Promise<unknown>): Promise<unknown> =>

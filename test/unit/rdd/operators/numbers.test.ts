@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { createLocal } from '../../../../src/rdd/index.ts'
 import type { RDD } from '../../../../src/index.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
 
 const mesh = createLocal()
 

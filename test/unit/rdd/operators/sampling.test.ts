@@ -2,7 +2,7 @@ import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { seededRandom } from '../../../../src/base/random.ts'
 import { drawPositions, poissonDraw } from '../../../../src/rows/values/random-draws.ts'
-import { createLocal } from '../../../../src/rdd/local/local-runner.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
 
 const mesh = createLocal()
 const seeds = fc.integer()

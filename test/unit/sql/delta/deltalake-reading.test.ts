@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { createLocal } from '../../../../src/rdd/index.ts'
 import { metaData, commitOf, PROTOCOL } from '../../../support/delta-logs.ts'
 import { copyIn, hasDeltalake, python } from '../../../support/deltalake.ts'
 import { tempFolder } from '../../../support/temp-folder.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
 
 /** Shoal reads what deltalake from PyPI wrote. */
 

@@ -2,10 +2,10 @@ import { afterAll, expect, test } from 'vitest'
 import { escaped } from '../../../../src/base/glob.ts'
 import type { DeltaType } from '../../../../src/sql/delta/log/schema.ts'
 import { canonicalValue } from '../../../../src/sql/delta/read/partition-values.ts'
-import { createLocal } from '../../../../src/rdd/index.ts'
 import { metaData, PROTOCOL, removeOf, structOf, WrittenLog } from '../../../support/delta-logs.ts'
 import { Duck } from '../../../support/duckdb.ts'
 import { WAYS } from '../../../support/sql/ways.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
 
 const duck = await Duck.open()
 afterAll(() => duck[Symbol.asyncDispose]())

@@ -1,9 +1,9 @@
 import { afterAll, expect, test, vi } from 'vitest'
-import { createLocal } from '../../../../src/rdd/index.ts'
 import { metaData, PROTOCOL, WrittenLog } from '../../../support/delta-logs.ts'
 import { Duck } from '../../../support/duckdb.ts'
 import { Dice } from '../../../support/sql/dice.ts'
 import { runs } from '../../../support/thorough.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
 
 const duck = await Duck.open()
 afterAll(() => duck[Symbol.asyncDispose]())

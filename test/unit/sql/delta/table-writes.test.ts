@@ -4,11 +4,11 @@ import { writeTable } from '../../../../src/sql/api/table.ts'
 import { commitName } from '../../../../src/sql/delta/log/log-files.ts'
 import type { Snapshot } from '../../../../src/sql/delta/log/snapshot.ts'
 import { loadSnapshot } from '../../../../src/sql/delta/log/table-log.ts'
-import type { TableMode } from '../../../../src/sql/delta/write/table-write.ts'
 import { vacuum } from '../../../../src/sql/delta/write/vacuum.ts'
-import { createLocal } from '../../../../src/rdd/index.ts'
 import { WAYS } from '../../../support/sql/ways.ts'
 import { isFull } from '../../../support/thorough.ts'
+import type { TableMode } from '../../../../src/rdd/dataset/table-sink.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
 
 const DAY_MS = 86_400_000
 const T = '/tables/t'

@@ -1,7 +1,6 @@
 import { readFileSync } from 'node:fs'
 import * as fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { createLocal } from '../../../../src/rdd/index.ts'
 import { Duck } from '../../../support/duckdb.ts'
 import {
   DATE,
@@ -14,6 +13,7 @@ import {
   type Row,
 } from '../../../support/saved-values.ts'
 import { runs } from '../../../support/thorough.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
 
 /** Another program as the judge of our files: what Shoal saves DuckDB reads, and what DuckDB writes Shoal reads, with the same values. */
 

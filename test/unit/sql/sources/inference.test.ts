@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
-import { createLocal } from '../../../../src/rdd/index.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
 
 /** What the planner concludes from its sample of a CSV or JSON file. */
 

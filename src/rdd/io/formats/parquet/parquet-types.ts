@@ -1,9 +1,8 @@
 import { inspect } from 'node:util'
 import { ShoalError } from '../../../../base/errors.ts'
-import { identifier } from '../../../../sql/duckdb/sql-text.ts'
 
 /** The types that `columns` can name, each with its name in SQL. */
-const SQL_NAMES = {
+export const SQL_NAMES = {
   BOOLEAN: 'BOOLEAN',
   INT32: 'INTEGER',
   INT64: 'BIGINT',
@@ -87,16 +86,4 @@ export function parseColumnType(column: string, text: string): ColumnType {
 export function checkedColumns(columns: Readonly<Record<string, ParquetType>>): Record<string, ParquetType> {
   for (const [column, text] of Object.entries(columns)) parseColumnType(column, text)
   return { ...columns }
-}
-
-/** The type as DuckDB names it. @throws PLAN_INVALID */
-export function sqlTypeOf(column: string, text: ParquetType): string {
-  return sqlText(parseColumnType(column, text))
-}
-
-function sqlText(type: ColumnType): string {
-  if (type.kind === 'scalar') return SQL_NAMES[type.name]
-  if (type.kind === 'list') return `${sqlText(type.item)}[]`
-  const fields = Array.from(type.fields, ([name, field]) => `${identifier(name)} ${sqlText(field)}`)
-  return `STRUCT(${fields.join(', ')})`
 }

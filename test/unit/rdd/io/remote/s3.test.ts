@@ -4,7 +4,6 @@ import { promisify } from 'node:util'
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
 import type { RDD } from '../../../../../src/rdd/dataset/rdd.ts'
-import { createLocal } from '../../../../../src/rdd/local/local-runner.ts'
 import { commitOutput, newOutput, stagePartition } from '../../../../../src/rdd/io/remote/s3-output.ts'
 import { commandEnvironment, QUICK_IMPORTS } from '../../../../support/cli-process.ts'
 import {
@@ -16,6 +15,7 @@ import {
   withLimits,
   type Seen,
 } from '../../../../support/use-s3.ts'
+import { createLocal } from '../../../../../src/sql/index.ts'
 
 const LINES = Array.from({ length: 3000 }, (_, n) => `${n},${'é'.repeat(n % 17)}x`)
 const TEXT = LINES.join('\n')
@@ -38,7 +38,7 @@ test('without the SDK other paths work, and an s3:// path says what to install',
   const program = `
     import { registerHooks } from 'node:module'
     registerHooks({ resolve: (name, context, next) => next(name.replace('@aws-sdk/', '@absent/'), context) })
-    const { createLocal } = await import('${new URL('../../../../../src/rdd/local/local-runner.ts', import.meta.url).href}')
+    const { createLocal } = await import('${new URL('../../../../../src/sql/index.ts', import.meta.url).href}')
     const mesh = createLocal({ files: { '/a': 'one' } })
     console.log(await mesh.textFile('/a').count(), await mesh.textFile('s3://bucket/a').count().catch(String))`
   await using server = await serve((_, response) => response.writeHead(404).end())

@@ -2,8 +2,8 @@ import type { RequestListener } from 'node:http'
 import { inspect } from 'node:util'
 import { brotliCompressSync } from 'node:zlib'
 import { expect, test } from 'vitest'
-import { createLocal } from '../../../../../src/rdd/local/local-runner.ts'
 import { serve, withLimits } from '../../../../support/use-s3.ts'
+import { createLocal } from '../../../../../src/sql/index.ts'
 
 const LINES = ['n,text', ...Array.from({ length: 3000 }, (_, n) => `${n},é${n}`)]
 const CSV = Buffer.from(LINES.join('\n'))

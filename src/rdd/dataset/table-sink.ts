@@ -1,0 +1,34 @@
+import type { AbortOptions } from '../../base/deadline.ts'
+import type { ParquetType } from '../io/formats/parquet/parquet-types.ts'
+import type { FileResolver } from '../plan/job-runner.ts'
+import type { Dataset } from './dataset.ts'
+import type { ActionOptions } from './run.ts'
+
+/** Writes RDDs to tables. SQL implements it, so RDDs depend on no table format. */
+export interface TableSink {
+  /** Implements `RDD.saveAsTable`. */
+  save(dataset: Dataset, name: string, options?: TableSaveOptions & TypedColumns): Promise<void>
+  /** Whether the directory is a table, whose readers would miss files that a plain save appends. */
+  isTable(files: FileResolver, path: string, options: AbortOptions): Promise<boolean>
+}
+
+export type TableMode = 'errorIfExists' | 'append' | 'overwrite' | 'overwritePartitions' | 'ignore'
+
+export interface TableSaveOptions extends ActionOptions {
+  /**
+   * What happens when the table exists: 'append' adds the rows, 'overwrite' replaces its rows and columns, 'overwritePartitions'
+   * replaces the partitions that get rows, and 'ignore' saves nothing. @default 'errorIfExists': ALREADY_EXISTS
+   */
+  mode?: TableMode
+  /** The same as `mode: 'overwrite'`. @default false */
+  overwrite?: boolean
+  /** The partition columns of a new table. @default those of the table, if it exists */
+  partitionBy?: string | readonly string[]
+  /** Copies of the data files, 1–16. @default the mesh's, 3 */
+  replication?: number
+}
+
+export interface TypedColumns {
+  /** Names and types of the columns, as for `saveAsParquet`. @default inferred from the rows */
+  columns?: Readonly<Record<string, ParquetType>>
+}

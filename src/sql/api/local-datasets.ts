@@ -1,0 +1,71 @@
+import type { AbortOptions } from '../../base/deadline.ts'
+import { directCaller } from '../../rdd/call-site.ts'
+import type { DatasetOptions } from '../../rdd/dataset/context.ts'
+import { checkOptions, type OptionNames } from '../../rdd/known-options.ts'
+import { LocalFiles } from '../../rdd/local/local-files.ts'
+import { LocalRunner, MEMORY_LIMIT_BYTES, type LocalRunnerOptions } from '../../rdd/local/local-runner.ts'
+import { RUNTIME_ENV_OPTIONS } from '../../rdd/plan/runtime-env.ts'
+import { fragmentSource } from '../execution/fragment-source.ts'
+import { SqlContext } from './sql-context.ts'
+
+/** A context whose jobs run in this process. */
+export class LocalDatasets extends SqlContext implements AsyncDisposable {
+  readonly files: LocalFiles
+  readonly runner: LocalRunner
+
+  constructor(options: LocalOptions = {}) {
+    const { files: contents, memoryLimitBytes, workers: given, ...rest } = options
+    const files = new LocalFiles(contents)
+    const runner = new LocalRunner({ ...options, files }, fragmentSource)
+    const taskBytes = memoryLimitBytes ?? MEMORY_LIMIT_BYTES
+    super({
+      ...rest,
+      runner,
+      files,
+      workers: async abort => Object.assign(new Map(await given?.(abort)), { taskBytes }),
+    })
+    this.files = files
+    this.runner = runner
+  }
+
+  /** Cancels running jobs, and releases caches, shuffles, tables and files. */
+  async close(): Promise<void> {
+    this.cancelAllJobs()
+    for (const rdd of this.getPersistentRDDs().values()) rdd.unpersist()
+    for (const { name } of this.tables()) this.unregisterTable(name)
+    this.runner.release()
+    this.files.clear()
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close()
+  }
+}
+
+export interface LocalOptions
+  extends Omit<DatasetOptions, 'runner' | 'files'>, Omit<LocalRunnerOptions, 'files'> {
+  /** Tells the workers of each peer, by which queries are cut. @default one worker */
+  workers?: (options: AbortOptions) => Promise<ReadonlyMap<string, number>>
+  /** Text files by path. */
+  files?: Readonly<Record<string, string | Uint8Array>>
+}
+
+const LOCAL_OPTIONS = {
+  files: true,
+  defaultPartitions: true,
+  memoryLimitBytes: true,
+  maxClosureBytes: true,
+  speculation: true,
+  globals: true,
+  runtimeEnv: RUNTIME_ENV_OPTIONS,
+  onWarning: true,
+  detacher: true,
+  workers: true,
+} satisfies OptionNames<LocalOptions>
+
+/** Datasets without a mesh: `const mesh = createLocal({ files: { '/a.txt': 'one\ntwo' } })`. */
+export function createLocal(options: LocalOptions = {}): LocalDatasets {
+  const given = { ...options }
+  checkOptions('createLocal', directCaller(createLocal), options, LOCAL_OPTIONS, given.onWarning)
+  return new LocalDatasets(given)
+}

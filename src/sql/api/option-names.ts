@@ -1,0 +1,61 @@
+import {
+  ABORT,
+  ACTION,
+  CONTEXT_OPTIONS,
+  CORRUPT,
+  CSV_TEXT,
+  RDD_OPTIONS,
+} from '../../rdd/dataset/option-names.ts'
+import type { ParquetOptions } from '../../rdd/io/formats/parquet/parquet-reader.ts'
+import type { OptionNames } from '../../rdd/known-options.ts'
+import type { QueryOptions } from './query-engine.ts'
+
+/** The valid option names of each public method, for warnings. The compiler compares them with the methods' types. */
+
+const PARQUET = {
+  ...CORRUPT,
+  columns: true,
+  folderColumns: true,
+  integers: true,
+  decimals: true,
+  binary: true,
+  version: true,
+} satisfies OptionNames<ParquetOptions>
+const TUNING = {
+  wholeBytes: true,
+  broadcastBytes: true,
+  mergeRows: true,
+  taskBytes: true,
+  network: true,
+  joinBudget: true,
+  parts: true,
+  ranges: true,
+  reuse: true,
+} satisfies OptionNames<NonNullable<QueryOptions['tuning']>>
+const QUERY = {
+  timeZone: true,
+  meshOnly: true,
+  tuning: TUNING,
+  integers: true,
+  decimals: true,
+  dates: true,
+  asText: true,
+} satisfies OptionNames<Omit<QueryOptions, 'values' | 'columns'>>
+
+export const SQL_CONTEXT_OPTIONS = {
+  ...CONTEXT_OPTIONS,
+  parquet: [1, PARQUET],
+  sql: [1, { values: true, columns: true, ...QUERY, tables: true }],
+  table: [1, { columns: true, ...QUERY, version: true }],
+  execute: [1, { values: true, ...QUERY, ...ACTION, tables: true, onStart: true, onResult: true }],
+  storedTables: [0, ABORT],
+  registerTable: [2, {}],
+} as const
+
+export const TABLE_OPTIONS = {
+  ...RDD_OPTIONS,
+  columns: [0, ABORT],
+  steps: [0, { ...ABORT, analyze: true }],
+  explain: [0, { ...ABORT, analyze: true }],
+  bytes: [1, { ...ACTION, ...CSV_TEXT }],
+} as const

@@ -1,0 +1,10 @@
+/**
+ * Distributed SQL and Delta tables, built on RDDs. A query is parsed, bound to its sources, optimized, and planned as steps.
+ * Each step is a job whose tasks run a fragment of the query in DuckDB.
+ *
+ * Read first: `api/sql-context.ts`, `statements/select/query-run.ts`, `execution/run-fragment.ts`.
+ */
+export * from './client.ts'
+export * from './worker.ts'
+export { createLocal, type LocalDatasets, type LocalOptions } from './api/local-datasets.ts'
+export { expireCopies } from './duckdb/parquet/parquet-copy.ts'
