@@ -14,11 +14,6 @@ export const SMALL_READS = {
   /** …and so many bytes, which the peer has in memory at once. */
   bytes: 1024 * 1024,
 } as const
-/** The version of the mesh from which all peers forward blocks. */
-export const PIPELINES_SINCE = 2
-
-/** The version of the mesh from which a small file takes one log entry. */
-export const SMALL_PUTS_SINCE = 2
 
 /** Small files in one request of a client and in one log entry, and small blocks in one request to their owner. */
 export const BATCH_FILES_MAX = 100
@@ -29,8 +24,6 @@ export const BATCH_PATHS_BYTES_MAX = 65_536
 /** Fewer blocks for one peer travel alone and get files of their own, which workers read without asking their peer. */
 export const PACK_BLOCKS_MIN = 4
 
-/** The version of the mesh from which files are joined and truncated, and appends add small blocks. */
-export const SPLICES_SINCE = 2
 /** Sources of one `concat`: their paths must fit into a log entry. */
 export const CONCAT_SOURCES_MAX = 1_000
 /** Sources of `concat` whose new place is remembered for running jobs. */

@@ -46,8 +46,6 @@ export interface FileServicePorts {
   nameOf(peer: PeerId): string
   /** Index of the last entry applied here. */
   appliedIndex(): number
-  /** The version of messages and log entries that all peers know. */
-  meshVersion(): number
   /** How old the state that this peer has applied may be. */
   asOf(): AsOf
   clock: Clock

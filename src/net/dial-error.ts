@@ -7,6 +7,7 @@ import { textOf } from './security/secret-file.ts'
 const PASSED_ON: ReadonlySet<string> = new Set([
   'MESH_MISMATCH',
   'NOT_ADMITTED',
+  'TOO_OLD',
   'BAD_MESSAGE',
   'BUSY',
   'IDENTITY_TAKEN',

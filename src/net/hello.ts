@@ -73,6 +73,19 @@ export function decodeHello(payload: Uint8Array): Hello {
   throw new ShoalError('BAD_MESSAGE', { type: 'hello', reason }, `the remote's hello is malformed: ${reason}`)
 }
 
+/**
+ * Rolling upgrades go from one release to the next, so peers before 0.3.0 are refused. Their hello lacks `relays`.
+ * @throws TOO_OLD
+ */
+export function checkRelease({ role, name, relays }: Hello): void {
+  if (role === 'client' || relays !== undefined) return
+  throw new ShoalError(
+    'TOO_OLD',
+    { what: `peer ${name}`, version: 1, needed: 2 },
+    `peer ${name} runs Shoal 0.2.0 or older, which cannot work with 0.4.0 or newer: upgrade through 0.3.0, or stop all peers first`,
+  )
+}
+
 /** Generations of one mesh differ in the last digits of their ids only. */
 const LINEAGE_CHARS = 24
 

@@ -298,6 +298,8 @@ export const VERSION_GATE = {
 export const PEER = {
   /** Where a peer listens unless told otherwise: on loopback, at any free port. */
   listen: ['/ip4/127.0.0.1/tcp/0'],
+  /** How long the first start on a data directory waits for other peers to show their release. */
+  upgradeCheckMs: 5_000,
   /** How often a peer looks whether the addresses of its interfaces have changed. */
   addressCheckMs: 1_000,
   /** How often a peer looks whether its data directory is still the one that it opened. */

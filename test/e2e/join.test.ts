@@ -4,7 +4,6 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { z } from 'zod'
 import { MeshDirectory } from '../../src/node/control.ts'
 import { shoal, type Ran } from '../support/cli-process.ts'
-import { releasedBuild } from '../support/released-build.ts'
 import { tempFolder } from '../support/temp-folder.ts'
 import { isFull } from '../support/thorough.ts'
 
@@ -125,16 +124,4 @@ test.runIf(isFull)('mistakes are named, and do not spend the code', async () => 
   const [, , late = ''] = (await succeeds('own', 'invite', '--address', peer!.addresses[0]!)).split(' ')
   await succeeds('own', 'down')
   expect(await fails('late', 'join', late)).toMatch(/cannot reach the inviting peer.*nothing listens there/)
-})
-
-test.runIf(isFull)('a mesh with a peer of 0.2.0 says what to upgrade', async () => {
-  const build = join(root.path, 'build')
-  for (const path of [build, homeOf('old'), workOf('old')]) mkdirSync(path, { recursive: true })
-  const program = await releasedBuild(build, '435fdb2')
-  expect(await shoal(['up', '--peers', '1', ...SMALL], { cwd: workOf('old'), program })).toMatchObject({
-    code: 0,
-  })
-  expect(await fails('old', 'invite')).toMatch(/TOO_OLD.*need Shoal 0\.3\.0.*--mesh-key/)
-  await succeeds('old', 'up', '--peers', '2', ...SMALL)
-  expect(await fails('old', 'invite', '--peer', 'p2')).toMatch(/TOO_OLD.*upgrade/)
 })

@@ -6,12 +6,11 @@ import { CliMesh } from '../support/cli-mesh.ts'
 import { PROGRAM, shoal } from '../support/cli-process.ts'
 import { releasedBuild } from '../support/released-build.ts'
 import { tempFolder } from '../support/temp-folder.ts'
-import { waitFor } from '../support/wait-for.ts'
 
 const UP = ['up', '--workers', '1', '--no-http']
 const LINES = Array.from({ length: 20 }, (_, at) => `line ${String(at).padStart(2, '0')}`)
 
-test('a folder goes file by file into a mesh with peers of 0.2.0, and in packs after the upgrade', async () => {
+test('a folder is stored in packs, which jobs and clients of 0.2.0 read', async () => {
   await using release = await tempFolder('release')
   const old = await releasedBuild(release.path, '435fdb2')
   await using mesh = new CliMesh('packs')
@@ -21,37 +20,18 @@ test('a folder goes file by file into a mesh with peers of 0.2.0, and in packs a
     expect(ran, `shoal ${args.join(' ')}: ${ran.stderr}`).toMatchObject({ code: 0 })
     return ran.stdout
   }
-  const upgrade = async (peer: string): Promise<void> => {
-    await run(PROGRAM, 'stop', peer)
-    await run(PROGRAM, ...UP)
-  }
   const packsOf = (peer: string): Promise<string[]> =>
     readdir(join(cwd, '.shoal/peers', peer, 'blocks/packs'))
   const source = join(cwd, 'source')
   await mkdir(source)
   for (const line of LINES) await writeFile(join(source, line), `${line}\n`)
 
-  await run(old, ...UP, '--peers', '2')
-  await upgrade('p1')
-  for (const peer of ['p1', 'p2']) {
-    await using client = await connect({ from: cwd, peer })
-    await client.fs.uploadTree(source, `/${peer}`)
-    await client.fs.cpTree(`/${peer}`, `/copy-${peer}`)
-  }
-  expect(await packsOf('p1')).toEqual([])
-
-  await upgrade('p2')
+  await run(PROGRAM, ...UP, '--peers', '2')
   await using client = await connect({ from: cwd })
-  await waitFor('the new version of the mesh', () =>
-    client
-      .range(1)
-      .count()
-      .catch(() => undefined),
-  )
   await client.fs.uploadTree(source, '/packed', { replication: 1 })
   expect([...(await packsOf('p1')), ...(await packsOf('p2'))]).not.toEqual([])
   // The only holder of a packed block has no file that its worker could read.
   expect(await client.textFile('/packed').collect()).toEqual(LINES)
-  const all = await run(old, 'fs', 'cat', '/copy-p1/*', '/copy-p2/*', '/packed/*')
-  expect(all).toBe(`${LINES.join('\n')}\n`.repeat(3))
+  const all = await run(old, 'fs', 'cat', '/packed/*')
+  expect(all).toBe(`${LINES.join('\n')}\n`)
 })

@@ -7,14 +7,11 @@ import { inspectDirectory } from '../../src/node/disk/recover.ts'
 import { readLife } from '../../src/gossip/disk/log-damage.ts'
 import { CliMesh } from '../support/cli-mesh.ts'
 import { PROGRAM, shoal } from '../support/cli-process.ts'
-import { releasedBuild } from '../support/released-build.ts'
-import { tempFolder } from '../support/temp-folder.ts'
 import { isFull } from '../support/thorough.ts'
 import { waitFor } from '../support/wait-for.ts'
 
 /** docs/operations.md: real peers whose data directories are replaced by earlier copies. */
 
-const RELEASE_0_2 = '435fdb2'
 const UP = ['up', '--workers', '1', '--no-http']
 const PROMISED_MS = 60_000
 /** Up to a dozen starts of peers, beside other test files. */
@@ -164,53 +161,6 @@ test.runIf(isFull)(
     await operator.run('start', 'p1')
     await waitFor('p2 to end', () => !mesh.pids().has('p2'), PROMISED_MS)
     expect(await operator.run('logs', 'p2')).toContain('restored from earlier copies')
-  },
-  TEST_MS,
-)
-
-test.runIf(isFull)(
-  'status names a peer of 0.2.0 that stays behind, and it catches up when it or its leader is new',
-  async () => {
-    await using folder = await tempFolder('release')
-    await using mesh = new CliMesh('restore-mixed')
-    const old = new Operator(mesh, await releasedBuild(folder.path, RELEASE_0_2))
-    const operator = new Operator(mesh)
-    // No learner yet: it could replace the stopped voter, and a 0.2.0 leader gives no vote back to a restored learner.
-    await old.run(...UP, '--peers', '3')
-    const leader = await withRole(mesh, 'leader')
-    const [first, second] = ['p1', 'p2', 'p3'].filter(name => name !== leader)
-    await old.backUp(first)
-    await write(mesh, first, '/monday')
-    await old.putBack(first)
-    await old.run('start', first, '--no-wait')
-    const isNamed = async (): Promise<boolean> =>
-      (await check(mesh)).reasons.some(reason => reason.startsWith(`${first}: it is behind the log`))
-    await waitFor(`status to name ${first}`, isNamed, PROMISED_MS)
-    await operator.run('stop', first)
-    await operator.run('start', first)
-    await expectCaughtUp(mesh, first, '/monday')
-    expect(await lifeOf(mesh, first)).toMatchObject({ forgot: false })
-
-    // It stays old and up. Otherwise the mesh would raise its version while the last old peer is stopped for its backup.
-    await old.run(...UP, '--peers', '4')
-    await operator.run('stop', leader)
-    await operator.run('start', leader)
-    await waitFor(
-      'a new peer to lead',
-      async () => {
-        const now = await withRole(mesh, 'leader')
-        if (now === first || now === leader) return true
-        await old.run('stop', now)
-        await old.run('start', now)
-        return false
-      },
-      TEST_MS,
-    )
-    await old.backUp(second)
-    await write(mesh, second, '/tuesday')
-    await old.putBack(second)
-    await old.run('start', second)
-    await expectCaughtUp(mesh, second, '/tuesday')
   },
   TEST_MS,
 )

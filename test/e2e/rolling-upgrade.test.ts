@@ -1,9 +1,10 @@
-import { readFile, writeFile } from 'node:fs/promises'
+import { existsSync, statSync } from 'node:fs'
+import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { connect, createPeer, type Mesh } from '../../src/index.ts'
+import { connect, createPeer } from '../../src/index.ts'
 import { findMesh } from '../../src/node/client/find-mesh.ts'
 import type { MeshReport } from '../../src/node/control.ts'
 import { VERSION } from '../../src/node/version.ts'
@@ -13,25 +14,27 @@ import { releasedBuild } from '../support/released-build.ts'
 import { tempFolder } from '../support/temp-folder.ts'
 import { waitFor } from '../support/wait-for.ts'
 
-/** docs/compatibility.md: real peers of 0.2.0 are replaced one by one, while clients of both versions use the mesh. */
+/** Real peers of 0.3.0 are replaced one by one while clients of three releases use the mesh. Peers of 0.2.0 are refused. */
 
-const RELEASE = '435fdb2'
 const PEERS = ['p1', 'p2', 'p3']
 /** The detached job that spans the upgrade blocks a worker. */
 const UP = ['up', '--workers', '2', '--no-http']
-/** Eight starts of peers and four rounds of jobs, beside other test files. */
+/** Eight starts of peers and three rounds of jobs, beside other test files. */
 const TEST_MS = 600_000
 
 const oldProgram = (name: string): string =>
   fileURLToPath(new URL(`../fixtures/client-0.2/${name}`, import.meta.url))
 
-const folder = await tempFolder('release')
+const folders = await Promise.all([tempFolder('release'), tempFolder('release')])
+/** The commands of 0.3.0 and 0.2.0. */
 let old: string
+let older: string
 
 beforeAll(async () => {
-  old = await releasedBuild(folder.path, RELEASE)
+  old = await releasedBuild(folders[0].path, '4685dcb9')
+  older = await releasedBuild(folders[1].path, '435fdb2')
 })
-afterAll(() => folder[Symbol.asyncDispose]())
+afterAll(() => Promise.all(folders.map(folder => folder[Symbol.asyncDispose]())))
 
 /** @returns what the command printed */
 async function run(program: string, { cwd }: CliMesh, ...args: string[]): Promise<string> {
@@ -53,27 +56,7 @@ async function leaderOf({ cwd }: CliMesh): Promise<string> {
   })
 }
 
-async function expectTooOld(client: Mesh): Promise<void> {
-  const tooOld = { code: 'TOO_OLD', details: { version: 1, needed: 2 } }
-  const doubled = client.range(0, 10).map(n => 2 * n)
-  await expect(doubled.sum()).rejects.toMatchObject(tooOld)
-  await expect(doubled.detached().count()).rejects.toMatchObject(tooOld)
-  await expect(client.sql('select 1').collect()).rejects.toMatchObject(tooOld)
-  await expect(client.execute('create table t (a int)')).rejects.toMatchObject(tooOld)
-}
-
-/** Whichever peer the client is attached to. */
-async function expectNewJobsRefused({ cwd }: CliMesh): Promise<void> {
-  for (const peer of PEERS) {
-    await using client = await connect({ from: cwd, peer })
-    await expectTooOld(client)
-    const tooOld = { code: 'TOO_OLD', message: expect.stringContaining('upgraded') }
-    await expect(client.fs.concat('/first/file-0', ['/first/file-1'])).rejects.toMatchObject(tooOld)
-    await expect(client.fs.truncate('/first/file-0', 1)).rejects.toMatchObject(tooOld)
-  }
-}
-
-/** The old client goes through a new peer and the new client through an old one, as far as there are both. */
+/** The old clients go through a new peer and the new client through an old one, as far as there are both. */
 async function expectFilesAndStatus(
   mesh: CliMesh,
   round: string,
@@ -89,17 +72,17 @@ async function expectFilesAndStatus(
       PROGRAM,
       PEERS.find(name => !upgraded.includes(name)),
     ),
+    clientOf(older, upgraded[0]),
   ]
   await writeFile(join(mesh.cwd, 'line.txt'), `${round}\n`)
   for (const [at, client] of clients.entries()) {
     const path = `/${round}/file-${at}`
     await client('fs', 'put', 'line.txt', path, '--parents')
-    await clients[1 - at]!('fs', 'append', 'line.txt', path)
+    await clients.at(at - 1)!('fs', 'append', 'line.txt', path)
     expect(await client('fs', 'cat', path, '/first/file-0')).toBe(`${round}\n${round}\nfirst\nfirst\n`)
     const { peers } = JSON.parse(await client('status', '--json')) as MeshReport
     const versions = PEERS.map(name => peers.find(peer => peer.name === name)?.vitals?.version)
-    // 0.2.0 calls itself 0.1.0.
-    expect(versions).toEqual(PEERS.map(name => (upgraded.includes(name) ? VERSION : '0.1.0')))
+    expect(versions).toEqual(PEERS.map(name => (upgraded.includes(name) ? VERSION : '0.3.0')))
   }
 }
 
@@ -112,14 +95,18 @@ async function expectFolderDownload(mesh: CliMesh, round: string): Promise<void>
   }
 }
 
-async function expectOldJobs(mesh: CliMesh, round: string, peer: string): Promise<void> {
-  expect(await run(old, mesh, 'run', '--peer', peer, oldProgram('jobs.mjs'), `/${round}`), round).toBe(
-    'done\n',
-  )
+async function expectJobs(mesh: CliMesh, round: string, peer: string): Promise<void> {
+  for (const [name, program] of Object.entries({ older, old, new: PROGRAM })) {
+    const directory = `/${round}/${name}`
+    expect(
+      await run(program, mesh, 'run', '--peer', peer, oldProgram('jobs.mjs'), directory),
+      directory,
+    ).toBe('done\n')
+  }
 }
 
 test(
-  'a mesh of 0.2.0 is upgraded peer by peer: old clients go on, and new ones run jobs once all peers are new',
+  'a mesh of 0.3.0 is upgraded peer by peer, and clients of every version run jobs throughout',
   async () => {
     await using mesh = new CliMesh('rolling-upgrade')
     const { cwd } = mesh
@@ -140,8 +127,6 @@ test(
     const spanning = client.detachedJob<[number, number][]>(jobId)
     await waitFor('its other parts', async () => (await spanning.status()).parts.done === 3)
     await expectFilesAndStatus(mesh, 'first', [])
-    await expectOldJobs(mesh, 'first', 'p1')
-    await expectNewJobsRefused(mesh)
 
     // A follower first, so that an old peer leads.
     const last = await leaderOf(mesh)
@@ -149,19 +134,13 @@ test(
     await restart(mesh, first, PROGRAM)
     await expectFilesAndStatus(mesh, 'old-leader', [first])
     await expectFolderDownload(mesh, 'old-leader')
-    await expectOldJobs(mesh, 'old-leader', first)
-    await expectNewJobsRefused(mesh)
+    await expectJobs(mesh, 'old-leader', first)
 
     await restart(mesh, second, PROGRAM)
     // A leader that stops hands over, so a new peer leads afterwards.
     if ((await leaderOf(mesh)) === last) await restart(mesh, last, old)
     await expectFilesAndStatus(mesh, 'new-leader', [first, second])
-    await expectOldJobs(mesh, 'new-leader', last)
-    await expectNewJobsRefused(mesh)
-    await expectTooOld(client)
-    const repl = await shoal(['repl', '--peer', first], { cwd, input: 'await mesh.range(0, 10).sum()\n' })
-    expect(repl.code).toBe(1)
-    expect(repl.stdout + repl.stderr).toMatch(new RegExp(`TOO_OLD.+upgrade ${last}\\.`, 's'))
+    await expectJobs(mesh, 'new-leader', last)
 
     await restart(mesh, last, PROGRAM)
     expect(
@@ -171,11 +150,11 @@ test(
         .sum(),
     ).toBe(90)
     await expectFilesAndStatus(mesh, 'upgraded', PEERS)
-    await expectOldJobs(mesh, 'upgraded', last)
+    await expectJobs(mesh, 'upgraded', last)
     await client.fs.concat('/first/file-0', ['/first/file-1'])
     await client.fs.truncate('/first/file-0', 15)
-    await run(old, mesh, 'fs', 'append', 'line.txt', '/first/file-0')
-    expect(await run(old, mesh, 'fs', 'cat', '/first/file-0')).toBe('first\nfirst\nfirupgraded\n')
+    await run(older, mesh, 'fs', 'append', 'line.txt', '/first/file-0')
+    expect(await run(older, mesh, 'fs', 'cat', '/first/file-0')).toBe('first\nfirst\nfirupgraded\n')
     expect(await client.textFile('/first/file-0').collect()).toEqual(['first', 'first', 'firupgraded'])
 
     expect(await spanning.status()).toMatchObject({ status: 'running' })
@@ -189,45 +168,62 @@ test(
       result: [number, number][]
     }
     expect(result.toSorted(([a], [b]) => a - b)).toEqual(sums)
-
-    // An old peer that comes back ends, and no job suffers from it.
-    await run(PROGRAM, mesh, 'stop', last)
-    const answers = new Set<unknown>()
-    const returning = shoal(['start', last, '--no-wait'], { cwd, program: old })
-    await waitFor('the old peer to end', async () => {
-      const slow = client.range(0, 12, 1, 12).mapAsync(n => setTimeout(50, n))
-      answers.add(await slow.sum().catch(String))
-      return (await readFile(join(cwd, `.shoal/log/${last}.log`), 'utf8')).includes(
-        'this peer runs shoal 0.1.0',
-      )
-    })
-    await returning
-    expect([...answers]).toEqual([66])
   },
   TEST_MS,
 )
 
-test('a program that is a peer of a mesh of 0.2.0 gets TOO_OLD for its jobs', async () => {
+const ADVICE = 'upgrade through 0.3.0, or stop all peers first'
+
+/** The time of the last change of the directory, and of everything in it. */
+async function changeTimes(directory: string): Promise<Record<string, number>> {
+  const names = ['.', ...(await readdir(directory, { recursive: true }))]
+  return Object.fromEntries(names.map(name => [name, statSync(join(directory, name)).ctimeMs]))
+}
+
+test('a peer or client that meets a peer of 0.2.0 says how to upgrade, and changes nothing on disk', async () => {
   await using mesh = new CliMesh('rolling-upgrade')
-  await run(old, mesh, ...UP, '--peers', '1')
-  const { peers, meshKey } = await findMesh({ from: mesh.cwd })
-  await using peer = await createPeer({
-    dataDirectory: join(mesh.cwd, 'own'),
-    join: peers,
-    meshKey,
-    workers: 1,
-  })
-  await peer.ready()
-  await expectTooOld(peer.mesh)
+  const { cwd } = mesh
+  await run(older, mesh, ...UP, '--peers', '2')
+  const refusal = { code: 'TOO_OLD', message: expect.stringContaining(ADVICE) }
+  await expect(connect({ from: cwd })).rejects.toMatchObject(refusal)
+
+  const { peers, meshKey } = await findMesh({ from: cwd })
+  const dataDirectory = join(cwd, 'own')
+  await expect(createPeer({ dataDirectory, join: peers, meshKey })).rejects.toMatchObject(refusal)
+  expect(existsSync(dataDirectory)).toBe(false)
+
+  await run(older, mesh, 'stop', 'p2')
+  const before = await changeTimes(join(cwd, '.shoal/peers/p2'))
+  for (const command of [['start', 'p2'], UP])
+    expect(await shoal(command, { cwd })).toMatchObject({ code: 1, stderr: expect.stringContaining(ADVICE) })
+  expect(await changeTimes(join(cwd, '.shoal/peers/p2'))).toEqual(before)
+
+  // The advice works, with the command of the new release alone.
+  await run(PROGRAM, mesh, 'down')
+  await run(PROGRAM, mesh, ...UP)
 })
 
-test('a mesh that 0.2.0 stored runs a new job at once, also when one of its peers does not come back', async () => {
+test('a mesh that 0.2.0 stored runs a new job at once, and refuses a peer that returns with 0.2.0', async () => {
   await using mesh = new CliMesh('rolling-upgrade')
-  await run(old, mesh, ...UP, '--peers', '3')
+  await run(older, mesh, ...UP, '--peers', '3')
   for (const name of PEERS) mesh.kill(name)
   await waitFor('the peers to end', () => mesh.pids().size === 0)
   await Promise.all(['p1', 'p2'].map(name => run(PROGRAM, mesh, 'start', name, '--no-wait')))
   await using client = await waitFor('a peer', () => connect({ from: mesh.cwd }))
   await waitFor('a leader', async () => (await client.status()).leader)
   expect(await client.range(0, 10).sum()).toBe(45)
+
+  await run(older, mesh, 'start', 'p3', '--no-wait')
+  await waitFor('the refusal', async () =>
+    (await readFile(join(mesh.cwd, '.shoal/log/p1.log'), 'utf8')).includes(ADVICE),
+  )
+  // It neither keeps an upgraded peer from restarting, nor gets tasks.
+  await run(PROGRAM, mesh, 'stop', 'p2')
+  await run(PROGRAM, mesh, 'start', 'p2')
+  expect(
+    await client
+      .range(0, 12, 1, 12)
+      .mapAsync(n => setTimeout(50, n))
+      .sum(),
+  ).toBe(66)
 })

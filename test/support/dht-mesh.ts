@@ -37,7 +37,6 @@ import type { FileClientPort } from '../../src/dht/file-client/file-requests.ts'
 import { slotBatch } from '../../src/dht/slots/slot-table.machine.ts'
 import { isSlotCommand } from '../../src/dht/dht-commands.ts'
 import { replicaOwners, type RingPeer } from '../../src/dht/slots/ring.ts'
-import { MESH_VERSION } from '../../src/node/log/mesh-version.machine.ts'
 import { FaultyFs } from './faulty-fs.ts'
 import { MemoryNetwork } from './memory-transport.ts'
 
@@ -166,8 +165,6 @@ export class DhtMesh implements AsyncDisposable {
   readonly listeners: ((command: DhtCommand) => void)[] = []
   /** Without it proposals and barriers fail with NO_QUORUM. */
   quorum = true
-  /** 1 stands for a mesh with peers of 0.2.0. */
-  version = MESH_VERSION
   /** Added to the monotonic clock and to log time. */
   aheadMs = 0
   readonly #dead = new Set<PeerId>()
@@ -216,7 +213,6 @@ export class DhtMesh implements AsyncDisposable {
       isAlive: peer => !this.#dead.has(peer),
       nameOf: peer => peer,
       appliedIndex: () => this.#index,
-      meshVersion: () => this.version,
       asOf: () => ({ index: this.#index, ageMs: 0 }),
       clock: { nowMs: () => systemClock.nowMs() + this.aheadMs },
       random: seededRandom(this.peers.size + 1),

@@ -24,7 +24,6 @@ import {
   fileTruncate,
   fileVerify,
   LOCATE_SMALL_MAX,
-  splicesTooNew,
   type AppendReply,
   type CheckedFile,
   type GetReply,
@@ -174,7 +173,7 @@ export class FileClient extends OperatorClient {
     if (typeof sources === 'string')
       throw invalid('sources', `they are a list of paths, such as ['${String(sources)}']`)
     const request = { path, sources: [...sources], session: this.#requests.nextSession() }
-    return knownToPeer('concat', this.#requests.ask(fileConcat, request, options.signal, SPLICE_TIMEOUT_MS))
+    return this.#requests.ask(fileConcat, request, options.signal, SPLICE_TIMEOUT_MS)
   }
 
   /**
@@ -190,7 +189,7 @@ export class FileClient extends OperatorClient {
     if (!Number.isSafeInteger(sizeBytes) || sizeBytes < 0)
       throw invalid('length', `it is a whole number of bytes, 0 or more, not ${sizeBytes}`)
     const request = { path, sizeBytes, skipTrash, session: this.#requests.nextSession() }
-    return knownToPeer('truncate', this.#requests.ask(fileTruncate, request, signal, SPLICE_TIMEOUT_MS))
+    return this.#requests.ask(fileTruncate, request, signal, SPLICE_TIMEOUT_MS)
   }
 
   /**
@@ -451,10 +450,4 @@ export class FileClient extends OperatorClient {
 
 function invalid(option: string, reason: string): ShoalError<'CONFIG_INVALID'> {
   return new ShoalError('CONFIG_INVALID', { option, reason }, `${option}: ${reason}`)
-}
-
-async function knownToPeer<Result>(operation: string, asked: Promise<Result>): Promise<Result> {
-  return asked.catch((error: unknown) => {
-    throw hasCode(error, 'UNKNOWN_MESSAGE') ? splicesTooNew(operation) : error
-  })
 }

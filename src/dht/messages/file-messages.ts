@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { message, ShoalError } from '../../base/index.ts'
-import { BATCH_FILES_MAX, SMALL_BLOCK_BYTES, SPLICES_SINCE } from '../config.ts'
+import { message } from '../../base/index.ts'
+import { BATCH_FILES_MAX, SMALL_BLOCK_BYTES } from '../config.ts'
 import { SEAMS } from '../namespace-types.ts'
 import {
   asOf,
@@ -94,7 +94,7 @@ export const filePut = message({
 
 /**
  * Body: small files, one after the other. `exists`: another file has the path. `alone`: the file is not visible, and `dht.file.put`
- * stores it or says why not. Refused with UNKNOWN_MESSAGE while the mesh has peers of 0.2.0.
+ * stores it or says why not.
  */
 export const filePutMany = message({
   name: 'dht.file.put.many',
@@ -147,14 +147,6 @@ export const fileTruncate = message({
   request: z.object({ path, sizeBytes: count, skipTrash: z.boolean(), session }),
   reply: spliceReply,
 })
-
-export function splicesTooNew(operation: string): ShoalError<'TOO_OLD'> {
-  return new ShoalError(
-    'TOO_OLD',
-    { what: 'the mesh', version: SPLICES_SINCE - 1, needed: SPLICES_SINCE },
-    `${operation} needs version ${SPLICES_SINCE} of the mesh, which it uses once all its peers are upgraded: \`shoal report\` says which are not`,
-  )
-}
 
 const getRequest = z.object({
   path,

@@ -7,7 +7,7 @@ import {
   type FileId,
   type PeerId,
 } from '../../base/index.ts'
-import { PIPELINES_SINCE, SMALL_BLOCK_BYTES, type FileOptions } from '../config.ts'
+import { SMALL_BLOCK_BYTES, type FileOptions } from '../config.ts'
 import { replicaTargets, type FileServicePorts } from '../file-ports.ts'
 import { blockAbort } from '../messages/block-messages.ts'
 import { Rendezvous, slotOf } from '../slots/ring.ts'
@@ -170,8 +170,7 @@ export class BlockWriter {
     if (this.#isStarted) return
     this.#isStarted = true
     const others = this.#targets.filter(peer => peer !== this.#ports.transport.self)
-    if (!isSmall && others.length > 1 && this.#ports.meshVersion() >= PIPELINES_SINCE)
-      this.#pipeline = pipelineOrder(this.#ports, others)
+    if (!isSmall && others.length > 1) this.#pipeline = pipelineOrder(this.#ports, others)
     for (const peer of this.#targets) if (!this.#pipeline.includes(peer)) this.#replicator.add([peer])
     this.#replicator.add([...this.#pipeline], true)
     this.#replayToSpares()

@@ -1,5 +1,5 @@
 import { appendWriteId, parseBlockId } from '../block-id.ts'
-import { SPLICES_SINCE, TAIL_MERGES, type FileOptions } from '../config.ts'
+import { TAIL_MERGES, type FileOptions } from '../config.ts'
 import { accepted, type FileServicePorts } from '../file-ports.ts'
 import type { BlockStatus } from '../namespace-types.ts'
 import { seamBehind } from './seams.ts'
@@ -8,7 +8,7 @@ import type { AppendOptions, ReadBlock, WriteOpening } from './write-opening.ts'
 
 /**
  * Opens a file to be added to: behind its last block, or some small blocks earlier, which are then merged with the new bytes.
- * Peers and clients of release 0.2.0 know no seams. For them the last block is written again unless it is full and ends with a record.
+ * Clients of 0.2.0 know no seams. For them the last block is written again unless it is full and ends with a record.
  */
 export async function openAppend(
   ports: FileServicePorts,
@@ -24,7 +24,6 @@ export async function openAppend(
   )
   const { fileId, lease, format, replication, partitions, sizeBytes } = begun
   const { partitionBytes = defaults.partitionBytes } = begun
-  const mayLeaveSeam = seams && ports.meshVersion() >= SPLICES_SINCE
   const opening: WriteOpening = {
     path,
     fileId,
@@ -38,7 +37,7 @@ export async function openAppend(
     bytesBefore: sizeBytes,
     visibleBytes: sizeBytes,
     isResumable: false,
-    ...(mayLeaveSeam && { writeId: appendWriteId(lease, ports.random), commitsBlocks: true }),
+    ...(seams && { writeId: appendWriteId(lease, ports.random), commitsBlocks: true }),
   }
   try {
     const namespace = ports.namespace()
@@ -54,12 +53,12 @@ export async function openAppend(
     }
     const isMergeable = ({ tail, index, blockId, sizeBytes: bytes }: BlockStatus): boolean =>
       bytes < partitionBytes && (tail === true || (index === 0 && parseBlockId(blockId)?.fileId === fileId))
-    if (mayLeaveSeam) {
+    if (seams) {
       const from = firstMerged(blocks, partitionBytes, isMergeable)
       if (from < partitions) return rewriting(from)
     } else if (last.sizeBytes < partitionBytes) return rewriting(last.index)
     const seam = await seamBehind(format, last, start => readBlock(path, last, { start, signal }))
-    return seam === undefined || mayLeaveSeam ? { ...opening, seam } : rewriting(last.index)
+    return seam === undefined || seams ? { ...opening, seam } : rewriting(last.index)
   } catch (error) {
     abandonWrite(ports, fileId, lease)
     throw error

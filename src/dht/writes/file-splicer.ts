@@ -1,8 +1,8 @@
 import { hasCode, ShoalError, type BlockId, type Transport } from '../../base/index.ts'
 import { appendWriteId, blockIdOf, newFileId } from '../block-id.ts'
-import { CONCAT_SOURCES_MAX, SPLICES_SINCE, type FileOptions } from '../config.ts'
+import { CONCAT_SOURCES_MAX, type FileOptions } from '../config.ts'
 import { accepted, type FileServicePorts } from '../file-ports.ts'
-import { fileConcat, fileTruncate, splicesTooNew, type SpliceReply } from '../messages/file-messages.ts'
+import { fileConcat, fileTruncate, type SpliceReply } from '../messages/file-messages.ts'
 import type { BlockStatus } from '../namespace-types.ts'
 import type { Concat, Truncate } from '../namespace/namespace-commands.ts'
 import { BlockWriter, type ReplicaSink } from '../transfer/block-writer.ts'
@@ -82,8 +82,7 @@ export class FileSplicer {
     const block = file?.blocks.find(
       each => each.offset < sizeBytes && sizeBytes < each.offset + each.sizeBytes,
     )
-    if (file === undefined || block === undefined || ports.meshVersion() < SPLICES_SINCE)
-      return this.#propose({ ...command, fileId }, signal)
+    if (file === undefined || block === undefined) return this.#propose({ ...command, fileId }, signal)
 
     const { leaseMs } = this.#options
     const { replication } = file
@@ -116,13 +115,7 @@ export class FileSplicer {
   }
 
   async #propose(command: Concat | Truncate, signal: AbortSignal): Promise<SpliceReply> {
-    const ports = this.#ports
-    const answer = await ports.propose(command, { signal }).catch((error: unknown) => {
-      // That is how a leader of release 0.2.0 refuses an entry that it does not know.
-      const isTooNew = hasCode(error, 'BAD_MESSAGE') && ports.meshVersion() < SPLICES_SINCE
-      throw isTooNew ? splicesTooNew(command.type) : error
-    })
-    const { sizeBytes, partitions } = accepted(answer)
+    const { sizeBytes, partitions } = accepted(await this.#ports.propose(command, { signal }))
     return { sizeBytes, partitions }
   }
 

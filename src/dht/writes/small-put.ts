@@ -1,9 +1,9 @@
 import { setMaxListeners } from 'node:events'
-import { hasCode, ShoalError } from '../../base/index.ts'
+import { hasCode } from '../../base/index.ts'
 import { newFileId, unleasedBlockId } from '../block-id.ts'
-import { REPLICATION, SMALL_PUTS_SINCE, type FileOptions } from '../config.ts'
+import { REPLICATION, type FileOptions } from '../config.ts'
 import { accepted, type FileServicePorts } from '../file-ports.ts'
-import { filePutMany, type PutOutcome } from '../messages/file-messages.ts'
+import type { PutOutcome } from '../messages/file-messages.ts'
 import type { SmallFile } from '../namespace/namespace-commands.ts'
 import type { NamespaceView } from '../namespace-types.ts'
 import { ACKS_MIN, BlockWriter, type ReplicaSink } from '../transfer/block-writer.ts'
@@ -48,8 +48,6 @@ export async function putMany(
   files: readonly { path: string; content: Uint8Array; options: WriteOptions }[],
   { signal: given, onProgress }: { signal: AbortSignal; onProgress: () => void },
 ): Promise<PutOutcome[]> {
-  if (ports.meshVersion() < SMALL_PUTS_SINCE)
-    throw new ShoalError('UNKNOWN_MESSAGE', { type: filePutMany.name })
   const signal = AbortSignal.any([given])
   setMaxListeners(0, signal)
   // All writers begin in this turn, so they share one look at the mesh.
@@ -90,7 +88,7 @@ async function writeUnleased(
   const { overwrite = false, parents = false, format = 'lines', replication = REPLICATION } = options
   const { partitionBytes = defaults.partitionBytes, onProgress } = options
   const isFresh = (ports.asOf().ageMs ?? Infinity) <= STATE_AGE_MS_MAX
-  if (ports.meshVersion() < SMALL_PUTS_SINCE || !isFresh || options.token !== undefined) return undefined
+  if (!isFresh || options.token !== undefined) return undefined
   if (!overwrite && ports.namespace().exists(path)) return undefined
   if (bytes.length > partitionBytes && new Splitter({ format, partitionBytes }).push(bytes).length > 1)
     return undefined

@@ -18,7 +18,7 @@ import { CHANNEL_LIMITS, TRANSPORT_LIMITS } from '../config.ts'
 import { dialError } from '../dial-error.ts'
 import { Dispatcher, parseReply } from '../rpc/dispatcher.ts'
 import { FrameChannel } from '../rpc/frame-channel.ts'
-import { checkMesh, decodeHello, encodeHello, HELLO_VERSION, NAME_CHARS_MAX } from '../hello.ts'
+import { checkMesh, decodeHello, encodeHello, HELLO_VERSION, NAME_CHARS_MAX, checkRelease } from '../hello.ts'
 import { passingIdentity } from '../security/identity.ts'
 import { readMeshKeyFile } from '../security/mesh-key.ts'
 import type { DuplexPort } from '../rpc/frame-writer.ts'
@@ -158,9 +158,10 @@ export class ClientTransport implements AsyncDisposable {
         addresses: [],
       }),
       onHello: (payload, opened) => {
-        const { meshId } = decodeHello(payload)
-        checkMesh(this.#meshId, meshId)
-        this.#meshId ??= meshId
+        const hello = decodeHello(payload)
+        checkMesh(this.#meshId, hello.meshId)
+        checkRelease(hello)
+        this.#meshId ??= hello.meshId
         this.#channels.set(peer, opened)
         // It measures the round trip.
         opened.check()

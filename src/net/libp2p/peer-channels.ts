@@ -23,6 +23,7 @@ import {
   FRAME_PROTOCOL,
   HELLO_VERSION,
   NAME_CHARS_MAX,
+  checkRelease,
 } from '../hello.ts'
 import { restartGossip } from './gossip-topics.ts'
 import type { Role } from '../hello.ts'
@@ -219,6 +220,7 @@ export class PeerChannels {
       onHello: (payload, opened) => {
         const hello = decodeHello(payload)
         checkMesh(this.#meshId, hello.meshId)
+        checkRelease(hello)
         this.#meshId ??= hello.meshId
         role = hello.role
         judged = this.#admit(
@@ -341,6 +343,10 @@ export class PeerChannels {
       // The remote belongs to another mesh with the same secret, so gossip already runs between the two. All of its
       // connections are closed, and it is not dialled again.
       this.addresses.forget(peer)
+      closeConnection(connection)
+    } else if (hasCode(reason, 'TOO_OLD')) {
+      this.#init.logger.warn({ peer }, reason.message)
+      // Gossip would go on over the connection. The addresses stay, for the time after the upgrade.
       closeConnection(connection)
     } else if (hasCode(reason, 'TIMEOUT') || hasCode(reason, 'TOO_LARGE')) {
       this.#init.logger.warn({ peer, reason: reason.message }, `gave up the connection to ${shortPeer(peer)}`)

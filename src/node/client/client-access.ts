@@ -81,7 +81,7 @@ async function firstThatAnswers(transport: ClientTransport, options: ClientOptio
     signal.throwIfAborted()
     const errors: unknown[] = error instanceof AggregateError ? error.errors : [error]
     // A refusal says more than a dead address beside it.
-    last = errors.find(each => hasCode(each, 'NOT_ADMITTED')) ?? errors.at(-1)
+    last = errors.find(each => hasCode(each, 'NOT_ADMITTED') || hasCode(each, 'TOO_OLD')) ?? errors.at(-1)
   }
   if (last instanceof ShoalError && last.code !== 'UNREACHABLE' && last.code !== 'TIMEOUT') throw last
   throw new ShoalError(

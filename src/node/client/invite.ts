@@ -1,7 +1,6 @@
-import { asPeerId, hasCode, ShoalError, type AbortOptions } from '../../base/index.ts'
-import type { MeshAccess } from '../access/mesh-access.ts'
+import { asPeerId, ShoalError, type AbortOptions } from '../../base/index.ts'
 import { createInvitation } from '../messages/invitation-messages.ts'
-import { meshVersion, peerStatus, type PeerStatus } from '../messages/log-messages.ts'
+import { peerStatus, type PeerStatus } from '../messages/log-messages.ts'
 import { isLoopback } from '../../net/client.ts'
 import { INVITATIONS } from '../../net/config.ts'
 import {
@@ -28,21 +27,18 @@ export interface Invited {
   validMs: number
 }
 
-/** The version of the mesh that has invitations in its log. */
-const SINCE_VERSION = 2
 /** The longest name that DNS allows. */
 const HOST_BYTES_MAX = 253
 
 /**
  * Makes an invitation at the attached peer.
- * @throws CONFIG_INVALID when it listens on loopback only, TOO_OLD while the mesh has peers of 0.2.0, NO_QUORUM
+ * @throws CONFIG_INVALID when it listens on loopback only, NO_QUORUM
  */
 export async function invite(options: InviteOptions = {}): Promise<Invited> {
   const { signal = new AbortController().signal } = options
   const given = options.addresses?.map(givenEndpoint)
   const { access, close } = await openAccess({ ...(await findMesh(options)), name: 'shoal invite', signal })
   try {
-    await requireVersion(access, signal)
     const { head: status } = await access.callAttached(peerStatus, {}, { signal })
     const endpoints = given ?? advertisedEndpoints(status)
     const { secret, validMs } = (await access.callAttached(createInvitation, {}, { signal })).head
@@ -83,28 +79,4 @@ function advertisedEndpoints({ peerId, name, members }: PeerStatus): Endpoint[] 
       : `Run \`shoal invite\` on the machine of ${other.name}, or with --peer and its address`
   const reason = `${name} has only a loopback address, which no other machine can reach`
   throw new ShoalError('CONFIG_INVALID', { option: '--listen', reason }, `${reason}. ${remedy}`)
-}
-
-/** The request also makes the leader raise the version, if it can. */
-async function requireVersion(access: MeshAccess, signal: AbortSignal): Promise<void> {
-  const { version, outdated, silent } = await access
-    .callLeader(meshVersion, {}, { signal })
-    .catch((error: unknown) => {
-      // The leader, or the peer that relays, is of 0.2.0.
-      if (hasCode(error, 'UNKNOWN_MESSAGE')) return { version: 1, outdated: [], silent: [] }
-      throw error
-    })
-  if (version >= SINCE_VERSION) return
-  const remedy =
-    outdated.length > 0
-      ? `upgrade ${outdated.join(', ')}`
-      : silent.length > 0
-        ? `${silent.join(', ')} did not report a version, so try again in a moment`
-        : 'upgrade the older ones (`shoal report` shows their versions)'
-  throw new ShoalError(
-    'TOO_OLD',
-    { what: 'the mesh', version, needed: SINCE_VERSION },
-    `invitations need Shoal 0.3.0 or newer on all peers: ${remedy}. ` +
-      'Until then, copy mesh.key to the new machine, and run `shoal peer --join ADDRESS --mesh-key FILE` there',
-  )
 }

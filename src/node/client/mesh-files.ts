@@ -26,7 +26,6 @@ import { inParallel } from '../files/parallel.ts'
 import type { SessionFiles } from '../files/session-files.ts'
 import { commitOutput, HELD_PARTS_MAX, holdOutput, mergeOutput } from '../messages/log-messages.ts'
 import { persistently } from '../access/persistently.ts'
-import { VersionGate } from '../jobs/version-gate.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { FileFinder } from './file-finder.ts'
 import { describe, FIND_AT_ONCE, visibleBelow, type Findings, type MeshFile } from './file-search.ts'
@@ -45,7 +44,6 @@ export class MeshFiles implements FileResolver {
   /** Where the mesh has local files, which are known by their own names. */
   readonly #storedAt = new Map<string, string>()
   readonly #finder: FileFinder
-  readonly #gate: VersionGate
   #commits = 0
 
   /**
@@ -64,7 +62,6 @@ export class MeshFiles implements FileResolver {
     this.store = new MeshStore(files)
     this.#access = access
     this.#finder = new FileFinder(files, access)
-    this.#gate = new VersionGate(access)
     this.#session = session
     this.#ofSession = ofSession
   }
@@ -227,7 +224,6 @@ export class MeshFiles implements FileResolver {
 
   /** The directory belongs to the session, so the leader removes it if this process crashes. */
   async stageOutput({ signal }: AbortOptions = {}): Promise<StagedOutput> {
-    await persistently(() => this.#gate.admit(2, { signal }), { signal })
     const own = this.#ofSession.newResultPath()
     const directory = `${own}/out`
     await this.#files.mkdir(directory, { parents: true, signal })

@@ -6,6 +6,7 @@ import { asMeshId, ShoalError } from '../../base/index.ts'
 import type { MeshId } from '../../base/index.ts'
 import { isErrno, syncDirectory, textOf } from '../../net/security/secret-file.ts'
 import { ProcessLock } from './process-lock.ts'
+import { VERSION } from '../version.ts'
 
 /** Which mesh a data directory belongs to: `mesh.json`. */
 export interface MeshRecord {
@@ -18,6 +19,8 @@ export interface MeshRecord {
   founding?: boolean
   /** The mesh id before a majority was given up for lost. */
   recoveredFrom?: MeshId
+  /** The version of Shoal that wrote the record. Absent before 0.4.0. */
+  release?: string
 }
 
 const MESH_FILE = 'mesh.json'
@@ -31,6 +34,7 @@ const meshRecord = z.object({
     .transform(asMeshId),
   name: z.string().min(1).max(64),
   generation: z.int().nonnegative(),
+  release: z.string().optional(),
   founding: z.boolean().optional(),
   recoveredFrom: z
     .string()
@@ -97,7 +101,9 @@ export class DataDirectory implements AsyncDisposable {
     try {
       const file = await open(draft, 'wx', 0o600)
       try {
-        await file.writeFile(`${JSON.stringify({ version: RECORD_VERSION, ...record }, undefined, 2)}\n`)
+        await file.writeFile(
+          `${JSON.stringify({ version: RECORD_VERSION, ...record, release: VERSION }, undefined, 2)}\n`,
+        )
         await file.sync()
       } finally {
         await file.close()
@@ -131,13 +137,14 @@ export async function readMeshRecord(directory: string): Promise<MeshRecord | un
   if (!parsed.success) {
     throw invalid(directory, `${MESH_FILE} is damaged: ${z.prettifyError(parsed.error)}`, parsed.error)
   }
-  const { meshId, name, generation, founding, recoveredFrom } = parsed.data
+  const { meshId, name, generation, founding, recoveredFrom, release } = parsed.data
   return {
     meshId,
     name,
     generation,
     ...(founding === true && { founding }),
     ...(recoveredFrom !== undefined && { recoveredFrom }),
+    ...(release !== undefined && { release }),
   }
 }
 

@@ -7,12 +7,9 @@ import { meshVersion, type VersionStatus } from '../messages/log-messages.ts'
 /** The version of the mesh that each version of a plan needs. */
 export const PLANS_SINCE: Record<Plan['version'], number> = { 1: 1, 2: 2 }
 
-/** How leaders refuse a plan that is too new: this version, and 0.2.0, which cannot parse it or find its packages. */
-const REFUSALS = ['TOO_OLD', 'BAD_MESSAGE', 'PACKAGE_MISSING'] as const
-
 /**
- * Keeps a plan in the client until all peers can read it. The client has to check, because a leader of 0.2.0 gives no cause. The version
- * of a mesh only rises, so the gate asks no more once it is high enough.
+ * Holds a plan back until all peers can read it, or names the peers to upgrade. The mesh version only rises, so the gate stops
+ * asking once it is high enough.
  */
 export class VersionGate {
   readonly #access: Pick<MeshAccess, 'callLeader'>
@@ -29,7 +26,7 @@ export class VersionGate {
     const needed = PLANS_SINCE[planVersion]
     const untilMs = performance.now() + VERSION_GATE.waitMs
     while (this.#version < needed) {
-      this.#asking ??= this.#ask().finally(() => (this.#asking = undefined))
+      this.#asking ??= this.#access.callLeader(meshVersion, {}).finally(() => (this.#asking = undefined))
       const status = await (signal === undefined ? this.#asking : raceAbort(this.#asking, signal))
       this.#version = Math.max(this.#version, status.version)
       if (this.#version >= needed) return
@@ -53,20 +50,10 @@ export class VersionGate {
       this.#version = Math.max(this.#version, needed)
       return reply
     } catch (error) {
-      if (!REFUSALS.some(code => hasCode(error, code))) throw error
+      if (!hasCode(error, 'TOO_OLD')) throw error
     }
     await this.admit(planVersion, options)
     return await request()
-  }
-
-  async #ask(): Promise<VersionStatus> {
-    try {
-      return await this.#access.callLeader(meshVersion, {})
-    } catch (error) {
-      // The leader, or the peer that relays, is of 0.2.0 or older.
-      if (hasCode(error, 'UNKNOWN_MESSAGE')) return { version: 1, outdated: [], silent: [] }
-      throw error
-    }
   }
 }
 

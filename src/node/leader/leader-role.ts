@@ -66,7 +66,7 @@ export class LeaderRole {
     })
     this.#versions = new VersionKeeper({
       newest: MESH_VERSION,
-      current: () => meshLog.state.version.number,
+      current: () => meshLog.state.version.logged,
       known: () => this.#knownVersions(),
       propose: command => meshLog.proposeVersion(command),
       log: parts.log.child({ part: 'version' }),
@@ -165,7 +165,7 @@ export class LeaderRole {
         if (peerId === transport.self) return { name, version: MESH_VERSION }
         try {
           const { head } = await transport.call(peerId, vitals, {}, { timeoutMs: REPORT.peerTimeoutMs })
-          return { name, version: head.meshVersion ?? 1 }
+          return { name, version: head.meshVersion }
         } catch {
           return { name, version: undefined }
         }
@@ -211,7 +211,6 @@ function detachedPorts(meshLog: MeshLog, files: FileService, log: Logger): Detac
       if (!result.ok)
         log.debug({ path, error: toWire(result.error) }, 'could not remove a directory of a detached job')
     },
-    allows: type => state.version.allows('rdd', type),
     epochMs: () => Date.now(),
     log,
   }

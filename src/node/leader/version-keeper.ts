@@ -1,6 +1,6 @@
 import { toWire, type Logger } from '../../base/index.ts'
 import { VERSION_KEEPER } from '../config.ts'
-import type { VersionCommand } from '../log/mesh-version.machine.ts'
+import { type VersionCommand, MESH_VERSION_MIN } from '../log/mesh-version.machine.ts'
 import type { VersionStatus } from '../messages/log-messages.ts'
 import { VERSION } from '../version.ts'
 
@@ -13,7 +13,7 @@ export interface KnownVersion {
 export interface VersionKeeperParts {
   /** The newest version that this program knows. */
   newest: number
-  /** The version that the mesh uses now. */
+  /** The version in the log. */
   current: () => number
   /** Asks each member that the log has as up. */
   known: () => Promise<readonly KnownVersion[]>
@@ -21,7 +21,7 @@ export interface VersionKeeperParts {
   log: Logger
 }
 
-/** Has the mesh use a newer version as soon as all its peers know it, while this peer leads. */
+/** Runs on the leader, and raises the mesh version as soon as all peers support a newer one. */
 export class VersionKeeper {
   readonly #parts: VersionKeeperParts
   #timer: NodeJS.Timeout | undefined
@@ -31,13 +31,13 @@ export class VersionKeeper {
   }
 
   start(): void {
-    const look = (): void => {
+    const check = (): void => {
       this.raise().catch((error: unknown) => {
         this.#parts.log.debug({ error: toWire(error) }, 'the version of the mesh was not raised')
       })
     }
-    this.#timer = setInterval(look, VERSION_KEEPER.everyMs).unref()
-    look()
+    this.#timer = setInterval(check, VERSION_KEEPER.everyMs).unref()
+    check()
   }
 
   stop(): void {
@@ -47,8 +47,8 @@ export class VersionKeeper {
   /** Raises the version as far as all peers know it. */
   async raise(): Promise<VersionStatus> {
     const { newest, current, known, propose, log } = this.#parts
-    const peers = newest > current() ? await known() : []
-    const version = Math.min(newest, ...peers.map(peer => peer.version ?? 1))
+    const peers = newest > Math.max(current(), MESH_VERSION_MIN) ? await known() : []
+    const version = Math.min(newest, ...peers.map(peer => peer.version ?? MESH_VERSION_MIN))
     if (version > current()) {
       await propose({ type: 'raise-version', version, program: VERSION })
       log.info({ version }, 'all peers know a newer version of messages and log entries, and use it')

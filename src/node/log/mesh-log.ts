@@ -203,7 +203,7 @@ export class MeshLog implements AsyncDisposable {
         await this.log.waitApplied(index, { ...options, timeoutMs: MESH_LOG.applyTimeoutMs })
       return result
     } catch (error) {
-      // A leader of 0.2.0 cannot parse a newer entry.
+      // A leader of the previous release cannot parse a newer entry.
       if (hasCode(error, 'BAD_MESSAGE')) this.state.version.requireAllowed(command.part, command.command.type)
       if (!LEADER_LOST.some(code => hasCode(error, code))) throw error
       const what = command.command.type

@@ -1,33 +1,18 @@
 import { invariant, ShoalError } from '../../base/index.ts'
 
 /**
- * What this program knows of messages and log entries. It rises by one in a release that adds something which older peers
- * would not understand. The mesh uses it only when all its peers know it, so that they can be upgraded one by one.
+ * The newest version of messages and log entries that this build supports. A release that adds something which its predecessor
+ * cannot read raises it by one. Like etcd's cluster version, it takes effect once all peers support it.
  *
- * 1: releases up to 0.2.0. 2: 0.3.0, with plans of version 2.
+ * 1: releases up to 0.2.0. 2: since 0.3.0.
  */
 export const MESH_VERSION = 2
 
-/** The version that brought a kind of log entry: 'dht.set-quota'. Those that are not listed are as old as version 1. */
-const ENTRIES_SINCE: Readonly<Record<string, number>> = {
-  'rdd.age-results': 2,
-  'rdd.resume': 2,
-  'rdd.read-shuffles': 2,
-  'dht.rename': 2,
-  'dht.begin-files': 2,
-  'dht.stage-files': 2,
-  'dht.merge-output': 2,
-  'dht.put-file': 2,
-  'dht.put-files': 2,
-  'dht.fence-puts': 2,
-  'dht.commit-append': 2,
-  'dht.concat': 2,
-  'dht.truncate': 2,
-  'invitations.invite': 2,
-  'invitations.redeem': 2,
-}
+/** The version of the previous release. Older peers are refused in the handshake, so all peers support it. */
+export const MESH_VERSION_MIN = 2
 
-const versionOf = (part: string, type: string): number => ENTRIES_SINCE[`${part}.${type}`] ?? 1
+/** The versions of the log entries that are newer than `MESH_VERSION_MIN`, by part and type, as in 'dht.set-quota'. */
+const ENTRIES_SINCE: Readonly<Record<string, number>> = {}
 
 export interface VersionCommand {
   type: 'raise-version'
@@ -47,7 +32,13 @@ interface Raised {
 export class MeshVersion {
   #raised: Raised = { version: 1 }
 
+  /** The version whose features may be used. */
   get number(): number {
+    return Math.max(this.logged, MESH_VERSION_MIN)
+  }
+
+  /** Lower than `number` in a new mesh, or one that an old release stored, until a leader raises it. */
+  get logged(): number {
     return this.#raised.version
   }
 
@@ -85,16 +76,11 @@ export class MeshVersion {
     )
   }
 
-  /** True when all peers understand this kind of entry. */
-  allows(part: string, type: string): boolean {
-    return versionOf(part, type) <= this.#raised.version
-  }
-
   /** Keeps an entry out of the log that some peers do not understand yet. @throws TOO_OLD */
   requireAllowed(part: string, type: string): void {
-    if (this.allows(part, type)) return
-    const needed = versionOf(part, type)
-    const { version } = this.#raised
+    const needed = ENTRIES_SINCE[`${part}.${type}`] ?? MESH_VERSION_MIN
+    const version = this.number
+    if (needed <= version) return
     throw new ShoalError(
       'TOO_OLD',
       { what: 'the mesh', version, needed },

@@ -172,6 +172,7 @@ async function meetMesh(
         if (
           hasCode(error, 'NOT_ADMITTED') ||
           hasCode(error, 'MESH_MISMATCH') ||
+          hasCode(error, 'TOO_OLD') ||
           hasCode(error, 'CONFIG_INVALID')
         ) {
           throw error

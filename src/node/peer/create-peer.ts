@@ -4,7 +4,7 @@ import type { Peer } from './peer.ts'
 
 /**
  * Starts a peer in this process.
- * @throws DATA_DIR_LOCKED, DATA_DIR_INVALID, PORT_TAKEN, NOT_ADMITTED, MESH_MISMATCH, LOG_CORRUPT
+ * @throws DATA_DIR_LOCKED, DATA_DIR_INVALID, PORT_TAKEN, NOT_ADMITTED, MESH_MISMATCH, TOO_OLD, LOG_CORRUPT
  */
 export async function createPeer(options: PeerOptions): Promise<Peer> {
   const at = directCaller(createPeer)

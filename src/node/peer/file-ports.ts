@@ -26,7 +26,6 @@ export function filePorts(parts: {
     isAlive: peer => members.isAlive(peer),
     nameOf: peer => state.members.member(peer)?.name ?? peer.slice(-6),
     appliedIndex: () => meshLog.log.status().appliedIndex,
-    meshVersion: () => state.version.number,
     asOf: () => meshLog.log.asOf(),
     clock: systemClock,
     random: systemRandom,

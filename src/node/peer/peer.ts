@@ -69,6 +69,7 @@ import { leaderSilence, statusOf } from '../status/peer-status.ts'
 import { Relay } from './relay.ts'
 import { giveUpFailedStore } from '../log/store-failure.ts'
 import { VERSION } from '../version.ts'
+import { checkUpgrade } from './upgrade-check.ts'
 
 /** A running peer. Disposing of it stops it gracefully. */
 export interface Peer extends AsyncDisposable {
@@ -100,6 +101,7 @@ export interface Peer extends AsyncDisposable {
 export async function startPeer({ resources = {}, ...rest }: PeerOptions): Promise<Peer> {
   const options = { ...rest, resources: peerResources(resources, 'resources') }
   const log = options.log ?? silentLogger
+  await checkUpgrade(options, log)
   await using stack = new AsyncDisposableStack()
   const directory = stack.use(await DataDirectory.open(options.dataDirectory))
   const base = await bootstrap(directory, options, log)

@@ -1,6 +1,5 @@
-import { posix } from 'node:path'
 import { ShoalError } from '../../base/index.ts'
-import { invalidPath, normalisePath, REPLICATION } from '../../dht/index.ts'
+import { normalisePath, REPLICATION } from '../../dht/index.ts'
 import { json, type Answer } from '../route.ts'
 import { planAttributes } from './attributes.ts'
 import { unless, type Call } from './call.ts'
@@ -36,28 +35,8 @@ async function renameExactly(call: Call, to: string, overwrite: boolean): Promis
     await fs.stat(path, { signal })
     throw new ShoalError('ALREADY_EXISTS', { path }, `the source and the destination are both ${path}`)
   }
-  if ((await unless(['TOO_OLD'], fs.rename(path, to, { overwrite, signal }))) === undefined)
-    await renameInSteps(call, to, overwrite)
+  await fs.rename(path, to, { overwrite, signal })
   return {}
-}
-
-/** Only while the mesh has peers of 0.2.0, whose log cannot do it in one step. */
-async function renameInSteps({ fs, path, signal }: Call, to: string, overwrite: boolean): Promise<void> {
-  if (to.startsWith(posix.join(path, '/'))) throw invalidPath(to, `it lies inside ${path}`)
-  const source = await fs.stat(path, { signal })
-  const target = await unless(['NOT_FOUND'], fs.stat(to, { signal }))
-  if (target !== undefined) {
-    if (!overwrite || target.type !== source.type)
-      throw new ShoalError('ALREADY_EXISTS', { path: to }, `${to} already exists, and is a ${target.type}`)
-    await fs.rm(to, { signal })
-  }
-  // These calls have no signal: a client that goes away must not leave the name empty.
-  try {
-    await fs.mv(path, to)
-  } catch (error) {
-    if (target !== undefined) await fs.undelete(to)
-    throw error
-  }
 }
 
 export async function remove({ fs, path, query, signal }: Call): Promise<Answer> {

@@ -95,12 +95,9 @@ describe('a pipeline', () => {
     expect([...sent.values()]).toEqual([bytes.length, bytes.length])
   })
 
-  it.each([
-    ['a small block', 1_000, 2],
-    ['a mesh with peers of 0.2.0', BYTES.length, 1],
-  ])('is not used for %s', async (_name, length, version) => {
+  it('is not used for a small block', async () => {
     await start()
-    mesh.version = version
+    const length = 1_000
     const bytes = BYTES.subarray(0, length)
     await mesh.peer('dan').service.put('/f', chunked(bytes, CHUNK_BYTES), BINARY)
     expect(await holders(bytes)).toEqual(OWNERS)

@@ -1,7 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { pack, sleep, unpack } from '../../../src/base/index.ts'
 import { Namespace, type DhtCommand } from '../../../src/dht/index.ts'
-import { MeshVersion } from '../../../src/node/log/mesh-version.machine.ts'
 import { bytesOf, DhtMesh } from '../../support/dht-mesh.ts'
 
 const NAMES = ['ada', 'bob', 'cyd']
@@ -57,7 +56,7 @@ describe('a small file', () => {
     expect(await text('/f')).toBe('abc')
   })
 
-  it('is written under a lease when it is cut, is slow to come, or the mesh has peers of 0.2.0', async () => {
+  it('is written under a lease when it is split, or arrives slowly', async () => {
     async function* slow(): AsyncGenerator<string, void> {
       yield 'a\n'
       await sleep(200)
@@ -65,11 +64,8 @@ describe('a small file', () => {
     }
     await mesh.client('ada').put('/cut', 'a\nb\n', { partitionBytes: 2 })
     await mesh.client('ada').put('/slow', slow())
-    mesh.version = 1
-    await mesh.client('ada').put('/old', 'a\nb\n')
-    expect(entries()).toEqual([...LEASED, ...LEASED, ...LEASED])
-    for (const path of ['/cut', '/slow', '/old']) expect(await text(path)).toBe('a\nb\n')
-    for (const type of ['put-file', 'fence-puts']) expect(new MeshVersion().allows('dht', type)).toBe(false)
+    expect(entries()).toEqual([...LEASED, ...LEASED])
+    for (const path of ['/cut', '/slow']) expect(await text(path)).toBe('a\nb\n')
   })
 
   it('is refused by the rules of paths and quotas, and leaves no blocks', async () => {

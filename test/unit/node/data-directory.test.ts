@@ -9,6 +9,7 @@ import { asMeshId } from '../../../src/base/index.ts'
 import { DataDirectory } from '../../../src/node/disk/data-directory.ts'
 import { loadIdentity } from '../../../src/net/security/identity.ts'
 import { newMeshKey, readMeshKey, writeMeshKey } from '../../../src/net/security/mesh-key.ts'
+import { VERSION } from '../../../src/node/version.ts'
 
 let root: string
 let path: string
@@ -117,7 +118,7 @@ describe('data directory', () => {
     const record = { meshId: asMeshId('ab'.repeat(16)), name: 'anchovy', generation: 3 }
     await directory.writeMesh({ ...record, generation: 2 })
     await directory.writeMesh(record)
-    expect(await directory.readMesh()).toEqual(record)
+    expect(await directory.readMesh()).toEqual({ ...record, release: VERSION })
     expect((await readdir(path)).filter(name => name.startsWith('mesh.json'))).toEqual(['mesh.json'])
     for (const damage of ['', '{', '{"version":1,"meshId":"xyz","name":"a","generation":1}', 'null']) {
       await writeFile(join(path, 'mesh.json'), damage)

@@ -1,4 +1,4 @@
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { ShoalError, silentLogger } from '../../../src/base/index.ts'
 import { VersionGate } from '../../../src/node/jobs/version-gate.ts'
 import { VersionKeeper } from '../../../src/node/leader/version-keeper.ts'
@@ -17,7 +17,7 @@ test.each<[claim: string, known: (number | undefined)[], proposed: number[]]>([
   const heard: number[] = []
   const keeper = new VersionKeeper({
     newest: 4,
-    current: () => version.number,
+    current: () => version.logged,
     known: () => Promise.resolve(known.map((each, at) => ({ name: `p${at + 1}`, version: each }))),
     propose: async command => {
       heard.push(command.version)
@@ -30,23 +30,29 @@ test.each<[claim: string, known: (number | undefined)[], proposed: number[]]>([
   expect(heard).toEqual(proposed)
 })
 
-/** A client's gate, and a leader whose peers p1, p2, … know these versions at each request. */
-function gateTo(...rounds: (number | undefined)[][]): { gate: VersionGate; requests: () => number } {
+test('a mesh that an old release stored uses version 2 at once, and logs it without asking its peers', async () => {
   const version = new MeshVersion()
-  let requests = 0
+  expect([version.number, version.logged]).toEqual([2, 1])
   const keeper = new VersionKeeper({
     newest: 2,
-    current: () => version.number,
-    known: () =>
-      Promise.resolve(rounds[requests++]!.map((each, at) => ({ name: `p${at + 1}`, version: each }))),
+    current: () => version.logged,
+    known: () => Promise.reject(new Error('a peer was asked')),
     propose: command => Promise.resolve(version.apply(command)),
     log: silentLogger,
   })
-  const callLeader = vi.fn(() => keeper.raise())
-  return {
-    gate: new VersionGate({ callLeader: async type => type.reply.parse(await callLeader()) }),
-    requests: () => callLeader.mock.calls.length,
+  expect(await keeper.raise()).toEqual({ version: 2, outdated: [], silent: [] })
+})
+
+/** A client's gate, and a leader of 0.3.0 whose peers p1, p2, … support these versions at each request. */
+function gateTo(...rounds: (number | undefined)[][]): { gate: VersionGate; requests: () => number } {
+  let requests = 0
+  const callLeader = async type => {
+    const known = rounds[requests++]!
+    const namesWith = version => known.flatMap((each, at) => (each === version ? [`p${at + 1}`] : []))
+    const version = Math.min(...known.map(each => each ?? 1))
+    return type.reply.parse({ version, outdated: namesWith(1), silent: namesWith(undefined) })
   }
+  return { gate: new VersionGate({ callLeader }), requests: () => requests }
 }
 
 test('a client asks for the version once for all its jobs, and not at all for plans of version 1', async () => {
@@ -74,7 +80,7 @@ test('a request that the leader checks goes first, and the version is asked for 
   await taken.gate.admit(2, {})
   expect(taken.requests()).toBe(0)
 
-  const refusal = new ShoalError('BAD_MESSAGE', { type: 'plan', reason: 'not of this version' })
+  const refusal = new ShoalError('TOO_OLD', { what: 'the mesh', version: 1, needed: 2 })
   const { gate } = gateTo([2, 1], [2, 2])
   await expect(gate.send(2, {}, () => Promise.reject(refusal))).rejects.toMatchObject({ code: 'TOO_OLD' })
   let tries = 0

@@ -126,7 +126,6 @@ export class DetachedDriver {
    * @returns true when the tasks may be launched; otherwise the run is over
    */
   async admit(runId: string, term: number, reads: ShuffleReads): Promise<boolean> {
-    if (!this.#ports.allows('read-shuffles')) return true
     const { signal: stopped } = this.#stopped
     for (
       let job = this.#jobs.jobOf(runId);
@@ -170,7 +169,7 @@ export class DetachedDriver {
 
   /** The scheduler has failed the run. It notices a changed map output only after tasks may have read it. */
   failed(runId: string, error: WireError, tasks: number): void {
-    const isMixed = error.code === 'TASK_NONDETERMINISTIC' && this.#ports.allows('resume')
+    const isMixed = error.code === 'TASK_NONDETERMINISTIC'
     this.#fail(runId, error, { tasks, ...(isMixed && { hasMixedParts: true }) })
   }
 
@@ -235,7 +234,6 @@ export class DetachedDriver {
       nowMs: this.#ports.epochMs(),
       ledMs: this.#ledMs,
       sinceAgedMs: this.#agedMs === undefined ? undefined : this.#ledMs - this.#agedMs,
-      mayAge: this.#ports.allows('age-results'),
       jobs,
       taken: this.#taken,
       complete: this.#complete,

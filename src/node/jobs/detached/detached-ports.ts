@@ -27,8 +27,6 @@ export interface DetachedPorts {
   readBarrier(options: AbortOptions): Promise<void>
   /** Deletes a path without the trash. It is no error when nothing is there. */
   remove(path: string, options: AbortOptions): Promise<void>
-  /** False while some peers do not know this command. */
-  allows(type: JobsCommand['type']): boolean
   /** Log time, as well as this peer knows it. */
   epochMs(): number
   log: Logger

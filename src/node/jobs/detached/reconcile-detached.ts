@@ -18,8 +18,6 @@ export interface DetachedView {
   ledMs: number
   /** How long ago it last logged `age-results`; undefined when it has not. */
   sinceAgedMs: number | undefined
-  /** False while some peers do not know that command. */
-  mayAge: boolean
   /** The records of all detached jobs in the replicated state. */
   jobs: readonly JobRecord[]
   /** Runs whose plan the scheduler of this leader has. These three are by `runIdOf`. */
@@ -80,7 +78,7 @@ export function reconcileDetached(view: DetachedView): DetachedEffect[] {
     const isReliable = view.sinceAgedMs !== undefined || view.ledMs >= ttlOf(job)
     if (isReliable && keptUntilMs <= view.nowMs) duties.push({ type: 'expire', jobId })
   }
-  if (view.mayAge && view.jobs.some(job => needsAging(job, view))) duties.push({ type: 'age' })
+  if (view.jobs.some(job => needsAging(job, view))) duties.push({ type: 'age' })
   for (const { name, modifiedMs } of view.directories) {
     const directory = `${DETACHED_ROOT}/${name}`
     if (claimed.has(directory)) continue

@@ -99,11 +99,6 @@ export class ExecutorRegistry {
     return this.#executors.has(peer)
   }
 
-  /** Those of 0.2.0 need the map locations with every batch of tasks. */
-  cachesLocations(peer: string): boolean {
-    return (this.#executors.get(peer) ?? 0) >= 2
-  }
-
   [Symbol.iterator](): IterableIterator<string> {
     return this.#executors.keys()
   }

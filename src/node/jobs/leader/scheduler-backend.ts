@@ -43,7 +43,7 @@ export class SchedulerBackend {
     try {
       const request = runRequest(job, effect, { term, cache, isFirst })
       await transport.call(asPeerId(peer), runTasks, request, { timeoutMs: JOB_LEADER.runTimeoutMs })
-      if (executors.cachesLocations(peer)) job.locations.acknowledge(peer, request.shuffles)
+      job.locations.acknowledge(peer, request.shuffles)
     } catch (error) {
       log.warn({ peer, jobId, error: toWire(error) }, 'could not send tasks to an executor')
       if (hasCode(error, 'PACKAGE_MISSING')) {

@@ -169,15 +169,6 @@ describe('a folder of small files', () => {
     expect(stored()).toEqual([BLOCKS, 0, BLOCKS, BLOCKS])
   })
 
-  it('goes file by file, after one refusal, into a mesh with peers of 0.2.0', async () => {
-    await start()
-    mesh.version = 1
-    expect(await upload({ parallel: 8 })).toEqual(ALL)
-    expect(puts.filter(name => name === filePutMany.name)).toHaveLength(1)
-    expect(entries()).not.toContain('put-files')
-    await expectContents()
-  })
-
   it('is refused when its body is not as long as its files', async () => {
     await start()
     const body = bodyOf(Buffer.from('abc'))

@@ -28,7 +28,6 @@ class World {
   readonly renewed: string[][] = []
   readonly letGo: string[] = []
   epochMs = 1_000
-  mayAge = true
   /** Carried out, but nobody hears of it: as when the leader dies at that moment. */
   loses: (what: string) => boolean = () => false
   /** Not carried out: as without a leader. */
@@ -116,7 +115,6 @@ class World {
           }),
         readBarrier: () => ask('barrier', () => this.catchUp()),
         remove: path => ask('remove', () => void this.apply({ type: 'rm', path, recursive: true })),
-        allows: () => this.mayAge,
         epochMs: () => this.epochMs,
         log: silentLogger,
       },
@@ -275,11 +273,7 @@ describe('a detached job', () => {
     await vi.waitFor(() => expect(left()).toEqual([]), PATIENCE)
   })
 
-  test.each([
-    ['counts the time of earlier terms', true, 3_000],
-    ['begins again while some peers are outdated', false, 10_000],
-  ])('keeps its result while the mesh is down, and then %s', async (_claim, mayAge, leftMs) => {
-    world.mayAge = mayAge
+  test('keeps its result while the mesh is down, and then counts the time of earlier terms', async () => {
     world.prepare('a/1')
     world.finishPart('a/1', 0)
     world.finishPart('a/1', 1)
@@ -296,7 +290,7 @@ describe('a detached job', () => {
         return ledMs
       }
     }
-    expect([await lead(4_000), await lead(3_000), await lead(60_000)]).toEqual([4_000, 3_000, leftMs])
+    expect([await lead(4_000), await lead(3_000), await lead(60_000)]).toEqual([4_000, 3_000, 3_000])
   })
 })
 

@@ -28,7 +28,6 @@ function view(fields: Partial<DetachedView>): DetachedView {
     nowMs: 1_000,
     ledMs: 0,
     sinceAgedMs: 0,
-    mayAge: true,
     jobs: [],
     taken: new Set(),
     complete: new Map(),

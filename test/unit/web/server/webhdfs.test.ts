@@ -367,14 +367,6 @@ test('no reader misses a name that is being replaced', async () => {
   expect(await read('OPEN')).toBe('200 4')
 })
 
-test('a name is also replaced while the mesh has older peers', async () => {
-  const tooOld = new ShoalError('TOO_OLD', { what: 'the mesh', version: 1, needed: 2 })
-  using _ = vi.spyOn(fs, 'rename').mockRejectedValue(tooOld)
-  await fs.put(`${dir}/next`, 'next')
-  await hdfs.ask('PUT', `${dir}/next`, `RENAME&destination=${file}&renameoptions=OVERWRITE`)
-  expect(await read('OPEN')).toBe('200 next')
-})
-
 test('files are joined and cut, with the answers of HDFS', async () => {
   await Promise.all(['a', 'b'].map(name => fs.put(`${dir}/${name}`, name)))
   for (const source of [file, `${dir}/a,${dir}/a`])

@@ -1,0 +1,29 @@
+import { hasCode, type Logger } from '../../base/index.ts'
+import { ClientTransport, readMeshKey } from '../../net/client.ts'
+import { PEER } from '../config.ts'
+import { readMeshRecord } from '../disk/data-directory.ts'
+import { KnownAddresses } from '../disk/known-addresses.ts'
+import type { PeerOptions } from '../peer-options.ts'
+
+/**
+ * Refuses an upgrade that skips a release. It connects to the other peers as a client and only reads the data directory, so
+ * the old release can start on it again. Later starts skip the check: one outdated peer must not keep the others down.
+ * @throws TOO_OLD. Any other failure is left to the start itself, which reports it better.
+ */
+export async function checkUpgrade(options: PeerOptions, log: Logger): Promise<void> {
+  const { dataDirectory, meshKey, join = [], signal } = options
+  const record = await readMeshRecord(dataDirectory).catch(() => undefined)
+  if (record?.release !== undefined) return
+  const secret = await readMeshKey(dataDirectory).catch(() => meshKey)
+  if (secret === undefined) return
+  await using known = new KnownAddresses(dataDirectory, log)
+  await using client = new ClientTransport({ secret, name: 'upgrade check', logger: log })
+  const probe = async (address: string): Promise<void> => {
+    try {
+      await client.dialAddress(address, { signal, timeoutMs: PEER.upgradeCheckMs })
+    } catch (error) {
+      if (hasCode(error, 'TOO_OLD')) throw error
+    }
+  }
+  await Promise.all(Array.from(new Set([...join, ...(await known.read())]), probe))
+}
