@@ -1,68 +1,71 @@
 /**
- * Timers and bounds of membership. The values are those of memberlist's LAN profile unless a reason is given. Peers
- * with different values understand each other.
+ * Membership timers and limits. The values come from memberlist's LAN profile unless a reason is given. Peers with
+ * different values interoperate.
  */
 export interface MembershipOptions {
-  /** How often the driver calls `tick`; also the unit by which a late tick is judged. @default 100 */
+  /** Interval of the driver's `tick` events; lateness is measured against it. @default 100 */
   tickMs: number
   /** One peer is probed per interval, whatever the size of the mesh. @default 1_000 */
   probeIntervalMs: number
-  /** How long a direct ping may take before helpers are asked. @default 500 */
+  /** Timeout of a direct ping, after which helpers probe indirectly. @default 500 */
   probeTimeoutMs: number
-  /** How long helpers have after that. Longer than the direct limit because the way has four legs. @default 1_000 */
+  /** Timeout of an indirect probe. Longer than the direct one because it takes four hops. @default 1_000 */
   indirectTimeoutMs: number
   /** Helpers asked when a direct ping fails. @default 3 */
   helpers: number
-  /** Probes in flight beyond the periodic one are not started at this bound. @default 16 */
+  /** Limit on probes in flight besides the periodic one; further ones are skipped. @default 16 */
   probesMax: number
   /** Pings forwarded for others at the same time; more are ignored, the asker has other helpers. @default 64 */
   relaysMax: number
   /** Shortest time from suspicion to death, for up to ten members; × log10(members) above. @default 4_000 */
   suspicionMs: number
-  /** The longest is this many times the shortest, while nobody else accuses. @default 3 */
+  /** Ratio of the longest suspicion timeout, which applies with a single accuser, to the shortest. @default 3 */
   suspicionMaxFactor: number
-  /** A peer whose process was stopped may come back within this time before the log hears of it. @default 10_000 */
+  /** Grace period for a peer that was stopped cleanly to restart before it is logged as down. @default 10_000 */
   restartMs: number
-  /** Further accusers that bring the time down to its shortest. @default 3 */
+  /** Additional accusers needed to reduce the suspicion timeout to its minimum. @default 3 */
   confirmations: number
-  /** Accusers remembered and told per member: enough for the leader's rule and the formula. @default 8 */
+  /** Accusers stored and gossiped per member: enough for `enoughAccusers` and `suspicionTimeoutMs`. @default 8 */
   accusersMax: number
-  /** How many members, on average, check a suspicion at once by a probe of their own. @default 8 */
+  /** Average number of members that probe a new suspect immediately. @default 8 */
   confirmers: number
-  /** A tick later than this means that this process stood still: it then accuses nobody. @default 250 */
+  /** A tick later than this means that this process stalled; it then accuses no member. @default 250 */
   stallMs: number
-  /** Most by which bad local health stretches a peer's own probe interval and time-outs. @default 8 */
+  /** Largest factor by which poor local health scales this peer's probe interval and timeouts. @default 8 */
   healthFactorMax: number
-  /** Compares the whole table, by its hash, with one random live peer. @default 30_000 */
+  /** Interval of anti-entropy: the table's hash is compared with one random live peer. @default 30_000 */
   syncIntervalMs: number
   /**
-   * Compares with one random dead peer, so that a healed partition heals here too; where the dead are few against the
-   * living only with that probability, so that all together do not flood a single one. @default 5_000
+   * Interval of anti-entropy with one random dead peer, which detects a healed partition. If few members are dead, each
+   * peer does so only with a proportional probability, so that no dead member is flooded. @default 5_000
    */
   deadSyncIntervalMs: number
-  /** A peer that knows nobody alive asks one of its join peers this often. @default 1_000 */
+  /** Retry interval for the join peers, while no live member is known. @default 1_000 */
   joinRetryMs: number
-  /** Own news is gathered this long before it is published. @default 200 */
+  /** Locally originated updates are batched for this long before they are published. @default 200 */
   publishIntervalMs: number
   /** One batch of updates, on the topic or on a ping (it holds at least one). @default 1_024 */
   batchBytes: number
   /** Batches published at one time; the rest waits for the next. @default 8 */
   publishBatchesMax: number
-  /** At most one exchange in this time is started with a sender that is unknown or dead here. @default 200 */
+  /** Minimum interval between syncs with senders that are unknown or considered dead. @default 200 */
   strangerSyncIntervalMs: number
-  /** An update rides on this × ⌈log10(members + 1)⌉ pings and acks. @default 4 */
+  /** An update is piggybacked on this × ⌈log10(members + 1)⌉ pings and acks. @default 4 */
   retransmitFactor: number
-  /** Dead and departed members are forgotten after this, so that the table ends. @default 86_400_000 */
+  /** Dead and departed members are removed from the table after this. @default 86_400_000 */
   forgetMs: number
-  /** Members known at once; for further ones the longest gone is forgotten, and if there is none they are not taken in. @default 10_000 */
+  /**
+   * Size limit of the table. When full, the longest-gone member is evicted, or else the new one is ignored. @default
+   * 10_000
+   */
   membersMax: number
-  /** Returns from the dead within `flapWindowMs` that put a member into quarantine. @default 3 */
+  /** Dead-to-alive transitions within `flapWindowMs` that put a member into quarantine. @default 3 */
   flapTurns: number
   /** @default 300_000 */
   flapWindowMs: number
   /** The first quarantine: no new replicas, tasks or votes; each further one lasts twice as long. @default 60_000 */
   quarantineMs: number
-  /** The longest quarantine; as long must a member be calm after one to be forgiven. @default 600_000 */
+  /** The longest quarantine, and how long a member must stay stable to reset the backoff. @default 600_000 */
   quarantineMaxMs: number
 }
 
@@ -100,40 +103,40 @@ export const membershipDefaults: Readonly<MembershipOptions> = {
 
 /** Timers and bounds of the election and the replicated log. All peers of a mesh should use the same timers. */
 export interface RaftOptions {
-  /** How often the driver tells the machine the time; the grain of every timer below. @default 100 */
+  /** Interval of the driver's ticks, and so the resolution of every timer below. @default 100 */
   tickMs: number
   /**
-   * A tick later than this means that this process stood still: what it stood still beyond that does not count as waiting for
-   * an answer or a leader, for what came meanwhile it has not read yet. @default 250
+   * A tick later than this means that this process stalled. The excess does not count towards timeouts, because
+   * messages that arrived meanwhile are still unread. @default 250
    */
   stallMs: number
   /**
-   * A peer whose disk has not finished a write for this long says no more that it leads or follows, and so counts as gone. Until
-   * then a slow disk costs nobody the lead. @default 5_000
+   * A peer whose disk write has been pending for this long stops sending and answering heartbeats, and so counts as
+   * failed. Below this, a slow disk causes no election. @default 5_000
    */
   writeStallMs: number
   /** Leader to voters. A fifth of the shortest election timeout: four may be lost. @default 300 */
   heartbeatMs: number
-  /** Leader to learners, which campaign never: only the commit index and the leader's name are at stake. @default 900 */
+  /** Leader to learners. They never campaign, so this only refreshes their commit index and leader. @default 900 */
   learnerHeartbeatMs: number
-  /** Election timeouts are uniform in [min, max): long enough for a collection of garbage and a lazy gossip hop. @default 1_500 */
+  /** Election timeouts are uniform in [min, max): long enough for a GC pause and a lazy gossip hop. @default 1_500 */
   electionMinMs: number
   /** @default 3_000 */
   electionMaxMs: number
   /**
-   * A leader that no majority answered for this long steps down, and peers that heard a leader this lately refuse
-   * votes. At most `electionMinMs`, or a follower could be timed out and still be refused. @default 1_500
+   * CheckQuorum window: a leader steps down if no majority answered within it, and peers that heard a leader within it
+   * refuse votes. At most `electionMinMs`, or a follower could time out and still be refused. @default 1_500
    */
   quorumWindowMs: number
   /** After the connection to the leader closed, a voter asks for pre-votes within this (random) time. @default 250 */
   earlyElectionMs: number
-  /** How often a leader says on gossip that it leads, besides when it begins. @default 5_000 */
+  /** Interval at which a leader repeats its announcement over gossip. @default 5_000 */
   announceMs: number
   /** Entries of one append. @default 256 */
   appendEntriesMax: number
   /**
-   * Bytes of one append (it holds at least one entry), and unanswered bytes from which a peer gets no more: heartbeats wait
-   * behind them on a slow link. It must fit a message head. @default 131_072
+   * Byte limit of one append (which holds at least one entry), and of a peer's unacknowledged appends, since heartbeats
+   * queue behind them on a slow link. It must fit a message head. @default 131_072
    */
   appendBytesMax: number
   /** Appends without a reply per peer; then the leader waits. @default 8 */
@@ -150,9 +153,9 @@ export interface RaftOptions {
   snapshotEntries: number
   /** … or this many bytes of them, whichever comes first. Bounds the log in memory and on disk. @default 33_554_432 */
   snapshotBytes: number
-  /** Entries kept before a snapshot, so that a peer that was away shortly needs no snapshot. @default 1_000 */
+  /** Entries retained before a snapshot, so that a slightly lagging peer needs no snapshot. @default 1_000 */
   trailingEntries: number
-  /** A snapshot transfer that makes no progress for this long is given up. @default 60_000 */
+  /** A snapshot transfer that makes no progress for this long is aborted. @default 60_000 */
   snapshotTimeoutMs: number
 }
 
@@ -180,15 +183,15 @@ export const raftDefaults: Readonly<RaftOptions> = {
   snapshotTimeoutMs: 60_000,
 }
 
-/** When the leader changes who votes. */
+/** Thresholds for promoting learners and replacing voters. */
 export interface VotersOptions {
   /** A learner that trails by more entries is not promoted: the commit of its promotion would wait for it. @default 250 */
   trailingMax: number
-  /** A learner must have answered this lately to be promoted: two of its heartbeats. @default 2_000 */
+  /** A learner must have answered within this time to be promoted: two of its heartbeats. @default 2_000 */
   silentMs: number
-  /** How long a learner must have been fit before it is promoted; short, so that a new mesh is safe soon. @default 500 */
+  /** How long a learner must be healthy before promotion; short, so that a new mesh is safe soon. @default 500 */
   stableMs: number
-  /** A voter that is gone this long is replaced, when there is a fit learner. @default 10_000 */
+  /** A voter that is down this long is replaced, if there is a healthy learner. @default 10_000 */
   replaceAfterMs: number
 }
 
@@ -199,25 +202,25 @@ export const votersDefaults: Readonly<VotersOptions> = {
   replaceAfterMs: 10_000,
 }
 
-/** What the driver of the replicated log bounds. */
+/** Limits and timeouts of the replicated log's driver. */
 export interface ReplicatedLogOptions {
   /** A proposal whose commit is not known by then rejects with UNKNOWN_OUTCOME. @default 10_000 */
   proposeTimeoutMs: number
   /** A read that finds no leader with a majority by then rejects with NO_QUORUM. @default 3_000 */
   readTimeoutMs: number
-  /** A read's question or answer may be lost: it is asked again after this. @default 600 */
+  /** Retry interval of a ReadIndex request, since it or its reply may be lost. @default 600 */
   readRetryMs: number
   /** Proposals not settled yet; more reject with BUSY. @default 8_192 */
   proposalsMax: number
-  /** Effects waiting for the disk; past it incoming messages are dropped, which Raft bears. @default 16_384 */
+  /** Effects waiting for the disk; beyond this, incoming messages are dropped, which Raft tolerates. @default 16_384 */
   effectsMax: number
   /** Snapshots sent at the same time; other peers that need one wait for their turn. @default 2 */
   snapshotsMax: number
-  /** Longest snapshot taken in from a leader. @default 1_073_741_824 */
+  /** Largest snapshot accepted from a leader. @default 1_073_741_824 */
   snapshotBytesMax: number
-  /** Last snapshot and commands since, together: a larger state is not written down by the main thread. @default 524_288 */
+  /** Largest state (last snapshot plus commands since) that is serialized on the main thread. @default 524_288 */
   snapshotInlineBytes: number
-  /** A snapshot that is not made by then in the other thread is made in this one. @default 300_000 */
+  /** Timeout of a background snapshot, after which the main thread takes it. @default 300_000 */
   snapshotMakeTimeoutMs: number
 }
 
@@ -233,18 +236,18 @@ export const replicatedLogDefaults: Readonly<ReplicatedLogOptions> = {
   snapshotMakeTimeoutMs: 300_000,
 }
 
-/** Room on the disk that holds the log. */
+/** Free-space settings for the disk that holds the log. */
 export interface DiskSpaceOptions {
   /**
-   * Kept free for metadata by a file of that size, which is deleted when the disk is full: deleting files needs the log,
-   * too. 0: none. @default 67_108_864
+   * Size of the ballast file, which is deleted when the disk is full, because deleting files also needs log space. 0
+   * disables it. @default 67_108_864
    */
   reserveBytes: number
   /** With a smaller share of the disk free, a leader hands over to a voter with more … @default 0.05 */
   lowShare: number
   /** … but this much is enough on any disk. @default 2_147_483_648 */
   lowBytesMax: number
-  /** How often the free room is looked at, and a lost reserve made again. @default 5_000 */
+  /** Interval at which free space is checked and a released reserve is recreated. @default 5_000 */
   spaceCheckMs: number
   /** A write that found the disk full tries again after this. @default 500 */
   spaceRetryMs: number

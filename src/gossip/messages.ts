@@ -4,22 +4,22 @@ import type { MeshId, PeerId } from '../base/index.ts'
 import { resourcesSchema } from '../base/resources-schema.ts'
 import type { RaftMessage } from './raft/raft-types.ts'
 
-/** Wire types and limits of this folder. Every limit bounds what a remote may make a peer keep or compute. */
+/** Wire messages of membership and Raft. The limits bound what a remote can make a peer store or compute. */
 
-// ---- Membership: what peers tell each other, on a direct channel and on the topic `members`.
+// ---- Membership: direct messages, and the topic `members`.
 
 const NAME_MAX = 64
 export const ADDRESS_MAX = 160
 const PEER_ID_MAX = 128
-/** Addresses told per member; a host with more interfaces tells its first ones. */
+/** Addresses advertised per member; a host with more advertises the first ones. */
 export const ADDRESSES_MAX = 8
 /** Above any wall clock in milliseconds for the next 140,000 years, and still a safe integer when raised. */
 export const INCARNATION_MAX = 2 ** 52
-/** A year: nobody is remembered for that long. */
+/** One year, longer than any member is remembered. */
 export const GONE_MS_MAX = 365 * 86_400_000
-/** Updates in one message; the sender also keeps to a size, see `UPDATES_BYTES`. */
+/** Updates in one message; the sender also observes `UPDATES_BYTES`. */
 export const UPDATES_MAX = 256
-/** What a sender puts into one message of updates, well below the limit of a message head. */
+/** Size limit for the updates in one message, well below the limit of a message head. */
 export const UPDATES_BYTES = 32 * 1024
 /** Members whose versions one `sync` compares; a larger table is compared slice by slice. */
 export const DIGEST_MAX = 400
@@ -31,7 +31,7 @@ export const peerId = z.custom<PeerId>(
 const incarnation = z.int().min(0).max(INCARNATION_MAX)
 const sequence = z.int().min(0)
 
-/** In the order in which news about one incarnation wins: the later one is kept. */
+/** In order of precedence: within one incarnation, the later state wins. */
 export const MEMBER_STATES = ['alive', 'suspect', 'dead', 'left'] as const
 export type MemberState = (typeof MEMBER_STATES)[number]
 
@@ -39,9 +39,9 @@ export const memberInfo = z.object({
   name: z.string().max(NAME_MAX),
   /** Multiaddrs at which it may be dialled. */
   addresses: z.array(z.string().max(ADDRESS_MAX)).max(ADDRESSES_MAX),
-  /** Where it stands, for spreading replicas and voters; an empty zone means none. */
+  /** Failure domains, for spreading replicas and voters; an empty zone means none. */
   labels: z.object({ host: z.string().max(NAME_MAX), zone: z.string().max(NAME_MAX) }),
-  /** For status alone: peers of 0.2.0 drop it. The scheduler asks the executors. */
+  /** For status only; the scheduler asks the executors. */
   resources: resourcesSchema.exactOptional(),
 })
 export type MemberInfo = z.infer<typeof memberInfo>
@@ -51,13 +51,13 @@ const memberUpdate = z
     peerId,
     incarnation,
     state: z.enum(MEMBER_STATES),
-    /** With dead: it said itself that its process stops, so nobody need accuse it. */
+    /** With dead: the member announced its own stop, so no accusers are needed. */
     stopped: z.boolean().optional(),
     /** Peers whose own probe failed, for suspect and dead. */
     accusers: z.array(peerId).max(16),
     /** Always with alive; with the others only where the receiver may never have heard of the peer. */
     info: memberInfo.optional(),
-    /** With info of dead and left ones: for how long, so that all forget it at the same time. */
+    /** With the info of a dead or departed member: time in that state, so that all peers expire it together. */
     goneMs: z.number().min(0).max(GONE_MS_MAX).optional(),
   })
   .refine(update => update.state !== 'alive' || update.info !== undefined, 'alive needs info')
@@ -72,14 +72,11 @@ export type DigestEntry = z.infer<typeof digestEntry>
 const ping = z.object({ type: z.literal('ping'), sequence, updates })
 const ack = z.object({ type: z.literal('ack'), sequence, updates })
 const pingRequest = z.object({ type: z.literal('ping-req'), sequence, target: peerId })
-/** A helper's answer to a ping-req when the target has not answered it: the helper at least is there. */
+/** A helper's reply to a ping-req that timed out. It shows that the helper itself is reachable. */
 const nack = z.object({ type: z.literal('nack'), sequence })
 const compare = z.object({
   type: z.literal('compare'),
-  /**
-   * Hash over the versions of all members that the sender takes for alive or suspect; a receiver with another hash
-   * starts a sync.
-   */
+  /** Hash of the sender's alive and suspect members. A receiver with a different hash starts a sync. */
   hash: z.int().min(0),
 })
 const sync = z.object({
@@ -94,13 +91,13 @@ const news = z.object({
   updates,
   /** Peers of which the sender wants the receiver's newer record. */
   wanted: z.array(peerId).max(DIGEST_MAX),
-  /** There was more to tell than fits: ask again, after the last of these ids. */
+  /** Not all updates fit: sync again, starting after the last of these ids. */
   more: z.boolean(),
 })
 const membershipMessage = z.discriminatedUnion('type', [ping, ack, nack, pingRequest, compare, sync, news])
 export type MembershipMessage = z.infer<typeof membershipMessage>
 
-/** One-way: SWIM has its own time-outs, and an answer that comes later than they do is of no use. */
+/** One-way: SWIM has its own timeouts, and a later reply is useless. */
 export const membershipMessageType = message<MembershipMessage, void>({
   name: 'gossip.membership.message',
   request: membershipMessage,
@@ -108,15 +105,15 @@ export const membershipMessageType = message<MembershipMessage, void>({
   from: 'peers',
 })
 
-/** Gossip topic of member updates; its payload is a packed `membersBatch`. */
+/** Gossip topic of member updates; its payload is a `membersBatch` in MessagePack. */
 export const MEMBERS_TOPIC = 'members'
 export const membersBatch = z.object({ updates })
 
-// ---- Members: what the replicated log says of them (commands of `members.machine.ts`).
+// ---- The replicated member list (commands of `members.machine.ts`).
 
-/** Share of the data of a member that does not say: all peers count the same, whatever their disks. */
+/** By default all members take an equal share of the data, whatever their disk size. */
 export const WEIGHT_DEFAULT = 1
-/** A peer of this weight takes a thousand times the data of an ordinary one; more is a slip of the pen. */
+/** A thousand times the default share of data; a higher weight is presumably a typo. */
 export const WEIGHT_MAX = 1_000
 const weight = z.number().min(0).max(WEIGHT_MAX)
 
@@ -126,7 +123,7 @@ const peerJoin = z.object({
   name: memberInfo.shape.name,
   addresses: memberInfo.shape.addresses,
   labels: memberInfo.shape.labels,
-  /** Drawn at random when the data directory was made: with another one the peer has forgotten what it promised. */
+  /** Generated with the data directory. A different id means that the peer has lost its durable state. */
   directoryId: z.string().min(1).max(64),
   /** Share of the data it asks for; without it a known peer keeps the one it has, a new one gets `WEIGHT_DEFAULT`. */
   weight: weight.optional(),
@@ -137,14 +134,14 @@ export const memberCommand = z.discriminatedUnion('type', [
   z.object({ type: z.literal('peer-down'), peerId }),
   z.object({ type: z.literal('peer-leave'), peerId }),
   z.object({ type: z.literal('peer-remove'), peerId }),
-  /** Its data and its vote are to go elsewhere; `cancel` takes that back. */
+  /** Moves the member's data and vote to other peers; `cancel` reverts that. */
   z.object({
     type: z.literal('peer-drain'),
     peerId,
     cancel: z.boolean().optional(),
-    /** It may go when fewer copies than wanted remain, for want of peers. */
+    /** Lets the member leave even if too few peers remain for full replication. */
     mayDegrade: z.boolean().optional(),
-    /** It stays out when its process is started again. */
+    /** Bars the member from rejoining after a restart. */
     forGood: z.boolean().optional(),
   }),
   /** Changes its share of the data while it runs; 0 takes none. */
@@ -155,13 +152,15 @@ export type MemberCommand = z.infer<typeof memberCommand>
 const memberRecord = peerJoin.omit({ type: true, weight: true }).extend({
   /** Share of the data it takes, relative to the others; 0 takes none. A draining member takes none, whatever its weight. */
   weight,
-  /** Everything it holds is being moved off, and it is no candidate for a vote. Ends with `cancel`, or when it comes back after it left. */
+  /**
+   * Its data is being moved off, and it cannot become a voter. Cleared by `cancel`, or when it rejoins after leaving.
+   */
   draining: z.boolean(),
-  /** It may go although fewer copies than wanted remain, for want of peers. */
+  /** It may leave even if too few peers remain for full replication. */
   mayDegrade: z.boolean().optional(),
-  /** Once it has left it may not come back, until its drain is called off. */
+  /** Once it has left, it cannot rejoin until the drain is cancelled. */
   forGood: z.boolean().optional(),
-  /** `left` went on purpose and may come back; `down` was found dead by the leader. */
+  /** `left`: departed gracefully, and may return. `down`: declared dead by the leader. */
   state: z.enum(['up', 'down', 'left']),
   /** Log time at which it entered its state. */
   sinceMs: z.number(),
@@ -175,7 +174,7 @@ export const membersSnapshot = z.object({ version: z.literal(2), members: z.arra
 
 // ---- Election and replicated log: direct messages between peers, hints on the topics `leader` and `vote`.
 
-/** Above any term or index that a mesh reaches in its life, and what the log's records can hold. */
+/** The largest term or index that a log record can hold, which no mesh will reach. */
 const TERM_MAX = 2 ** 48 - 1
 /** Entries of one append, whatever the sender's configuration says. */
 const APPEND_ENTRIES_MAX = 4_096
@@ -266,7 +265,7 @@ const raftEnvelope: z.ZodType<RaftEnvelope> = z.object({
   message: raftMessage,
 })
 
-/** One-way: what is lost is sent again, by Raft's own timers. */
+/** One-way: Raft's own timers retransmit what is lost. */
 export const raftMessageType = message({
   name: 'gossip.raft.message',
   request: raftEnvelope,
@@ -290,7 +289,7 @@ export const raftSnapshotType = message({
   from: 'peers',
 })
 
-/** Gossip topics of vote requests and of leaders' announcements; the payload is a packed envelope. */
+/** Gossip topics of vote requests and leader announcements; the payload is an envelope in MessagePack. */
 export const VOTE_TOPIC = 'vote'
 export const LEADER_TOPIC = 'leader'
 

@@ -19,11 +19,11 @@ import type { HardState, LogLife, PersistEffect, RaftEntry, Snapshot } from '../
 import { readSnapshotFile, snapshotIndex, snapshotName, snapshotParts } from './snapshot-file.ts'
 
 export interface DiskLogStoreOptions {
-  /** A segment is closed when it has grown to this: what is deleted, and read back, at a time. @default 16 MiB */
+  /** Size at which a segment is rolled over. Segments are read and deleted whole. @default 16 MiB */
   segmentBytes?: number
   /**
-   * The peer whose log this is. When the log is damaged the store sets it aside, and the peer begins anew as a learner,
-   * unless it was the only voter. Without `self`, damage is LOG_CORRUPT and nothing is touched.
+   * The peer that owns the log. A corrupt log is moved aside and the peer restarts as a learner, unless it was the only
+   * voter. Without `self`, corruption throws LOG_CORRUPT and nothing is modified.
    */
   self?: PeerId
   /** @default no reserve */
@@ -34,32 +34,28 @@ export interface DiskLogStoreOptions {
   wallMs?: () => number
 }
 
-/** The older snapshot serves when the newer one is damaged, as long as the log reaches back to it. */
+/** The older snapshot is the fallback if the newer one is corrupt, as long as the log reaches back to it. */
 const SNAPSHOTS_KEPT = 2
 
 const HARD_STATE_FILE = 'hard'
 /**
- * Says after each flush how far the log is durable. It is not synced: it outlives the process, not always the machine.
+ * Records the durable index after each flush. Not synced: it survives a process crash, but perhaps not a power loss.
  */
 const MARK_FILE = 'mark'
 const MARK_BYTES = 12
-/** The voters by the last entry that changed them: they tell whether a damaged log can be fetched from others. */
+/** The latest voter set, which determines whether a corrupt log can be fetched from other peers. */
 const VOTERS_FILE = 'voters'
 const hardStateSchema = z.object({
   term: z.number(),
   votedFor: peerId.optional(),
-  /**
-   * Every entry up to this one was durable when the record was written: if one is missing now, it was not a crash that
-   * took it.
-   */
+  /** All entries up to here were durable when this was written, so a missing one means corruption, not a torn write. */
   durableIndex: z.number(),
 })
 
 /**
- * Keeps a peer's log in a directory: `hard` (term, vote), `log-<first index>` segments, `snap-<index>` snapshots. The
- * store replaces `hard` and snapshots whole; it lets segments grow at their end, cuts them there, or deletes them.
- * Beside them lie `mark`, `voters`, the `reserve` (see `DiskSpace`), and, when the peer lost its log once, `life` and
- * `damaged-<time>/`.
+ * Stores a peer's log in a directory: `hard` (term, vote), `log-<first index>` segments, `snap-<index>` snapshots.
+ * `hard` and snapshots are replaced atomically; segments are only appended to, truncated or deleted. The directory also
+ * holds `mark`, `voters`, `reserve` (see `DiskSpace`) and, once a log has been lost, `life` and `damaged-<time>/`.
  */
 export class DiskLogStore implements LogStore {
   readonly #directory: string
@@ -73,11 +69,11 @@ export class DiskLogStore implements LogStore {
   #hardState: HardState = { term: 0 }
   /** `hard` exists from the first write on: a log without it has lost it. */
   #hasHardState = false
-  /** Up to which entry the log is durable, as `hard` says. */
+  /** The durable index recorded in `hard`. */
   #markedIndex = 0
   /** Index of each snapshot file, ascending. */
   #snapshots: number[] = []
-  /** Data of a snapshot that is on the disk, but does not serve yet. */
+  /** Data of a snapshot that is written to disk but not yet installed. */
   #staged: Uint8Array | undefined
 
   constructor(directory: string, options: DiskLogStoreOptions = {}) {
@@ -128,7 +124,7 @@ export class DiskLogStore implements LogStore {
     if (this.#life?.moving === true) this.#life = await finishSettingAside(this.#directory, this.#life)
   }
 
-  /** Refuses to set a damaged log aside when this peer is the only voter: nobody else is sure to have what is lost. */
+  /** Refuses to move a corrupt log aside on the only voter: no other peer is guaranteed to have its entries. */
   async #refuseIfAlone(error: ShoalError<'LOG_CORRUPT'>): Promise<void> {
     const voters = await this.#knownVoters()
     if (voters === undefined || voters.some(voter => voter !== this.#self)) return
@@ -168,7 +164,7 @@ export class DiskLogStore implements LogStore {
     if (snapshot !== undefined && first !== undefined) {
       const held = entries.find(entry => entry.index === snapshot.index)
       if (first.index <= snapshot.index && held?.term !== snapshot.term) {
-        // The crash came between taking in a leader's snapshot and dropping the log that it replaces.
+        // The peer crashed between installing a leader's snapshot and dropping the log that it replaces.
         await this.#segments.truncateFrom(0)
         entries = []
       }
@@ -188,7 +184,8 @@ export class DiskLogStore implements LogStore {
   async write(batch: readonly PersistEffect[]): Promise<void> {
     const life = batch.findLast(effect => effect.life !== undefined)?.life
     if (life?.forgot === true) await this.#writeLife(life)
-    // Terms only go up, so the last one is enough. It is written BEFORE the entries, for none may be of a later term.
+    // Terms only increase, so the last one suffices. It is written BEFORE the entries, which must not have a later
+    // term.
     const hardState = batch.findLast(effect => effect.hardState !== undefined)?.hardState
     if (hardState !== undefined || !this.#hasHardState)
       await this.#writeHardState(hardState ?? this.#hardState, this.#lastIndex)
@@ -201,7 +198,7 @@ export class DiskLogStore implements LogStore {
         unsynced = true
       }
     }
-    // None is left when a snapshot from the leader has replaced the entries before it.
+    // There may be no segment left to sync, if a leader's snapshot has replaced the entries.
     if (unsynced) await this.#segments.sync()
     await this.#writeMark(this.#lastIndex)
     if (life?.forgot === false) await this.#writeLife(life)
@@ -233,13 +230,10 @@ export class DiskLogStore implements LogStore {
     return index === undefined ? undefined : await this.#readSnapshotFile(index)
   }
 
-  /**
-   * Closes the log, and marks how far it is durable: so damage that happens while the peer is down can be told from a
-   * torn record.
-   */
+  /** Closes the log and records its durable index, which distinguishes later corruption from a torn write. */
   async close(): Promise<void> {
     const durableIndex = this.#lastIndex
-    // A log that could not be read must not be written over, nor another one that lies where this log was.
+    // Never overwrite a log that failed to load, or a different log that has taken this directory's place.
     const isLoaded = this.#mark !== undefined && (await this.#isInPlace())
     await this.#space.stopped()
     await this.#closeFiles()
@@ -247,7 +241,7 @@ export class DiskLogStore implements LogStore {
       await this.#writeHardState(this.#hardState, durableIndex)
   }
 
-  /** Open files can be written when their directory is gone, but a file that is replaced would land in another's directory. */
+  /** Detects a replaced directory: open handles still work then, but a write by path would hit another log. */
   async #isInPlace(): Promise<boolean> {
     const there = await stat(path.join(this.#directory, MARK_FILE), { bigint: true }).catch(() => undefined)
     const ours = await this.#mark?.stat({ bigint: true })
@@ -302,7 +296,7 @@ export class DiskLogStore implements LogStore {
     await this.#space.use(async () => await this.#mark!.write(bytes, 0, MARK_BYTES, 0))
   }
 
-  /** Lowers both marks BEFORE durable entries are cut off: else the entries would seem lost. */
+  /** Must run BEFORE durable entries are truncated, or they would appear lost after a crash. */
   async #lowerMarks(index: number): Promise<void> {
     await this.#writeMark(index)
     await this.#mark!.datasync()
@@ -350,7 +344,7 @@ export class DiskLogStore implements LogStore {
     await syncDirectory(this.#directory)
   }
 
-  /** Loads the newest sound snapshot from which the log goes on without a gap to all that was durable. */
+  /** Loads the newest intact snapshot from which the log reaches all durable entries without a gap. */
   async #loadSnapshot(lastLogIndex: number): Promise<Snapshot | undefined> {
     const newest = this.#snapshots.at(-1)
     if (newest === undefined) return undefined

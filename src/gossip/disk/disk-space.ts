@@ -6,10 +6,10 @@ import { diskSpaceDefaults } from '../config.ts'
 import type { DiskSpaceOptions } from '../config.ts'
 
 /**
- * - ok: room enough, and the reserve is whole.
- * - low: nearly full, so somebody with more room should lead.
- * - reserve: a write found no room; the reserve was given up for it, and metadata lives off that.
- * - full: not even that was enough: a write waits for room.
+ * - ok: there is enough free space, and the reserve is intact.
+ * - low: nearly full, so a peer with more space should lead.
+ * - reserve: a write hit a full disk, and the reserve was released for metadata.
+ * - full: the reserve is used up too, and a write is waiting for space.
  */
 export type SpaceState = 'ok' | 'low' | 'reserve' | 'full'
 
@@ -20,9 +20,9 @@ const RESERVE_FILE = 'reserve'
 const FILL_BYTES = 1024 * 1024
 
 /**
- * Reserves room for the log on its disk: a file of random bytes lies beside the log (a sparse or compressible one would
- * reserve nothing), and is deleted when a write finds the disk full. So the log can still take small commands, such as
- * those that delete files and thereby make room. The file is made again when the disk has room for it.
+ * Reserves disk space for the log with a ballast file of random bytes (a sparse or compressible one would reserve
+ * nothing). The file is deleted when a write hits a full disk, so the log can still accept small commands, such as
+ * deletes that free space. It is recreated once there is space again.
  */
 export class DiskSpace {
   readonly #directory: string
@@ -52,28 +52,28 @@ export class DiskSpace {
     if (this.#state !== 'ok') listener(this.#state)
   }
 
-  /** Fills the reserve and watches the disk from here on, beside everything else. */
+  /** Fills the reserve and monitors the disk in the background. */
   start(): void {
     this.#timer = setInterval(() => void this.check(), this.#options.spaceCheckMs)
     this.#timer.unref()
     void this.check()
   }
 
-  /** Writes that wait for room reject with CANCELLED. */
+  /** Writes that are waiting for space reject with CANCELLED. */
   stop(): void {
     clearInterval(this.#timer)
     this.#stopped.abort(new ShoalError('CANCELLED', { what: 'waiting for room on the disk' }))
   }
 
-  /** Resolves when nothing of it is under way any more. */
+  /** Stops, and waits for a running check to finish. */
   async stopped(): Promise<void> {
     this.stop()
     await this.#checking
   }
 
   /**
-   * Writes; when the disk is full, gives the reserve up and writes again, and then again and again until there is room.
-   * @param write leaves everything as it was when it fails with ENOSPC
+   * Runs a write. If the disk is full, releases the reserve and retries until there is space.
+   * @param write must have no effect when it fails with ENOSPC
    */
   async use<Result>(write: () => Promise<Result>): Promise<Result> {
     for (;;) {
@@ -90,12 +90,12 @@ export class DiskSpace {
       } finally {
         this.#waiting--
       }
-      // The next try finds out whether there is room; `check` brings the state back to `ok`.
+      // The retry shows whether there is space; only `check` returns the state to `ok`.
       if (this.#waiting === 0) this.#become('reserve')
     }
   }
 
-  /** Looks at the disk once; also on a timer. Never rejects: a disk that cannot be asked is judged by its writes. */
+  /** Checks free space once. Never rejects: if `statfs` fails, failing writes still reveal a full disk. */
   async check(): Promise<void> {
     this.#checking ??= this.#check()
       .catch(() => undefined)
@@ -109,11 +109,11 @@ export class DiskSpace {
     const freeBytes = freeBytesOf(room)
     const lowBytes = Math.min(room.blocks * countedBytes(room) * lowShare, lowBytesMax)
     if (this.#stopped.signal.aborted || this.#waiting > 0) return
-    // After the disk was full, the reserve is made again only when there is room for two: the log still needs some.
+    // Recreate the reserve only when twice its size is free, because the log needs space too.
     if (!this.#holdsReserve && freeBytes > reserveBytes * 2) await this.#fill()
     if (this.#waiting > 0) return
     if (!this.#holdsReserve && reserveBytes > 0) {
-      // Given up, or never to be had: either way nothing stands between the log and a full disk.
+      // The reserve was released or never allocated, so the log is unprotected against a full disk.
       if (this.#state !== 'full') this.#become('reserve')
       return
     }
@@ -145,14 +145,14 @@ export class DiskSpace {
     }
   }
 
-  /** False when there is none to give up. */
+  /** Returns false if there is no reserve to release. */
   async #release(): Promise<boolean> {
     if (!this.#holdsReserve) return false
     this.#holdsReserve = false
     // Counts as waiting, or a check could find the file that is being deleted and take it for the reserve.
     this.#waiting++
     try {
-      // An operator who makes room may have deleted it already.
+      // An operator freeing space may have deleted it already.
       await rm(path.join(this.#directory, RESERVE_FILE), { force: true })
     } finally {
       this.#waiting--

@@ -3,10 +3,10 @@ import path from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { crc32 } from 'node:zlib'
 
-/** Bytes summed or written between two turns of the event loop: about 1 ms of work. */
+/** Bytes checksummed per turn of the event loop: about 1 ms of work. */
 const SLICE_BYTES = 1024 * 1024
 
-/** A name that a crash may leave behind; whoever finds it deletes it. */
+/** Marks files that a crash may leave behind; they are deleted on load. */
 export const TEMPORARY_SUFFIX = '.tmp'
 
 /** CRC-32 over the parts, in slices that let heartbeats through. */
@@ -21,7 +21,7 @@ export async function sumInSlices(parts: readonly Uint8Array[]): Promise<number>
   return sum
 }
 
-/** Creates or replaces a file whole: after a crash there is the old one or the new one, never a mixture. */
+/** Creates or replaces a file atomically and durably. */
 export async function replaceFile(
   file: string,
   parts: readonly Uint8Array[],
@@ -31,7 +31,7 @@ export async function replaceFile(
   await placeFile(file)
 }
 
-/** The first half of `replaceFile`, the long one: nothing is changed yet. */
+/** The slow half of `replaceFile`: writes and syncs the temporary file. */
 export async function prepareFile(
   file: string,
   parts: readonly Uint8Array[],
@@ -48,7 +48,7 @@ export async function prepareFile(
   }
 }
 
-/** The second half. */
+/** The second half of `replaceFile`: renames the temporary file into place. */
 export async function placeFile(file: string): Promise<void> {
   await rename(file + TEMPORARY_SUFFIX, file)
   await syncDirectory(path.dirname(file))

@@ -7,11 +7,11 @@ import { replaceFile, syncDirectory } from './durable-file.ts'
 import { nextLife } from '../raft/raft-types.ts'
 import type { LogLife } from '../raft/raft-types.ts'
 
-/** A log that was found damaged: what was wrong with it, and where its files are kept. */
+/** A log that was found corrupt: the cause, and where its files were moved. */
 export interface LogDamage {
   atMs: number
   reason: string
-  /** Beside the new log. */
+  /** Relative to the log's directory. */
   folder: string
 }
 
@@ -25,7 +25,7 @@ export interface LifeRecord extends LogLife {
 const LIFE_FILE = 'life'
 const SUM_BYTES = 4
 const DAMAGES_MAX = 16
-/** Everything that speaks of the lost log. `voters` stays: who voted is true all the same. */
+/** The files that belong to the lost log. `voters` stays, because the voter set is still valid. */
 const LOG_FILE = /^(?:hard|mark|log-\d{16}|snap-\d{16})$/
 
 const lifeRecord = z.object({
@@ -35,7 +35,7 @@ const lifeRecord = z.object({
   moving: z.boolean(),
 })
 
-/** @returns undefined while the log was never lost. @throws the error of an unreadable file */
+/** @returns undefined if the log was never lost. @throws if the file is unreadable */
 export async function readLife(directory: string): Promise<LifeRecord | undefined> {
   const bytes = await readSummed(path.join(directory, LIFE_FILE))
   return bytes === undefined ? undefined : lifeRecord.parse(unpack(bytes))
@@ -46,8 +46,8 @@ export async function writeLife(directory: string, record: LifeRecord): Promise<
 }
 
 /**
- * Puts a damaged log aside, whole, and begins a new life of the log, in which the peer has forgotten what it promised.
- * The record of the new life is durable BEFORE any file is moved, so that no crash on the way lets the peer vote.
+ * Moves a corrupt log aside and starts a new `LogLife`, in which the peer may not vote. The new life is durable BEFORE
+ * any file is moved, so that a crash in between cannot let the peer vote.
  */
 export async function setAside(directory: string, reason: string, wallMs: number): Promise<LifeRecord> {
   const before = await readLife(directory).catch(() => undefined)
@@ -58,7 +58,7 @@ export async function setAside(directory: string, reason: string, wallMs: number
   return await finishSettingAside(directory, record)
 }
 
-/** Begins a new life of a log that is an earlier copy, and keeps its entries. The peer must not run. */
+/** Starts a new `LogLife` for a log restored from a backup, keeping its entries. The peer must be stopped. */
 export async function markRestored(directory: string, wallMs: number): Promise<void> {
   const before = await readLife(directory)
   await writeLife(directory, {
@@ -69,7 +69,7 @@ export async function markRestored(directory: string, wallMs: number): Promise<v
   })
 }
 
-/** The rest of `setAside`, also after a crash in the middle of it. */
+/** Completes `setAside`, also after a crash interrupted it. */
 export async function finishSettingAside(directory: string, record: LifeRecord): Promise<LifeRecord> {
   const folder = path.join(directory, record.damages.at(-1)!.folder)
   await mkdir(folder, { recursive: true, mode: 0o700 })
@@ -83,14 +83,14 @@ export async function finishSettingAside(directory: string, record: LifeRecord):
   return done
 }
 
-/** The parts of a file whose content is checked when it is read back. */
+/** Prefixes a file's content with its CRC-32. */
 export function summed(body: Uint8Array): Uint8Array[] {
   const sum = Buffer.alloc(SUM_BYTES)
   sum.writeUInt32LE(crc32(body))
   return [sum, body]
 }
 
-/** What `summed` wrote; undefined when there is no such file. @throws when it is damaged */
+/** Reads a `withChecksum` file; undefined if it does not exist. @throws on a checksum mismatch */
 export async function readSummed(file: string): Promise<Uint8Array | undefined> {
   let bytes: Buffer
   try {

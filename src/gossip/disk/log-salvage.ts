@@ -10,7 +10,7 @@ import { peerId } from '../messages.ts'
 import type { HardState, RaftEntry, Snapshot } from '../raft/raft-types.ts'
 import { readSnapshotFile, snapshotIndex } from './snapshot-file.ts'
 
-/** What can be read of a log, whatever is wrong with the rest. */
+/** The readable part of a possibly corrupt log. */
 export interface SalvagedLog {
   /** Undefined when it is unreadable, or was never written. */
   hardState: HardState | undefined
@@ -20,15 +20,15 @@ export interface SalvagedLog {
   lastIndex: number
   lastTerm: number
   voters: readonly PeerId[]
-  /** Something that was there is not readable. */
+  /** Part of the log is unreadable. */
   isDamaged: boolean
-  /** The peer lost its log before, and has not made up for it. */
+  /** The peer lost its log earlier, and that loss is not settled yet (see `LogLife`). */
   forgot: boolean
 }
 
 const hardStateSchema = z.object({ term: z.number(), votedFor: peerId.optional() })
 
-/** Reads a log and changes nothing. The peer may run meanwhile, but then the answer is soon out of date. */
+/** Reads a log without modifying it. If the peer is running, the result is soon stale. */
 export async function salvageLog(directory: string): Promise<SalvagedLog> {
   const names = (await readdir(directory)).sort()
   let isDamaged = false
@@ -74,10 +74,10 @@ async function readHardState(directory: string): Promise<HardState | undefined> 
 }
 
 /**
- * Makes `self` the only voter of its own log, with everything that is readable of it: what an operator does who has lost
- * the majority for good. Entries that no majority had may come true by it, and what only the others had is lost.
- * The peer must not run.
- * @returns the new log's end
+ * Makes `self` the only voter, keeping all readable entries, like etcd's `--force-new-cluster`. This recovers from a
+ * permanent loss of quorum: uncommitted entries may become committed, and entries that only other peers had are lost.
+ * The peer must be stopped.
+ * @returns the term and index of the new last entry
  */
 export async function seizeLog(
   directory: string,
@@ -92,7 +92,7 @@ export async function seizeLog(
   })
   const lastIndex = stored?.state.entries.at(-1)?.index ?? stored?.state.snapshot?.index ?? 0
   if (stored === undefined || lastIndex < salvaged.lastIndex) {
-    // The old log is kept beside the new one, should this turn out to be the wrong directory.
+    // Preserve the old log, in case this turns out to be the wrong directory.
     if (stored !== undefined) await store.close()
     await setAside(directory, 'recovered by the operator', wallMs)
     store = new DiskLogStore(directory)
@@ -122,7 +122,7 @@ export async function seizeLog(
   return { term, lastIndex: index }
 }
 
-/** The better one of the log and the log that was set aside last, where an interrupted recovery left everything. */
+/** The more up-to-date of the current log and the one last moved aside, which an interrupted recovery leaves behind. */
 async function bestOf(directory: string): Promise<SalvagedLog> {
   const here = await salvageLog(directory)
   const aside = (await readLife(directory).catch(() => undefined))?.damages.at(-1)?.folder

@@ -17,7 +17,7 @@ import type { RaftEntry } from '../raft/raft-types.ts'
  */
 const MAGIC = Buffer.from('SHOALOG1')
 const HEADER_BYTES = 20
-/** A longer record is damage: commands are bounded far below. */
+/** A longer record is corrupt: the limit on commands is far lower. */
 const PAYLOAD_BYTES_MAX = 16 * 1024 * 1024
 
 const SEGMENT_NAME = /^log-(\d{16})$/
@@ -37,7 +37,7 @@ export function segmentName(firstIndex: number): string {
   return `log-${String(firstIndex).padStart(16, '0')}`
 }
 
-/** Index of its first entry, or undefined when the file is no segment. */
+/** The index of a segment's first entry, or undefined if the name is not a segment's. */
 export function segmentFirstIndex(name: string): number | undefined {
   const digits = SEGMENT_NAME.exec(name)?.[1]
   return digits === undefined ? undefined : Number(digits)
@@ -59,7 +59,7 @@ function sumOf(record: Buffer): number {
   return crc32(record.subarray(8), crc32(record.subarray(0, 4)))
 }
 
-/** The whole record that begins at `offset`, if its sum is right. */
+/** The record at `offset`, if it is complete and its checksum matches. */
 function recordAt(bytes: Buffer, offset: number): Buffer | undefined {
   if (offset + HEADER_BYTES > bytes.byteLength) return undefined
   const length = bytes.readUInt32LE(offset)
@@ -81,13 +81,13 @@ function decodeRecord(file: string, offset: number, record: Buffer): RaftEntry {
 function hasRecordAfter(bytes: Buffer, offset: number, index: number): boolean {
   for (let at = offset + 1; at + HEADER_BYTES < bytes.byteLength; at++) {
     const found = bytes.readUIntLE(at + 14, 6)
-    // Cheap before dear: no segment holds this many entries, so most offsets need no sum.
+    // Cheap test first: most offsets give an implausible index, and need no checksum.
     if (found >= index && found < index + PAYLOAD_BYTES_MAX && recordAt(bytes, at) !== undefined) return true
   }
   return false
 }
 
-/** As many whole records as there are from the start; `isWhole` when nothing but those is there. Reads only. */
+/** Decodes the longest valid prefix of a segment. `isWhole` is true if that is all of it. */
 export function readableEntries(
   bytes: Buffer,
   firstIndex: number,
@@ -111,12 +111,12 @@ export class LogSegment {
   readonly file: string
   readonly firstIndex: number
   readonly #handle: FileHandle
-  /** Where the record of `firstIndex + i` begins; the end of the last one comes after them. */
+  /** The file offset of the record for entry `firstIndex + i`. */
   readonly #offsets: number[]
   #sizeBytes: number
-  /** What was appended since the last `sync`. */
+  /** Records appended since the last `sync`. */
   #unsynced: Buffer[] = []
-  /** A sync has failed, and the system may have dropped what was appended. */
+  /** A sync has failed, so the kernel may have dropped the dirty pages. */
   #mustRewrite = false
 
   private constructor(
@@ -148,8 +148,8 @@ export class LogSegment {
   }
 
   /**
-   * Reads a segment back. A record that was torn by a crash may end the last segment: it is cut off. Anything else
-   * that does not fit was durable once, so it is LOG_CORRUPT.
+   * Loads a segment. A torn record at the end of the last segment is truncated. Any other invalid record was once
+   * durable, so it throws LOG_CORRUPT.
    * @param last no segment with entries comes after this one
    */
   static async load(
@@ -215,7 +215,7 @@ export class LogSegment {
     try {
       await this.#handle.appendFile(records.length === 1 ? records[0]! : Buffer.concat(records))
     } catch (error) {
-      // A part of it may be there. Nothing relies on it yet, so it may go.
+      // Remove a partial write. Nothing relies on it yet.
       await this.#handle.truncate(this.#sizeBytes)
       throw error
     }
@@ -227,8 +227,8 @@ export class LogSegment {
   }
 
   /**
-   * Makes durable what was appended. Network file systems and quotas may say only now that the disk is full. The next try
-   * appends all of it again, for a sync that succeeds after one that failed says nothing of what was written before.
+   * Makes appended records durable. Network file systems and quotas may report a full disk only now. A retry rewrites
+   * the records, because a successful fsync after a failed one guarantees nothing about earlier writes.
    */
   async sync(): Promise<void> {
     if (this.#mustRewrite) {
@@ -242,7 +242,7 @@ export class LogSegment {
     this.#unsynced = []
   }
 
-  /** Cuts off this entry and all after it, durably. */
+  /** Durably removes this entry and all after it. */
   async truncateFrom(index: number): Promise<void> {
     const at = Math.max(0, index - this.firstIndex)
     this.#sizeBytes = this.#offsets[at] ?? this.#sizeBytes

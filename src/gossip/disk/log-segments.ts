@@ -6,7 +6,7 @@ import type { RaftEntry } from '../raft/raft-types.ts'
 
 export interface LogSegmentsInit {
   directory: string
-  /** A segment is closed when it has grown to this. */
+  /** Size at which a segment is rolled over. */
   segmentBytes?: number
   space: DiskSpace
   openFile: OpenFile
@@ -14,7 +14,7 @@ export interface LogSegmentsInit {
 
 const SEGMENT_BYTES = 16 * 1024 * 1024
 
-/** The entries of the log on disk, in files that follow on each other without a gap, whatever a crash interrupts. */
+/** The log's segment files. Invariant: their index ranges are contiguous, even after a crash. */
 export class LogSegments {
   readonly #directory: string
   readonly #segmentBytes: number
@@ -43,7 +43,7 @@ export class LogSegments {
     return this.#segments.at(-1)?.file
   }
 
-  /** All entries that are there. @param names of the files in the directory */
+  /** Returns all stored entries. @param names the files in the directory */
   async load(names: readonly string[]): Promise<RaftEntry[]> {
     const ascending = names.flatMap(name => segmentFirstIndex(name) ?? []).sort((a, b) => a - b)
     const entries: RaftEntry[] = []

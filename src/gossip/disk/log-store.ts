@@ -4,9 +4,9 @@ import type { PersistEffect, RaftState, Snapshot } from '../raft/raft-types.ts'
 
 export interface StoredLog {
   state: RaftState
-  /** The state machine at `state.snapshot`; there is one exactly when there is the other. */
+  /** The state machine at `state.snapshot`; defined if and only if that is. */
   snapshot?: Snapshot | undefined
-  /** Logs that were lost here before, the oldest first. */
+  /** Earlier logs of this peer that were found corrupt, oldest first. */
   damages?: readonly LogDamage[]
 }
 
@@ -15,20 +15,20 @@ export interface StoredLog {
  * nothing is known about the disk (a page that failed to sync is marked clean), so the peer must stop, not retry.
  */
 export interface LogStore {
-  /** First call, once. Rejects with LOG_CORRUPT when something that was durable is damaged. */
+  /** Must be called first, and once. Rejects with LOG_CORRUPT if durable data is corrupt. */
   load(): Promise<StoredLog>
   /** Resolves when all of it is durable; a crash before that leaves a prefix of it. */
   write(batch: readonly PersistEffect[]): Promise<void>
   /** The newest snapshot. */
   readSnapshot(): Promise<Snapshot | undefined>
   /**
-   * A snapshot that `write` will soon be given: makes it durable beforehand, so that entries do not wait behind it. May
-   * overlap with `write`; nothing is lost when it fails.
+   * Writes a snapshot ahead of the `write` that installs it, so that entries do not queue behind it. May overlap with
+   * `write`; a failure loses nothing.
    */
   stageSnapshot?(snapshot: Snapshot): Promise<void>
   close(): Promise<void>
-  /** A `write` that waits for room on the disk rejects. Before `close`, which must not overlap with it. */
+  /** Rejects a `write` that is waiting for disk space. Call it before `close`, which must not overlap with one. */
   stopWaiting?(): void
-  /** Told of changes, and at once when all is not well. */
+  /** The listener is called on each change, and immediately if the state is not `ok`. */
   onSpace?(listener: (state: SpaceState) => void): void
 }

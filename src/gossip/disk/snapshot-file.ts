@@ -6,7 +6,7 @@ import { peerId } from '../messages.ts'
 import type { Snapshot } from '../raft/raft-types.ts'
 
 const MAGIC = Buffer.from('SHOALSN1')
-/** Magic, sum, length of the head. */
+/** Magic, checksum and header length. */
 const PREFIX_BYTES = 16
 const NAME = /^snap-(\d{16})$/
 
@@ -21,13 +21,13 @@ export function snapshotName(index: number): string {
   return `snap-${String(index).padStart(16, '0')}`
 }
 
-/** Or undefined when the file is none. */
+/** Undefined if the name is not a snapshot's. */
 export function snapshotIndex(name: string): number | undefined {
   const digits = NAME.exec(name)?.[1]
   return digits === undefined ? undefined : Number(digits)
 }
 
-/** What the file of a snapshot holds. */
+/** Encodes a snapshot file. */
 export async function snapshotParts({ data, ...meta }: Snapshot): Promise<Uint8Array[]> {
   const head = pack(meta)
   const prefix = Buffer.alloc(PREFIX_BYTES)

@@ -5,11 +5,11 @@ import type { AbortOptions, Clock } from '../../base/index.ts'
 const SLICE_MS = 8
 
 export interface SlicesOptions extends AbortOptions {
-  /** Called before others get their turn. */
+  /** Called before yielding to the event loop. */
   onPause?: () => void
 }
 
-/** Goes on with the work whenever others had their turn; between two yields of it nobody has. Stops when aborted. */
+/** Runs `work` in time slices, yielding to the event loop only between its steps. Stops when aborted. */
 export async function inSlices(
   work: Iterable<unknown>,
   clock: Clock,

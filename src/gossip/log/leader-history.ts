@@ -15,7 +15,7 @@ export interface LeaderChange {
 /** Changes remembered; the oldest go first. */
 const CHANGES_MAX = 32
 
-/** The last changes of leader and role, for `shoal leader --why`. Readiness is no change of who leads. */
+/** Recent changes of leader and role, for `shoal leader --why`. Changes of readiness are not recorded. */
 export class LeaderHistory {
   #changes: LeaderChange[] = []
 

@@ -5,7 +5,7 @@ import type { RaftEntry, Snapshot } from '../raft/raft-types.ts'
 
 export type ReplayedEntry = Extract<RaftEntry, { kind: 'command' }>
 
-/** The state that the log's commands make. It is deterministic; an `apply` that throws stops the peer. */
+/** The replicated state machine. It must be deterministic; an `apply` that throws stops the peer. */
 export interface StateMachine {
   apply(command: Uint8Array, context: ApplyContext): unknown
   snapshot(): Uint8Array
@@ -15,8 +15,8 @@ export interface StateMachine {
    */
   restore(snapshot: Uint8Array): Iterable<unknown>
   /**
-   * The snapshot after those entries on top of an earlier snapshot, or of nothing, made in another thread. May take
-   * over the bytes of `base`. Without it all snapshots are made by `snapshot`, and nothing else happens meanwhile.
+   * Builds a snapshot in another thread by replaying `entries` on `base`, or on the empty state. May take ownership of
+   * `base`. Without this method, `snapshot` takes all snapshots and blocks the main thread.
    */
   replay?(
     base: Uint8Array | undefined,
@@ -40,7 +40,7 @@ export class LogApplier {
   readonly #clock: Clock
   readonly #signal: AbortSignal
   #index: number
-  /** Results of the entries applied last, until those that proposed them are told. */
+  /** Results of the last applied batch, until their proposers have been answered. */
   #results = new Map<number, unknown>()
   /** Each with the index that it waits for, and with a timeout of its own. */
   #waiters = new Map<PromiseWithResolvers<void>, { wanted: number; onProgress: () => void }>()
@@ -57,7 +57,7 @@ export class LogApplier {
     return this.#index
   }
 
-  /** @param keepResults whether somebody here proposed and will ask for `resultOf` */
+  /** @param keepResults whether a local proposer will call `resultOf` */
   async apply(entries: readonly RaftEntry[], keepResults: boolean): Promise<void> {
     this.#results.clear()
     await inSlices(this.#applying(entries, keepResults), this.#clock, {
@@ -93,8 +93,8 @@ export class LogApplier {
   }
 
   /**
-   * Until that entry is applied here. Rejects with TIMEOUT when this peer does not catch up at all for so long, CANCELLED, or
-   * the reason of `failAll`.
+   * Waits until the entry is applied locally. Rejects with TIMEOUT after `timeoutMs` without progress, with CANCELLED,
+   * or with the reason given to `failAll`.
    */
   async wait(index: number, timeoutMs: number, { signal }: AbortOptions): Promise<void> {
     if (index <= this.#index) return
@@ -108,7 +108,7 @@ export class LogApplier {
     }
   }
 
-  /** A snapshot is coming in. */
+  /** Resets the waiters' timeouts while a snapshot is being received. */
   onProgress(): void {
     for (const { onProgress } of this.#waiters.values()) onProgress()
   }

@@ -12,14 +12,11 @@ export interface Committed {
 
 interface Pending extends PromiseWithResolvers<Committed> {
   data: Uint8Array
-  /** False while it can still be taken back: nobody has seen it. */
+  /** False until it is handed to Raft; until then it can be cancelled cleanly. */
   submitted: boolean
 }
 
-/**
- * Proposals of this leader that have no outcome yet. Those that are made while the disk is busy go into the next flush
- * together.
- */
+/** The leader's pending proposals. Those made while the disk is busy share the next flush (group commit). */
 export class LogProposals {
   readonly #limits: ReplicatedLogOptions
   readonly #submit: (proposals: Proposal[]) => void
@@ -33,7 +30,7 @@ export class LogProposals {
     this.#submit = submit
   }
 
-  /** True while somebody waits for an outcome. */
+  /** True while a caller waits for an outcome. */
   get awaited(): boolean {
     return this.#pending.size > 0
   }
@@ -63,7 +60,7 @@ export class LogProposals {
     }
   }
 
-  /** Submits what waits after this turn of the event loop, so that a burst becomes one flush. */
+  /** Submits queued proposals after this turn of the event loop, so that a burst becomes one flush. */
   flushSoon(): void {
     if (this.#flushing) return
     this.#flushing = true
@@ -113,7 +110,7 @@ export class LogProposals {
     }
   }
 
-  /** The log ends: what was submitted may or may not be kept by others. */
+  /** Called when the log stops. Submitted proposals may still be committed by other peers. */
   failAll(reason: ShoalError): void {
     for (const { submitted, reject } of this.#pending.values())
       reject(submitted ? unknownOutcome(reason) : reason)

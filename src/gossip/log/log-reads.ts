@@ -3,23 +3,23 @@ import type { AbortOptions, ShoalError } from '../../base/index.ts'
 import type { ReplicatedLogOptions } from '../config.ts'
 
 export interface LogReadsPort {
-  /** Hands the question to the machine; `answered` brings what comes back, if anything does. */
+  /** Starts a ReadIndex request; any reply arrives through `answered`. */
   ask(id: string): void
   /** The error of a read that gets no answer in time. */
   noQuorum(): ShoalError
-  /** Unique to this life of the process. */
+  /** Prefix of request ids, unique to this run of the process. */
   prefix: string
 }
 
 /** The index, or why there is none. */
 type Answer = number | 'refused' | 'unanswered'
 
-/** Between two questions while nobody leads. */
+/** Delay between requests while there is no leader. */
 const NO_LEADER_PAUSE_MS = 50
 
 /**
- * Linearizable reads of one peer. The peer asks the leader for an index one question at a time. Reads that begin while
- * a question is under way share the next one, for the leader must be asked after a read began.
+ * Batches a peer's linearizable reads, with one ReadIndex request in flight at a time. Reads that start meanwhile share
+ * the next request, because a request must be sent after the read began.
  */
 export class LogReads {
   readonly #limits: ReplicatedLogOptions
@@ -28,7 +28,7 @@ export class LogReads {
   #next: Promise<number> | undefined
   #question: { id: string; resolve: (answer: Answer) => void } | undefined
   #asked = 0
-  /** The questions that were asked after the running reads began: an answer to any of them is new enough. */
+  /** Requests sent after the running reads began: a reply to any of them is recent enough. */
   readonly #valid = new Set<string>()
   #stopped: ShoalError | undefined
 
@@ -39,7 +39,7 @@ export class LogReads {
 
   async read(options: AbortOptions & { timeoutMs?: number }): Promise<number> {
     this.#next ??= this.#startAfter(this.#running)
-    // Each waiting reader handles it; with none left nobody needs to.
+    // Avoids an unhandled rejection when no reader is waiting any more.
     this.#next.catch(() => undefined)
     const timeoutMs = options.timeoutMs ?? this.#limits.readTimeoutMs
     using deadline = withDeadline('a linearizable read', timeoutMs, options.signal)
@@ -50,9 +50,9 @@ export class LogReads {
     }
   }
 
-  /** `index` is undefined when the question was refused. */
+  /** `index` is undefined if the request was refused. */
   answered(id: string, index: number | undefined): void {
-    // On a slow link or a busy machine, each answer may come after its question was repeated.
+    // On a slow link or a busy machine, every reply may arrive after its request was retried.
     if (index === undefined ? this.#question?.id === id : this.#valid.has(id))
       this.#question?.resolve(index ?? 'refused')
   }

@@ -5,11 +5,11 @@ import type { LogDamage } from '../disk/log-damage.ts'
 import type { ElectionReport, FedPeer, RaftRole } from '../raft/raft-types.ts'
 
 export interface LeaderView {
-  /** Undefined while nobody is known to lead. */
+  /** Undefined while no leader is known. */
   leader?: PeerId | undefined
   term: number
   role: RaftRole
-  /** This peer leads and knows everything committed before: only now may it plan, place and propose on its own. */
+  /** This peer leads and has applied all earlier terms. Only then may it schedule, place and propose. */
   ready: boolean
 }
 
@@ -23,19 +23,19 @@ export interface LogStatus extends LeaderView {
   appliedIndex: number
   lastIndex: number
   snapshotIndex: number
-  /** As the leader sees them; empty elsewhere. */
+  /** Replication progress of each peer; empty except on the leader. */
   fed: FedPeer[]
-  /** Room on the disk of the log. */
+  /** Free-space state of the log's disk. */
   space: SpaceState
-  /** This peer's log was lost: until the log itself settles that, it neither votes nor counts. */
+  /** This peer lost its log. It neither votes nor counts towards a quorum until a config entry settles that. */
   forgot: boolean
   /** Logs of this peer that were found damaged and set aside, oldest first. */
   damages: readonly LogDamage[]
 }
 
-/** What one peer can tell of why the leader leads. */
+/** One peer's account of how the current leader was elected. */
 export interface ElectionStory extends ElectionReport {
-  /** Now, by the monotonic clock of this peer that the report's times are of. */
+  /** The current time on the monotonic clock that the report's times refer to. */
   nowMs: number
   changes: LeaderChange[]
 }

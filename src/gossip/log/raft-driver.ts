@@ -55,9 +55,9 @@ export interface WaitOptions extends AbortOptions {
 }
 
 /**
- * The replicated log as the rest of a peer uses it: proposes commands, applies what is committed, tells who leads. It
- * runs `RaftMachine` over a transport and a store, and performs its effects in order (`RaftEffects`). A failed write or
- * a broken invariant is final: the log then sends nothing more, and tells `onFatal`.
+ * The replicated log's API for the rest of a peer: proposes commands, applies committed ones and reports the leader. It
+ * drives `RaftMachine` over a transport and a store, and performs its effects in order (`RaftEffects`). A failed write
+ * or a broken invariant is fatal: the log stops sending and calls the `onFatal` listeners.
  */
 export class ReplicatedLog implements AsyncDisposable {
   readonly #store: LogStore
@@ -133,7 +133,7 @@ export class ReplicatedLog implements AsyncDisposable {
     this.#reads = new LogReads(this.#limits, {
       ask: id => this.#step({ type: 'read-requested', id }),
       noQuorum: () => this.#noQuorum(),
-      // Never the same twice, not even after a restart: an answer to an earlier life would be a stale read.
+      // Unique across restarts: a reply to an earlier run's request would cause a stale read.
       prefix: randomUUID(),
     })
     this.#snapshots = new SnapshotTransfer({
@@ -198,7 +198,7 @@ export class ReplicatedLog implements AsyncDisposable {
     init.store.onSpace?.(space => this.#voters.spaceChanged(space))
   }
 
-  // ---- What a peer does with it
+  // ---- API
 
   /**
    * Appends a command and waits until it is committed and applied here. Only the leader can; elsewhere it rejects
@@ -233,13 +233,13 @@ export class ReplicatedLog implements AsyncDisposable {
   }
 
   /**
-   * Up to which entry this peer has applied the log, and how long ago it last knew of a leader that a majority
-   * followed.
+   * Staleness of the local state: the applied index, and the time since the last contact with a leader that had a
+   * quorum.
    */
   asOf(): { index: number; ageMs?: number } {
     const heardMs = this.#machine.heardLeaderMs
     const index = this.#applier.index
-    // An earlier copy of the log hears the leader long before it is as new as that.
+    // A peer restored from a backup hears the leader long before it has caught up.
     return heardMs === undefined || this.#machine.forgot
       ? { index }
       : { index, ageMs: Math.max(0, this.#clock.nowMs() - heardMs) }
@@ -272,7 +272,6 @@ export class ReplicatedLog implements AsyncDisposable {
     }
   }
 
-  /** What this peer remembers of elections. */
   story(): ElectionStory {
     return {
       ...this.#machine.election(),
@@ -281,30 +280,30 @@ export class ReplicatedLog implements AsyncDisposable {
     }
   }
 
-  /** The live peers of the mesh with this one: those that may vote or learn. */
+  /** Sets the live peers, including this one: the possible voters and learners. */
   setPeers(live: readonly LivePeer[]): void {
     this.#voters.peersChanged(live)
   }
 
-  /** Called at once and after each change of leader, term, own role or readiness. Returns what ends it. */
+  /** Called immediately and on each change of leader, term, role or readiness. Returns an unsubscribe function. */
   onLeader(listener: (view: LeaderView) => void): () => void {
     this.#leaderListeners.add(listener)
     listener(this.#leaderView())
     return () => this.#leaderListeners.delete(listener)
   }
 
-  /** Told when the log cannot go on: the process must end, for it no longer knows what is on its disk. */
+  /** Called when the log fails. The process must exit, because the state of its disk is unknown. */
   onFatal(listener: (error: ShoalError) => void): void {
     this.#fatalListeners.add(listener)
     if (this.#fatal !== undefined) listener(this.#fatal)
   }
 
-  /** Keeps this peer from leading again, before it ends on purpose. */
+  /** Prevents this peer from becoming leader, ahead of a clean shutdown. */
   retire(): void {
     this.#voters.retire()
   }
 
-  /** Has the best of the other voters lead, before this peer ends on purpose. False when none took over in time. */
+  /** Transfers leadership to the best other voter before a clean shutdown. False if none took over in time. */
   async handOver(options: WaitOptions = {}): Promise<boolean> {
     if (this.#machine.role !== 'leader') return true
     const heir = this.#voters.lastHeir
@@ -325,7 +324,7 @@ export class ReplicatedLog implements AsyncDisposable {
     }
   }
 
-  /** Stops taking part, after the write that is under way. Pending proposals end as UNKNOWN_OUTCOME. */
+  /** Stops after the write in progress. Pending proposals reject with UNKNOWN_OUTCOME. */
   async close(): Promise<void> {
     if (this.#stopped.signal.aborted) return
     this.#stop(new ShoalError('CANCELLED', { what: 'the replicated log' }, 'this peer is stopping'))
@@ -341,7 +340,7 @@ export class ReplicatedLog implements AsyncDisposable {
   // ---- Events in
 
   #receive(from: PeerId, message: DirectRaftMessage): void {
-    // The disk stands still: peers send again what is dropped here.
+    // Backpressure from a stalled disk. Peers retransmit what is dropped here.
     if (this.#effects.waiting >= this.#limits.effectsMax) return
     if (message.type === 'append') {
       // The bytes are views of a network buffer, which must not live as long as the log. (`slice` of a Buffer copies nothing.)
@@ -456,7 +455,7 @@ export class ReplicatedLog implements AsyncDisposable {
     this.#step({ type: 'snapshot-sent', to, ok })
   }
 
-  // ---- The end
+  // ---- Shutdown
 
   #fail(error: ShoalError): void {
     if (this.#stopped.signal.aborted) return

@@ -3,7 +3,7 @@ import type { PeerId } from '../../base/index.ts'
 import type { LogStore } from '../disk/log-store.ts'
 import type { PersistEffect, RaftEffect } from '../raft/raft-types.ts'
 
-/** What is left to others: the writing is done here. */
+/** The effects that `RaftEffects` delegates; it performs `persist` itself. */
 export type PerformedEffect = Exclude<RaftEffect, PersistEffect>
 
 export interface RaftEffectsInit {
@@ -13,13 +13,13 @@ export interface RaftEffectsInit {
   /** Returns a promise when the next effect must wait for this one. */
   perform(effect: PerformedEffect): Promise<void> | undefined
   persisted(seq: number): void
-  /** Nothing can go on after this. */
+  /** Reports a fatal error. */
   failed(error: ShoalError): void
 }
 
 /**
- * Performs the effects of `RaftMachine` in order. All `persist`s that wait share one flush, and the next flush starts when the
- * last one ends; only what the machine calls urgent is sent meanwhile.
+ * Performs the effects of `RaftMachine` in order. All queued `persist`s share one flush (group commit), and flushes do
+ * not overlap. Only messages marked `urgent` are sent during a flush.
  */
 export class RaftEffects {
   readonly #init: RaftEffectsInit
@@ -31,7 +31,6 @@ export class RaftEffects {
     this.#init = init
   }
 
-  /** The disk is at work. */
   get isWriting(): boolean {
     return this.#writing
   }
@@ -48,7 +47,7 @@ export class RaftEffects {
     if (this.#waiting.length > 0) this.#performing ??= this.#performAll()
   }
 
-  /** Drops the effects that wait; a write that is under way ends by itself. */
+  /** Drops queued effects; a write in progress runs to completion. */
   drop(): void {
     this.#waiting = []
   }
@@ -57,7 +56,7 @@ export class RaftEffects {
     await this.#performing
   }
 
-  /** Never rejects: what goes wrong here is fatal. */
+  /** Never rejects: errors are fatal and go to `failed`. */
   async #performAll(): Promise<void> {
     // The step that added the effects ends first; a step inside the loop finds `#performing` set.
     await Promise.resolve()

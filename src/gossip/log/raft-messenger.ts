@@ -13,8 +13,8 @@ export interface RaftMessengerInit {
 }
 
 /**
- * Sends and receives Raft's messages, except snapshots, which go as bodies (`SnapshotTransfer`). A message that cannot
- * be sent is lost, which Raft bears. Messages of another mesh, and those that fit no schema, are dropped.
+ * Sends and receives Raft messages, except snapshots (see `SnapshotTransfer`). A message that cannot be sent is lost,
+ * which Raft tolerates. Invalid messages and those of another mesh are dropped.
  */
 export class RaftMessenger {
   readonly #transport: Transport
@@ -60,10 +60,7 @@ export class RaftMessenger {
     }
   }
 
-  /**
-   * `from` is the signed author of the message, the candidate or leader itself: a peer that passes it on cannot speak
-   * for another.
-   */
+  /** `from` is the author who signed the message, so a relaying peer cannot impersonate a candidate or leader. */
   #onPublished(from: PeerId, data: Uint8Array): void {
     let parsed
     try {

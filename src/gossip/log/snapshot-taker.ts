@@ -10,20 +10,20 @@ export interface SnapshotTakerPort {
   logger: Logger
   /** Aborted when the log stops. */
   signal: AbortSignal
-  /** A state smaller than this is packed in this thread: that takes less time than another thread would. */
+  /** A state up to this size is serialized on this thread, which is faster than starting another. */
   inlineBytes: number
   /** How long another thread may take to make a snapshot. */
   timeoutMs: number
   /** The newest snapshot, and the entries after it up to `index`. */
   since(index: number): { base: SnapshotMeta | undefined; entries: readonly RaftEntry[] }
-  /** What the head of a snapshot up to `index` would be; undefined when a snapshot has that entry already. */
+  /** Metadata for a snapshot at `index`; undefined if a snapshot already covers that entry. */
   metaAt(index: number): SnapshotMeta | undefined
   taken(index: number, data: Uint8Array): void
 }
 
 /**
- * Takes snapshots of the state machine without holding up the log. Another thread makes a large one, from
- * the last snapshot and the entries since; it is on the disk BEFORE the log is told of it.
+ * Snapshots the state machine without blocking the log. A large snapshot is built in another thread from the last one
+ * and the entries since, and is on disk BEFORE it is reported to the log.
  */
 export class SnapshotTaker {
   readonly #port: SnapshotTakerPort
@@ -39,11 +39,11 @@ export class SnapshotTaker {
     this.#sizeBytes = bytes
   }
 
-  /** Returns when it is taken, or begun; the log goes on meanwhile. `index` is what is applied now. */
+  /** Takes a small snapshot synchronously, or starts a large one. `index` is the applied index. */
   take(index: number): void {
     const { stateMachine } = this.#port
     const { base, entries } = this.#port.since(index)
-    // A snapshot from the leader waits to replace all of it.
+    // A newer snapshot from the leader is about to be restored.
     if (base !== undefined && base.index >= index) return
     const commands = entries.filter(entry => entry.kind === 'command')
     const bytes = commands.reduce((sum, { data }) => sum + data.byteLength, this.#sizeBytes)

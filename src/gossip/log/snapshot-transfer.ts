@@ -11,7 +11,7 @@ export interface SnapshotTransferPort {
   store: LogStore
   meshId: MeshId
   limits: ReplicatedLogOptions
-  /** A transfer that makes no progress for so long is given up. */
+  /** A transfer that makes no progress for this long is aborted. */
   timeoutMs: number
   /** Ends all transfers. */
   signal: AbortSignal
@@ -19,16 +19,15 @@ export interface SnapshotTransferPort {
   term(): number
   /** Called for each chunk that comes in. */
   onProgress: () => void
-  /** A whole snapshot came in from a peer that says it leads in `term`. */
+  /** Called with a complete snapshot from a peer that claims to lead in `term`. */
   received(from: PeerId, term: number, snapshot: Snapshot): void
 }
 
-/** Body chunk of a snapshot under way. */
 const CHUNK_BYTES = 256 * 1024
 
 /**
- * Sends snapshots to peers that need entries which the leader no longer has, and receives them. They travel as bodies,
- * checked by length.
+ * InstallSnapshot: sends snapshots to peers that need compacted entries, and receives them. A snapshot is streamed as a
+ * message body, and its length is verified.
  */
 export class SnapshotTransfer {
   readonly #port: SnapshotTransferPort

@@ -14,7 +14,7 @@ export interface VotersDriverInit {
   step: (event: RaftEvent) => void
 }
 
-/** Between two tries to hand over of a leader that should not lead. */
+/** Delay between attempts to transfer leadership. */
 const HAND_OVER_PAUSE_MS = 2_000
 
 const FITNESS: Record<SpaceState, Fitness> = {
@@ -31,8 +31,8 @@ const SPACE_TEXTS: Record<Exclude<SpaceState, 'ok'>, string> = {
 }
 
 /**
- * Runs `VotersMachine` while this peer leads, and proposes its changes of the voters. A leader that should not lead
- * hands over to another voter.
+ * Runs `VotersMachine` on the leader and proposes its configuration changes. Also transfers leadership away from a
+ * leader that is draining or short of disk space.
  */
 export class VotersDriver {
   readonly #machine: RaftMachine
@@ -51,17 +51,17 @@ export class VotersDriver {
     this.#step = step
   }
 
-  /** Room on the disk of the log. */
+  /** Free-space state of the log's disk. */
   get space(): SpaceState {
     return this.#space
   }
 
-  /** How many should vote. */
+  /** The desired number of voters. */
   get target(): number {
     return votersTarget(stayingPeers(this.#live))
   }
 
-  /** The voter that leads next when this leader must go, even if its disk is nearly full. */
+  /** The successor when this leader must stop; if need be, a voter whose disk is nearly full. */
   get lastHeir(): PeerId | undefined {
     const fed = this.#machine.progress()
     const { lastIndex } = this.#machine.log
@@ -111,7 +111,7 @@ export class VotersDriver {
     }
   }
 
-  /** A leader that is to go, or whose disk is nearly full, asks another voter to lead. */
+  /** Transfers leadership if this peer is draining or its disk is nearly full. */
   #handOverIfUnfit(nowMs: number): void {
     const machine = this.#machine
     const draining = this.#live.some(({ peerId, draining }) => peerId === machine.self && draining === true)

@@ -16,9 +16,9 @@ export interface MemberExchangeInit {
 type MessageOf<Type extends MembershipMessage['type']> = Extract<MembershipMessage, { type: Type }>
 
 /**
- * Finds the news that this peer missed (anti-entropy): it compares the hash of its member table with another peer's,
- * and members' versions where the hashes differ. The other is a random living peer, more rarely a dead one, and a join
- * peer while this one knows nobody alive. Answers to one peer are rationed, for a single one brings it up to date.
+ * Finds the updates that this peer missed. It compares the hash of its member table with another peer's, and then
+ * member versions if the hashes differ. The partner is a random live peer, occasionally a dead one, or a join peer
+ * while no live member is known. Responses are rate-limited, because one sync is enough to catch up.
  */
 export class MemberExchange {
   readonly #options: MembershipOptions
@@ -39,7 +39,7 @@ export class MemberExchange {
     this.#table = table
     this.#self = self
     this.#send = send
-    // Peers started together must not exchange in step.
+    // Jitter keeps peers that started together from syncing in lockstep.
     this.#syncAtMs = nowMs + options.syncIntervalMs * random.next()
     this.#deadSyncAtMs = nowMs + options.deadSyncIntervalMs * random.next()
     this.#joinAtMs = nowMs
@@ -47,14 +47,14 @@ export class MemberExchange {
     this.#answerAtMs = nowMs
   }
 
-  /** Makes this peer known to them; again and again until one is alive. */
+  /** Syncs with the join peers, and retries until a live member is known. */
   join(peers: readonly PeerId[], nowMs: number): void {
     this.#joinPeers = peers.filter(peer => peer !== this.#self.peerId)
     for (const peer of this.#joinPeers) this.sync(peer)
     this.#joinAtMs = nowMs + this.#options.joinRetryMs
   }
 
-  /** Compares with other peers when it is time. Returns the dead member that it called, if any. */
+  /** Starts the comparisons that are due. Returns the dead member that it contacted, if any. */
   ticked(nowMs: number, maySeekDead: (dead: number, living: number) => boolean): PeerId | undefined {
     const options = this.#options
     if (nowMs >= this.#joinAtMs) {
@@ -90,7 +90,7 @@ export class MemberExchange {
     this.#send(peer, { type: 'sync', ...slice, digest })
   }
 
-  /** A peer spoke that this one takes for dead or does not know: they exchange their news, and the sender refutes. */
+  /** Syncs with a sender that is unknown or considered dead, so that it can refute. */
   heard(from: PeerId, nowMs: number): void {
     const state = this.#table.get(from)?.state
     if ((state !== undefined && state !== 'dead') || nowMs < this.#strangerAtMs) return
@@ -99,7 +99,7 @@ export class MemberExchange {
   }
 
   compared(from: PeerId, hash: number, nowMs: number): void {
-    // A peer that returns is compared with by many at once: one answer at a time brings it up to date.
+    // Many peers compare with a returning peer at once, but one sync brings it up to date.
     if (nowMs < this.#answerAtMs || hash === this.#table.hash()) return
     this.#answerAtMs = nowMs + this.#options.strangerSyncIntervalMs
     this.sync(from)
@@ -109,13 +109,13 @@ export class MemberExchange {
     this.#send(from, { type: 'news', ...this.#table.difference(message, message.digest, nowMs) })
   }
 
-  /** @param grew the news, taken in by now, named members that nobody here knew */
+  /** @param grew whether the message, which is already merged, added members to the table */
   informed(from: PeerId, message: MessageOf<'news'>, grew: boolean, nowMs: number): void {
     if (message.wanted.length > 0) {
       const { updates } = this.#table.records(message.wanted, nowMs)
       if (updates.length > 0) this.#send(from, { type: 'news', updates, wanted: [], more: false })
     }
-    // Only growth is progress: without it two peers could go on asking each other for ever.
+    // Continue only if the table grew, or two peers could keep asking each other forever.
     const last = message.updates.at(-1)
     if (!message.more || last === undefined || !grew) return
     const { slice, digest } = this.#table.digestAfter(last.peerId)

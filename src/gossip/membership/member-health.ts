@@ -1,7 +1,7 @@
 /**
- * How far this peer should distrust its own findings (Lifeguard, "local health awareness", section IV-A; the scores are
- * memberlist's): 0 is sound. Signs that the fault is its own raise the score: others suspected it, its helpers did not
- * answer, it stood still. Probes answered in time lower it. The peer's own time-outs are `factor` times as long.
+ * Lifeguard's local health multiplier (section IV-A), scored as in memberlist: 0 is healthy. Signs of a local fault
+ * raise the score: being suspected, missing nacks from helpers, and stalls. Timely acks lower it. This peer's timeouts
+ * are multiplied by `factor`.
  */
 export class LocalHealth {
   readonly #scoreMax: number
@@ -12,7 +12,7 @@ export class LocalHealth {
     this.#scoreMax = factorMax - 1
   }
 
-  /** 1 when sound, at most `factorMax`. */
+  /** 1 when healthy, at most `factorMax`. */
   get factor(): number {
     return this.#score + 1
   }

@@ -13,9 +13,9 @@ export interface NewsOptions {
 }
 
 /**
- * News about members that this peer has to tell. Pings and acks carry all of it (`MemberRumours`); what this peer found
- * out itself it also publishes, gathered for `publishIntervalMs`. Bounded by the member table: at
- * most one update of each kind per member, the newest.
+ * Member updates that this peer has to disseminate. All are piggybacked on pings and acks (`PiggybackQueue`); those
+ * that originate here are also published, batched for `publishIntervalMs`. Bounded by the member table: each queue
+ * holds only the newest update per member.
  */
 export class MemberNews {
   readonly #options: NewsOptions
@@ -28,23 +28,23 @@ export class MemberNews {
     this.#publishAtMs = nowMs
   }
 
-  /** Takes an update that another peer told. Only pings pass it on, for the peer that found it out has published it. */
+  /** Queues another peer's update for piggybacking only, since its originator has published it. */
   passOn(update: MemberUpdate): void {
     this.#rumours.add(update)
   }
 
-  /** Takes an update that is new to few peers at most: pings pass it on once. */
+  /** Queues an update that most peers already have, for a single transmission. */
   mention(update: MemberUpdate): void {
     this.#rumours.add(update, true)
   }
 
-  /** Found out here. */
+  /** Queues a locally originated update for piggybacking and publishing. */
   announce(update: MemberUpdate): void {
     this.#rumours.add(update)
     this.#unpublished.set(update.peerId, update)
   }
 
-  /** Others say the same or more already: when many find out the same thing at the same time, few have to publish it. */
+  /** Drops an unpublished update that `update` subsumes, so that few peers publish what many detect at once. */
   heard(update: MemberUpdate): void {
     const mine = this.#unpublished.get(update.peerId)
     if (mine === undefined || compareVersions(update, mine) < 0) return
@@ -57,7 +57,7 @@ export class MemberNews {
     this.#unpublished.delete(peer)
   }
 
-  /** Batches to publish now; empty before their time. */
+  /** The batches to publish now; empty until the interval has passed. */
   due(nowMs: number): MemberUpdate[][] {
     return nowMs < this.#publishAtMs ? [] : this.publishNow(nowMs)
   }
@@ -82,9 +82,9 @@ export class MemberNews {
   }
 
   /**
-   * What rides on a ping or ack.
-   * @param first goes in any case, before all others
-   * @param members in the table: news about one is told often enough to reach that many
+   * The updates to piggyback on a ping or ack.
+   * @param first always included, ahead of the others
+   * @param members the table's size, which determines the retransmission count
    */
   ride(to: PeerId, first: readonly MemberUpdate[], members: number): MemberUpdate[] {
     const { retransmitFactor, batchBytes } = this.#options

@@ -5,11 +5,11 @@ import type { MembershipOptions } from '../config.ts'
 export interface Probe {
   readonly sequence: number
   readonly target: PeerId
-  /** The target's when the probe began: a later one refutes its failure. */
+  /** The target's incarnation when the probe began; a higher one voids a failure. */
   readonly incarnation: number
   /** Others asked to ping the target; their acks count as the target's. Undefined while the direct ping may succeed. */
   helpers: readonly PeerId[] | undefined
-  /** Helpers that said that the target did not answer them either: they, and the way to them, are sound. */
+  /** Helpers that sent a nack, which proves that they are alive and reachable. */
   readonly nacked: Set<PeerId>
   helpAtMs: number
   failsAtMs: number
@@ -20,12 +20,12 @@ interface Relay {
   target: PeerId
   asker: PeerId
   askerSequence: number
-  /** When the asker is told that there is no answer yet; infinite once it was. */
+  /** When to send the nack; infinite once it is sent. */
   nackAtMs: number
   endsAtMs: number
 }
 
-/** Whom an answer to a forwarded ping is for. */
+/** The sender of a ping-req. */
 export interface Asker {
   asker: PeerId
   askerSequence: number
@@ -34,15 +34,15 @@ export interface Asker {
 export interface DueProbes {
   /** The direct ping took too long. */
   needHelp: Probe[]
-  /** Nobody reached the target in time; they are ended. */
+  /** Probes that timed out. They have been removed. */
   failed: Probe[]
   nacks: Asker[]
 }
 
 /**
- * Which member this peer probes next, and which probes and forwarded pings are under way.
- * Targets come in rounds of a new random order, so each member is probed once a round (SWIM section 4.3): the time to
- * the first probe of a failed member is bounded, and no two peers keep in step.
+ * Selects probe targets, and tracks the probes and relayed pings in flight. Targets are chosen round-robin, reshuffled
+ * each round (SWIM section 4.3). This bounds the time until a failed member is first probed, and keeps peers out of
+ * lockstep.
  */
 export class MemberProbes {
   readonly #options: MembershipOptions
@@ -56,7 +56,7 @@ export class MemberProbes {
   constructor(options: MembershipOptions, random: Random) {
     this.#options = options
     this.#random = random
-    // An ack to a ping of an earlier life of this peer must not answer one of this life.
+    // A random start keeps acks from before a restart from matching new pings.
     this.#sequence = below(random, 2 ** 40)
   }
 
@@ -68,7 +68,7 @@ export class MemberProbes {
     return this.#relays.size
   }
 
-  /** A newcomer is due within the running round, at a random place of it. */
+  /** Inserts a new member at a random position in the current round. */
   enlist(peer: PeerId): void {
     if (this.#inRound.has(peer)) return
     this.#inRound.add(peer)
@@ -78,7 +78,7 @@ export class MemberProbes {
     if (displaced !== undefined) this.#round.push(displaced)
   }
 
-  /** The next live one of the round; `live` fills a new round. */
+  /** The next live member of the round; `live` supplies a new round. */
   next(live: () => readonly PeerId[], isLive: (peer: PeerId) => boolean): PeerId | undefined {
     for (;;) {
       if (this.#round.length === 0) {
@@ -97,7 +97,7 @@ export class MemberProbes {
     return false
   }
 
-  /** @param factor stretches its time-outs: that of the local health */
+  /** @param factor the local health multiplier for the timeouts */
   start(target: PeerId, incarnation: number, nowMs: number, factor: number): Probe {
     const helpAtMs = nowMs + this.#options.probeTimeoutMs * factor
     const failsAtMs = helpAtMs + this.#options.indirectTimeoutMs * factor
@@ -124,7 +124,7 @@ export class MemberProbes {
     return this.#sequence
   }
 
-  /** Ends what the ack answers. `prompt`: an own ping was answered before help was asked for. */
+  /** Completes the probe or relay that the ack belongs to. `prompt`: a direct ping succeeded without helpers. */
   acked(sequence: number, from: PeerId): { prompt: boolean; relay: Asker | undefined } {
     const probe = this.#probes.get(sequence)
     if (probe !== undefined && (probe.target === from || probe.helpers?.includes(from) === true)) {
@@ -137,13 +137,13 @@ export class MemberProbes {
     return { prompt: false, relay }
   }
 
-  /** A helper has no answer of the target. */
+  /** Records that a helper got no ack from the target. */
   nacked(sequence: number, from: PeerId): void {
     const probe = this.#probes.get(sequence)
     if (probe?.helpers?.includes(from) === true) probe.nacked.add(from)
   }
 
-  /** What the time has decided. */
+  /** Collects the probes and relays whose timers have expired. */
   due(nowMs: number): DueProbes {
     const needHelp: Probe[] = []
     const failed: Probe[] = []
@@ -163,7 +163,7 @@ export class MemberProbes {
     return { needHelp, failed, nacks }
   }
 
-  /** This process stood still: what was under way starts its wait again, for the acks may lie unread. */
+  /** Restarts the probes' timeouts after a stall of this process, since their acks may be unread. */
   restart(nowMs: number, factor: number): void {
     for (const probe of this.#probes.values()) {
       probe.helpAtMs = nowMs + this.#options.probeTimeoutMs * factor

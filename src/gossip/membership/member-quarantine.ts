@@ -10,7 +10,7 @@ export interface QuarantineOptions {
 }
 
 interface Flapper {
-  /** When it came back from the dead, oldest first; at most `flapTurns`. */
+  /** Times of its dead-to-alive transitions, oldest first; at most `flapTurns`. */
   turnsAtMs: number[]
   /** Quarantines in a row: each lasts twice as long as the one before. */
   quarantines: number
@@ -20,10 +20,9 @@ interface Flapper {
 }
 
 /**
- * Members that die and come back again and again. Each return moves replicas and tasks away and back, so a member that
- * returns `flapTurns` times within `flapWindowMs` gets nothing new for a while, and longer each time. It is forgiven
- * when it has stayed out of quarantine for as long as the longest one lasts. Bounded: one entry per member that
- * returned lately.
+ * Flap damping. Each flap moves replicas and tasks away and back, so a member that returns `flapTurns` times within
+ * `flapWindowMs` gets no new work for a period that doubles each time. The backoff resets once the member has been out
+ * of quarantine for `quarantineMaxMs`. Holds one entry per member that returned recently.
  */
 export class MemberQuarantine {
   readonly #options: QuarantineOptions
@@ -41,7 +40,7 @@ export class MemberQuarantine {
     return this.#flappers.get(peer)?.quarantined === true
   }
 
-  /** The peer was dead and lives again. True when it enters quarantine by that; one in quarantine stays longer. */
+  /** Records a dead-to-alive transition. Returns true if it starts a quarantine; a current one is extended. */
   turned(peer: PeerId, nowMs: number): boolean {
     const { flapTurns, flapWindowMs, quarantineMs, quarantineMaxMs } = this.#options
     let flapper = this.#flappers.get(peer)
@@ -56,12 +55,12 @@ export class MemberQuarantine {
     const entered = !flapper.quarantined
     flapper.quarantined = true
     flapper.untilMs = nowMs + Math.min(quarantineMaxMs, quarantineMs * 2 ** flapper.quarantines)
-    // Beyond this the power would only grow towards infinity.
+    // Caps the exponent, so that the power stays finite.
     flapper.quarantines = Math.min(flapper.quarantines + 1, 32)
     return entered
   }
 
-  /** Ends what is over; those that leave quarantine by that. */
+  /** Ends expired quarantines and returns their members. */
   release(nowMs: number): PeerId[] {
     const released: PeerId[] = []
     for (const [peer, flapper] of this.#flappers) {

@@ -7,18 +7,18 @@ interface Rumour {
   once: boolean
 }
 
-/** No update is estimated at less, so a batch with less room is full. */
+/** The minimum estimated size of an update; a batch with less space left is full. */
 const UPDATE_BYTES_MIN = 64
-/** Updates passed over because they do not fit, before a batch is called full. */
+/** A batch counts as full once this many updates did not fit. */
 const MISFITS_MAX = 8
 
 /**
- * News that pings and acks still have to carry: at most one update per member, the newest; each is dropped after
- * enough transmissions to have reached everybody with high probability (SWIM section 4.1). Bounded by the member table.
+ * Updates waiting to be piggybacked on pings and acks, like memberlist's `TransmitLimitedQueue`. Holds the newest one
+ * per member, until it has been sent often enough to reach all peers with high probability (SWIM section 4.1).
  */
 export class MemberRumours {
   readonly #rumours = new Map<PeerId, Rumour>()
-  /** The same by how often they were sent, the longest waiting first: the least told go first. */
+  /** The same updates, in one FIFO per transmission count. The least transmitted go first. */
   readonly #bySent: Map<PeerId, Rumour>[] = []
 
   get size(): number {
@@ -26,8 +26,8 @@ export class MemberRumours {
   }
 
   /**
-   * Replaces what was queued about the same member.
-   * @param once told a single time, for it is hardly news
+   * Replaces any queued update for the same member.
+   * @param once transmit it a single time
    */
   add(update: MemberUpdate, once = false): void {
     this.drop(update.peerId)
@@ -42,8 +42,8 @@ export class MemberRumours {
   }
 
   /**
-   * The least told ones that fit into `limitBytes`, counted as sent once more.
-   * @param reservedBytes already used of the batch by the caller
+   * Takes the least transmitted updates that fit into `limitBytes`, and counts the transmission.
+   * @param reservedBytes the part of the batch that the caller has used
    */
   take(limitBytes: number, reservedBytes: number, transmissionsMax: number): MemberUpdate[] {
     const taken = this.#choose(limitBytes, reservedBytes)
@@ -82,7 +82,7 @@ export class MemberRumours {
   }
 }
 
-/** About what an update takes on the wire; packing it only to learn its size would cost more than it is worth. */
+/** Estimates an update's wire size, which is cheaper than encoding it. */
 export function estimatedBytes(update: MemberUpdate): number {
   let bytes = UPDATE_BYTES_MIN + update.peerId.length
   for (const accuser of update.accusers) bytes += accuser.length + 2

@@ -4,13 +4,13 @@ import { DIGEST_MAX, GONE_MS_MAX, MEMBER_STATES, UPDATES_BYTES, UPDATES_MAX } fr
 import type { DigestEntry, MemberInfo, MemberState, MemberUpdate } from '../messages.ts'
 import { estimatedBytes } from './member-rumours.ts'
 
-/** What this peer believes of one member. */
+/** This peer's view of one member. */
 export interface Member extends MemberInfo {
   peerId: PeerId
-  /** Raised only by the member itself, to refute what is said of it or to announce new addresses. */
+  /** Raised only by the member itself, to refute a suspicion or to announce new addresses. */
   incarnation: number
   state: MemberState
-  /** Of a dead one: its process was stopped on purpose, and may be started again. */
+  /** Set on a dead member that was stopped cleanly and may restart. */
   stopped?: boolean
 }
 
@@ -22,7 +22,7 @@ export interface MemberEntry {
   info: MemberInfo
   /** Peers whose own probe of this incarnation failed; empty unless suspect or dead. */
   accusers: PeerId[]
-  /** True while it is dead because its process was stopped, as it said itself. */
+  /** True while it is dead after announcing a clean stop. */
   stopped?: boolean
   /** When the member entered its state. */
   sinceMs: number
@@ -43,7 +43,7 @@ export interface Slice {
 export interface Difference {
   updates: MemberUpdate[]
   wanted: PeerId[]
-  /** Not all updates fit: there is something to tell about ids after the last of them. */
+  /** Not all updates fit; more follow after the last one's id. */
   more: boolean
 }
 
@@ -57,14 +57,14 @@ export function compareVersions(a: Version, b: Version): number {
 /** All members that this peer has heard of, itself included, by id and by state. */
 export class MemberTable {
   readonly #entries = new Map<PeerId, MemberEntry>()
-  /** The same by state: what is done each tick must not look at every member of a large mesh. */
+  /** An index by state, so that a tick need not scan every member of a large mesh. */
   readonly #byState: Record<MemberState, Set<MemberEntry>> = {
     alive: new Set(),
     suspect: new Set(),
     dead: new Set(),
     left: new Set(),
   }
-  /** The hash of the table; undefined when it must be computed anew. */
+  /** The cached hash; undefined when invalidated. */
   #hash: number | undefined
 
   get size(): number {
@@ -85,7 +85,6 @@ export class MemberTable {
     return this.#entries.get(peer)
   }
 
-  /** Adds a new member. */
   add(entry: MemberEntry): void {
     this.#entries.set(entry.peerId, entry)
     this.#byState[entry.state].add(entry)
@@ -145,9 +144,8 @@ export class MemberTable {
   }
 
   /**
-   * A hash over the members that are alive or suspect. Two peers that believe the same of them have the same hash,
-   * whatever the order in which they heard the news. Members that are gone are left out, for peers forget them at
-   * different moments.
+   * An order-independent hash of the versions of alive and suspect members. Dead and departed members are excluded,
+   * because peers remove them at different times.
    */
   hash(): number {
     if (this.#hash !== undefined) return this.#hash
@@ -242,12 +240,12 @@ function hashOf({ peerId, incarnation, state }: MemberEntry): number {
 }
 
 /**
- * The incarnation of a member that was read off the log and has not spoken since: below any of its own, so that its first
- * word counts more. Nobody else may have heard of it, so all that is said of it names it whole.
+ * The incarnation of a member known only from the log. It is below any real one, so the member's first update wins.
+ * Other peers may not know the member, so updates about it always carry its info.
  */
 export const INTRODUCED = 0
 
-/** The update to tell of a member to peers that know it. */
+/** The update for peers that already know the member. */
 export function updateOf(entry: MemberEntry): MemberUpdate {
   const { peerId, incarnation, state, accusers, info } = entry
   const update: MemberUpdate = { peerId, incarnation, state, accusers: [...accusers] }
@@ -256,7 +254,7 @@ export function updateOf(entry: MemberEntry): MemberUpdate {
   return update
 }
 
-/** The update to tell of a member to peers that may never have heard of it: it has name and addresses, too. */
+/** The update for peers that may not know the member: it includes name and addresses. */
 export function recordOf(entry: MemberEntry, nowMs: number): MemberUpdate {
   const update = updateOf(entry)
   update.info = entry.info

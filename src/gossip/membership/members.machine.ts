@@ -4,7 +4,7 @@ import { membersSnapshot, WEIGHT_DEFAULT } from '../messages.ts'
 import type { MemberCommand, MemberRecord } from '../messages.ts'
 
 export type MemberResult =
-  /** `changed` is false when the command found everything as it asks; `member` is absent once it is removed. */
+  /** `changed` is false if the command was a no-op; `member` is absent once it is removed. */
   { ok: true; changed: boolean; member?: MemberRecord } | { ok: false; error: WireError }
 
 /** Members the log admits. A mesh of that size needs several logs anyway. */
@@ -13,10 +13,9 @@ const MEMBERS_MAX = 10_000
 const STATE_AFTER = { 'peer-up': 'up', 'peer-down': 'down', 'peer-leave': 'left' } as const
 
 /**
- * The members of the mesh, as the replicated log has them. Only its commands change them; what gossip finds out makes
- * the leader propose one. All commands may be repeated. A peer joins with the id of its data directory. When it comes
- * with another directory it has forgotten its vote and its blocks, so it is refused (PEER_AMNESIA) and must join with a
- * new peer id.
+ * The replicated member list. Only log commands change it; the leader proposes them based on failure detection. All
+ * commands are idempotent. A peer joins with the id of its data directory. With a different directory it has lost its
+ * vote and its blocks, so it is refused (PEER_AMNESIA) and must join with a new peer id.
  */
 export class Members implements SubMachine<MemberCommand, MemberResult> {
   readonly #members = new Map<PeerId, MemberRecord>()
@@ -153,7 +152,7 @@ export class Members implements SubMachine<MemberCommand, MemberResult> {
   }
 }
 
-/** True for a member that was drained for good and has left. */
+/** True for a member that was drained permanently and has left. */
 export function isOutForGood({ state, forGood }: MemberRecord): boolean {
   return state === 'left' && forGood === true
 }

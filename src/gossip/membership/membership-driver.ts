@@ -27,9 +27,9 @@ import type { MemberInfo } from '../messages.ts'
 
 export interface MembershipDriverInit {
   transport: Transport
-  /** What the others are told of this peer. */
+  /** The info that this peer advertises. */
   info: MemberInfo
-  /** @default wall clock: higher than in any earlier life of this peer, unless its clock went back */
+  /** @default the wall clock, which is higher than in any earlier run unless it was set back */
   incarnation?: number
   options?: Partial<MembershipOptions>
   clock?: Clock
@@ -53,7 +53,7 @@ export class MembershipDriver implements AsyncDisposable {
   readonly #self: PeerId
   #stopped = false
 
-  /** Throws CONFIG_INVALID when the others would refuse what it says of this peer. */
+  /** Throws CONFIG_INVALID if other peers would reject `init.info`. */
   constructor(init: MembershipDriverInit) {
     const { transport } = init
     const info = tellable(init.info)
@@ -79,7 +79,7 @@ export class MembershipDriver implements AsyncDisposable {
     this.#timer = setInterval(() => this.#step({ type: 'tick' }), options.tickMs)
   }
 
-  /** Everybody this peer has heard of, itself included. */
+  /** All known members, including this peer. */
   members(): Member[] {
     return this.#machine.members()
   }
@@ -93,22 +93,22 @@ export class MembershipDriver implements AsyncDisposable {
     return this.#machine.accusersOf(peer)
   }
 
-  /** Whether this peer, as leader, knows enough to propose PeerDown; `probe` makes sure it gets to know. */
+  /** Whether the leader has enough evidence to propose `peer-down`; `probe` gathers its own. */
   mayProposeDown(peer: PeerId): boolean {
     return this.#machine.mayProposeDown(peer)
   }
 
-  /** Whether it died and came back so often lately that it should get no new replicas, tasks or votes. */
+  /** Whether the member is flapping, and so should get no new replicas, tasks or votes. */
   isQuarantined(peer: PeerId): boolean {
     return this.#machine.isQuarantined(peer)
   }
 
-  /** Probes that peer now, whatever its turn. The leader does so for every suspect. */
+  /** Probes the peer immediately, out of turn. The leader does so for every suspect. */
   probe(peer: PeerId): void {
     this.#step({ type: 'probe-requested', peer })
   }
 
-  /** Told of every change, in order, after it happened; a listener must not throw. */
+  /** The listener is called after every change, in order, and must not throw. */
   onChange(listener: MemberListener): void {
     this.#listeners.add(listener)
   }
@@ -125,8 +125,8 @@ export class MembershipDriver implements AsyncDisposable {
   }
 
   /**
-   * The log calls a peer a member that nobody has heard of since this process began, as after all were down at once. From
-   * here on it is probed like any other, and found dead if it is.
+   * Adds a member that is in the log but unknown to gossip, as after a restart of the whole mesh. It is then probed
+   * like any other, so its failure is detected.
    */
   introduce(peerId: PeerId, info: MemberInfo): void {
     if (peerId === this.#self || this.#machine.member(peerId) !== undefined) return
@@ -141,17 +141,17 @@ export class MembershipDriver implements AsyncDisposable {
     this.#step({ type: 'updates-published', updates: [update] })
   }
 
-  /** Tells the mesh that this peer has other addresses now. */
+  /** Announces this peer's new addresses. */
   announceAddresses(addresses: readonly string[]): void {
     this.#step({ type: 'addresses-changed', addresses: withinLimits(addresses) })
   }
 
-  /** Tells the mesh that this peer goes on purpose; afterwards it takes no part until it is started again. */
+  /** Announces a graceful leave. The peer takes no further part until it restarts. */
   leave(): void {
     this.#step({ type: 'leave-requested' })
   }
 
-  /** Tells the mesh that the process of this peer stops, so that nobody has to find out. Afterwards it takes no part. */
+  /** Announces a clean stop, so that no failure detection is needed. The peer takes no further part. */
   stop(): void {
     this.#step({ type: 'stop-requested' })
   }
@@ -201,12 +201,12 @@ export class MembershipDriver implements AsyncDisposable {
   }
 }
 
-/** A host may have more addresses than are told. */
+/** A host may have more addresses than the wire format allows. */
 function withinLimits(addresses: readonly string[]): string[] {
   return addresses.filter(address => address.length <= ADDRESS_MAX).slice(0, ADDRESSES_MAX)
 }
 
-/** Names and labels that are too long are the operator's mistake. */
+/** An overlong name or label is a configuration error. */
 function tellable(info: MemberInfo): MemberInfo {
   const checked = memberInfo.safeParse({ ...info, addresses: withinLimits(info.addresses) })
   if (checked.success) return checked.data

@@ -3,21 +3,21 @@ import type { Member } from './member-table.ts'
 import type { MemberInfo, MembershipMessage, MemberUpdate } from '../messages.ts'
 
 export type MembershipEvent =
-  /** Each `tickMs`; a late one tells the machine that its process stood still. */
+  /** Sent every `tickMs`; a late one reveals that the process stalled. */
   | { type: 'tick' }
   | { type: 'message-received'; from: PeerId; message: MembershipMessage }
   /** From the topic `members`. */
   | { type: 'updates-published'; updates: readonly MemberUpdate[] }
   | { type: 'connection-opened'; peer: PeerId }
   | { type: 'connection-closed'; peer: PeerId }
-  /** Peers of the mesh to make oneself known to; asked again and again until one is alive. */
+  /** Seed peers to contact; retried until a live member is known. */
   | { type: 'join-requested'; peers: readonly PeerId[] }
   /** This peer has other addresses now. */
   | { type: 'addresses-changed'; addresses: readonly string[] }
   | { type: 'leave-requested' }
   /** The process of this peer is about to end, and may be started again. */
   | { type: 'stop-requested' }
-  /** The leader makes up its own mind about an accused peer. */
+  /** The leader verifies a suspicion with its own probe. */
   | { type: 'probe-requested'; peer: PeerId }
 
 export type MemberChange =
@@ -28,7 +28,7 @@ export type MemberChange =
   | 'left'
   | 'updated'
   | 'forgotten'
-  /** The member died and came back too often: it should get nothing new until it is `released`. */
+  /** The member is flapping, and should get no new work until it is `released`. */
   | 'quarantined'
   | 'released'
 
@@ -41,7 +41,7 @@ export type MembershipEffect =
 export interface MembershipInit {
   self: PeerId
   info: MemberInfo
-  /** Must be higher than in earlier lives of this peer; the wall clock at start does, and refutation mends the rest. */
+  /** Should be higher than in earlier runs. The wall clock usually is, and refutation corrects it otherwise. */
   incarnation: number
   nowMs: number
 }

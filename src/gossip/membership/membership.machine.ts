@@ -19,34 +19,33 @@ import { enoughAccusers, suspicionTimeoutMs } from './suspicion.ts'
  */
 const CHECK_FROM = 0.2
 const CHECK_TO = 0.55
-/** For so many shortest suspicions a peer that has lost an address accuses nobody. */
+/** After losing an address, a peer accuses no member for this multiple of `suspicionMs`. */
 const MOVE_GRACE = 2
-/** How often a peer looks for members to forget and for quarantines that end. */
+/** Interval for expiring members and quarantines. */
 const SWEEP_INTERVAL_MS = 1_000
-/** So many peers, about, call a dead member in each `deadSyncIntervalMs`. */
+/** The expected number of peers that contact a dead member per `deadSyncIntervalMs`. */
 const SEEKERS_PER_DEAD = 3
 
 /**
- * How an update came here: as news that spreads now (`rumour`), from the comparison of two tables, where it may be long
- * out of date (`exchange`), or with most of a table, which only a newcomer gets (`bulk`).
+ * How an update arrived: by current gossip (`rumour`), by anti-entropy, where it may be stale (`exchange`), or with
+ * most of a table, which only a new member receives (`bulk`).
  */
 type Via = 'rumour' | 'exchange' | 'bulk'
 
 /**
- * One peer's view of who is in the mesh and who seems alive: SWIM (Das, Gupta, Motivala 2002) with Lifeguard (Dadgar,
- * Phillips, Currey 2018), in the shape that memberlist gave it. The machine reads no clock and sends nothing.
+ * Membership and failure detection: SWIM (Das, Gupta, Motivala 2002) with Lifeguard (Dadgar, Phillips, Currey 2018),
+ * modelled on memberlist. The machine reads no clock and sends nothing.
  *
- * In each interval a peer probes one member. When the member answers neither the ping nor the helpers that ping it too,
- * the peer accuses it, and the member is a suspect. A suspect refutes that by raising its incarnation; one that does
- * not in time is dead. Pings and acks carry the news, and the peer that found something out publishes it. Random pairs
- * of peers compare hashes of their tables, and then versions, to find what they missed; they try dead members too, so
- * that the two sides of a healed partition find each other. A peer that has reason to doubt itself (`LocalHealth`)
- * gives the others more time. A member that returns from the dead again and again gets into quarantine
- * (`MemberQuarantine`). What a peer does in a second does not depend on the size of the mesh.
+ * Each interval, a peer probes one member. If both the direct ping and the helpers' indirect pings fail, the peer
+ * accuses the member, which becomes a suspect. A suspect refutes by raising its incarnation, or is declared dead after
+ * a timeout. Updates are piggybacked on pings and acks, and their originator also publishes them. `AntiEntropy`
+ * recovers missed updates and rejoins the sides of a healed partition. `LocalHealth` lengthens the timeouts of a peer
+ * that may itself be at fault, and `MemberQuarantine` damps flapping. The load per peer does not depend on the size of
+ * the mesh.
  *
- * Invariants: a member's version (incarnation, state) never goes back in this table; this peer is alive to itself until
- * it leaves; a peer that itself stood still accuses nobody and declares nobody dead; at most `probesMax + 1` probes are
- * in flight.
+ * Invariants: a member's version (incarnation, state) never decreases; this peer considers itself alive until it
+ * leaves; a peer that has just stalled neither accuses a member nor declares one dead; at most `probesMax + 1` probes
+ * are in flight.
  */
 export class Membership {
   readonly #options: MembershipOptions
@@ -61,9 +60,9 @@ export class Membership {
   #lastTickMs: number
   #probeAtMs: number
   #sweepAtMs: number
-  /** Until then a failed probe proves nothing: this process stood still or moved, and acks may be unread or lost. */
+  /** Failed probes are ignored until then: after a stall or an address change, acks may be unread or lost. */
   #accuseNobodyUntilMs: number
-  /** When this peer last saw as many members die within a short time as still live: then the fault may be its own. */
+  /** When recent deaths last equalled or exceeded the live members, which suggests that this peer was isolated. */
   #lonelyAtMs = -Infinity
   #effects: MembershipEffect[] = []
   #nowMs: number
@@ -88,7 +87,7 @@ export class Membership {
     this.#quarantine = new MemberQuarantine(options)
     this.#nowMs = nowMs
     this.#lastTickMs = nowMs
-    // Peers started together must not probe and exchange in step.
+    // Jitter keeps peers that started together from probing in lockstep.
     this.#probeAtMs = nowMs + options.probeIntervalMs * random.next()
     this.#exchange = new MemberExchange({
       options,
@@ -117,7 +116,7 @@ export class Membership {
         for (const update of event.updates) this.#merge(update, 'rumour')
         break
       case 'connection-opened':
-        // A peer that this one did not take for alive has much to tell and to hear; one that it did seldom has.
+        // A live member's table probably matches, so a hash is enough. Any other peer gets a full sync.
         if (this.#table.isLive(event.peer)) this.#exchange.compare(event.peer)
         else this.#exchange.sync(event.peer)
         break
@@ -143,7 +142,7 @@ export class Membership {
     return this.#effects
   }
 
-  /** Everybody this peer has heard of, itself included. */
+  /** All known members, including this peer. */
   members(): Member[] {
     return Array.from(this.#table.values(), memberOf)
   }
@@ -158,7 +157,7 @@ export class Membership {
     return [...(this.#table.get(peer)?.accusers ?? [])]
   }
 
-  /** Whether the leader, if it is this peer, knows enough to propose PeerDown. See `enoughAccusers`. */
+  /** Whether this peer, as leader, has enough evidence to propose `peer-down`. See `enoughAccusers`. */
   mayProposeDown(peer: PeerId): boolean {
     const entry = this.#table.get(peer)
     if (entry?.state !== 'dead') return false
@@ -168,37 +167,37 @@ export class Membership {
     return enoughAccusers(own, entry.accusers.length - (own ? 1 : 0), others)
   }
 
-  /** Whether this peer has seen the member die and come back so often lately that it should get nothing new. */
+  /** Whether the member is flapping, and so should get no new work. */
   isQuarantined(peer: PeerId): boolean {
     return this.#quarantine.has(peer)
   }
 
-  /** By how much this peer stretches its own time-outs: 1 while it has no reason to doubt itself. */
+  /** The multiplier of this peer's timeouts: 1 while it is healthy. */
   get healthFactor(): number {
     return this.#health.factor
   }
 
   // ---- Rules, each a method of its own so that tests can break one at a time
 
-  /** A member's version only goes forward, so that peers that hear the same news in any order believe the same. */
+  /** Versions only increase, so peers converge in whatever order they receive updates. */
   protected isNews(told: Version, known: Version): boolean {
     return compareVersions(told, known) > 0
   }
 
   /**
-   * Whether this peer must contradict what is said of it. Even "alive" with a higher incarnation: that is of an earlier
-   * life, whose clock ran ahead.
+   * Whether to refute an update about this peer. That includes "alive" with a higher incarnation, which comes from an
+   * earlier run whose clock was ahead.
    */
   protected mustRefute(update: MemberUpdate): boolean {
     return this.isNews(update, this.#self)
   }
 
-  /** An incarnation higher than the one that others name, so that this peer's word overrides theirs everywhere. */
+  /** An incarnation that overrides the update everywhere. */
   protected refutingIncarnation(update: MemberUpdate): number {
     return update.incarnation + 1
   }
 
-  /** After a stall a failed probe or a silent suspect proves nothing: the answers may lie unread. */
+  /** After a stall, a failed probe or a silent suspect proves nothing: the replies may be unread. */
   protected mayJudge(): boolean {
     return this.#nowMs >= this.#accuseNobodyUntilMs
   }
@@ -208,40 +207,35 @@ export class Membership {
     return lateMs
   }
 
-  /** This peer's own time-outs are so many times longer. */
+  /** The multiplier of this peer's timeouts. */
   protected timeFactor(): number {
     return this.#health.factor
   }
 
-  /**
-   * Whether a peer probes a suspect itself before it declares it dead: the suspect's refutation may have gone lost on
-   * the way here.
-   */
+  /** Whether to probe a suspect before declaring it dead, in case its refutation was lost. */
   protected mustCheck(): boolean {
     return true
   }
 
   /**
-   * Whether a member that others call dead is only a suspect here: after a partition heals, their table may be that of
-   * the other side.
+   * Whether to treat a reported death as a suspicion: after a partition, the report may be the other side's stale view.
    */
   protected mustDoubtDeath(via: Via): boolean {
     return via !== 'rumour'
   }
 
-  /** Whether a member that has been dead or away for so long is to be forgotten. */
+  /** Whether to remove a member that has been dead or departed for `goneMs`. */
   protected mustForget(goneMs: number): boolean {
     return goneMs >= this.#options.forgetMs
   }
 
-  /** Whether it is this peer that calls a dead member now: in a large mesh only a few do. */
+  /** Whether this peer contacts a dead member now; in a large mesh only a few do. */
   protected maySeekDead(dead: number, living: number): boolean {
     return this.#random.next() * living < dead * SEEKERS_PER_DEAD
   }
 
   /**
-   * A return from the dead counts against a member, unless this peer was itself cut off from most others since it took
-   * the member for dead.
+   * A member's return counts as a flap, unless this peer has itself been isolated since it declared the member dead.
    */
   protected countsAsTurn(diedAtMs: number): boolean {
     return this.#lonelyAtMs < diedAtMs
@@ -277,10 +271,7 @@ export class Membership {
     this.#publish(this.#news.due(now))
   }
 
-  /**
-   * This process stood still for so long. That is the main source of false accusations, so the time does not count
-   * against others.
-   */
+  /** Local stalls are the main source of false positives, so their duration does not count against other members. */
   #standStill(lateMs: number): void {
     this.#health.worsen()
     const factor = this.timeFactor()
@@ -360,8 +351,8 @@ export class Membership {
   }
 
   /**
-   * Probes a dead member that has few accusers. Nobody probes the dead in turn, and one that died while the others were
-   * cut off from each other would have too few accusers for ever, so that the leader could not propose `peer-down`.
+   * Probes a dead member that has few accusers. Probe rounds skip dead members, so one that died during a partition
+   * would otherwise never have enough accusers for the leader to propose `peer-down`.
    */
   #seekDead(peer: PeerId): void {
     const { accusers } = this.#table.get(peer)!
@@ -421,9 +412,7 @@ export class Membership {
     this.#exchange.informed(from, message, this.#table.size > known, this.#nowMs)
   }
 
-  /**
-   * Takes in the updates that a ping or an ack carries. A sender that this peer took for dead is told so, and refutes.
-   */
+  /** Merges piggybacked updates. A sender that is considered dead gets a sync, so that it can refute. */
   #hear(from: PeerId, updates: readonly MemberUpdate[]): void {
     for (const update of updates) this.#merge(update, 'rumour')
     this.#exchange.heard(from, this.#nowMs)
@@ -482,7 +471,7 @@ export class Membership {
   #meet(update: MemberUpdate, via: Via): void {
     const { peerId, incarnation, state, info, goneMs = 0 } = update
     const isGone = state === 'dead' || state === 'left'
-    // Another peer forgets the member a moment later than this one: taken in again here, it would wander for ever.
+    // Peers expire a member at slightly different times. Adding it again would make it circulate forever.
     if (info === undefined || (isGone && this.mustForget(goneMs)) || !this.#makeRoom()) return
     const sinceMs = isGone ? this.#nowMs - goneMs : this.#nowMs
     const entry: MemberEntry = {
@@ -504,13 +493,13 @@ export class Membership {
       this.#changed('joined', entry)
     }
     if (state !== 'alive') this.#changed(state, entry)
-    // Most peers have long known what one learns by exchange, and a newcomer must not tell everybody everything.
+    // Most peers already have what anti-entropy finds, and a new member must not rebroadcast the whole table.
     const record = recordOf(entry, this.#nowMs)
     if (via === 'rumour') this.#news.passOn(record)
     else if (via === 'exchange') this.#news.mention(record)
   }
 
-  /** Forgets the member that is gone longest when the table is full. False when all that it has are alive. */
+  /** Evicts the longest-gone member if the table is full. Returns false if all members are live. */
   #makeRoom(): boolean {
     if (this.#table.size < this.#options.membersMax) return true
     const longest = this.#table.longestGone()
@@ -526,7 +515,7 @@ export class Membership {
     this.#effects.push({ type: 'learn-addresses', peer: entry.peerId, addresses: info.addresses })
   }
 
-  /** True when an accuser was added, which is worth telling on. */
+  /** Returns true if an accuser was added, which is worth gossiping. */
   #addAccusers(entry: MemberEntry, accusers: readonly PeerId[]): boolean {
     if (entry.state !== 'suspect' && entry.state !== 'dead') return false
     const before = entry.accusers.length
@@ -561,11 +550,11 @@ export class Membership {
     if (lately >= this.#table.liveCount) this.#lonelyAtMs = this.#nowMs
   }
 
-  /** What others say of this peer is wrong or of an earlier life: a higher incarnation overrides it everywhere. */
+  /** Overrides a wrong or stale update about this peer with a higher incarnation. */
   #refute(update: MemberUpdate): void {
     if (this.#self.state === 'left' || !this.mustRefute(update)) return
     this.#table.raise(this.#self, this.refutingIncarnation(update))
-    // This peer was too slow to answer for somebody.
+    // Being suspected suggests that this peer is slow.
     if (update.state === 'suspect' || update.state === 'dead') this.#health.worsen()
     this.#announceSelf()
   }
@@ -573,7 +562,7 @@ export class Membership {
   /** A higher incarnation makes the new addresses replace the old ones everywhere. */
   #move(addresses: readonly string[]): void {
     if (this.#self.state === 'left') return
-    // Until the connections from a lost address are replaced, nobody answers, and the fault is this peer's.
+    // Probes fail for a local reason until the connections from the lost address are replaced.
     if (this.#self.info.addresses.some(address => !addresses.includes(address)))
       this.#accuseNobodyFor(MOVE_GRACE * this.#options.suspicionMs)
     this.#self.info = { ...this.#self.info, addresses: [...addresses] }
@@ -581,7 +570,7 @@ export class Membership {
     this.#announceSelf()
   }
 
-  /** Tells the others how this peer goes. It takes no part from now on. */
+  /** Announces this peer's departure. It takes no further part. */
   #depart(how: Pick<MemberUpdate, 'state' | 'stopped'>): void {
     if (this.#self.state === 'left') return
     const others = shuffled(this.#random, this.#table.live(this.#self.peerId))
@@ -608,7 +597,7 @@ export class Membership {
     this.#tell(this.#self)
   }
 
-  /** Publishes what this peer found out itself. */
+  /** Disseminates a locally originated update. */
   #tell(entry: MemberEntry): void {
     this.#news.announce(updateOf(entry))
   }
@@ -619,7 +608,7 @@ export class Membership {
 
   #piggyback(to: PeerId, accusedSelf = false): MemberUpdate[] {
     const about = this.#table.get(to)
-    // An accused member is told so first of all, for it alone can refute it.
+    // An accusation goes to the accused member first, since only it can refute (Lifeguard's buddy system).
     const first = about !== undefined && about.state !== 'alive' ? [updateOf(about)] : []
     // The sender accuses this peer, so it missed that this peer has refuted that.
     if (accusedSelf) first.unshift(updateOf(this.#self))
@@ -638,7 +627,6 @@ export class Membership {
     this.#effects.push({ type: 'member-changed', change, member: memberOf(entry) })
   }
 
-  /** Throws when the state contradicts itself. */
   assertInvariants(): void {
     const options = this.#options
     const self = this.#self

@@ -2,7 +2,7 @@ import type { PeerId } from '../../base/index.ts'
 import type { FedPeer } from './raft-types.ts'
 import type { LivePeer } from './voters.machine.ts'
 
-/** Whom a leader hands over to: a voter with the whole log that means to stay and has room; the one heard last. */
+/** The target of a leadership transfer: the most recently heard voter that is caught up, staying and has disk space. */
 export function heirOf(
   fed: readonly FedPeer[],
   live: readonly LivePeer[],

@@ -1,32 +1,31 @@
 interface Known {
   timeMs: number
-  /** When that was the time, on this process's own monotonic clock. */
+  /** The local monotonic time at which log time was `timeMs`. */
   atMs: number
 }
 
-/** Log time against a monotonic clock while it is not what the wall clock shows. */
+/** Bounds on the rate of log time, relative to the monotonic clock, while it is slewing. */
 const SLOWEST = 0.75
 const FASTEST = 1.25
 
 /**
- * Log time: what replicated leases, sessions and ages are measured in. It is to follow the leaders' wall clocks, for
- * people read it as dates, but somebody may set one of those an hour or a day forward or back, and then nothing must
- * expire or live on because of that. So while the mesh runs, log time goes nearly at the speed of monotonic clocks, a
- * quarter faster or slower until it shows what the leader's wall clock shows. Only a mesh that was down altogether takes
- * its time from a wall clock at once.
+ * The clock for replicated leases, sessions and ages. It tracks the leader's wall clock, because users read it as
+ * dates, but a wall clock that jumps must not expire or extend anything. So log time is slewed, as in NTP: it runs up
+ * to a quarter faster or slower than the monotonic clock until it matches the wall clock. It steps only after the whole
+ * mesh has been down.
  */
 export class LogTime {
   #known: Known | undefined
 
-  /** A living leader's command came. What was found on the own disk is of unknown age and does not count. */
+  /** Records the time of a command from a live leader. Entries loaded from disk do not count: their age is unknown. */
   heard(timeMs: number, nowMs: number): void {
     if (this.#known === undefined || timeMs > this.#known.timeMs) this.#known = { timeMs, atMs: nowMs }
   }
 
-  /** Of a command that this peer, as leader, appends now; at least `lastTimeMs`, that of the entry before it. */
+  /** The timestamp for a command that this leader appends now; at least `lastTimeMs`, that of the previous entry. */
   next(wallMs: number, lastTimeMs: number, nowMs: number): number {
     const known = this.#known
-    // Exact, for it would stand still if every part of a millisecond was rounded down on its own.
+    // Stored unrounded, or steps below a millisecond would never advance the time.
     const timeMs = Math.max(lastTimeMs, known === undefined ? wallMs : slewed(known, wallMs, nowMs))
     this.#known = { timeMs, atMs: nowMs }
     return Math.floor(timeMs)

@@ -4,7 +4,7 @@ import { entrySizeBytes } from './raft-log.ts'
 import type { RaftEntry, SnapshotMeta } from './raft-types.ts'
 
 /**
- * How far the log is applied here, and what follows: when a snapshot is due, which entries it replaces, and when a peer
+ * Tracks the applied index and what depends on it: when a snapshot is due, which entries it replaces, and when a peer
  * that lost its log may vote again.
  */
 export class RaftApplied {
@@ -29,14 +29,14 @@ export class RaftApplied {
     invariant((snapshot?.index ?? 0) <= this.#index, 'a snapshot holds only what was applied')
   }
 
-  /** A snapshot from elsewhere took the place of all that was applied here. */
+  /** A leader's snapshot has replaced the applied state. */
   replaced(index: number): void {
     this.#snapshotAsked = false
     this.#index = index
     this.#bytes = 0
   }
 
-  /** Entries to apply now, in log order; after a snapshot from elsewhere, those after it. */
+  /** The committed entries that are not applied yet, in log order. */
   takeCommitted(): RaftEntry[] {
     const { log } = this.#context
     const count = log.commitIndex - this.#index
@@ -64,7 +64,7 @@ export class RaftApplied {
 
   // ---- Snapshots
 
-  /** Index of the entry after which a snapshot is due now; told once. */
+  /** The index at which a snapshot is due, if any; returned only once. */
   takeSnapshotDue(): number | undefined {
     const { log, options } = this.#context
     const since = this.#index - (log.snapshot?.index ?? 0)
@@ -75,10 +75,7 @@ export class RaftApplied {
     return this.#index
   }
 
-  /**
-   * What a snapshot up to that entry would be; undefined when a snapshot has the entry already, or it is not applied
-   * here.
-   */
+  /** Metadata for a snapshot at `index`; undefined if that entry is not applied yet, or already in a snapshot. */
   snapshotMetaAt(index: number): SnapshotMeta | undefined {
     const { log } = this.#context
     if (index <= (log.snapshot?.index ?? 0) || index > this.#index) return undefined

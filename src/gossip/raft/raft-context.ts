@@ -12,15 +12,12 @@ export interface RaftContext {
   readonly log: RaftLog
   readonly out: RaftOutbox
   readonly time: LogTime
-  /** Undefined while the log is the peer's first. `RaftFollower` begins a life, `RaftApplied` settles it. */
+  /** Undefined if the log was never lost. `RaftFollower` begins a life, and `RaftApplied` settles it. */
   life: LogLife | undefined
   /** The wall clock when this process started. */
   readonly startedWallMs: number
   /** Time of the step under way; only the machine sets it. */
   nowMs: number
-  /**
-   * `nowMs` without the time during which this process stood still. Waiting for other peers is measured by it. Only the
-   * machine sets it.
-   */
+  /** `nowMs` minus the time for which this process was stalled. Timeouts on peers use it. Only the machine sets it. */
   awakeMs: number
 }

@@ -4,23 +4,23 @@ import type { RaftContext } from './raft-context.ts'
 import { hasMajority } from './raft-quorum.ts'
 import type { ElectionReport, Fitness, HardState, MessageOf, RaftMessage, RaftRole } from './raft-types.ts'
 
-/** A candidate waits at most so many election timeouts for votes. */
+/** Cap on a candidate's exponential backoff, in election timeouts. */
 const PATIENCE_MAX = 4
 
-/** The machine around an election: the rules to ask, and what to do when leadership comes or goes. */
+/** The safety rules and leadership callbacks that `RaftMachine` provides. */
 export interface ElectionHost {
   mayCampaign(): boolean
   mayDisturbLeader(): boolean
   mayPromise(): boolean
   mayVoteFor(candidate: PeerId, lastIndex: number, lastTerm: number): boolean
   won(): void
-  /** This peer led, and does no longer. */
+  /** This peer has lost leadership. */
   deposed(): void
 }
 
 /**
- * One peer's view of who leads in which term: its term and vote, the leader it follows, how long it waits for a leader
- * before it asks for votes itself, and how it answers candidates (thesis §3.4, §9.6 pre-vote).
+ * Leader election: a peer's term, vote, current leader and election timer, and its replies to candidates (thesis §3.4;
+ * pre-vote, §9.6).
  */
 export class RaftElection {
   readonly #context: RaftContext
@@ -30,25 +30,22 @@ export class RaftElection {
   #votedFor: PeerId | undefined
   #role: Exclude<RaftRole, 'learner'> = 'follower'
   #leader: PeerId | undefined
-  /** The leader by gossip, while no leader spoke to this peer: good for asking it something, for nothing else. */
+  /** The leader according to gossip, until one makes direct contact. Used only to route requests. */
   #hint: { leader: PeerId; term: number; atMs: number } | undefined
   #heardLeaderMs = -Infinity
-  /** The same without the time during which this process stood still. */
+  /** The same instant on the `awakeMs` clock, which excludes stalls. */
   #heardLeaderAwakeMs = -Infinity
-  /** When this peer asks for votes unless it hears a leader before, by the same count. */
+  /** The election deadline, on the `awakeMs` clock. */
   #electionAtMs: number
   /** Voters' answers to this peer as a pre-candidate. */
   #votes = new Map<PeerId, boolean>()
-  /** This peer's last candidacy with the voters' answers; kept after its end. */
+  /** This peer's last candidacy and its votes, retained after it ends. */
   #candidacy: { term: number; atMs: number; votes: Map<PeerId, boolean>; won: boolean } | undefined
-  /**
-   * Candidacies of this peer since it heard a leader: each waits twice as long as the one before for voters with slow
-   * disks.
-   */
+  /** Campaigns since a leader was last heard. Each doubles the timeout, to allow for voters with slow disks. */
   #fruitless = 0
   /** Why role, term or leader changed last. */
   #reason = 'it started'
-  /** This peer's term or vote is not on its disk yet, so nobody has been told of it. */
+  /** The term or vote is not durable yet, so no message about it has been sent. */
   #unspoken = false
   /** Set by the machine. */
   fitness: Fitness = 'fit'
@@ -77,12 +74,12 @@ export class RaftElection {
     return this.#role
   }
 
-  /** The leader of this term; while this peer has heard none, the one that gossip told of lately. */
+  /** The leader of this term or, failing that, the one that gossip announced recently. */
   get leader(): PeerId | undefined {
     if (this.#leader !== undefined) return this.#leader
     const hint = this.#hint
     if (hint === undefined || hint.term < this.#term) return undefined
-    // A leader announces itself again and again.
+    // A leader repeats its announcement, so an old hint is stale.
     return this.#context.nowMs - hint.atMs < 2 * this.#context.options.announceMs ? hint.leader : undefined
   }
 
@@ -105,10 +102,7 @@ export class RaftElection {
     }
   }
 
-  /**
-   * The leader of this term spoke to this peer within the last `windowMs`, not counting time during which the process
-   * stood still.
-   */
+  /** Whether this term's leader was heard within the last `windowMs`, excluding local stalls. */
   hearsLeader(windowMs: number): boolean {
     return this.#leader !== undefined && this.#context.awakeMs - this.#heardLeaderAwakeMs < windowMs
   }
@@ -128,9 +122,9 @@ export class RaftElection {
   ticked(): void {
     const { awakeMs, options, out } = this.#context
     if (awakeMs < this.#electionAtMs) return
-    // This peer's term and vote are told only when they are on its disk, so nobody can have answered before.
+    // Messages wait until the term and vote are durable, so no reply can have arrived before that.
     if (this.#host.mayCampaign()) return out.hardStateDurable ? this.#askPreVotes() : undefined
-    // A learner waits for the voters to elect, but does not name a silent leader for ever.
+    // A learner cannot campaign, but eventually forgets a silent leader.
     if (this.#leader === undefined || awakeMs - this.#heardLeaderAwakeMs < 2 * options.electionMaxMs) return
     this.#reason = `${this.#leader} is silent`
     this.#leader = undefined
@@ -143,9 +137,7 @@ export class RaftElection {
     this.#wait()
   }
 
-  /**
-   * Makes this peer a follower of `leader`, or of nobody known yet. Its own term stays when `term` is an earlier one.
-   */
+  /** Becomes a follower of `leader`, which may be unknown. Never lowers the term. */
   follow(term: number, leader: PeerId | undefined, reason: string): void {
     this.#reason = reason
     const led = this.#role === 'leader'
@@ -157,7 +149,7 @@ export class RaftElection {
     if (led) this.#host.deposed()
   }
 
-  /** A peer that speaks as the leader of this term is the leader: nobody else can have been elected in it. */
+  /** Accepts the sender as leader: a term has at most one. */
   heardLeader(leader: PeerId): void {
     if (this.#role !== 'follower') this.follow(this.#term, leader, `${leader} leads this term`)
     if (this.#leader !== leader) this.#reason = `${leader} says that it leads`
@@ -176,7 +168,7 @@ export class RaftElection {
     if (this.#hint?.leader === peer) this.#hint = undefined
     if (this.#leader !== peer || this.#role !== 'follower') return
     this.#reason = `the connection to ${peer} is gone`
-    // The leader may live all the same: then the peers that hear it refuse this one's pre-vote, and nothing is lost.
+    // If the leader is still alive, the peers that hear it refuse the pre-vote, so this is safe.
     this.#leader = undefined
     this.#electionAtMs = this.#context.awakeMs + this.#random.next() * this.#context.options.earlyElectionMs
   }
@@ -184,7 +176,7 @@ export class RaftElection {
   // ---- Voting
 
   onPreVote(from: PeerId, { term, lastIndex, lastTerm }: MessageOf<'pre-vote'>): void {
-    // This peer's vote still waits for its disk: the candidate gets that first, not the leave to ask in the next term.
+    // A vote is still being persisted. The candidate should get that first, not a pre-vote for the next term.
     if (!this.#context.out.hardStateDurable) return
     if (term <= this.#term) {
       this.#send(from, { type: 'pre-vote-reply', term: this.#term, granted: false })
@@ -214,21 +206,18 @@ export class RaftElection {
     else if (this.#hasMajority(false)) this.#lose()
   }
 
-  /**
-   * Votes count for a pre-candidate too, when they are for its last candidacy and its term is still the same: a slow
-   * voter's vote is as good.
-   */
+  /** A pre-candidate also counts late votes for its last candidacy, as long as the term is unchanged. */
   onVoteReply(from: PeerId, { granted }: MessageOf<'vote-reply'>): void {
     const stands = this.#role === 'candidate' || this.#role === 'pre-candidate'
     const candidacy = this.#candidacy
-    // A candidacy that was won is over: nobody leads a term twice.
+    // A candidacy wins only once: a leader that stepped down must not lead the same term again.
     if (!stands || candidacy?.term !== this.#term || candidacy.won) return
     candidacy.votes.set(from, granted)
     if (this.#hasMajority(true, candidacy.votes)) this.#win()
     else if (this.#role === 'candidate' && this.#hasMajority(false, candidacy.votes)) this.#lose()
   }
 
-  /** The leader hands over to this peer. */
+  /** The leader is transferring leadership to this peer. */
   onTimeoutNow(): void {
     if (this.#role !== 'leader' && this.#host.mayCampaign()) this.#campaign(true)
   }
@@ -288,7 +277,7 @@ export class RaftElection {
     return hasMajority(this.#context.log.voters, voter => votes.get(voter) === granted)
   }
 
-  // ---- Term, vote, patience
+  // ---- Term, vote, timer
 
   #setTerm(term: number): void {
     this.#term = term
@@ -304,9 +293,7 @@ export class RaftElection {
     this.#context.out.draft.hardState = { term: this.#term, votedFor: candidate }
   }
 
-  /**
-   * Begins to wait for a leader anew, for a random time, so that two peers seldom ask for votes at once (thesis §3.4).
-   */
+  /** Restarts the election timer, randomized to avoid split votes (thesis §3.4). */
   #wait(): void {
     const factor = this.#role === 'candidate' ? Math.min(2 ** (this.#fruitless - 1), PATIENCE_MAX) : 1
     this.#electionAtMs = this.#context.awakeMs + factor * this.#timeoutMs()

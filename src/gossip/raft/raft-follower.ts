@@ -6,22 +6,22 @@ import type { RaftElection } from './raft-election.ts'
 import { nextLife } from './raft-types.ts'
 import type { LifeTold, MessageOf, RaftEntry, RaftMessage, Snapshot } from './raft-types.ts'
 
-/** The rules of `RaftMachine` that bind a follower. */
+/** The safety rules of `RaftMachine` that apply to a follower. */
 export interface FollowerRules {
   mayCommitUnseen(index: number): boolean
   mayKeepLife(): boolean
 }
 
 /**
- * Takes entries and snapshots from the leader that this peer follows, and answers how far this peer's log is. It also
- * notices when the log is an earlier copy: the leader remembers an acknowledgement, or a life, that the log lacks.
+ * Handles the leader's appends, heartbeats and snapshots. It also detects a log restored from a backup: the leader then
+ * knows of an acknowledgement, or a `LogLife`, that the log lacks.
  */
 export class RaftFollower {
   readonly #context: RaftContext
   readonly #election: RaftElection
   readonly #applied: RaftApplied
   readonly #rules: FollowerRules
-  /** How far this life of the log has acknowledged, according to the leader of that term. */
+  /** This peer's match index in its current `LogLife`, according to the leader of that term. */
   #acknowledged: { term: number; index: number } | undefined
 
   constructor(context: RaftContext, election: RaftElection, applied: RaftApplied, rules: FollowerRules) {
@@ -40,7 +40,7 @@ export class RaftFollower {
     if (!gapless) return
     this.#requireSameHistory(from, message)
     if (prevIndex < log.commitIndex) {
-      // Old news: what is committed here is the same there.
+      // A stale append: committed entries are known to match.
       this.#acknowledge(from, log.commitIndex)
       return
     }
@@ -81,7 +81,7 @@ export class RaftFollower {
     time.heard(meta.timeMs, nowMs)
     const known = meta.index <= log.commitIndex
     if (!known && log.termAt(meta.index) === meta.term) {
-      // The log already agrees with it: only the commit index is news.
+      // The log already contains the snapshot's entries, so only the commit index advances.
       log.commitTo(meta.index)
     } else if (!known) {
       log.reset(meta)
@@ -94,7 +94,7 @@ export class RaftFollower {
     this.#acknowledge(from, log.commitIndex)
   }
 
-  /** @param rejected the entry that does not follow on what is here; 0 when the sender's term is over */
+  /** @param rejected the `prevIndex` that did not match; 0 if the sender's term is stale */
   refuse(to: PeerId, rejected = 0, hint = { index: 0, term: 0 }): void {
     this.#send(to, {
       type: 'append-reply',
@@ -107,7 +107,7 @@ export class RaftFollower {
     })
   }
 
-  /** The log stays: what it has is as good as any slow follower's. @param after the latest life that anybody knows */
+  /** Keeps the entries, which are as valid as a lagging follower's. @param after the highest known life number */
   #beginLife(after = this.#context.life?.number ?? 0): void {
     if (this.#rules.mayKeepLife()) return
     const life = nextLife(after, this.#context.startedWallMs)
@@ -117,8 +117,8 @@ export class RaftFollower {
   }
 
   /**
-   * Earlier copies that make a majority elect a leader which writes other entries in the place of committed ones. To
-   * follow it would mix two histories in one state.
+   * Detects divergence: a majority restored from backups can elect a leader that overwrites committed entries.
+   * Following it would mix two histories in one state.
    * @throws LOG_CORRUPT
    */
   #requireSameHistory(leader: PeerId, append: MessageOf<'append'>): void {
@@ -143,13 +143,13 @@ export class RaftFollower {
     this.#send(to, { type: 'append-reply', term: this.#election.term, ok: true, match, ...this.#lifeTold() })
   }
 
-  /** Nothing of a first life: it is what all messages mean by default. */
+  /** The field is omitted if the log was never lost. */
   #lifeTold(): LifeTold {
     const { life } = this.#context
     return life === undefined ? {} : { life }
   }
 
-  /** The leader's entries win over what we hold from that index on. */
+  /** Appends the leader's entries, truncating a conflicting suffix. */
   #take(entries: RaftEntry[]): void {
     const { log, out, time, nowMs } = this.#context
     const from = entries[0]!.index

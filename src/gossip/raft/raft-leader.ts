@@ -9,7 +9,7 @@ import type { Read } from './raft-reads.ts'
 import { RaftReads } from './raft-reads.ts'
 import type { FedPeer, LifeTold, LogLife, MessageOf, Proposal, RaftMessage } from './raft-types.ts'
 
-/** The rules of `RaftMachine` that bind a leader. */
+/** The safety rules of `RaftMachine` that apply to a leader. */
 export interface LeaderRules {
   hasCommittedInTerm(): boolean
   mayCommit(index: number): boolean
@@ -20,15 +20,14 @@ export interface LeaderRules {
 }
 
 /**
- * What a leader knows and does in its term: which peers it feeds with the log, and how far each is; which entries it
- * appended, and for whom; which reads wait. A peer makes one when it wins an election and drops it when the term ends,
- * so nothing can leak into another term.
+ * The leader's volatile state: each peer's replication progress, pending proposals and pending reads. It is created on
+ * winning an election and dropped when leadership ends, so nothing can leak into another term.
  */
 export class RaftLeader {
   readonly term: number
   readonly #context: RaftContext
   readonly #rules: LeaderRules
-  /** Live peers as the driver was told, voters or not. */
+  /** The live peers, both voters and learners. */
   #peers: readonly PeerId[]
   #progress = new Map<PeerId, RaftProgress>()
   #reads = new RaftReads()
@@ -49,9 +48,7 @@ export class RaftLeader {
     this.#learnerHeartbeatAtMs = context.nowMs + context.options.learnerHeartbeatMs
   }
 
-  /**
-   * Appends the term's first entry, which says nothing: when it is committed, so is everything before it (thesis §6.4).
-   */
+  /** Appends the term's no-op entry. Committing it commits all earlier entries (thesis §6.4). */
   begin(): void {
     const { log } = this.#context
     this.#feedPeers()
@@ -65,16 +62,13 @@ export class RaftLeader {
     this.#sendAppends()
   }
 
-  /**
-   * The term is over: reads are refused, for another peer can answer them; entries that are not committed may or may
-   * not survive.
-   */
+  /** Steps down. Reads are refused, since another leader can serve them; uncommitted entries may or may not survive. */
   end(refuseRead: (read: Read) => void): void {
     for (const read of this.#reads.takeAll()) refuseRead(read)
     this.#proposals.end()
   }
 
-  /** A majority of the voters answered lately. A leader without one must suppose that another peer leads. */
+  /** CheckQuorum: whether a majority of the voters answered recently. If not, another peer may be leading. */
   get hearsMajority(): boolean {
     const { self, awakeMs, log, options } = this.#context
     return hasMajority(log.voters, voter => {
@@ -88,7 +82,7 @@ export class RaftLeader {
     })
   }
 
-  /** Since then a majority of the voters has answered this leader. */
+  /** The latest time since which a majority of the voters has answered. */
   get heardMajorityMs(): number {
     const { self, nowMs, log } = this.#context
     return majorityValue(log.voters, voter => {
@@ -98,7 +92,7 @@ export class RaftLeader {
     })
   }
 
-  /** A set of voters without this leader is committed: its work is done (thesis §4.2.2). */
+  /** A configuration without this leader is committed, so it must step down (thesis §4.2.2). */
   get removed(): boolean {
     const { log, self } = this.#context
     return !log.configPending && !log.voters.includes(self)
@@ -133,7 +127,7 @@ export class RaftLeader {
     if (nowMs >= this.#announceAtMs) this.#announce()
   }
 
-  /** One round: every voter is asked whether it still follows this leader; learners are asked less often. */
+  /** Sends one round of heartbeats to the voters, and less often to the learners. */
   #sendHeartbeats(): void {
     const { nowMs, awakeMs, options, log, out } = this.#context
     const urgent = out.mayPassDisk(awakeMs, options.writeStallMs)
@@ -143,7 +137,7 @@ export class RaftLeader {
     if (toLearners) this.#learnerHeartbeatAtMs = nowMs + options.learnerHeartbeatMs
     const voters = new Set(log.voters)
     for (const [peer, progress] of this.#progress) {
-      // A peer that was removed to settle its loss must say so before it is promoted, or it would be removed again.
+      // A peer removed for losing its log must report that as settled before promotion, or it would be removed again.
       if (!toLearners && !voters.has(peer) && progress.life?.forgot !== true) continue
       // With a commit index beyond what it acknowledged, the peer might commit entries of another leader.
       const commit = Math.min(progress.match, log.commitIndex)
@@ -174,7 +168,7 @@ export class RaftLeader {
     if (this.#context.out.hasEntries) this.#sendAppends()
   }
 
-  /** @param learner with it the voters stay, and the entry only settles that peer's lost log */
+  /** @param learner if given, the voters are unchanged and the entry only settles this peer's lost log */
   proposeVoters(voters: PeerId[], learner: PeerId | undefined): void {
     const { log, out } = this.#context
     const reason = this.#whyNotVoters(voters, learner)
@@ -202,10 +196,7 @@ export class RaftLeader {
       : 'only a learner is settled without a change'
   }
 
-  /**
-   * The voter that comes or goes may have lost its log: then the entry names that life of the log, and settles what it
-   * forgot.
-   */
+  /** The number of the `LogLife` that the change settles, if the affected peer has lost its log. */
   #lifeSettledBy(voters: readonly PeerId[], learner: PeerId | undefined): number | undefined {
     const before = this.#context.log.voters
     const changed =
@@ -216,14 +207,14 @@ export class RaftLeader {
     return life?.forgot === true ? life.number : undefined
   }
 
-  // ---- Feeding
+  // ---- Replication
 
   peersChanged(peers: readonly PeerId[]): void {
     this.#peers = peers
     this.#feedPeers()
   }
 
-  /** A leader feeds exactly the voters and the live peers, without itself. */
+  /** Tracks progress for exactly the voters and the live peers, except the leader itself. */
   #feedPeers(): void {
     const { self, log, options } = this.#context
     const wanted = new Set([...log.voters, ...this.#peers])
@@ -240,10 +231,7 @@ export class RaftLeader {
     for (const peer of this.#progress.keys()) this.#sendAppend(peer, true)
   }
 
-  /**
-   * Sends a peer its next entries. With `evenEmpty` also when there are none: to tell the commit index, or to find
-   * where the logs agree.
-   */
+  /** Sends a peer its next entries. `evenEmpty` also allows an empty append, to carry the commit index or to probe. */
   #sendAppend(peer: PeerId, evenEmpty: boolean): boolean {
     const { log, out, options } = this.#context
     const progress = this.#progress.get(peer)
@@ -314,8 +302,8 @@ export class RaftLeader {
   }
 
   /**
-   * False for an answer from an earlier life of the peer's log, and for the first from a new one: then the leader asks
-   * anew how far the peer is.
+   * False for a reply from an earlier `LogLife` of the peer, and for the first from a new one, which resets its
+   * progress.
    */
   #sameLife(from: PeerId, progress: RaftProgress, { life }: LifeTold): boolean {
     const known = progress.life?.number ?? 0
@@ -344,7 +332,7 @@ export class RaftLeader {
     else if (progress?.state === 'replicate') progress.becomeProbe()
   }
 
-  /** Has a voter stand for election at once. Only one whose log is complete could win. */
+  /** Makes a voter campaign immediately (thesis §3.10). Only one with a complete log could win. */
   handOver(to: PeerId): void {
     const { log, out } = this.#context
     const heir = this.#progress.get(to)

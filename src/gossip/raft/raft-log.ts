@@ -2,7 +2,7 @@ import type { PeerId } from '../../base/index.ts'
 import { invariant } from '../../base/index.ts'
 import type { RaftEntry, RaftState, SnapshotMeta } from './raft-types.ts'
 
-/** Bookkeeping of an entry in memory and on the wire beyond its data. */
+/** Estimated overhead of an entry, in memory and on the wire. */
 const ENTRY_OVERHEAD_BYTES = 32
 /** A peer id in a config entry. */
 const PEER_ID_BYTES = 56
@@ -25,7 +25,7 @@ export class RaftLog {
   #baseIndex = 0
   #baseTerm = 0
   #entries: RaftEntry[] = []
-  /** Ascending by index; the first is what holds at the snapshot (or nothing at all, at index 0). */
+  /** Ascending by index. The first is the snapshot's configuration, or an empty one at index 0. */
   #configs: Config[] = [{ index: 0, voters: [] }]
   #snapshot: SnapshotMeta | undefined
   #commitIndex = 0
@@ -41,7 +41,7 @@ export class RaftLog {
         'the stored log continues the stored snapshot',
       )
       if (first !== undefined && first.index <= snapshot.index) {
-        // Entries before the snapshot serve slow followers; the oldest only lends its term to the one after it.
+        // Entries before the snapshot serve slow followers; the oldest only supplies `prevTerm` for the next.
         this.#baseIndex = first.index
         this.#baseTerm = first.term
         this.#entries = entries.slice(1)
@@ -89,7 +89,7 @@ export class RaftLog {
     return this.#configs.at(-1)!.index
   }
 
-  /** True while the voter set in force may still be taken back. */
+  /** True while the current configuration is uncommitted. */
   get configPending(): boolean {
     return this.configIndex > this.#commitIndex
   }
@@ -98,7 +98,7 @@ export class RaftLog {
     return [...this.#configs.findLast(config => config.index <= index)!.voters]
   }
 
-  /** Undefined for what is compacted away or not there yet. */
+  /** Undefined if the entry is compacted or does not exist yet. */
   termAt(index: number): number | undefined {
     if (index === this.#baseIndex) return this.#baseTerm
     return this.entryAt(index)?.term
@@ -130,7 +130,7 @@ export class RaftLog {
     }
   }
 
-  /** Never goes back: an earlier index is old news. */
+  /** The commit index never decreases. */
   commitTo(index: number): void {
     invariant(index <= this.lastIndex, 'committed entries are in the log')
     this.#commitIndex = Math.max(this.#commitIndex, index)
@@ -142,7 +142,7 @@ export class RaftLog {
     while (this.#configs.length > 1 && this.#configs.at(-1)!.index >= index) this.#configs.pop()
   }
 
-  /** Forgets entries before `firstIndex`; `snapshot` says what holds from there on. */
+  /** Discards the entries before `firstIndex` that `snapshot` covers. */
   compact(snapshot: SnapshotMeta, firstIndex: number): void {
     const baseIndex = Math.min(firstIndex - 1, snapshot.index)
     const later = this.#configs.filter(config => config.index > snapshot.index)
@@ -156,7 +156,7 @@ export class RaftLog {
     this.#baseTerm = baseTerm
   }
 
-  /** Throws the whole log away: it continues after a snapshot from elsewhere. */
+  /** Discards the whole log, which continues after the snapshot. */
   reset(snapshot: SnapshotMeta): void {
     this.#baseIndex = snapshot.index
     this.#baseTerm = snapshot.term

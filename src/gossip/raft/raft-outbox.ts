@@ -3,9 +3,9 @@ import type { PersistEffect, RaftEffect, RaftEntry } from './raft-types.ts'
 export type PersistDraft = Omit<PersistEffect, 'type' | 'seq'>
 
 /**
- * The effects of one step, in the order that makes them safe: first messages that promise nothing of this peer's disk,
- * then at most one `persist`, then messages that rely on it, then committed entries with their consequences. The outbox
- * also knows up to which entry the log is durable; that goes back when entries are dropped.
+ * Collects the effects of one step in a safe order: messages that do not depend on the local disk, at most one
+ * `persist`, messages that depend on it, and committed entries with their consequences. It also tracks the durable
+ * index, which decreases on truncation.
  */
 export class RaftOutbox {
   #early: RaftEffect[] = []
@@ -27,39 +27,37 @@ export class RaftOutbox {
     return this.#durableIndex
   }
 
-  /** This peer's term, vote and life are on its disk, so messages about them have left. */
+  /** The term, vote and `LogLife` are durable, so messages about them have been sent. */
   get hardStateDurable(): boolean {
     return !hasHardState(this.#draft) && this.#flushes.every(flush => !flush.hardState)
   }
 
   /**
-   * Whether heartbeats and their answers may leave before earlier `persist`s are durable. They may once the term is on
-   * disk, so that a slow disk does not cost a leader its majority. When a write does not end at all they may not:
-   * another peer has to take over.
+   * Whether heartbeats and their replies may overtake pending `persist`s. They may once the term is durable, so that a
+   * slow disk does not cost a leader its quorum. They may not while a write hangs, so that another peer takes over.
    */
   mayPassDisk(nowMs: number, writeStallMs: number): boolean {
     return this.hardStateDurable && nowMs - (this.#flushes[0]?.sinceMs ?? nowMs) < writeStallMs
   }
 
   /**
-   * For a leader's appends and heartbeats, which leave BEFORE this step's `persist` is durable: its disk and its
-   * followers' disks work at the same time.
+   * Queues a leader's append or heartbeat BEFORE this step's `persist`, so that leader and followers write in parallel.
    */
   early(effect: RaftEffect): void {
     this.#early.push(effect)
   }
 
-  /** For all that relies on this step's `persist`: it is performed only when that is durable. */
+  /** Queues an effect that must wait until this step's `persist` is durable. */
   late(effect: RaftEffect): void {
     this.#late.push(effect)
   }
 
-  /** For what may be told only when all entries that this step committed are applied. */
+  /** Queues an effect that must wait until the entries committed in this step are applied. */
   afterApply(effect: RaftEffect): void {
     this.#afterApply.push(effect)
   }
 
-  /** The `persist` of this step; it has none unless a part of the machine asks for it. */
+  /** The `persist` of this step, created on first access. */
   get draft(): PersistDraft {
     this.#draft ??= {}
     return this.#draft
@@ -69,7 +67,7 @@ export class RaftOutbox {
     return this.#draft?.entries !== undefined
   }
 
-  /** Entries from `index` on are replaced: reports of earlier flushes say nothing of what is there now. */
+  /** Entries from `index` on were replaced, so earlier flushes no longer cover them. */
   truncatedFrom(index: number): void {
     this.#durableIndex = Math.min(this.#durableIndex, index - 1)
     for (const flush of this.#flushes) flush.lastIndex = Math.min(flush.lastIndex, index - 1)
@@ -82,10 +80,10 @@ export class RaftOutbox {
   }
 
   /**
-   * Empties it.
-   * @param lastIndex of the log after the step
-   * @param committed entries to apply
-   * @param nowMs for how long flushes take, in the caller's time
+   * Removes and returns the step's effects.
+   * @param lastIndex the log's last index after the step
+   * @param committed the entries to apply
+   * @param nowMs the start time of the flush, on the clock passed to `mayBypassDisk`
    */
   take(lastIndex: number, committed: RaftEntry[], nowMs: number): RaftEffect[] {
     const draft = this.#draft

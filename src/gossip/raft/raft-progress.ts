@@ -9,31 +9,40 @@ import type { FeedState, LogLife } from './raft-types.ts'
  * - snapshot: the leader no longer has the entries that the peer needs. It sent a snapshot and waits for its arrival.
  */
 export class RaftProgress {
-  /** The peer has acknowledged every entry up to this one as durable. */
+  /**
+   * The highest index known to be durable on the peer and to match the leader's log.
+   * Invariant: at most the leader's last index. It never decreases, except on `reset`.
+   */
   match = 0
-  /** The peer has answered in this term; until then `match` and `heardMs` are only where counting begins. */
+  /** Whether the peer has acknowledged an append. Invariant: `match` is 0 while this is false. */
   answered = false
-  /** Next index to send. */
+  /**
+   * The index of the next entry to send. In `replicate`, the entries in (match, next) are in flight.
+   * Invariant: 0 <= match < next.
+   */
   next: number
   state: FeedState = 'probe'
-  /** The highest commit index that the leader told the peer. */
+  /** The commit index in the last append sent. Invariant: at most the leader's commit index; it may exceed `match`. */
   commitTold = 0
-  /** When the peer last answered in this term. */
+  /** When the peer last replied; initially, when tracking began. Invariant: never decreases. */
   heardMs: number
-  /** The same, without the time during which the leader's process stood still. */
+  /** The same instant on the `awakeMs` clock, which excludes the leader's stalls. Invariant: at most `heardMs`. */
   heardAwakeMs: number
-  /** Which life of its log the peer is in, by its answers; undefined in the first. */
+  /** As last reported by the peer; undefined if it never lost its log. Invariant: the number never decreases. */
   life: LogLife | undefined
-  /** The peer has no room on its disk, so it should not lead. */
+  /** The peer's last heartbeat reply asked not to be made leader: it is stopping or short of disk space. */
   unfit = false
-  /** In the state `snapshot`: index of the snapshot. Sending may take any time; the driver reports its end. */
+  /**
+   * The index of the snapshot in flight. Valid only in `snapshot`, which has no timeout: the driver reports the
+   * outcome.
+   */
   snapshotIndex = 0
   /** The latest round of heartbeats that the peer answered. */
   #heardRound = 0
   /** The round that was the latest when the peer first refused an append after `match`. */
   #deniedRound: number | undefined
   #probeSent = false
-  /** The appends in flight, oldest first. */
+  /** Unacknowledged appends, by ascending index. Invariant: at most `inflightMax`, and none outside `replicate`. */
   #inflight: { lastIndex: number; bytes: number }[] = []
   readonly #inflightMax: number
 
@@ -58,7 +67,7 @@ export class RaftProgress {
     return this.#inflight.reduce((sum, { bytes }) => sum + bytes, 0)
   }
 
-  /** An append that ends at `lastIndex` was sent, with so many bytes of entries. */
+  /** Records a sent append that ends at `lastIndex` and has `bytes` of entries. */
   sent(bytes: number, lastIndex: number): void {
     if (this.state === 'probe') {
       this.#probeSent = true
@@ -68,7 +77,7 @@ export class RaftProgress {
     }
   }
 
-  /** The peer has everything up to `match`. True when that is news, or answers a probe. */
+  /** Records an acknowledgement. Returns true if it advances `match` or answers a probe. */
   acknowledged(match: number): boolean {
     const answersProbe = this.state === 'probe' && match === this.match
     const news = match > this.match
@@ -81,8 +90,8 @@ export class RaftProgress {
   }
 
   /**
-   * An append after `rejected` did not fit; `agreement` is where it might. False when nothing is to be sent for it.
-   * @param round the latest round of heartbeats
+   * Handles a rejected append (etcd's `MaybeDecrTo`). Returns whether to send another.
+   * @param agreement the highest index at which the logs may match
    */
   backUp(rejected: number, agreement: number, round: number): boolean {
     if (this.state === 'replicate') {
@@ -92,7 +101,7 @@ export class RaftProgress {
     }
     if (this.state !== 'probe' || this.next - 1 !== rejected) return false
     if (rejected === this.match) {
-      // The peer lacks what it acknowledged. The next heartbeat shows it that, and it begins a new life of its log.
+      // The peer lacks entries that it acknowledged. The next heartbeat makes it start a new `LogLife`.
       this.#deniedRound ??= round
       if (this.#heardRound <= this.#deniedRound) return false
       // A peer of 0.2.0 does not, and is fed all the same.
@@ -104,7 +113,7 @@ export class RaftProgress {
     return true
   }
 
-  /** Another log answers than before: nothing that was known of the old one holds. */
+  /** The peer has started a new `LogLife`, which invalidates all progress. */
   begin(life: LogLife, next: number): void {
     this.life = life
     this.match = 0
@@ -116,7 +125,7 @@ export class RaftProgress {
     this.#enter('probe')
   }
 
-  /** A heartbeat came back: the link works, so what is still unanswered may be lost. */
+  /** A heartbeat reply shows that the link works, so unanswered appends may be lost. Allows one more. */
   resume(round: number): void {
     this.#heardRound = Math.max(this.#heardRound, round)
     this.#probeSent = false

@@ -5,7 +5,7 @@ export function majorityOf(voters: readonly PeerId[]): number {
   return Math.floor(voters.length / 2) + 1
 }
 
-/** True when a majority of `voters` satisfies the condition. Nobody has a majority of no voters. */
+/** True if a majority of `voters` satisfies the condition; false for an empty set. */
 export function hasMajority(voters: readonly PeerId[], condition: (voter: PeerId) => boolean): boolean {
   if (voters.length === 0) return false
   let count = 0
@@ -13,7 +13,7 @@ export function hasMajority(voters: readonly PeerId[], condition: (voter: PeerId
   return count >= majorityOf(voters)
 }
 
-/** The largest value that a majority of `voters` has reached; 0 of no voters. */
+/** The largest value that a majority of `voters` has reached; 0 for an empty set. */
 export function majorityValue(voters: readonly PeerId[], valueOf: (voter: PeerId) => number): number {
   if (voters.length === 0) return 0
   const values = voters.map(valueOf).sort((a, b) => b - a)

@@ -10,7 +10,7 @@ export interface Read {
 
 interface Round {
   round: number
-  /** The commit index when the read was asked for: the reader must have applied so much. */
+  /** The commit index when the read arrived; the reader must apply up to it. */
   index: number
   read: Read
   /** Peers that answered a heartbeat sent after the read came. */
@@ -54,7 +54,7 @@ export class RaftReads {
     return [...confirmed]
   }
 
-  /** Takes all reads without an answer, and forgets them. */
+  /** Removes and returns all pending reads. */
   takeAll(): Read[] {
     const all = [...this.#waiting, ...this.#rounds.map(pending => pending.read)]
     this.#waiting = []

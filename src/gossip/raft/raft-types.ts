@@ -1,9 +1,6 @@
 import type { ErrorCode, PeerId } from '../../base/index.ts'
 
-/**
- * Words of the election and the replicated log, as plain data: what peers say to each other, what happens to a
- * machine (events, past tense) and what it wants done (effects, imperative).
- */
+/** The plain data types of `RaftMachine`: its state, its events (past tense) and its effects (imperative). */
 
 interface EntryHead {
   /** Term of the leader that wrote it. */
@@ -34,24 +31,21 @@ export interface HardState {
 }
 
 /**
- * Which life of its log a peer is in. A new one begins when the log is found damaged, or to be an earlier copy: from
- * then on the peer `forgot` what it promised, so that its answers count for nothing, until an entry of the log settles it.
+ * A generation of a peer's log. A new life begins when the log is found corrupt or restored from a backup. The peer
+ * then `forgot` its votes and acknowledgements, and counts towards no quorum until a config entry `settles` that life.
  */
 export interface LogLife {
-  /** Rises with each life of this peer; 0 of a log that was never lost. */
+  /** Increases with each life; 0 for a log that was never lost. */
   number: number
   forgot: boolean
 }
 
-/**
- * The life that follows the one of number `after`. It is numbered by the clock, because the record of the last life may
- * be among what is lost.
- */
+/** The life after number `after`. The number comes from the clock, because the last one's record may be lost too. */
 export function nextLife(after: number, wallMs: number): LogLife {
   return { number: Math.max(after + 1, Math.floor(wallMs)), forgot: true }
 }
 
-/** State up to and including `index`, with what the log said about voters and time there. */
+/** The last entry that a snapshot covers, with the voters and log time at that entry. */
 export interface SnapshotMeta {
   index: number
   term: number
@@ -63,13 +57,13 @@ export interface Snapshot extends SnapshotMeta {
   data: Uint8Array
 }
 
-/** What a peer finds on its disk when it starts. */
+/** The durable state that a peer loads at start-up. */
 export interface RaftState {
   hardState: HardState
-  /** Absent of a log that was never lost. */
+  /** Absent if the log was never lost. */
   life?: LogLife | undefined
   snapshot?: SnapshotMeta | undefined
-  /** Contiguous; may begin before the snapshot's index (kept for slow followers), never after `snapshot.index + 1`. */
+  /** Contiguous; may begin before the snapshot's index (for slow followers), never after `snapshot.index + 1`. */
   entries: RaftEntry[]
 }
 
@@ -84,14 +78,12 @@ export function genesisRaftState(voters: readonly PeerId[], timeMs: number): Raf
   }
 }
 
-/** What a follower's answers say of its log's life, when it is not the first. */
+/** Part of a follower's replies, once it has lost a log. */
 export interface LifeTold {
   life?: LogLife | undefined
 }
 
-/**
- * Whether a peer should lead, by the room on its disk. `reluctant`: it gives others the time to be elected first.
- */
+/** Whether a peer should lead, given its free disk space. A `reluctant` peer uses a longer election timeout. */
 export type Fitness = 'fit' | 'reluctant' | 'unfit'
 
 export type RaftMessage =
@@ -164,11 +156,11 @@ export type RaftEvent =
   | { type: 'proposed'; proposals: readonly Proposal[]; wallMs: number }
   /** With `settles` the voters stay as they are, and the entry settles the lost log of that learner. */
   | { type: 'voters-proposed'; voters: readonly PeerId[]; settles?: PeerId | undefined }
-  /** `id` must never repeat, not even after a restart: a late answer to an old question would be a stale read. */
+  /** `id` must be unique across restarts: a late reply to an old request would cause a stale read. */
   | { type: 'read-requested'; id: string }
   /** The `persist` effect of this sequence number and all before it are durable. */
   | { type: 'persisted'; seq: number }
-  /** Live peers of the mesh; those that are no voters are learners and are fed too. */
+  /** The live peers. The log is also replicated to those that do not vote, as learners. */
   | { type: 'peers-changed'; peers: readonly PeerId[] }
   /** Our connection to that peer is gone: a hint that it died. */
   | { type: 'connection-closed'; peer: PeerId }
@@ -180,7 +172,7 @@ export type RaftEvent =
 
 export type RaftRole = 'learner' | 'follower' | 'pre-candidate' | 'candidate' | 'leader'
 
-/** What one peer can tell of elections. Times are of its monotonic clock. */
+/** One peer's election state. Times are on its monotonic clock. */
 export interface ElectionReport {
   votedFor: PeerId | undefined
   /** Undefined when the peer never heard a leader. */
@@ -189,21 +181,21 @@ export interface ElectionReport {
   candidacy: { term: number; atMs: number; granted: PeerId[]; refused: PeerId[] } | undefined
 }
 
-/** How a leader feeds a peer, as `RaftProgress` explains. */
+/** See `RaftProgress`. */
 export type FeedState = 'probe' | 'replicate' | 'snapshot'
 
-/** How far a peer that the leader feeds is, and how long ago it answered. */
+/** A read-only view of one peer's `RaftProgress`. */
 export interface FedPeer {
   peer: PeerId
   voter: boolean
   match: number
   silentMs: number
-  /** The peer has answered in this term; before that `match` and `silentMs` say nothing. */
+  /** The peer has answered in this term; until then `match` and `silentMs` are meaningless. */
   answered: boolean
   state: FeedState
-  /** The peer lost its log: its answers count for nothing until a change of the voters settles that. */
+  /** The peer lost its log, and counts towards no quorum until a config entry settles that. */
   forgot: boolean
-  /** The peer has no room on its disk, so it should not lead. */
+  /** The peer's last heartbeat reply asked not to be made leader: it is stopping or short of disk space. */
   unfit: boolean
 }
 
@@ -226,9 +218,7 @@ export interface PersistEffect {
 
 export type RaftEffect =
   | PersistEffect
-  /**
-   * An `urgent` message promises nothing that is to be on disk, so it may leave before earlier `persist`s are durable.
-   */
+  /** An `urgent` message depends on no pending write, so it may overtake earlier `persist`s. */
   | { type: 'send'; to: PeerId; message: RaftMessage; urgent?: true }
   /** Publishes the message on the gossip topic; peers may get it by `send` as well. */
   | { type: 'publish'; topic: 'leader' | 'vote'; message: RaftMessage }
@@ -239,11 +229,9 @@ export type RaftEffect =
   | { type: 'send-snapshot'; to: PeerId; term: number; snapshot: SnapshotMeta }
   /** Replaces the state machine's state by the snapshot's. */
   | { type: 'restore'; snapshot: Snapshot }
-  /** Committed entries, in the order of the log, without gaps; each comes once while a process lives. */
+  /** Committed entries, in order and without gaps; each is emitted once per process. */
   | { type: 'apply'; entries: RaftEntry[] }
-  /**
-   * Takes a snapshot of the state machine with exactly `index` applied; reported by `snapshot-taken`, soon or later.
-   */
+  /** Snapshots the state machine at exactly `index`. Completion is reported by `snapshot-taken`. */
   | { type: 'take-snapshot'; index: number }
   /** Comes after the `apply` with the proposal's entry, in the same step. */
   | { type: 'proposal-committed'; id: number; index: number }
@@ -259,7 +247,7 @@ export type RaftEffect =
       term: number
       leader?: PeerId | undefined
       ready: boolean
-      /** What made it so, for people. */
+      /** The human-readable cause. */
       reason: string
     }
 

@@ -27,7 +27,7 @@ import type {
 
 export interface RaftComponents {
   self: PeerId
-  /** What the disk holds: nothing of a joiner, `genesisRaftState([self])` of a founder. */
+  /** The stored state. It starts empty on a joiner, and as `genesisRaftState([self])` on a founder. */
   state: RaftState
   random: Random
   options: RaftOptions
@@ -37,20 +37,19 @@ export interface RaftComponents {
 }
 
 /**
- * One peer's part in electing a leader and agreeing on the log: Raft (Ongaro's thesis) with pre-vote, check-quorum,
- * learners, changes of one voter at a time, ReadIndex and snapshots, in the manner of etcd-io/raft. The machine reads
- * no clock and sends nothing.
+ * Raft (Ongaro's thesis) with pre-vote, check-quorum, learners, single-server configuration changes, ReadIndex and
+ * snapshots, modelled on etcd-io/raft. The machine reads no clock and sends nothing.
  *
- * Its parts share one log: `RaftElection` knows the term, the vote and the leader; `RaftLeader` exists only while this
- * peer leads; `RaftFollower` takes a leader's entries; `RaftApplied` knows which entries are committed, and makes
- * snapshots of them. The machine hands each event to its part, and holds the rules that bind the parts.
+ * Its parts share one log: `RaftElection` holds the term, the vote and the leader; `RaftLeader` exists only while this
+ * peer leads; `RaftFollower` accepts a leader's entries; `RaftApplied` tracks applied entries and snapshots. The
+ * machine dispatches events to the parts and defines their safety rules.
  *
- * The driver performs the effects of all steps in their order. A `persist` is durable BEFORE the driver performs any
- * effect after it; then the driver reports `persisted`. Several `persist`s may share one flush. A leader sends new
- * entries before it persists them, so that its disk and its followers' disks work at the same time; it counts its own
- * entries only when they are durable, and a follower answers only after its `persist`.
+ * The driver performs all effects in order. A `persist` is durable BEFORE any later effect is performed; the driver
+ * then reports `persisted`. Several `persist`s may share one flush. A leader sends new entries before it persists them,
+ * so that all disks write in parallel. It counts its own entries only once they are durable, and a follower replies
+ * only after its `persist`.
  *
- * Every rule whose breach loses data is a small protected method (`may…`), so that tests can break one at a time.
+ * Every rule whose violation loses data is a small protected method (`may…`), so that tests can break one at a time.
  */
 export class RaftMachine {
   readonly self: PeerId
@@ -64,14 +63,12 @@ export class RaftMachine {
   #leading: RaftLeader | undefined
   /** When a majority of the voters last answered this peer in the last term that it led. */
   #ledUntilMs: number | undefined
-  /** Live peers as the driver was told, voters or not. */
+  /** The live peers, both voters and learners. */
   #peers: readonly PeerId[] = []
 
   /** Time of the last tick; before the first one, of the start. */
   #ticked: { nowMs: number; awakeMs: number }
-  /**
-   * Role, term, leader and readiness as the last `role-changed` told them: the next one is told only when they differ.
-   */
+  /** Role, term, leader and readiness in the last `role-changed` effect, to suppress duplicates. */
   #told: string
 
   constructor(components: RaftComponents) {
@@ -112,7 +109,7 @@ export class RaftMachine {
     this.#told = this.#roleKey()
   }
 
-  // ---- What others may look at
+  // ---- Accessors
 
   get term(): number {
     return this.#election.term
@@ -127,7 +124,7 @@ export class RaftMachine {
     return role === 'follower' && !this.isVoter ? 'learner' : role
   }
 
-  /** The leader of this term, or at least of the last one that gossip told of. */
+  /** The leader of this term or, failing that, the one that gossip announced recently. */
   get leader(): PeerId | undefined {
     return this.#election.leader
   }
@@ -148,10 +145,7 @@ export class RaftMachine {
     return this.log.snapshot
   }
 
-  /**
-   * What a snapshot up to that entry would be; undefined when a snapshot has the entry already, or it is not applied
-   * here.
-   */
+  /** Metadata for a snapshot at `index`; undefined if that entry is not applied yet, or already in a snapshot. */
   snapshotMetaAt(index: number): SnapshotMeta | undefined {
     return this.#applied.snapshotMetaAt(index)
   }
@@ -164,15 +158,12 @@ export class RaftMachine {
     return this.log.voters.includes(this.self)
   }
 
-  /**
-   * This peer lost its log: it follows, but neither votes nor counts for a majority until an entry of the log settles
-   * that.
-   */
+  /** This peer lost its log. It follows, but neither votes nor counts towards a quorum until an entry settles that. */
   get forgot(): boolean {
     return this.#context.life?.forgot === true
   }
 
-  /** The newest set of voters is in force, but not committed yet: a later leader may take it back. */
+  /** The newest configuration is in effect but uncommitted, so a later leader may revert it. */
   get configPending(): boolean {
     return this.log.configPending
   }
@@ -184,19 +175,19 @@ export class RaftMachine {
     return this.#leading !== undefined && this.hasCommittedInTerm()
   }
 
-  /** The clock without the time during which this process stood still. `Voters` counts silence by it. */
+  /** The clock, excluding stalls of this process. `VotersMachine` measures silence with it. */
   get awakeMs(): number {
     return this.#context.awakeMs
   }
 
-  /** What `shoal leader --why` tells: the answers to this peer's last candidacy, and when it last heard a leader. */
+  /** For `shoal leader --why`: the votes in this peer's last candidacy, and when it last heard a leader. */
   election(): ElectionReport {
     return this.#election.report()
   }
 
   /**
-   * When this peer last knew of a leader that a majority followed; undefined when it has not since it began. A leader that was
-   * cut off speaks to its followers for up to two `quorumWindowMs` more.
+   * The time of the last contact with a leader that had a quorum; undefined if none since start-up. A partitioned
+   * leader keeps sending to its followers for up to two `quorumWindowMs`.
    */
   get heardLeaderMs(): number | undefined {
     if (this.#leading !== undefined) return this.#leading.heardMajorityMs
@@ -205,7 +196,7 @@ export class RaftMachine {
     return Math.max(heardMs, this.#ledUntilMs)
   }
 
-  /** How far each fed peer is; empty unless this peer leads. */
+  /** Each peer's replication progress; empty unless this peer leads. */
   progress(): FedPeer[] {
     return this.#leading?.fed() ?? []
   }
@@ -224,33 +215,27 @@ export class RaftMachine {
     return life?.forgot !== true
   }
 
-  /** A peer that lacks what it has acknowledged runs on an earlier copy of its disk, and may lack votes and terms too. */
+  /** A peer that lacks acknowledged entries was restored from a backup, and may lack votes and terms too. */
   protected mayKeepLife(): boolean {
     return false
   }
 
   /**
-   * A heartbeat names no entry, and an earlier copy of the disk may hold others than those that were acknowledged. Only
-   * an entry of the leader's own term shows that the logs agree up to there.
+   * A heartbeat has no consistency check, and a restored log may hold different entries from those acknowledged. Only
+   * an entry of the leader's term proves that the logs match up to it.
    */
   protected mayCommitUnseen(index: number): boolean {
     return this.log.termAt(index) === this.term
   }
 
-  /**
-   * Raft §5.2, §5.4.1: a peer has one vote a term, and gives it only to a log that has every entry of its own that may
-   * be committed.
-   */
+  /** Raft §5.2, §5.4.1: one vote per term, and only for a candidate whose log is at least as up to date. */
   protected mayVoteFor(candidate: PeerId, lastIndex: number, lastTerm: number): boolean {
     return (
       (this.votedFor === undefined || this.votedFor === candidate) && this.log.isUpToDate(lastIndex, lastTerm)
     )
   }
 
-  /**
-   * A peer that heard its leader within the window lets nobody depose that leader (thesis §4.2.3); a leader checks its
-   * own quorum.
-   */
+  /** Leader stickiness (thesis §4.2.3): ignore candidates while the leader is heard. A leader relies on CheckQuorum. */
   protected mayDisturbLeader(): boolean {
     return this.#leading === undefined && !this.#election.hearsLeader(this.options.quorumWindowMs)
   }
@@ -284,15 +269,12 @@ export class RaftMachine {
     return !this.configPending && this.hasCommittedInTerm()
   }
 
-  /**
-   * A majority took this peer for the leader after the read was asked for, so no later leader had committed anything by
-   * then.
-   */
+  /** A majority confirmed this leader after the read arrived, so no later leader had committed anything by then. */
   protected mayAnswerRead(acks: ReadonlySet<PeerId>): boolean {
     return hasMajority(this.voters, voter => voter === this.self || acks.has(voter))
   }
 
-  /** Up to where a leader counts its own log as one of the majority's: what is durable. */
+  /** The leader's own match index: only durable entries count towards a quorum. */
   protected ownMatch(): number {
     return this.#out.durableIndex
   }
@@ -367,7 +349,7 @@ export class RaftMachine {
     this.#context.awakeMs = this.#ticked.awakeMs + Math.min(nowMs - this.#ticked.nowMs, tickMs + stallMs)
   }
 
-  // ---- Leading, or not
+  // ---- Leadership
 
   #lead(): void {
     this.#leading = new RaftLeader(this.#context, this.term, this.#peers, {
@@ -407,7 +389,7 @@ export class RaftMachine {
     else this.#out.late({ type: 'voters-refused', voters, reason: 'this peer does not lead' })
   }
 
-  /** A leader answers; another peer sends its own question to the leader, and refuses those of others. */
+  /** The leader serves reads. Other peers forward their own to it, and refuse remote ones. */
   #onReadRequested(read: Read): void {
     if (this.#leading !== undefined) {
       if (!this.#leading.read(read)) this.#refuseRead(read)
@@ -463,7 +445,7 @@ export class RaftMachine {
     }
   }
 
-  /** Messages that only leaders send. The leader of an earlier term is told the present one, and not obeyed. */
+  /** Messages that only leaders send. A stale leader gets a rejection with the current term. */
   #onLeaderMessage(from: PeerId, message: MessageOf<'append' | 'heartbeat' | 'snapshot'>): void {
     if (message.term < this.term) {
       this.#following.refuse(from)
@@ -485,13 +467,13 @@ export class RaftMachine {
     }
   }
 
-  /** The other messages of a term: this peer follows a later term, and drops what belongs to an earlier one. */
+  /** A higher term makes this peer a follower; messages with a lower term are dropped. */
   #onTermMessage(
     from: PeerId,
     message: MessageOf<'pre-vote-reply' | 'vote-reply' | 'append-reply' | 'heartbeat-reply' | 'timeout-now'>,
   ): void {
     if (message.term < this.term) return
-    // A granted pre-vote is of the term that was asked about, in which nobody is yet.
+    // A granted pre-vote carries the future term, which no peer has entered yet.
     const promise = message.type === 'pre-vote-reply' && message.granted
     if (message.term > this.term && !promise)
       this.#election.follow(message.term, undefined, `${from} knows a later term`)

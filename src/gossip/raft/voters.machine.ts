@@ -9,9 +9,9 @@ export interface LivePeer {
   host: string
   /** @default none */
   zone?: string
-  /** On its way out: it is no candidate, and as a voter it is replaced first. @default false */
+  /** A draining peer is never promoted, and as a voter it is replaced first. @default false */
   draining?: boolean
-  /** The peer died and came back too often lately: it is no candidate. @default false */
+  /** A flapping peer is never promoted. @default false */
   quarantined?: boolean
 }
 
@@ -22,7 +22,7 @@ export interface VotersView {
   mayChange: boolean
   voters: readonly PeerId[]
   lastIndex: number
-  /** Everybody the leader feeds. */
+  /** The replication progress of every other peer. */
   fed: readonly { peer: PeerId; match: number; silentMs: number; answered: boolean; forgot?: boolean }[]
   live: readonly LivePeer[]
 }
@@ -40,34 +40,33 @@ export interface ProposeVoters {
   reason: string
 }
 
-/** Peers that may vote, or go on voting: those that mean to stay. */
+/** The number of live peers that are not draining. */
 export function stayingPeers(live: readonly LivePeer[]): number {
   return live.filter(peer => peer.draining !== true).length
 }
 
-/** 1 of one or two live peers, 3 from three, 5 from five: more voters only make commits slower. */
+/** 1 voter for up to two live peers, 3 for up to four, otherwise 5. More would only slow commits down. */
 export function votersTarget(live: number): number {
   if (live >= 5) return 5
   return live >= 3 ? 3 : 1
 }
 
 /**
- * Decides which peers vote (an autopilot, after Consul's). The number of voters grows to its target by two at a time,
- * in two single steps, so that an even number, which tolerates no more deaths than one less, never lasts. It never
- * shrinks by itself: a dead voter, or one that lost its log, is removed only when a learner stands ready to be promoted
- * in the next step. The removal comes first, for the promotion then needs no vote of the peer that cannot give one. A
- * draining voter can vote, so its replacement is promoted first; so is a learner that spreads the voters over more
- * zones or hosts.
+ * Chooses the voters, like Consul's autopilot. Their number grows to its target in pairs of single-server changes, so
+ * an even count, which adds no fault tolerance, is only transient. It never shrinks by itself: a voter that is dead or
+ * lost its log is removed only when a learner is ready to replace it. The removal comes first, so that the promotion
+ * does not need the failed voter. A draining voter can still vote, so its replacement is promoted first; so is a
+ * learner that spreads the voters over more zones or hosts.
  */
 export class VotersMachine {
   readonly #options: VotersOptions
-  /** Since when each learner has been fit to vote. */
+  /** When each learner became eligible for promotion. */
   #fitSinceMs = new Map<PeerId, number>()
   /** Since when each voter has been gone. */
   #goneSinceMs = new Map<PeerId, number>()
-  /** Voters that lost their log, and those of them that have it again. */
+  /** Voters that lost their log, and whether each has caught up since. */
   #forgot = new Map<PeerId, { caughtUp: boolean }>()
-  /** Learners that lost their log: each may only join voters that commit the change without it. */
+  /** Learners that lost their log. One is promoted only if the change can commit without it. */
   #forgetfulLearners = new Set<PeerId>()
 
   constructor(options: VotersOptions) {
@@ -105,7 +104,7 @@ export class VotersMachine {
     const forgot = new Map<PeerId, { caughtUp: boolean }>()
     const forgetfulLearners = new Set<PeerId>()
     for (const { peer, match, silentMs: silent, answered, forgot: lost } of view.fed) {
-      // The log may call a peer live that died long ago: a vote for it, and nothing would be committed any more.
+      // A peer listed as live may have died long ago, and promoting it could cost the quorum.
       const keepsUp = answered && live.has(peer) && silent <= silentMs && match >= lastIndex - trailingMax
       if (voters.includes(peer)) {
         if (lost === true) forgot.set(peer, { caughtUp: keepsUp })
@@ -127,7 +126,7 @@ export class VotersMachine {
     this.#forgetfulLearners = forgetfulLearners
   }
 
-  /** A majority of the new set can answer, or the change would never be committed and stand in the way of all others. */
+  /** A majority of the new set must be available, or the change would never commit and would block all others. */
   #isViable(voters: readonly PeerId[]): boolean {
     return hasMajority(
       voters,
@@ -155,7 +154,7 @@ export class VotersMachine {
     // Even: half-way through growth or a replacement, perhaps another leader's.
     if (voters.length % 2 === 0) {
       if (voters.length >= 4 && voters.length > target && this.#goneSinceMs.size === 0) {
-        // The one too many is the leader itself: whoever leads next removes it.
+        // The surplus voter is the leader itself; the next leader removes it.
         if (draining === self) return undefined
         const surplus = this.#mostDispensable(view, places)
         return surplus && without(surplus, `${surplus} is one more than the ${target} that are wanted`)
@@ -185,21 +184,18 @@ export class VotersMachine {
       peer => nowMs - (this.#fitSinceMs.get(peer) ?? nowMs) >= this.#options.stableMs,
     )
     if (settles === undefined) return []
-    // Its answer to the entry takes a moment.
+    // Avoids proposing it again before the learner has replied.
     this.#fitSinceMs.delete(settles)
     return [{ ...propose([...voters], `${settles} lost its log, and has it again`), settles }]
   }
 
-  /** The voter that is gone longest, once that is long enough. */
+  /** The voter that has been down longest, if for at least `replaceAfterMs`. */
   #deadVoter(nowMs: number): PeerId | undefined {
     const due = [...this.#goneSinceMs].filter(([, since]) => nowMs - since >= this.#options.replaceAfterMs)
     return due.sort((a, b) => a[1] - b[1])[0]?.[0]
   }
 
-  /**
-   * The voter that the set can spare most: one that lost its log, or else the one without which the others are spread
-   * best.
-   */
+  /** The best voter to remove: one that lost its log, or else the one whose removal leaves the widest spread. */
   #mostDispensable({ voters, self }: VotersView, places: Places): PeerId | undefined {
     const others = voters.filter(voter => voter !== self)
     const forgetful = others.find(voter => this.#forgot.has(voter))
@@ -209,7 +205,7 @@ export class VotersMachine {
     return others.sort((a, b) => spreadWithout(b) - spreadWithout(a) || (a < b ? -1 : 1))[0]
   }
 
-  /** Best first: whose log was never lost, then where the fewest voters are, then the furthest, then by name. */
+  /** Best first: never lost its log, then least crowded zone and host, then highest match index, then id. */
   #readyLearners({ voters, fed }: VotersView, places: Places, nowMs: number): PeerId[] {
     const matches = new Map(fed.map(({ peer, match }) => [peer, match]))
     const matchOf = (peer: PeerId): number => matches.get(peer) ?? 0
@@ -230,10 +226,10 @@ export class VotersMachine {
   }
 }
 
-/** More hosts than there are ever voters: a zone counts for more than all of them. */
+/** Exceeds any number of voters, so that one more zone outweighs any number of hosts. */
 const ZONE_WORTH = 1_000
 
-/** Where the live peers run. What is gone runs nowhere. */
+/** The zones and hosts of the live peers. Other peers are ignored. */
 class Places {
   readonly #live: ReadonlyMap<PeerId, LivePeer>
 
@@ -249,13 +245,13 @@ class Places {
     return zones.size * ZONE_WORTH + hosts.size
   }
 
-  /** Peers on the host of this one. */
+  /** How many of `peers` share a host with `peer`. */
   crowd(peers: readonly PeerId[], peer: PeerId): number {
     const host = this.#live.get(peer)?.host
     return peers.filter(other => this.#live.get(other)?.host === host).length
   }
 
-  /** A voter whose place `candidate` would take to the good of the spread; not `self`, which would have to step down. */
+  /** A voter whose replacement by `candidate` widens the spread. Never `self`, which would have to step down. */
   betterWith(voters: readonly PeerId[], candidate: PeerId, self: PeerId): PeerId | undefined {
     const now = this.spread(voters)
     return voters.find(
