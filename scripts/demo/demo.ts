@@ -31,9 +31,9 @@ async function demo(screen: Screen, local: DemoMesh, keep: boolean, signal: Abor
 
   screen.title('Shoal: a mesh of five peers on this machine, from nothing to answers.')
   screen.scene(
-    'Five peers find each other',
-    'Each is a process of its own, the same program; nobody is the master. They spread the word of each other by',
-    'gossip, and the five of them elect a leader.',
+    'Start five peers',
+    'Each peer is a separate process of the same program, and there is no fixed master. They discover each other by',
+    'gossip (SWIM) and elect a leader (Raft).',
   )
   screen.progress('starting five processes …')
   await local.up(PEERS, signal)
@@ -54,28 +54,28 @@ async function demo(screen: Screen, local: DemoMesh, keep: boolean, signal: Abor
   const mesh = await local.connect(signal, attachedTo)
 
   screen.scene(
-    'Files go in',
-    'A file is cut at the ends of lines. A hash ring names three peers for each partition, and it counts as stored',
-    'when they have it on disk.',
+    'Store files',
+    'Files are split into partitions at line boundaries. Consistent hashing assigns each partition to three peers,',
+    'and a write is acknowledged once the replicas are on disk.',
   )
   await storeFiles(screen, mesh, inputs, signal)
 
   screen.scene(
-    'Questions',
-    `This program is a client of ${attachedTo}. Its functions travel to the data, with the variables that they use.`,
+    'Run jobs',
+    `This program is a client of ${attachedTo}. Its closures are serialized and sent to the peers that hold the data.`,
   )
   await askQuestions({ screen, mesh, inputs, signal })
 
   screen.scene(
-    'What happens when one asks',
-    'The leader cuts the last question into stages: within a stage every partition goes through all steps on its own,',
-    'and between stages the peers exchange rows.',
+    'The execution plan',
+    'The leader splits the last job into stages. Within a stage, each partition is pipelined through all operators;',
+    'between stages, the peers shuffle rows.',
   )
   screen.quote(await lateness(mesh).explain({ signal }))
 
   screen.scene(
     'Two peers die in the middle of a job',
-    'The leader first, then another. Whoever is next asks the living what they have, and goes on with that.',
+    'The leader first, then another. The new leader collects the task state of the surviving peers and resumes the job.',
   )
   await surviveKills(screen, { local, mesh, attachedTo, inputs, signal })
 
@@ -83,15 +83,15 @@ async function demo(screen: Screen, local: DemoMesh, keep: boolean, signal: Abor
   if (keep) {
     local.kept = true
     const [{ addresses } = { addresses: [] }] = alive.filter(({ name }) => name === attachedTo)
-    screen.say(`The mesh stays up, three of its peers run: ${local.folder}`)
+    screen.say(`The mesh stays up with three running peers: ${local.folder}`)
     screen.say(`npm run repl -- --peer ${addresses[0] ?? ''} --key ${local.keyFile}`)
-    screen.say(`npm run mesh -- --dir ${local.folder}        starts the other two again`)
+    screen.say(`npm run mesh -- --dir ${local.folder}        restarts the other two`)
     screen.say(`npm run shoal -- down --dir ${local.folder}   stops them all`)
   }
   const { checks, differences } = screen
   const took = colors.dim(`(${humanMs(performance.now() - startMs)})`)
-  if (differences === 0) screen.title(`${colors.green('✓')} ${checks} of ${checks} checks hold ${took}`)
-  else screen.title(`${colors.red('✗')} ${differences} of ${checks} checks do not hold ${took}`)
+  if (differences === 0) screen.title(`${colors.green('✓')} ${checks} of ${checks} checks passed ${took}`)
+  else screen.title(`${colors.red('✗')} ${differences} of ${checks} checks failed ${took}`)
 }
 
 async function watch(screen: Screen, local: DemoMesh, keep: boolean, signal: AbortSignal): Promise<void> {
@@ -104,7 +104,7 @@ async function watch(screen: Screen, local: DemoMesh, keep: boolean, signal: Abo
   local.kept = keep
   screen.say()
   screen.title(
-    `The page tells it at its own pace. ${keep ? `\`npm run shoal -- down --dir ${local.folder}\`` : 'Ctrl-C'} stops the mesh.`,
+    `The web UI replays the job step by step. ${keep ? `\`npm run shoal -- down --dir ${local.folder}\`` : 'Ctrl-C'} stops the mesh.`,
   )
   if (!keep) await sleep(Infinity, { signal }).catch(() => undefined)
 }

@@ -50,14 +50,14 @@ export async function storeFiles(
       rows,
     ),
   )
-  screen.say(colors.dim('The flights are one single line of JSON, and a line is never cut: one partition.'))
+  screen.say(colors.dim('The flights are a single line of JSON, and lines are never split: one partition.'))
   screen.say()
   await showPlaces(screen, mesh, BOOK, signal)
   for (const { path, bytes } of files) {
     const back = createHash('sha256')
     for await (const chunk of mesh.fs.get(path, { signal })) back.update(chunk)
     const sent = createHash('sha256').update(bytes).digest('hex')
-    screen.check(`${path} comes back byte for byte`, back.digest('hex'), sent)
+    screen.check(`${path} reads back byte for byte`, back.digest('hex'), sent)
   }
 }
 
@@ -73,7 +73,7 @@ async function showPlaces(screen: Screen, mesh: Mesh, path: string, signal: Abor
   ])
   const total = ['', 'partitions', ...peers.map(({ peerId }) => String(count(partitions, peerId)))]
   const titles = ['PARTITION', 'SIZE', ...peers.map(({ name }) => name)]
-  screen.say(`Who keeps which partition of ${path}:`)
+  screen.say(`Replica locations of ${path}:`)
   screen.say(
     table(
       titles.map((title, i) => ({ title, align: i < 2 ? 'right' : 'left' })),

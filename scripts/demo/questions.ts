@@ -79,7 +79,7 @@ export async function askQuestions(asking: Asking): Promise<void> {
   await ask(asking, {
     title: 'The odd squares of the numbers 1 to 100',
     explanation:
-      'map and filter run on each partition where it is; collect brings the parts together, in order.',
+      'map and filter run on each partition independently; collect concatenates the results in order.',
     job: mesh =>
       mesh
         .range(1, 101)
@@ -91,13 +91,14 @@ export async function askQuestions(asking: Asking): Promise<void> {
   })
   await ask(asking, {
     title: 'The sum of the numbers 1 to 100',
-    explanation: 'Each partition is reduced where it is, then the partial results in partition order.',
+    explanation:
+      'Each partition is reduced locally, then the partial results are combined in partition order.',
     job: mesh => mesh.range(1, 101).reduce((a, b) => a + b),
     expected: () => oracle.sumTo(100),
     show: String,
   })
   await ask(asking, {
-    title: `The greatest of ${NUMBERS.join(', ')}`,
+    title: `The maximum of ${NUMBERS.join(', ')}`,
     explanation: 'The same with another function. NUMBERS is a variable of this program.',
     job: mesh => mesh.parallelize(NUMBERS).reduce((a, b) => (a > b ? a : b)),
     expected: () => oracle.greatest(NUMBERS),
@@ -107,7 +108,7 @@ export async function askQuestions(asking: Asking): Promise<void> {
   await ask(asking, {
     title: 'The ten most frequent words of Moby-Dick',
     explanation:
-      'Words are counted in each partition first, so that only totals travel to the peers that add them up.',
+      'Words are counted in each partition first, so that only partial counts are shuffled (a map-side combine).',
     job: mesh =>
       mesh
         .textFile('/books/moby-dick.txt')
@@ -122,8 +123,8 @@ export async function askQuestions(asking: Asking): Promise<void> {
         .join('\n'),
   })
   await ask(asking, {
-    title: 'Where one waits longest: mean delay by airport, with the names of the airports',
-    explanation: `Two files meet in a join. Airports with at least ${FLIGHTS_MIN} departures, the latest first.`,
+    title: 'Mean delay by airport, with airport names',
+    explanation: `A join of two files. Airports with at least ${FLIGHTS_MIN} departures, longest delay first.`,
     job: mesh => lateness(mesh).collect(),
     source: lateness,
     expected: ({ flights, airports }) =>
@@ -177,7 +178,7 @@ async function ask<Answer>(
   const answer = await raceAbort(question.job(mesh), signal)
   const tookMs = performance.now() - startMs
   screen.say(question.show(answer))
-  screen.check('a plain loop in one process gives the same', answer, question.expected(inputs), tookMs)
+  screen.check('matches a plain loop in one process', answer, question.expected(inputs), tookMs)
 }
 
 /** Tasks done so far, on a terminal. */

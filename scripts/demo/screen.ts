@@ -46,8 +46,8 @@ export class Screen implements Disposable {
       return
     }
     this.differences++
-    this.say(`${colors.red('✗')} ${claim}: NOT SO${took}`)
-    this.say(`  the mesh: ${brief(actual)}\n  the loop: ${brief(expected)}`)
+    this.say(`${colors.red('✗')} ${claim}: FAILED${took}`)
+    this.say(`  actual:   ${brief(actual)}\n  expected: ${brief(expected)}`)
   }
 
   [Symbol.dispose](): void {

@@ -43,13 +43,15 @@ export async function surviveKills(screen: Screen, parts: KillParts & { inputs: 
     countCopies(screen, mesh, copies, once, signal, watched),
   )
   const [again, tasks] = [job.startedAgain(), job.tasks].map(count => whole.format(count))
-  screen.say(`${again} of ${tasks} tasks had to run again: what the two had finished, begun or waiting.`)
+  screen.say(
+    `${again} of ${tasks} tasks had to run again: those that were finished, running or queued on the two peers.`,
+  )
   const { files } = await mesh.status({ signal })
   screen.check('every partition of every file has a live replica', files.missing, 0)
   screen.say(
     colors.dim(
-      `${files.underReplicated} partitions have fewer than three replicas now. Did the two not come back within 30 s, the others\n` +
-        'would make new ones.',
+      `${files.underReplicated} partitions have fewer than three replicas now. Unless the two return within 30 s, the others\n` +
+        're-replicate them.',
     ),
   )
 }
@@ -78,7 +80,7 @@ async function countCopies(
 ): Promise<number> {
   const { sizeBytes } = await mesh.fs.stat(BOOK, { signal })
   screen.say(
-    `The words of ${copies} copies of the book, ${humanBytes(sizeBytes * copies)}, ${job === undefined ? 'undisturbed' : 'while two peers are killed'}:`,
+    `The words of ${copies} copies of the book, ${humanBytes(sizeBytes * copies)}, ${job === undefined ? 'without failures' : 'while two peers are killed'}:`,
   )
   const startMs = performance.now()
   using _ = job === undefined ? watch(screen, mesh) : undefined
@@ -105,20 +107,22 @@ async function killTwo(
   const leader = nameOf(before.leader, before.members)
   const pid = await local.kill(leader, signal)
   const killedMs = performance.now()
-  job.tell(`SIGKILL for ${leader} (process ${pid}), the leader: it planned this job and ran tasks of it`)
+  job.tell(
+    `SIGKILL for ${leader} (process ${pid}), the leader: it scheduled this job and ran some of its tasks`,
+  )
 
   const after = await nextLeader(mesh, before.leader, signal)
   const next = nameOf(after.leader, after.members)
   const tookMs = performance.now() - killedMs
   job.tell(
-    `${colors.green(next)} leads now (term ${after.term}), ${humanMs(tookMs)} later; it asks the others what they have`,
+    `${colors.green(next)} leads now (term ${after.term}), ${humanMs(tookMs)} later; it collects the task state of the others`,
   )
 
   await job.reached(SECOND_KILL_AT)
   const others = byName(after.members).filter(({ name }) => ![leader, next, attachedTo].includes(name))
   const victim = others[0]!.name
   const otherPid = await local.kill(victim, signal)
-  job.tell(`SIGKILL for ${victim} (process ${otherPid}): its tasks go to the three that are left`)
+  job.tell(`SIGKILL for ${victim} (process ${otherPid}): its tasks are rescheduled on the remaining three`)
 }
 
 async function nextLeader(
@@ -137,7 +141,7 @@ async function nextLeader(
 
 function nameOf(peerId: string | undefined, members: { peerId: string; name: string }[]): string {
   const member = members.find(each => each.peerId === peerId)
-  if (member === undefined) throw new Error(`the leader ${peerId ?? '(none)'} is no member`)
+  if (member === undefined) throw new Error(`the leader ${peerId ?? '(none)'} is not a member`)
   return member.name
 }
 

@@ -35,7 +35,7 @@ export async function watchedJob(
 
   screen.scene(
     'Two peers die in the middle of a job',
-    'It counts the words of Moby-Dick. Its tasks are slowed down; all else is as always.',
+    'It counts the words of Moby-Dick. Its tasks are slowed down; everything else runs normally.',
   )
   await despiteKills(screen, { local, mesh, attachedTo, signal }, async () => {
     const counts = await mesh
@@ -53,7 +53,7 @@ export async function watchedJob(
     )
   })
   // The first leader has the events of the job's beginning on its disk.
-  screen.progress('starting the two again …')
+  screen.progress('restarting the two peers …')
   await local.up(5, signal)
   screen.say('The two peers are back.')
 }

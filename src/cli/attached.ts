@@ -56,9 +56,9 @@ async function letGoAfter<M extends AsyncDisposable, T>(
 export function staleNote({ index, ageMs }: AsOf): string {
   const heard =
     ageMs === undefined
-      ? 'which has not caught up with a leader since it began'
+      ? 'which has not caught up with a leader since it started'
       : `which last heard a leader with a majority ${humanMs(ageMs)} ago`
-  return `read as of log entry ${index} of this peer, ${heard}; there may be newer`
+  return `read as of log entry ${index} of this peer, ${heard}; the result may be stale`
 }
 
 /** The age of an answer. It is unknown when the peer has heard no leader since it started. */

@@ -67,7 +67,7 @@ export class Visitors {
       await sendAnswer(request, response, answer, signal)
     } catch (error) {
       if (!signal.aborted)
-        this.#log.debug({ url: pathOf(request), error: toWire(error) }, 'an answer broke off')
+        this.#log.debug({ url: pathOf(request), error: toWire(error) }, 'a response was aborted')
       // What has begun cannot be taken back. The client must see that it is not whole.
       socket.destroy()
     }

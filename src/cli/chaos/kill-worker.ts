@@ -53,7 +53,7 @@ export async function killWorker(
     const reason = 'a job has a wrong answer after one of its workers was killed'
     throw new ShoalError('INTERNAL', { reason }, reason)
   }
-  if (victim === undefined) return 'nothing: the job was over before a worker was seen at work'
+  if (victim === undefined) return 'nothing: the job finished before a busy worker was found'
   return `killed worker ${victim.pid} of ${victim.peer.name} during a job, whose answer is right`
 }
 

@@ -52,13 +52,13 @@ function checkCommand(): CommandType {
 function harmsOf(text: string): HarmName[] {
   return text.split(',').map(word => {
     const found = HARMS.find(harm => harm === word.trim())
-    if (found === undefined) throw new InvalidArgumentError(`They are ${HARMS.join(', ')}.`)
+    if (found === undefined) throw new InvalidArgumentError(`Expected any of ${HARMS.join(', ')}.`)
     return found
   })
 }
 
 function modelOf(text: string): ModelName {
   const found = MODELS.find(model => model === text)
-  if (found === undefined) throw new InvalidArgumentError(`It is one of ${MODELS.join(', ')}.`)
+  if (found === undefined) throw new InvalidArgumentError(`Expected one of ${MODELS.join(', ')}.`)
   return found
 }

@@ -16,7 +16,7 @@ export function jobsCommand(): CommandType {
 export function cancelCommand(): CommandType {
   const command = new Command('cancel')
     .description(
-      'Cancel a running job or query. Any client may have submitted it. Of a failed detached save, removes the finished parts.',
+      'Cancel a running job or query. Any client may have submitted it. For a failed detached save, removes the finished parts.',
     )
     .argument('<job>', 'job or query id from `shoal jobs`')
     .option('--reason <text>', 'reason reported to clients that wait for the job')

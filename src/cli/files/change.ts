@@ -83,7 +83,7 @@ export async function remove(
             signal,
           })
           const { files, directories, sizeBytes, trash } = await advised(removing, {
-            DIRECTORY_NOT_EMPTY: 'with --recursive, all in it goes too',
+            DIRECTORY_NOT_EMPTY: 'delete it and its contents with --recursive',
           })
           all.push({ path, files, directories, sizeBytes, ...(trash !== undefined && { trash }) })
           if (settings.json) continue

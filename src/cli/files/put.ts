@@ -156,14 +156,14 @@ async function hinted<T>(work: Promise<T>, { resume }: PutOptions): Promise<T> {
     return await work
   } catch (error) {
     if (resume === true && error instanceof Interrupted)
-      note('what is stored stays for a day: the same command goes on from there')
+      note('the partial upload is retained for a day: the same command resumes it')
     throw error
   }
 }
 
 function retryLine(error: unknown, resumedAt: number): string {
   const why = error instanceof Error ? error.message : String(error)
-  return `${why}; going on${resumedAt > 0 ? ` behind the first ${humanBytes(resumedAt)}` : ''}`
+  return `${why}; retrying${resumedAt > 0 ? ` after the first ${humanBytes(resumedAt)}` : ''}`
 }
 
 function storedLine(path: string, stored: Uploaded, tookMs: number): string {

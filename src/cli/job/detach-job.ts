@@ -31,7 +31,7 @@ export async function detachJob(
     if (settings.json) printJson({ jobId: job.jobId })
     else {
       print(job.jobId)
-      note(`the mesh goes on with it; \`shoal job result ${job.jobId}\` waits for its end`)
+      note(`the job runs detached; \`shoal job result ${job.jobId}\` waits for its end`)
     }
   })
 }

@@ -49,7 +49,7 @@ export function describeProgress(
   progress: Progress | undefined,
   elapsedMs: number,
 ): { part: number; words: string } {
-  if (progress === undefined) return { part: 0, words: `waits for the leader, ${humanMs(elapsedMs)}` }
+  if (progress === undefined) return { part: 0, words: `waiting for the leader, ${humanMs(elapsedMs)}` }
   const { stages, retried, executors } = progress
   const sum = (pick: (stage: Progress['stages'][number]) => number): number =>
     stages.reduce((total, stage) => total + pick(stage), 0)

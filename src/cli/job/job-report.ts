@@ -66,7 +66,7 @@ function header(view: JobView, { nameOf, nowMs }: ReportOptions): string {
   if (error !== undefined) lines.push(`  ${colors.red(error.code)}: ${error.message}`)
   if (view.outputLines + view.outputSuppressed > 0) {
     const more =
-      view.outputSuppressed === 0 ? '' : `, and ${grouped(view.outputSuppressed)} that were too many`
+      view.outputSuppressed === 0 ? '' : `, and ${grouped(view.outputSuppressed)} more were suppressed`
     lines.push(`  its tasks wrote ${counted(view.outputLines, 'line')}${more}`)
   }
   return lines.join('\n')
@@ -212,13 +212,13 @@ export function noteLine(
 function whatOf(event: JobEvent, nameOf: (peer: string) => string): string {
   switch (event.type) {
     case 'job-started':
-      return `${event.resumed ? 'goes on' : 'begins'}, led by ${nameOf(event.leader)}: ${event.name}, ${counted(event.stages.length, 'stage')}`
+      return `${event.resumed ? 'resumes' : 'begins'}, led by ${nameOf(event.leader)}: ${event.name}, ${counted(event.stages.length, 'stage')}`
     case 'job-ended':
       return `is ${event.status}${event.error === undefined ? '' : ` (${event.error.code}: ${firstLine(event.error.message)})`}, ${counted(event.started, 'attempt')}`
     case 'stage-started':
       return `stage ${event.stage} begins${event.again ? ' again' : ''}, ${counted(event.tasks, 'task')}`
     case 'stage-ended':
-      return `stage ${event.stage} ${event.outcome === 'skipped' ? 'is skipped, its outputs are there' : `ends (${event.outcome}) after ${humanMs(event.durationMs)}`}`
+      return `stage ${event.stage} ${event.outcome === 'skipped' ? 'is skipped, its outputs already exist' : `ends (${event.outcome}) after ${humanMs(event.durationMs)}`}`
     case 'task-started':
       return `${taskOf(event)} begins at ${nameOf(event.peer)}`
     case 'task-ended':
@@ -235,11 +235,11 @@ function whatOf(event: JobEvent, nameOf: (peer: string) => string): string {
     case 'executor-joined':
       return `${nameOf(event.peer)} takes tasks, ${counted(event.workers, 'worker')}`
     case 'nondeterministic':
-      return `stage ${event.stage} starts again: an output that it read came out different`
+      return `stage ${event.stage} starts again: a recomputed input was nondeterministic`
     case 'task-output':
       if (event.printed !== undefined)
         return `${taskOf(event)} printed:${event.printed.map(printedText).join('')}`
-      return `${taskOf(event)} wrote ${counted(event.lines, 'line')}${event.suppressed === 0 ? '' : `, and ${grouped(event.suppressed)} that were too many`}`
+      return `${taskOf(event)} wrote ${counted(event.lines, 'line')}${event.suppressed === 0 ? '' : `, and ${grouped(event.suppressed)} more were suppressed`}`
     case 'events-dropped':
       return `${grouped(event.events)} events of single tasks are dropped`
     case 'submitted':

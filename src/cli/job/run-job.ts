@@ -81,7 +81,7 @@ export async function runJob(
 function tell(returned: unknown, file: string, options: RunOptions, settings: Settings): void {
   if (isDataset(returned)) {
     note(
-      `${file} returned a dataset, and no action ran on it: return \`await rdd.collect()\`, or hand it over with --detach`,
+      `${file} returned a dataset, and no action ran on it: return \`await rdd.collect()\`, or submit it with --detach`,
     )
     return
   }

@@ -128,7 +128,7 @@ export async function weigh(peer: string, text: string, settings: Settings): Pro
   await attached(settings, async (mesh, signal) => {
     await advised(mesh.weigh(peer, weight, { signal }), repeatAdvice(`shoal weigh ${peer} ${text}`))
     if (settings.json) printJson({ peer, weight })
-    else print(`${peer} takes data by weight ${weight} from now on`)
+    else print(`${peer} now has storage weight ${weight}`)
   })
 }
 
@@ -142,6 +142,6 @@ function describe({ slots, blocks, bytes, unsafe, votes }: DrainProgress): strin
   const parts = [
     `still on it are ${counted(blocks, 'block')} (${humanBytes(bytes)}), ${unsafe} of which are not yet safe elsewhere, and ${counted(slots, 'slot')}`,
   ]
-  if (votes) parts.push('its vote is to be given to another peer')
+  if (votes) parts.push('another peer must still replace it as a voter')
   return parts.join('; ')
 }

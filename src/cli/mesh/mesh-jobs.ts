@@ -124,6 +124,6 @@ function detachedNote(
       ? `detached, to ${output.path}${keptUntilMs === undefined ? '' : ', can be resumed'}`
       : keptUntilMs === undefined
         ? 'detached'
-        : `detached, its result waits ${humanMs(Math.max(0, keptUntilMs - nowMs))} longer`
+        : `detached, its result expires in ${humanMs(Math.max(0, keptUntilMs - nowMs))}`
   return colors.dim(` (${what})`)
 }

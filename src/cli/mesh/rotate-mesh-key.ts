@@ -17,7 +17,7 @@ export async function rotateMeshKey(
   const tell = json ? () => {} : note
   const rotation = await interruptible(async signal => {
     signal.addEventListener('abort', () =>
-      tell('the old key may still open the mesh: run `shoal key rotate` again'),
+      tell('peers may still accept the old key: run `shoal key rotate` again'),
     )
     return await rotateKey({
       ...(peer === undefined ? {} : { peer }),

@@ -49,7 +49,7 @@ export function report({
     process.exitCode = EXIT_FAILED
     note(`error ${error.code}: ${error.message}`)
     note(
-      `The others go on without ${name}. \`shoal start ${name}\` tries again. To have a new peer in its place: ` +
+      `The others continue without ${name}. \`shoal start ${name}\` tries again. To have a new peer in its place: ` +
         `\`shoal forget ${name}\`, remove ${directory.dataDirectory(name)}, \`shoal up --peers ${names.length + sick.length}\`.\n`,
     )
   }

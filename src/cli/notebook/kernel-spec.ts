@@ -72,7 +72,7 @@ export async function writeSpec(directory: string, env: Record<string, string> =
   })
   if (PROGRAM.includes(`${sep}_npx${sep}`))
     note(
-      "this Shoal lies in npx's cache, and the kernel will vanish with it: install Shoal with npm, then run this again",
+      "this Shoal is in npx's cache, and the kernel will break when that is cleared: install Shoal with npm, then run this again",
     )
 }
 

@@ -46,7 +46,7 @@ export async function recover(
   if (rejoin !== undefined) {
     for (const { directory } of reports) await rejoinMesh(directory, asMeshId(rejoin))
     if (settings.json) printJson({ meshId: rejoin, directories })
-    else print(`brought over to ${rejoin}: start them with --join and the address of a peer that runs`)
+    else print(`moved to generation ${rejoin}: start them with --join and the address of a peer that runs`)
     return
   }
   const [report] = reports
@@ -58,7 +58,7 @@ export async function recover(
   }
   print(`${report!.name} is the only voter of generation ${colors.bold(meshId)} now (before: ${was})`)
   print(
-    'Start it, look at `shoal status` for missing partitions, and bring other peers that are left over with',
+    'Start it, look at `shoal status` for missing partitions, and move the other surviving peers to it with',
   )
   print(`  shoal recover --rejoin ${meshId} DIRECTORY`)
 }
@@ -124,13 +124,13 @@ async function confirm({ directory, name, voters, lastIndex, isDamaged }: Direct
   const { red, bold } = errorColors
   note(red(bold('This gives up what the lost peers alone had acknowledged, permanently.')))
   note(
-    `The log of ${name} in ${directory}, up to entry ${lastIndex}${isDamaged ? ', where it is damaged' : ''}, becomes the truth: files committed later are gone,`,
+    `The log of ${name} in ${directory}, up to entry ${lastIndex}${isDamaged ? ', where it is damaged' : ''}, becomes authoritative: files committed later are gone,`,
   )
   note(
-    `and so is every partition without a replica on a peer that is brought over. Of its ${voters.length} voters, only`,
+    `and so is every partition without a replica on a peer that rejoins. Of its ${voters.length} voters, only`,
   )
   note('go on if a majority can never come back: if they can, start them instead. Copy the directory first.')
-  if (!process.stdin.isTTY) throw wrong('there is no terminal to ask at: --yes says that you mean it')
+  if (!process.stdin.isTTY) throw wrong('there is no terminal to ask at: confirm with --yes')
   const terminal = createInterface({ input: process.stdin, output: process.stderr })
   try {
     const answer = await terminal.question(`Type the peer's name, ${bold(name)}, to go on: `)

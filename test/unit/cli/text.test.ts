@@ -54,7 +54,7 @@ test('a transfer shows its share, its speed and what is left', () => {
 })
 
 test('a job shows tasks, stage, peers and what runs again', () => {
-  expect(plain(jobLine('sum', undefined, 400))).toContain('waits for the leader, 400 ms')
+  expect(plain(jobLine('sum', undefined, 400))).toContain('waiting for the leader, 400 ms')
   const progress = {
     stages: [
       { id: 0, tasks: 4, done: 4, running: 0 },

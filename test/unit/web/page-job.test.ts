@@ -37,7 +37,7 @@ const TAKEN_OVER = new JobScript([4, 1])
 test('a take-over shows what was lost, when nobody led, and what ran again', () => {
   const replay = replayOf(TAKEN_OVER)
   expect(storyOf(replay)).toBe(
-    '5 tasks in two stages on two peers. p1, which led, was lost at 1.5 s; p2 took over 500 ms later. Two tasks ran again, and the answer is whole.',
+    '5 tasks in two stages on two peers. p1, the leader, was lost at 1.5 s; p2 took over 500 ms later. Two tasks ran again, and the result is complete.',
   )
   expect(
     [1_200, 1_700, 2_500, 6_000].map(atMs => [

@@ -35,9 +35,9 @@ function look(timeMs: number, { gone = '', leader = 'p1', term = 1, ...copies } 
 }
 
 test.each([
-  [{}, 'All is well.', 'Two peers may die'],
-  [{ gone: 'p5' }, 'Not all peers are here.', 'One more peer may die'],
-  [{ isShort: true }, 'All can be read, but from fewer replicas than wanted.', 'more live peers'],
+  [{}, 'The mesh is healthy.', 'Two peers may fail'],
+  [{ gone: 'p5' }, 'Not all peers are up.', 'One more peer may fail'],
+  [{ isShort: true }, 'All data is readable, but under-replicated.', 'more live peers'],
   [
     { gone: 'p4 p5', underReplicated: 9, lastCopies: 2 },
     '9 partitions lack a replica.',
@@ -47,7 +47,7 @@ test.each([
   [{ gone: 'p1', leader: '' }, 'A new leader is being elected.', 'p1 is gone.'],
   [
     { gone: 'p1 p2 p3', leader: '', missing: 1 },
-    'Nobody leads.',
+    'There is no leader.',
     'until one of p1, p2 and p3 is back. One partition is only',
   ],
 ])('the verdict on %j is "%s"', (state, head, text) => {
@@ -62,8 +62,8 @@ test.each([
 const pair = (state: 'broken' | 'relayed' | 'slow'): Connectivity['pairs'] => [{ peers: ['p2', 'p3'], state }]
 
 test.each<[Connectivity | undefined, string]>([
-  [{ pairs: pair('slow'), mayBeLost: 2, indispensable: [] }, ' Two peers may die, and work goes on.'],
-  [{ pairs: pair('broken'), mayBeLost: 1, indispensable: [] }, ' One peer may die, and work goes on.'],
+  [{ pairs: pair('slow'), mayBeLost: 2, indispensable: [] }, ' Two peers may fail without loss of quorum.'],
+  [{ pairs: pair('broken'), mayBeLost: 1, indispensable: [] }, ' One peer may fail without loss of quorum.'],
   [
     { pairs: pair('relayed'), mayBeLost: 0, indispensable: ['p1'] },
     ' Not all voters are connected directly, so writes and jobs depend on p1.',
@@ -121,10 +121,10 @@ test('the diary keeps what changed, and gives back each moment', () => {
   for (const [timeMs, state] of states.entries()) diary.note(look(timeMs, state))
   expect(newsOf(diary.since(0)).map(({ atMs, text }) => `${atMs} ${text}`)).toEqual([
     '2 p1 is gone.',
-    '2 Nobody leads: an election begins.',
+    '2 No leader: an election begins.',
     '2 4 partitions lack a replica.',
     '4 p2 leads, in term 3.',
-    '4 New replicas are being made.',
+    '4 Re-replication is in progress.',
     '5 p1 is back.',
     '5 Every partition has all its replicas again.',
   ])

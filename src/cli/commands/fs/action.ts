@@ -36,6 +36,6 @@ export function withHumanSizes(
 /** The last argument says where to: one alone is not enough. @throws CONFIG_INVALID */
 export function needTarget(args: readonly string[], name: string): void {
   if (args.length >= 2) return
-  const reason = `it is missing: ${name} stands last, behind what is to go there`
+  const reason = `it is missing: give ${name} last, after the sources`
   throw new ShoalError('CONFIG_INVALID', { option: name, reason }, `${name}: ${reason} (--help shows how)`)
 }

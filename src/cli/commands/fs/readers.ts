@@ -71,8 +71,6 @@ function encodingOf(name: string): string {
   try {
     return new TextDecoder(name).encoding
   } catch {
-    throw new InvalidArgumentError(
-      'It is a name that browsers know, such as windows-1252, utf-16le or shift_jis.',
-    )
+    throw new InvalidArgumentError('Expected an encoding label, such as windows-1252, utf-16le or shift_jis.')
   }
 }

@@ -144,6 +144,6 @@ function cp(): Command {
 
 function formatOf(text: string): FileFormat {
   const format = FORMATS.find(each => each === text)
-  if (format === undefined) throw new InvalidArgumentError(`It is one of ${FORMATS.join(', ')}.`)
+  if (format === undefined) throw new InvalidArgumentError(`Expected one of ${FORMATS.join(', ')}.`)
   return format
 }

@@ -8,7 +8,7 @@ import { Cell } from './cell.ts'
 /** How many jobs remember their cell. Lines of older ones go to the latest cell. */
 const JOBS_MAX = 1_000
 const REASON = 'interrupted in the notebook'
-const ATTACHED_ANEW = 'attached to the mesh anew: run the cells that made your datasets again\n'
+const ATTACHED_ANEW = 'reattached to the mesh: run the cells that made your datasets again\n'
 
 /** The global `mesh` of a notebook. A kernel lives without one, and attaches as soon as a cell needs it and one is there. */
 export class NotebookMesh {

@@ -68,7 +68,7 @@ export class Uploads {
       upload.state = status === 201 ? 'stored' : 'failed'
       upload.reason =
         status === 0
-          ? 'the connection broke, or it is no file that can be read; “shoal fs put” says more'
+          ? 'the connection broke, or the file cannot be read; “shoal fs put” gives details'
           : new Refusal(status, responseText).message
       if (status === 201) this.stored++
     }

@@ -73,7 +73,10 @@ export function JobRing({
   }
   const note = isOver
     ? [replay.status]
-    : [`${shortName(leader ?? 'nobody', 9)} leads`, plural(running.length, 'task runs', 'tasks run')]
+    : [
+        leader === undefined ? 'no leader' : `${shortName(leader, 9)} leads`,
+        plural(running.length, 'task running', 'tasks running'),
+      ]
   const chosen = idea === 'data' ? partitions[0]?.id : undefined
   return h(Ring, { peers, partitions, note, reading, flows: [...flows.values()], chosen })
 }

@@ -155,6 +155,6 @@ function describe(peers: readonly RingPeer[], partitions: readonly Partition[]):
   return sentences(
     `A ring with ${plural(partitions.length, 'partition')} on ${plural(peers.length, 'peer')}.`,
     `${peers.find(({ leads }) => leads)?.name ?? 'Nobody'} leads.`,
-    away.length > 0 && `Away: ${listed(away)}.`,
+    away.length > 0 && `Unavailable: ${listed(away)}.`,
   )
 }

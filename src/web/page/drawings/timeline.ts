@@ -19,9 +19,9 @@ const OUTCOMES: Record<Attempt['outcome'], string> = {
   failed: 'failed',
   'fetch-failed': 'an input was lost',
   'worker-died': 'its worker died',
-  cancelled: 'called off',
+  cancelled: 'cancelled',
   lost: 'lost with its peer',
-  returned: 'handed back',
+  returned: 'returned to the scheduler',
 }
 
 export interface TimelineProps {
@@ -107,7 +107,7 @@ function tipAt(pointX: number, pointY: number, { rows, rowHeight, right, span, x
   const lines = [
     `on ${peer}, ${figures === undefined ? 'about ' : ''}${took(fromMs)} to ${took(toMs)}`,
     outcomeOf(attempt),
-    figures !== undefined && `ran ${took(figures.durationMs)}, processor ${took(figures.cpuMs)}`,
+    figures !== undefined && `ran ${took(figures.durationMs)}, CPU ${took(figures.cpuMs)}`,
     figures !== undefined &&
       `read ${bytes(figures.inBytes + figures.shuffleReadBytes)}, ${plural(figures.inRecords, 'row')}`,
     source !== undefined && `its input came from ${source}`,
@@ -120,7 +120,7 @@ function tipAt(pointX: number, pointY: number, { rows, rowHeight, right, span, x
   return el(
     'div.tip',
     { style },
-    el('b', `Stage ${stage}, task ${partition}${attempt.isAgain ? ', again' : ''}`),
+    el('b', `Stage ${stage}, task ${partition}${attempt.isAgain ? ', retry' : ''}`),
     lines.map(line => line !== false && el('span', line)),
   )
 }

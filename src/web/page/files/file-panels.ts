@@ -65,7 +65,7 @@ export function FilePanels({ file, format, delimiter, mesh }: FileProps): Child 
       ),
     panel(
       {
-        title: 'Which peer holds what',
+        title: 'Replica locations',
         explain: EXPLAIN,
         beside:
           places.length > ROWS_AT_ONCE &&

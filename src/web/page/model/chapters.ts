@@ -24,7 +24,7 @@ export function chaptersOf(replay: Replay): Chapter[] {
     ...again(replay),
   ].sort((a, b) => a.atMs - b.atMs)
   if (status === 'running') return chapters
-  const title = { done: 'The answer is there', failed: 'The job fails', cancelled: 'The job is cancelled' }[
+  const title = { done: 'The job finishes', failed: 'The job fails', cancelled: 'The job is cancelled' }[
     status
   ]
   const how =
@@ -37,18 +37,18 @@ function opening({ stages, firstLeader, attempts }: Replay): Chapter[] {
   const waiting = stages.find(({ parents }) => parents.length > 0)
   const chapters: Chapter[] = []
   if (paths.length > 0) {
-    const text = `This job reads ${listed(paths)}. A file is cut into partitions, and a hash gives each a place on the ring: the dots. The peers that own that place store a replica: the squares.`
-    chapters.push({ atMs: 0, idea: 'data', title: 'The data lies on a ring', text })
+    const text = `This job reads ${listed(paths)}. A file is split into partitions, and each is hashed to a slot on the ring: the dots. The peers that own that slot store a replica: the squares.`
+    chapters.push({ atMs: 0, idea: 'data', title: 'A hash ring places the data', text })
   }
   chapters.push({
     atMs: 0,
     idea: 'plan',
     title: 'The leader makes a plan',
     text: sentences(
-      `Any peer could lead; ${firstLeader} was elected. It cuts the program into ${spelled(stages.length, 'stage')}, with a task for each partition.`,
+      `Any peer could lead; ${firstLeader} was elected. It splits the program into ${spelled(stages.length, 'stage')}, with a task for each partition.`,
       waiting === undefined
         ? 'No task needs the rows of another, so none has to wait.'
-        : `Stage ${waiting.id} waits for ${stageNames(waiting.parents)}, because it needs rows from all over.`,
+        : `Stage ${waiting.id} waits for ${stageNames(waiting.parents)}, because it needs rows from every partition.`,
     ),
   })
   const [first] = attempts
@@ -57,7 +57,7 @@ function opening({ stages, firstLeader, attempts }: Replay): Chapter[] {
     paths.length > 0
       ? [
           'Tasks go to the data',
-          'Functions are small and data is large, so the leader prefers a peer that has a replica. A coloured square is being read. A dashed line means that the data had to travel after all.',
+          'Functions are small and data is large, so the leader prefers a peer that has a replica (data locality). A coloured square is being read. A dashed line means that the data is read from another peer.',
         ]
       : [
           'Tasks go to free workers',
@@ -68,7 +68,7 @@ function opening({ stages, firstLeader, attempts }: Replay): Chapter[] {
 
 function shuffle({ id, parents, attempts: [first] }: Stage): Chapter[] {
   if (parents.length === 0 || first === undefined) return []
-  const text = `The tasks of ${stageNames(parents)} have sorted their rows into buckets. Now each task of stage ${id} fetches its bucket from all of them, from peer to peer. The leader only says where they are.`
+  const text = `The tasks of ${stageNames(parents)} have sorted their rows into buckets. Now each task of stage ${id} fetches its bucket from all of them, from peer to peer. The leader only tracks their locations.`
   return [
     { atMs: (first.fromMs + first.toMs) / 2, idea: 'shuffle', title: `A shuffle feeds stage ${id}`, text },
   ]
@@ -76,10 +76,8 @@ function shuffle({ id, parents, attempts: [first] }: Stage): Chapter[] {
 
 function death({ peer, fromMs, led }: Absence): Chapter {
   const text = sentences(
-    `What ${peer} was running is lost, and so are the outputs that only it had. Files live on in their other replicas.`,
-    led
-      ? 'It was also the only one to know which task runs where.'
-      : 'The leader gives its tasks to the others.',
+    `The running tasks of ${peer} are lost, and so are the task outputs that only it had. Files stay readable from their other replicas.`,
+    led ? 'The state of the scheduler is lost with it.' : 'The leader reschedules its tasks on other peers.',
   )
   return { atMs: fromMs, idea: 'death', title: led ? `The leader ${peer} dies` : `${peer} dies`, text }
 }
@@ -90,17 +88,17 @@ function takeOver({ next, fromMs, toMs, found }: TakeOver): Chapter[] {
     {
       atMs: (fromMs + toMs) / 2,
       idea: 'election',
-      title: 'The others vote',
-      text: `For ${took(toMs - fromMs)} nobody leads the job, but workers go on with the tasks that they have. A new leader needs most of the votes, so one election never makes two.`,
+      title: 'A new leader is elected',
+      text: `For ${took(toMs - fromMs)} the job has no leader, but workers continue their tasks. A leader needs a majority of the votes, so a term never has two.`,
     },
     {
       atMs: toMs,
       idea: 'inventory',
-      title: `${next} leads, and asks around`,
+      title: `${next} recovers the job`,
       text: sentences(
-        `${next} gets the plan again, and asks every peer what it runs and what it has finished.`,
+        `${next} gets the plan again, and asks every peer for its running and finished tasks.`,
         found !== undefined &&
-          `It finds the outputs of ${spelled(done, 'task')}, and goes on from there: the job does not start over.`,
+          `It finds the outputs of ${spelled(done, 'task')}, and resumes from there: the job does not start over.`,
       ),
     },
   ]
@@ -112,8 +110,8 @@ function again({ attempts }: Replay): Chapter[] {
   const { stage, partition, peer, fromMs, toMs } = repeated.reduce((first, each) =>
     each.fromMs < first.fromMs ? each : first,
   )
-  const text = `${peer} runs task ${partition} of stage ${stage} once more: the plan says how to make any partition from its input. ${capital(spelled(repeated.length, 'task has', 'tasks have'))} this sign: ↻. All other work is kept.`
-  return [{ atMs: (fromMs + toMs) / 2, idea: 'again', title: 'Only what is missing runs again', text }]
+  const text = `${peer} runs task ${partition} of stage ${stage} once more: any partition can be recomputed from its lineage. ${capital(spelled(repeated.length, 'task has', 'tasks have'))} this sign: ↻. All other work is kept.`
+  return [{ atMs: (fromMs + toMs) / 2, idea: 'again', title: 'Only lost work is recomputed', text }]
 }
 
 function stageNames(ids: readonly number[]): string {

@@ -35,7 +35,7 @@ export function newsOf(events: readonly MeshEvent[]): Happening[] {
       const { leader, term } = event
       lines.push(
         leader === undefined
-          ? ['warn', 'Nobody leads: an election begins.']
+          ? ['warn', 'No leader: an election begins.']
           : ['ok', `${names.get(leader) ?? leader.slice(-6)} leads, in term ${term}.`],
       )
     } else if (event.type === 'copies') {
@@ -59,9 +59,9 @@ function* ofCopies(before: MeshEventOf<'copies'>, now: MeshEventOf<'copies'>): G
     yield [
       'ok',
       now.underReplicated > 0
-        ? 'New replicas are being made.'
+        ? 'Re-replication is in progress.'
         : 'Slots of the ring move to their new owners.',
     ]
   if (lacks(before) && !lacks(now)) yield ['ok', 'Every partition has all its replicas again.']
-  else if (before.isMoving && !now.isMoving) yield ['ok', 'The moves have ended.']
+  else if (before.isMoving && !now.isMoving) yield ['ok', 'Rebalancing has finished.']
 }

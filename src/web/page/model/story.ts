@@ -26,7 +26,7 @@ export function storyOf(replay: Replay): string {
         : 'stepped down'
       return {
         fromMs,
-        text: `${former}, which led, ${how} at ${took(fromMs)}; ${next} took over ${took(toMs - fromMs)} later.`,
+        text: `${former}, the leader, ${how} at ${took(fromMs)}; ${next} took over ${took(toMs - fromMs)} later.`,
       }
     }),
   ].sort((a, b) => a.fromMs - b.fromMs)
@@ -39,7 +39,7 @@ export function storyOf(replay: Replay): string {
     ...changes.slice(0, TOLD_MAX).map(({ text }) => text),
     status === 'done' &&
       attempts.some(({ isAgain }) => isAgain) &&
-      `${missing.length > 0 ? `At least ${again}` : capital(again)} ran again, and the answer is whole.`,
+      `${missing.length > 0 ? `At least ${again}` : capital(again)} ran again, and the result is complete.`,
   )
 }
 
@@ -55,12 +55,17 @@ export function marksOf({ absences, takeOvers }: Replay): Mark[] {
       atMs: fromMs,
       level: 'bad',
       sign: '✕',
-      text: `${peer} is gone.${led ? ' It led the mesh.' : ''}`,
+      text: `${peer} is gone.${led ? ' It was the leader.' : ''}`,
     })
     if (toMs !== Infinity) marks.push({ atMs: toMs, level: 'ok', sign: '+', text: `${peer} is back.` })
   }
   for (const { next, toMs } of takeOvers)
-    marks.push({ atMs: toMs, level: 'ok', sign: '♛', text: `${next} leads, and goes on with the job.` })
+    marks.push({
+      atMs: toMs,
+      level: 'ok',
+      sign: '♛',
+      text: `${next} is the new leader, and resumes the job.`,
+    })
   return marks.sort((a, b) => a.atMs - b.atMs)
 }
 
@@ -68,7 +73,7 @@ export function marksOf({ absences, takeOvers }: Replay): Mark[] {
 export function doingAt(replay: Replay, atMs: number): string {
   if (atMs >= replay.durationMs && replay.status !== 'running') return replay.status
   const running = `${plural(runningAt(replay, atMs).length, 'task')} running`
-  return leaderAt(replay, atMs) === undefined ? `nobody leads, ${running}` : running
+  return leaderAt(replay, atMs) === undefined ? `no leader, ${running}` : running
 }
 
 export interface Spent {

@@ -32,7 +32,7 @@ export function verdictOf(
     const some = -spare < absent.length ? `${spelled(-spare, 'of', 'of')} ` : ''
     return verdict(
       'bad',
-      'Nobody leads.',
+      'There is no leader.',
       `Writes and jobs wait until ${some}${listed(absent)} ${spare === -1 ? 'is' : 'are'} back.`,
       missing > 0
         ? `${capital(spelled(missing, 'partition is', 'partitions are'))} only on peers that are gone; all others can be read.`
@@ -59,7 +59,9 @@ export function verdictOf(
       `${plural(underReplicated, 'partition lacks', 'partitions lack')} a replica.`,
       away,
       lastCopies > 0 && `${capital(spelled(lastCopies, 'has', 'have'))} one replica left.`,
-      isMoving || away === '' ? 'New replicas are being made.' : 'New replicas are made after a short wait.',
+      isMoving || away === ''
+        ? 'Re-replication is in progress.'
+        : 'Re-replication starts after a grace period.',
       margin,
     )
   }
@@ -67,8 +69,8 @@ export function verdictOf(
     return verdict(
       'warn',
       lastCopies > 0
-        ? 'All can be read, but from one replica.'
-        : 'All can be read, but from fewer replicas than wanted.',
+        ? 'All data is readable, but some has only one replica.'
+        : 'All data is readable, but under-replicated.',
       away,
       'More replicas need more live peers.',
       margin,
@@ -77,7 +79,7 @@ export function verdictOf(
   if (away !== '')
     return verdict(
       'warn',
-      'Not all peers are here.',
+      'Not all peers are up.',
       away,
       !isEmpty && 'No replica is known to be missing.',
       margin,
@@ -88,7 +90,12 @@ export function verdictOf(
       'Ready.',
       `${leader.name} leads a mesh of ${spelled(peers.length, 'peer')}. Nothing is stored yet.`,
     )
-  return verdict('ok', 'All is well.', `Every partition has all its replicas. ${leader.name} leads.`, margin)
+  return verdict(
+    'ok',
+    'The mesh is healthy.',
+    `Every partition has all its replicas. ${leader.name} leads.`,
+    margin,
+  )
 }
 
 function verdict(level: Level, head: string, ...text: (string | false)[]): Verdict {
@@ -119,7 +126,7 @@ function marginOf(
   const { pairs, mayBeLost, indispensable } = connectivity
   // The report and the history are polled apart, so they may disagree for a moment on who is alive.
   const losses = pairs.some(({ state }) => state !== 'slow') ? Math.min(spare, mayBeLost) : spare
-  if (losses > 0) return `${capital(spelled(losses, `${more}peer`))} may die, and work goes on.`
+  if (losses > 0) return `${capital(spelled(losses, `${more}peer`))} may fail without loss of quorum.`
   return indispensable.length > 0
     ? `Not all voters are connected directly, so writes and jobs depend on ${listed(indispensable)}.`
     : 'Not all voters are connected directly, so writes and jobs may stop if one dies.'

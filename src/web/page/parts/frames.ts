@@ -47,7 +47,7 @@ export function loading(): Child {
   return el(
     'div.loading',
     { 'aria-busy': true },
-    headline({ head: 'Asking the peers …', text: '' }),
+    headline({ head: 'Loading …', text: '' }),
     el('div.pair', el('div.panel'), el('div.panel')),
   )
 }

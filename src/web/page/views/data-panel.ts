@@ -12,7 +12,7 @@ import type { ViewProps } from './view-props.ts'
 const FRESH_MS = 5_000
 const NONE: Partition[] = []
 const EXPLAIN =
-  'A file is cut into partitions. A hash puts each at a place on the circle, and the peers that own the place store its replicas. ' +
+  'A file is split into partitions. Each is hashed to a slot on the ring, and the peers that own the slot store its replicas. ' +
   'Point at a dot or a square to see them. Hollow squares are on peers that are gone; green ones were just made.'
 
 /** The ring with the copies of all files, and a way through it for keyboards and screen readers. */
@@ -59,7 +59,7 @@ export function DataPanel({
       options,
     ),
     own.length > 0 && [
-      step('Partition before', '‹', (index ?? 0) - 1),
+      step('Previous partition', '‹', (index ?? 0) - 1),
       step('Next partition', '›', (index ?? -1) + 1),
       el(
         'output',

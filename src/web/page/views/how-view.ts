@@ -25,7 +25,7 @@ export function HowChoice({ jobs }: ViewProps): Child {
     if (best !== undefined) go(linkTo('how', best), 'replaceState')
   }, [best])
   const text =
-    'This view tells a real job of this mesh step by step: where its data lies, which stage waits for which, and what happens when a peer dies.'
+    'This view explains a real job of this mesh step by step: where its data is stored, which stage waits for which, and what happens when a peer dies.'
   return best === undefined && [headline({ head: 'How it works', text }), el('div.panel', noJobs())]
 }
 
@@ -79,7 +79,7 @@ export function HowView({ replay, jobs, nowMs }: ViewProps & { replay: Replay })
   )
   const narration = el(
     'section.panel.narration',
-    { 'aria-label': 'The story' },
+    { 'aria-label': 'Walkthrough' },
     el(
       'div.panel-head',
       playButton(isPlaying, toggle, 'Play'),
@@ -102,9 +102,9 @@ export function HowView({ replay, jobs, nowMs }: ViewProps & { replay: Replay })
     el(
       'header.headline.inline',
       el('h1', 'How it works'),
-      el('span.quiet', 'told by a real job:'),
+      el('span.quiet', 'shown on a real job:'),
       choice,
-      el('a.quiet', { href: linkTo('jobs', jobId) }, 'its figures'),
+      el('a.quiet', { href: linkTo('jobs', jobId) }, 'job details'),
     ),
     replay.missing.map(line => el('p.note', line)),
     el(
@@ -117,7 +117,7 @@ export function HowView({ replay, jobs, nowMs }: ViewProps & { replay: Replay })
     ),
     panel(
       {
-        title: 'Who does what, when',
+        title: 'Task timeline',
         beside: [el('span.moment', el('b', took(atMs)), ` ${doingAt(replay, atMs)}`), legend],
       },
       h(Timeline, { replay, span: [0, durationMs], atMs, onTime: seek }),

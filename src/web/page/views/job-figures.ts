@@ -22,7 +22,7 @@ export function longestTasks({ attempts }: Replay): Child {
     ['Outcome', outcomeOf],
     ['From', ({ fromMs }) => took(fromMs), 'num'],
     ['Ran', ({ fromMs, toMs }) => took(toMs - fromMs), 'num'],
-    ['Processor', ({ ended }) => took(ended?.figures?.cpuMs), 'num'],
+    ['CPU', ({ ended }) => took(ended?.figures?.cpuMs), 'num'],
     [
       'Read',
       ({ ended }) => bytes(ended?.figures && ended.figures.inBytes + ended.figures.shuffleReadBytes),
@@ -64,7 +64,7 @@ export function timeSpent(replay: Replay): Child {
   if (lanes.length === 0) return el('p.quiet', 'No task has run.')
   const { usefulMs, lostMs, idleMs, processorShare } = spentOf(replay)
   const parts = [
-    { kind: 'useful', ms: usefulMs, text: 'work that counts' },
+    { kind: 'useful', ms: usefulMs, text: 'useful work' },
     { kind: 'wrong', ms: lostMs, text: 'lost, failed or done twice' },
     { kind: 'idle', ms: idleMs, text: missing.length === 0 ? 'idle' : 'idle or not known' },
   ].filter(({ ms }) => ms >= 0.5)
@@ -72,11 +72,10 @@ export function timeSpent(replay: Replay): Child {
   const text = sentences(
     `${capital(spelled(lanes.length, 'worker'))} had ${took(usefulMs + lostMs + idleMs)} in all.`,
     takeOvers.length > 0 &&
-      `Nobody led for ${took(takeOvers.reduce((sum, { fromMs, toMs }) => sum + toMs - fromMs, 0))}; tasks that were under way went on.`,
+      `There was no leader for ${took(takeOvers.reduce((sum, { fromMs, toMs }) => sum + toMs - fromMs, 0))}; running tasks continued.`,
     processorShare < PROCESSOR_SHARE_LOW &&
-      `Tasks had a processor for ${Math.round(processorShare * 100)} % of their time: they waited for something, or there are more workers than free cores.`,
-    spilledBytes > 0 &&
-      `${bytes(spilledBytes)} went to disk for want of memory; more partitions make tasks smaller.`,
+      `Tasks used a CPU for ${Math.round(processorShare * 100)} % of their time: they waited for something, or there are more workers than free cores.`,
+    spilledBytes > 0 && `${bytes(spilledBytes)} spilled to disk; more partitions make tasks smaller.`,
   )
   return el(
     'div.spent',

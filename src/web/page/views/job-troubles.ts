@@ -44,7 +44,7 @@ function failure({ view: { error }, status, attempts, stages }: Replay): Child {
         at.line === undefined ? '.' : `, ${at.line}.`,
       ],
       peers.length > 1 &&
-        ' An error that comes on several peers is in the job or its data, not in a machine.',
+        ' An error that occurs on several peers is in the job or its data, not in a machine.',
     )
   return el(
     'section.note.bad',
@@ -53,7 +53,7 @@ function failure({ view: { error }, status, attempts, stages }: Replay): Child {
     where,
     el(
       'details',
-      el('summary', 'The whole message'),
+      el('summary', 'Full message'),
       el('pre', `${error.code}: ${error.message}\n${stack ?? ''}`),
     ),
   )
@@ -77,7 +77,7 @@ function skewHint(stage: number, { partition, of, value, times, largestGroup, la
       : of !== 'time' && ' More partitions may spread it.'
   return el(
     'p.note.warn',
-    el('b', 'One task stands out.'),
+    el('b', 'One task is skewed.'),
     ` Task ${partition} of stage ${stage} ${amount}, ${whole(times)} times the median.`,
     advice,
   )

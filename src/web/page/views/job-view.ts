@@ -22,8 +22,8 @@ const LEGEND_STAGES_MAX = 8
 const EXPLAIN = {
   timeline:
     'Each row is a worker, each bar a task: one partition of one stage. When a peer dies its rows stop, and others do its work again. What other peers had finished is kept.',
-  plan: 'The program became stages. Inside a stage each task works alone on its partition. Between stages rows travel to where their key belongs (a shuffle), so a stage waits for all of the one before.',
-  ring: 'Squares are replicas of the input. A coloured one is being read, mostly by the peer that holds it: tasks go to the data. A dashed line means that data travels.',
+  plan: 'The job is split into stages. Inside a stage each task works alone on its partition. Between stages rows are repartitioned by key (a shuffle), so a stage waits for all of the one before.',
+  ring: 'Squares are replicas of the input. A coloured one is being read, mostly by the peer that holds it: tasks go to the data. A dashed line is a transfer between peers.',
 }
 
 /** How far is it, why is it slow, what failed? */
@@ -65,7 +65,7 @@ export function JobView({ replay, ...props }: ViewProps & { replay: Replay }): C
     jobHeadline(replay, props, still),
     still.troubles,
     panel(
-      { title: 'Who did what, when', explain: EXPLAIN.timeline, beside },
+      { title: 'Task timeline', explain: EXPLAIN.timeline, beside },
       h(Timeline, { replay, span, atMs, onTime: seek }),
       still.longest,
     ),
@@ -144,7 +144,7 @@ export function legendOf({ stages, attempts, takeOvers }: Replay, ofStage: (id: 
     ...stages.slice(0, LEGEND_STAGES_MAX).map(({ id }) => ofStage(id)),
     attempts.some(({ wastedMs }) => wastedMs !== undefined) && [swatch('wasted'), 'output lost later'],
     attempts.some(wentWrong) && [swatch('wrong'), 'lost or failed'],
-    takeOvers.length > 0 && [swatch('leaderless'), 'nobody led'],
+    takeOvers.length > 0 && [swatch('leaderless'), 'no leader'],
     attempts.some(({ isAgain }) => isAgain) && '↻ ran again',
   ]
   return el(

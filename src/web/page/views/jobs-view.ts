@@ -19,7 +19,7 @@ export function JobsView(props: ViewProps): Child {
   const { mesh, nowMs } = props
   const jobs = entriesOf(props.jobs, nowMs)
   const running = jobs.filter(({ status }) => status === 'running').length
-  const text = `${capital(spelled(running, 'job runs', 'jobs run'))}. The mesh remembers ${spelled(jobs.length - running, 'that has', 'that have').replace(/^no /, 'none ')} ended.`
+  const text = `${capital(spelled(running, 'job is', 'jobs are'))} running. The history has ${spelled(jobs.length - running, 'completed job')}.`
   return [
     headline({ head: 'Jobs', text }),
     // Below 200 jobs nobody would find it.
@@ -51,7 +51,7 @@ export function jobTable(
     ['Took', job => took(lengthOf(job)), 'num'],
     ['Tasks', tasksCell, 'num'],
   ]
-  if (form === 'whole') columns.push(['Began', ({ startedMs }) => clock(startedMs, nowMs), 'num wide'])
+  if (form === 'whole') columns.push(['Started', ({ startedMs }) => clock(startedMs, nowMs), 'num wide'])
   return table(jobs, columns, { kind: 'jobs', keyOf: ({ jobId }) => jobId })
 }
 

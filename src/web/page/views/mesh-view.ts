@@ -46,7 +46,7 @@ export function MeshView({
       el('li.warn', `and ${worries.length - WORRIES_SHOWN} more: “shoal status” lists them`),
   ]
   const { level, head } = isWorried
-    ? ({ level: 'warn', head: 'The mesh works, but needs a look.' } as const)
+    ? ({ level: 'warn', head: 'The mesh works, but needs attention.' } as const)
     : verdict
   const then = !isAtEnd && [' ', el('span.pill', `at ${clock(atMs, nowMs)}`)]
   const entries = entriesOf(jobs, nowMs)

@@ -37,8 +37,8 @@ export function Banner({
       mesh.leader === undefined &&
       el(
         'p.note.warn',
-        el('b', 'Nobody leads.'),
-        ` Writes and jobs wait. All is shown as ${mesh.name} knows it.`,
+        el('b', 'There is no leader.'),
+        ` Writes and jobs wait. You see the local state of ${mesh.name}, which may be stale.`,
       ),
   )
 }
@@ -52,7 +52,7 @@ function trouble({ link, mesh, others: { doors }, nowMs }: Known): Child {
     case 'refused':
       return el(
         'p.note.bad',
-        el('b', 'This browser is no longer let in.'),
+        el('b', 'This browser is no longer authorized.'),
         ' ',
         el('code', 'shoal open'),
         ' opens the web UI with the current token.',

@@ -14,7 +14,7 @@ const ROWS_MAX = 100
 /** A sample says nothing about a moment that is further away. */
 const NEAR_MS = 3_000
 const EXPLAIN =
-  'Each row is a process of the mesh. The strip shows its last minutes: the area is its processor, a line above it says that it led, ' +
+  'Each row is a process of the mesh. The strip shows its last minutes: the area is its CPU use, a line above it means that it was the leader, ' +
   'a dotted one that it was gone. Drag the slider to go back in time.'
 
 interface Row extends PeerThen {

@@ -33,7 +33,7 @@ export function QueryView(props: ViewProps): Child {
     return headline({
       level: 'bad',
       head: 'No such query.',
-      text: [`The mesh does not remember ${address.rest}. `, el('a', { href: '/jobs' }, 'All jobs')],
+      text: [`${address.rest} is not in the job history. `, el('a', { href: '/jobs' }, 'All jobs')],
     })
   const text = plan?.text ?? entry.query?.text ?? ''
   // An ellipsis stands for what the mesh has not stored.

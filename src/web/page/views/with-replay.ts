@@ -53,11 +53,11 @@ export function WithReplay({
     return headline({
       level: 'bad',
       head: 'No such job.',
-      text: [`The mesh does not remember ${jobId}. `, all],
+      text: [`${jobId} is not in the job history. `, all],
     })
   const why =
     error?.message ??
-    'No peer that answers has its events: they are with the one that led it, unless newer ones took their place.'
+    'No reachable peer has its events. Its leader stores them until newer events replace them.'
   return headline({
     head: [listed.name, ' ', statusPill(listed.status)],
     text: [sentences(listed.reason, why), ' ', all],
