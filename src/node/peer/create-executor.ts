@@ -1,0 +1,74 @@
+import { asBlockId, hasLabels } from '../../base/index.ts'
+import { type FileService, BLOCK_STORE_DEFAULTS } from '../../dht/index.ts'
+import { PEER } from '../config.ts'
+import { replicaTargets } from '../executor/cache/replica-targets.ts'
+import { isFar } from '../far-peers.ts'
+import { Executor } from '../executor/executor.ts'
+import type { DeferredReplies } from '../jobs/leader/deferred-replies.ts'
+import type { MembersView } from '../status/members-view.ts'
+import { defaultTaskPlace, defaultWorkers, thisMachine } from '../machine.ts'
+import { memoryBudget, type MemoryBudget } from './memory-budget.ts'
+import { storePart } from '../executor/results/part-files.ts'
+import type { PeerOptions } from '../peer-options.ts'
+import type { ExecutorPorts } from '../executor/executor-options.ts'
+import type { PeerCore } from './peer-core.ts'
+
+export interface PeerCapacity {
+  workers: number
+  budget: MemoryBudget
+}
+
+interface ExecutorServices extends Pick<ExecutorPorts, 'deliver' | 'readFile'> {
+  files: FileService
+  members: MembersView
+  answers: DeferredReplies
+}
+
+/** Sizes the executor from the options, with defaults that fit this machine. */
+export function executorCapacity(options: PeerOptions): PeerCapacity {
+  const machine = thisMachine()
+  const workers = options.workers ?? defaultWorkers(machine, options)
+  return { workers, budget: memoryBudget(options, workers, machine) }
+}
+
+/** Creates a peer's executor, and connects its ports to the peer's other services. */
+export function createExecutor(
+  { options, directory, base, meshLog, log }: PeerCore,
+  { workers, budget }: PeerCapacity,
+  { files, members, answers, deliver, readFile }: ExecutorServices,
+): Executor {
+  const { transport } = base
+  const { self } = transport
+  return new Executor(
+    {
+      transport,
+      leader: () => meshLog.log.leader()?.peerId,
+      isFar: peer => isFar(meshLog.state.members.member(self), meshLog.state.members.member(peer)),
+      readSmallBlocks: (blockIds, signal, onRemote) =>
+        files.smallBlocks.readFirst(blockIds.map(asBlockId), { signal, onRemote }),
+      readBlock: (blockId, range, _holders, signal) =>
+        files.readPlanned(asBlockId(blockId), { ...range, signal }),
+      readFile,
+      putPart: (part, source) => storePart(files, part, source),
+      draftPartitionBytes: () => files.draftPartitionBytes(),
+      replicaTargets: key => replicaTargets(self, members.replicaTargets(), key),
+      deliver,
+      withAnswer: ready => answers.take(ready),
+      peers: () => members.living(),
+      log: log.child({ part: 'executor' }),
+    },
+    {
+      name: base.name,
+      workers,
+      ...(hasLabels(options.resources) && { resources: options.resources }),
+      tasks: options.tasks ?? defaultTaskPlace(),
+      ...(options.packages === undefined ? {} : { packages: options.packages }),
+      packagesDiskBytes: options.packagesDiskBytes,
+      dataDirectory: directory.path,
+      outputDirectory: directory.outputPath,
+      ...budget,
+      cacheDiskBytes: options.cacheDiskBytes ?? PEER.cacheDiskBytes,
+      diskReserveBytes: options.diskReserveBytes ?? BLOCK_STORE_DEFAULTS.diskReserveBytes,
+    },
+  )
+}

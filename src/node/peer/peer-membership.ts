@@ -1,0 +1,203 @@
+import { hostname } from 'node:os'
+import { hasLabels, type ShoalError, sleep, toWire, withDeadline, type Logger } from '../../base/index.ts'
+import { MembershipDriver } from '../../gossip/index.ts'
+import { AddressKeeper } from './address-keeper.ts'
+import { askToBeMember } from './admission.ts'
+import type { Bootstrapped } from './bootstrap.ts'
+import { PEER } from '../config.ts'
+import { callToJoin } from './join-calls.ts'
+import type { KnownAddresses } from '../disk/known-addresses.ts'
+import { MembersView } from '../status/members-view.ts'
+import type { MeshLog } from '../log/mesh-log.ts'
+import { advertisable } from '../../net/client.ts'
+import { LanDiscovery, type PeerTransport } from '../../net/index.ts'
+import type { PeerOptions } from '../peer-options.ts'
+import type { PeerCore } from './peer-core.ts'
+
+/** A peer's membership of the mesh: it finds the others, joins, tracks who is a member and where, and leaves. */
+export class PeerMembership {
+  readonly gossip: MembershipDriver
+  readonly view: MembersView
+  readonly #options: PeerOptions
+  readonly #base: Bootstrapped
+  readonly #transport: PeerTransport
+  readonly #meshLog: MeshLog
+  readonly #addresses: AddressKeeper
+  readonly #known: KnownAddresses
+  readonly #log: Logger
+  readonly #closing: AbortSignal
+  /** The addresses that the previous process saved. */
+  #knownBefore: readonly string[] = []
+  #discovery: LanDiscovery | undefined
+  #admitted = false
+
+  constructor({ options, base, meshLog, known, log }: PeerCore, closing: AbortSignal) {
+    const { transport } = base
+    const resources = hasLabels(options.resources) && { resources: options.resources }
+    this.#options = options
+    this.#base = base
+    this.#transport = transport
+    this.#meshLog = meshLog
+    this.#known = known
+    this.#log = log
+    this.#closing = closing
+    const addresses = advertisable(transport.addresses())
+    this.gossip = new MembershipDriver({
+      transport,
+      info: { name: base.name, addresses, labels: this.#labels(), ...resources },
+      ...(options.membership === undefined ? {} : { options: options.membership }),
+      logger: log.child({ part: 'members' }),
+    })
+    this.view = new MembersView(transport.self, meshLog, this.gossip)
+    this.#addresses = new AddressKeeper({
+      transport,
+      membership: this.gossip,
+      record: peer => meshLog.state.members.member(peer),
+      propose: (command, signal) => meshLog.proposeMember(command, { signal }),
+      log,
+    })
+  }
+
+  /** Whether the log has accepted this process as a member. */
+  get isAdmitted(): boolean {
+    return this.#admitted
+  }
+
+  async loadSavedAddresses(): Promise<void> {
+    this.#knownBefore = await this.#known.read()
+  }
+
+  /** Keeps the transport and Raft up to date with the members. Calls `listener` now and after each change. */
+  watch(listener: () => void): void {
+    const { state } = this.#meshLog
+    const onChange = (): void => {
+      this.#refresh()
+      listener()
+    }
+    this.#meshLog.onApplied(({ part }) => {
+      if (part === 'gossip') onChange()
+    })
+    this.#meshLog.onRestored(onChange)
+    this.#transport.setWantedPeers(() =>
+      state.members
+        .members()
+        .filter(member => member.state !== 'left')
+        .map(member => member.peerId),
+    )
+    // A peer that joins is alive in gossip before the log has it, and may need a relay to ask the leader.
+    this.#transport.setMembers(
+      peer =>
+        (state.members.member(peer)?.state ?? 'left') !== 'left' ||
+        this.gossip.member(peer)?.state === 'alive',
+    )
+    this.gossip.onChange((change, { peerId, stopped }) => {
+      this.#addresses.refresh(peerId)
+      if (change === 'updated' || change === 'alive') this.#saveAddresses()
+      if (change === 'dead' && stopped !== true) this.#transport.disconnect(peerId)
+      if (change === 'quarantined' || change === 'released') onChange()
+    })
+    onChange()
+  }
+
+  /** Contacts the saved addresses, the members and the `join` addresses. Searches the LAN while `isLost`. */
+  discover(isLost: () => boolean): void {
+    const { state, log } = this.#meshLog
+    const seeds = [...this.#knownBefore]
+    for (const member of state.members.members()) {
+      if (member.peerId !== this.#transport.self) seeds.push(...member.addresses)
+    }
+    if (seeds.length > 0) this.gossip.join(seeds)
+    void callToJoin({
+      transport: this.#transport,
+      addresses: this.#options.join ?? [],
+      isFound: () => log.status().leader !== undefined,
+      signal: this.#closing,
+      log: this.#log,
+    })
+    if (this.#options.mdns ?? !/^(?:1|true|yes|on)$/i.test(process.env['SHOAL_NO_MDNS'] ?? '')) {
+      this.#discovery = new LanDiscovery({
+        transport: this.#transport,
+        meshId: this.#base.meshId,
+        isLost,
+        log: this.#log,
+      })
+    }
+  }
+
+  async stopDiscovery(): Promise<void> {
+    await this.#discovery?.[Symbol.asyncDispose]()
+  }
+
+  /** Starts to announce changes of this peer's addresses. */
+  startAnnouncing(): void {
+    this.#addresses.start()
+  }
+
+  stopAnnouncing(): void {
+    this.#addresses[Symbol.dispose]()
+  }
+
+  /** Requests admission until the mesh accepts this peer or refuses it, or the peer closes. */
+  async join(onRefused: (refusal: ShoalError) => void): Promise<void> {
+    const signal = this.#closing
+    const { weight } = this.#options
+    const refusal = await askToBeMember(
+      this.#meshLog,
+      {
+        peerId: this.#transport.self,
+        name: this.#base.name,
+        // As gossip has them: no more than a record may hold.
+        addresses: this.gossip.member(this.#transport.self)?.addresses ?? [],
+        labels: this.#labels(),
+        ...(weight === undefined ? {} : { weight }),
+        directoryId: this.#base.directoryId,
+      },
+      { signal, log: this.#log },
+    )
+    if (refusal !== undefined) onRefused(refusal)
+    else this.#admitted = !signal.aborted
+    if (this.#admitted) this.#addresses.admitted()
+  }
+
+  /**
+   * Leaves the mesh and waits for the log to record it. A service manager may restart this peer at once, and the new
+   * process must not appear to be still draining.
+   */
+  async leave(): Promise<void> {
+    this.stopAnnouncing()
+    this.gossip.leave()
+    await sleep(PEER.leaveLingerMs)
+    using deadline = withDeadline('the log to name this peer as left', PEER.leaveLogMs, this.#closing)
+    try {
+      await this.#meshLog.proposeMember(
+        { type: 'peer-leave', peerId: this.#transport.self },
+        { signal: deadline },
+      )
+    } catch (error) {
+      // The leader will hear of it by gossip.
+      this.#log.debug({ error: toWire(error) }, 'the log does not say yet that this peer has left')
+    }
+  }
+
+  #labels(): { host: string; zone: string } {
+    return { host: this.#options.host ?? hostname(), zone: this.#options.zone ?? '' }
+  }
+
+  #refresh(): void {
+    for (const { peerId } of this.#meshLog.state.members.members()) this.#addresses.refresh(peerId)
+    this.#saveAddresses()
+    this.#meshLog.log.setPeers(this.view.learners())
+  }
+
+  #saveAddresses(): void {
+    const others = this.#meshLog.state.members
+      .members()
+      .filter(({ peerId }) => peerId !== this.#transport.self)
+    const present = others.flatMap(({ peerId, state }) =>
+      state === 'left' ? [] : [this.#transport.addressesOf(peerId)],
+    )
+    // Before the log has come, what an earlier process knew is all there is.
+    const known = others.length === 0 ? this.#knownBefore.map(address => [address]) : present
+    this.#known.save([...known, this.#transport.listening()])
+  }
+}
