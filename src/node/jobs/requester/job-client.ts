@@ -1,44 +1,30 @@
 import { createHash, randomBytes } from 'node:crypto'
-import { crc32 } from 'node:zlib'
-import type { z } from 'zod'
 import {
-  asPeerId,
   fromWire,
   hasCode,
   raceAbort,
   ShoalError,
-  systemClock,
   toWire,
   withDeadline,
   type AbortOptions,
   type Logger,
 } from '../../../base/index.ts'
 import {
-  acceptResult,
   asJobEvent,
   encodePlan,
-  fetchResult,
   JOB_EVENT_VERSION,
-  JOBS,
   jobUpdate,
   listKept,
   oversizedNodes,
   renewLease,
-  resultLost,
   resultReady,
-  SCHEDULER,
-  submitJob,
   unpersist,
   type BroadcastRef,
-  type Bundle,
   type JobEvent,
-  type JobProgress,
   type JobRunner,
   type KeptReport,
   type PartialResult,
-  type ResultOffer,
   type Plan,
-  type QueryReport,
   type QueryTrace,
   type RunOptions,
   type SharedAtRequester,
@@ -51,42 +37,12 @@ import { InTurn } from './in-turn.ts'
 import { JobCloser } from './job-closer.ts'
 import { OutputClient } from './output-client.ts'
 import type { ProgramEnvironment } from './program-environment.ts'
-import { earlierProgress } from '../repeated-work.ts'
-import { receiveResult } from './receive-result.ts'
-import { ResultQueue, type SealedResult } from './result-queue.ts'
-import { ResultSpool } from './result-spool.ts'
+import { ResultQueue } from './result-queue.ts'
 import { SharedClient } from './shared-client.ts'
-import { PLANS_SINCE, VersionGate } from '../version-gate.ts'
-
-interface OpenJob {
-  jobId: string
-  name: string
-  callSite: string | undefined
-  report: QueryReport | undefined
-  plan: Uint8Array
-  planHash: string
-  planVersion: Plan['version']
-  packages: Plan['packages']
-  bundle: Bundle | undefined
-  partitions: number
-  isOrdered: boolean
-  results: ResultQueue
-  failed: AbortController
-  /** Aborts when the job is over, so that no later message about it reaches the leader or an executor. */
-  over: AbortController
-  progress: JobProgress | undefined
-  /** All results came with the answer to the submission, so no executor and no leader will say more of this job. */
-  isSmall: boolean
-  /** Highest term of a leader that took the job. Messages of earlier leaders are ignored. */
-  term: number
-  /** One at a time: a second one would share the link with the first, and slow it down. */
-  submissions: InTurn
-  /** A leader may have the plan. */
-  wasSent: boolean
-}
-
-/** How many connections may break while one sealed result is fetched. Then the leader has it computed again. */
-const PULL_TRIES_MAX = 2
+import { JobSubmitter } from './job-submitter.ts'
+import { ResultFetcher } from './result-fetcher.ts'
+import { SessionLease } from './session-lease.ts'
+import { takeResults, unlessFailed, type OpenJob } from './open-job.ts'
 
 /**
  * The requester of jobs. It keeps each plan and the results that it has accepted, so a job outlives its leader: the
@@ -96,7 +52,6 @@ export class JobClient implements JobRunner {
   /** Unique to this process, so that its job ids never equal those of an earlier process. */
   readonly session = randomBytes(6).toString('hex')
   readonly #access: MeshAccess
-  readonly #gate: VersionGate
   readonly #shared: SharedClient
   readonly #output: OutputClient
   readonly #environment: ProgramEnvironment | undefined
@@ -105,13 +60,11 @@ export class JobClient implements JobRunner {
   readonly #jobs = new Map<string, OpenJob>()
   readonly #listeners = new Set<(event: JobEvent) => void>()
   readonly #closings: JobCloser
-  /** Warnings about packages that were printed already. Each is printed once. */
-  readonly #warned = new Set<string>()
+  readonly #submitter: JobSubmitter
+  readonly #fetcher: ResultFetcher
+  readonly #lease: SessionLease
   #seq = 0
   #queries = 0
-  #timer: NodeJS.Timeout | undefined
-  /** When a leader last answered, by the monotonic clock. */
-  #heardMs = 0
 
   constructor(
     access: MeshAccess,
@@ -123,11 +76,19 @@ export class JobClient implements JobRunner {
     } = {},
   ) {
     this.#access = access
-    this.#gate = new VersionGate(access)
     this.#environment = options.environment
     this.#isOneMachine = options.isOneMachine
     this.#log = log
     this.#closings = new JobCloser(access, log, events => void this.#emitAll(events))
+    this.#submitter = new JobSubmitter(access, this.session, this.#closings)
+    this.#fetcher = new ResultFetcher(access, log)
+    this.#lease = new SessionLease({
+      renew: () => this.#renew(),
+      onExpired: error => {
+        for (const job of this.#jobs.values()) job.failed.abort(error)
+      },
+      log,
+    })
     this.#shared = new SharedClient(access, this.session, log)
     this.#output = new OutputClient(access, jobId => this.#jobs.get(jobId)?.name, options.onTaskOutput)
   }
@@ -157,14 +118,14 @@ export class JobClient implements JobRunner {
     })
     this.#shared.start()
     this.#output.start()
-    this.#access.onLeaderChange(() => this.#tellOfAll('leader-changed'))
-    this.#access.onReattached(() => this.#tellOfAll('reattached'))
+    this.#access.onLeaderChange(() => this.#resubmitAll('leader-changed'))
+    this.#access.onReattached(() => this.#resubmitAll('reattached'))
   }
 
-  #tellOfAll(type: 'leader-changed' | 'reattached'): void {
+  #resubmitAll(type: 'leader-changed' | 'reattached'): void {
     for (const job of this.#jobs.values()) {
       this.#emit({ ...stamp(job), type })
-      void this.#tellLeader(job)
+      void this.#resubmit(job)
     }
   }
 
@@ -205,7 +166,7 @@ export class JobClient implements JobRunner {
     }
     if (partitions.length === 0) return
     this.#jobs.set(job.jobId, job)
-    this.#renewWhileOpen()
+    this.#lease.ref()
     this.#emit({ ...stamp(job), type: 'submitted' })
     const onAbort = (): void => job.failed.abort(abortError(options.signal?.reason, job))
     if (options.signal?.aborted === true) onAbort()
@@ -214,7 +175,7 @@ export class JobClient implements JobRunner {
     let complete = false
     try {
       await unlessFailed(job, job.submissions.run())
-      yield* this.#results(job)
+      yield* this.#fetcher.results(job)
       complete = true
     } catch (error) {
       failure = error instanceof Error ? error : new Error(String(error))
@@ -224,7 +185,7 @@ export class JobClient implements JobRunner {
       options.signal?.removeEventListener('abort', onAbort)
       this.#jobs.delete(job.jobId)
       this.#output.end(job.jobId)
-      if (this.#jobs.size === 0) this.#timer?.unref()
+      if (this.#jobs.size === 0) this.#lease.unref()
       this.#closings.add(job, complete)
       const settled: JobEvent = { ...stamp(job), type: 'settled' }
       if (failure !== undefined) settled.error = pickError(failure)
@@ -241,137 +202,16 @@ export class JobClient implements JobRunner {
     if (id !== undefined) this.#closings.endQuery(id, reason, hasFailed)
   }
 
-  async *#results(job: OpenJob): AsyncGenerator<PartialResult> {
-    for (;;) {
-      const next = await unlessFailed(job, job.results.next())
-      if (next === undefined) return
-      if ('bytes' in next) {
-        yield next
-        continue
-      }
-      const isLarge = job.isOrdered && next.sizeBytes > JOB_CLIENT.spoolBytes
-      await using spool = isLarge ? await ResultSpool.open(next.sizeBytes) : undefined
-      const result = await this.#pull(job, next, spool)
-      if (result !== undefined) {
-        job.results.accept(next.partition)
-        yield result
-      }
-    }
-  }
-
-  /**
-   * Fetches a sealed result, into the spool if there is one.
-   * @returns it, verified; undefined when it is lost, and the leader has it computed again
-   */
-  async #pull(
-    job: OpenJob,
-    sealed: SealedResult,
-    spool: ResultSpool | undefined,
-  ): Promise<PartialResult | undefined> {
-    const { partition } = sealed
-    const executor = asPeerId(sealed.executor)
-    const jobId = job.jobId
-    try {
-      const fetched = async (tries = 1): Promise<PartialResult> => {
-        const { signal } = job.over
-        try {
-          const head = { jobId, partition }
-          const { body } = await this.#access.callPeer(executor, fetchResult, head, { signal })
-          return await receiveResult(body, sealed, spool)
-        } catch (error) {
-          // The peer that relays for this client may have died, not the executor.
-          if (tries === PULL_TRIES_MAX || !hasCode(error, 'CONNECTION_LOST')) throw error
-          return await fetched(tries + 1)
-        }
-      }
-      const result = await unlessFailed(job, fetched())
-      this.#access.callPeer(executor, acceptResult, { jobId, partition }).catch((error: unknown) => {
-        this.#log.debug({ error: toWire(error) }, 'an executor could not be told that its result was taken')
-      })
-      return result
-    } catch (error) {
-      // Computing the result again would not repair this machine's disk.
-      if (!this.#jobs.has(jobId) || (spool !== undefined && hasCode(error, 'LOCAL_FILE'))) throw error
-      this.#log.debug({ jobId, partition, error: toWire(error) }, 'a sealed result could not be fetched')
-      if (job.results.lose(partition, sealed.executor)) void this.#tellLost(job)
-      return undefined
-    }
-  }
-
-  /**
-   * Tells the leader which sealed results could not be fetched. Repeated with each renewal of the lease and to each
-   * new leader, until another attempt offers them.
-   */
-  async #tellLost(job: OpenJob): Promise<void> {
-    const { jobId } = job
-    const { signal } = job.over
-    try {
-      for (const { partition, executor } of job.results.lost())
-        await this.#access.callLeader(resultLost, { jobId, partition, executor }, { signal })
-    } catch (error) {
-      this.#log.debug({ jobId, error: toWire(error) }, 'the leader could not be told of a lost result')
-    }
-  }
-
   async #submit(job: OpenJob): Promise<void> {
-    const over = this.#closings.take()
-    const { term, warnings, ready } = await this.#sendPlan(job, {
-      jobId: job.jobId,
-      name: job.name,
-      session: this.session,
-      planHash: job.planHash,
-      meshVersion: PLANS_SINCE[job.planVersion],
-      requester: this.#access.requester(),
-      accepted: job.results.accepted(),
-      ...job.report,
-      ...(job.callSite === undefined ? {} : { callSite: job.callSite }),
-      ...(job.packages === undefined ? {} : { packages: job.packages }),
-      ...(job.bundle === undefined ? {} : { bundle: job.bundle }),
-      ...(over.length === 0 ? {} : { over }),
-      ...(job.progress === undefined ? {} : { earlier: earlierProgress(job.progress) }),
-    }).catch((error: unknown) => {
-      for (const jobId of over) this.#closings.say(jobId)
-      throw error
-    })
-    if (ready !== undefined) {
-      const taken = takeResults(job, ready)
-      job.isSmall = !taken.includes(false) && job.results.accepted().length === job.partitions
-    }
-    this.#heardMs = systemClock.nowMs()
-    job.term = Math.max(job.term, term)
-    for (const warning of warnings ?? []) {
-      if (this.#warned.has(warning)) continue
-      this.#warned.add(warning)
-      process.emitWarning(warning, 'ShoalWarning')
-    }
-  }
-
-  /** A small plan leaves at once. A large one waits until the mesh can read it, and is offered by its hash if the leader may have it. */
-  async #sendPlan(
-    job: OpenJob,
-    head: z.infer<typeof submitJob.request>,
-  ): Promise<z.infer<typeof submitJob.reply>> {
-    const { signal } = job.over
-    const send = () => this.#access.callLeader(submitJob, head, { body: job.plan, signal })
-    if (job.plan.byteLength <= JOBS.inlinePlanBytes)
-      return await this.#gate.send(job.planVersion, { signal }, send)
-    await this.#gate.admit(job.planVersion, { signal })
-    if (job.wasSent) {
-      try {
-        return await this.#access.callLeader(submitJob, head, { signal })
-      } catch (error) {
-        if (!hasCode(error, 'PLAN_INVALID')) throw error
-      }
-    }
-    job.wasSent = true
-    return await send()
+    await this.#submitter.submit(job)
+    this.#lease.markRenewed()
   }
 
   /** Sends the job to the present leader. The job fails when no leader takes it within the caller's patience. */
-  async #tellLeader(job: OpenJob): Promise<void> {
+  async #resubmit(job: OpenJob): Promise<void> {
     try {
       await job.submissions.run()
-      await this.#tellLost(job)
+      await this.#fetcher.reportLost(job)
     } catch (error) {
       if (!this.#jobs.has(job.jobId)) return
       // A leader refuses the jobs of a cancelled query for good.
@@ -382,46 +222,25 @@ export class JobClient implements JobRunner {
 
   /** Renews the session's lease from now on, as long as this process lives. */
   holdSession(): void {
-    if (this.#timer !== undefined) return
-    this.#timer = setInterval(() => void this.#renew(), SCHEDULER.leaseMs / 3).unref()
-    void this.#renew()
+    this.#lease.hold()
   }
 
-  #renewWhileOpen(): void {
-    this.#timer ??= setInterval(() => void this.#renew(), SCHEDULER.leaseMs / 3)
-    // A running job keeps the process alive. Without this timer nothing would, once the only connection is lost.
-    this.#timer.ref()
-  }
-
-  /** Renews the lease, so that executors keep this session's map outputs and cached partitions for its next job. */
+  /** Renews the lease, and resubmits the jobs that the leader does not know. */
   async #renew(): Promise<void> {
-    // The leader cannot know a job whose plan is on its way.
+    // The leader cannot know a job whose plan is still in flight.
     const submitted = new Set(this.#jobs.values().filter(({ submissions }) => submissions.isIdle))
-    try {
-      const { unknown } = await this.#access.callLeader(renewLease, {
-        session: this.session,
-        jobs: [...this.#jobs.keys()],
-        begun: this.#seq,
-      })
-      this.#heardMs = systemClock.nowMs()
-      for (const jobId of unknown) {
-        const job = this.#jobs.get(jobId)
-        if (job === undefined || !submitted.has(job) || !job.submissions.isIdle) continue
-        if (!job.results.complete()) await this.#tellLeader(job)
-      }
-      for (const job of this.#jobs.values()) await this.#tellLost(job)
-    } catch (error) {
-      this.#log.debug({ error: toWire(error) }, 'the lease could not be renewed')
-      if (systemClock.nowMs() - this.#heardMs >= SCHEDULER.leaseMs) this.#giveUp(error)
+    const { unknown } = await this.#access.callLeader(renewLease, {
+      session: this.session,
+      jobs: [...this.#jobs.keys()],
+      begun: this.#seq,
+    })
+    this.#lease.markRenewed()
+    for (const jobId of unknown) {
+      const job = this.#jobs.get(jobId)
+      if (job === undefined || !submitted.has(job) || !job.submissions.isIdle) continue
+      if (!job.results.complete()) await this.#resubmit(job)
     }
-  }
-
-  /**
-   * Fails all open jobs: no leader has answered for as long as a lease lasts, so a leader, if there is one, has ended
-   * them.
-   */
-  #giveUp(error: unknown): void {
-    for (const job of this.#jobs.values()) job.failed.abort(error)
+    for (const job of this.#jobs.values()) await this.#fetcher.reportLost(job)
   }
 
   forget(fingerprints: readonly string[]): void {
@@ -451,7 +270,7 @@ export class JobClient implements JobRunner {
    * `closeTimeoutMs`.
    */
   async close(): Promise<void> {
-    clearInterval(this.#timer)
+    this.#lease.stop()
     for (const job of this.#jobs.values()) {
       const details = { job: job.jobId, reason: 'the mesh was closed' }
       job.failed.abort(new ShoalError('JOB_CANCELLED', details, `job ${job.jobId}: ${CLOSED_TOO_EARLY}`))
@@ -463,16 +282,6 @@ export class JobClient implements JobRunner {
     using deadline = withDeadline('reporting closed jobs to the leader', JOB_CLIENT.closeTimeoutMs)
     await raceAbort(this.#closings.flush(), deadline).catch(() => undefined)
   }
-}
-
-/** Takes the offered results. @returns for each whether this client has all of it. @throws BAD_MESSAGE */
-function takeResults({ results }: OpenJob, ready: { executor: string; results: ResultOffer[] }): boolean[] {
-  for (const { inline, checksum } of ready.results) {
-    if (inline === undefined || crc32(inline) === checksum) continue
-    const reason = 'the result differs from its checksum'
-    throw new ShoalError('BAD_MESSAGE', { type: resultReady.name, reason })
-  }
-  return ready.results.map(result => results.offer({ ...result, executor: ready.executor }))
 }
 
 /** The fields that all events have, for those that the requester itself tells. */
@@ -499,12 +308,4 @@ function abortError(reason: unknown, job: OpenJob): Error {
     { job: job.jobId, reason: String(reason) },
     `job ${job.name} was cancelled`,
   )
-}
-
-/**
- * Waits, unless the job fails; what is there already still counts. A race against one promise for the whole job would keep every
- * result in memory until the job ends.
- */
-function unlessFailed<T>({ failed }: OpenJob, promise: Promise<T>): Promise<T> {
-  return Promise.race([promise, raceAbort(promise, failed.signal)])
 }

@@ -1,0 +1,78 @@
+import type { z } from 'zod'
+import { hasCode } from '../../../base/index.ts'
+import { JOBS, submitJob } from '../../../rdd/client.ts'
+import type { MeshAccess } from '../../access/mesh-access.ts'
+import type { JobCloser } from './job-closer.ts'
+import { earlierProgress } from '../repeated-work.ts'
+import { PLANS_SINCE, VersionGate } from '../version-gate.ts'
+import { takeResults, type OpenJob } from './open-job.ts'
+
+/** Submits jobs to the leader, with the results accepted so far, and applies its reply to the job. */
+export class JobSubmitter {
+  readonly #access: MeshAccess
+  readonly #session: string
+  readonly #closings: JobCloser
+  readonly #gate: VersionGate
+  /** Warnings about packages that were printed already. Each is printed once. */
+  readonly #warned = new Set<string>()
+
+  constructor(access: MeshAccess, session: string, closings: JobCloser) {
+    this.#access = access
+    this.#session = session
+    this.#closings = closings
+    this.#gate = new VersionGate(access)
+  }
+
+  async submit(job: OpenJob): Promise<void> {
+    const over = this.#closings.take()
+    const { term, warnings, ready } = await this.#sendPlan(job, {
+      jobId: job.jobId,
+      name: job.name,
+      session: this.#session,
+      planHash: job.planHash,
+      meshVersion: PLANS_SINCE[job.planVersion],
+      requester: this.#access.requester(),
+      accepted: job.results.accepted(),
+      ...job.report,
+      ...(job.callSite === undefined ? {} : { callSite: job.callSite }),
+      ...(job.packages === undefined ? {} : { packages: job.packages }),
+      ...(job.bundle === undefined ? {} : { bundle: job.bundle }),
+      ...(over.length === 0 ? {} : { over }),
+      ...(job.progress === undefined ? {} : { earlier: earlierProgress(job.progress) }),
+    }).catch((error: unknown) => {
+      for (const jobId of over) this.#closings.say(jobId)
+      throw error
+    })
+    if (ready !== undefined) {
+      const taken = takeResults(job, ready)
+      job.isSmall = !taken.includes(false) && job.results.accepted().length === job.partitions
+    }
+    job.term = Math.max(job.term, term)
+    for (const warning of warnings ?? []) {
+      if (this.#warned.has(warning)) continue
+      this.#warned.add(warning)
+      process.emitWarning(warning, 'ShoalWarning')
+    }
+  }
+
+  /** A small plan leaves at once. A large one waits until the mesh can read it, and is offered by its hash if the leader may have it. */
+  async #sendPlan(
+    job: OpenJob,
+    head: z.infer<typeof submitJob.request>,
+  ): Promise<z.infer<typeof submitJob.reply>> {
+    const { signal } = job.over
+    const send = () => this.#access.callLeader(submitJob, head, { body: job.plan, signal })
+    if (job.plan.byteLength <= JOBS.inlinePlanBytes)
+      return await this.#gate.send(job.planVersion, { signal }, send)
+    await this.#gate.admit(job.planVersion, { signal })
+    if (job.wasSent) {
+      try {
+        return await this.#access.callLeader(submitJob, head, { signal })
+      } catch (error) {
+        if (!hasCode(error, 'PLAN_INVALID')) throw error
+      }
+    }
+    job.wasSent = true
+    return await send()
+  }
+}

@@ -1,0 +1,59 @@
+import { systemClock, toWire, type Logger } from '../../../base/index.ts'
+import { SCHEDULER } from '../../../rdd/client.ts'
+
+interface SessionLeasePorts {
+  /** Sends one renewal, and calls `markRenewed` when the leader answers. */
+  renew(): Promise<void>
+  /** No leader has answered for a whole lease period. If there is a leader, it has ended the session's jobs. */
+  onExpired(error: unknown): void
+  log: Logger
+}
+
+/** Schedules the renewals of a session's lease. While it holds, executors retain the session's map outputs and cache. */
+export class SessionLease {
+  readonly #ports: SessionLeasePorts
+  #timer: NodeJS.Timeout | undefined
+  /** When a leader last answered, by the monotonic clock. */
+  #renewedMs = 0
+
+  constructor(ports: SessionLeasePorts) {
+    this.#ports = ports
+  }
+
+  /** Starts renewing at once, without keeping the process alive. */
+  hold(): void {
+    if (this.#timer !== undefined) return
+    this.#startTimer().unref()
+    void this.#renew()
+  }
+
+  /** Starts renewing, and keeps the process alive. Nothing else would after its only connection is lost. */
+  ref(): void {
+    this.#startTimer().ref()
+  }
+
+  unref(): void {
+    this.#timer?.unref()
+  }
+
+  markRenewed(): void {
+    this.#renewedMs = systemClock.nowMs()
+  }
+
+  stop(): void {
+    clearInterval(this.#timer)
+  }
+
+  #startTimer(): NodeJS.Timeout {
+    return (this.#timer ??= setInterval(() => void this.#renew(), SCHEDULER.leaseMs / 3))
+  }
+
+  async #renew(): Promise<void> {
+    try {
+      await this.#ports.renew()
+    } catch (error) {
+      this.#ports.log.debug({ error: toWire(error) }, 'the lease could not be renewed')
+      if (systemClock.nowMs() - this.#renewedMs >= SCHEDULER.leaseMs) this.#ports.onExpired(error)
+    }
+  }
+}
