@@ -9,10 +9,10 @@ import {
   type AbortOptions,
   type FileId,
   type Transport,
+  inParallel,
 } from '../../base/index.ts'
 import { FileClient, SMALL_BLOCK_BYTES, type FileEntry, type ReadOptions } from '../../dht/client.ts'
 import { sizeOf, type FoundFile } from '../../rdd/client.ts'
-import { inParallel } from '../files/parallel.ts'
 import { expandPattern } from '../files/tree.ts'
 import { needsSpans, recordBlocks, tooLongLine } from './record-blocks.ts'
 import { findFiles } from '../messages/find-messages.ts'

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { isAbsolute } from 'node:path'
-import { hasCode, ShoalError, type AbortOptions, type FileId } from '../../base/index.ts'
+import { hasCode, ShoalError, type AbortOptions, type FileId, inParallel } from '../../base/index.ts'
 import { checkAppend } from '../../base/output-layout.ts'
 import { spanOf, type FileClient } from '../../dht/client.ts'
 import {
@@ -22,7 +22,6 @@ import {
 import { PEER } from '../config.ts'
 import { unescaped } from '../../base/glob.ts'
 import { isLocalPath, localNames } from '../files/local-paths.ts'
-import { inParallel } from '../files/parallel.ts'
 import type { SessionFiles } from '../files/session-files.ts'
 import { commitOutput, HELD_PARTS_MAX, holdOutput, mergeOutput } from '../messages/log-messages.ts'
 import { persistently } from '../access/persistently.ts'

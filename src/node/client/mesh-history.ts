@@ -1,4 +1,4 @@
-import { asPeerId, type AbortOptions } from '../../base/index.ts'
+import { asPeerId, type AbortOptions, inParallel } from '../../base/index.ts'
 import { REPORT } from '../config.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { peerHistory, type MeshHistory } from '../messages/history-messages.ts'
@@ -19,21 +19,18 @@ export async function meshHistory(
     .head
   const askedMs = performance.now()
   const peers: MeshHistory['peers'] = []
-  const waiting = members.filter(({ state, liveness }) => state === 'up' && liveness === 'alive').values()
+  const live = members.filter(({ state, liveness }) => state === 'up' && liveness === 'alive')
   const options = { timeoutMs: REPORT.peerTimeoutMs, signal }
-  const asker = async (): Promise<void> => {
-    for (const { peerId, name } of waiting) {
-      const reply = await access
-        .callPeer(asPeerId(peerId), peerHistory, { lastMs, withEvents: false }, options)
-        .catch(() => undefined)
-      signal?.throwIfAborted()
-      if (reply === undefined) continue
-      // The clocks of two machines differ, but they agree on how long ago something was.
-      const shiftMs = Math.round(nowMs + performance.now() - askedMs - reply.head.nowMs)
-      const samples = reply.head.samples.map(sample => ({ ...sample, timeMs: sample.timeMs + shiftMs }))
-      peers.push({ peerId, name, samples })
-    }
-  }
-  await Promise.all(Array.from({ length: REPORT.parallel }, asker))
+  await inParallel(live, REPORT.parallel, signal, async ({ peerId, name }) => {
+    const reply = await access
+      .callPeer(asPeerId(peerId), peerHistory, { lastMs, withEvents: false }, options)
+      .catch(() => undefined)
+    signal?.throwIfAborted()
+    if (reply === undefined) return
+    // The clocks of two machines differ, but they agree on how long ago something was.
+    const shiftMs = Math.round(nowMs + performance.now() - askedMs - reply.head.nowMs)
+    const samples = reply.head.samples.map(sample => ({ ...sample, timeMs: sample.timeMs + shiftMs }))
+    peers.push({ peerId, name, samples })
+  })
   return { nowMs, events, peers: peers.sort((a, b) => a.name.localeCompare(b.name)) }
 }

@@ -1,4 +1,4 @@
-import type { FileId } from '../../base/index.ts'
+import { type FileId, inParallel } from '../../base/index.ts'
 import {
   SMALL_BLOCK_BYTES,
   spanId,
@@ -9,7 +9,6 @@ import {
   type PartitionPlace,
   type ReadOptions,
 } from '../../dht/client.ts'
-import { inParallel } from '../files/parallel.ts'
 
 /** How far behind a seam the end of its record is looked for, in steps. A longer record joins the two blocks into one partition. */
 const SEARCH_BYTES = [16 * 1024, 1024 * 1024]

@@ -1,4 +1,4 @@
-import type { AbortOptions } from '../../base/index.ts'
+import { type AbortOptions, inParallel } from '../../base/index.ts'
 import {
   FileClient,
   invalidPath,
@@ -7,7 +7,6 @@ import {
   type FileEntry,
   type PutReply,
 } from '../../dht/client.ts'
-import { inParallel } from './parallel.ts'
 import { walkTree } from './tree.ts'
 import { uploadInBatches, type SmallUpload } from './upload-batches.ts'
 

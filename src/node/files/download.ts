@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { mkdir, stat, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
-import { ShoalError } from '../../base/index.ts'
+import { ShoalError, inParallel } from '../../base/index.ts'
 import { FileClient, SMALL_BLOCK_BYTES, SMALL_READS, TRASH_NAME } from '../../dht/client.ts'
 import type { FileEntry, PartitionPlace, ReadOptions } from '../../dht/index.ts'
 import {
@@ -13,7 +13,6 @@ import {
   showDraft,
   writeLocal,
 } from './local-file.ts'
-import { inParallel } from './parallel.ts'
 import { writeSmall } from './small-local-file.ts'
 import { walkTree } from './tree.ts'
 

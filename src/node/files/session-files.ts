@@ -1,12 +1,18 @@
 import { basename } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { isReadWhole, raceAbort, ShoalError, withDeadline, type AbortOptions } from '../../base/index.ts'
+import {
+  isReadWhole,
+  raceAbort,
+  ShoalError,
+  withDeadline,
+  type AbortOptions,
+  inParallel,
+} from '../../base/index.ts'
 import type { FileFormat } from '../../dht/index.ts'
 import { SESSION_FILES } from '../config.ts'
 import type { FileSystem } from './file-system.ts'
 import { readLocal, type LocalSource } from './local-file.ts'
 import { localFiles, localVersion, type LocalVersion } from './local-paths.ts'
-import { inParallel } from './parallel.ts'
 import { uploadFile } from './upload.ts'
 
 /** Where the bytes of a local file are in the mesh. */

@@ -1,4 +1,4 @@
-import { hasCode, ShoalError } from '../../base/index.ts'
+import { hasCode, ShoalError, inParallel } from '../../base/index.ts'
 import {
   BATCH_BYTES_MAX,
   BATCH_FILES_MAX,
@@ -7,7 +7,6 @@ import {
   type ClientPutOptions,
   type PutReply,
 } from '../../dht/client.ts'
-import { inParallel } from './parallel.ts'
 
 export interface SmallUpload {
   /** In the mesh. */

@@ -1,9 +1,8 @@
-import { hasCode, ShoalError } from '../../base/index.ts'
+import { hasCode, ShoalError, inParallel } from '../../base/index.ts'
 import { joinNames, pathNames, SMALL_BLOCK_BYTES, type FileClient, type FileEntry } from '../../dht/client.ts'
 import { isOfOneFile } from './download.ts'
 import { mapBlocking, readLocal, readSmallLocal } from './local-file.ts'
 import type { LocalEntry, LocalTree } from './local-tree.ts'
-import { inParallel } from './parallel.ts'
 import { uploadInBatches } from './upload-batches.ts'
 import { uploadFile, type Uploaded, type UploadOptions } from './upload.ts'
 

@@ -1,4 +1,4 @@
-import { asPeerId, hasLabels, type Resources } from '../../base/index.ts'
+import { asPeerId, hasLabels, type Resources, inParallel } from '../../base/index.ts'
 import { REPORT } from '../config.ts'
 import { MESH_VERSION } from '../log/mesh-version.machine.ts'
 import { CpuMeter, processorMs } from './cpu-meter.ts'
@@ -73,14 +73,10 @@ export class PeerReporter implements Disposable {
 
   async #ask(peers: readonly ReportedPeer[], signal: AbortSignal): Promise<ReportedPeer[]> {
     const answers = [...peers]
-    const waiting = peers.entries()
-    const asker = async (): Promise<void> => {
-      for (const [at, peer] of waiting) {
-        const heard = await this.#vitalsOf(peer.peerId, signal)
-        if (heard !== undefined) answers[at] = { ...peer, vitals: heard }
-      }
-    }
-    await Promise.all(Array.from({ length: Math.min(REPORT.parallel, peers.length) }, asker))
+    await inParallel(peers.entries(), REPORT.parallel, signal, async ([at, peer]) => {
+      const reported = await this.#vitalsOf(peer.peerId, signal)
+      if (reported !== undefined) answers[at] = { ...peer, vitals: reported }
+    })
     return answers
   }
 

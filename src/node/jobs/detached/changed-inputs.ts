@@ -1,4 +1,4 @@
-import { hasCode, type AbortOptions } from '../../../base/index.ts'
+import { hasCode, type AbortOptions, inParallel } from '../../../base/index.ts'
 import {
   piecesOf,
   readsStoredResult,
@@ -10,7 +10,6 @@ import {
   type StoredFile,
   type TextSplit,
 } from '../../../rdd/client.ts'
-import { inParallel } from '../../files/parallel.ts'
 
 /** Paths of one source that are listed at the same time. */
 const LIST_AT_ONCE = 4
