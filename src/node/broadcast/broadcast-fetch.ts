@@ -135,8 +135,6 @@ export class BroadcastFetch {
       this.#movedBytes = head.movedBytes
       return asPeerId(head.source)
     } catch (error) {
-      // A peer of 0.2.0 tracks nothing, and serves everybody itself.
-      if (hasCode(error, 'UNKNOWN_MESSAGE')) return tracker
       log.debug({ broadcast: ref.id, error: toWire(error) }, 'the tracker of a broadcast does not answer')
       return undefined
     }
@@ -167,19 +165,13 @@ export class BroadcastFetch {
     const { arriving } = this
     const { id, pieceBytes } = arriving.ref
     const waitMs = pieceBytes === undefined && peer === this.#requester.relay ? BROADCAST.arrivalWaitMs : 0
-    for (;;) {
-      const request = { id, chunk: arriving.nextPiece, waitMs, isQuestion: false }
-      const options = { signal, timeoutMs: waitMs + ANSWER_TIMEOUT_MS }
-      const { head, body } = await this.#ports.transport.call(peer, fetchBroadcast, request, options)
-      if (head.state === 'destroyed') throw destroyed(id)
-      if (head.state === 'unknown') throw this.#lost()
-      if (head.state === 'here') {
-        arriving.generation = Math.max(arriving.generation, head.generation)
-        return await arriving.fill(body, request.chunk)
-      }
-      await sleep(BROADCAST.againMs, { signal })
-      arriving.ended.throwIfAborted()
-    }
+    const request = { id, chunk: arriving.nextPiece, waitMs, isQuestion: false }
+    const options = { signal, timeoutMs: waitMs + ANSWER_TIMEOUT_MS }
+    const { head, body } = await this.#ports.transport.call(peer, fetchBroadcast, request, options)
+    if (head.state === 'destroyed') throw destroyed(id)
+    if (head.state === 'unknown') throw this.#lost()
+    arriving.generation = Math.max(arriving.generation, head.generation)
+    await arriving.fill(body, request.chunk)
   }
 
   async #readRequester(signal: AbortSignal): Promise<void> {

@@ -49,11 +49,10 @@ export const fetchBroadcast = message({
     isQuestion: z.boolean(),
   }),
   reply: z.object({
-    /** Only peers of 0.2.0 are ever busy. */
-    state: z.enum(['here', 'busy', 'unknown', 'destroyed']),
+    state: z.enum(['here', 'unknown', 'destroyed']),
     session: z.string(),
     generation: count,
-    /** Peers of 0.2.0 require the field. */
+    /** Always empty. The schema of 0.3.0 peers requires the field. */
     sources: z.array(z.string()),
   }),
 })

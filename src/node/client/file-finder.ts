@@ -1,11 +1,11 @@
 import { LRUCache } from 'lru-cache'
-import { collect, hasCode, ShoalError, type AbortOptions } from '../../base/index.ts'
+import { collect, ShoalError, type AbortOptions } from '../../base/index.ts'
 import { FileClient, SMALL_BLOCK_BYTES } from '../../dht/client.ts'
 import { sizeOf, type SmallReadOptions, type StoredFile } from '../../rdd/client.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { persistently } from '../access/persistently.ts'
 import { findFiles, foundList } from '../messages/find-messages.ts'
-import { search, type Findings, type MeshFile, type Sample, type Search } from './file-search.ts'
+import { type Findings, type MeshFile, type Sample, type Search } from './file-search.ts'
 
 const MIB = 2 ** 20
 /** About a million files. A string cannot be much longer. */
@@ -40,12 +40,7 @@ export class FileFinder {
     const key = JSON.stringify(wanted)
     const earlier = this.#earlier.get(key)
     const request = { ...wanted, ...(earlier && { known: earlier.version }) }
-    const { version, files, samples } = await persistently(() => this.#ask(request, options), options).catch(
-      (error: unknown) => {
-        if (!hasCode(error, 'UNKNOWN_MESSAGE')) throw error
-        return search(this.#files, request, options)
-      },
-    )
+    const { version, files, samples } = await persistently(() => this.#ask(request, options), options)
     if (version === earlier?.version)
       return files.map((file, index) => ({ ...file, packed: earlier.packed[index] === true }))
     this.#earlier.set(key, { version, packed: files.map(({ packed }) => packed) })

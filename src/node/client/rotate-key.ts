@@ -194,7 +194,6 @@ async function askAll<T>(
 }
 
 function describeFailure(name: string, error: unknown): string {
-  if (hasCode(error, 'UNKNOWN_MESSAGE')) return `${name}, or the peer that relays, needs a newer Shoal`
   const isAway =
     hasCode(error, 'UNREACHABLE') || hasCode(error, 'TIMEOUT') || hasCode(error, 'CONNECTION_LOST')
   return isAway ? `${name} does not answer` : `${name}: ${textOf(error)}`

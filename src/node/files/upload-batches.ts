@@ -31,7 +31,7 @@ export interface BatchedUpload<File> {
 
 const BATCHES_PARALLEL = 4
 /** Whatever of these refuses a batch refuses its files too, or only the one that is at fault. */
-const REFUSALS = ['UNKNOWN_MESSAGE', 'BAD_MESSAGE', 'TOO_LARGE'] as const
+const REFUSALS = ['BAD_MESSAGE', 'TOO_LARGE'] as const
 
 /** Stores small files, many with each request. */
 export async function uploadInBatches<File extends SmallUpload>(
@@ -41,11 +41,10 @@ export async function uploadInBatches<File extends SmallUpload>(
 ): Promise<void> {
   const { parallel = BATCHES_PARALLEL * BATCH_FILES_MAX } = upload
   const batches = Math.ceil(parallel / BATCH_FILES_MAX)
-  let isKnown = true
   /** @returns the files that are not stored, each with its error if it has one */
   const send = async (batch: readonly File[], signal: AbortSignal): Promise<Map<File, unknown>> => {
     const rest = new Map<File, unknown>(batch.map(file => [file, undefined]))
-    if (!isKnown || batch.length === 1) return rest
+    if (batch.length === 1) return rest
     const contents = await upload.read(batch, signal)
     const ready = batch.flatMap((file, at) => {
       const content = contents[at]
@@ -56,8 +55,6 @@ export async function uploadInBatches<File extends SmallUpload>(
     if (ready.length === 0) return rest
     const outcomes = await FileClient.putMany(client, ready, { signal }).catch((error: unknown) => {
       signal.throwIfAborted()
-      // Peers of 0.2.0 take one file at a time.
-      if (hasCode(error, 'UNKNOWN_MESSAGE')) isKnown = false
       if (!REFUSALS.some(code => hasCode(error, code))) for (const { file } of ready) rest.set(file, error)
       return []
     })

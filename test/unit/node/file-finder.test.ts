@@ -1,7 +1,7 @@
 import { gzipSync } from 'node:zlib'
 import { readFile } from 'node:fs/promises'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
-import { collect, ShoalError } from '../../../src/base/index.ts'
+import { collect } from '../../../src/base/index.ts'
 import { FileClient } from '../../../src/dht/index.ts'
 import { answerFindFiles } from '../../../src/node/client/file-search.ts'
 import { MeshFiles } from '../../../src/node/client/mesh-files.ts'
@@ -35,12 +35,10 @@ afterAll(async () => {
   await mesh[Symbol.asyncDispose]()
 })
 
-/** @param unknown A message that the peer is too old for. */
-function connect(unknown) {
+function connect() {
   const requests = []
   const port = mesh.port('ada')
   const call = async (type, head, options) => {
-    if (type.name === unknown) throw new ShoalError('UNKNOWN_MESSAGE', { type: unknown })
     requests.push(type.name)
     return await port.call(type, head, options)
   }
@@ -92,14 +90,8 @@ test('files that have not changed are not read again, and a replaced one is', as
   expect((await resolver.resolveFiles(['/text'])).map(({ packed }) => packed)).toEqual([false, false, false])
 })
 
-test('a peer of 0.2.0 leads to the same files, and to the same errors', async () => {
-  const [old, current] = [connect('node.files.find').resolver, connect().resolver]
-  const paths = ['/text/*', '/parts', '/tiny.csv']
-  expect(await old.resolveFiles(paths)).toEqual(await current.resolveFiles(paths))
-  for (const resolver of [old, current]) {
-    await expect(resolver.resolveFiles(['/gone/*'])).rejects.toThrow('nothing matches /gone/*')
-    await expect(resolver.resolveFiles([import.meta.filename])).rejects.toThrow(
-      'there is one on this machine',
-    )
-  }
+test('a missing path is reported, with a hint if it exists on this machine', async () => {
+  const { resolver } = connect()
+  await expect(resolver.resolveFiles(['/gone/*'])).rejects.toThrow('nothing matches /gone/*')
+  await expect(resolver.resolveFiles([import.meta.filename])).rejects.toThrow('there is one on this machine')
 })

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { asPeerId, bodyOf, systemClock } from '../../../../src/base/index.ts'
 import { BroadcastStore } from '../../../../src/node/broadcast/broadcast-store.ts'
-import { fetchBroadcast, putBroadcast, wantBroadcast } from '../../../../src/node/broadcast/messages.ts'
+import { putBroadcast, wantBroadcast } from '../../../../src/node/broadcast/messages.ts'
 import { BROADCAST, type BroadcastRef } from '../../../../src/rdd/index.ts'
 import { refOf } from '../../../../src/rdd/shared/broadcast.ts'
 import { waitFor } from '../../../support/wait-for.ts'
@@ -197,20 +197,6 @@ describe('a broadcast of a 0.2.0 client', () => {
     await wanted.promise
     await put(bytes)
     await expectAll([reading], bytes)
-  })
-
-  test('is fetched from a 0.2.0 peer, which tracks nothing and may be busy', async () => {
-    let asked = 0
-    const head = { session: SESSION, generation: 0, sources: [] }
-    mesh.network
-      .join('old')
-      .handle(fetchBroadcast, async () =>
-        ++asked < 3
-          ? { ...head, state: 'busy' as const }
-          : { head: { ...head, state: 'here' as const }, body: bodyOf(bytes) },
-      )
-    mesh.attachTo('old')
-    await expectAll([mesh.peers(1)[0]!.read(ref)], bytes)
   })
 })
 

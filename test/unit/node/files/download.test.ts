@@ -1,7 +1,6 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { ShoalError } from '../../../../src/base/index.ts'
 import { FileClient, SMALL_BLOCK_BYTES } from '../../../../src/dht/index.ts'
 import { downloadFiles, downloadTree } from '../../../../src/node/files/download.ts'
 import { DhtMesh } from '../../../support/dht-mesh.ts'
@@ -18,13 +17,11 @@ beforeAll(async () => {
 
 afterAll(() => mesh[Symbol.asyncDispose]())
 
-/** @param unknown A message that the peer is too old for. */
-function client(unknown?: string): { files: FileClient; reads: string[] } {
+function client(): { files: FileClient; reads: string[] } {
   const port = mesh.port('ada')
   const reads: string[] = []
   const files = new FileClient({
     async call(type, head, options) {
-      if (type.name === unknown) throw new ShoalError('UNKNOWN_MESSAGE', { type: unknown })
       if (type.name.startsWith('dht.file.get')) reads.push(type.name)
       return await port.call(type, head, options)
     },
@@ -46,12 +43,6 @@ it('fetches the small files of a folder with one request, and counts their bytes
   expect(await contentOf(folder.path)).toEqual(FILES)
   expect(reads.toSorted()).toEqual(['dht.file.get', 'dht.file.get.small'])
   expect(bytes).toBe(Object.values(FILES).join('').length)
-})
-
-it('fetches them one by one from a peer of 0.2.0', async () => {
-  await using folder = await tempFolder('download')
-  await downloadTree(client('dht.file.get.small').files, '/in', folder.path)
-  expect(await contentOf(folder.path)).toEqual(FILES)
 })
 
 it('replaces a local file only when told to, and leaves no draft', async () => {

@@ -21,7 +21,7 @@ function wholeJob(jobId: string, status: 'done' | 'failed'): JobEvent[] {
   ]
 }
 
-/** A leader, a follower, and a preferred peer that does not know the message, as one of 0.2.0. */
+/** A leader, a follower, and a preferred peer that rejects the message. */
 async function scene() {
   const stack = new AsyncDisposableStack()
   const { path } = stack.use(await tempFolder('replicas'))
