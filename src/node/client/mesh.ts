@@ -21,10 +21,10 @@ import { ClosableAccess } from '../access/closable-access.ts'
 import { MeshControl, type ControlOptions, type MeshOperations } from './mesh-control.ts'
 import { MeshFiles } from './mesh-files.ts'
 import { meshWorkers } from './mesh-workers.ts'
-import { oneMachine } from './one-machine.ts'
 import { checkFileOptions, CONTROL_OPTIONS } from './option-names.ts'
 import { patient } from './patient-access.ts'
 import { SqlContext } from '../../sql/client.ts'
+import { isLoopback } from '../../net/client.ts'
 
 export interface MeshOptions extends ControlOptions {
   /** Partitions of parallelize and range where the call names none. @default 8 */
@@ -174,5 +174,23 @@ export class Mesh extends SqlContext implements MeshOperations, AsyncDisposable 
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close()
+  }
+}
+
+/** The answer only decides how rows travel, so an old one will do. */
+const ONE_MACHINE_TTL_MS = 60_000
+
+/** Makes the function that tells whether all peers listen on loopback only. It never rejects. */
+function oneMachine(control: Pick<MeshOperations, 'status'>): () => Promise<boolean> {
+  let known: { answer: Promise<boolean>; atMs: number } | undefined
+  return () => {
+    if (known === undefined || performance.now() - known.atMs > ONE_MACHINE_TTL_MS) {
+      const answer = control.status().then(
+        ({ members }) => members.every(({ addresses }) => addresses.every(isLoopback)),
+        () => false,
+      )
+      known = { answer, atMs: performance.now() }
+    }
+    return known.answer
   }
 }

@@ -7,6 +7,7 @@ import {
   withDeadline,
   type AbortOptions,
   inParallel,
+  collect,
 } from '../../base/index.ts'
 import type { FileFormat } from '../../dht/index.ts'
 import { SESSION_FILES } from '../config.ts'
@@ -168,9 +169,9 @@ export class SessionFiles {
   /** Stores small files as one, in one block. */
   async #uploadTogether(files: readonly LocalVersion[], signal: AbortSignal): Promise<StoredAt[]> {
     return await this.#charged(files, async () => {
-      const contents: Buffer[] = []
+      const contents: Uint8Array[] = []
       await inParallel(files.entries(), SESSION_FILES.readsAtOnce, signal, async ([index, file]) => {
-        contents[index] = await gathered((await readLocal(file.path)).bytes)
+        contents[index] = await collect((await readLocal(file.path)).bytes, Infinity)
         await checkUnchanged(file)
       })
       const source = sourceOf(`${files.length} small files`, Buffer.concat(contents))
@@ -254,12 +255,6 @@ function tooMuch(path: string): ShoalError {
   const reason = `a session stores at most ${SESSION_FILES.localBytesMax / 2 ** 30} GiB of local files`
   const advice = `put it into the mesh (shoal fs put ${path} /…) and read it from there`
   return new ShoalError('LOCAL_FILE', { path, reason }, `${path}: ${reason}; ${advice}`)
-}
-
-async function gathered(bytes: AsyncIterable<Uint8Array>): Promise<Buffer> {
-  const chunks: Uint8Array[] = []
-  for await (const chunk of bytes) chunks.push(chunk)
-  return Buffer.concat(chunks)
 }
 
 const NAME_MAX = 64

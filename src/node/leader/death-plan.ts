@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises'
 import type { PeerId } from '../../base/index.ts'
 import {
   FILE_DEFAULTS,
@@ -8,7 +9,6 @@ import {
   type Plan,
   type RingPeer,
 } from '../../dht/index.ts'
-import { nextTurn } from './drain.ts'
 import type { DeathPlan } from '../messages/placement-messages.ts'
 
 export interface DeathPlanParts {
@@ -78,7 +78,7 @@ export async function deathPlan(
     }
     if (looked < SLICE_BLOCKS) continue
     looked = 0
-    await nextTurn()
+    await setImmediate()
     signal?.throwIfAborted()
   }
   const bytesPerSecond = parts.bytesPerSecond ?? FILE_DEFAULTS.copyBytesPerSecond
@@ -121,7 +121,7 @@ async function planned(
   for (;;) {
     const { done, value } = steps.next()
     if (done === true) return value
-    await nextTurn()
+    await setImmediate()
     signal?.throwIfAborted()
   }
 }

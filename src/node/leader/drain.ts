@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises'
 import { ShoalError, type PeerId } from '../../base/index.ts'
 import { REPLICATION, type FileServicePorts } from '../../dht/index.ts'
 import type { MemberRecord } from '../../gossip/index.ts'
@@ -70,7 +71,7 @@ export async function drainProgress(
   for (;;) {
     const { done, value } = looking.next()
     if (done === true) return value
-    await nextTurn()
+    await setImmediate()
     signal?.throwIfAborted()
   }
 }
@@ -123,10 +124,4 @@ export function* lookAtDrain(parts: DrainParts, peer: PeerId): Generator<void, D
     votes,
     done: draining && moved && !votes,
   }
-}
-
-export async function nextTurn(): Promise<void> {
-  const { promise, resolve } = Promise.withResolvers<void>()
-  setImmediate(resolve)
-  await promise
 }

@@ -3,7 +3,7 @@ import { REPORT } from '../config.ts'
 import { MESH_VERSION } from '../log/mesh-version.machine.ts'
 import { CpuMeter, processorMs } from './cpu-meter.ts'
 import { PeerHistorian } from './peer-historian.ts'
-import { leaderSilence, type StatusParts } from './peer-status.ts'
+import { leaderSilence, type StatusParts, countOwnedSlots } from './peer-status.ts'
 import { poorLinks, type LinkSource } from './poor-links.ts'
 import {
   meshVitals,
@@ -104,18 +104,13 @@ export class PeerReporter implements Disposable {
   }
 
   async #vitals(): Promise<PeerVitals> {
-    const { transport, meshLog, version, workers, resources, memoryBytes, clock, startedMs } = this.#parts
+    const { meshLog, version, workers, resources, memoryBytes, clock, startedMs } = this.#parts
     const { space, forgot, appliedIndex } = meshLog.log.status()
     const damages = meshLog.damagedLogs()
     const http = this.#parts.http()
     const last = damages.at(-1)
     // A disk that fails does not say which one it is.
     const disk = await this.#parts.diskId().catch(() => undefined)
-    const { slots } = meshLog.state
-    let slotsOwned = 0
-    for (let slot = 0; slot < slots.slotCount; slot++) {
-      if (slots.row(slot).owners.includes(transport.self)) slotsOwned++
-    }
     const { damaged, damagedCount, scrub, ...store } = await this.#parts.blocks()
     // Only the first bad blocks are named. When there are many, their number says more.
     const corrupt = damaged.filter(({ state }) => state === 'corrupt').length
@@ -146,7 +141,7 @@ export class PeerReporter implements Disposable {
       ...(last === undefined
         ? {}
         : { damagedLog: { reason: last.reason.slice(0, 1_000), folder: last.folder } }),
-      slotsOwned,
+      slotsOwned: countOwnedSlots(this.#parts),
       ...(http === undefined ? {} : { http }),
       store: {
         blocks: store.blocks,

@@ -50,15 +50,19 @@ export function leaderSilence({ meshLog, clock, startedMs }: StatusParts): { lea
   return { leaderSilentMs: Math.round(meshLog.log.asOf().ageMs ?? clock.nowMs() - startedMs) }
 }
 
+export function countOwnedSlots({ meshLog: { state }, transport }: StatusParts): number {
+  let slotsOwned = 0
+  for (let slot = 0; slot < state.slots.slotCount; slot++) {
+    if (state.slots.row(slot).owners.includes(transport.self)) slotsOwned += 1
+  }
+  return slotsOwned
+}
+
 function snapshot(parts: StatusParts, storeHealth: StoreHealth): PeerStatus {
   const { transport, meshLog, meshId, name, workers, resources, version } = parts
   const log = meshLog.log.status()
   const { state } = meshLog
   const { files, directories, blocks, sizeBytes, storedBytes } = state.namespace.usage()
-  let slotsOwned = 0
-  for (let slot = 0; slot < state.slots.slotCount; slot++) {
-    if (state.slots.row(slot).owners.includes(transport.self)) slotsOwned += 1
-  }
   return {
     peerId: transport.self,
     name,
@@ -89,7 +93,7 @@ function snapshot(parts: StatusParts, storeHealth: StoreHealth): PeerStatus {
       storedBytes,
       ...copyCounts(parts.files),
       slotsMoving: state.slots.moving().length,
-      slotsOwned,
+      slotsOwned: countOwnedSlots(parts),
     },
     store: storeHealth,
   }

@@ -1,5 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto'
-import { collect, fromWire, hasCode, ShoalError, type AbortOptions } from '../../../base/index.ts'
+import { collect, fromWire, hasCode, ShoalError, type AbortOptions, bodyOf } from '../../../base/index.ts'
 import {
   cancelJob,
   decodePlan,
@@ -100,7 +100,7 @@ export class DetachedClient implements Detacher {
     await this.#files.mkdir(partsDirectory({ jobId }), { parents: true, signal })
     const path = `${detachedDirectory(jobId)}/plan`
     await persistently(
-      () => this.#files.put(path, oneChunk(bytes), { format: 'binary', overwrite: true, signal }),
+      () => this.#files.put(path, bodyOf(bytes), { format: 'binary', overwrite: true, signal }),
       { signal, triesMax, orAfter: 'UNKNOWN_OUTCOME' },
     )
     const sent = runtimeEnv.bundle && { bundle: runtimeEnv.bundle, packages: plan.packages ?? [] }
@@ -238,10 +238,6 @@ export class DetachedClient implements Detacher {
 
 const SESSION_BYTES = 6
 const { triesMax } = DETACHED_CLIENT
-
-async function* oneChunk(bytes: Uint8Array): AsyncGenerator<Uint8Array, void> {
-  yield bytes
-}
 
 function folded(fold: DetachedFold, rows: unknown[]): unknown {
   switch (fold) {
