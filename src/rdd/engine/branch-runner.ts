@@ -48,13 +48,15 @@ import { textSource } from './sources/text-source.ts'
 
 type Node<Op extends PlanNode['op']> = Extract<PlanNode, { op: Op }>
 
-/** What takes the elements of a branch: a sink with its state. */
+/** The consumer of a branch: a sink and its state. */
 export interface Destination<State> {
   /** The sink's name. Together with the branch's path it names the compiled pipeline. */
   name: string
   /** Makes the code of the sink when the pipeline is compiled. */
   sink: () => SinkCode
-  /** All that the code of the sink depends on, as plain data. Stages with equal steps and recipes share a pipeline. */
+  /**
+   * Everything that the sink's code depends on, as plain data. Stages with equal steps and signatures share a pipeline.
+   */
   recipe?: unknown
   state: State
   hooks?: SinkHooks
@@ -62,10 +64,7 @@ export interface Destination<State> {
   isTable?: boolean
   /** A step that runs after those of the branch. */
   lastStep?: () => ResolvedStep
-  /**
-   * Takes elements that are text as the bytes of whole lines, where the engine has these at hand. The bytes are valid
-   * only during the call.
-   */
+  /** Fast path that receives text elements as the bytes of whole lines. The bytes are valid only during the call. */
   lines?: (bytes: Uint8Array) => Promise<void>
 }
 
@@ -165,14 +164,14 @@ export class BranchRunner {
   }
 
   /**
-   * Makes a hook that runs after each block: it measures, and every few blocks it lets go of the texts of earlier
+   * Creates a hook that accounts for memory after each block. Every few blocks it also releases the strings of earlier
    * ones.
    */
   everyFew(branch: Branch, release: () => void, measure: () => void): (isPart: boolean) => void {
     const every = this.#shapeOf(branch).kind === 'lines' ? ENGINE.releaseTextBlocks : ENGINE.releaseRowBlocks
     let blocks = 0
     return isPart => {
-      // Where batches end must not depend on the memory that there was.
+      // Batch boundaries must not depend on the available memory.
       if (!isPart && ++blocks % every === 0) release()
       measure()
     }
@@ -241,7 +240,8 @@ export class BranchRunner {
       case 'coalesce':
         return this.#concatenated(leaf, partition)
       case 'zip': {
-        // Read side by side, all parents would be gathered first. Peers of 0.2.0 do that, and cut their batches by it.
+        // Zipping would buffer all parents first. Plans of version 1 still do, so that peers of all releases cut the
+        // same batches.
         const isUnion = isBuiltin(node.fn, 'oneAfterOther') && this.#task.plan.version > 1
         return isUnion ? this.#concatenated(leaf, partition) : this.#zipped(leaf, node, partition)
       }
@@ -257,8 +257,8 @@ export class BranchRunner {
   }
 
   /**
-   * Reads a partition of a cached node from this peer, else from another that keeps it. When none does, computes the
-   * whole partition and keeps it here.
+   * Reads a partition of a cached node from this peer or another holder. On a miss, computes all of it and caches it
+   * here.
    */
   async #cached(id: NodeId, node: PlanNode, partition: number): Promise<BlockSource> {
     const { input, plan, ports } = this.#task
@@ -287,7 +287,7 @@ export class BranchRunner {
   async #keep(branch: Branch, keeper: PartitionWriter, operator: string): Promise<Iterable<Uint8Array>> {
     const encoder = new RowEncoder()
     const holding = this.#task.holding(operator)
-    // What is encoded leaves after each slice: its bound is the slice's.
+    // Encoded rows are drained after each slice, which bounds their size.
     const measure = (): void => holding.hold(encoder.heldBytes - holding.bytes)
     const slice = (): Promise<void> | undefined => keeper.take(encoder)
     const hooks = { slice, block: this.everyFew(branch, () => encoder.flush(), measure) }
@@ -336,7 +336,7 @@ export class BranchRunner {
     })
   }
 
-  /** Takes the parents one after the other into one table. Keys stand in the order in which they were first seen. */
+  /** Reads the parents in turn into one table. Keys are in first-seen order. */
   async #cogrouped(node: Node<'cogroup'>, branch: Branch): Promise<BlockSource> {
     const operator = operatorName(node)
     const sides = node.parents.length
@@ -361,7 +361,7 @@ export class BranchRunner {
     )
   }
 
-  /** Gives the elements of a partition, computed as they are asked for. */
+  /** Returns the elements of a partition, computed lazily. */
   async #pull({ node, partition }: PartitionOf): Promise<PulledRows> {
     const branch = branchOf(this.#task.plan, node, partition)
     const pipeline = this.#functions.once(`${branch.path} pull`, (unique): PullPipeline => {
@@ -395,8 +395,7 @@ export class BranchRunner {
   }
 
   /**
-   * Pairs each left element with each right one. The right side is kept as bytes, because every left element goes
-   * through it once.
+   * A nested-loop cross join. The right side is buffered as bytes, because it is scanned once for each left element.
    */
   async #crossed(id: NodeId, node: Node<'cartesian'>, partition: number): Promise<BlockSource> {
     const [left, right] = narrowInputs(this.#task.plan, id, partition) as [PartitionOf, PartitionOf]

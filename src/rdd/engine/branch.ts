@@ -9,10 +9,7 @@ export interface BranchStep {
   operator: string
 }
 
-/**
- * The way of one partition without a shuffle: from the leaf, where its elements are read, through steps to whoever
- * wants them.
- */
+/** The narrow lineage of one partition: the leaf from which its elements are read, and the steps that follow. */
 export interface Branch {
   /**
    * The node whose partition is read: a source, a shuffle, a node that brings several partitions together, or a
@@ -20,17 +17,18 @@ export interface Branch {
    */
   leaf: NodeId
   partition: number
-  /** The leaf is cached: its partition is read from the cache, or computed and kept there. */
+  /** The leaf's partition is read from the cache, or computed and stored there. */
   cached: boolean
   /** The leaf is a cogroup whose groups are joined before the steps. */
   join?: JoinKind
   steps: BranchStep[]
   /**
-   * For each `mapPartitions` and `stream` step, the index of the partition in its own RDD. Below a union or a coalesce, that is
-   * not the task's. Empty for plans of version 1: peers of 0.2.0 pass the task's, and all attempts must agree.
+   * For each `mapPartitions` and `stream` step, the index of the partition in its own RDD, which differs from the
+   * task's below a union or coalesce. Empty for plans of version 1, whose functions get the task's index on all
+   * releases.
    */
   indexes: number[]
-  /** Equal for all partitions that take the same way. It names the compiled pipeline. */
+  /** Equal for all partitions that pass through the same nodes. It identifies the compiled pipeline. */
   path: string
 }
 
@@ -73,7 +71,10 @@ export function branchOf(plan: Plan, root: NodeId, partition: number, ignoreCach
   }
 }
 
-/** A plan has a join as a step over a cogroup. The cogroup's table does that step's work, without making groups. */
+/**
+ * Plans express a join as a step over a cogroup. This fuses the step into the cogroup's table, which then builds no
+ * groups.
+ */
 function withJoin(branch: Branch): Branch {
   const step = branch.steps[0]?.step
   if (step?.op !== 'flatMap' || step.fn.kind !== 'builtin' || step.fn.name !== 'joinGrouped') return branch
@@ -85,7 +86,7 @@ function withJoin(branch: Branch): Branch {
   }
 }
 
-/** Whether a branch over a cogroup makes nothing of keys that the first parent lacks, as inner and left joins do. */
+/** Whether a branch over a cogroup ignores keys that the first parent lacks, as inner and left joins do. */
 export function needsLeftKeys({ join, steps }: Branch): boolean {
   if (join !== undefined) return !join.keepsRight
   const step = steps[0]?.step
@@ -103,7 +104,7 @@ export function nodeOf(plan: Plan, id: NodeId): PlanNode {
   return node
 }
 
-/** Names an operator as the user knows it, with the place of the call: "reduceByKey (job.ts:12)". */
+/** The operator's name with its call site: "reduceByKey (job.ts:12)". */
 export function operatorName(node: PlanNode): string {
   return node.at === undefined ? node.label : `${node.label} (${node.at})`
 }
@@ -112,7 +113,7 @@ export function invalid(reason: string): ShoalError<'PLAN_INVALID'> {
   return new ShoalError('PLAN_INVALID', { reason }, `the plan is invalid: ${reason}`)
 }
 
-/** Checks that a parent stands before its child in the plan, or the walk might never end. */
+/** Checks that a parent precedes its child in the plan, which guarantees that the walk terminates. */
 function below(parent: NodeId, child: NodeId): NodeId {
   if (parent >= child) throw invalid(`node ${child} stands before its parent ${parent}`)
   return parent

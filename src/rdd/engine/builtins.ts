@@ -11,14 +11,13 @@ import { STREAM_BUILTINS } from './builtins/stream-builtins.ts'
 import type { BuiltinMaker } from '../task/stream-step.ts'
 
 /**
- * The engine's own functions, by the name that plans call them. An operator that needs a new one adds its maker here,
- * or to shared-builtins.ts (sampling-, sketch-, stream-builtins.ts) when it takes a whole partition or needs the
- * engine's order, equality or codec; nothing else.
+ * The built-in functions, by the names that plans use. Add the factory of a new one here, or in `builtins/` if it takes
+ * a whole partition or needs the engine's ordering, equality or codec.
  *
- * A maker gets the functions the builtin is built around, then its plain arguments, and returns the function to run.
- * Makers in this file name nothing but their parameters and standard globals: each is rebuilt from its own text for
- * each pipeline, because a shared function carries the type feedback of all earlier jobs and runs up to three times slower.
- * A function may serve several stages (recipe.ts), so it keeps nothing from one partition to the next.
+ * A factory receives the functions that the builtin wraps, then its plain arguments, and returns the function to run.
+ * Factories in this file may refer only to their parameters and standard globals: each pipeline recompiles them from
+ * source, because a shared function carries the type feedback of all earlier jobs and runs up to three times slower. A
+ * function may serve several stages (stage-functions.ts), so it must hold no state between partitions.
  */
 
 type Fn = ReturnType<BuiltinMaker>
@@ -33,12 +32,12 @@ const RECORD_BUILTINS: Record<string, BuiltinMaker> = {
   first: () => (left: unknown) => left,
   second: () => (_left: unknown, right: unknown) => right,
   compose: (inner: Unary, outer: Unary) => (value: unknown) => outer(inner(value)),
-  /** A promise is neither: it stays, and whoever wants to know is told so. */
+  /** A promise passes through unchanged, so that the filter can reject it. */
   not: (fn: Unary) => (value: unknown) => {
     const is = fn(value)
     return is instanceof Promise ? is : !is
   },
-  /** sum: `other` adds what is no number. */
+  /** sum: `other` adds values that are not numbers. */
   add: (other: Binary) => (sum: unknown, value: unknown) =>
     typeof sum === 'number' && typeof value === 'number' ? sum + value : other(sum, value),
 
@@ -84,7 +83,7 @@ const RECORD_BUILTINS: Record<string, BuiltinMaker> = {
     for (const values of row[1]) if (values.length === 0) return false
     return true
   },
-  /** Pairs of the left whose key the right has, or (false) has not. */
+  /** A semi join, or an anti join if `isPresent` is false. */
   leftOfGrouped: (isPresent: boolean) => (row: Grouped) => {
     const out: unknown[] = []
     if (row[1][1]!.length > 0 === isPresent) for (const value of row[1][0]!) out.push([row[0], value])
@@ -94,7 +93,7 @@ const RECORD_BUILTINS: Record<string, BuiltinMaker> = {
   joinGrouped: (keepLeft: boolean, keepRight: boolean) => (row: Grouped) => {
     const lefts = row[1][0]!.length === 0 && keepRight ? [null] : row[1][0]!
     const rights = row[1][1]!.length === 0 && keepLeft ? [null] : row[1][1]!
-    // Of a key with very many values on both sides the pairs are made as they are asked for.
+    // The pairs of a heavily skewed key are generated lazily.
     if (lefts.length * rights.length > 10_000) {
       return (function* () {
         for (const left of lefts) for (const right of rights) yield [row[0], [left, right]]
@@ -118,9 +117,9 @@ const SHARED: Record<string, BuiltinMaker> = {
 }
 
 /**
- * The function a plan refers to.
- * @param revive Gives the function of a captured closure; each call may give a fresh one.
- * @param name Of the rebuilt builtins; unique in the thread.
+ * Resolves a function reference of a plan.
+ * @param deserialize Returns the function of a closure, possibly a new one for each call.
+ * @param name Names the recompiled builtins. Unique in the thread.
  */
 export function resolveFunction(ref: FunctionRef, revive: (ref: ClosureRef) => Fn, name: string): Fn {
   if (ref.kind === 'closure') return revive(ref)

@@ -1,18 +1,18 @@
 import { undeclaredAdvice, undeclaredPackage } from '../../closure/index.ts'
 
-/** Pairs in pairs, as joins make them. */
+/** Deep enough for the nested pairs of joins. */
 const DEPTH_MAX = 3
-/** Parts of an array that are looked at. */
+/** The number of array elements that are inspected. */
 const PARTS_MAX = 10
 
-/** Advice to append to the message of a user's error, or ''. @param element With which the function failed, if that is known. */
+/** Advice to append to the message of a user's error, or ''. @param element The failing element, if known. */
 export function errorHint(thrown: unknown, element: unknown): string {
   const undeclared = undeclaredPackage(thrown)
   if (undeclared !== undefined) return ` (${undeclaredAdvice(undeclared)})`
   return bigintAdvice(thrown, element) + lostClassAdvice(thrown, element)
 }
 
-/** What to do about a method that an object of the element lacks: it may have been an instance of a class. */
+/** Advice for a missing method: the object may have lost its class in serialization. */
 function lostClassAdvice(thrown: unknown, element: unknown): string {
   const isMissing = thrown instanceof TypeError && thrown.message.endsWith(' is not a function')
   return isMissing && hasPlainObject(element, DEPTH_MAX)

@@ -2,12 +2,12 @@ import { moduleRunner, preloadPackages, THIS_THREAD, type ReviveContext } from '
 import type { Plan } from '../plan/plan.ts'
 import type { ModuleVariables } from './builtins/setup-cache.ts'
 
-/** What a worker has run of the program for one job. */
+/** The program's modules that a worker has loaded for one job. */
 export interface LoadedModules {
   warnings: readonly string[]
   /** The values that the variables of these modules had when the job's action was called. */
   variables: ModuleVariables
-  /** Gives the variables those values. @returns Those that had another. */
+  /** Assigns those values to the variables. @returns The variables that changed. */
   refresh(context: ReviveContext): Set<string>
 }
 

@@ -8,15 +8,15 @@ export interface FusedStep {
   fn: UserFunction
   /** The operator that the step belongs to, for errors. */
   operator: string
-  /** What `fn` does, when it is known to cut a text into words. */
+  /** Set when `fn` is recognised as a tokeniser. */
   tokeniser?: Tokeniser | undefined
-  /** Whether `fn` is known to do nothing with an element but to make it the key of a pair. */
+  /** Whether `fn` is known to use an element only as the key of a pair. */
   onlyKeys?: () => boolean
 }
 
 /**
- * The end of a loop, as text that is inlined into it. `State` lives as long as the task; each call of the loop copies
- * what it needs into locals.
+ * The source code of a sink, inlined at the end of a loop. `State` lives as long as the task; each call of the loop
+ * copies what it needs into locals.
  */
 export interface SinkCode {
   /** Statements before the loop: locals from `state`. */
@@ -31,13 +31,13 @@ export interface SinkCode {
   /** Takes the element in variable `x`; `stop` are statements that end the whole loop. */
   body(x: string, stop: string): string
   /**
-   * Stands in place of `body` in loops over lines of text. The line is `x0`, and bytes [s, z) of `block.bytes` where
-   * the block has bytes.
+   * Replaces `body` in loops over lines of text. The line is `x0`, and also bytes [s, z) of `block.bytes` if the block
+   * has bytes.
    */
   lineBody?(x: string): string
   /**
-   * Stands in place of `body` behind a tokeniser, for sinks with a `table` in which its words can be looked up. The variable `place`
-   * says where the table has the word, or is negative. The variable `word` may be empty for a word that has a place.
+   * Replaces `body` after a tokeniser, for sinks with a `table`. The variable `place` is the word's index in the table,
+   * or negative. The variable `word` may be empty if the word was found.
    */
   wordBody?(x: string, word: string): string
   /** Statements after the loop: locals back to `state`. */
@@ -46,10 +46,11 @@ export interface SinkCode {
   unwind?: string
   /** The loop is a generator, and `body` yields. Its errors go to `state.failed`, because no caller sees them. */
   yields?: true
-  /** The values that the text refers to, by name. */
+  /** The values that the code refers to, by name. */
   parts: Record<string, unknown>
   /**
-   * Stands in place of `body` as long as `while` holds: a loop before the main one, which then needs no such test.
+   * Loop peeling: replaces `body` in a first loop that runs as long as `while` holds, so the main loop needs no such
+   * test.
    */
   first?: { while: string; body(x: string): string }
 }

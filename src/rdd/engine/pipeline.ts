@@ -24,7 +24,7 @@ import { isPromise } from '../../rows/values/awaited.ts'
 import { rowsSink, yieldSink, type RowsState, type YieldState } from './sinks/sinks.ts'
 import type { MemoryHolding } from '../task/task-memory.ts'
 
-/** A step with its functions ready to be called. Steps over a whole partition stand between two fused loops. */
+/** A step with callable functions. A step over a whole partition separates two fused loops. */
 export type ResolvedStep =
   | FusedStep
   | { op: 'mapPartitions'; fn: UserFunction; operator: string }
@@ -33,7 +33,7 @@ export type ResolvedStep =
 
 type YieldLoop = Loop<YieldState, IterableIterator<unknown>>
 
-/** A step over a whole partition, with the fused loop before it. */
+/** A pipeline breaker: a step over a whole partition, with the fused loop that feeds it. */
 type Head =
   | (Extract<ResolvedStep, { op: 'sort' }> & { loop: Loop<RowsState>; keysOf: KeysOf })
   | (Extract<ResolvedStep, { op: 'mapPartitions' | 'stream' }> & { loop: YieldLoop })
@@ -51,7 +51,7 @@ export interface PipelineContext extends StreamContext {
 export interface SinkHooks {
   /** Runs after each slice of 1024 elements. The pipeline awaits the result. */
   slice?: () => Promise<void> | undefined
-  /** Runs after each block, and after each part of a block that memory could not hold as a whole. */
+  /** Runs after each block, and after each part of a block that was too large for memory. */
   block?: (isPart: boolean) => void
 }
 
@@ -85,7 +85,7 @@ export class Pipeline<State, Result = number> {
     this.#last = compileLoop({ source: shape, steps: fused, sink }, name)
   }
 
-  /** Runs the source's elements through all steps into the sink, until they end or the sink wants no more. */
+  /** Pushes the source's elements through all steps into the sink, until they end or the sink is done. */
   async run(
     this: Pipeline<State>,
     source: BlockSource,
@@ -98,7 +98,7 @@ export class Pipeline<State, Result = number> {
     await drive(this.#last, last, state, context, last === source && isInput(source), hooks)
   }
 
-  /** Runs the source's elements through all steps, each when it is asked for. */
+  /** Pulls the source's elements lazily through all steps. */
   async pull(
     this: PullPipeline,
     source: BlockSource,
@@ -151,8 +151,9 @@ export class Pipeline<State, Result = number> {
 }
 
 /**
- * The elements of what a function over a partition has returned: an iterable, an async iterable, or a promise of either.
- * @param input What the function reads, for errors.
+ * Turns the result of a partition function into a source. It may be an iterable, an async iterable, or a promise of
+ * either.
+ * @param input The function's input, for errors.
  */
 export async function returnedSource(
   returned: unknown,
@@ -174,17 +175,14 @@ function failedAt(input: RowIterator | undefined, error: unknown): void {
 /** A pipeline into `yieldSink`. */
 export type PullPipeline = Pipeline<YieldState, IterableIterator<unknown>>
 
-/** Whether the elements come from outside of the task: then they count as read. */
+/** Whether the elements come from outside the task, and so count as records read. */
 function isInput(source: BlockSource): boolean {
   return !('made' in source)
 }
 
 type KeysOf = (rows: readonly unknown[]) => unknown[]
 
-/**
- * Generates a loop around the function that gives a row's sort key. It has a copy of its own for the same reason as
- * all loops.
- */
+/** Generates the loop that extracts sort keys. Each pipeline has its own copy, to keep type feedback separate. */
 function compileKeys(by: UserFunction, name: string): KeysOf {
   const text = `'use strict';const by=$by;return rows=>{const keys=[];for(let i=0;i<rows.length;i++)keys.push(by(rows[i]));return keys}`
   const make = generateFunction(['$by'], text, name)
@@ -209,7 +207,7 @@ async function drive<State>(
       if (next < 0) return
       position = next
     }
-    // An iterator may end just behind the block before.
+    // An iterator that ends exactly at a block boundary leaves an empty block.
     if (block.pulled === undefined || block.end > 0) hooks.block?.(block.isPart)
   }
 }
@@ -235,7 +233,7 @@ function noteFailure(error: unknown, block: Block, context: PipelineContext): vo
   else if (failed !== undefined) failedWith(error, failed.element)
 }
 
-/** Elements through a loop, each when it is asked for. */
+/** Runs a loop lazily, yielding one iterator for each slice. */
 function* slices(
   loop: YieldLoop,
   blocks: Iterable<Block>,
@@ -260,7 +258,7 @@ function* slices(
   }
 }
 
-/** Does the same as `slices` for functions that wait. */
+/** The asynchronous version of `slices`. */
 async function* streamedSlices(
   loop: YieldLoop,
   source: BlockSource,

@@ -14,8 +14,8 @@ export interface FinishedRows {
 }
 
 /**
- * Gathers the rows of a task's result. Encoded batches go to a file when the result is large, or the task has no memory for
- * them. The bytes are the same either way.
+ * Collects the rows of a task's result. Encoded batches go to a file when the result is large or memory runs out. The
+ * bytes are the same either way.
  */
 export class ResultRows {
   readonly encoder = new RowEncoder()
@@ -23,15 +23,12 @@ export class ResultRows {
   readonly #openKept: () => SpillFile
   readonly #fileBytesMin: number
   #file: SpillFile | undefined
-  /** Batches that the disk did not take. They follow those of the file. */
+  /** Batches that could not be written. They follow those in the file. */
   #refused: Uint8Array = NO_BYTES
   #writtenBytes = 0
   #checksum = 0
 
-  /**
-   * @param openKept Makes the file.
-   * @param fileBytesMin From this size on the result goes to the file, if the disk takes it.
-   */
+  /** @param fileBytesMin Results of at least this size go to a file, unless the disk is full. */
   constructor(memory: MemoryHolding, openKept: () => SpillFile, fileBytesMin = Infinity) {
     this.#memory = memory
     this.#openKept = openKept
@@ -43,7 +40,7 @@ export class ResultRows {
     if (this.#refused.length === 0 && this.encoder.encodedBytes >= this.#fileBytesMin) this.#tryWrite()
     if (this.#memory.tryResize(this.#refused.length + this.encoder.heldBytes)) return
     this.#memory.spill.bytes += this.#write()
-    // The open batch stays: it is no more than a megabyte, but for huge rows.
+    // The open batch stays in memory. It is at most a megabyte, except with huge rows.
     this.#memory.tryResize(0)
     this.#memory.hold(this.encoder.heldBytes)
   }
@@ -88,7 +85,7 @@ export class ResultRows {
     return { rows, sizeBytes: bytes.length, checksum: crc32(bytes), content: { bytes } }
   }
 
-  /** Drops the file, unless it is sealed: nobody will take it. */
+  /** Deletes the file, unless it is sealed. */
   discard(): void {
     this.#file?.close()
   }

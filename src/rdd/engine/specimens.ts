@@ -8,8 +8,9 @@ import { MapOutput } from './tables/map-output.ts'
 import { SpillingTable } from './tables/spilling-table.ts'
 
 /**
- * Makes an empty object of each kind that hot code works on. Some seconds after a job, V8 forgets the hidden classes that have no
- * object left, and with them all code that was optimised for them. The next job in a REPL would cost nearly as much as the first.
+ * Creates an empty instance of each class that hot code uses. Seconds after a job, V8 collects hidden classes without
+ * instances, and discards the code optimised for them. The next job in a REPL would then be nearly as slow as the
+ * first.
  */
 export function specimens(): unknown[] {
   const memory = new TaskMemory(0).holding('')
@@ -28,6 +29,6 @@ export function specimens(): unknown[] {
   ]
   const joining = spilling.join({ keepsLeft: false, keepsRight: false }, () => {})[Symbol.iterator]()
   const decoding = decodeBatches(encodeRows([0]))
-  // A generator that stands in its middle holds the objects that it works with.
+  // A suspended generator keeps its locals alive.
   return [states, output, new TextSlices(), joining, joining.next(), decoding, decoding.next()]
 }

@@ -8,13 +8,13 @@ import { partitionFunction, type PartitionOf } from './builtins/partition-functi
 import type { UserFunction } from './loop-spec.ts'
 import type { StageCode } from './codegen/stage-code.ts'
 
-/** What a worker has of one job until it ends. */
+/** A worker's compiled code and closure state for one job. */
 export interface JobCode {
   plan: Plan
   code: StageCode
   /** By the name of a StageFunctions. */
   states: Map<string, CapturedState>
-  /** Makes the function of a captured closure, anew with each call. */
+  /** Deserializes a closure into a new function. */
   revive: (closure: Uint8Array, context: ReviveContext) => Function
 }
 
@@ -36,12 +36,15 @@ export class StageFunctions {
     job.states.set(this.#name, this.#state)
   }
 
-  /** The functions that compute a cached node have their own state: its elements must not depend on who reads it first. */
+  /**
+   * The functions that compute a cached node have their own state: its elements must not depend on which stage reads it
+   * first.
+   */
   ofCached(node: NodeId): StageFunctions {
     return new StageFunctions(this.#job, this.#stage, node)
   }
 
-  /** Gives what `make` returned for this key the first time. It gets a name that is unique in the thread. */
+  /** Memoizes `make` by key. It receives a name that is unique in the thread. */
   once<T>(key: string, make: (name: string) => T): T {
     const name = `${this.#name}:${key}`
     return this.#job.code.once(name, () => {
@@ -55,7 +58,7 @@ export class StageFunctions {
     })
   }
 
-  /** Gives what an earlier stage of the job has made of the same recipe, where they may share it. */
+  /** Reuses what an earlier stage of the job compiled for the same signature, if its functions are stateless. */
   alike<T>(recipe: unknown, make: () => T): T {
     const name = recipeName(this.#job.plan, recipe)
     return name === undefined ? make() : this.#job.code.once(name, make)
@@ -76,7 +79,7 @@ export class StageFunctions {
     )
   }
 
-  /** Gives the function that finds the partition of a key. Null for hash partitioning, which loops have inlined. */
+  /** Returns the partition function, or null for hash partitioning, which loops inline. */
   partitionOf({ by, fingerprint }: Extract<PlanNode, { op: 'shuffle' }>): PartitionOf | null {
     if (by.kind === 'hash') return null
     return this.once(`partitioner ${fingerprint}`, () => partitionFunction(by, ref => this.resolve(ref)))
@@ -84,10 +87,10 @@ export class StageFunctions {
 }
 
 /**
- * Names what a pipeline is made of, so that the stages of a loop in the user's program can share one: V8 takes as long
- * to optimise a pipeline as the pipeline takes for some hundred thousand rows.
- * @param recipe Parts of the plan, and other plain data: all that the pipeline depends on.
- * @returns Undefined when a function has state: each stage then needs its own copy.
+ * A cache key by which the stages of an iterative program share a pipeline. V8 takes as long to optimise a pipeline as
+ * the pipeline takes for several hundred thousand rows.
+ * @param signature Everything that the pipeline depends on, as plain data.
+ * @returns Undefined if a function has state, so that each stage needs its own copy.
  */
 function recipeName({ closures }: Plan, recipe: unknown): string | undefined {
   const isStateless = ({ id, links }: ClosureRef): boolean =>

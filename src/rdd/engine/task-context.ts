@@ -11,7 +11,7 @@ import type { NoticeBook, TaskWarnings } from '../shared/notices.ts'
 import { TaskMemory } from '../task/task-memory.ts'
 import { TaskSpill } from '../task/task-spill.ts'
 
-/** What the runner of a worker gives each of its tasks. */
+/** What the `TaskRunner` provides to each task. */
 export interface TaskEnvironment {
   ports: TaskPorts
   notices: NoticeBook
@@ -19,7 +19,7 @@ export interface TaskEnvironment {
   drops: DropReport[]
 }
 
-/** What one attempt works with: plan, ports, memory and figures. */
+/** The state of one attempt: plan, ports, memory and metrics. */
 export class TaskContext implements PipelineContext {
   readonly plan: Plan
   readonly input: TaskInput
@@ -69,21 +69,24 @@ export class TaskContext implements PipelineContext {
 
   /** Where the attempt failed, if it did so over the lines of a file. */
   async failedLine(): Promise<LinePlace | undefined> {
-    // What it fails with is told, wherever it was.
+    // A failure to locate the line must not hide the task's error.
     return this.#failed === undefined ? undefined : await failedLine(this.#failed).catch(() => undefined)
   }
 
-  /** Text that was read was not in the encoding of its file: the job tells its program once. */
+  /** Records lines that are invalid in their file's encoding. The program gets one warning for the job. */
   noticeMalformed(path: string, lines: number): void {
     this.#environment.notices.add(path, lines)
   }
 
-  /** The program gets the text when the job ends, once for each topic. */
+  /** Records a warning. The program receives one for each topic when the job ends. */
   warn(topic: string, text: string): void {
     this.#environment.warnings.add(topic, text)
   }
 
-  /** Begins the report on a partition of a source, and gives the counters of its pieces. Undefined unless the source tolerates faults. */
+  /**
+   * Starts the report of dropped rows for a partition, and returns a factory of counters. Undefined unless the source
+   * tolerates faults.
+   */
   dropsOf(
     { fingerprint, tolerance }: FileSourceNode,
     partition: number,
@@ -104,7 +107,6 @@ export class TaskContext implements PipelineContext {
     return this.#memory.holding(operator)
   }
 
-  /** The files of the attempt, for what it has no memory for. */
   get spill(): TaskSpill {
     return this.#spill
   }
@@ -122,14 +124,14 @@ export class TaskContext implements PipelineContext {
     return this.metrics
   }
 
-  /** Gives back the memory and disk of an attempt that is over. */
+  /** Releases the attempt's memory and spill files. */
   close(): void {
     this.#spill.closeAll()
     this.ports.reserveMemory(0)
   }
 }
 
-/** So much of a key is shown: enough to know it by. */
+/** Keys in metrics are truncated to this length. */
 const KEY_CHARS_MAX = 80
 
 function shownKey(key: unknown): string {

@@ -10,7 +10,7 @@ import { errorHint } from './error-hints.ts'
 import type { LinePlace } from '../task/blocks/text-place.ts'
 import type { TaskInput, TaskOutcome } from '../plan/task.ts'
 
-/** Stack frames that say nothing to the user: those of the engine and of Node. */
+/** Stack frames of the engine and of Node, which are hidden from the user. */
 const OWN_FRAMES = [
   GENERATED_FILE,
   // An installed package has them below `dist`, and a user's own folders may have the same names.
@@ -20,14 +20,14 @@ const OWN_FRAMES = [
   '(node:',
   'at node:',
 ]
-/** What is thrown there is about the user's values, and no fault of the engine. */
+/** Errors thrown in this folder are caused by the user's values, not by the engine. */
 const VALUE_CHECKS = new URL('../../rows/values/', import.meta.url).href
-/** An error is reported with so many causes of causes. */
+/** The maximum length of a reported chain of causes. */
 const CAUSES_MAX = 4
 
 /**
- * How an attempt ended that threw: a fetch that failed, an error of the engine with its code, or the user's own.
- * @param place The line of a file over which it threw.
+ * Classifies what an attempt threw: a fetch failure, an engine error with its code, or a user error.
+ * @param place The input line that was being processed.
  */
 export function failedOutcome(thrown: unknown, input: TaskInput, place?: LinePlace): TaskOutcome {
   if (hasCode(thrown, 'FETCH_FAILED')) {

@@ -34,10 +34,7 @@ import { TextBuffer } from '../io/formats/text-buffer.ts'
 import type { TaskContext } from './task-context.ts'
 import { WaitingCalls } from './waiting-calls.ts'
 
-/**
- * Runs one attempt: finds its partition's way through the plan, runs the elements into the sink, and makes the
- * outcome.
- */
+/** Runs one attempt: resolves its partition's branch, drives the elements into the sink, and builds the outcome. */
 export class TaskRun {
   readonly #task: TaskContext
   readonly #functions: StageFunctions
@@ -71,7 +68,7 @@ export class TaskRun {
     }
   }
 
-  /** Writes what the plan's action makes of the partition. */
+  /** Applies the plan's action to the partition. */
   async #resultRows(branch: Branch, result: ResultRows): Promise<void> {
     const { action } = this.#task.plan
     const { encoder } = result
@@ -126,7 +123,7 @@ export class TaskRun {
     return table.keys.map((key, i) => [key, table.values[i]])
   }
 
-  /** Calls a function with each element. Where it waits, the task waits for all calls. */
+  /** Calls a function with each element, and awaits any promises that it returns. */
   async #forEach(branch: Branch, ref: FunctionRef): Promise<void> {
     const lastStep = (): ResolvedStep => {
       const each = this.#functions.resolve(ref) as (element: unknown) => unknown
@@ -216,7 +213,8 @@ export class TaskRun {
       await this.#combined(branch, { name, sink: combine, recipe }, output, operator)
     }
     const { content, sizeBytes, offsets, checksum: ofBytes } = output.finish(this.#task.ports.fileBytesMin)
-    // The same bytes may lie in other buckets next time. Peers of 0.2.0, which run plans of version 1, do not count that.
+    // Another attempt may put the same bytes in other buckets. For plans of version 1, all releases checksum only the
+    // bytes.
     const checksum = this.#task.plan.version === 1 ? ofBytes : crc32(new Float64Array(offsets), ofBytes)
     const metrics = this.#task.finishedMetrics(sizeBytes, output.rows)
     return 'bytes' in content

@@ -16,7 +16,7 @@ import { TaskShared } from './task-shared.ts'
 import type { FragmentSource } from './branch-runner.ts'
 
 export interface TaskRunnerOptions {
-  /** Makes the function of a captured closure, anew with each call. @default reviveClosure */
+  /** Deserializes a closure into a new function. Tests replace it. */
   revive?: (closure: Uint8Array, context: ReviveContext) => Function
   /** Computes the SQL fragments of plans. @default none: their tasks fail */
   fragmentSource?: FragmentSource | undefined
@@ -24,22 +24,22 @@ export interface TaskRunnerOptions {
 
 type Job = Omit<JobCode, 'plan'> & { shared: TaskShared; setups: JobSetups | undefined }
 
-/** Numbers the runners of a thread, so that no two of them give a loop the same text. */
+/** Numbers the runners of a thread, so that no two generate identical source for a loop. */
 let runners = 0
 
 /**
- * Runs the tasks of one worker, one after the other or interleaved at their awaits. It keeps what it compiles for a
- * stage until the job ends. The same plan and input give the same bytes on every peer.
+ * Runs the tasks of one worker, in sequence or interleaved at their awaits. Compiled code is cached until the job ends.
+ * The same plan and input produce the same bytes on every peer.
  */
 export class TaskRunner {
-  /** Nobody reads these. They only have to stay alive. */
+  /** Never read. These objects only have to stay alive. */
   static readonly specimens = specimens()
   readonly #revive: (closure: Uint8Array, context: ReviveContext) => Function
   readonly #fragmentSource: FragmentSource | undefined
   readonly #jobs = new Map<string, Job>()
   readonly #setups = new SetupCache()
   readonly #modules = new Map<string, Promise<LoadedModules | undefined>>()
-  /** The job whose values the variables of the program's modules have. */
+  /** The job for which the module variables were last set. */
   #refreshed: string | undefined
   readonly #number = runners++
 
@@ -48,7 +48,7 @@ export class TaskRunner {
     this.#fragmentSource = options.fragmentSource
   }
 
-  /** Runs one attempt. It never rejects: whatever goes wrong is in the outcome. */
+  /** Runs one attempt. Never rejects: failures are part of the outcome. */
   async runTask(jobKey: string, plan: Plan, input: TaskInput, ports: TaskPorts): Promise<TaskOutcome> {
     let job: Job
     let modules: LoadedModules | undefined
@@ -96,7 +96,7 @@ export class TaskRunner {
     this.#modules.delete(jobKey)
   }
 
-  /** Disposes of what outlives jobs. */
+  /** Disposes of the cached setup results. */
   close(): void {
     this.#setups.close()
   }
@@ -132,7 +132,7 @@ export class TaskRunner {
   }
 }
 
-/** Sends what the task added to accumulators together with its rows, so that both count or neither does. */
+/** Attaches the accumulator updates to the task's output, so that both count or neither does. */
 function withUpdates(outcome: TaskOutcome, updates: Uint8Array | undefined): TaskOutcome {
   if (updates === undefined || outcome.type === 'failed') return outcome
   if (outcome.type !== 'result') return { ...outcome, updates }

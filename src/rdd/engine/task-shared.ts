@@ -21,16 +21,16 @@ import { decodeValue } from '../shared/shared-codec.ts'
 import type { TaskPorts } from '../plan/task.ts'
 
 /**
- * The shared variables of one job in one worker. Their handles are made with the job's functions and live as long as
- * these. Shares of accumulators belong to the attempt that runs.
+ * The broadcasts and accumulators of one job in one worker. Their handles live as long as the job's functions.
+ * Accumulator updates belong to the running attempt.
  */
 export class TaskShared implements SharedPort {
   readonly #shares = new Map<string, AccumulatorShare>()
   /** Broadcasts that came with the plan: encoded until a function reads them, decoded from then on. */
   readonly #values: Map<string, { bytes: Uint8Array } | { value: unknown }>
-  /** Somebody waits for the job and takes in what its tasks add and notice. */
+  /** False for a detached job, which has no requester to receive updates and warnings. */
   readonly #hasRequester: boolean
-  /** Of the attempt that runs. */
+  /** Reset for each attempt. */
   readonly notices = new NoticeBook()
   readonly warnings = new TaskWarnings()
   readonly #printed = new Set<string>()
@@ -42,7 +42,7 @@ export class TaskShared implements SharedPort {
     this.#values = new Map(values?.map(({ id, bytes }) => [id, { bytes }]))
   }
 
-  /** Begins an attempt, and drops what the attempt before it has added. */
+  /** Starts an attempt, discarding the updates of the previous one. */
   begin(ports: TaskPorts): void {
     this.#ports = ports
     for (const share of this.#shares.values()) share.take()
@@ -52,7 +52,7 @@ export class TaskShared implements SharedPort {
     takeUndeclared()
   }
 
-  /** Encodes what the attempt has added; undefined when that is nothing. @throws VALUE_REFUSED when it is too much */
+  /** Encodes the attempt's updates, if any. @throws VALUE_REFUSED if they are too large */
   updates(): Uint8Array | undefined {
     const updates: AccumulatorUpdates = []
     for (const [id, share] of this.#shares) if (share.begun) updates.push([id, share.take()])
@@ -71,7 +71,7 @@ export class TaskShared implements SharedPort {
     return updates.length === 0 ? undefined : encodeUpdates(updates)
   }
 
-  /** Nobody merges the warnings of a detached job, so each worker prints a topic once. */
+  /** A detached job has no requester to deduplicate warnings, so each worker prints a topic once. */
   #print(warnings: readonly [topic: string, text: string][]): void {
     for (const [topic, text] of warnings) {
       if (!this.#printed.has(topic)) console.warn(text)
@@ -94,7 +94,7 @@ export class TaskShared implements SharedPort {
     return new TaskAccumulator(id, share)
   }
 
-  /** Gives the value of a broadcast: the same object to every function of the job. */
+  /** Decodes a broadcast once, so that all functions of the job share the object. */
   #valueOf(id: string, known: { bytes: Uint8Array } | { value: unknown }): unknown {
     if ('value' in known) return known.value
     const value = decodeValue(known.bytes)

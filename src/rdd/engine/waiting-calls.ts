@@ -5,15 +5,14 @@ import { failedWith } from '../task/failed-element.ts'
 type Each = (element: unknown) => unknown
 
 /**
- * Calls of a function of the user that waits: so many are under way at once. When one fails, no other is begun, and
- * who waits for them gets its error.
+ * Limits the concurrent calls of an async user function. After a failure no call starts, and the waiter gets the error.
  */
 export class WaitingCalls {
   #underWay = 0
   #failure: { error: unknown } | undefined
   #wake: () => void = () => {}
 
-  /** Takes a call that is under way. */
+  /** Tracks a call that is in flight. */
   add(call: PromiseLike<unknown>, element: unknown): void {
     this.#underWay++
     const ended = (): void => {
@@ -27,7 +26,7 @@ export class WaitingCalls {
     })
   }
 
-  /** Calls the function with each element, as soon as there is room. The last calls may be under way still when it is done. */
+  /** Calls the function with each element as the limit allows. The last calls may still be in flight on return. */
   async each(fn: Each, elements: Iterable<unknown>, signal?: AbortSignal): Promise<void> {
     for (const element of elements) {
       if (this.#isHeldUp(ASYNC_CALLS.atOnce)) {
@@ -64,7 +63,7 @@ export class WaitingCalls {
   }
 }
 
-/** Calls the function with each element of a partition. It gives a promise only where the function does. */
+/** Calls the function with each element of a partition. Returns a promise only if the function does. */
 export function callEach(fn: Each, elements: Iterator<unknown>): undefined | Promise<void> {
   for (let next = elements.next(); next.done !== true; next = elements.next()) {
     const call = called(fn, next.value)

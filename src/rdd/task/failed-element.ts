@@ -1,17 +1,17 @@
 import { inspect } from 'node:util'
 
-/** So much of an element is shown: enough to find it by. */
+/** Elements in error messages are truncated to this length. */
 const SHOWN_CHARS_MAX = 80
 
-/** With which element a function failed, by what it threw. Thrown values that are no objects are not traced. */
+/** Maps an error to the element that caused it. Thrown primitives are not tracked. */
 const elements = new WeakMap<object, { element: unknown }>()
 
-/** The one who knows first is right: an error passes through the loops of later operators, too. */
+/** The first call wins, because the error also passes through the loops of later operators. */
 export function failedWith(error: unknown, element: unknown): void {
   if (typeof error === 'object' && error !== null && !elements.has(error)) elements.set(error, { element })
 }
 
-/** In a box: the element may be undefined itself. */
+/** The result is wrapped, because the element itself may be undefined. */
 export function failedElement(error: unknown): { element: unknown } | undefined {
   return typeof error === 'object' && error !== null ? elements.get(error) : undefined
 }
@@ -26,7 +26,7 @@ export function shortly(element: unknown): string {
       maxStringLength: SHOWN_CHARS_MAX,
     })
   } catch {
-    // A class of the user may describe itself, and fail at that.
+    // A custom inspect method may throw.
     text = typeof element
   }
   return text.length <= SHOWN_CHARS_MAX ? text : `${text.slice(0, SHOWN_CHARS_MAX)}…`

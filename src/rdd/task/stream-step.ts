@@ -3,7 +3,7 @@ import { rowsBlock, type Block } from './blocks/block.ts'
 /** The elements of a partition. Those of a chunk are computed as they are read; read it to its end, once. */
 export type Chunks = AsyncIterable<Iterable<unknown>>
 
-/** A function over a whole partition that may wait. The signal says that the task wants no more of it. */
+/** An asynchronous function over a whole partition. The signal aborts when the task needs no more output. */
 export type StreamFunction = (
   chunks: Chunks,
   partition: number,
@@ -11,12 +11,10 @@ export type StreamFunction = (
   task: StreamContext,
 ) => AsyncIterable<readonly unknown[]>
 
-/**
- * Makes a builtin: gets the functions that it is built around, then plain arguments, and returns the function to run.
- */
+/** Receives the functions that a builtin wraps, then its plain arguments, and returns the function to run. */
 export type BuiltinMaker = (...parts: never[]) => (...values: never[]) => unknown
 
-/** How often a task that waits for a function of the user looks whether it should stop. */
+/** How often a task checks for cancellation while it awaits a user function. */
 const CANCEL_POLL_MS = 50
 
 /** What a function over a partition needs of its task. */
@@ -24,11 +22,11 @@ export interface StreamContext {
   partition: number
   /** Throws when the attempt should stop. */
   checkCancelled(): void
-  /** The program gets the text when the job ends, once for each topic. */
+  /** Records a warning. The program receives one for each topic when the job ends. */
   warn(topic: string, text: string): void
 }
 
-/** Waits for a promise of the user's, unless the task should stop: then the promise is left behind. */
+/** Awaits a user's promise, and abandons it if the task is cancelled. */
 export async function unlessCancelled<T>(
   waited: PromiseLike<T>,
   context: Pick<StreamContext, 'checkCancelled'>,
@@ -49,10 +47,7 @@ export async function unlessCancelled<T>(
   }
 }
 
-/**
- * Runs a function over a partition, and gives what it makes as blocks. A task that is cancelled aborts the signal and
- * leaves the function behind.
- */
+/** Runs a stream function and yields its output as blocks. Cancellation aborts the signal and abandons the function. */
 export async function* streamedBlocks(
   fn: StreamFunction,
   chunks: Chunks,
@@ -70,7 +65,7 @@ export async function* streamedBlocks(
       isSuspended = true
       // The saves of tables pass their lazy chunks through unread.
       const rows = Array.isArray(value) ? value : [...value]
-      // Elements that go on one by one must not end a batch every few rows.
+      // Single elements count as parts of a block, so that they do not end a batch every few rows.
       if (rows.length > 0) yield rowsBlock(rows, { isPart: rows.length === 1 && !isFirst })
     }
   } finally {
@@ -82,9 +77,9 @@ export async function* streamedBlocks(
 }
 
 /**
- * Gives the elements of an async iterable of the user's as blocks of one, so that each passes the next operators before
- * its generator resumes.
- * @param onError Gets what the iterable throws.
+ * Yields each element of a user's async iterable as its own block, so that it passes the next operators before the
+ * generator resumes.
+ * @param onError Receives the iterable's error.
  */
 export async function* awaitedBlocks(
   elements: AsyncIterable<unknown>,

@@ -5,28 +5,24 @@ import type { TaskSpill } from './task-spill.ts'
 const GRANT_STEP_BYTES = 1 << 20
 
 /**
- * Counts what one task holds in tables and buffers, by estimate, against the task's own limit and what the peer
- * grants it. An operator that is refused memory writes to disk (`spill`); where it cannot, it fails with TASK_MEMORY.
- * Behind that stands the heap limit of the worker.
+ * Tracks the estimated memory of a task's tables and buffers against its own limit and the peer's grant. An operator
+ * that is refused memory spills, or fails with TASK_MEMORY if it cannot. The worker's heap limit is the backstop.
  */
 export class TaskMemory {
   readonly limitBytes: number
-  /**
-   * Each operator gets so much, whatever the other operators of its task have: one that stands later in the chain
-   * must not have to write every record by itself.
-   */
+  /** The guaranteed minimum of each operator, so that one late in the chain does not have to spill record by record. */
   readonly floorBytes: number
   readonly #reserve: (totalBytes: number) => boolean
   readonly #spill: TaskSpill | undefined
-  /** Frees bytes that nobody refers to any more (`TaskPorts.free`). */
+  /** Eagerly frees an unreferenced buffer (`TaskPorts.free`). */
   readonly free: (bytes: Uint8Array) => void
   #usedBytes = 0
   #grantedBytes = 0
   #peakBytes = 0
 
   /**
-   * @param reserve Asks the peer for so much in all. @default always granted
-   * @param spill Where operators write that are refused memory. Without it they fail.
+   * @param reserve Requests a new total from the peer. @default always granted
+   * @param spill Without it, operators fail when they are refused memory.
    */
   constructor(
     limitBytes: number,
@@ -49,19 +45,19 @@ export class TaskMemory {
     return this.#peakBytes
   }
 
-  /** Makes the account of one operator. @param operator As the user knows it: "reduceByKey (job.ts:12)". */
+  /** Creates an operator's empty reservation. @param operator For errors: "reduceByKey (job.ts:12)". */
   holding(operator: string): MemoryHolding {
     return new MemoryHolding(operator, this, this.#spill)
   }
 
-  /** Adds bytes that the peer grants. False when it does not: then nothing has changed. */
+  /** Adds bytes if the peer grants them. Otherwise returns false and changes nothing. */
   tryAdd(bytes: number): boolean {
     if (bytes > 0 && !this.#isGranted(this.#usedBytes + bytes)) return false
     this.add(bytes)
     return true
   }
 
-  /** Adds bytes without asking, for what has another bound. A negative number takes back. */
+  /** Adds bytes without a grant, for data that is bounded otherwise. A negative number releases. */
   add(bytes: number): void {
     this.#usedBytes += bytes
     if (this.#usedBytes > this.#peakBytes) this.#peakBytes = this.#usedBytes
@@ -99,18 +95,18 @@ export class MemoryHolding {
     return this.#memory.limitBytes
   }
 
-  /** The task's files, for what the operator has no memory for. @throws TASK_MEMORY where the task has none */
+  /** @throws TASK_MEMORY if the task cannot spill */
   get spill(): TaskSpill {
     if (this.#spill === undefined) throw this.refusal(0)
     return this.#spill
   }
 
-  /** Frees bytes that nobody refers to any more. */
+  /** Eagerly frees an unreferenced buffer. */
   free(bytes: Uint8Array): void {
     this.#memory.free(bytes)
   }
 
-  /** Takes more memory. False when the task gets no more: then nothing has changed. */
+  /** Reserves more memory, or returns false and changes nothing. */
   tryGrow(bytes: number): boolean {
     if (!this.#memory.tryAdd(bytes)) {
       if (this.#bytes + bytes > this.#memory.floorBytes) return false
@@ -124,15 +120,13 @@ export class MemoryHolding {
     return this.tryGrow(bytes - this.#bytes)
   }
 
-  /**
-   * Takes more memory whatever the limits say: the least that an operator needs to go on, or what has another bound.
-   */
+  /** Reserves memory regardless of the limits: the minimum needed for progress, or data that is bounded otherwise. */
   hold(bytes: number): void {
     this.#memory.add(bytes)
     this.#bytes += bytes
   }
 
-  /** Takes more memory for what cannot be written to disk. @throws TASK_MEMORY when the task gets no more */
+  /** Reserves memory for data that cannot spill. @throws TASK_MEMORY if it is refused */
   grow(bytes: number): void {
     if (!this.tryGrow(bytes)) throw this.refusal(bytes)
   }
@@ -141,7 +135,6 @@ export class MemoryHolding {
     this.grow(bytes - this.#bytes)
   }
 
-  /** Makes the error of an operator that cannot do with the memory that it has. */
   refusal(bytes: number): ShoalError<'TASK_MEMORY'> {
     const needed = this.#memory.usedBytes + bytes
     const { operator } = this

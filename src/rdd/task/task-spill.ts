@@ -1,10 +1,8 @@
 import type { SpillFile } from '../plan/task.ts'
 
-/**
- * The files of one attempt, where its operators write what they have no memory for, and how much they have written.
- */
+/** The spill files and spill metrics of one attempt. */
 export class TaskSpill {
-  /** Bytes that were written. What was written twice counts twice. */
+  /** Data that spills twice counts twice. */
   bytes = 0
   records = 0
   readonly #open: () => SpillFile
@@ -21,7 +19,6 @@ export class TaskSpill {
     return file
   }
 
-  /** Closes a file that nobody reads any more. */
   close(file: SpillFile): void {
     if (this.#files.delete(file)) file.close()
   }

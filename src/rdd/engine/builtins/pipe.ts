@@ -14,15 +14,15 @@ export interface PipeOptions {
   checkCode: boolean
 }
 
-/** When the command fails, the error has so much of the end of its standard error. */
+/** The length of the tail of standard error that is quoted when the command fails. */
 const STDERR_KEPT_CHARS = 4096
-/** So many characters are gathered before they are written to the command. */
+/** Input is buffered up to this length before it is written to the command. */
 const WRITE_CHARS = 64 * 1024
 
 /**
- * Writes `String(element)` and a newline for each element to the command's standard input, and gives the lines of its
- * standard output. Neither side is gathered: each waits for the other. A command may stop reading early. When the
- * task ends first, it kills the command.
+ * Writes `String(element)` and a newline for each element to the command's standard input, and yields the lines of its
+ * standard output. Both directions stream with backpressure. The command may stop reading early, and is killed if the
+ * task ends first.
  */
 export async function* pipe(
   { command, args, env, checkCode }: PipeOptions,
@@ -48,7 +48,7 @@ export async function* pipe(
     if (checkCode && code !== 0) {
       const how = code === null ? `was killed by ${killedBy ?? 'a signal'}` : `exited with ${code}`
       const said = errors === '' ? '' : `:\n${errors.trimEnd()}\n`
-      // As grep does where nothing matches.
+      // grep, for example, exits with 1 when nothing matches.
       const remedy = 'pipe(command, {}, false) takes what a command wrote, whatever it exits with'
       throw new Error(`pipe(): ${command} ${how}${said === '' ? '; ' : said}${remedy}`)
     }
@@ -84,20 +84,20 @@ async function feed(child: ChildProcessWithoutNullStreams, chunks: Chunks): Prom
     }
     stdin.end()
   } catch (error) {
-    // The elements could not be made: the command must not take what it got for all there is.
+    // The input failed. Closing stdin would make the command treat partial input as complete.
     child.kill('SIGKILL')
     throw error
   }
 }
 
-/** False when the command reads no more. */
+/** Returns false if the command has stopped reading. */
 async function wrote(stdin: Writable, text: string): Promise<boolean> {
   if (stdin.destroyed) return false
   if (!stdin.write(text)) await drained(stdin)
   return true
 }
 
-/** Waits until the stream takes more, or never will. */
+/** Waits until the stream drains or closes. */
 function drained(stream: Writable): Promise<void> {
   return new Promise(resolve => {
     const go = (): void => {

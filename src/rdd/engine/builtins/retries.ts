@@ -8,7 +8,7 @@ const FIRST_WAIT_MS = 200
 const WAIT_MS_MAX = 10_000
 
 /**
- * The wait after so many failed tries. The jitter spreads the retries of calls that failed together.
+ * Exponential backoff after `tries` failures. The jitter spreads the retries of calls that failed together.
  * @param random In [0, 1).
  */
 export function backoffMs(tries: number, random: number): number {

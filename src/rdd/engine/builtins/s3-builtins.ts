@@ -6,7 +6,7 @@ import type { BuiltinMaker } from '../../task/stream-step.ts'
 
 /** The `stream` steps of a save to S3. Only a worker that runs one loads their code. */
 export const S3_BUILTINS: Record<string, BuiltinMaker> = {
-  /** Gives the partition's staged objects. */
+  /** Yields the partition's staged objects. */
   stageInS3: (output: S3Output) =>
     async function* (chunks: AsyncIterable<Iterable<FilePiece>>, partition: number, signal: AbortSignal) {
       const { stagePartition } = await import('../../io/remote/s3-output.ts')
@@ -23,7 +23,10 @@ export const S3_BUILTINS: Record<string, BuiltinMaker> = {
     },
 }
 
-/** For the plan of a detached save to S3: what aborts its uploads when it fails. That gives false when some may remain. */
+/**
+ * If the plan is a detached save to S3, returns a function that aborts its uploads and resolves to false if some may
+ * remain.
+ */
 export function uploadsAborterOf({ nodes }: Plan): (() => Promise<boolean>) | undefined {
   for (const step of nodes.flatMap(node => (node.op === 'steps' ? node.steps : []))) {
     if (step.op !== 'stream' || step.fn.kind !== 'builtin' || step.fn.name !== 'commitInS3') continue

@@ -9,7 +9,7 @@ import type { BuiltinMaker } from '../../task/stream-step.ts'
 type Elements = Iterable<unknown>
 type Pair = readonly [unknown, unknown]
 
-/** Builtins of samples: `fn(iterator, partitionIndex)` over a whole partition. */
+/** Sampling builtins: `fn(iterator, partitionIndex)` over a whole partition. */
 export const SAMPLING_BUILTINS: Record<string, BuiltinMaker> = {
   /** Takes the elements whose draw is in [low, high). */
   bernoulli: (low: number, high: number, seed: number) =>
@@ -42,8 +42,8 @@ export const SAMPLING_BUILTINS: Record<string, BuiltinMaker> = {
     }
   },
   /**
-   * Takes a fixed number of the pairs of each key. @param encoded A row for each partition: [key, pairs that it has,
-   * how many of them are taken][].
+   * Samples an exact number of pairs for each key.
+   * @param encoded One row for each partition: [key, number of pairs, number to take][].
    */
   sampleByQuota: (withReplacement: boolean, encoded: Uint8Array, seed: number) => {
     const quotas = decodeRows<[unknown, number, number][]>(encoded)
@@ -61,10 +61,7 @@ export const SAMPLING_BUILTINS: Record<string, BuiltinMaker> = {
       }
     }
   },
-  /**
-   * takeSample: takes the elements at these places. @param encoded A row for each partition: [place, times][],
-   * ascending.
-   */
+  /** takeSample: picks elements by index. @param encoded One row for each partition: [index, times][], ascending. */
   pickAt: (encoded: Uint8Array) => {
     const wanted = decodeRows<[number, number][]>(encoded)
     return (elements: Elements, partition: number) => {

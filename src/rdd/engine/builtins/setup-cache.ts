@@ -8,9 +8,12 @@ import {
 } from '../../../closure/index.ts'
 import type { ClosureRef, Plan } from '../../plan/plan.ts'
 
-/** Results that a worker keeps, unless running jobs use more. Each may be a model of gigabytes. */
+/** Results that a worker caches, unless running jobs use more. Each may be a model of gigabytes. */
 const RESULTS_MAX = 4
-/** A call that so many tasks have given up on may hang. One is no sign of that: `take` cancels tasks while a model loads. */
+/**
+ * A call that this many tasks have abandoned is presumed to hang. One is not enough: `take` cancels tasks while a model
+ * loads.
+ */
 const ABANDONED_MAX = 2
 
 type Revive = (closure: Uint8Array, context: ReviveContext) => Function
@@ -21,8 +24,8 @@ export type ModuleVariables = ReadonlyMap<string, Uint8Array>
 /** A setup function with one set of captured values. */
 interface Setup {
   /**
-   * The objects and variables that it captured, by their place in its closure. The functions of later jobs get these
-   * instead of new copies: the result may be an instance of a captured class, and the setup may have filled a captured map.
+   * The captured objects and variables, by their position in the closure. Functions of later jobs get these instead of
+   * new copies: the result may be an instance of a captured class, and the setup may have filled a captured map.
    */
   readonly captured: Map<string, unknown>
   /** The variables of the program's modules that it may have used. Undefined if it takes no value from a module. */
@@ -59,9 +62,9 @@ function dropResult(setup: Setup): void {
   setup.abandoned = 0
 }
 
-/** What a job with setup functions needs of the cache. */
+/** A job's view of the setup cache. */
 export interface JobSetups {
-  /** Replaces the job's own way of reviving closures. */
+  /** Replaces the job's closure deserializer. */
   revive: Revive
   /** The variables of the program's modules have these values while the job's tasks run. */
   useVariables(variables: ModuleVariables): void
@@ -125,9 +128,9 @@ export class SetupCache {
   }
 
   /**
-   * Drops the results that depend on a variable of a module which a job changes. A closure only names such a variable, so
-   * its hash stays the same.
-   * @param replaced Those that had another value on this worker, which may be what a setup had put there.
+   * Drops the results that depend on a module variable which a job changes. A closure refers to such a variable by
+   * name, so its hash stays the same.
+   * @param replaced Variables that had another value on this worker, possibly assigned by a setup.
    */
   dropStale(variables: ModuleVariables, replaced: ReadonlySet<string>): void {
     const isChanged = ([name, old]: [string, Uint8Array]): boolean =>
@@ -139,14 +142,14 @@ export class SetupCache {
     }
   }
 
-  /** Disposes of all results; of those that jobs still use, when these end. */
+  /** Disposes of all results. Those in use are disposed of when their jobs end. */
   close(): void {
     this.#resultsMax = 0
     this.#evict()
   }
 
   #use(closure: Uint8Array, variables: ClosureLinks['variables']): Setup {
-    // A variable that was revived for one function alone cannot be shared later.
+    // A variable that was deserialized for a single function cannot be shared later.
     const places = new Set(variables.map(([node, capture]) => `${node}.${capture}`))
     const key = [createHash('sha256').update(closure).digest('hex'), ...[...places].sort()].join(' ')
     const setup = this.#setups.get(key) ?? {
@@ -171,7 +174,10 @@ export class SetupCache {
     }
   }
 
-  /** A result may hold an accumulator of the job that made it. What it adds later belongs to the task that runs then. */
+  /**
+   * A result may hold an accumulator of the job that created it. Later updates are attributed to the task that is
+   * running then.
+   */
   #outliving(own: SharedPort): SharedPort {
     const running = this.#running
     return {
@@ -211,7 +217,7 @@ class SetupLinks {
     for (const [node, capture, key] of variables) link(key, `${node}.${capture}`)
   }
 
-  /** Gives the closure what the setups have, and the setups what it makes. */
+  /** Deserializes a closure, reusing the objects that the setups have captured and recording new ones. */
   revive(revive: Revive, closure: Uint8Array, context: ReviveContext): Function {
     const { links: { objects = [], variables = [] } = {}, state = new Map<number, unknown>() } = context
     const linked = [...objects.map(([, key]) => key), ...variables.map(([, , key]) => key)].flatMap(key =>

@@ -12,7 +12,7 @@ import { compareValues } from '../../../rows/values/ordering.ts'
 import { callEach } from '../waiting-calls.ts'
 import type { BuiltinMaker } from '../../task/stream-step.ts'
 
-/** What `sampleKeys` reports of one partition: how many pairs it has, and keys of some of them. */
+/** The result of `sampleKeys` for one partition: its number of pairs, and a sample of their keys. */
 export interface KeySample {
   count: number
   keys: unknown[]
@@ -56,11 +56,11 @@ export const SHARED_BUILTINS: Record<string, BuiltinMaker> = {
   asOneRow: (fn: (elements: Elements, index: number) => unknown) => (elements: Elements, index: number) => [
     fn(elements, index),
   ],
-  /** forEachPartition: what the user's function returns is of no interest, but for a promise. */
+  /** forEachPartition: the return value is ignored, but a promise is awaited. */
   forPartition: (fn: (elements: Elements) => unknown) => (elements: Elements) => after(fn(elements), null),
   /**
-   * repartition: deals elements out in turn, as pairs [target, element]. Each input begins with another target, so
-   * that small ones spread.
+   * repartition: assigns targets round-robin, as pairs [target, element]. Each partition starts at a different target,
+   * so that small ones spread evenly.
    */
   dealOut: (partitions: number) =>
     function* (elements: Elements, index: number) {
@@ -70,13 +70,13 @@ export const SHARED_BUILTINS: Record<string, BuiltinMaker> = {
         target = (target + 1) % partitions
       }
     },
-  /** zipWithIndex: pairs [element, place]. @param starts First place of each partition. */
+  /** zipWithIndex: pairs [element, index]. @param starts The first index of each partition. */
   indexFrom: (starts: readonly number[]) =>
     function* (elements: Elements, partition: number) {
       let place = starts[partition]!
       for (const element of elements) yield [element, place++]
     },
-  /** zipByIndex: pairs [place, element]. */
+  /** zipByIndex: pairs [index, element]. */
   placesFirst: (starts: readonly number[]) =>
     function* (elements: Elements, partition: number) {
       let place = starts[partition]!
@@ -117,12 +117,12 @@ export const SHARED_BUILTINS: Record<string, BuiltinMaker> = {
     return values.entries().map(([key, { value }]) => [key, value])
   },
 
-  /** mapPartitions: calls `fn` with each element, and gives no row. */
+  /** mapPartitions: calls `fn` with each element, and yields no rows. */
   doForEach: (fn: (element: unknown) => unknown) => (elements: Iterator<unknown>) =>
     after(callEach(fn, elements), []),
   doForPartition: (fn: (elements: Elements) => unknown) => (elements: Elements) => after(fn(elements), []),
 
-  /** mapPartitions: gives one row, the number of elements. */
+  /** mapPartitions: yields one row, the number of elements. */
   countElements: () =>
     function* (elements: Elements) {
       let count = 0
@@ -138,15 +138,14 @@ export const SHARED_BUILTINS: Record<string, BuiltinMaker> = {
   extremes: () => extremesOf,
 
   addToSum: () => addToSum,
-  /** stats: gives the summary that StatCounter merges. */
+  /** stats: returns the summary that StatCounter merges. */
   statSummary: (operator: string) => (elements: Elements) => {
     const counter = new StatCounter()
     for (const value of elements) counter.add(typeof value === 'number' ? value : numberOf(value, operator))
     return counter.summary()
   },
   /**
-   * takeOrdered (sign 1) and top (sign −1): gives up to `count` pairs [key, element], the best first. The order is
-   * stable.
+   * A stable top-k for takeOrdered (sign 1) and top (sign −1). Returns up to `count` pairs [key, element], best first.
    */
   best: (key: Unary, count: number, sign: 1 | -1) => (elements: Elements) => {
     const order = (left: Pair, right: Pair): number => compareValues(left[0], right[0]) * sign
@@ -155,7 +154,7 @@ export const SHARED_BUILTINS: Record<string, BuiltinMaker> = {
     let sorted = 0
     for (const element of elements) {
       const candidate: Pair = [key(element), element]
-      // Once there are enough, only what beats the last of them can still matter.
+      // Once there are `count` candidates, an element must beat the last of them.
       if (sorted >= count && order(candidate, best[count - 1]!) >= 0) continue
       best.push(candidate)
       if (best.length < full) continue
@@ -167,8 +166,7 @@ export const SHARED_BUILTINS: Record<string, BuiltinMaker> = {
   countValues: () => (elements: Elements) => occurrences(elements),
   countKeys: () => (pairs: Iterable<Pair>) => occurrences(keysOf(pairs)),
   /**
-   * Samples keys for the bounds of sorts, by Algorithm R. The partition seeds it, so the same data gives the same
-   * sample.
+   * Reservoir sampling (Algorithm R) of keys for range bounds. The partition index is the seed, so it is deterministic.
    */
   sampleKeys:
     (size: number) =>
@@ -187,7 +185,7 @@ export const SHARED_BUILTINS: Record<string, BuiltinMaker> = {
       return { count, keys }
     },
 
-  /** max (sign 1) and min (sign −1): gives the left element where two tie. */
+  /** max (sign 1) and min (sign −1). The left element wins a tie. */
   extreme: (key: Unary, sign: 1 | -1) => (left: unknown, right: unknown) =>
     compareValues(key(right), key(left)) * sign > 0 ? right : left,
   pairKeyEquals: (encoded: Uint8Array) => {
@@ -206,12 +204,12 @@ export const SHARED_BUILTINS: Record<string, BuiltinMaker> = {
   },
 }
 
-/** Gives the result at once, or when the function of the user is done. */
+/** Returns `result`, after waiting for `called` if that is a promise. */
 function after<T>(called: unknown, result: T): T | PromiseLike<T> {
   return isPromise(called) ? called.then(() => result) : result
 }
 
-/** `best` sorts and cuts when it holds so many, or twice what is asked for. */
+/** `best` sorts and truncates its buffer at this length, or at twice `count` if that is more. */
 const BEST_BUFFER_MIN = 1024
 
 /**

@@ -9,7 +9,7 @@ import type { BuiltinMaker } from '../../task/stream-step.ts'
 
 /** Builtins that count distinct values. */
 export const SKETCH_BUILTINS: Record<string, BuiltinMaker> = {
-  /** Action `partition`: gives the sketch of all elements. */
+  /** Action `partition`: returns the sketch of all elements. */
   sketchAll: (precision: number) => (elements: Iterable<unknown>) => {
     const sketch = newSketch(precision)
     for (const element of elements) addToSketch(sketch, precision, element)

@@ -6,7 +6,7 @@ import { withRetries } from './retries.ts'
 import { resultOfSetup } from './setup-cache.ts'
 import type { Chunks, StreamFunction, BuiltinMaker } from '../../task/stream-step.ts'
 
-/** Builtins of `stream` steps: they take a whole partition as it comes, and may wait. */
+/** Builtins of `stream` steps, which process a whole partition asynchronously. */
 
 type AsyncFunction = (element: unknown) => unknown
 type BatchFunction = (rows: unknown[], resource: unknown) => unknown
@@ -16,9 +16,7 @@ interface BatchSettings {
   retries: number
 }
 
-/**
- * At most so many results are handed on at once. The first go alone, so that a `take` behind them waits for little.
- */
+/** The largest chunk of results. Chunks start at one result and double, so that a downstream `take` returns early. */
 const CHUNK_MAX = 256
 
 export const STREAM_BUILTINS: Record<string, BuiltinMaker> = {
@@ -36,7 +34,7 @@ export const STREAM_BUILTINS: Record<string, BuiltinMaker> = {
       const begun = async (element: unknown): Promise<Elements> => readAhead(await call(element), element)
       return flattened(inOrder(chunks, begun, concurrency, signal))
     },
-  /** Calls the function with each element, and gives nothing on. */
+  /** Calls the function with each element, and yields no rows. */
   forEachAsync: (fn: AsyncFunction, concurrency: number, retries = 0): StreamFunction =>
     async function* (chunks, _partition, signal) {
       for await (const _ of inOrder(chunks, retried(fn, retries, signal), concurrency, signal)) yield []
@@ -103,7 +101,7 @@ function retried(fn: AsyncFunction, retries: number, signal: AbortSignal): Async
   return retries === 0 ? fn : element => withRetries(() => fn(element), retries, signal)
 }
 
-/** For functions that return iterables. A generator may fail halfway, so nothing of it is handed on before it has ended. */
+/** For functions that return iterables. A generator may fail halfway, so its results are buffered until it ends. */
 function retriedToEnd(fn: AsyncFunction, retries: number, signal: AbortSignal): AsyncFunction {
   const gathered = async (element: unknown): Promise<unknown> => {
     const results = await fn(element)
@@ -119,14 +117,12 @@ function retriedToEnd(fn: AsyncFunction, retries: number, signal: AbortSignal): 
   return retries === 0 ? fn : retried(gathered, retries, signal)
 }
 
-/** Strings are left out: nobody means their characters as the results of a batch. */
+/** Excludes strings, whose characters are never the intended results of a batch. */
 function isLazy(value: unknown): value is Iterable<unknown> | AsyncIterable<unknown> {
   return typeof value === 'object' && (isIterable(value) || isAsyncIterable(value))
 }
 
-/**
- * Gives results in the order of the elements. At most `concurrency` calls are under way or wait for an earlier one.
- */
+/** Yields results in input order. At most `concurrency` calls are in flight or wait for an earlier one. */
 async function* inOrder<T>(
   chunks: Chunks,
   fn: (element: unknown) => T,
@@ -138,7 +134,7 @@ async function* inOrder<T>(
     for (const element of elements) {
       if (signal.aborted) return
       const call = called(fn, element)
-      // Seen when its turn comes; if an earlier one fails, never.
+      // The call is awaited in order, or never if an earlier one fails.
       call.catch(() => {})
       calls.push(call)
       if (calls.length >= concurrency) yield await calls.shift()!
@@ -147,7 +143,7 @@ async function* inOrder<T>(
   for (const call of calls) yield await call
 }
 
-/** Calls the function. When it throws at once, the promise rejects, too. */
+/** Calls the function, turning a synchronous throw into a rejection. */
 async function called<T>(fn: (element: unknown) => T, element: unknown): Promise<Awaited<T>> {
   try {
     return await fn(element)
@@ -157,7 +153,7 @@ async function called<T>(fn: (element: unknown) => T, element: unknown): Promise
   }
 }
 
-/** What one call of flatMapAsync gives: elements that are there, and an iterator that has not made the rest yet. */
+/** The result of one call of flatMapAsync: the elements read ahead, and an iterator for the rest. */
 interface Elements {
   ready: readonly unknown[]
   rest?: Iterator<unknown> | AsyncIterator<unknown>

@@ -5,12 +5,12 @@ import type { KeptLevel } from '../../plan/storage-level.ts'
 import type { KeptKey, KeptPorts, SpillFile } from '../../plan/task.ts'
 import type { TaskSpill } from '../../task/task-spill.ts'
 
-/** Encoded rows are kept in chunks of whole batches, of about so many bytes. */
+/** The approximate size of a cached chunk. A chunk holds whole batches of encoded rows. */
 const CHUNK_BYTES = 256 * 1024
 
-/** In files and between peers each chunk has its length and CRC-32 before it: `u32 bytes | u32 crc | batches`. */
+/** On disk and on the wire, each chunk is framed: `u32 bytes | u32 crc | batches`. */
 export const FRAME_HEAD_BYTES = 8
-/** The largest batch and what may stand with it in a chunk. */
+/** Covers the largest batch together with the rest of its chunk. */
 const FRAME_BYTES_MAX = 0x7fff_ffff
 
 export function frameHead(chunk: Uint8Array): Uint8Array {
@@ -34,7 +34,7 @@ export function checkFrame(chunk: Uint8Array, crc: number): Uint8Array {
   return chunk
 }
 
-/** Reads the chunks of a file of frames as they are asked for. @throws KEPT_DAMAGED, and what reading throws */
+/** Lazily reads the chunks of a framed file. @throws KEPT_DAMAGED, and the errors of `read` */
 export function* framedChunks(
   read: (start: number, end: number) => Uint8Array,
   sizeBytes: number,
@@ -58,9 +58,9 @@ export function damaged(reason: string): ShoalError<'KEPT_DAMAGED'> {
 }
 
 /**
- * Keeps the rows of one partition while a task computes them: in the peer's memory as long as there is room, then on
- * its disk, as the storage level allows. Rows that the peer has no room for go to a file of the attempt, which reads
- * them from there once. So no partition is too large to be computed through, and none is computed twice.
+ * Caches one partition while a task computes it: in the peer's memory while that has capacity, then on its disk, as the
+ * storage level allows. If neither has, the rows go to a spill file that the attempt reads once. So a partition of any
+ * size can be computed, and none is computed twice.
  */
 export class PartitionWriter {
   readonly #ports: KeptPorts
@@ -88,8 +88,8 @@ export class PartitionWriter {
   }
 
   /**
-   * Takes the rest from the encoder, and hands the partition over to the peer. Gives all its chunks, also when the
-   * peer could not keep them.
+   * Drains the encoder and passes the partition to the peer's cache. Returns all chunks, even if they could not be
+   * cached.
    */
   async finish(encoder: RowEncoder): Promise<Iterable<Uint8Array>> {
     encoder.flush()
@@ -107,9 +107,7 @@ export class PartitionWriter {
     return this.#ports.readFile(kept)
   }
 
-  /**
-   * Drops the file of a partition that could not be computed. The memory that it was granted ends with the attempt.
-   */
+  /** Deletes the file of a partition that failed. Its reserved memory is released when the attempt ends. */
   abandon(): void {
     if (this.#place === 'disk') this.#file?.close()
     this.#file = undefined

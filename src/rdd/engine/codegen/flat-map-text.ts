@@ -4,13 +4,13 @@ import { LineWords } from '../tables/line-words.ts'
 import { WordScanner } from '../tables/word-scanner.ts'
 
 /**
- * The text of `flatMap` in a generated loop. Step n takes its element from the variable `xn`. Tokenisers have a way that
- * makes no array.
+ * Generates the code of `flatMap` in a fused loop. Step n reads its element from the variable `xn`. Tokenisers have a
+ * fast path that allocates no array.
  */
 
 export type Needs = Required<Pick<SinkCode, 'parts' | 'define' | 'open'>>
 
-/** What a loop must have for the texts of its `flatMap` steps. */
+/** The declarations that a loop needs for its `flatMap` steps. */
 export function flatMapNeeds(spec: LoopSpec): Needs {
   const needs: Needs = { parts: { iteratorOf }, define: '', open: '' }
   const tokeniser = spec.steps[scannedStep(spec)]?.tokeniser
@@ -25,29 +25,32 @@ export function flatMapNeeds(spec: LoopSpec): Needs {
   return needs
 }
 
-/** @param inside The text of all that follows the step. */
+/** @param inside The code that follows the step. */
 export function flatMapText(spec: LoopSpec, at: number, inside: string): string {
   return at === scannedStep(spec) ? wordsText(spec, at, inside) : plainText(at, inside)
 }
 
-/** Finds the step whose work a scanner does; -1 when there is none. */
+/** Returns the index of the step that a scanner replaces, or -1. */
 export function scannedStep({ steps, sink }: LoopSpec): number {
   return sink.wordBody === undefined ? -1 : steps.findLastIndex(({ tokeniser }) => tokeniser !== undefined)
 }
 
-/** Whether the scanned step cuts the lines of a file as they are. */
+/** Whether the scanned step tokenises the unmodified lines of a file. */
 function scansLines(spec: LoopSpec): boolean {
   return (
     spec.source.kind === 'lines' && scannedStep(spec) === 0 && spec.steps[0]?.tokeniser?.change !== undefined
   )
 }
 
-/** Runs statements that stand for the step's function. If they fail, the function gets the element: its error names the user's own line. */
+/**
+ * Wraps statements that replace the step's function. If they throw, the function is called, so that the error points to
+ * user code.
+ */
 function insteadOf(at: number, statements: string): string {
   return `try{${statements}}catch(error){f${at}(x${at});throw error}`
 }
 
-/** One inner loop serves arrays and iterators: a `for…of` beside it would double the text of all that follows. */
+/** One inner loop serves arrays and iterators: a separate `for…of` would duplicate all code that follows. */
 function plainText(at: number, inside: string): string {
   const [list, open, j, next, x] = [`l${at}`, `m${at}`, `j${at}`, `r${at}`, `x${at + 1}`]
   return (
@@ -66,8 +69,8 @@ function wordsText(spec: LoopSpec, at: number, inside: string): string {
   const cut = scansLines(spec)
     ? `let words=lineWords.next(s,table),cutter=lineWords,word=lineWords.first;if(words<0){${scan}cutter=scanner;word=0;}`
     : `let words,cutter=scanner,word=0;${scan}`
-  // Reading the table's key is a wait for memory. A sink needs only the place of a known word, so the word is
-  // left empty unless a step between them reads it.
+  // Reading the table's key causes a cache miss. A sink needs only the index of a known word, so the word is left empty
+  // unless a step in between reads it.
   const [next, ...others] = spec.steps.slice(at + 1)
   const known =
     next === undefined || (others.length === 0 && next.onlyKeys?.() === true) ? `''` : 'keys[place]'

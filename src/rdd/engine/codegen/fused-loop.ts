@@ -15,8 +15,8 @@ import { isPromise, notAwaited } from '../../../rows/values/awaited.ts'
  */
 
 /**
- * A generated loop. It takes up to 1024 elements of the block, from `position` on.
- * @returns The position to go on from, or -1 when the sink wants no more; an iterator where the sink yields.
+ * A generated loop. It processes up to 1024 elements of the block, starting at `position`.
+ * @returns The next position, or -1 when the sink is done. An iterator if the sink yields.
  */
 export type Loop<State, Result = number> = (block: Block, position: number, state: State) => Result
 
@@ -60,13 +60,13 @@ function loopText(spec: LoopSpec, parts: readonly string[], needs: Needs): strin
   const constants = parts.map(part => `${part}=$${part}`)
   return (
     `'use strict';const ${constants.join(',')};${needs.define}${sink.define ?? ''}` +
-    // Whoever is told of an error wants to know which element it was.
+    // The catch clause records the failing element for the error message.
     `return function${sink.yields ? '*' : ''}(block,p,state){let i=p,taken,isTaken=false;try{${shape.open}${open}${guarded}${shape.close}${sink.close}return i}` +
     `catch(error){i=block.failedAt??=i;${failed}${sink.yields ? 'state.failed(error);' : ''}throw error}}`
   )
 }
 
-/** A predicate that gives a promise would hold for every element. */
+/** A promise is truthy, so an async predicate would accept every element. */
 function refusingPromises(operator: string): (value: unknown) => void {
   return value => {
     if (isPromise(value)) throw notAwaited(operator)
@@ -78,7 +78,7 @@ interface ShapeText {
   loop(condition: string): string
   element: string
   close: string
-  /** Notes the element at which the loop threw. @default makes the element again */
+  /** Records the element at which the loop threw. @default rebuilds the element */
   failed?: string
 }
 

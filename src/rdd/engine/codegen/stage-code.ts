@@ -1,17 +1,16 @@
 /**
- * Keeps what was compiled in this thread, by stage and branch or by recipe. Compiling for each task would cost more
- * than small tasks themselves.
+ * Caches compiled code by stage and branch, or by signature. Compiling for each task would cost more than a small task.
  */
 export class StageCode {
   readonly #made = new Map<string, unknown>()
   readonly #countMax: number
 
-  /** @param countMax At this bound it forgets all. */
+  /** @param countMax The cache is cleared when it reaches this size. */
   constructor(countMax: number) {
     this.#countMax = countMax
   }
 
-  /** Gives what `make` returned the first time that this key was asked for. */
+  /** Returns the cached value, calling `make` on a miss. */
   once<T>(key: string, make: () => T): T {
     const known = this.#made.get(key)
     if (known !== undefined) return known as T

@@ -11,8 +11,8 @@ import type { MapOutput } from '../tables/map-output.ts'
 import { notAwaited } from '../../../rows/values/awaited.ts'
 
 /**
- * The sinks: text that is inlined at the end of a loop, and the state that it works on. A new sink is one function
- * here. Whoever runs the loop makes the state for each task.
+ * Sinks: code that is inlined at the end of a loop, and the state that it updates. The caller of the loop creates the
+ * state for each task.
  */
 
 export interface CountState {
@@ -37,7 +37,7 @@ export const encoderSink: SinkCode = {
   parts: {},
 }
 
-/** Gathers elements in an array. */
+/** Collects elements in an array. */
 export interface RowsState {
   rows: unknown[]
 }
@@ -49,7 +49,7 @@ export const rowsSink: SinkCode = {
   parts: {},
 }
 
-/** Hands elements to a function over the partition, each when it asks for it. */
+/** Yields elements lazily to a partition function. */
 export interface YieldState {
   /** Where the next slice begins, once the loop has ended. */
   position: number
@@ -78,7 +78,7 @@ export const takeSink: SinkCode = {
 
 export interface FoldState {
   value: unknown
-  /** False until the first element has come. A reduce takes that one as its value. */
+  /** False until the first element, which a reduce takes as its initial value. */
   started: boolean
 }
 
@@ -88,7 +88,7 @@ export function foldSink(fn: UserFunction, action: string): SinkCode {
     `if(isNumber){const r=fold(number,${x});if(typeof r==='number')number=r;else{value=r;isNumber=false;}}` +
     `else value=fold(value,${x});`
   return {
-    // A variable that only ever has numbers stays in a register. `value` would get a new box for each element.
+    // A variable that only holds numbers stays in a register, whereas `value` would be boxed for each element.
     open: `let value=state.value,started=state.started,isNumber=typeof value==='number',number=isNumber?+value:0;`,
     body: next,
     close:
@@ -103,9 +103,9 @@ export function foldSink(fn: UserFunction, action: string): SinkCode {
 
 export interface TextState {
   text: string
-  /** What the task writes before the next slice. */
+  /** Output that the task writes before the next slice. */
   chunks: FilePiece[]
-  /** Holds the chunks that are made of text. */
+  /** The buffer behind the chunks of encoded text. */
   encoded: TextBuffer
   bytes: number
   /** Elements so far. Each is a line. */
@@ -154,7 +154,8 @@ export function bucketSink(partitions: number, partitionOf: PartitionOf | null, 
   return {
     open: 'const output=state.output,buckets=output.buckets;',
     body: x => `{${checkPair(x)}const k=${x}[0],${encoder};b.append(k,${x}[1]);}`,
-    // A line that is sorted whole goes on as the bytes that it came as. What is text must not depend on whether they are at hand.
+    // An unchanged line is copied as raw bytes. Whether a pair is encoded as text must not depend on having those
+    // bytes.
     lineBody: x =>
       `{${checkPair(x)}const k=${x}[0],v=${x}[1],${encoder};` +
       `if(!b.appendText(k,v,v===x0?block.bytes:noBytes,s,z))b.append(k,v);}`,
@@ -163,7 +164,7 @@ export function bucketSink(partitions: number, partitionOf: PartitionOf | null, 
   }
 }
 
-/** What loops call when a function that combines gave a promise. */
+/** Creates the function that a loop calls when a combiner returns a promise. */
 export function waits(operator: string): () => never {
   return () => {
     throw notAwaited(operator)

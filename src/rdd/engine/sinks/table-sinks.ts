@@ -10,12 +10,12 @@ import type { SinkCode, UserFunction } from '../loop-spec.ts'
 const QUEUED_MAX = 128
 const OPEN = 'const table=state.table,values=table.values;'
 const FIND_OTHER = `typeof k==='number'&&(k|0)===k?table.findInteger(k|0):table.find(k)`
-/** Gives the place of the key `k` in the table. */
+/** An expression for the index of the key `k` in the table. */
 const FIND = `typeof k==='string'?table.findString(k):${FIND_OTHER}`
 
 export interface TableState {
   table: AggregationTable
-  /** Takes the pairs that the table has no room for. Null when the table takes all. */
+  /** Receives the pairs that a frozen table rejects. Null if the table never freezes. */
   spilling: SpillingTable | null
 }
 
@@ -29,7 +29,7 @@ export function combineSink(create: UserFunction | null, merge: UserFunction, op
     `const q=${find};if(q>=0){const m=merge(values[q],v);if(typeof m==='object'&&m instanceof Promise)waits();values[q]=m;}` +
     `else if(table.insert(k)===${MISSED})state.spilling.defer(k,v,0);else values[values.length]=${made('v')};`
   const drain = 'drain(block,state,queuedKeys,queuedValues,queued);queued=0;'
-  // Pairs queue up before a large table, to be looked up together. Only primitives do: nobody can change them meanwhile.
+  // Lookups in a large table are batched. Only primitives are queued, because user code could mutate objects meanwhile.
   const pairBody =
     `if(isLarge&&typeof v==='number'&&(typeof k==='string'||typeof k==='number')){` +
     `queuedKeys[queued]=k;queuedValues[queued]=v;queuedAt[queued]=i;if(++queued===${QUEUED_MAX}){${drain}}}` +
@@ -49,7 +49,7 @@ export function combineSink(create: UserFunction | null, merge: UserFunction, op
   }
 }
 
-/** Counts how often each element occurs, in a table that takes all. */
+/** Counts the occurrences of each element, in a table that never freezes. */
 export const occurrenceSink: SinkCode = {
   open: OPEN,
   body: x => occurs(x, FIND),
@@ -62,15 +62,15 @@ function occurs(x: string, find: string): string {
   return `{const k=${x},q=${find};if(q>=0)values[q]++;else{table.insert(k);values.push(1);}}`
 }
 
-/** Gathers the values of each key in one array, or in the `side`-th of several arrays (cogroup). */
+/** Collects the values of each key in one array, or in one array for each side of a cogroup. */
 export interface GroupState extends TableState {
-  /** Bytes that the values take, by estimate. */
+  /** The estimated size of the values. */
   valueBytes: number
-  /** Values so far. The estimate measures one in 16. */
+  /** The number of values so far. One in 16 is sampled for the estimate. */
   seen: number
   /**
-   * Whether pairs are dropped whose key the table does not have yet. That ends when the table freezes: keys that it had
-   * may wait on disk then.
+   * Whether pairs with unknown keys are dropped. Ignored once the table freezes, because known keys may then be on
+   * disk.
    */
   isClosed: boolean
 }
@@ -115,7 +115,7 @@ function findExpected(row: string): string {
   return `typeof k==='string'?table.findExpected(${row},k):${FIND_OTHER}`
 }
 
-/** Where the key is the word, V8 sees that, and never reads the string. */
+/** If the key is the word itself, V8 folds the comparison and never reads the string. */
 function findWord(word: string): string {
   return `place>=0&&Object.is(k,${word})?place:${FIND}`
 }

@@ -6,19 +6,19 @@ import { sortRows } from './sort.ts'
 import { SortedRuns } from '../tables/sorted-runs.ts'
 import type { MemoryHolding } from '../../task/task-memory.ts'
 
-/** The estimate measures one gathered row in so many. */
+/** The sampling interval of the size estimate, in rows. */
 const MEASURE_EVERY = 16
-/** What sorting takes for a row besides its value: place, key, order and digits. */
+/** The overhead of sorting a row: array slot, key, order and radix digits. */
 const ROW_BYTES = 40
-/** Fewer rows are not worth a run. They stay in memory whatever the limits say. */
+/** Fewer rows are not worth a run, and stay in memory regardless of the limits. */
 const RUN_ROWS_MIN = 256
 
 /**
- * Sorts the rows of a partition: in memory as long as the task is granted enough, else as sorted runs on disk that
- * are merged at the end. Both ways give the same order, also of rows with equal keys.
+ * A stable external merge sort. Rows stay in memory while the task is granted enough, and otherwise spill as sorted
+ * runs. The order is the same either way.
  */
 export class ExternalSort {
-  /** The loop gathers rows here. The array is replaced when a run was written. */
+  /** The loop appends rows here. The array is replaced after each spill. */
   readonly state: RowsState = { rows: [] }
   readonly #memory: MemoryHolding
   readonly #keysOf: (rows: readonly unknown[]) => unknown[]
@@ -32,7 +32,7 @@ export class ExternalSort {
     this.#ascending = ascending
   }
 
-  /** Charges the rows gathered since the last call. Writes a run when the task has no room for them. */
+  /** Reserves memory for the rows added since the last call, or spills a run if that fails. */
   measure(): undefined {
     const { rows } = this.state
     let bytes = 0
@@ -57,13 +57,13 @@ export class ExternalSort {
     this.#memory.tryResize(0)
   }
 
-  /** Gives all rows in order. @param check Throws when the attempt should stop. */
+  /** Yields all rows in order. @param check Throws when the attempt is cancelled. */
   *sorted(check: () => void): Generator<Block, void, undefined> {
     if (this.#runs === undefined) {
       yield rowsBlock(this.#sortedRows())
       return
     }
-    // In slices of the loops: with what comes last an empty block, which ends them all.
+    // Each slice is a part of one logical block, which the empty block ends.
     for (const rows of this.#runs.merged([this.#sortedRows()], check)) {
       yield rowsBlock(rows, { isPart: true })
     }

@@ -1,4 +1,4 @@
-/** Bits of a digit: the places that a pass writes to stay in the processor's cache. */
+/** Small enough that the write positions of a pass stay in the CPU cache. */
 const DIGIT_BITS_MAX = 11
 /** Ranges up to this length are sorted by insertion. */
 const INSERTION_MAX = 24
@@ -9,7 +9,7 @@ export interface KeyedRows {
   rows: Uint32Array
 }
 
-/** The room that `radixSort` works in. */
+/** Allocates scratch space for `radixSort`. */
 export function spareFor({ keys, rows }: KeyedRows): KeyedRows {
   return { keys: new Uint32Array(keys.length), rows: new Uint32Array(rows.length) }
 }
@@ -34,7 +34,10 @@ export function radixSort(keyed: KeyedRows, spare = spareFor(keyed)): void {
   }
 }
 
-/** Orders a range by one digit, and notes in `ends` where each value of it ends. @returns how many values; 0 when all keys are equal */
+/**
+ * Sorts a range by one digit, and records the end of each bucket in `ends`. @returns the number of buckets, or 0 if all
+ * keys are equal
+ */
 function distribute(
   keys: Uint32Array,
   rows: Uint32Array,

@@ -3,12 +3,11 @@ import { compareValues } from '../../../rows/values/ordering.ts'
 import { radixSort, sortTies } from './radix-sort.ts'
 
 /**
- * Stable sorting by keys in the default order (ordering.ts). Numbers go by radix over all 64 bits of the key, strings by
- * radix over 64 bits behind their common prefix with ties compared, all else by TimSort.
- * Descending keeps the order of equal keys too.
+ * Stable sorting by keys in the default order, ascending or descending. Numbers are radix sorted on all 64 bits.
+ * Strings are radix sorted on the 64 bits after their common prefix, and ties are compared. All other keys use TimSort.
  */
 
-/** Gives the rows in the order of their keys. `keys[i]` belongs to `rows[i]`. */
+/** Returns the rows in key order. `keys[i]` belongs to `rows[i]`. */
 export function sortRows<T>(rows: ArrayLike<T>, keys: readonly unknown[], ascending: boolean): T[] {
   const order = sortOrder(keys, ascending)
   const sorted: T[] = []
@@ -16,7 +15,7 @@ export function sortRows<T>(rows: ArrayLike<T>, keys: readonly unknown[], ascend
   return sorted
 }
 
-/** Gives the indices of the keys in sorted order. */
+/** Returns the indices of the keys in sorted order. */
 export function sortOrder(keys: readonly unknown[], ascending: boolean): Uint32Array {
   const order = new Uint32Array(keys.length)
   for (let i = 0; i < order.length; i++) order[i] = i
@@ -50,12 +49,12 @@ function sortNumbers(
 ): Uint32Array {
   if (keys.length < ENGINE.radixKeysMin) return sortByComparing(keys, order, ascending)
   const floats = new Float64Array(keys.length)
-  // Adding 0 makes -0 equal to 0; one NaN for all sorts last.
+  // Adding 0 normalizes -0. The canonical NaN sorts last.
   for (let i = 0; i < floats.length; i++) floats[i] = keys[i] === keys[i] ? keys[i]! + 0 : Number.NaN
   const words = new Uint32Array(floats.buffer)
   const flip = ascending ? 0 : -1
   for (let i = 0; i < words.length; i += 2) {
-    // All bits of a negative, the sign bit of others: bits then sort as the numbers do.
+    // Flipping all bits of a negative number, and the sign bit of others, makes the bits sort like the numbers.
     const negative = words[i + 1]! >>> 31 === 1
     words[i] = (negative ? ~words[i]! : words[i]!) ^ flip
     words[i + 1] = (negative ? ~words[i + 1]! : words[i + 1]! ^ 0x8000_0000) ^ flip
@@ -95,7 +94,7 @@ function commonPrefix(keys: readonly string[]): number {
   return length
 }
 
-/** Gives the next eight Latin-1 units of each key, or the next four units of any kind, as keys of the radix sort. */
+/** Builds radix keys from the next eight code units of each key if all are Latin-1, or else from the next four. */
 function prefixesOf(keys: readonly string[], skipped: number, flip: number): Uint32Array {
   const prefixes = new Uint32Array(2 * keys.length)
   let all = 0
@@ -118,7 +117,7 @@ function prefixesOf(keys: readonly string[], skipped: number, flip: number): Uin
   return prefixes
 }
 
-/** Gives 0 behind the end of a key. Keys that differ only there are ties, which are compared. */
+/** Returns 0 past the end of a key. The resulting ties are resolved by comparison. */
 function unitAt(key: string, at: number): number {
   return at < key.length ? key.charCodeAt(at) : 0
 }

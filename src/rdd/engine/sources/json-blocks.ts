@@ -40,7 +40,7 @@ function strictRows(task: TaskContext, json: JsonSource, block: Block): unknown[
       return parse(line.endsWith('\r') ? line.slice(0, -1) : line)
     })
   } catch (error) {
-    // As a loop over the lines would, so that the error gives the line.
+    // Record the position as a generated loop would, so that the error names the line.
     block.failedAt = position
     task.failedIn(block)
     throw error

@@ -47,7 +47,7 @@ function lineText(task: TaskContext, path: string, reading: TextReading): LineTe
   return new LineText(path, reading, (file, lines) => task.noticeMalformed(file, lines))
 }
 
-/** Passes on what `jsonLines` has noticed in the blocks of a file, as soon as the loop is done with each. */
+/** Reports the warnings of `jsonLines` with the file's path, after the loop has finished each block. */
 function warning(task: TaskContext, path: string, decoder: ChunkDecoder): ChunkDecoder {
   function* checked(blocks: Iterable<Block>): Generator<Block, void, undefined> {
     for (const block of blocks) {
@@ -62,7 +62,7 @@ function warning(task: TaskContext, path: string, decoder: ChunkDecoder): ChunkD
   return { push: chunk => checked(decoder.push(chunk)), end: () => checked(decoder.end()) }
 }
 
-/** Makes rows of the lines where the source parses them as JSON, and reports the end of the piece. */
+/** Parses the lines if the source is JSON, and reports the end of the piece to `drops`. */
 function tolerant(
   task: TaskContext,
   path: string,
@@ -119,7 +119,7 @@ function linesIn(
   return { kind: 'chunks', chunks, decoder: warning(task, path, decoder), memory: task.holding(operator) }
 }
 
-/** Reads a file that is packed, or in UTF-16. One task reads all of it. */
+/** Reads a compressed or UTF-16 file. It is not splittable, so one task reads all of it. */
 function packedLines(
   task: TaskContext,
   node: TextNode,

@@ -3,18 +3,17 @@ import type { MemoryHolding } from '../../task/task-memory.ts'
 import { freshArray } from './fresh-array.ts'
 import { KeyIndex } from './key-index.ts'
 
-/** What an entry takes besides its key's text and its value, by estimate. */
+/** The estimated overhead of an entry, without its key's text and its value. */
 const ENTRY_BYTES = 64
-/** `locate` gives this for a new key that a frozen table does not take. */
+/** Returned by `locate` for a new key when the table is frozen. */
 export const MISSED = -0x8000_0000
 
 /**
- * A table from keys, compared by content, to values, for aggregations.
+ * A hash table for aggregations. Keys are compared by content.
  *
- * `values[i]` belongs to `keys[i]`, in the order of first insertion. A caller that gets a negative index from
- * `locate` pushes the value of the new key at once: it then stands at `~index`. A table that is refused memory
- * freezes: it takes no new key any more, `locate` gives MISSED for new keys, and the caller puts their pairs
- * elsewhere.
+ * `values[i]` belongs to `keys[i]`, in insertion order. When `locate` returns a negative index, the caller must push
+ * the new key's value at once, which puts it at `~index`. A table that is refused memory freezes: `locate` then returns
+ * MISSED for new keys, and the caller spills their pairs.
  */
 export class AggregationTable extends KeyIndex {
   values = freshArray()
@@ -24,9 +23,9 @@ export class AggregationTable extends KeyIndex {
   #restoring = false
 
   /**
-   * @param memory The table charges it for every new key.
-   * @param options.freezes Whether the table freezes when it is refused memory. Otherwise it holds its keys whatever
-   *   the limits say, and whoever fills it has a bound of its own.
+   * @param memory Charged for every new key.
+   * @param options.freezes Whether the table freezes when it is refused memory. Otherwise it ignores the limits, and
+   * the caller must bound it.
    */
   constructor(memory: MemoryHolding, options: { freezes: boolean }) {
     super()
@@ -38,13 +37,13 @@ export class AggregationTable extends KeyIndex {
     return this.#frozen
   }
 
-  /** Finds a key: its index, or `~index` of the place that was just made for it. */
+  /** Returns the index of a key, or `~index` if the key was inserted. */
   locate(key: unknown): number {
     const index = this.find(key)
     return index >= 0 ? index : this.insert(key)
   }
 
-  /** Makes a place for the key that was just not found. Gives `~index`, or MISSED. */
+  /** Inserts the key of the last failed lookup. Returns `~index`, or MISSED. */
   insert(key: unknown): number {
     const keyBytes =
       typeof key === 'string' ? 2 * key.length : typeof key === 'number' ? 0 : estimateBytes(key)
@@ -53,22 +52,19 @@ export class AggregationTable extends KeyIndex {
     return MISSED
   }
 
-  /**
-   * Puts in a key that the table does not have, whatever the limits say. The caller then pushes its value, as after
-   * `locate`.
-   */
+  /** Inserts an absent key regardless of the limits. The caller then pushes its value, as after `locate`. */
   restore(key: unknown): void {
     this.#restoring = true
     this.locate(key)
     this.#restoring = false
   }
 
-  /** Freezes the table: it takes no new key from now on. */
+  /** Rejects new keys from now on. */
   freeze(): void {
     this.#frozen = true
   }
 
-  /** Empties the table and ends its freezing. It makes new arrays: whoever holds the old ones keeps them. */
+  /** Empties and unfreezes the table. The old `keys` and `values` arrays stay valid. */
   override clear(): void {
     super.clear()
     this.#frozen = false
@@ -76,7 +72,7 @@ export class AggregationTable extends KeyIndex {
     this.#memory.tryResize(0)
   }
 
-  /** Whether the table has room for a new key. The first one always has: without any key, nothing would ever end. */
+  /** Reserves memory for a new key. The first key is always accepted, which guarantees progress. */
   #takes(bytes: number): boolean {
     if (this.#memory.tryGrow(bytes)) return true
     if (this.#freezes && this.keys.length > 0 && !this.#restoring) return false

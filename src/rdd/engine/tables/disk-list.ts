@@ -2,9 +2,8 @@ import type { TaskSpill } from '../../task/task-spill.ts'
 import { SpilledRows } from './spilled-rows.ts'
 
 /**
- * Holds the values of one key when they are too many for memory: in a file, to which it appends. Functions of the
- * user see an ordinary array, which reads values as they are asked for. They can go through it, index, map and reduce
- * it like any array, but not change it.
+ * The values of one key that do not fit in memory, in an append-only file. User functions see a read-only array that
+ * loads values on demand.
  */
 export class DiskList {
   readonly #rows: SpilledRows
@@ -34,7 +33,7 @@ export class DiskList {
   }
 
   asArray(): unknown[] {
-    // What waits in memory is written; from here on nothing is appended.
+    // Nothing is appended after this point.
     this.#rows.flush()
     const indexOf = (name: string | symbol): number => {
       if (typeof name === 'symbol') return -1

@@ -12,26 +12,25 @@ export interface ValueList {
 }
 
 /**
- * What the reduce side makes of the values of one key, as plain functions. The generated loop has the same inlined;
- * these are for values that had to wait on disk.
+ * How the reduce side combines the values of a key, like Spark's `Aggregator`. The generated loop inlines the same
+ * logic; these functions are for spilled values.
  */
 export interface Folding {
   /** How many lists a combined value has. */
   sides: number
   /**
-   * Makes the combined value of a key from its first value. `side`: the parent of a cogroup that the value is of,
-   * else 0.
+   * Creates a combined value from a key's first value. `side` is the index of the parent in a cogroup, and otherwise 0.
    */
   create: (value: unknown, side: number) => unknown
-  /** Merges one more value, and gives the new combined value. */
+  /** Merges a value, and returns the new combined value. */
   merge: (combined: unknown, value: unknown, side: number) => unknown
-  /** Gives the lists in a combined value, one for each side. Null where combined values are no lists. */
+  /** Returns the lists of a combined value, one for each side. Null if combined values are not lists. */
   lists: ((combined: unknown) => ValueList[]) | null
-  /** Makes a combined value of other lists. */
+  /** The inverse of `lists`. */
   fromLists: (lists: ValueList[]) => unknown
 }
 
-/** Gives the folding of a shuffle that combines. One of kind `none` never asks for it. */
+/** Returns the aggregator of a combining shuffle. It is never called for kind `none`. */
 export function foldingOf(combine: CombineSpec, resolve: (ref: FunctionRef) => UserFunction): Folding {
   switch (combine.kind) {
     case 'none':
@@ -83,8 +82,8 @@ function combining(create: UserFunction | null, merge: UserFunction): Folding {
 }
 
 /**
- * Moves the longest list of a table to disk.
- * @param force Even if that frees less than half of what all lists take.
+ * Spills the longest list of a table.
+ * @param force Spill it even if it holds less than half of all values.
  */
 export function moveHeavyList(
   { lists, fromLists }: Folding,
@@ -112,5 +111,5 @@ export function moveHeavyList(
   return onDisk
 }
 
-/** A shorter list is not worth a place of its own on disk. */
+/** A shorter list is not worth its own file. */
 const HEAVY_MIN = 64

@@ -4,26 +4,26 @@ import type { ValueList } from './folding.ts'
 import type { SortedValues } from './loose-values.ts'
 
 /**
- * The rows of a join as positions in three columns: keys, left values, right values. The loop makes `[key, [left, right]]` of them, and V8 leaves
- * even that out where the next function only takes it apart. `joinLoose` and `joinListed` give the same rows in the same blocks,
- * so a task's output does not depend on the memory that it had.
+ * Join output as indices into three columns: keys, left values and right values. The loop builds `[key, [left,
+ * right]]`, which V8 optimises away if the next function only destructures it. `joinFlat` and `joinLists` yield the
+ * same rows in the same blocks, so a task's output does not depend on its memory.
  */
 
-/** Whether the rows of a side stay that have no partner. They get null for it. */
+/** Whether the unmatched rows of each side are preserved, paired with null. */
 export interface JoinKind {
   keepsLeft: boolean
   keepsRight: boolean
 }
 
 const ROWS = ENGINE.sliceElements
-/** Stands in place of a position where an outer join has no partner. */
+/** The position of the missing side in an outer join. */
 const NO_ROW = -1
 /** The positions for columns that have the rows in order. */
 const IN_ORDER = Int32Array.from({ length: 3 * ROWS }, (_, i) => i / 3)
 
 type Column = readonly unknown[]
 
-/** Joins by row numbers, without making a list for any key. A block is valid until the next one is asked for. */
+/** Joins by row index, without building a list for any key. A block is valid until the next is requested. */
 export function* joinLoose(
   keys: readonly unknown[],
   left: SortedValues,
@@ -73,13 +73,13 @@ function joinedBlock(
   return pairsBlock(keys, lefts, count, { joined: { rights, positions }, isPart: count === ROWS })
 }
 
-/** Finds the rows that belong together: key by key, each left one with each right one. */
+/** Enumerates matching rows: for each key, the cross product of its left and right values. */
 class Matches {
   readonly positions = new Int32Array(3 * ROWS)
   readonly #left: SortedValues
   readonly #right: SortedValues
   readonly #kind: JoinKind
-  /** Where to go on: a key, and one of its values on each side. */
+  /** Where to resume: a key, and one of its values on each side. */
   #from = { place: 0, i: 0, j: 0 }
 
   constructor(left: SortedValues, right: SortedValues, kind: JoinKind) {
@@ -88,7 +88,7 @@ class Matches {
     this.#kind = kind
   }
 
-  /** Fills `positions` with the next matches, and gives their number. */
+  /** Fills `positions` with the next matches, and returns their number. */
   next(): number {
     const { positions } = this
     const { bounds: leftBounds, order: leftOrder } = this.#left

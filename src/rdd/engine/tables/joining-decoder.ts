@@ -4,8 +4,8 @@ import { pairsBlock, type Block } from '../../task/blocks/block.ts'
 import { ENGINE } from '../../task/config.ts'
 
 /**
- * Decodes chunks of pairs like `pairDecoder`, but joins the tiny batches of a wide shuffle. Its blocks depend on how the
- * bytes arrived, so it is only for tables, whose content does not depend on where blocks end.
+ * Like `pairDecoder`, but coalesces the tiny batches of a wide shuffle. Its block boundaries depend on how the bytes
+ * arrived, so only tables may consume it.
  */
 export const joiningDecoder: ChunkDecoder = {
   *push(chunk): Generator<Block, void, undefined> {

@@ -44,7 +44,7 @@ export function codeText(text: string, codes: Int32Array, at: number): void {
   else put(codes, at, hashString(text), 0, HASHED)
 }
 
-/** Does the same without a loop for a short ASCII text. @param bytes They go on for twelve bytes from `start`. */
+/** A loop-free `codeText` for short ASCII text. @param bytes Must be readable for twelve bytes from `start`. */
 export function codeBytes(
   bytes: DataView,
   start: number,
@@ -57,7 +57,7 @@ export function codeBytes(
   codes[at + 2] = (bytes.getInt32(start + 8, true) | TOP_BITS) & COVERED[3 * length + 2]!
 }
 
-/** Gives what `hashKey` gives for the key of a code. */
+/** Computes `hashKey(key)` from the key's code. */
 export function hashOfCode(codes: Int32Array, at: number): number {
   let first = codes[at]!
   let second = codes[at + 1]!

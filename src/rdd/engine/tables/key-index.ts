@@ -4,48 +4,48 @@ import { retained } from '../../../rows/values/retained-string.ts'
 import { ENGINE } from '../../task/config.ts'
 import * as keyCodes from './key-codes.ts'
 
-// V8 builds the constants of a module into its code, but reads an import at each use.
+// V8 inlines module constants, but loads an import at each use.
 const { CODE, HASHED, INTEGER, codeKey, codeText, hashOfCode, isInteger } = keyCodes
 
-/** A slot has the place of its key plus 1 (0 when it is free), and the key's code. */
+/** A slot holds its key's index plus 1 (0 if it is free), and the key's code. */
 const SLOT = 1 + CODE
 const SLOTS_MIN = 1 << 8
-/** The index grows beyond this share of used slots, so that linear probing stays short. */
+/** The maximum load factor, which keeps linear probing short. */
 const LOAD_MAX = 0.7
-/** So many slots stay in the processor's cache by themselves. */
+/** This many slots fit in the CPU cache without prefetching. */
 const CACHED_SLOTS = 1 << 13
-/** The list of ids has at most so many numbers for each key, beyond a first megabyte… */
+/** The id array has at most this many entries for each key, plus an allowance of up to a megabyte. */
 const IDS_PER_KEY_MAX = 16
 const IDS_FREE = 1 << 18
-/** …which few keys do not get: making and scanning it would cost more than a small task does. */
+/** Scales that allowance down for few keys: allocating and scanning it would cost more than a small task. */
 const IDS_FREE_PER_KEY = 64
 
 const ABSENT = -1
 
-/** The row of `keysAhead` for a key that is looked up by itself. The rows before it are for a slice of expected keys. */
+/** The row of `keysAhead` for a single lookup. The rows before it are for a slice of prefetched keys. */
 const SINGLE = ENGINE.sliceElements
-/** All indexes of a thread share these: the codes of keys, and the slots at which their search begins. */
+/** Scratch space of all indexes in a thread: key codes, and the slots at which their probes start. */
 const keysAhead = new Int32Array(CODE * (SINGLE + 1))
 const slotsAhead = new Int32Array(SINGLE)
 
 /**
- * Gives each key, compared by content, a place: 0, 1, 2… in the order of their coming. A large index waits for memory
- * most of its time, so:
+ * An open-addressing hash index that numbers keys, compared by content, in insertion order. A large index is bound by
+ * cache misses, so:
  *
- * - Short texts and integers stand in their slot as a code, and the key itself is never read.
- * - Ids, that is integers from 0 on with few gaps, need no slot: they are positions in a list.
- * - Many keys are looked up together. The processor then waits for all their slots at once, which takes a tenth of the time.
+ * - Short strings and integers are inlined in their slot as a code, and the key itself is never read.
+ * - Ids (dense integers from 0) need no slot: they index an array directly.
+ * - Lookups are batched, so that their cache misses overlap. That takes a tenth of the time.
  */
 export class KeyIndex {
   keys: unknown[] = []
-  /** What was read only to have it in the cache. The compiler would leave out reads whose values go nowhere. */
+  /** Receives prefetched values, so that the compiler cannot eliminate the reads. */
   fetched = 0
   /** The row in `keysAhead` of the last key that was not found. */
   #missed = 0
   #slots = new Int32Array(SLOT * SLOTS_MIN)
   #mask = SLOT * (SLOTS_MIN - 1)
   #usedSlots = 0
-  /** The place plus 1 of each id. An integer that is a position here is in no slot. */
+  /** The index plus 1 of each id. An integer within this array's length has no slot. */
   #ids = new Int32Array(0)
   #largestId = -1
   #hasBigints = false
@@ -54,17 +54,17 @@ export class KeyIndex {
     return this.keys.length
   }
 
-  /** Whether it pays to look keys up together. */
+  /** Whether batched lookups pay off. */
   get isLarge(): boolean {
     return this.#usedSlots >= CACHED_SLOTS
   }
 
-  /** The raw hash of the key that was just not found, until any index looks another one up. */
+  /** The raw hash of the last key that was not found. Valid until the next lookup in any index. */
   get missedHash(): number {
     return hashOfCode(keysAhead, CODE * this.#missed)
   }
 
-  /** Gives the place of a key, or a negative number. */
+  /** Returns the index of a key, or a negative number. */
   find(key: unknown): number {
     codeKey(key, keysAhead, CODE * SINGLE)
     if (keysAhead[CODE * SINGLE + 2] === INTEGER)
@@ -79,7 +79,7 @@ export class KeyIndex {
     return this.findExpected(SINGLE, key)
   }
 
-  /** @param key Has 32 bits. */
+  /** @param key A 32-bit integer. */
   findInteger(key: number): number {
     // This part is short enough for V8 to inline it into any loop.
     const ids = this.#ids
@@ -87,7 +87,7 @@ export class KeyIndex {
     return entry > 0 && !this.#hasBigints ? entry - 1 : this.#findInteger(key, true)
   }
 
-  /** Prepares for a slice of keys. Until any index expects others, `findExpected` finds the strings among them. */
+  /** Prefetches a slice of keys. `findPrefetched` finds the strings among them, until any index prefetches again. */
   expect(keys: ArrayLike<unknown>, start: number, end: number): void {
     const { isLarge } = this
     if (!isLarge && ArrayBuffer.isView(keys)) return
@@ -99,7 +99,7 @@ export class KeyIndex {
     if (isLarge) this.#fetch(keysAhead, 0, end - start)
   }
 
-  /** @param row Of the key in its slice. */
+  /** @param row The key's position in its slice. */
   findExpected(row: number, key: unknown): number {
     const slots = this.#slots
     const mask = this.#mask
@@ -115,7 +115,7 @@ export class KeyIndex {
     return ABSENT
   }
 
-  /** Finds the places of texts by their codes alone. A negative place says that the text itself has to be looked up. */
+  /** Looks up strings by their codes alone. A negative result means that the string itself must be looked up. */
   findCodes(codes: Int32Array, count: number, places: Int32Array): void {
     const slots = this.#slots
     const mask = this.#mask
@@ -137,7 +137,7 @@ export class KeyIndex {
     }
   }
 
-  /** Gives the raw hash of each key, in the order of the keys. */
+  /** Returns the raw hash of each key, in key order. */
   keyHashes(): Int32Array {
     const hashes = new Int32Array(this.keys.length)
     const slots = this.#slots
@@ -148,7 +148,7 @@ export class KeyIndex {
     return hashes
   }
 
-  /** Forgets all keys. Whoever holds their array keeps it. */
+  /** Removes all keys. The old `keys` array stays valid. */
   clear(): void {
     this.keys = []
     this.#ids = new Int32Array(0)
@@ -157,12 +157,14 @@ export class KeyIndex {
     this.#emptySlots(SLOTS_MIN)
   }
 
-  /** Adds the key that was just not found, and gives its place. NO index may look anything up in between. */
+  /**
+   * Adds the key of the last failed lookup, and returns its index. No other lookup, in any index, may come in between.
+   */
   protected add(key: unknown): number {
     const at = CODE * this.#missed
     const id = keysAhead[at + 2] === INTEGER ? keysAhead[at]! : -1
     const entry = this.keys.length + 1
-    // -0 becomes 0, and an integer that came in an array with fractions loses its box.
+    // Normalizes -0, and unboxes an integer that was read from an array of doubles.
     if (isInteger(key)) this.keys[entry - 1] = key | 0
     else this.keys[entry - 1] = retained(key)
     if (typeof key === 'bigint') this.#hasBigints = true
@@ -181,7 +183,7 @@ export class KeyIndex {
     keysAhead[CODE * SINGLE + 2] = INTEGER
     this.#missed = SINGLE
     const place = key >= 0 && key < this.#ids.length ? this.#ids[key]! - 1 : this.findExpected(SINGLE, key)
-    // A key that came as a bigint and as a number is a number.
+    // A key that occurs both as a bigint and as a number is stored as a number.
     if (this.#hasBigints && place >= 0 && isNumber) this.keys[place] = key
     return place
   }
@@ -190,7 +192,7 @@ export class KeyIndex {
     return typeof key === 'string' ? this.keys[place] === key : keyEquals(this.keys[place], key)
   }
 
-  /** Brings the slots of codes into the cache. The shorter the second loop is, the more reads are under way at once. */
+  /** Loads the slots of codes into the CPU cache. The tighter the second loop, the more reads are in flight at once. */
   #fetch(codes: Int32Array, start: number, end: number): void {
     const slots = this.#slots
     const mask = this.#mask
@@ -213,7 +215,7 @@ export class KeyIndex {
     this.#usedSlots++
   }
 
-  /** Makes room: in a longer list of ids where the integers are dense enough for it, else in twice as many slots. */
+  /** Extends the id array if the integers are dense enough, and otherwise doubles the slots. */
   #grow(): void {
     const old = this.#slots
     const wantedIds = 2 * (this.#largestId + 1)

@@ -7,13 +7,13 @@ const { CODE, CODED_UNITS_MAX, HASHED, codeBytes } = keyCodes
 
 const NEWLINE = 0x0a
 const RETURN = 0x0d
-/** What a unit becomes that is no letter, and one that this class leaves to others. */
+/** Markers for a separator, and for a code unit that needs the slow path. */
 const GAP = 0
 const UNUSUAL = 0x80
-/** So many units are cut at once. Their words and slots fit into the processor's cache. */
+/** Code units that are tokenised at once. Their words and slots fit in the CPU cache. */
 const WINDOW = 4096
 
-/** All loops of a thread share these: a call of a loop never waits, and V8 builds their addresses into its code. */
+/** Shared by all loops of a thread, which is safe because loops are synchronous. V8 inlines their addresses. */
 const units = new Uint16Array(ENGINE.textBlockBytes)
 const unitBytes = Buffer.from(units.buffer)
 const letters = Buffer.alloc(WINDOW + CODED_UNITS_MAX)
@@ -21,19 +21,19 @@ const letterView = new DataView(letters.buffer, letters.byteOffset, letters.leng
 const gaps = new Int32Array(WINDOW)
 const codes = new Int32Array(CODE * WINDOW)
 const places = new Int32Array(WINDOW)
-/** For each word, the number of the gap behind it. */
+/** For each word, the index of the gap after it. */
 const gapAfter = new Int32Array(WINDOW)
 /** For each line, the number of its first word. */
 const firstWords = new Int32Array(WINDOW + 1)
 
 /**
- * Cuts the ASCII lines of a file into words, many lines at once, and finds the words in a table by their bytes. No branch depends on
- * the length of a word: the processor would guess it wrong for most.
+ * Tokenises many ASCII lines at once, and looks the words up in a table by their bytes. No branch depends on the length
+ * of a word, because it would usually be mispredicted.
  */
 export class LineWords {
-  /** For each word its place in the table, or a negative number. */
+  /** The table index of each word, or a negative number. */
   readonly places = places
-  /** The number of the first word of the line that `next` was asked for. */
+  /** The index of the first word of the line last passed to `next`. */
   first = 0
   /** The letter that each unit becomes, GAP or UNUSUAL. */
   readonly #letterOf = new Uint8Array(1 << 16).fill(UNUSUAL)
@@ -45,7 +45,7 @@ export class LineWords {
   #lines = 0
   #text = ''
 
-  /** @param change What the tokeniser does to each unit before it cuts. */
+  /** @param change The tokeniser's mapping of each code unit before it splits. */
   constructor(tokeniser: Tokeniser, change: (unit: string) => string) {
     this.#tokeniser = tokeniser
     for (let unit = 1; unit < 0x80; unit++) {
@@ -56,21 +56,21 @@ export class LineWords {
     this.#letterOf[RETURN] = UNUSUAL
   }
 
-  /** Begins a call of a loop, which will ask for each line from `start` on. */
+  /** Starts one call of a loop, which will request each line from `start` on. */
   begin(text: string, start: number): void {
     this.#offset = start
     this.#length = unitBytes.write(text.slice(start), 'utf16le') >> 1
     this.#line = this.#lines = 0
   }
 
-  /** Gives the number of words in the line that begins at `start`, or -1 for an unusual line. */
+  /** Returns the number of words in the line at `start`, or -1 if it needs the slow path. */
   next(start: number, table: KeyIndex): number {
     if (this.#line === this.#lines && !this.#scan(start - this.#offset, table)) return -1
     this.first = firstWords[this.#line]!
     return firstWords[++this.#line]! - this.first
   }
 
-  /** Makes a word that was not found in the table. */
+  /** Materializes a word that was not found in the table. */
   word(i: number): string {
     const gap = gapAfter[i]!
     return this.#text.slice(gap === 0 ? 0 : gaps[gap - 1]! + 1, gaps[gap])
@@ -87,7 +87,7 @@ export class LineWords {
   }
 }
 
-/** Fills `letters` and `gaps` up to the first unusual unit. Gives the number of gaps. */
+/** Fills `letters` and `gaps` up to the first UNUSUAL unit. Returns the number of gaps. */
 function findGaps(start: number, length: number, letterOf: Uint8Array): number {
   let count = 0
   for (let i = 0; i < length; i++) {
@@ -104,7 +104,7 @@ function findGaps(start: number, length: number, letterOf: Uint8Array): number {
   return count
 }
 
-/** Fills `codes`, `gapAfter` and `firstWords`. Gives the number of whole lines. */
+/** Fills `codes`, `gapAfter` and `firstWords`. Returns the number of whole lines. */
 function codeWords(offset: number, count: number, { keepsEmptyEnds, keepsEmptyInside }: Tokeniser): number {
   let words = 0
   let lines = 0

@@ -5,17 +5,20 @@ import type { Folding } from './folding.ts'
 import { joinLoose, type JoinKind } from './joined-rows.ts'
 import { largestGroup, listsOf, LooseValues, type SortedValues } from './loose-values.ts'
 
-/** Is told of a key with many values. */
+/** Receives a candidate for the largest group, for skew metrics. */
 export type OnGroup = (values: number, key: unknown) => void
 
-/** What a loose value takes besides what it will take in its list: itself, its key's place, and its rank. */
+/** The overhead of a flat value: its array slot, its key's index, and its rank. */
 const ROW_BYTES = 16
-/** Keys with so many values on average have few and long lists, which are cheap to keep. */
+/** Above this average group size, lists are few enough to be cheaper than flat arrays. */
 const LONG_LIST = 64
-/** V8 ends the process when an array grows to some times this length. */
+/** V8 aborts the process when an array grows to a few times this length. */
 const ROWS_MAX = 1 << 25
 
-/** The groups of a table whose values are still loose: groupByKey has one side, a join two. */
+/**
+ * A table's groups, stored as one flat array for each side instead of a list for each key. groupByKey has one side, a
+ * join two.
+ */
 export class LooseGroups {
   readonly sides: readonly LooseValues[]
   readonly #table: AggregationTable
@@ -31,7 +34,7 @@ export class LooseGroups {
     return ROW_BYTES * this.#rows
   }
 
-  /** Whether loose values still cost less than lists. */
+  /** Whether flat arrays still cost less than lists. */
   get isWorthIt(): boolean {
     return this.#rows <= Math.min(LONG_LIST * this.#table.size, ROWS_MAX)
   }
@@ -40,7 +43,7 @@ export class LooseGroups {
     return this.sides.reduce((rows, { values }) => rows + values.length, 0)
   }
 
-  /** Gives the keys with their lists, a slice at a time, as parts of one block. */
+  /** Yields the keys with their lists, a slice at a time, as parts of one block. */
   *blocks(onGroup: OnGroup): Generator<Block, void, undefined> {
     const { keys, size } = this.#table
     const sides = this.#sorted(onGroup)
@@ -53,7 +56,6 @@ export class LooseGroups {
     yield pairsBlock([], [], 0)
   }
 
-  /** Gives the rows of the join of two sides. */
   joined(kind: JoinKind, onGroup: OnGroup): Iterable<Block> {
     const [left, right] = this.#sorted(onGroup)
     return joinLoose(this.#table.keys, left!, right!, kind)
@@ -66,7 +68,7 @@ export class LooseGroups {
     return sides
   }
 
-  /** Puts the lists into the table, where they can grow on, or go to disk. */
+  /** Moves the values into the table as lists, which can grow or spill. */
   settle(): void {
     for (const { b: groups, end } of this.blocks(() => {})) {
       for (let i = 0; i < end; i++) this.#table.values.push(groups[i])

@@ -2,7 +2,7 @@ import { freshArray } from './fresh-array.ts'
 
 const ROWS_MIN = 256
 
-/** The rows of the key at `place` are those in `order` from `bounds[place]` to before `bounds[place + 1]`. */
+/** The rows of key i are `order[bounds[i]]` up to, but excluding, `order[bounds[i + 1]]`. */
 export interface SortedValues {
   values: readonly unknown[]
   order: Int32Array
@@ -10,9 +10,8 @@ export interface SortedValues {
 }
 
 /**
- * The values of one side of a grouping, in the order of their coming, each with the place of its key. Lists are made
- * when somebody wants them, and mostly die young: a million small lists that live as long as a task cost more in
- * garbage collection than all else.
+ * The values of one side of a grouping in arrival order, each with its key's index. Lists are built on demand and
+ * mostly die young: with a million small long-lived lists, garbage collection would dominate the task.
  */
 export class LooseValues {
   /** The generated loop pushes here itself, so that numbers stay unboxed. */
@@ -20,13 +19,13 @@ export class LooseValues {
   #places = new Int32Array(ROWS_MIN)
   #count = 0
 
-  /** Says which key the value belongs to that was just pushed. */
+  /** Records the key of the value that was just pushed. */
   belongsTo(place: number): void {
     if (this.#count === this.#places.length) this.#grow()
     this.#places[this.#count++] = place
   }
 
-  /** Sorts the values by key with a counting sort, which keeps their order. @param keys How many keys there are. */
+  /** Groups the values by key with a stable counting sort. @param keys The number of keys. */
   byKey(keys: number): SortedValues {
     const places = this.#places.subarray(0, this.#count)
     const bounds = endsOf(places, keys)
@@ -50,7 +49,7 @@ function endsOf(places: Int32Array, keys: number): Int32Array {
   return ends
 }
 
-/** Makes the lists of the keys at the places [start, end). */
+/** Builds the lists of the keys with indices in [start, end). */
 export function listsOf({ values, order, bounds }: SortedValues, start: number, end: number): unknown[][] {
   return cut(gather(values, order.subarray(bounds[start], bounds[end])), bounds.subarray(start, end + 1))
 }

@@ -14,9 +14,9 @@ const FREED_BYTES_MIN = 1024
 /** Smaller chunks share a write. */
 const WRITE_BYTES = 128 * 1024
 
-/** A table with at most so many entries for each bucket is encoded in one pass… */
+/** A table with at most this many entries for each bucket is encoded in one pass. */
 const SMALL_BUCKET_ROWS = 16
-/** …unless it takes this much. */
+/** The largest output that is encoded in one pass. */
 const SMALL_OUTPUT_BYTES = 1 << 20
 
 /** A finished map output. Bucket r is bytes [offsets[r], offsets[r + 1]). */
@@ -29,18 +29,17 @@ export interface FinishedOutput {
 }
 
 /**
- * Fills the buckets of a shuffle-map task, one for each reduce partition. Encoded batches that the task has no memory
- * for wait in a file; then the whole output is written as one, bucket after bucket. The bytes are the same either
- * way.
+ * The shuffle writer of a map task, with one bucket for each reduce partition. Encoded batches spill when memory runs
+ * out, and are concatenated bucket by bucket at the end. The bytes are the same either way.
  */
 export class MapOutput {
-  /** The buckets that have got pairs since the last flush. For any other, call `open`. */
+  /** The buckets that have received pairs since the last flush. For any other, call `open`. */
   readonly buckets: (PairEncoder | undefined)[]
-  /** The same as a list: with thousands of buckets, work for each block must not depend on their number. */
+  /** The indices of the open buckets, so that the work for each block does not grow with the number of buckets. */
   #open: number[] = []
   /** A bucket gets its encoder with its first pair. */
   readonly #encoders: (PairEncoder | undefined)[]
-  /** What the buckets hold that are not open. */
+  /** The memory held by buckets that are not open. */
   #restingBytes = 0
   /** The whole output, when `takeLast` has encoded it in one pass. */
   #whole: { bytes: Uint8Array; offsets: number[]; rows: number } | undefined
@@ -48,12 +47,12 @@ export class MapOutput {
   readonly #partitionOf: PartitionOf | null
   readonly #memory: MemoryHolding
   readonly #openKept: () => SpillFile
-  /** The file with encoded batches, and where in it the batches of each bucket are. */
+  /** The spill file, and each bucket's batches in it. */
   #spilled: { file: SpillFile; extents: [start: number, end: number][][] } | undefined
 
   /**
-   * @param partitionOf Finds the partition of a key. Null for hash partitioning.
-   * @param openKept Makes the file for an output that does not fit into memory.
+   * @param partitionOf Null for hash partitioning.
+   * @param openOutput Creates the file for an output that does not fit in memory.
    */
   constructor(
     partitions: number,
@@ -84,7 +83,7 @@ export class MapOutput {
     return rows
   }
 
-  /** Encodes the open batches, which lets go of the texts that their strings are slices of. */
+  /** Encodes the open batches, which releases the parents of their sliced strings. */
   flush(): void {
     for (const bucket of this.#open) {
       const encoder = this.buckets[bucket]!
@@ -96,9 +95,8 @@ export class MapOutput {
   }
 
   /**
-   * Charges the buckets to the task, and writes encoded batches out when it has no memory for them. Open batches
-   * together never take more than a fixed number of bytes, however many buckets there are: where batches end depends
-   * on the data alone.
+   * Reserves memory for the buckets, and spills encoded batches if that fails. Open batches have a fixed total limit,
+   * so batch boundaries depend on the data alone.
    */
   measure(): void {
     let open = 0
@@ -144,7 +142,7 @@ export class MapOutput {
     this.#append(table, this.#bucketsOf(table))
   }
 
-  /** The same, when no pair follows. */
+  /** Like `take`, for the last table of the task. */
   takeLast(table: AggregationTable): void {
     const { keys, values } = table
     const buckets = this.#bucketsOf(table)
@@ -180,7 +178,7 @@ export class MapOutput {
     this.measure()
   }
 
-  /** @param fileBytesMin From this size on the output goes to a file, if the disk takes it. */
+  /** @param fileBytesMin Outputs of at least this size go to a file, unless the disk is full. */
   finish(fileBytesMin = Infinity): FinishedOutput {
     if (this.#whole !== undefined) {
       const { bytes, offsets } = this.#whole
@@ -227,7 +225,7 @@ export class MapOutput {
       }
       return kept.seal()
     } catch {
-      // The peer has memory for outputs.
+      // The caller falls back to the peer's memory.
       kept?.close()
       return undefined
     }
@@ -259,9 +257,8 @@ export class MapOutput {
 }
 
 /**
- * Whether a map-side table is full and has to be written out. That depends on the data alone, never on the peer, or
- * sums of fractions would differ between attempts. So a table is held up to this bound whatever the limits of the
- * task say.
+ * Whether a map-side table must be flushed. This must depend on the data alone, or floating-point sums would differ
+ * between attempts. A table therefore grows to this bound regardless of the task's memory limit.
  */
 export function isFull(table: AggregationTable, keys: MemoryHolding): boolean {
   if (keys.bytes >= ENGINE.combineBytes || table.size >= ENGINE.combineKeys) return true

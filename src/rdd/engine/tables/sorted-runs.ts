@@ -8,24 +8,17 @@ import type { SpillFile } from '../../plan/task.ts'
  * several passes.
  */
 const FAN_IN = 64
-/**
- * The merge hands on so many rows at once. Loops take as many, so that nothing behind the merge depends on whether
- * there were runs.
- */
+/** The merge yields slices of the size that loops take, so that downstream output does not depend on spilling. */
 const SLICE_ROWS = ENGINE.sliceElements
 
 export interface RunOrder {
-  /** Gives the key of each row. */
   keysOf: (rows: readonly unknown[]) => readonly unknown[]
   compare: (left: unknown, right: unknown) => number
 }
 
 type Batches = Iterable<ArrayLike<unknown>>
 
-/**
- * Keeps sorted runs of rows on disk, and merges them when all are there. Of equal rows those of the earlier run come
- * first.
- */
+/** Spills sorted runs of rows and merges them. The merge is stable: the earlier run wins a tie. */
 export class SortedRuns {
   readonly #spill: TaskSpill
   readonly #order: RunOrder
@@ -33,7 +26,7 @@ export class SortedRuns {
   #file: SpillFile | undefined
   #runs: SpilledRows[] = []
 
-  /** @param fanIn So many runs are merged at once, at least 2. */
+  /** @param fanIn The number of runs merged at once, at least 2. */
   constructor(spill: TaskSpill, order: RunOrder, fanIn = FAN_IN) {
     this.#spill = spill
     this.#order = order
@@ -54,9 +47,9 @@ export class SortedRuns {
   }
 
   /**
-   * Gives all rows in order, in slices.
-   * @param inMemory Runs that stand behind those on disk.
-   * @param check The merge calls it now and then; it throws when the attempt should stop.
+   * Yields all rows in order, in slices.
+   * @param inMemory Runs that follow those on disk.
+   * @param check Called periodically. Throws when the attempt is cancelled.
    */
   *merged(
     inMemory: readonly (readonly unknown[])[],
@@ -97,7 +90,7 @@ function* slicesOf(rows: readonly unknown[]): Generator<readonly unknown[], void
   for (let at = 0; at < rows.length; at += SLICE_ROWS) yield rows.slice(at, at + SLICE_ROWS)
 }
 
-/** The place in one run that the merge has come to. */
+/** The merge's position in one run. */
 class Cursor {
   readonly index: number
   readonly #batches: Iterator<ArrayLike<unknown>>

@@ -2,10 +2,10 @@ import { decodeBatches, encodeRows, estimateBytes } from '../../../rows/codec/in
 import type { SpillFile } from '../../plan/task.ts'
 import type { TaskSpill } from '../../task/task-spill.ts'
 
-/** The list writes so many bytes at once. An operator has sixteen and more of these lists open side by side. */
+/** The size of one write. It is small because an operator has sixteen or more of these lists open. */
 const BATCH_BYTES = 256 * 1024
 const BATCH_ROWS = 4096
-/** The estimate measures one row in so many. */
+/** The sampling interval of the size estimate, in rows. */
 const SAMPLE_EVERY = 16
 
 interface Extent {
@@ -40,7 +40,7 @@ export class SpilledRows {
     if (count >= BATCH_ROWS || this.#openBytes >= BATCH_BYTES) this.flush()
   }
 
-  /** Writes the rows that wait for a full batch, and lets go of them. */
+  /** Writes and releases the buffered rows. */
   flush(): void {
     const rows = this.#open
     if (rows.length === 0) return
@@ -54,13 +54,13 @@ export class SpilledRows {
     this.#openBytes = 0
   }
 
-  /** Gives all rows in order, read as they are asked for. */
+  /** Lazily reads all rows in order. */
   *batches(): Generator<ArrayLike<unknown>, void, undefined> {
     this.flush()
     for (const extent of this.#extents) yield* this.#read(extent)
   }
 
-  /** Gives the batch that has row `index`, and the number of its first row. */
+  /** Returns the batch that contains row `index`, and the index of its first row. */
   around(index: number): { first: number; rows: ArrayLike<unknown> } {
     this.flush()
     let low = 0

@@ -12,40 +12,36 @@ import { SpilledRows } from './spilled-rows.ts'
 import type { MemoryHolding } from '../../task/task-memory.ts'
 import type { TaskSpill } from '../../task/task-spill.ts'
 
-/** Pairs that the table has no room for are divided into parts by the next four bits of their hash. */
+/** Spilled pairs are partitioned by the next four bits of their hash. */
 const PARTS_BITS = 4
 const PARTS = 1 << PARTS_BITS
-/** A part is divided so many times at most: then the bits of the hash are used up. */
+/** The recursion depth at which the hash bits are used up. */
 const LEVELS_MAX = 32 / PARTS_BITS
-/** When a table is measured, so many of its combined values are. */
+/** The number of combined values sampled to estimate a table's size. */
 const SAMPLE_MAX = 64
-/** What an array takes besides its values: a header, and room for some more. */
+/** The overhead of an array: its header and spare capacity. */
 const LIST_BYTES = 96
-/** Stands in place of the side in a record whose value is combined already. */
+/** The side of a record whose value is already combined. */
 const COMBINED = -1
 
-/**
- * A record that waits on disk: its number in the order of coming, its key, its value, and the side that the value is
- * of.
- */
+/** A spilled record. `order` is its sequence number in the input. */
 type Waiting = [order: number, key: unknown, value: unknown, side: number]
-/** The result of a key: the number of its first record, the key, the combined value. */
+/** The result for a key. `order` is the sequence number of its first record. */
 type Finished = [order: number, key: unknown, combined: unknown]
 
 /**
- * Aggregates the pairs of one partition within the task's memory. Result and order are those of a table without
- * bounds: each value is merged in the order of its coming, and keys stand in the order of their first values.
+ * Hybrid hash aggregation of one partition within the task's memory. The result equals that of an unbounded table:
+ * values are merged in arrival order, and keys are in first-seen order.
  *
- * - A table that is refused memory for a new key takes no more keys, but goes on merging values of the keys that it
- *   has. Pairs with other keys wait in one of sixteen files, by hash. Each file is aggregated alone afterwards, in
- *   the same way.
- * - The combined values may grow nevertheless (lists of groups, sets). Then the list of a key that has most of the
- *   values goes to disk alone (disk-list.ts), or else the whole table goes into the sixteen files.
- * - The results of each file are a run on disk, in the order of first values. All runs are merged at the end.
+ * - A table that is refused memory for a new key freezes, but still merges the values of its keys. Other pairs spill to
+ *   sixteen hash partitions, which are then aggregated recursively.
+ * - Combined values such as lists and sets may still grow. If one key has most of the values, its list spills alone
+ *   (spilled-list.ts). Otherwise the whole table is evicted to the hash partitions.
+ * - The results of each hash partition form a run in first-seen order. All runs are merged at the end.
  */
 export class SpillingTable {
   readonly table: AggregationTable
-  /** Has the values of groups instead of the table, until they need more memory than there is. */
+  /** Holds the values of groups instead of the table, until memory runs out or lists become cheaper. */
   loose: LooseGroups | null
   readonly #folding: Folding
   readonly #keys: MemoryHolding
@@ -53,14 +49,11 @@ export class SpillingTable {
   readonly #check: () => void
   #waiting: HashParts | undefined
   #order = 0
-  /** The number of the first record of each entry. Undefined as long as the table has all entries, in their order. */
+  /** The sequence number of each entry's first record. Undefined until the first eviction. */
   #orders: number[] | undefined
   readonly #onDisk: DiskList[] = []
 
-  /**
-   * @param holdings They are charged for the keys and for the values.
-   * @param check The table calls it now and then; it throws when the attempt should stop.
-   */
+  /** @param check Called periodically. Throws when the attempt is cancelled. */
   constructor(folding: Folding, holdings: { keys: MemoryHolding; values: MemoryHolding }, check: () => void) {
     this.#folding = folding
     this.#keys = holdings.keys
@@ -70,16 +63,13 @@ export class SpillingTable {
     this.loose = folding.lists === null ? null : new LooseGroups(this.table, folding)
   }
 
-  /** Puts a pair aside whose key the table has just missed. */
+  /** Spills a pair whose key the table has just rejected. */
   defer(key: unknown, value: unknown, side: number): void {
     const waiting = this.#divided()
     waiting.push(this.table.missedHash, [this.#order++, key, value, side])
   }
 
-  /**
-   * Looks whether the values still fit into memory, and makes room where they do not.
-   * @param listed Estimated bytes and number of the values that lists have got so far.
-   */
+  /** Reserves memory for the values, and spills if that fails. */
   measure(listed: Listed): void {
     const { loose } = this
     if (loose?.isWorthIt === true && this.#values.tryResize(listBytes(this.table, listed, []) + loose.bytes))
@@ -88,7 +78,7 @@ export class SpillingTable {
     if (this.#fits(this.table, listed, this.#onDisk, false)) return
     const orders = this.#orders ?? Array.from(this.table.keys, (_, i) => i)
     this.#orders = evict(this.table, orders, this.#folding, this.#divided(), this.#values)
-    // What stays has its values on disk.
+    // The remaining entries have their values on disk.
     this.#values.tryResize(0)
   }
 
@@ -97,7 +87,7 @@ export class SpillingTable {
     this.loose = null
   }
 
-  /** Gives the files for pairs that have no room. All pairs that the table has came before those. */
+  /** Returns the spill partitions. Their sequence numbers follow those of the table's entries. */
   #divided(): HashParts {
     if (this.#waiting === undefined) {
       this.#waiting = new HashParts(this.#keys.spill, 0)
@@ -107,8 +97,8 @@ export class SpillingTable {
   }
 
   /**
-   * Gives all keys with their combined values. The table cannot be used afterwards.
-   * @param onGroup Is told now and then of the key with the most values, where values are listed.
+   * Returns all keys with their combined values. The table cannot be used afterwards.
+   * @param onGroup Receives the largest group of each block, if values are lists.
    */
   finish(onGroup: OnGroup): Iterable<Block> {
     if (this.loose !== null && this.#waiting === undefined) return this.loose.blocks(onGroup)
@@ -119,7 +109,7 @@ export class SpillingTable {
       : inParts(blocks, ENGINE.sliceElements)
   }
 
-  /** Gives the rows of the join of two sides. The table cannot be used afterwards. */
+  /** Returns the rows of the join of two sides. The table cannot be used afterwards. */
   join(kind: JoinKind, onGroup: OnGroup): Iterable<Block> {
     if (this.loose !== null && this.#waiting === undefined) return this.loose.joined(kind, onGroup)
     this.#settle()
@@ -163,7 +153,7 @@ export class SpillingTable {
     }
   }
 
-  /** Aggregates one file alone. Pairs that still do not fit are divided further, and returned. */
+  /** Aggregates one hash partition. Pairs that still do not fit are partitioned again and returned. */
   #aggregate(rows: SpilledRows, level: number, runs: SortedRuns, heavy: Finished[]): HashParts | undefined {
     const folding = this.#folding
     const table = new AggregationTable(this.#keys, { freezes: true })
@@ -190,7 +180,7 @@ export class SpillingTable {
         }
       }
       if (this.#fits(table, listed, onDisk, level >= LEVELS_MAX)) continue
-      // Nothing is left to divide: the combined value of one key, or of keys whose hashes are the same.
+      // Partitioning cannot help: there is one key, or all hashes collide.
       if (folding.lists === null && (table.size === 1 || level >= LEVELS_MAX)) {
         throw this.#values.refusal(combinedBytes(table.values))
       }
@@ -203,7 +193,7 @@ export class SpillingTable {
       if (isOnDisk(folding, row[2])) heavy.push([row[0], row[1], shownValue(folding, row[2])])
       else finished.push(row)
     }
-    // What was evicted stands behind what waited before, though it came earlier.
+    // Evicted entries were written after spilled pairs that they preceded in the input.
     finished.sort((left, right) => left[0] - right[0])
     runs.add(finished)
     table.clear()
@@ -224,13 +214,13 @@ export class SpillingTable {
   }
 }
 
-/** The values that lists have got: estimated bytes, and how many. */
+/** The estimated size and the number of all values added to lists. */
 interface Listed {
   valueBytes: number
   seen: number
 }
 
-/** Estimates what the lists of a table take, without those on disk. */
+/** Estimates the memory of a table's lists, excluding spilled ones. */
 function listBytes(
   table: AggregationTable,
   { valueBytes, seen }: Listed,
@@ -247,7 +237,7 @@ const BY_ORDER = {
   compare: (left: unknown, right: unknown) => (left as number) - (right as number),
 }
 
-/** Divides records into files, by those bits of their hash that belong to the level. */
+/** Partitions records within one spill file, by the hash bits of one recursion level. */
 class HashParts {
   readonly level: number
   readonly file
@@ -285,7 +275,7 @@ class HashParts {
     return this.#rows[part]!
   }
 
-  /** Ends a file that was read. True when it was the last one. */
+  /** Releases a partition that was read. Returns true if it was the last. */
   isDone(part: number): boolean {
     this.#rows[part] = undefined
     return --this.#left === 0
@@ -293,8 +283,8 @@ class HashParts {
 }
 
 /**
- * Moves every entry of the table into the file of its key, except those whose values are on disk already. Returns the
- * numbers of the first records of the entries that stay. The table takes no new key any more.
+ * Spills every entry whose values are not on disk already, and freezes the table. Returns the sequence numbers of the
+ * entries that remain.
  */
 function evict(
   table: AggregationTable,
@@ -326,10 +316,7 @@ function evict(
   return kept.map(([order]) => order)
 }
 
-/**
- * Whether a value comes back from disk as it was. Instances of classes that are not declared would lose their
- * methods.
- */
+/** Whether a value survives serialization. Instances of unregistered classes would lose their methods. */
 function isPlain(value: unknown): boolean {
   if (typeof value !== 'object' || value === null) return typeof value !== 'function'
   if (Array.isArray(value) || ArrayBuffer.isView(value)) return true
@@ -344,7 +331,7 @@ function isPlain(value: unknown): boolean {
 
 const PLAIN = new Set<unknown>([Object.prototype, Map.prototype, Set.prototype, Date.prototype])
 
-/** Estimates the bytes that combined values take, from some of them. The table itself has counted numbers. */
+/** Estimates the size of combined values from a sample. Numbers are covered by the table's own estimate. */
 export function combinedBytes(values: readonly unknown[]): number {
   const step = Math.max(1, Math.floor(values.length / SAMPLE_MAX))
   let bytes = 0
@@ -361,7 +348,7 @@ function isOnDisk({ lists }: Folding, value: unknown): boolean {
   return lists !== null && lists(value).some(list => list instanceof DiskList)
 }
 
-/** Gives a combined value as functions of the user's see it. */
+/** Wraps spilled lists as arrays for user functions. */
 function shownValue(folding: Folding, value: unknown): unknown {
   if (!isOnDisk(folding, value)) return value
   const lists = folding.lists!(value).map(list =>

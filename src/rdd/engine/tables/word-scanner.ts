@@ -5,7 +5,7 @@ import type { KeyIndex } from './key-index.ts'
 
 const { CODE, CODED_UNITS_MAX, HASHED, codeBytes } = keyCodes
 
-/** What a UTF-16 unit is to a tokeniser. The scanner asks the pattern when it meets a unit for the first time. */
+/** Classes of UTF-16 units. The scanner tests a unit against the pattern when it first occurs. */
 const UNKNOWN = 0
 const LETTER = 1
 const GAP = 2
@@ -16,21 +16,21 @@ const WORDS_MIN = 256
 /** A word has two numbers: where it starts, and where it ends. */
 const WORD = 2
 
-/** The low byte of each unit of the text that is being cut. */
+/** The low byte of each code unit of the current text. */
 const letters = new Uint8Array(TEXT_UNITS_MAX + CODED_UNITS_MAX)
 const letterView = new DataView(letters.buffer)
 
 /**
- * Does the work of a function that cuts a text into words, in a loop that ends in a table. It finds the words in the
- * table without making strings: the table's key is the word. An unusual text is cut by the user's own expression.
+ * Replaces a tokeniser in a loop that fills a table. It looks words up without allocating strings. Text that it cannot
+ * handle falls back to the user's expression.
  */
 export class WordScanner {
-  /** For each word of the last element its place in the table, or a negative number. */
+  /** The table index of each word of the last element, or a negative number. */
   places = new Int32Array(WORDS_MIN)
   #codes = new Int32Array(CODE * WORDS_MIN)
   #words = new Int32Array(WORD * WORDS_MIN)
   #text = ''
-  /** The words of the last element, when the function has made them. */
+  /** The words of the last element, if it took the fallback. */
   #made: unknown[] | undefined
   readonly #kinds = new Uint8Array(1 << 16)
   readonly #tokeniser: Tokeniser
@@ -39,7 +39,7 @@ export class WordScanner {
     this.#tokeniser = tokeniser
   }
 
-  /** Cuts a text and looks its words up. Gives their number, or -1 when the function has to do it. */
+  /** Tokenises a text and looks up its words. Returns their number, or -1 to fall back to the function. */
   scan(text: unknown, table: KeyIndex): number {
     if (typeof text !== 'string' || text.length > TEXT_UNITS_MAX) return -1
     if (CODE * text.length >= this.#codes.length) this.#grow(2 * text.length)
@@ -50,7 +50,7 @@ export class WordScanner {
     return count
   }
 
-  /** Takes what the function has returned for an element that `scan` left to it. Gives the number of words. */
+  /** Accepts the result of the fallback. Returns the number of words. */
   take(returned: unknown): number {
     const made: unknown[] = Array.isArray(returned) ? returned : allOf(returned)
     if (made.length > this.places.length) this.places = new Int32Array(made.length)
@@ -59,7 +59,7 @@ export class WordScanner {
     return made.length
   }
 
-  /** Makes a word that was not found in the table. */
+  /** Materializes a word that was not found in the table. */
   word(i: number): unknown {
     if (this.#made !== undefined) return this.#made[i]
     return this.#text.slice(this.#words[WORD * i], this.#words[WORD * i + 1])
@@ -89,7 +89,7 @@ export class WordScanner {
       words[WORD * count + 1] = at
       codes[CODE * count++ + 2] = bits < 0x80 && at - start <= CODED_UNITS_MAX ? 0 : HASHED
     }
-    // Codes are made in a second pass: the processor stalls when it reads four bytes that it has only just written one by one.
+    // A second pass avoids store-forwarding stalls from reading four bytes that were just written one by one.
     for (let i = 0; i < count; i++) {
       const start = words[WORD * i]!
       if (codes[CODE * i + 2] !== HASHED)
@@ -98,7 +98,7 @@ export class WordScanner {
     return count
   }
 
-  /** Finds out what the units of a text are. False when one of them means nothing by itself. */
+  /** Classifies the code units of a text. Returns false if one cannot be classified in isolation. */
   #learn(text: string): boolean {
     for (let at = 0; at < text.length; at++) {
       const unit = text.charCodeAt(at)

@@ -8,10 +8,10 @@ const NEWLINE = 0x0a
 type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>
 
 /**
- * Reads the bytes of a block that the lines of a range are in. It asks for bytes far behind the range only when the
- * last line goes on there. Where the block is local, nothing waits.
- * @param read Gives bytes of the block, from `start` to before `end`.
- * @param onRead Is told how many bytes have come.
+ * Reads the bytes of a block that hold the lines of a range. It reads far past the range only if the last line
+ * continues there. A local block is read synchronously.
+ * @param read Returns bytes [start, end) of the block.
+ * @param onRead Receives the size of each chunk.
  */
 export function lineChunks(
   range: LineRange,
@@ -28,7 +28,7 @@ export function lineChunks(
 
 /** Finds out where the last line of a range ends. */
 class LastLine {
-  /** Where in the block the next pushed byte stands. */
+  /** The block offset of the next byte. */
   #position: number
   readonly #lastByte: number
   readonly #onRead: (bytes: number) => void
@@ -73,10 +73,7 @@ async function* chunksLater(
   if (more !== null) yield* untilLater(more, lastLine)
 }
 
-/**
- * Gives chunks until the last line has ended. It looks at each chunk before it gives it, because whoever takes a
- * chunk may use its memory again.
- */
+/** Yields chunks until the last line ends. Each is inspected first, because the consumer may reuse its memory. */
 function* untilNow(
   chunks: Iterable<Uint8Array>,
   lastLine: LastLine,

@@ -9,7 +9,7 @@ import { TextSort } from './text-sort.ts'
 export type SortedTexts =
   /** All are pairs of ASCII strings, and are sorted as bytes. */
   | { kind: 'texts'; sort: TextSort }
-  /** Some are not. All of them are to be sorted as values, those with equal keys in the order of their coming. */
+  /** Some are not ASCII strings, so all need the general sort. Equal keys are in arrival order. */
   | { kind: 'values'; blocks: AsyncIterable<Block> }
 
 /** Whether a branch begins with a sort by the keys of pairs. */
@@ -24,7 +24,7 @@ export function takesValues(branch: Branch): boolean {
   return others.length === 0 && second?.step.op === 'map' && isBuiltin(second.step.fn, 'pairValue')
 }
 
-/** Reads all chunks, until one has anything else than pairs of ASCII strings. */
+/** Reads chunks until they end, or one holds something other than pairs of ASCII strings. */
 export async function sortTexts(
   chunks: AsyncIterable<Uint8Array>,
   memory: MemoryHolding,
@@ -36,7 +36,7 @@ export async function sortTexts(
   for (let next = await iterator.next(); next.done !== true; next = await iterator.next()) {
     check()
     const batches = textPairBatches(next.value)
-    // Not by for…of: leaving that would end the batches, too.
+    // Leaving a for…of would close the iterator, which the fallback still needs.
     for (let batch = batches.next(); batch.done !== true; batch = batches.next()) {
       const each = batch.value
       if ('texts' in each) sort.add(each.texts)
@@ -67,7 +67,7 @@ async function* asValues(
   }
 }
 
-/** Gives the sorted pairs as strings, in slices as loops take them. An empty block at the end closes the last one. */
+/** Yields the sorted pairs as strings, slice by slice, as parts of one block. */
 export function* sortedPairs(sort: TextSort, check: () => void): Generator<Block, void, undefined> {
   for (const slice of sort.sorted(check)) yield { ...stringPairs(slice.pairs()), isPart: true }
   yield pairsBlock([], [], 0)

@@ -2,15 +2,13 @@ import { encodeTextPairs, textPairBatches, TextSlices, type TextPairs } from '..
 import type { SpillFile } from '../../plan/task.ts'
 import type { MemoryHolding } from '../../task/task-memory.ts'
 
-/**
- * So many rows and bytes are written, and read again, at once. The merge has one such piece of each run in memory.
- */
+/** The limits of one write or read. The merge holds one such piece of each run in memory. */
 const PIECE_ROWS = 4096
 const PIECE_BYTES = 256 * 1024
 
-/** Takes the next row in order: it stands in `from`, at `row`. */
+/** Receives the next row, which is at index `row` of `from`. */
 export type Take = (from: TextPairs, row: number) => void
-/** Gives all rows of a run to `take`, from first to last. */
+/** Passes all rows of a run to `take`, in order. */
 export type Rows = (take: Take) => void
 
 /** One sorted run on disk. */
@@ -41,7 +39,7 @@ class TextRun {
     write()
   }
 
-  /** Gives the rows piece by piece. Each piece is valid until the next one is asked for. */
+  /** Yields the rows piece by piece. A piece is valid until the next is requested. */
   *pieces(): Generator<TextPairs, void, undefined> {
     for (const [start, end] of this.#extents) {
       const bytes = this.#file.read(start, end)
@@ -51,7 +49,7 @@ class TextRun {
   }
 }
 
-/** Keeps sorted runs of text pairs on disk, and merges them. Of equal keys those of the earlier run come first. */
+/** Spills sorted runs of text pairs and merges them. The merge is stable: the earlier run wins a tie. */
 export class TextRuns {
   readonly #memory: MemoryHolding
   readonly #sign: 1 | -1
@@ -72,15 +70,12 @@ export class TextRuns {
     this.#runs.push(new TextRun(this.#file, this.#memory, rows))
   }
 
-  /** Gives all rows, run by run. */
+  /** Yields all rows, run by run. */
   *pieces(): Generator<TextPairs, void, undefined> {
     for (const run of this.#runs) yield* run.pieces()
   }
 
-  /**
-   * Merges all runs. Whoever takes rows from the merge says how many come next.
-   * @param skipped So many bytes all keys begin with alike.
-   */
+  /** Starts the merge of all runs. @param skipped The length of the common prefix of all keys. */
   merge(skipped: number, fanIn: number): TextMerge {
     while (this.#runs.length > fanIn) this.#mergeSome(skipped, fanIn)
     return new TextMerge(
@@ -110,7 +105,7 @@ export class TextRuns {
   }
 }
 
-/** The place in one run that the merge has come to. */
+/** The merge's position in one run. */
 interface Cursor {
   pieces: Iterator<TextPairs>
   piece: TextPairs
@@ -118,17 +113,17 @@ interface Cursor {
 }
 
 const PREFIX_BYTES = 6
-/** Stands behind all keys, in either direction. */
+/** A sentinel that sorts after all keys, in either direction. */
 const ENDED = Number.POSITIVE_INFINITY
 
 /**
- * Merges runs with a tree of losers. Each row costs one comparison for each level of the tree, of numbers made of the
- * next six bytes of the keys.
+ * A k-way merge with a loser tree. Each row costs one comparison for each level, of six-byte key prefixes held as
+ * numbers.
  */
 export class TextMerge {
   readonly #cursors: Cursor[] = []
   readonly #prefixes: Float64Array
-  /** The run that won stands at 0, and at each other place the run that lost there. */
+  /** Index 0 holds the winning run, and every other node the run that lost there. */
   readonly #tree: Int32Array
   readonly #skipped: number
   readonly #sign: number
@@ -146,7 +141,7 @@ export class TextMerge {
     for (let index = runs.length - 1; index >= 0; index--) this.#play(index)
   }
 
-  /** Gives the next rows to `take`, at most so many. @returns how many; 0 at the end */
+  /** Passes up to `rowsMax` rows to `take`. @returns their number, 0 at the end */
   take(rowsMax: number, take: Take): number {
     let taken = 0
     while (taken < rowsMax && this.#cursors.length > 0) {
@@ -176,7 +171,7 @@ export class TextMerge {
     for (let place = (index + this.#cursors.length) >> 1; place > 0; place >>= 1) {
       const other = tree[place]!
       if (other < 0) {
-        // While the tree is built: nobody has come this way from the other side yet.
+        // The tree is being built, and the opponent has not arrived yet.
         tree[place] = winner
         return
       }

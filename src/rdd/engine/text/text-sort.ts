@@ -11,21 +11,20 @@ import { radixSort, sortTies, spareFor, type KeyedRows } from '../sort/radix-sor
 import type { MemoryHolding } from '../../task/task-memory.ts'
 import { compareKeyBytes, TextRuns, type Take } from './text-runs.ts'
 
-/** What sorting takes for a row besides its batch: its place and its prefix, both twice, and where its texts end. */
+/** The overhead of sorting a row: its id and key prefix, both twice, and its end offsets. */
 const ROW_BYTES = 32
-/** Fewer rows are not worth a run. They stay in memory whatever the limits say. */
+/** Fewer rows are not worth a run, and stay in memory regardless of the limits. */
 const RUN_ROWS_MIN = 8192
 /** So many runs are merged at once. */
 const FAN_IN = 64
-/** The 32 bits that stand for a row can name so many batches. */
+/** The number of batches that a 32-bit row id can address. */
 const BATCHES_MAX = 2 ** (32 - ROW_BITS)
 /** Each slice of lines is one write to a file. */
 const LINES_BYTES = 1 << 20
 
 /**
- * Sorts pairs of ASCII strings by key without making strings. Batches stay the bytes that they came as, a number
- * stands for each row, and rows are copied out of the batches in order. The sort is stable, also when it is
- * descending. Rows that the task has no memory for go to disk as sorted runs.
+ * Sorts pairs of ASCII strings by key without decoding them. It sorts row ids, and then copies the rows out of their
+ * encoded batches. The sort is stable in both directions, and spills sorted runs when memory runs out.
  */
 export class TextSort {
   readonly #memory: MemoryHolding
@@ -34,10 +33,10 @@ export class TextSort {
   #batches: TextPairs[] = []
   #rows = 0
   #runs: TextRuns | undefined
-  /** The bytes that all keys so far begin with, and one of these keys. */
+  /** The common prefix of all keys so far. */
   #common: Uint8Array | undefined
 
-  /** @param fanIn So many runs are merged at once, at least 2. */
+  /** @param fanIn The number of runs merged at once, at least 2. */
   constructor(memory: MemoryHolding, ascending: boolean, fanIn = FAN_IN) {
     this.#memory = memory
     this.#ascending = ascending
@@ -57,22 +56,22 @@ export class TextSort {
   }
 
   /**
-   * Gives all rows, run by run: those with equal keys stand in the order of their coming, others in any. The sort
-   * cannot be used afterwards.
+   * Yields all rows, run by run. Only rows with equal keys keep their arrival order. The sort cannot be used
+   * afterwards.
    */
   *unsorted(): Generator<TextPairs, void, undefined> {
     if (this.#runs !== undefined) yield* this.#runs.pieces()
     yield* this.#batches
-    // Their memory is also that of what came with them and is no text.
+    // Do not free the batches: they share buffers with other batches that the caller still reads.
     this.#batches = []
     this.#close()
   }
 
   /**
-   * Gives all rows in order, in slices of 1024; slices of lines in memory are joined until they have 1 MiB. A slice is valid until
-   * the next one is asked for. The sort cannot be used afterwards.
-   * @param options.newline Each value ends with a newline, and keys are left out.
-   * @param check Throws when the attempt should stop.
+   * Yields all rows in order, in slices of 1024, or of 1 MiB for lines in memory. A slice is valid until the next is
+   * requested. The sort cannot be used afterwards.
+   * @param options.newline Omit the keys, and end each value with a newline.
+   * @param check Throws when the attempt is cancelled.
    */
   *sorted(check: () => void, options: { newline?: boolean } = {}): Generator<TextSlices, void, undefined> {
     const slice = new TextSlices(options)
@@ -109,7 +108,7 @@ export class TextSort {
     this.#runs?.close()
   }
 
-  /** Lets go of the batches. @param next The rows that come after them, maybe in the same memory. */
+  /** Frees the batches. @param next The following batch, whose buffer may be shared and must survive. */
   #letGo(next?: TextPairs): void {
     const chunks = new Map(this.#batches.map(({ keys: { bytes } }) => [bytes.buffer, bytes]))
     if (next !== undefined) chunks.delete(next.keys.bytes.buffer)
@@ -135,12 +134,12 @@ export class TextSort {
     this.#letGo(next)
   }
 
-  /** Large arrays that are left to the collector set off collections of the whole heap. */
+  /** Large arrays that are left to the garbage collector trigger full collections. */
   #free(...arrays: Uint32Array[]): void {
     for (const { buffer } of arrays) this.#memory.free(new Uint8Array(buffer))
   }
 
-  /** Gives the rows in order, each as the number of its batch and its place there. */
+  /** Returns the sorted row ids, each made of a batch index and a row index. */
   #order(): Uint32Array {
     const keyed = { keys: new Uint32Array(2 * this.#rows), rows: new Uint32Array(this.#rows) }
     const batches = this.#batches
@@ -165,7 +164,7 @@ export class TextSort {
     return keyed.rows
   }
 
-  /** Notes the rows of a batch from `first` on, each with the eight bytes of its key that follow the common ones. */
+  /** Writes the row ids of a batch from `first` on, each with the eight key bytes after the common prefix. */
   #notePrefixes(batch: TextPairs, index: number, { keys, rows }: KeyedRows, first: number): void {
     const { view, ends } = batch.keys
     const flip = this.#ascending ? 0 : -1

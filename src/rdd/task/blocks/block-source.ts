@@ -8,34 +8,28 @@ import type { TextLines } from './text-lines.ts'
 import type { LineText } from './line-text.ts'
 import type { TextOrigin } from './text-place.ts'
 
-/**
- * Where a loop gets its blocks from: they are there at once, or are made of chunks of bytes that the task may have to
- * wait for.
- */
+/** The input of a loop: blocks that are ready, or chunks of bytes that the task may have to await. */
 export type BlockSource =
-  /** `made`: the blocks hold elements that the task has read, and counted, before. */
+  /** `made`: the elements derive from input that the task has already counted as read. */
   | { kind: 'blocks'; blocks: Iterable<Block>; made?: true }
   /** Several sources. The engine opens each when the one before has ended. */
   | { kind: 'parts'; parts: readonly (() => Promise<BlockSource>)[]; made?: true }
-  /** What a pipeline gives, in blocks of the shape `returned`. */
+  /** The output of a pipeline, in blocks of the shape `returned`. */
   | ({ kind: 'pulled' } & PulledRows)
-  /**
-   * The blocks are made by functions of the user that wait. `memory` is charged when the engine must gather all
-   * blocks first.
-   */
+  /** The output of async user functions. `memory` is charged if all blocks must be buffered. */
   | { kind: 'stream'; blocks: AsyncIterable<Block>; memory: MemoryHolding; made?: true }
   | {
       kind: 'chunks'
       chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>
       decoder: ChunkDecoder
-      /** `memory` is charged when the engine must gather all chunks first. */
+      /** Charged if all chunks must be buffered. */
       memory: MemoryHolding
     }
 
-/** The elements of one partition, for a reader that can wait and for one that cannot. Only one of these is called. */
+/** The elements of one partition, for an asynchronous or a synchronous reader. Only one method is called. */
 export interface PulledRows {
   later(): AsyncIterable<Iterator<unknown>>
-  /** What comes asynchronously is gathered first. */
+  /** Buffers asynchronous input first. */
   now(): Promise<Slices>
 }
 
@@ -44,7 +38,7 @@ export interface ChunkDecoder {
   end(): Iterable<Block>
 }
 
-/** Gives the blocks of a source one after the other. It waits between chunks only. */
+/** Yields the blocks of a source, waiting only between chunks. */
 export async function* blocksOf(source: BlockSource): AsyncGenerator<Block, void, undefined> {
   if (source.kind === 'blocks') {
     yield* source.blocks
@@ -70,9 +64,8 @@ export async function* blocksOf(source: BlockSource): AsyncGenerator<Block, void
 }
 
 /**
- * Gives the blocks of a source without waiting between them, for iterators that the user gets. Chunks that come
- * asynchronously are gathered first: as bytes, and on disk where the task has no memory for them. Local chunks are
- * read as the iterator needs them.
+ * Returns the blocks of a source as a synchronous iterable, for user iterators. Asynchronous chunks are buffered first,
+ * and spill if memory runs out. Local chunks are read lazily.
  */
 export async function blocksNow(source: BlockSource): Promise<Iterable<Block>> {
   if (source.kind === 'blocks') return source.blocks
@@ -115,9 +108,9 @@ function* chunksOf(
   for (const [start, end] of extents) yield file.read(start, end)
 }
 
-/** The estimate measures one row in so many. */
+/** The sampling interval of the size estimate, in rows. */
 const MEASURE_EVERY = 16
-/** A block and its array, which count where each row has its own. */
+/** The overhead of a block and its array, which matters for single-row blocks. */
 const BLOCK_BYTES = 176
 
 function rowsEstimate({ a, end }: Block): number {
@@ -144,7 +137,7 @@ export function* rowBlocks(bytes: Uint8Array): Generator<Block, void, undefined>
   for (const rows of decodeBatches(bytes)) yield rowsBlock(rows)
 }
 
-/** Decodes the chunks of a kept partition. Each chunk has whole batches. */
+/** Decodes the chunks of a cached partition. Each chunk holds whole batches. */
 export function* keptBlocks(chunks: Iterable<Uint8Array>): Generator<Block, void, undefined> {
   for (const chunk of chunks) yield* rowBlocks(chunk)
 }
@@ -177,7 +170,7 @@ export const pairDecoder: ChunkDecoder = {
   end: () => [],
 }
 
-/** Decodes chunks of text into blocks of lines. @param free Gets each chunk when its lines have gone by. */
+/** Decodes chunks of text into blocks of lines. @param free Receives each chunk once its lines are consumed. */
 export function lineDecoder(
   lines: TextLines,
   reader: LineText,
@@ -199,10 +192,10 @@ export function lineDecoder(
   }
 }
 
-/** A loop takes at most so many elements from an iterator at once: each may be large, or slow to make. */
+/** The most elements that a loop pulls from an iterator at once. Each may be large or slow to compute. */
 const PULLED_MAX = 64
 
-/** Makes blocks of the shape `returned` of what a function over a partition has returned. */
+/** Wraps the result of a partition function in blocks of the shape `returned`. */
 export function* returnedBlocks(
   value: unknown,
   operator: string,

@@ -25,16 +25,13 @@ export interface Block {
   bytes: DataView
   /** Lines that the loop has read so far. Only loops over text count them here. */
   lines: number
-  /** Where a text comes from; absent for all else. */
+  /** The position of `text` in its file. Set only for text blocks. */
   origin: (() => TextOrigin) | undefined
-  /** The position at which the loop stood that threw. */
+  /** The loop's position when it threw. */
   failedAt?: number
-  /** The element of a block without text at which it stood; none when `pulled` threw. */
+  /** The failing element of a block without text. Absent if `pulled` itself threw. */
   failedOn?: { element: unknown }
-  /**
-   * Another part of this block follows. What the engine does after so many blocks must not depend on how many parts a
-   * block came in.
-   */
+  /** Another part of this block follows. Work that is done every n blocks must not depend on the number of parts. */
   isPart: boolean
 }
 
@@ -43,7 +40,7 @@ export interface Pulled {
   iterator: Iterator<unknown>
   /** Set by the loop, which also moves the `end` of its block to there. */
   isDone: boolean
-  /** What the iterator reads. Its errors name the element that it had come to. */
+  /** The iterator's input, whose current element is named in errors. */
   input: Pick<RowIterator, 'current'> | undefined
 }
 
@@ -58,7 +55,7 @@ export type SourceShape =
 const NOTHING: readonly unknown[] = []
 export const NO_BYTES = new DataView(new ArrayBuffer())
 
-/** Makes every block: a copy by `...` would have a hidden class of its own. */
+/** All blocks are created here, because a spread copy would have another hidden class. */
 function blockOf(fields: Partial<Block>): Block {
   const {
     start = 0,

@@ -1,6 +1,6 @@
 import { isPromise } from '../../../rows/values/awaited.ts'
 
-/** Gives the iterator of what the function of flatMap has returned, when that is no array. */
+/** Returns an iterator over a flatMap result that is not an array. */
 export function iteratorOf(value: unknown): Iterator<unknown> {
   if (isIterable(value)) return value[Symbol.iterator]()
   const what = value === null ? 'null' : isPromise(value) ? 'a promise' : typeof value

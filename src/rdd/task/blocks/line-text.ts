@@ -5,7 +5,7 @@ import { badContent } from '../../../base/content/bad-content.ts'
 const NEWLINE = 0x0a
 const REPLACEMENT = '\ufffd'
 
-/** Turns whole lines into text, and notices those that are not in the encoding of their file. */
+/** Decodes whole lines, and reports those that are invalid in the file's encoding. */
 export class LineText {
   readonly #path: string
   readonly #isStrict: boolean
@@ -14,7 +14,7 @@ export class LineText {
 
   constructor(path: string, reading: TextReading, onMalformed: (path: string, lines: number) => void) {
     const { encoding = 'utf-8', strict = false } = reading
-    // Each file has a reader, and a decoder is dear to make.
+    // There is one instance for each file, and a TextDecoder is expensive to create.
     const decoder = encoding === 'utf-8' ? undefined : new TextDecoder(encoding)
     this.#path = path
     this.#isStrict = strict
@@ -22,7 +22,7 @@ export class LineText {
     this.#onMalformed = onMalformed
   }
 
-  /** @param lines Not all of it ASCII. */
+  /** @param lines Contains non-ASCII bytes. */
   read(lines: Buffer): string {
     const text = this.#decoder === undefined ? lines.toString('utf8') : this.#decoder.decode(lines)
     // Looking for one character costs next to nothing beside decoding.

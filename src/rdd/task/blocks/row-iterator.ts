@@ -29,14 +29,12 @@ export class RowIterator extends Iterator<unknown, undefined, unknown> {
     return { done: true, value: undefined }
   }
 
-  /**
-   * The element that the function works on, for errors; none when it has taken all, as it may be about any of them then.
-   */
+  /** The element being processed, for errors. Undefined at the end, when an error could concern any element. */
   get current(): { element: unknown } | undefined {
     return this.#last && { element: this.#last.value }
   }
 
-  /** Ends the reading: a loop that ends early calls this. */
+  /** Called by a loop that exits early. */
   override return(): IteratorResult<unknown, undefined> {
     this.#slice.return?.()
     this.#slice = NO_SLICE

@@ -5,25 +5,25 @@ import type { MemoryHolding } from '../task-memory.ts'
 
 const NEWLINE = 0x0a
 
-/** Gives the first byte to read. The byte before the range tells whether a line begins at its start. */
+/** Returns the first offset to read. The byte before the range shows whether a line begins at its start. */
 export function firstByteOf(range: LineRange): number {
   return range.start === 0 ? 0 : range.start - 1
 }
 
 /**
- * Cuts the bytes of a block, which come in chunks of any size, into pieces of whole lines, of about 64 KiB. A line
- * belongs to the range in which it begins: the range starts behind the first newline at or after `start - 1`, and
- * goes on to the first newline at or after `end - 1`, or the end of the block. Every piece but the last of a block
- * ends with a newline. A piece is valid until the next one, because it may lie in the memory of the chunk.
+ * Splits a block, pushed in chunks of any size, into pieces of whole lines of about 64 KiB. As in Hadoop, a line
+ * belongs to the range in which it begins: reading starts after the first newline at or after `start - 1`, and ends
+ * with the first newline at or after `end - 1`, or with the block. Every piece but a block's last ends with a newline.
+ * A piece is valid until the next one, because it may be a view of the chunk.
  */
 export class TextLines {
   readonly #range: LineRange
   readonly #memory: MemoryHolding
-  /** Where in the block the next pushed byte stands. */
+  /** The block offset of the next byte. */
   #position: number
   #skipping: boolean
   #done = false
-  /** Where the piece begins in the block that was given last. */
+  /** The block offset of the last piece yielded. */
   pieceAt = 0
   /** Bytes of a line that has not ended yet. */
   #open: Buffer[] = []
@@ -45,8 +45,8 @@ export class TextLines {
   }
 
   /**
-   * Cuts a chunk. Pieces end where they would if the block came 64 KiB at a time, as it does from other peers:
-   * batches are counted by pieces.
+   * Splits a chunk. Pieces end where they would in a remote read, which arrives 64 KiB at a time, because batch
+   * boundaries depend on them.
    */
   *push(chunk: Uint8Array): Generator<Buffer, void, undefined> {
     for (let at = 0; at < chunk.length;) {
@@ -76,7 +76,7 @@ export class TextLines {
         return
       }
     }
-    // The last line of the range holds its last byte; the newline that ends it may stand right there.
+    // The last line contains the range's last byte, which may itself be the newline.
     const last = Math.max(this.#range.end - 1 - chunkStart, start)
     if (last < bytes.length) {
       const newline = bytes.indexOf(NEWLINE, last)
@@ -88,7 +88,7 @@ export class TextLines {
     yield* this.#cut(bytes, start, chunkStart)
   }
 
-  /** Gives the last line of a block that has no newline at its end. */
+  /** Yields the last line if the block does not end with a newline. */
   *end(): Generator<Buffer, void, undefined> {
     if (this.#openBytes === 0) return
     this.pieceAt = this.#position - this.#openBytes
@@ -119,7 +119,7 @@ export class TextLines {
     }
   }
 
-  /** Copies the beginning of a line: whoever gave the chunk may use its memory again. */
+  /** Copies a partial line, because the caller may reuse the chunk. */
   #keep(bytes: Buffer): void {
     this.#open.push(Buffer.from(bytes))
     this.#openBytes += bytes.length

@@ -1,36 +1,39 @@
 const NEWLINE = 0x0a
 
-/** Before this many bytes lines are counted, so that an error can name the line of the file. */
+/** An error names an absolute line number only up to this offset, because the earlier lines must be counted. */
 const COUNTED_BYTES_MAX = 2 ** 28
 
-/** A text that a loop went through. */
+/** The text block in which a loop threw. */
 interface FailedText {
   text: string
   origin: (() => TextOrigin) | undefined
-  /** The position at which the loop stood that threw. */
+  /** The loop's position when it threw. */
   failedAt?: number
 }
 
-/** The place of a text in its file. */
+/** The position of a text block in its file. */
 export interface TextOrigin {
   path: string
-  /** The text's first byte, counted from the beginning of the file as it is read: without its packing. */
+  /** The offset of its first byte in the decompressed file. */
   byte: number
   /** The bytes of the file before it; undefined where this task cannot read them. */
   before: (() => AsyncIterable<Uint8Array> | Iterable<Uint8Array>) | undefined
 }
 
-/** A line as people look for it: `line` is "line 17", or where it costs too much to count "line 17 behind byte 33554432". */
+/**
+ * A location for error messages. `line` is "line 17", or "line 17 behind byte 33554432" if counting would cost too
+ * much.
+ */
 export interface LinePlace {
   path: string
   line: string
 }
 
-/** The line at which a loop over text stood when it threw. */
+/** Finds the line that a loop was processing when it threw. */
 export async function failedLine({ text, origin, failedAt }: FailedText): Promise<LinePlace | undefined> {
   if (origin === undefined || failedAt === undefined) return undefined
   const { path, byte, before } = origin()
-  // The loop stands behind the line end already; the last line may have none.
+  // The position is already past the line's newline, which the last line may lack.
   const line = text.slice(0, Math.max(0, failedAt - 1)).split('\n').length
   if (byte === 0) return { path, line: `line ${line}` }
   if (before === undefined || byte > COUNTED_BYTES_MAX)
@@ -38,7 +41,7 @@ export async function failedLine({ text, origin, failedAt }: FailedText): Promis
   return { path, line: `line ${line + (await newlinesIn(before(), byte))}` }
 }
 
-/** In the first bytes. */
+/** Counts the newlines in the first `bytes` bytes. */
 export async function newlinesIn(
   chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   bytes: number,
