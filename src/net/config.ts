@@ -167,7 +167,7 @@ export const MDNS = {
   checkMs: 1_000,
   /** While it is out of touch, it asks again after this. The pause doubles… */
   askAgainMs: 2_000,
-  /** …up to this. */
+  /** The longest backoff after a failed spawn. */
   askAgainMaxMs: 30_000,
   /** A peer that is in touch asks this rarely, as all members answer. */
   askAlwaysMs: 3_600_000,

@@ -39,7 +39,7 @@ interface ExecutorEndpointParts extends WorkerParts {
   pool: WorkerPool
   results: ResultSender
   store: OutputStore
-  /** The requester has a result that was stored here. */
+  /** Called when the requester has received a result that was stored here. */
   onTaken(jobId: string, partition: number): Promise<void>
 }
 
@@ -71,7 +71,7 @@ export class ExecutorEndpoint {
     })
     this.#command(forgetJob, ({ jobIds }) => this.#forgetJobs(jobIds))
     this.#command(forgetSession, async ({ session }) => {
-      // Its jobs too: nobody else reports one that ended during a change of leader.
+      // Forget its jobs too: one that ended during a change of leader gets no other cleanup.
       await this.#forgetJobs(jobs.ofSession(session))
       pool.endProgram(session)
       await store.dropSession(session)

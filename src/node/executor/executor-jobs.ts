@@ -15,7 +15,7 @@ import {
 import type { BundleCache } from '../packages/bundle-cache.ts'
 import { JobEnvironment } from './job-environment.ts'
 
-/** A job as an executor has it that was given tasks of it. */
+/** An executor's state for a job of which it has received tasks. */
 export interface ExecutorJob {
   session: string
   requester: Requester
@@ -27,7 +27,7 @@ export interface ExecutorJob {
   planListeners: Set<() => void>
   environment: JobEnvironment
   locations: LocationCache
-  /** Tasks that are at a worker or wait for one. */
+  /** The number of tasks that are running or waiting for a worker. */
   computing: number
 }
 
@@ -35,16 +35,16 @@ export interface ExecutorJobsPorts {
   transport: Transport
   packages: Packages
   bundles: BundleCache
-  /** For errors that people read. */
+  /** For error messages. */
   name: string
 }
 
-/** The packages that do not travel, and so must be installed on the peer. */
+/** The packages that are not in the bundle, and so must be installed on the peer. */
 export function installedNeeds(needs: readonly PackageNeed[], bundle: Bundle | undefined): PackageNeed[] {
   return needs.filter(({ root }) => root === undefined || bundle === undefined)
 }
 
-/** The jobs that an executor was given tasks of, until it is told to forget them. */
+/** The jobs of an executor, from their first task until the leader releases them. */
 export class ExecutorJobs {
   readonly #ports: ExecutorJobsPorts
   readonly #jobs = new Map<string, ExecutorJob>()
@@ -57,7 +57,7 @@ export class ExecutorJobs {
     return this.#jobs.get(jobId)
   }
 
-  /** Sessions whose jobs are known, some of them several times. */
+  /** The sessions of all jobs, possibly with duplicates. */
   sessions(): string[] {
     return Array.from(this.#jobs.values(), ({ session }) => session)
   }
@@ -66,7 +66,7 @@ export class ExecutorJobs {
     return [...this.#jobs].flatMap(([jobId, job]) => (job.session === session ? [jobId] : []))
   }
 
-  /** The latest place of a session's requester that any of its jobs knows. */
+  /** The session's requester with the highest epoch among its jobs. */
   requesterOf(session: string): Requester | undefined {
     let latest: Requester | undefined
     for (const job of this.#jobs.values())
@@ -75,8 +75,8 @@ export class ExecutorJobs {
   }
 
   /**
-   * The job that tasks come of; its plan may still be on its way from who sent them.
-   * @throws PACKAGE_MISSING before anything of the job runs
+   * Gets or registers the job of a task launch. Its plan may still be in transit from the sender.
+   * @throws PACKAGE_MISSING before any task runs
    */
   take(from: PeerId, head: z.infer<typeof runTasks.request>): ExecutorJob {
     const job = this.#jobs.get(head.jobId) ?? this.#begin(from, head)
@@ -86,7 +86,7 @@ export class ExecutorJobs {
     return job
   }
 
-  /** The job, if that is news of it. */
+  /** Returns the job if the requester is newer than the known one. */
   moveRequester(jobId: string, requester: Requester): ExecutorJob | undefined {
     const job = this.#jobs.get(jobId)
     if (job === undefined || requester.epoch <= job.requester.epoch) return undefined

@@ -8,7 +8,7 @@ export interface ExecutorPorts {
   transport: Transport
   /** True of peers on other hosts. */
   isFar(peer: PeerId): boolean
-  /** The leader as this peer knows it; results of tasks are reported to whoever leads when they end. */
+  /** The leader as this peer knows it. A task is reported to the leader at the time that it ends. */
   leader(): PeerId | undefined
   readBlock(
     blockId: string,
@@ -16,7 +16,7 @@ export interface ExecutorPorts {
     holders: string[],
     signal: AbortSignal,
   ): AsyncIterable<Uint8Array>
-  /** The first of these blocks, at least one; null for those that need `readBlock`. */
+  /** Reads a non-empty prefix of these blocks. Null marks a block that needs `readBlock`. */
   readSmallBlocks(
     blockIds: readonly string[],
     signal: AbortSignal,
@@ -27,49 +27,49 @@ export interface ExecutorPorts {
   putPart: PutPart
   /** The size of the blocks that workers write. Undefined while this peer takes no blocks. */
   draftPartitionBytes(): number | undefined
-  /** Peers for further copies of a kept partition, best first. */
+  /** Peers for the replicas of a cached partition, best first. */
   replicaTargets(key: string): PeerId[]
   deliver: Deliver
-  /** While this peer leads: small results go with the answer that their requester waits for. */
+  /** On the leader, small results are piggybacked on the reply that their requester is waiting for. */
   withAnswer: WithAnswer
-  /** Living peers, this one among them. */
+  /** Live peers, including this one. */
   peers(): readonly PeerId[]
   log: Logger
 }
 
 export interface ExecutorOptions {
-  /** The peer's, for errors that people read. */
+  /** The peer's name, for error messages. */
   name: string
   /** Workers. @default cores of the machine */
   workers: number
-  /** What its tasks may need. @default none */
+  /** Custom resources that tasks can request. @default none */
   resources?: Resources
-  /** What workers are. */
+  /** Whether workers are processes or threads. */
   tasks: TaskPlace
   dataDirectory: string
   outputDirectory: string
-  /** Bytes of sealed outputs kept in memory. */
+  /** The memory limit for sealed outputs. */
   outputBytes: number
-  /** Bytes of cached partitions in memory… */
+  /** The memory limit for cached partitions. */
   cacheBytes: number
-  /** …and on disk. */
+  /** The disk limit for cached partitions. */
   cacheDiskBytes: number
-  /** Bytes of broadcasts in memory; the least recently used go to disk. Each worker keeps as much of them decoded. */
+  /** The memory limit for broadcasts; the least recently used spill. Each worker caches the same amount decoded. */
   broadcastBytes: number
-  /** Bytes that one task may hold in its tables; what is more goes to disk… */
+  /** The memory limit for the tables of one task, above which it spills. */
   taskBytes: number
-  /** …and those of all workers together. */
+  /** The memory limit for the tables of all tasks. */
   tasksBytes: number
-  /** What the peer may have in all, beyond what it takes when idle. */
+  /** The peer's total memory limit, above its idle usage. */
   totalBytes: number
-  /** Free space of the disk that tasks leave. */
+  /** Disk space that tasks must leave free. */
   diskReserveBytes: number
   /** Where the peer's own packages are looked up. @default the working directory */
   packages?: string
   /** Bytes of the unpacked packages and files of programs. */
   packagesDiskBytes?: number | undefined
-  /** Heap of a worker thread… */
+  /** The heap limit of a worker. */
   oldSpaceMb: number
-  /** …and of one that runs alone, for a task that needs more. */
+  /** The heap limit of a worker that runs alone, to retry a task that ran out of memory. */
   aloneOldSpaceMb: number
 }

@@ -186,7 +186,7 @@ export class Executor {
     return this.#outcomes.spilledBytes + this.#store.spilledBytes
   }
 
-  /** The requester has a result that was stored here. */
+  /** Called when the requester has received a result that was stored here. */
   async #onTaken(jobId: string, partition: number): Promise<void> {
     await this.#store.dropResult(jobId, partition)
     const leader = this.#ports.leader()

@@ -18,7 +18,7 @@ export class JobEnvironment implements Disposable {
     this.#bundles = bundles
   }
 
-  /** Undefined where it is the peer's own. After a failure, the next task tries again. */
+  /** Resolves to undefined if the job uses the peer's own environment. After a failure, the next task retries. */
   ready(): Promise<WorkerEnvironment | undefined> {
     return (this.#ready ??= this.#prepare().catch((error: unknown) => {
       this.#ready = undefined

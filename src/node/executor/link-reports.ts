@@ -7,10 +7,10 @@ interface LinkReportsPorts {
   isFar(peer: PeerId): boolean
 }
 
-/** Finds the rates to other hosts that the transport has observed since the leader was last told. */
+/** Finds the link rates to other hosts that have changed since the last report to the leader. */
 export class LinkReports {
   readonly #ports: LinkReportsPorts
-  /** What the leader of `#term` was told, for living peers. */
+  /** The rates to live peers as last reported in `#term`. */
   #told = new Map<PeerId, number>()
   #term = 0
 
@@ -27,7 +27,7 @@ export class LinkReports {
     for (const peer of this.#ports.peers()) {
       const { bytesPerSecond, rttMs = 0 } = this.#ports.transport.linkTo(peer) ?? {}
       if (bytesPerSecond === undefined || bytesPerSecond < 1) continue
-      // Within one host a rate tells how busy the processors are.
+      // Within one host, the rate only reflects CPU load.
       if (rttMs < SCHEDULER.roundTripMinMs && !this.#ports.isFar(peer)) continue
       this.#told.set(peer, bytesPerSecond)
       if (before?.get(peer) !== bytesPerSecond) changes.push({ peer, bytesPerSecond })

@@ -61,7 +61,7 @@ export class TaskAttempts {
     return this.#active.size
   }
 
-  /** Without the cancelled: their failure is not reported, so a leader would wait for it forever. */
+  /** Excludes cancelled attempts: their failure is not reported, so a leader would wait forever. */
   get awaited(): { jobId: string; id: TaskId }[] {
     return [...this.#active.values()].flatMap(({ jobId, id, cancelled }) => (cancelled ? [] : { jobId, id }))
   }
@@ -128,7 +128,7 @@ export class TaskAttempts {
   recall(jobId: string, ids: readonly TaskId[]): void {
     const matches = matcher(jobId, ids)
     const { pool, workers } = this.#parts
-    // One for each worker stays: elsewhere it would only wait for the same bytes.
+    // Retain one attempt for each worker. Elsewhere it would only wait for the same download.
     for (const attempt of this.#active.values().drop(workers))
       if (attempt.interrupt !== undefined && matches(attempt.jobId, attempt.id)) attempt.interrupt()
     pool.recall(task => matches(task.jobId, task.input.id))

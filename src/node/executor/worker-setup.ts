@@ -27,7 +27,7 @@ export interface WorkerParts {
   shuffles: ShuffleExchange
 }
 
-/** Worker processes or threads, with their settings and the services that their tasks call. */
+/** Creates the worker processes or threads, with their settings and the services that their tasks call. */
 export function setUpWorkers(ports: ExecutorPorts, options: ExecutorOptions, parts: WorkerParts): TaskHosts {
   const { workers, oldSpaceMb, aloneOldSpaceMb, broadcastBytes, tasksBytes } = options
   const settings = {
@@ -68,7 +68,7 @@ function workerServices(
     keptRoom: (task, place, key, bytes) => cache.room(task, place, key, bytes),
     keepPartition: (task, content) => {
       const job = jobs.get(task.jobId)
-      // Nobody would ever drop the partition of a job that was forgotten meanwhile.
+      // The partition of a job that has been released would never be dropped.
       if (job === undefined) cached.refuse(content)
       else cached.keep(task, { id: task.jobId, session: job.session }, content)
     },

@@ -21,12 +21,12 @@ import { bytesIn, cacheKey, PartitionCache, type CachedPartition } from '../work
 
 export interface CacheManagerParts {
   transport: Transport
-  /** Peers for further copies, best first: on other hosts, as far as there are any. */
+  /** Peers for replicas, best first. Those on other hosts are preferred. */
   replicaTargets(key: string): PeerId[]
-  /** Every worker is told what is kept where, and what no more. */
+  /** Announces a cached partition, or its removal, to all workers. */
   share(entry: CachedPartition): void
   unshare(key: KeptKey): void
-  /** Says what changed to whoever leads, at once. */
+  /** Reports pending changes to the leader immediately. */
   tell(): Promise<void>
   log: Logger
 }
@@ -39,16 +39,16 @@ export interface CacheManagerOptions {
 }
 
 /**
- * What this peer keeps of cached RDDs, towards its workers, other peers (who read from it and keep copies) and the leader (who
- * wants to know what is where).
+ * The peer's RDD cache, like Spark's block manager. It serves workers and other peers, replicates partitions, and
+ * tracks changes for the leader.
  */
 export class CacheManager {
   readonly cache: PartitionCache
   readonly files: KeptFiles
   readonly #parts: CacheManagerParts
-  /** Not yet told to the leader: the last word on each partition. */
+  /** The latest unreported change of each partition. */
   #changes = new Map<string, KeptChange>()
-  /** By job: copies on their way to other peers, before which its tasks have not ended. */
+  /** Replications in flight, by job. The job's tasks wait for them before they end. */
   readonly #copying = new Map<string, Set<Promise<void>>>()
 
   constructor(parts: CacheManagerParts, options: CacheManagerOptions) {
@@ -95,7 +95,7 @@ export class CacheManager {
     })
   }
 
-  /** What has changed since it was asked last; give it back when it could not be told. */
+  /** Drains the unreported changes. Call `restoreChanges` if reporting them fails. */
   takeChanges(): KeptChange[] {
     const changes = [...this.#changes.values()]
     this.#changes = new Map()
@@ -105,18 +105,18 @@ export class CacheManager {
   giveBack(changes: readonly KeptChange[]): void {
     for (const change of changes) {
       const key = cacheKey(change)
-      // What has changed since is newer.
+      // A change recorded since then takes precedence.
       if (!this.#changes.has(key)) this.#changes.set(key, change)
     }
   }
 
-  /** All that is kept, for a new leader: what was not told before is told by it. */
+  /** Lists all partitions for a new leader. This supersedes the unreported changes. */
   list(): KeptChange[] {
     this.#changes = new Map()
     return this.cache.entries().map(changeOf)
   }
 
-  /** A task has computed a partition; its further copies begin their way. */
+  /** Caches a partition that a task has computed, and starts its replication. */
   keep(owner: object, job: { id: string; session: string }, content: KeptContent): void {
     const entry = this.cache.keep(owner, job.session, content)
     const { copies } = entry.level
@@ -131,25 +131,25 @@ export class CacheManager {
     })
   }
 
-  /** Nobody wants what a task computed any more. */
+  /** Discards a computed partition that is no longer needed. */
   refuse(content: KeptContent): void {
     this.#parts.unshare(content)
     if ('file' in content) this.files.remove(content.file)
   }
 
-  /** A worker thread died: what it was writing is nobody's. */
+  /** Deletes the unfinished files of a worker that has exited. */
   threadEnded(filePrefix: string): void {
     const known = new Set(this.cache.entries().map(({ file }) => file?.path))
     void this.files.removeOf(filePrefix, path => known.has(path))
   }
 
-  /** Resolves when the copies of what the job's tasks kept so far are made, or cannot be. */
+  /** Resolves when the job's pending replications have succeeded or failed. */
   async copied(jobId: string): Promise<void> {
     const copying = this.#copying.get(jobId)
     if (copying !== undefined) await Promise.all(copying)
   }
 
-  /** Chunks of a partition that this or another peer keeps: the first holder that has it. @throws NOT_FOUND when none has */
+  /** Reads a partition from the first holder that has it, which may be this peer. @throws NOT_FOUND if none has */
   async *fetch(
     key: KeptKey,
     holders: readonly string[],
@@ -196,7 +196,7 @@ export class CacheManager {
     return this.#framesOfFile(entry, file!.path)
   }
 
-  /** Checked here too: the reader could not say that this copy is to go. */
+  /** Verifies checksums on the sending side too, because the reader cannot report a corrupt replica. */
   async *#framesOfFile(key: KeptKey, path: string): AsyncGenerator<Uint8Array, void, undefined> {
     try {
       for await (const chunk of unframed(this.files.frames(path))) yield* framed([chunk])
@@ -206,7 +206,7 @@ export class CacheManager {
     }
   }
 
-  /** Fewer copies than wanted are no failure: as with Spark, lineage is there. */
+  /** Under-replication is not an error: as in Spark, lineage can recompute the partition. */
   async #copyTo(entry: CachedPartition, copies: number): Promise<void> {
     const { transport, log } = this.#parts
     const { fingerprint, partition, version, session, level, sizeBytes } = entry
@@ -225,7 +225,7 @@ export class CacheManager {
     if (left > 0) log.warn({ partition, missing: left }, 'a cached partition is under-replicated')
   }
 
-  /** A copy from another peer; undefined when there is no room for it. */
+  /** Receives a replica from another peer. Returns undefined if it does not fit. */
   async #receive(
     owner: object,
     head: Omit<CachedPartition, 'session' | 'chunks' | 'file'>,
@@ -244,7 +244,7 @@ export class CacheManager {
       }
       return bytes === sizeBytes ? { ...head, chunks } : undefined
     }
-    // With the frames of its chunks, which are as large as the sender made them.
+    // Allow for frame headers, whose number depends on the sender's chunk size.
     const roomBytes = sizeBytes + Math.ceil(sizeBytes / FRAME_SHARE) + FRAME_SHARE
     if (!level.disk || !(await this.cache.room(owner, 'disk', head, roomBytes))) return undefined
     try {
@@ -260,7 +260,7 @@ export class CacheManager {
 
 async function* nothing(): AsyncGenerator<never, void, undefined> {}
 
-/** Frames are a small share of a file: chunks have some hundred kilobytes. */
+/** Frame headers take less than one part in this many, since chunks have hundreds of kilobytes. */
 const FRAME_SHARE = 1024
 
 function changeOf(entry: CachedPartition): KeptChange {

@@ -7,8 +7,7 @@ export interface ReplicaTarget {
 }
 
 /**
- * Peers for the further copies of a kept partition, best first: those on other hosts than this one, among equals in an order that
- * differs from partition to partition, so that copies are spread.
+ * Ranks peers for the replicas of a cached partition: other hosts first, then by rendezvous hashing to spread the load.
  */
 export function replicaTargets(self: PeerId, living: readonly ReplicaTarget[], key: string): PeerId[] {
   const host = living.find(({ peerId }) => peerId === self)?.host

@@ -2,9 +2,9 @@ import { keptBlockId, type KeptKey, type TaskInput } from '../../../rdd/index.ts
 
 type Reads = Pick<TaskInput, 'holders'>
 
-/** Which worker has read a kept partition last: it may have its rows decoded still. */
+/** Tracks which worker last read each cached partition, since it may still have a local copy. */
 export class CacheAffinity {
-  /** By partition that this peer keeps, the number of the worker. */
+  /** The last reader of each partition that this peer caches. */
   readonly #readers = new Map<string, number | undefined>()
 
   keep(key: KeptKey): void {
@@ -15,7 +15,7 @@ export class CacheAffinity {
     this.#readers.delete(keptBlockId(key))
   }
 
-  /** The worker is gone; another one may get its number. */
+  /** Called when a worker exits, because its number may be reused. */
   forgetWorker(worker: number): void {
     for (const [id, reader] of this.#readers) if (reader === worker) this.#readers.set(id, undefined)
   }
@@ -24,7 +24,7 @@ export class CacheAffinity {
     for (const id in holders) if (this.#readers.has(id)) this.#readers.set(id, worker)
   }
 
-  /** Whether the task reads anything that is kept here. */
+  /** Whether the task reads a partition that is cached here. */
   knows({ holders }: Reads): boolean {
     for (const id in holders) if (this.#readers.has(id)) return true
     return false

@@ -2,7 +2,7 @@ import type { Resources, WireError } from '../../../base/index.ts'
 import type { KeptKey, TaskInput } from '../../../rdd/index.ts'
 import type { Place } from './task-host.ts'
 
-/** What the pool knows of a task; it is told apart from others by identity. */
+/** The pool's view of a task. Tasks are compared by identity. */
 export interface PoolTask {
   task: {
     jobId: string
@@ -19,27 +19,27 @@ export interface Environment {
 }
 
 export type PoolEvent<Task> =
-  /** A task that waits for a worker; `turn-ended` hands it out. */
+  /** Queues a task. It is assigned at the next `turn-ended`. */
   | { type: 'added'; task: Task }
   /** Tasks that came in one turn of the event loop can go to a worker together. */
   | { type: 'turn-ended' }
-  /** A worker should be ready before the first task: loading what tasks need takes longer than most of them. */
+  /** Starts a worker ahead of the first task, because start-up takes longer than most tasks. */
   | { type: 'warmed-up' }
-  /** The worker has loaded all that tasks need. */
+  /** The worker has finished loading. */
   | { type: 'ready'; worker: number }
-  /** The worker begins no other task, and is to be killed. */
+  /** The worker starts no more tasks, and must be killed. */
   | { type: 'retiring'; worker: number }
-  /** The first task of the worker's hand has ended. */
+  /** The first task of the worker's batch has ended. */
   | { type: 'ended'; worker: number }
-  /** Answer to `take-back`: so many tasks of the hand have begun, counted from its first, and no other will. */
+  /** The reply to `take-back`: the first `begun` tasks of the batch have started, and no other will. */
   | { type: 'taken-back'; worker: number; begun: number }
-  /** The worker is gone, after the ends that it could still tell of. */
+  /** The worker has exited. This follows all of its `ended` events. */
   | { type: 'exited'; worker: number; begun: number; error: WireError }
   | { type: 'cancelled'; matches: (task: Task) => boolean; graceMs: number }
-  /** Who asks wants these tasks back as far as they have not begun. */
+  /** Work stealing: matching tasks are returned unless they have started. */
   | { type: 'recalled'; matches: (task: Task) => boolean }
   | { type: 'held'; isHeld: boolean }
-  /** This peer keeps the partition from now on, or no longer. */
+  /** A partition was added to or removed from this peer's cache. */
   | { type: 'kept'; key: KeptKey; isGone: boolean }
   | { type: 'program-ended'; program: string }
   | { type: 'closed' }
@@ -47,13 +47,13 @@ export type PoolEvent<Task> =
 export type PoolEffect<Task> =
   /** `isLarge`: with the memory of all workers. */
   | { type: 'start'; worker: number; isLarge: boolean }
-  /** One after the other; all are of one job. */
+  /** The tasks belong to one job, and run in order. */
   | { type: 'run'; worker: number; tasks: readonly [Task, ...Task[]] }
   | { type: 'take-back'; worker: number }
-  /** The task has begun. The worker is to be killed when the task runs on after `graceMs`. */
+  /** Stops a started task. The worker is killed if the task still runs after `graceMs`. */
   | { type: 'stop'; worker: number; task: Task; graceMs: number }
   | { type: 'kill'; worker: number }
-  /** No worker has the task any more, and none has begun it. */
+  /** The task leaves the pool without having started. */
   | { type: 'settle'; task: Task; how: 'returned' | 'cancelled' }
-  /** The worker has died: under the task, or before it could begin anything. */
+  /** The worker died while it ran the task, or before it could start any. */
   | { type: 'died'; task: Task; hadBegun: boolean; error: WireError }

@@ -7,7 +7,7 @@ const PEER_ENVIRONMENT: Environment = { key: '' }
 
 export interface Entry<Task> {
   task: Task
-  /** It was cancelled after a worker had got it: how long it may take to stop. */
+  /** Set if the task was cancelled after its assignment: how long it may take to stop. */
   graceMs: number | undefined
   isRecalled: boolean
 }
@@ -16,21 +16,21 @@ export interface Worker<Task> {
   number: number
   phase: 'starting' | 'ready' | 'retiring' | 'ending'
   isLarge: boolean
-  /** That of its first task, and so of all its tasks. */
+  /** Fixed by the first task. */
   environment: Environment | undefined
-  /** What its latest task needs. It holds that for as long as it is busy. All its tasks have the same labels. */
+  /** The resources of the latest task, held while the worker is busy. All its tasks have the same labels. */
   resources: Resources | undefined
   /** Orders workers by when they were last given tasks. */
   lastUse: number
   /** No task has ended here yet. */
   isFresh: boolean
-  /** What it was given and has not ended; the first one runs, or will next. */
+  /** Assigned tasks that have not ended. The first is running or runs next. */
   hand: Entry<Task>[]
-  /** Tasks of the hand that have ended. */
+  /** The number of tasks of the batch that have ended. */
   ended: number
   /**
-   * `open`: the worker begins one task of its hand after the other. `asked`: it was told to begin no more, and has not
-   * answered. `closed`: all of `hand` has begun. A hand is asked for once, so what comes of that has an end.
+   * `open`: the worker runs its batch in order. `asked`: a `take-back` is unanswered. `closed`: every task in `batch`
+   * has started. A batch is recalled at most once, which guarantees termination.
    */
   state: 'open' | 'asked' | 'closed'
 }
@@ -165,7 +165,7 @@ function labelsOf(resources: Resources | undefined): string {
   return resources === undefined ? '' : Object.keys(resources).sort().join()
 }
 
-/** How many tasks of its hand another worker could begin sooner. */
+/** The number of tasks in the worker's batch that another worker could steal. */
 export function waitingAt({ hand, state, phase }: Worker<PoolTask>): number {
   if (state === 'closed' || hand[0]?.task.place !== 'any') return 0
   return phase === 'ready' ? hand.length - 1 : hand.length

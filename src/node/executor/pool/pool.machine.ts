@@ -22,7 +22,7 @@ export class PoolMachine<Task extends PoolTask> {
     this.#placement = new TaskPlacement(this.#workers, this.#waiting, handMax)
   }
 
-  /** How many tasks wait for a worker, be it in the hand of one. */
+  /** The number of waiting tasks, including those queued in a worker's batch. */
   get waiting(): number {
     return this.#workers.all.reduce((sum, worker) => sum + waitingAt(worker), this.#waiting.unblockedCount)
   }
@@ -31,7 +31,7 @@ export class PoolMachine<Task extends PoolTask> {
     return this.#waiting.resourcesInUse
   }
 
-  /** What the worker runs, or will next. */
+  /** The task that the worker is running or runs next. */
   running(worker: number): Task | undefined {
     return this.#workers.all.find(({ number }) => number === worker)?.hand[0]?.task
   }
@@ -93,7 +93,7 @@ export class PoolMachine<Task extends PoolTask> {
     }
   }
 
-  /** Phases come in their order, though what a worker says may come late. */
+  /** Phases only advance, even if a worker's message arrives late. */
   #pass(worker: Worker<Task>, phase: 'ready' | 'retiring'): void {
     if (worker.phase === 'starting' || (worker.phase === 'ready' && phase === 'retiring'))
       worker.phase = phase
@@ -103,7 +103,7 @@ export class PoolMachine<Task extends PoolTask> {
     for (const task of tasks) this.#effects.push({ type: 'settle', task, how })
   }
 
-  /** @param isFirst They have waited longer than the others. */
+  /** @param isFirst Put the tasks at the front of the queue. */
   #enqueue(tasks: readonly Task[], isFirst = false): void {
     if (this.#isClosed) this.#settle(tasks, 'cancelled')
     else this.#waiting.add(tasks, isFirst)
@@ -124,7 +124,7 @@ export class PoolMachine<Task extends PoolTask> {
     this.#stopCurrent(worker)
   }
 
-  /** What has not begun is as if no worker had ever had it. */
+  /** Treats tasks that have not started as if they had never been assigned. */
   #putBack(entries: readonly Entry<Task>[]): void {
     const [cancelled, others] = parted(entries, ({ graceMs }) => graceMs !== undefined)
     const [recalled, waiting] = parted(others, ({ isRecalled }) => isRecalled)
@@ -134,8 +134,8 @@ export class PoolMachine<Task extends PoolTask> {
   }
 
   /**
-   * What had begun has died with the worker. So has the first task of a worker that died before it did anything: else one
-   * that can never start would be tried for ever.
+   * Started tasks die with the worker. So does the first task of a fresh worker, or a worker that can never start would
+   * be retried forever.
    */
   #onExited(worker: Worker<Task>, begun: number, error: WireError): void {
     this.#workers.remove(worker)
@@ -156,7 +156,7 @@ export class PoolMachine<Task extends PoolTask> {
     }
   }
 
-  /** Who wants a place of its own has begun before. */
+  /** Retries, which ask for a special place, have started before and are not recalled. */
   #onRecalled(matches: (task: Task) => boolean): void {
     const isMeant = (task: Task): boolean => task.place === 'any' && matches(task)
     this.#settle(this.#waiting.take(isMeant), 'returned')
@@ -167,7 +167,7 @@ export class PoolMachine<Task extends PoolTask> {
     }
   }
 
-  /** Only once it is sure that the task has begun: one that has not costs its worker nothing. */
+  /** Acts only once the task is known to have started, so that no worker is killed for one that has not. */
   #stopCurrent({ number, state, hand: [current] }: Worker<Task>): void {
     if (state !== 'closed' || current?.graceMs === undefined) return
     this.#effects.push({ type: 'stop', worker: number, task: current.task, graceMs: current.graceMs })

@@ -15,33 +15,33 @@ import type { WorkerEnd, WorkerLink, WorkerLinkEvents } from './worker-link.ts'
 import { killProcess, pipeOf } from './worker-process.ts'
 
 const MIB = 2 ** 20
-/** Of what a worker wrote to its standard error last: there V8 says why it ended the process. */
+/** The retained tail of a worker's output, where V8 prints why it aborted. */
 const LAST_WORDS_CHARS = 4_000
-/** Something that a task started may hold the ends of the pipes open. */
+/** How long to wait for messages after an exit. A task's subprocess may hold the pipes open. */
 const LAST_MESSAGES_MS = 1_000
-/** A worker whose watch thread has ended has so long to exit by itself. */
+/** How long a worker may take to exit after its watchdog thread has ended. */
 const EXIT_MS = 1_000
 
-/** A watch thread answers at once, but on a busy machine it may still be starting. One that never does is stopped or stuck. */
+/** A watchdog replies at once, but may still be starting on a busy machine. After this time it is presumed stuck. */
 const ANSWER_TIMEOUT_MS = 10_000
 
 export interface ProcessLinkOptions {
   child: ChildProcess
   settings: ProcessSettings
-  /** What a task may have of the heap. */
+  /** The heap limit of a task. */
   heapBytes: number
   onBusy(isBusy: boolean): void
-  /** Its tasks want to have so much in all. */
+  /** The worker requests a new total of task memory. */
   onWant(bytes: number): boolean
-  /** The system says that the process has so much. */
+  /** Reports the process's resident set size. */
   onResident(bytes: number): void
-  /** It has used so much of the processor since its start. */
+  /** Reports the process's cumulative CPU time. */
   onProcessor(ms: number): void
 }
 
 /**
- * A worker that is a process of its own. Messages go over one pipe. The other one leads to its watch thread, which answers
- * whatever the task does.
+ * The link to a worker process. One pipe carries messages. The other leads to its watchdog thread, which replies even
+ * while a task blocks the main thread.
  */
 export class ProcessLink implements WorkerLink {
   readonly filePrefix: string
@@ -57,7 +57,7 @@ export class ProcessLink implements WorkerLink {
   #killReason: string | undefined
   #begun: number | undefined
   #answerTimer: NodeJS.Timeout | undefined
-  /** Why the peer ended it itself. */
+  /** Why the peer killed the worker. */
   #verdict: { heldBytes: number; limitBytes: number } | { broken: string } | undefined
 
   constructor(options: ProcessLinkOptions, events: WorkerLinkEvents) {
@@ -81,7 +81,8 @@ export class ProcessLink implements WorkerLink {
     this.#watch.on('data', (chunk: Uint8Array) => {
       for (const message of reader.push(chunk)) this.#onWatch(message)
     })
-    // Nobody would answer for it any more. But a process that exits closes this pipe first, and a kill would hide its exit code.
+    // The worker is now uncontrollable. But an exiting process closes this pipe first, and a kill would hide its exit
+    // code.
     this.#watch.once('close', () => {
       this.#isKilled = true
       // After a pause of this process, timers run before it learns of an exit.
@@ -99,7 +100,7 @@ export class ProcessLink implements WorkerLink {
   }
 
   post(message: ToWorker): void {
-    // It is on its way out, and begins nothing of this.
+    // A worker that is being killed starts none of these tasks.
     if (this.#isKilled && message.type === 'run') this.#begun = 0
     this.#line.sendWithNext(message)
   }
@@ -113,7 +114,7 @@ export class ProcessLink implements WorkerLink {
     this.#tell(WATCH.stopTask, hand, number)
   }
 
-  /** While memory is short its task spills rather than to ask for more, and it gives up its copies. */
+  /** Under memory pressure, the worker spills instead of requesting more, and drops its copies of cached partitions. */
   tellShortage(isShort: boolean): void {
     this.#tell(WATCH.shortage, isShort ? 1 : 0, 0)
     if (isShort) this.post({ type: 'forget-copies' })
@@ -123,7 +124,7 @@ export class ProcessLink implements WorkerLink {
     this.#options.onBusy(isBusy)
   }
 
-  /** It has no part of the peer's memory. */
+  /** A process shares no memory with the peer, so it must fetch in-memory partitions. */
   keptAt({ chunks, file }: CachedPartition): KeptAt | undefined {
     if (chunks !== undefined) return 'peer'
     return file === undefined ? undefined : { file: file.path, fileBytes: file.sizeBytes }
@@ -135,7 +136,7 @@ export class ProcessLink implements WorkerLink {
     await this.#gone
   }
 
-  /** Ends it because all workers together have more than they may, and this one has the most. */
+  /** Kills the worker as the largest one of a peer that is over its memory limit. */
   endForMemory(heldBytes: number, limitBytes: number): void {
     this.#verdict = { heldBytes, limitBytes }
     void this.kill()
@@ -165,7 +166,7 @@ export class ProcessLink implements WorkerLink {
       this.#child.once('exit', () => resolve(undefined))
       this.#child.once('error', resolve)
     })
-    // What it had sent before still counts.
+    // Messages sent before the exit must still be processed.
     if (failure === undefined)
       await Promise.race([
         allRead,
@@ -190,15 +191,15 @@ export class ProcessLink implements WorkerLink {
   }
 }
 
-/** What is known of a worker process that has ended. */
+/** The evidence for why a worker process exited. */
 export interface DeadProcess {
   exitCode: number | null
   signal: NodeJS.Signals | null
   /** Why it could not start. */
   failure: Error | undefined
-  /** The end of what it wrote to its streams. */
+  /** The tail of its stdout and stderr. */
   lastWords: string
-  /** Why its peer ended it: it held too much, or it sent what is no message. */
+  /** Why the peer killed it: it used too much memory, or sent a malformed message. */
   verdict: { heldBytes: number; limitBytes: number } | { broken: string } | undefined
   /** Set when its peer sent it SIGKILL. */
   killReason?: string | undefined
@@ -208,7 +209,7 @@ export interface DeadProcess {
 const HEAP_FULL = /heap out of memory|Reached heap limit/i
 const TOO_LARGE = /invalid (array|size|string length|table size)/i
 
-/** Why a worker process died, in words for the user whose task it ran. */
+/** Diagnoses a worker's exit for the user whose task it ran. */
 export function workerDeath(dead: DeadProcess): WorkerEnd['cause'] {
   const { exitCode, signal, failure, lastWords, verdict, killReason, heapBytes } = dead
   if (failure !== undefined) return crash(`it could not start: ${failure.message}`)
@@ -219,7 +220,7 @@ export function workerDeath(dead: DeadProcess): WorkerEnd['cause'] {
   if (HEAP_FULL.test(lastWords)) return { type: 'memory', limitBytes: heapBytes }
   if (signal === 'SIGKILL' && killReason !== undefined)
     return crash(`its peer killed it because ${killReason}`)
-  // Besides its peer, only the system ends a worker so, when memory is short.
+  // A SIGKILL that the peer did not send is attributed to the kernel's OOM killer.
   if (signal === 'SIGKILL') return { type: 'memory', limitBytes: heapBytes }
   return crash(`its process ${signal === null ? `exited with code ${exitCode}` : `was killed by ${signal}`}`)
 }

@@ -4,19 +4,19 @@ import type { SharedBroadcast } from '../../broadcast/index.ts'
 import type { CachedPartition } from '../worker/partition-cache.ts'
 import type { WorkerEnvironment } from '../worker/worker-protocol.ts'
 
-/** A task as the peer runs it; one that runs again is another object. */
+/** One run of a task on this peer. A retry is a new object. */
 export interface RunningTask {
   jobId: string
   input: TaskInput
-  /** Of `input.shuffles`. They stay with the peer, which fetches for the worker. */
+  /** The locations for `input.shuffles`. They stay with the peer, which fetches for the worker. */
   locations?: readonly ShuffleLocations[]
   /** @default the peer's own */
   environment?: WorkerEnvironment | undefined
-  /** What it takes of the peer while it runs. @default nothing */
+  /** The custom resources that it holds while it runs. @default none */
   resources?: Resources
-  /** As people are told of it: attempts that never began do not count. */
+  /** The id shown to users, which does not count attempts that never started. */
   shownAs?: TaskId
-  /** From when a worker takes it; then it is ended. @default no limit */
+  /** Counted from when a worker starts the task. @default no limit */
   timeoutMs?: number
 }
 
@@ -24,63 +24,59 @@ export interface RunningTask {
 export interface HandedTasks {
   tasks: readonly RunningTask[]
   plan: Uint8Array
-  /** What the tasks may read. */
+  /** The broadcasts that the tasks may read. */
   broadcasts: readonly SharedBroadcast[]
 }
 
-/**
- * What a worker tells of itself. It comes in the order in which it happened, never while the pool calls the host but
- * for `onTakenBack`.
- */
+/** A worker's events, in order. Only `onTakenBack` may fire synchronously during a call to the host. */
 export interface TaskHostEvents {
-  /** It has loaded what tasks need, and begins with what it was given. */
+  /** The worker has finished loading, and starts its batch. */
   onReady(): void
-  /** The first task of those that it was given has ended, then the next. */
+  /** Fires for each task of the batch, in order. */
   onEnded(outcome: TaskOutcome): void
-  /** It begins nothing more of what it has, for it is not to be trusted; it is to be killed. */
+  /** The worker starts no more tasks and must be killed, for example because its state may be corrupt. */
   onRetiring(): void
-  /** The answer to `takeBack`: so many of the tasks that it was given last have begun, and no other will. */
+  /** The reply to `takeBack`: the first `begun` tasks of the last batch have started, and no other will. */
   onTakenBack(begun: number): void
-  /** It is gone, and so is the task that had begun and not ended. Comes once, and nothing after it. */
+  /** The worker has exited, and its running task is lost. This is the last event. */
   onExit(begun: number, error: WireError): void
 }
 
 /**
- * Where a task is to run. `fresh`: on a worker that has run nothing, for the one before died under it. `alone`: with the
- * memory of all workers, while none of them runs anything.
+ * Where a task must run. `fresh`: on an unused worker, after a crash. `alone`: as the only task, with the memory of all
+ * workers.
  */
 export type Place = 'any' | 'fresh' | 'alone'
 
-/** A worker as its pool sees it: it runs one task at a time, has nothing worth saving, and may die of a task. */
+/** The pool's view of a worker. It runs one task at a time, holds no durable state, and may crash. */
 export interface TaskHost {
-  /** Only when it has ended or given back all that it was given before. */
+  /** Requires that all earlier tasks have ended or been taken back. */
   run(handed: HandedTasks): void
-  /** It is to begin no more of what it was given; asked once for each `run`. */
+  /** Stops the worker from starting more tasks of its batch. Called at most once for each `run`. */
   takeBack(): void
-  /** The task is to stop as soon as it can; nothing happens when it does not run (any more). */
+  /** Cancels the task cooperatively. Does nothing if it is not running. */
   stop(task: RunningTask): void
-  /** Ends it, whatever it does. Resolves when it is gone. @param why For the error of the task that it runs. */
+  /** Resolves when the worker has exited. @param why For the error of the running task. */
   kill(why?: string): Promise<void>
   forgetJob(jobId: string): void
   forgetBroadcasts(ids: readonly string[]): void
-  /** Where a kept partition is read from now on… */
+  /** Announces where a cached partition can be read. */
   shareCached(entry: CachedPartition): void
-  /** …and that it is no longer. */
   unshareCached(key: KeptKey): void
 }
 
-/** What workers take beside the peer's own process. */
+/** The resource usage of workers outside the peer's own process. */
 export interface WorkerUsage {
   residentBytes: number
   /** Since the peer's start. */
   processorMs: number
 }
 
-/** One kind of worker. */
+/** A factory for one kind of worker: threads or processes. */
 export interface TaskHosts {
   readonly usage: WorkerUsage
-  /** @param start.isLarge It may use the memory of all workers, for no other runs beside it. */
+  /** @param start.isLarge The worker runs alone, and may use the memory of all. */
   start(start: { worker: number; isLarge: boolean; events: TaskHostEvents }): TaskHost
-  /** No other will be started; those that were are killed by their pool. */
+  /** No more workers will be started. The pool kills the existing ones. */
   close(): void
 }

@@ -4,17 +4,16 @@ import type { PoolTask } from './pool-types.ts'
 import { isIdle, isStaying, serves, waitingAt, type PoolWorkers, type Worker } from './pool-workers.ts'
 import { needsResources, parted, type WaitingTasks } from './waiting-tasks.ts'
 
-/** So many hands may overtake a task for which a worker must be replaced. That takes half a second, or loads a model again. */
+/** How many batches may overtake a task that needs a worker replaced, which takes half a second or reloads a model. */
 const OVERTAKES_MAX = 32
 
 /**
- * Decides which worker of a peer runs which tasks. A worker gets several tasks at once (a hand), for telling it of each by
- * itself costs more than a tiny task does. Some tasks take a thousand times as long as others, so a worker that has nothing
- * to do gets what another one has not begun. A worker serves one runtime environment. Idle workers of other environments
- * stay beside the running ones, so that two programs which take turns do not restart them.
+ * Assigns a peer's tasks to its workers. Tasks are sent in batches, because a message costs more than a tiny task.
+ * Durations vary a thousandfold, so idle workers steal tasks that others have not started. A worker serves one runtime
+ * environment. Idle workers of other environments stay alive, so that two alternating programs do not restart them.
  *
- * Tasks that need resources have workers of their own, one kind for each set of labels. Such a worker is idle whenever its
- * resources are free, so the next task finds it, with the model that it has loaded.
+ * Tasks that need resources have dedicated workers for each set of labels. Such a worker is idle whenever its resources
+ * are free, so the next task reuses it and its loaded model.
  */
 export class TaskPlacement<Task extends PoolTask> {
   readonly #workers: PoolWorkers<Task>
@@ -61,18 +60,20 @@ export class TaskPlacement<Task extends PoolTask> {
   #makeRoomForAlone(): void {
     for (const worker of this.#workers.all) this.#workers.askBack(worker)
     if (this.#workers.all.some(({ hand }) => hand.length > 0)) return
-    // Idle ones hold what earlier tasks have left.
+    // Idle workers still hold memory from earlier tasks.
     for (const worker of this.#workers.all) this.#workers.kill(worker)
     if (this.#workers.all.length === 0) this.#workers.give(this.#start(true), [this.#waiting.alone.shift()!])
   }
 
-  /** The first task that ends frees its slot. */
+  /** Recalls batches, so that the first task to end frees its slot. */
   #makeRoomForUrgent(): void {
     if (this.#waiting.urgent.length === 0 || this.#workers.hasFreeSlot) return
     for (const worker of this.#workers.all) if (worker.hand.length > 1) this.#workers.askBack(worker)
   }
 
-  /** Starts a worker for the task if there may be one more, or else ends the least recently used of another environment. */
+  /**
+   * Starts a worker for the task. At the limit, kills the least recently used worker of another environment instead.
+   */
   #startFor(task: Task): Worker<Task> | undefined {
     const [serving, others] = parted(this.#workers.all, worker => serves(worker, task))
     if (!this.#workers.hasFreeSlot || serving.length >= this.#workers.slots) return undefined
@@ -89,19 +90,19 @@ export class TaskPlacement<Task extends PoolTask> {
       if (worker === undefined) break
       this.#workers.give(worker, [this.#waiting.fresh.shift()!])
     }
-    // Each of those that are left waits for a worker that goes.
+    // Each remaining task needs a worker to exit first.
     const serving = this.#workers.all.filter(worker => this.#waiting.fresh.some(task => serves(worker, task)))
     const staying = serving.filter(isStaying)
     const lacking = this.#waiting.fresh.length - (serving.length - staying.length)
     if (lacking <= 0) return
     for (const worker of staying.sort((a, b) => a.hand.length - b.hand.length).slice(0, lacking)) {
       if (isIdle(worker)) this.#workers.kill(worker)
-      // A single task may be another that wants such a place: they would take it from each other.
+      // A lone task may itself need a fresh worker, and recalling it would cause a livelock.
       else if (worker.hand.length > 1) this.#workers.askBack(worker)
     }
   }
 
-  /** The first task, after one that has an idle worker has moved ahead of one that would replace a worker. */
+  /** Returns the next task. One with an idle worker may overtake one that would replace a worker. */
   #nextInQueue(): Task | undefined {
     if (this.#waiting.urgent.length > 0) return this.#waiting.urgent[0]
     const [first] = this.#waiting.queue
@@ -137,7 +138,7 @@ export class TaskPlacement<Task extends PoolTask> {
     }
   }
 
-  /** The next ones of one job; of those that read cached partitions one at a time, best what the worker has read before. */
+  /** Takes the next batch of one job. Tasks that read cached partitions go singly, preferably to their last reader. */
   #takeFor(worker: number): [Task, ...Task[]] {
     const { jobId } = this.#waiting.queue[0]!.task
     const isAlike = (other: Task): boolean => other.task.jobId === jobId && !needsResources(other)
@@ -154,9 +155,9 @@ export class TaskPlacement<Task extends PoolTask> {
     return [next!, ...more]
   }
 
-  /** A worker that could begin at once gets what the fullest other one has not begun. */
+  /** Work stealing: recalls the longest batch that an idle worker could start on. */
   #share(): void {
-    // One at a time: what comes back may be enough for all.
+    // One recall at a time, since it may return enough tasks for all idle workers.
     if (!this.#workers.hasFreeSlot || this.#workers.all.some(({ state }) => state === 'asked')) return
     const fullest = this.#workers.all
       .filter(worker => waitingAt(worker) > 0)
@@ -170,7 +171,7 @@ export class TaskPlacement<Task extends PoolTask> {
     return this.#workers.start(isLarge)
   }
 
-  /** Holds while tasks may be handed out. */
+  /** Holds while tasks may be assigned. */
   assertInvariants(): void {
     const isAsked = this.#workers.all.some(({ state }) => state === 'asked')
     const waiting = [

@@ -8,15 +8,15 @@ import type { WorkerServices } from './worker-services.ts'
 /** Made once: an error with its stack for each task would cost more than a trivial task does. */
 const TASK_ENDED = new ShoalError('CANCELLED', { what: 'streams of an ended task' })
 
-/** The peer's side of a task that a worker runs: it answers what the task asks for, until the task is over. */
+/** Serves the requests of one running task on the peer's side. */
 export class TaskRequestHandler {
   readonly task: RunningTask
   readonly #services: WorkerServices
   readonly #post: (message: ToWorker) => void
   readonly #streams: TaskStreams
-  /** What the task writes is handed on in order; never rejects. */
+  /** Serializes the task's writes. Never rejects. */
   #written: Promise<void> = Promise.resolve()
-  /** Lines that were printed and passed on, and those left out. */
+  /** Counts of forwarded and suppressed output lines. */
   #printed = 0
   #suppressed = 0
   #readFrom: string | undefined
@@ -29,7 +29,7 @@ export class TaskRequestHandler {
     this.#streams = new TaskStreams(post)
   }
 
-  /** The task is to stop: it gets nothing more. */
+  /** Cancels the task's input streams. */
   stop(): void {
     this.#streams.end(new ShoalError('CANCELLED', { what: `task of ${this.task.jobId}` }))
   }
@@ -40,7 +40,7 @@ export class TaskRequestHandler {
     this.#streams.end(TASK_ENDED)
   }
 
-  /** The outcome with what only the peer has counted. */
+  /** Adds the metrics that only the peer knows to the outcome. */
   completed(outcome: TaskOutcome): TaskOutcome {
     if ('metrics' in outcome && this.#printed + this.#suppressed > 0) {
       outcome.metrics.outputLines = this.#printed
@@ -103,7 +103,6 @@ export class TaskRequestHandler {
       case 'output':
       case 'drafted': {
         const piece = message.type === 'output' ? message.bytes : message.piece
-        // One piece after the other.
         this.#written = this.#written.then(() => this.#writeOutput(message.task, piece))
         break
       }
@@ -120,11 +119,11 @@ export class TaskRequestHandler {
 
   async *#smallBlocks(blockIds: string[], signal: AbortSignal): AsyncGenerator<{ bytes: Uint8Array }> {
     const blocks = await this.#services.readSmallBlocks(blockIds, signal, peer => (this.#readFrom = peer))
-    // Memory of its own, because chunks are transferred.
+    // Copied, because the buffer of a chunk is transferred.
     yield { bytes: new Uint8Array(pack(blocks)) }
   }
 
-  /** For the task, not the worker: what one was granted that died is free again. */
+  /** The reservation belongs to the task, so it is released if the worker dies. */
   async #makeRoom(message: Extract<FromWorker, { type: 'room' }>): Promise<void> {
     const { request, place, key, bytes } = message
     const granted = await this.#services.keptRoom(this.task, place, key, bytes)
@@ -138,7 +137,7 @@ export class TaskRequestHandler {
 
   async #writeOutput(task: number, piece: PartPiece): Promise<void> {
     const taken = { type: 'output-taken', task, bytes: bytesOfPiece(piece) } as const
-    // Behind the end of its attempt it would begin a part file that nobody closes.
+    // A write after the attempt's end would open a part file that is never closed.
     if (this.#isOver) return
     try {
       await this.#services.writeOutput(this.task, piece)

@@ -4,17 +4,17 @@ import { STREAM_CREDIT_BYTES, type StreamChunk, type ToWorker } from '../worker/
 interface Stream {
   /** Bytes that may still be posted. */
   credit: number
-  /** Who waits for more. */
+  /** Wakes the sender that is waiting for credit. */
   wake: (() => void) | undefined
   abort: AbortController
 }
 
 type Post = (message: ToWorker) => void
 
-/** What feeds one running task: each stream passes a source on to the worker as fast as its credit allows. */
+/** The input streams of one running task, with credit-based flow control towards the worker. */
 export class TaskStreams {
   readonly #post: Post
-  /** By the number that the worker has given them. */
+  /** By the id that the worker assigned. */
   readonly #streams = new Map<number, Stream>()
   #ended: Error | undefined
 
@@ -22,7 +22,7 @@ export class TaskStreams {
     this.#post = post
   }
 
-  /** Never rejects: the task hears of errors. */
+  /** Never rejects: errors are forwarded to the task. */
   async feed(id: number, source: (signal: AbortSignal) => AsyncIterable<StreamChunk>): Promise<void> {
     const stream: Stream = { credit: STREAM_CREDIT_BYTES, wake: undefined, abort: new AbortController() }
     const { signal } = stream.abort
@@ -47,7 +47,7 @@ export class TaskStreams {
     }
   }
 
-  /** The worker has used so much, and may be sent as much more. */
+  /** Adds credit for bytes that the worker has consumed. */
   credit(id: number, bytes: number): void {
     const stream = this.#streams.get(id)
     if (stream === undefined) return
@@ -55,13 +55,13 @@ export class TaskStreams {
     stream.wake?.()
   }
 
-  /** The reader lost interest. */
+  /** The reader stopped before the end. */
   close(id: number): void {
     const stream = this.#streams.get(id)
     if (stream !== undefined) end(stream, new ShoalError('CANCELLED', { what: 'a stream nobody reads' }))
   }
 
-  /** All of them, and those that the task may still ask for. */
+  /** Aborts all streams, including those that the task opens later. */
   end(reason: Error): void {
     this.#ended = reason
     for (const stream of this.#streams.values()) end(stream, reason)

@@ -8,23 +8,23 @@ import type { WorkerEnd, WorkerLink, WorkerLinkEvents } from './worker-link.ts'
 
 const MIB = 2 ** 20
 
-/** How often the heap of a running task is looked at: at a gigabyte a second, memory for a tenth of that is at risk. */
+/** The polling interval for a running task's heap. At 1 GB/s, a task can overshoot by 100 MB. */
 const HEAP_LOOK_MS = 100
 
 export interface ThreadLinkOptions {
   settings: Omit<ThreadSettings, 'cells'>
-  /** What a task may have of the heap. */
+  /** The heap limit of a task. */
   oldSpaceMb: number
 }
 
-/** A worker that is a thread of the peer's process: both see the same cells, and bytes change hands without a copy. */
+/** The link to a worker thread. It shares its control cells with the peer, and buffers are transferred. */
 export class ThreadLink implements WorkerLink {
   readonly filePrefix: string
   readonly #events: WorkerLinkEvents
   readonly #cells = workerCells()
   readonly #worker: Worker
   readonly #heapBytes: number
-  /** The last that was begun. */
+  /** The number of the last batch sent. */
   #hand = 0
   /** Changes with each task. */
   #tasks = 0
@@ -59,7 +59,7 @@ export class ThreadLink implements WorkerLink {
   post(message: ToWorker): void {
     if (message.type === 'run') this.#hand = message.hand
     if (message.type !== 'chunk') return this.#worker.postMessage(message)
-    // The copy is the worker's own; what came may be a view of a much larger buffer.
+    // Copy before the transfer, since the chunk may be a view of a much larger buffer.
     const bytes = new Uint8Array(message.bytes)
     this.#worker.postMessage({ ...message, bytes }, [bytes.buffer])
   }
@@ -93,9 +93,9 @@ export class ThreadLink implements WorkerLink {
   }
 
   /**
-   * V8 ends the whole process, not just the worker, when one allocation (a Map that doubles) takes the heap far over its
-   * limit. So the limit is twice what a task may hold, and the task is ended here when it comes near: with garbage, a heap
-   * grows to halfway between what lives and the limit, which a task that keeps to what it may hold does not reach.
+   * V8 aborts the whole process when one allocation (a Map that doubles) takes a thread's heap far over its limit. So
+   * the limit is twice the task's, and this check kills the thread earlier. Garbage grows a heap to halfway between its
+   * live size and the limit, so a task within its own limit stays below 1.5 times that.
    */
   #lookAtHeap(): void {
     const task = this.#tasks
@@ -115,7 +115,7 @@ export class ThreadLink implements WorkerLink {
     clearInterval(this.#heapTimer)
     this.#events.onExit({
       begun: closeHand(this.#cells, this.#hand),
-      // Counted in shared memory, so that it is exact although the thread could not tell.
+      // Counted in shared memory, so it is exact even after a crash.
       untoldLines: takeUntold(outputCounts(this.#cells)),
       cause: this.#causeOfDeath(code),
     })

@@ -2,16 +2,16 @@ import { invariant, resourcesFit, resourcesSum, type Resources } from '../../../
 import type { PoolTask } from './pool-types.ts'
 import { isBusy, type PoolWorkers } from './pool-workers.ts'
 
-/** The tasks that no worker has, by what they wait for, and the count of resources in use. Part of `PoolMachine`. */
+/** Unassigned tasks, grouped by what they wait for, and the resources in use. Part of `PoolMachine`. */
 export class WaitingTasks<Task extends PoolTask> {
   /** Tasks that wait for resources. Those in the other lists have theirs. */
   blocked: Task[] = []
   /** Tasks whose resources would be unused while they waited behind `queue`. */
   urgent: Task[] = []
   queue: Task[] = []
-  /** Tasks that want a worker which has run nothing. */
+  /** Tasks that need an unused worker. */
   fresh: Task[] = []
-  /** Tasks that want all memory. */
+  /** Tasks that need the memory of all workers. */
   alone: Task[] = []
   readonly #workers: PoolWorkers<Task>
   readonly #resources: Resources
@@ -34,7 +34,7 @@ export class WaitingTasks<Task extends PoolTask> {
     return [...this.urgent, ...this.queue, ...this.fresh, ...this.alone]
   }
 
-  /** The resources of each task that has got its own. */
+  /** The resources granted to each task. */
   #claims(): Resources[] {
     return [...this.#workers.all.filter(isBusy), ...this.#unblocked().map(({ task }) => task)]
       .map(({ resources }) => resources)
@@ -86,7 +86,7 @@ export class WaitingTasks<Task extends PoolTask> {
     return [...alone, ...fresh, ...urgent, ...queued, ...blocked]
   }
 
-  /** @param isPlacing False while no task may be handed out. */
+  /** @param isPlacing False while no task may be assigned. */
   assertInvariants(isPlacing: boolean): void {
     const used = this.resourcesInUse
     invariant(resourcesFit(used, this.#resources), 'no more resources are used than there are')

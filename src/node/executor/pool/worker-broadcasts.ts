@@ -1,8 +1,8 @@
 import type { SharedBroadcast } from '../../broadcast/index.ts'
 
 /**
- * Which broadcasts a worker thread has: decoded in its heap, as soon as a task reads them. Kept here, on the main thread,
- * so that what a task is to read cannot go between its being sent and its start.
+ * Tracks the LRU cache of broadcasts in one worker. The peer decides on evictions, so that a broadcast cannot be
+ * evicted between a task's dispatch and its start.
  */
 export class WorkerBroadcasts {
   readonly #bytesMax: number
@@ -10,12 +10,12 @@ export class WorkerBroadcasts {
   readonly #known = new Map<string, number>()
   #bytes = 0
 
-  /** @param bytesMax encoded bytes of what a thread keeps between tasks */
+  /** @param bytesMax The encoded size that a worker may retain between tasks. */
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax
   }
 
-  /** What a task that needs these must be sent first, and what is to go for them. */
+  /** Returns the broadcasts to send before a task, and those to evict for them. */
   prepare(needed: readonly SharedBroadcast[]): { send: SharedBroadcast[]; drop: string[] } {
     const send = needed.filter(({ id }) => !this.#known.has(id))
     for (const { id, bytes } of needed) {
@@ -34,7 +34,7 @@ export class WorkerBroadcasts {
     return { send, drop }
   }
 
-  /** Those of them that the thread has, and is to drop. */
+  /** Returns the ids that the worker has and must drop. */
   forget(ids: readonly string[]): string[] {
     return ids.filter(id => {
       const bytes = this.#known.get(id)

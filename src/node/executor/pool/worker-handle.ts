@@ -20,7 +20,9 @@ export interface WorkerHandleOptions {
   events: TaskHostEvents
 }
 
-/** The peer's side of a worker, be it a thread or a process: it knows what the worker has, and serves the task that runs. */
+/**
+ * The peer's side of a worker thread or process. It tracks what the worker has received, and serves the running task.
+ */
 export class WorkerHandle implements TaskHost {
   readonly #services: WorkerServices
   readonly #events: TaskHostEvents
@@ -29,7 +31,7 @@ export class WorkerHandle implements TaskHost {
   /** Jobs whose plan the worker has. */
   readonly #plans = new Set<string>()
   #hand = new TaskHand<RunningTask>(0, [])
-  /** The first of the hand that has not ended. */
+  /** Serves the first unfinished task of the batch. */
   #current: TaskRequestHandler | undefined
   #environment: WorkerEnvironment | undefined
   #isReady = false
@@ -161,7 +163,7 @@ export class WorkerHandle implements TaskHost {
     const begun = this.#isReady ? this.#hand.begunAtDeath(end.begun) : 0
     current?.end()
     this.#services.onWorkerEnd(this.#link.filePrefix)
-    // No task has held anything before that.
+    // No task can have exhausted the memory before the worker was ready.
     const isEarly = !this.#isReady && end.cause.type === 'memory'
     const cause: WorkerEnd['cause'] = isEarly
       ? { type: 'crash', reason: 'it was killed before it was ready' }
@@ -186,9 +188,9 @@ function causeOfDeath(cause: WorkerEnd['cause'], task: RunningTask | undefined):
   return toWire(new ShoalError('INTERNAL', { reason }, `the worker exited while running the task: ${reason}`))
 }
 
-/** The tasks that a worker was given at once, to run one after the other, as its peer knows of them. */
+/** The peer's record of the tasks that it sent to a worker in one message, to run in order. */
 export class TaskHand<Task> {
-  /** Told apart by it from the hands before and after. */
+  /** The sequence number of the batch. */
   readonly number: number
   readonly #tasks: readonly Task[]
   #ended = 0
@@ -199,12 +201,12 @@ export class TaskHand<Task> {
     this.#tasks = tasks
   }
 
-  /** The one that runs, or will next. */
+  /** The task that is running or runs next. */
   get current(): Task | undefined {
     return this.#ended < (this.#begun ?? Infinity) ? this.#tasks[this.#ended] : undefined
   }
 
-  /** The current one's, as the worker counts them too: from 1. */
+  /** Counted from 1, as in the worker. */
   get currentNumber(): number {
     return this.#ended + 1
   }
@@ -213,12 +215,14 @@ export class TaskHand<Task> {
     this.#ended += 1
   }
 
-  /** The worker begins no other task than these. */
+  /** Records that only the first `begun` tasks will run. */
   close(begun: number): void {
     this.#begun = begun
   }
 
-  /** How many had begun when the worker died. Where it could not say, it has died of the one that was its next. */
+  /**
+   * How many tasks had started when the worker died. If that is unknown, the current task is presumed to have started.
+   */
   begunAtDeath(begun: number | undefined): number {
     return begun ?? this.#begun ?? this.#ended + (this.current === undefined ? 0 : 1)
   }

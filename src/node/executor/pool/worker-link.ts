@@ -3,7 +3,7 @@ import type { CachedPartition } from '../worker/partition-cache.ts'
 
 /** How a worker ended. */
 export interface WorkerEnd {
-  /** Tasks of its last hand that had begun; undefined where nobody can know. */
+  /** How many tasks of its last batch had started, if known. */
   begun: number | undefined
   /** Lines that its task printed and that did not arrive. */
   untoldLines: number
@@ -12,26 +12,26 @@ export interface WorkerEnd {
 
 export interface WorkerLinkEvents {
   onMessage(message: FromWorker): void
-  /** The answer to `closeHand`. */
+  /** The reply to `closeBatch`. */
   onHandClosed(begun: number): void
-  /** Text that reached the worker's streams past `console`. */
+  /** Output that bypassed `console`. */
   onConsole(text: string): void
-  /** Once, and nothing after it. */
+  /** The last event. */
   onExit(end: WorkerEnd): void
 }
 
-/** The way between a peer and one worker: messages, and what reaches a worker whatever its task does. */
+/** The peer's connection to one worker: messages, and control signals that work even while a task blocks it. */
 export interface WorkerLink {
-  /** Begins the names of the worker's files. */
+  /** The prefix of the worker's file names. */
   readonly filePrefix: string
   post(message: ToWorker): void
-  /** No other task of the hand is to begin. */
+  /** Prevents further tasks of the batch from starting. */
   closeHand(hand: number): void
   stopTask(hand: number, number: number): void
-  /** Another task is its next one, or none. While it has one, its memory is looked at. */
+  /** Called whenever the current task changes. Memory is monitored while the worker is busy. */
   watch(isBusy: boolean): void
-  /** Where the worker reads a partition that its peer keeps. */
+  /** Where the worker reads a partition of the peer's cache. */
   keptAt(entry: CachedPartition): KeptAt | undefined
-  /** Ends the worker, whatever it does. Resolves when it is gone. */
+  /** Resolves when the worker has exited. */
   kill(why?: string): Promise<void>
 }

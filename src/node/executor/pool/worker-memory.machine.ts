@@ -2,28 +2,28 @@ import { invariant } from '../../../base/index.ts'
 import { WORKERS_PER_SLOT } from '../worker/memory-grants.ts'
 
 export interface WorkerMemoryOptions {
-  /** What the peer and its workers may have together, beyond what they take when idle. */
+  /** The memory limit for the peer and its workers together, above their idle usage. */
   bytesMax: number
-  /** So many workers may run at once. */
+  /** The number of workers that may run at once. */
   workers: number
-  /** Of the machine or container, what is left to others. */
+  /** Memory of the machine or container that must stay free. */
   reserveBytes: number
 }
 
-/** What the system says, in bytes. */
+/** Memory usage as the operating system reports it. */
 export interface MemoryLook {
-  /** The peer's own process, beyond what it took when it had started. */
+  /** The growth of the peer's own process since its start. */
   peerBytes: number
-  /** What the machine, or the container, has left. */
+  /** The free memory of the machine or container. */
   availableBytes: number
   /** The workers that have no task. */
   idle: readonly number[]
 }
 
 export type MemoryVerdict =
-  /** `short`: tasks are to spill rather than grow. */
+  /** `short`: tasks should spill instead of growing. */
   | { type: 'fine' | 'short' }
-  /** This worker must go. `heldBytes`: beyond what it took when idle. */
+  /** This worker must be killed. `heldBytes` excludes its idle usage. */
   | { type: 'over'; worker: number; heldBytes: number }
 
 interface Worker {
@@ -31,17 +31,17 @@ interface Worker {
   bytes: number
 }
 
-/** Of what they may have, peer and workers have so much before tasks are told to spill. */
+/** The share of the limit above which tasks are asked to spill. */
 const SHORT_SHARE = 0.8
-/** A little more than they may have is garbage that is about to go: so many looks in a row it may stay. */
+/** A small excess may be garbage, so it is tolerated until this many consecutive samples show it. */
 const OVER_LOOKS = 5
-/** Much more than they may have is not waited for. */
+/** Above this share of the limit, a worker is killed immediately. */
 const FAR_OVER_SHARE = 1.25
 
 /**
- * Decides from what the system says that processes have whether a worker must go: estimates and heaps know nothing of
- * buffers and native code. The one that has the most goes, for the others have a right to their part. Idle
- * workers go first if that is enough: they may hold the models of programs that run nothing now.
+ * The peer's OOM killer. It uses resident set sizes, because estimates and heap limits miss buffers and native code.
+ * The victim is the largest worker. Idle workers go first if that frees enough, since they may hold the models of
+ * inactive programs.
  */
 export class WorkerMemoryMachine {
   readonly #options: WorkerMemoryOptions
@@ -52,7 +52,7 @@ export class WorkerMemoryMachine {
     this.#options = options
   }
 
-  /** The worker has loaded all that tasks need, and has run nothing. */
+  /** Records the baseline of a worker that has loaded but run nothing. */
   ready(worker: number, idleBytes: number): void {
     this.#workers.set(worker, { idleBytes, bytes: idleBytes })
   }
@@ -66,7 +66,7 @@ export class WorkerMemoryMachine {
     this.#workers.delete(worker)
   }
 
-  /** Beyond what it took when idle. */
+  /** The worker's usage above its baseline. */
   heldBytes(worker: number): number {
     const known = this.#workers.get(worker)
     return known === undefined ? 0 : Math.max(0, known.bytes - known.idleBytes)
@@ -84,7 +84,7 @@ export class WorkerMemoryMachine {
       const isIdleEnough = idleBytes >= Math.max(held - bytesMax, reserveBytes - availableBytes)
       const worker = isIdleEnough ? numbers.find(worker => idle.includes(worker)) : numbers[0]
       const heldBytes = worker === undefined ? 0 : this.heldBytes(worker)
-      // Below its even part it is not the one to blame: the peer is, or another process of the machine.
+      // A worker below its fair share is not the cause: the peer or another process is.
       if (worker !== undefined && (isIdleEnough || heldBytes > bytesMax / 2 / workers)) {
         this.#overLooks = 0
         return { type: 'over', worker, heldBytes }

@@ -16,13 +16,13 @@ import { PoolMachine } from './pool.machine.ts'
 import type { Place, RunningTask, TaskHost, TaskHosts, WorkerUsage } from './task-host.ts'
 import type { CachedPartition } from '../worker/partition-cache.ts'
 
-/** How a task ended, that its worker died under it, or that it was called back before a worker began it. */
+/** A task's own outcome, the death of its worker, or its recall before it started. */
 export type PoolOutcome = TaskOutcome | WorkerDeath | { type: 'returned' }
 
 interface WorkerDeath {
   type: 'worker-died'
   error: WireError
-  /** False when the worker could not even begin. */
+  /** False if the worker died before it started the task. */
   hadBegun: boolean
 }
 
@@ -32,27 +32,27 @@ interface Pooled {
   broadcasts: readonly SharedBroadcast[]
   place: Place
   addedMs: number
-  /** It was told to stop because its time is over. */
+  /** The task was cancelled by its timeout. */
   isLate: boolean
-  /** End its worker when it does not stop. */
+  /** Timers that kill the worker if the task does not stop. */
   graces: NodeJS.Timeout[]
   done: PromiseWithResolvers<PoolOutcome>
 }
 
 interface Seat {
   readonly host: TaskHost
-  /** The number that people are shown. No two workers that run have the same. */
+  /** The worker number shown to users. Unique among running workers. */
   lane: number
   isReady: boolean
   /** No task has ended here yet. */
   isFresh: boolean
-  /** Ends the task that runs when its time is over. */
+  /** The timeout of the running task. */
   limit: { task: Pooled; timer: NodeJS.Timeout } | undefined
 }
 
 /**
- * The workers of a peer: one is started ahead, others when first needed (each costs 20 to 25 MB); one that dies is
- * replaced. Which of them runs what is decided by `PoolMachine`.
+ * A peer's workers, and the driver of `PoolMachine`. One worker starts ahead of time, and the others on demand (each
+ * costs 20 to 25 MB). Dead workers are replaced.
  */
 export class WorkerPool {
   readonly tally = new TaskTally()
@@ -61,10 +61,10 @@ export class WorkerPool {
   readonly #workers: number
   readonly #resources: Resources
   readonly #log: Logger
-  /** What a new worker is told before its first task. */
+  /** The cached partitions to announce to a new worker. */
   readonly #cached: () => CachedPartition[]
   readonly #seats = new Map<number, Seat>()
-  /** What happened while effects were being performed. */
+  /** Events raised while effects were being performed. */
   readonly #events: PoolEvent<Pooled>[] = []
   #isStepping = false
   #isTurnDue = false
@@ -141,17 +141,17 @@ export class WorkerPool {
     this.#step({ type: 'warmed-up' })
   }
 
-  /** Cancels what matches: what has not begun never does; the running stop within a slice or lose their worker. */
+  /** Cancels matching tasks. Queued ones never start; running ones stop within a slice, or their worker is killed. */
   cancel(matches: (task: RunningTask) => boolean, graceMs: number): void {
     this.#step({ type: 'cancelled', matches: ({ task }) => matches(task), graceMs })
   }
 
-  /** No task begins until this is taken back; those that run go on. */
+  /** Pauses or resumes the start of tasks. Running tasks continue. */
   hold(isHeld: boolean): void {
     this.#step({ type: 'held', isHeld })
   }
 
-  /** Gives back what matches and has not begun. */
+  /** Returns matching tasks that have not started. */
   recall(matches: (task: RunningTask) => boolean): void {
     this.#step({ type: 'recalled', matches: ({ task }) => matches(task) })
   }
@@ -169,7 +169,7 @@ export class WorkerPool {
     for (const { host } of this.#seats.values()) host.forgetBroadcasts(ids)
   }
 
-  /** Every worker can read it from now on. */
+  /** Announces a cached partition to all workers. */
   shareCached(entry: CachedPartition): void {
     this.#step({ type: 'kept', key: entry, isGone: false })
     for (const { host } of this.#seats.values()) host.shareCached(entry)
@@ -191,7 +191,7 @@ export class WorkerPool {
     await Promise.all(Array.from(this.#seats.values(), ({ host }) => host.kill()))
   }
 
-  /** One event after the other: performing an effect may bring about the next one. */
+  /** Events are queued, because performing an effect may raise another. */
   #step(event: PoolEvent<Pooled>): void {
     this.#events.push(event)
     if (this.#isStepping) return
@@ -297,7 +297,7 @@ export class WorkerPool {
     for (const entry of this.#cached()) host.shareCached(entry)
   }
 
-  /** The time of a task counts from when a worker can run it. */
+  /** Arms the timeout of the current task, which counts from when the worker can run it. */
   #limit(worker: number): void {
     const seat = this.#seat(worker)
     const current = seat.isReady ? this.#machine.running(worker) : undefined
@@ -326,13 +326,16 @@ const CANCELLED: PoolOutcome = {
   error: { code: 'CANCELLED', message: 'cancelled before it began', details: { what: 'task' } },
 }
 
-/** What ends well while it is being stopped has ended well. */
+/** A task that succeeds while it is being stopped counts as successful. */
 function settle({ task, isLate, graces, done }: Pooled, outcome: PoolOutcome): void {
   for (const timer of graces) clearTimeout(timer)
   done.resolve(isLate && !('metrics' in outcome) ? { type: 'failed', error: timeout(task) } : outcome)
 }
 
-/** Without the peer, which the executor adds: the same on another peer is the same failure. */
+/**
+ * The message omits the peer, so that timeouts on different peers count as the same failure. The executor fills in the
+ * details.
+ */
 function timeout({ input: { id }, timeoutMs = 0 }: RunningTask): WireError {
   const { stage, partition } = id
   return toWire(
@@ -349,11 +352,11 @@ function lacking(stage: number, needed: Resources): WireError {
   return toWire(new ShoalError('RESOURCE_MISSING', { stage, needed, peers: {} }, message))
 }
 
-/** Sums of what the workers of a peer have done since it started. */
+/** Cumulative task counters of a peer. */
 export class TaskTally {
   /** Attempts, by how they ended. */
   readonly outcomes = { done: 0, failed: 0, cancelled: 0, 'fetch-failed': 0, 'worker-died': 0 }
-  /** These are of the attempts that ended well. */
+  /** These totals cover successful attempts only. */
   durationMs = 0
   rowsRead = 0
   rowsWritten = 0

@@ -13,13 +13,13 @@ import { PEER } from '../../config.ts'
 const ONE_ARENA = { DUCKDB_JE_MALLOC_CONF: 'narenas:1' } as const
 
 /**
- * Starts a process that runs tasks, in a group with all that its tasks will start. It loads what they need, and waits for its
- * settings. The peer's process may end while it does nothing: it ends with it.
- * @throws where the system starts no process
+ * Spawns a worker in its own process group, which its tasks' subprocesses inherit. It loads, and then waits for its
+ * settings. It does not keep the peer's process alive, and exits with it.
+ * @throws if the process cannot be spawned
  */
 export function startWorkerProcess(oldSpaceMb: number): ChildProcess {
   const path = fileURLToPath(moduleBeside(import.meta.url, '../worker/task-worker'))
-  // One thread beside the main one collects garbage: others have tasks of their own.
+  // Use one background thread for garbage collection, because the other cores run their own tasks.
   const flags = ['--v8-pool-size=1', `--max-old-space-size=${oldSpaceMb}`]
   const child = spawn(process.execPath, [...flags, QUICK_IMPORTS_FLAG, path], {
     stdio: ['ignore', 'pipe', 'pipe', 'pipe', 'pipe'],
@@ -28,30 +28,30 @@ export function startWorkerProcess(oldSpaceMb: number): ChildProcess {
     windowsHide: true,
   })
   child.on('error', () => {})
-  // The reason comes later, as an event; nobody can wait for it here.
+  // The actual error arrives later as an event, which this synchronous function cannot await.
   if (child.pid === undefined)
     throw new Error('the system cannot start a process: too many processes, or too little memory')
-  // What its tasks have started goes with it, however it ended.
+  // Kill the subprocesses of its tasks, however it exited.
   child.once('exit', () => killGroup(child.pid))
   child.unref()
   for (const stream of child.stdio) {
     if (stream instanceof Socket) stream.unref()
-    // A pipe breaks when the process is gone. That is told once, by its exit.
+    // Pipes break when the process dies, which the exit event reports.
     stream?.on('error', () => {})
   }
   return child
 }
 
-/** 3: messages. 4: the watch thread. */
+/** Descriptor 3 carries messages, and 4 leads to the watchdog thread. */
 export function pipeOf({ stdio }: ChildProcess, descriptor: 3 | 4): Duplex {
   const pipe = stdio[descriptor]
   invariant(pipe instanceof Socket, 'a pipe to a worker goes both ways')
   return pipe
 }
 
-/** With all that its tasks have started. @returns false when it had exited already */
+/** Kills the worker's process group. @returns false if it had already exited */
 export function killProcess({ pid, exitCode, signalCode }: ChildProcess): boolean {
-  // Its number may be another's once it is known to be gone.
+  // The pid of a reaped process may have been reused.
   const isRunning = exitCode === null && signalCode === null
   if (isRunning) killGroup(pid)
   return isRunning

@@ -11,30 +11,30 @@ import { killProcess, startWorkerProcess } from './worker-process.ts'
 import type { WorkerThreadsOptions } from './worker-threads.ts'
 
 const MIB = 2 ** 20
-/** How often memory is looked at while tasks run: as often as workers tell what they have. */
+/** The interval of memory checks while tasks run. It matches that of the workers' reports. */
 const LOOK_EVERY_MS = 100
-/** How often is looked whether idle workers are of use. */
+/** The interval of checks for idle workers to retire. */
 const TIDY_EVERY_MS = 10_000
-/** A worker that has been idle for so long, and holds so much more than at its start, gives it back by going. */
+/** A worker that has been idle this long is retired if it has grown by more than `BLOAT_BYTES_MAX`. */
 const LEFT_AFTER_MS = 30_000
 const LEFT_BYTES_MAX = 128 * MIB
-/** Young objects and buffers on their way, beside the heap of a task that keeps to what it may have. */
+/** Headroom above a task's heap limit, for the young generation and buffers in flight. */
 const BESIDE_HEAP_BYTES = 96 * MIB
-/** How long a worker that nobody needs stays, but for the last one. */
+/** The idle timeout of all workers but the last. */
 const IDLE_MS = 5 * 60_000
-/** Where the system starts no process, the next try comes after this; it doubles… */
+/** The initial backoff after a failed spawn. It doubles with each failure. */
 const START_PAUSE_MS = 1_000
-/** …up to this. */
+/** The longest backoff after a failed spawn. */
 const START_PAUSE_MAX_MS = 30_000
-/** The spare one starts so long after the first task: that one goes first. */
+/** Delays the spare worker's start, so that it does not compete with the first task. */
 const SPARE_AFTER_MS = 1_000
 
 export interface WorkerProcessesOptions extends WorkerThreadsOptions {
-  /** Encoded bytes of kept partitions that all workers may have copies of. */
+  /** The limit for all workers' copies of cached partitions, in encoded bytes. */
   copiedBytes: number
-  /** What peer and workers may have beyond what they take when idle. */
+  /** The memory limit for the peer and its workers together, above their idle usage. */
   totalBytes: number
-  /** Of the machine or container, what is left to others. */
+  /** Memory of the machine or container that must stay free. */
   memoryReserveBytes: number
 }
 
@@ -49,8 +49,8 @@ interface Working {
 }
 
 /**
- * Workers that are processes of their own: whatever a task does to one, the peer and the other workers go on. One more is
- * there in case that one dies, for a new one takes as long to start as many jobs take in all.
+ * Workers as child processes, so that a task cannot crash the peer or other workers. A warm spare replaces one that
+ * dies, because starting a process takes as long as many whole jobs.
  */
 export class WorkerProcesses implements TaskHosts {
   readonly #options: WorkerProcessesOptions
@@ -64,7 +64,7 @@ export class WorkerProcesses implements TaskHosts {
   #spareTimer: NodeJS.Timeout | undefined
   #lookTimer: NodeJS.Timeout | undefined
   #processorMs = 0
-  /** One after the other, since the last worker that did start. */
+  /** Consecutive failed spawns. */
   #failedStarts = 0
   #isShort = false
   #isClosed = false
@@ -72,7 +72,7 @@ export class WorkerProcesses implements TaskHosts {
   constructor(options: WorkerProcessesOptions) {
     const { workers, memoryBytes, totalBytes, memoryReserveBytes, oldSpaceMb } = options
     this.#options = options
-    // What is promised to functions holds with the smallest budget, too.
+    // Even the smallest budget must allow one task its full heap.
     this.#bytesMax = Math.max(totalBytes, oldSpaceMb * MIB + BESIDE_HEAP_BYTES)
     this.#grants = MemoryGrants.of(workers, memoryBytes)
     this.#memory = new WorkerMemoryMachine({
@@ -172,7 +172,7 @@ export class WorkerProcesses implements TaskHosts {
         if (this.#spare?.child === child) this.#spare = undefined
       })
     } catch {
-      // The system has no room for it. Tasks that find no worker say so.
+      // The spare is optional. A task that gets no worker reports the failure.
     }
   }
 
@@ -214,7 +214,7 @@ export class WorkerProcesses implements TaskHosts {
   #look(): void {
     const verdict = this.#memory.look({
       peerBytes: residentBytes() - this.#peerIdleBytes,
-      // Of a container the system counts files that were read, too: there the budget is what holds.
+      // A container's own figure includes the page cache, so only the budget applies there.
       availableBytes: freemem(),
       idle: [...this.#working].flatMap(([worker, { idleSinceMs }]) =>
         idleSinceMs === undefined ? [] : [worker],
@@ -223,7 +223,7 @@ export class WorkerProcesses implements TaskHosts {
     if (verdict.type === 'over') {
       const { worker, heldBytes } = verdict
       const working = this.#working.get(worker)
-      // One that has no task is replaced, and nobody is to blame.
+      // An idle worker is retired without failing a task.
       if (working?.idleSinceMs === undefined) working?.link.endForMemory(heldBytes, this.#bytesMax)
       else working.events.onRetiring()
     }
@@ -255,7 +255,7 @@ export class WorkerProcesses implements TaskHosts {
   }
 }
 
-/** In place of a worker that the system did not start: it ends after a pause, so that the next one has a better chance. */
+/** Stands in for a worker that could not be spawned. It exits after a backoff, which delays the next try. */
 export class FailedStart implements WorkerLink {
   readonly filePrefix = 'no-process-'
   readonly #end: () => void

@@ -3,7 +3,7 @@ import type { KeptContent, KeptKey, PrintedLine, ShuffleLocations, TaskId } from
 import type { PartPiece, StreamChunk } from '../worker/worker-protocol.ts'
 import type { RunningTask } from './task-host.ts'
 
-/** What a worker asks of the peer while it runs a task. */
+/** The services that the peer provides to running tasks. */
 export interface WorkerServices {
   readBlock(
     blockId: string,
@@ -13,7 +13,7 @@ export interface WorkerServices {
     signal: AbortSignal,
     onRemote: (peer: string) => void,
   ): AsyncIterable<Uint8Array>
-  /** The first of these blocks, at least one; null for those that need `readBlock`. */
+  /** Reads a non-empty prefix of these blocks. Null marks a block that needs `readBlock`. */
   readSmallBlocks(
     blockIds: readonly string[],
     signal: AbortSignal,
@@ -24,9 +24,9 @@ export interface WorkerServices {
   keptRoom(task: RunningTask, place: 'memory' | 'disk', key: KeptKey, bytes: number): Promise<boolean>
   keepPartition(task: RunningTask, content: KeptContent): void
   usedPartition(key: KeptKey, damaged: boolean): void
-  /** Chunks that another peer keeps. Throws NOT_FOUND when none of the holders has them. */
+  /** Reads a cached partition from its holders. Throws NOT_FOUND if none has it. */
   fetchKept(key: KeptKey, holders: readonly string[], signal: AbortSignal): AsyncIterable<Uint8Array>
-  /** No more of it will be asked. */
+  /** The task will make no more requests. */
   taskOver(task: RunningTask): void
   /** Where the task may write the blocks that it saves, if anywhere. Never rejects. */
   openDrafts(task: RunningTask): Promise<DraftPlace | undefined>
@@ -34,10 +34,10 @@ export interface WorkerServices {
   writeOutput(task: RunningTask, piece: PartPiece): Promise<void>
   /** Lines that a task printed, in order. */
   onPrinted(task: RunningTask, lines: PrintedLine[]): void
-  /** An error that no code caught, of an attempt that was over or of nobody. */
+  /** An uncaught error that belongs to a finished attempt, or to none. */
   onStray(attempt: { jobId: string; id: TaskId } | undefined, text: string): void
-  /** Text that reached the worker's streams past `console`, or when no task was running. */
+  /** Output that bypassed `console`, or was printed while no task ran. */
   onConsole(text: string): void
-  /** The worker is gone: its unfinished files are nobody's now; their names begin so. */
+  /** The worker has exited, so its unfinished files with this prefix can be deleted. */
   onWorkerEnd(filePrefix: string): void
 }

@@ -7,20 +7,20 @@ import type { WorkerServices } from './worker-services.ts'
 
 export interface WorkerThreadsOptions {
   workers: number
-  /** What all are told alike. */
+  /** The settings common to all workers. */
   settings: WorkerSettings
-  /** What their tasks may hold together. */
+  /** The memory limit for all tasks together. */
   memoryBytes: number
-  /** Heap of one… */
+  /** The heap limit of a worker. */
   oldSpaceMb: number
-  /** …and of one that runs without others. */
+  /** The heap limit of a worker that runs alone. */
   aloneOldSpaceMb: number
-  /** Encoded bytes of broadcasts that each keeps between tasks. */
+  /** The encoded size of the broadcasts that each worker may retain between tasks. */
   broadcastBytes: number
   services: WorkerServices
 }
 
-/** Workers that are threads of the peer's process, with one account of the memory that their tasks hold. */
+/** Workers as threads of the peer's process. Their tasks share one memory pool. */
 export class WorkerThreads implements TaskHosts {
   readonly #options: WorkerThreadsOptions
   readonly #grants: MemoryGrants
@@ -43,7 +43,7 @@ export class WorkerThreads implements TaskHosts {
       events: {
         ...events,
         onExit: (begun, error) => {
-          // It has no memory any more, whatever it had.
+          // Release the dead worker's grant.
           this.#grants.resize(worker, 0)
           events.onExit(begun, error)
         },

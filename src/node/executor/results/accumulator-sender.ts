@@ -5,7 +5,7 @@ import type { ResultOwner } from './result-sender.ts'
 
 export interface AccumulatorSenderParts {
   deliver: Deliver
-  /** The job is not over yet. */
+  /** Whether the job is still running. */
   wanted(jobId: string, owner: ResultOwner): boolean
   /** Aborts when the executor closes. */
   signal: AbortSignal
@@ -13,8 +13,8 @@ export interface AccumulatorSenderParts {
 }
 
 /**
- * Tells requesters what map tasks added to accumulators. The output is sealed after that only, so whoever counts it as
- * done, also a leader that finds it later, counts what has been told.
+ * Sends the accumulator updates of map tasks to the requester. A map output is sealed only afterwards, so any leader
+ * that finds it can rely on its updates having been delivered.
  */
 export class AccumulatorSender {
   readonly #parts: AccumulatorSenderParts
@@ -23,7 +23,7 @@ export class AccumulatorSender {
     this.#parts = parts
   }
 
-  /** Resolves when the requester has it. @throws CANCELLED when the job is over before */
+  /** Resolves when the requester has the updates. @throws CANCELLED if the job ends first */
   async send(
     owner: ResultOwner,
     task: { jobId: string; shuffle: string; id: TaskId },
@@ -48,7 +48,7 @@ export class AccumulatorSender {
         log.debug({ jobId, error: toWire(error) }, 'could not send accumulator updates to the requester')
         await sleep(waitMs, { signal }).catch(() => {})
         waitMs = Math.min(2 * waitMs, ACCUMULATOR.againMaxMs)
-        // From the beginning: another process may answer for the requester now.
+        // Start over, because another process may serve the requester now.
         at = 0
       }
     }

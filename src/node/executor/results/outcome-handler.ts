@@ -13,17 +13,17 @@ import type { RunningTask } from '../pool/task-host.ts'
 type ResultOutcome = Extract<TaskOutcome, { type: 'result' }>
 
 export interface OutcomeHandlerPorts {
-  /** For errors that people read. */
+  /** For error messages. */
   peer: { id: PeerId; name: string }
   store: OutputStore
   parts: TaskParts
   results: ResultSender
   updates: AccumulatorSender
-  /** Tells the leader what this peer keeps of cached RDDs. */
+  /** Reports cache changes to the leader. */
   tellKept(): Promise<void>
 }
 
-/** What becomes of what tasks made: outputs are sealed, results handed over, and what failed leaves nothing behind. */
+/** Completes tasks: seals map outputs, delivers results, and cleans up after failures. */
 export class OutcomeHandler {
   readonly #ports: OutcomeHandlerPorts
   #spilledBytes = 0
@@ -32,12 +32,12 @@ export class OutcomeHandler {
     this.#ports = ports
   }
 
-  /** Written to disk for want of memory by tasks that ended; outputs count for themselves. */
+  /** Bytes spilled by finished tasks. The output store counts its own. */
   get spilledBytes(): number {
     return this.#spilledBytes
   }
 
-  /** Seals or delivers what the task made. */
+  /** Seals or delivers the task's output. */
   async handle(
     job: ExecutorJob,
     task: RunningTask,
@@ -77,7 +77,7 @@ export class OutcomeHandler {
         const made = job.save === undefined ? outcome : await this.#closePart(task, outcome)
         const { checksum, rows, metrics } = made
         await this.#ports.tellKept()
-        // A part that counts is all there is to a result: nobody waits for more of it.
+        // A part file that commits itself is the whole result, so there is nothing to deliver.
         const sizeBytes = made.bytes.byteLength
         const accepted =
           job.save?.kept !== undefined ||
@@ -117,16 +117,16 @@ export class OutcomeHandler {
     await this.#ports.store.discard(keptFileOf(task))
   }
 
-  /** The part file is stored durably; the one row of the result says where. */
+  /** Stores the part file durably, and makes its reference the result's only row. */
   async #closePart(task: RunningTask, outcome: ResultOutcome): Promise<ResultOutcome> {
     const part = await this.#ports.parts.close(task)
-    // What it added to accumulators is at the end of the bytes, and stays there.
+    // The accumulator updates must stay at the end of the bytes.
     const updates = outcome.bytes.subarray(outcome.bytes.byteLength - (outcome.updateBytes ?? 0))
     const bytes = Buffer.concat([encodeRows([part]), updates])
     return { ...outcome, bytes, rows: 1, checksum: crc32(bytes) }
   }
 
-  /** The worker does not know its peer; the caller wants to. */
+  /** Adds this peer and the attempt to a task error. */
   #located(error: WireError, { stage, partition, attempt }: TaskId): WireError {
     if (!error.code.startsWith('TASK_')) return error
     const { id, name } = this.#ports.peer

@@ -6,7 +6,7 @@ import { decodePieces, type FilePiece } from '../../../rdd/index.ts'
 import { PEER } from '../../config.ts'
 import { bytesOfPiece, type PartPiece } from '../worker/worker-protocol.ts'
 
-/** A part file that is stored durably; `file` is what commits it, unless it counts already (`PartTarget.kept`). */
+/** A durably stored part file. `file` identifies it for the commit, unless it has committed itself. */
 export interface StoredPart {
   file: string
   bytes: number
@@ -16,11 +16,11 @@ export interface StoredPart {
 export interface PartTarget {
   path: string
   format: FileFormat
-  /** Copies wanted. @default the mesh's */
+  /** The replication factor. @default the mesh's */
   replication?: number | undefined
-  /** It counts as soon as it is complete: the first attempt's stays, another's is thrown away. */
+  /** The part is committed as soon as it is complete. The first attempt wins, and others are discarded. */
   kept: boolean
-  /** The bytes are encoded `FilePiece`s, and the part is a directory of their files. It counts as a kept one does. */
+  /** The bytes are encoded `FilePiece`s, and the part is a directory of their files. It commits itself. */
   isNamed?: boolean
   /** Its worker writes drafts. */
   isLarge?: boolean
@@ -45,7 +45,7 @@ export class PartFiles {
     this.#putPart = putPart
   }
 
-  /** Resolves when the next bytes may come. */
+  /** Resolves when the next piece may be written. */
   async write(key: string, target: PartTarget, piece: PartPiece): Promise<void> {
     let part = this.#open.get(key)
     if (part === undefined) this.#open.set(key, (part = openPart(source => this.#putPart(target, source))))
@@ -69,7 +69,7 @@ export class PartFiles {
   }
 }
 
-/** A hand-over of one chunk at a time from `push` to the file's reader. */
+/** An unbuffered channel from `push` to the file writer. */
 function openPart(put: (source: AsyncIterable<PartPiece>) => Promise<StoredPart>): Part {
   let chunk: PartPiece | undefined
   let ended = false
@@ -92,7 +92,7 @@ function openPart(put: (source: AsyncIterable<PartPiece>) => Promise<StoredPart>
     }
   }
   const done = put(source())
-  // Its failure is the writer's too: no push may wait for a reader that is gone.
+  // Propagate the failure, so that no push waits for a consumer that has stopped.
   done.catch((error: unknown) => {
     failure ??= error instanceof Error ? error : new Error(String(error))
     taken.reject(failure)
@@ -119,9 +119,9 @@ function openPart(put: (source: AsyncIterable<PartPiece>) => Promise<StoredPart>
 }
 
 /**
- * Stores the part file that a task writes. One of a dataset that somebody gathers waits, invisible, to be committed with the
- * others; one that counts by itself becomes a file of its job's directory, unless another attempt's is there already. That
- * directory is not made here: when it is gone the job is over.
+ * Stores a task's part file. Normally it stays invisible until the requester commits all parts. A part that commits
+ * itself becomes a file in the job's directory, unless another attempt was first. That directory is not created here:
+ * if it is missing, the job has ended.
  */
 export async function storePart(
   files: Pick<FileService, 'put' | 'writeOpen' | 'writeStaged'>,
@@ -157,7 +157,7 @@ export async function storePart(
     return { file: `${fileId} ${partitions}`, bytes }
   } catch (error) {
     if (!hasCode(error, 'ALREADY_EXISTS')) throw error
-    // The task may still be writing: it is let go on to its end, or until it is called off.
+    // Drain the source, so that the task can run until it ends or is cancelled.
     let bytes = 0
     for await (const piece of source) {
       bytes += bytesOfPiece(piece)

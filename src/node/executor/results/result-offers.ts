@@ -3,7 +3,7 @@ import { JOBS, resultReady, type Requester, type ResultOffer } from '../../../rd
 import { EXECUTOR } from '../../config.ts'
 import type { Deliver } from '../../access/mesh-access.ts'
 
-/** Has results go with an answer that their requester waits for; false when there is none. */
+/** Attaches results to a reply that their requester is waiting for. Returns false if there is none. */
 export type WithAnswer = (ready: { jobId: string; results: ResultOffer[] }) => boolean
 
 interface Gathered {
@@ -13,10 +13,7 @@ interface Gathered {
   timer: NodeJS.Timeout | undefined
 }
 
-/**
- * Tells requesters which results there are. What ends at about the same time goes together: of a job of many tiny tasks
- * the messages would cost more than the tasks.
- */
+/** Notifies requesters of results. Offers are batched, because messages would cost more than tiny tasks do. */
 export class ResultOffers {
   readonly #self: PeerId
   readonly #deliver: Deliver
@@ -31,9 +28,10 @@ export class ResultOffers {
   }
 
   /**
-   * True when the requester has it, undefined when it may; rejects when it cannot be reached.
-   * @param owner its requester may move until the offer is on its way
-   * @param more other tasks of the job are computed here right now: a moment is waited for them
+   * Resolves to whether the requester has the result, or undefined if that is unconfirmed. Rejects if it is
+   * unreachable.
+   * @param owner Its requester may change until the offer is sent.
+   * @param more Other tasks of the job are running here, so wait briefly to batch their offers.
    */
   async offer(
     owner: { requester: Requester },

@@ -6,14 +6,14 @@ import { inChunks } from '../shuffle/chunks.ts'
 import type { OutputStore } from '../shuffle/output-store.ts'
 import { ResultOffers, type WithAnswer } from './result-offers.ts'
 
-/** What the sender must know of the job; its requester may move while results wait. */
+/** The job that a result belongs to. Its requester may move while results are pending. */
 export interface ResultOwner {
   session: string
   requester: Requester
 }
 
 interface Made {
-  /** Undefined of one that is sealed already. */
+  /** Undefined if the result is already sealed. */
   bytes: Uint8Array | undefined
   sizeBytes: number
   checksum: number
@@ -26,22 +26,22 @@ export interface ResultSenderParts {
   store: OutputStore
   deliver: Deliver
   withAnswer: WithAnswer
-  /** A sealed result came to its requester after all. */
+  /** Called when a repeated offer is accepted. */
   onTaken(jobId: string, partition: number): Promise<void>
-  /** The job is not over yet. */
+  /** Whether the job is still running. */
   wanted(jobId: string, owner: ResultOwner): boolean
   /** Aborts when the executor closes. */
   signal: AbortSignal
   log: Logger
 }
 
-/** Gets results to their requester: small ones at once, large ones sealed here until they are pulled. */
+/** Delivers results to their requester. Small ones go inline, and large ones are stored until they are fetched. */
 export class ResultSender {
   readonly #parts: ResultSenderParts
   readonly #offers: ResultOffers
-  /** Those that wait to be offered again, each with what ends its wait. */
+  /** The wake-up functions of offers that wait for a retry. */
   readonly #waiting = new Map<() => void, ResultOwner>()
-  /** Results that went with an answer, by the job that they are of; each for `unheardMs`. */
+  /** Piggybacked results by job. They are offered again after a delay, since their delivery is unconfirmed. */
   readonly #unheard = new Map<ResultOwner, (() => void)[]>()
 
   constructor(parts: ResultSenderParts) {
@@ -50,15 +50,15 @@ export class ResultSender {
   }
 
   /**
-   * True when the requester has it and nothing need be kept.
-   * @param more other tasks of the job are computed here right now
+   * Returns true if the requester has the result, so that it need not be retained.
+   * @param more Other tasks of the job are running here.
    */
   async send(owner: ResultOwner, jobId: string, id: TaskId, made: Made, more: boolean): Promise<boolean> {
     const { store, log } = this.#parts
     const { bytes, checksum } = made
     const small = bytes !== undefined && bytes.byteLength <= JOBS.inlineResultBytes
-    // First of all: a requester with a full queue pulls it as soon as it knows of it. The result of a job that ended
-    // meanwhile would stay for ever.
+    // Seal before offering, because the requester may fetch at once. The result of a job that has ended is dropped, or
+    // it would leak.
     if (!this.#parts.wanted(jobId, owner)) await store.dropResult(jobId, id.partition)
     else if (bytes !== undefined) {
       await store.sealResult({ jobId, session: owner.session, id, checksum }, bytes)
@@ -77,13 +77,13 @@ export class ResultSender {
     return false
   }
 
-  /** What could not be handed over is offered again at once. */
+  /** Retries the job's undelivered offers immediately. */
   requesterMoved(owner: ResultOwner): void {
     for (const [wake, waiting] of this.#waiting) if (waiting === owner) wake()
     this.#tellUnheard(owner)
   }
 
-  /** Most jobs are over by then. */
+  /** Schedules a second offer of a piggybacked result. Most jobs end before it is due. */
   #offerOnceMore(owner: ResultOwner, jobId: string, id: TaskId, made: Made): void {
     const offer = (): void => void this.#offerAgain(owner, jobId, id, made, 0)
     const known = this.#unheard.get(owner)
@@ -134,7 +134,10 @@ export class ResultSender {
     return await this.#offers.offer(owner, jobId, offer, more)
   }
 
-  /** The requester's peer may be gone for a moment: a sealed result is offered until it is heard of or forgotten. */
+  /**
+   * Retries with backoff until the offer arrives or the result is dropped. The requester's peer may be briefly
+   * unavailable.
+   */
   async #offerAgain(
     owner: ResultOwner,
     jobId: string,
@@ -154,7 +157,7 @@ export class ResultSender {
         if (isTaken) await this.#parts.onTaken(jobId, id.partition)
         return
       } catch {
-        // Still away; the lease decides when to give up.
+        // Still unreachable. The session's lease decides when to give up.
       }
     }
   }

@@ -24,7 +24,7 @@ export function routeTaskOutput(
         const options = { signal: parts.signal, timeoutMs: TASK_OUTPUT.leaderTimeoutMs }
         await ports.transport.call(leader, taskPrinted, head, options)
       } catch (error) {
-        // A leader of 0.2.0 stores no output, and one that is slow may have stored these lines.
+        // A slow leader may have stored these lines, so a retry could duplicate them.
         if (!hasCode(error, 'UNKNOWN_MESSAGE') && !hasCode(error, 'TIMEOUT')) throw error
       }
     },

@@ -25,7 +25,7 @@ export interface TaskOutputSenderParts {
 
 export type TaskOutputSink = Pick<TaskOutputSender, 'add' | 'flush' | 'forgetJob'>
 
-/** Passes on what tasks print to one receiver for each job: in order, a bounded number of lines at a time. */
+/** Forwards task output to one receiver for each job, in order and in bounded batches. */
 export class TaskOutputSender {
   readonly #parts: TaskOutputSenderParts
   readonly #queues = new Map<string, Queue>()
@@ -47,7 +47,7 @@ export class TaskOutputSender {
     queue.sending ??= this.#send(jobId, queue)
   }
 
-  /** Resolves when what the job's tasks have printed so far is where it belongs, or after `TASK_OUTPUT.flushMs`. */
+  /** Resolves when the job's output so far is delivered, or after `TASK_OUTPUT.flushMs`. */
   async flush(jobId: string): Promise<void> {
     const sending = this.#queues.get(jobId)?.sending
     if (sending === undefined) return
@@ -63,7 +63,7 @@ export class TaskOutputSender {
 
   async #send(jobId: string, queue: Queue): Promise<void> {
     const { peer, send, signal, log } = this.#parts
-    // What is printed in this turn of the event loop goes together.
+    // Batch the lines of this turn of the event loop.
     await Promise.resolve()
     let tries = 0
     while (queue.printed.length > 0 && !signal.aborted && this.#queues.get(jobId) === queue) {
@@ -85,14 +85,14 @@ export class TaskOutputSender {
   }
 }
 
-/** While a client finds another peer to be attached to, or the mesh elects a leader. */
+/** The retry interval while a client reattaches or the mesh elects a leader. */
 const SEND_AGAIN_MS = 200
-/** About how long lines are kept for a receiver that is away, before they only count. */
+/** After this many failures, queued lines are replaced by their count. */
 const SEND_TRIES_MAX = 25
 
 function take(queue: Queue, lines: PrintedLine[], line: PrintedLine): void {
   if (queue.waitingLines < TASK_OUTPUT.waitingLinesMax) {
-    // A count is added to later, and other senders have the same line.
+    // Copy a count, because it is incremented later and other senders share the object.
     lines.push('suppressed' in line ? { ...line } : line)
     queue.waitingLines += 1
     return
@@ -106,7 +106,7 @@ function take(queue: Queue, lines: PrintedLine[], line: PrintedLine): void {
   }
 }
 
-/** A message's head takes a megabyte: so many lines of the greatest length fit. */
+/** `batchLines` lines of the maximum length fit in a message head of one megabyte. */
 function takeBatch(queue: Queue): Queue['printed'] {
   const batch: Queue['printed'] = []
   let room: number = TASK_OUTPUT.batchLines
@@ -127,7 +127,7 @@ function takeBatch(queue: Queue): Queue['printed'] {
   return batch
 }
 
-/** Of each attempt stays how many lines it had. */
+/** Replaces the queued lines of each attempt by their count. */
 function leaveOut(queue: Queue): void {
   queue.printed = queue.printed.map(({ id, lines }) => {
     const suppressed = lines.reduce((sum, line) => sum + ('suppressed' in line ? line.suppressed : 1), 0)

@@ -9,20 +9,20 @@ import type { PartPiece } from '../worker/worker-protocol.ts'
 const NOWHERE: NonNullable<ExecutorJob['save']> = { path: '', format: 'lines' }
 
 export interface TaskPartsPorts {
-  /** Of a job that is not over yet. */
+  /** Undefined once the job has ended. */
   saveOf(jobId: string): ExecutorJob['save']
   putPart: PutPart
-  /** Of the block store. */
+  /** The directory of the block store. */
   dataDirectory: string
   /** Undefined while this peer takes no blocks. */
   draftPartitionBytes(): number | undefined
 }
 
-/** The part files of tasks, by what each is called in its job's output. */
+/** Maps task attempts to their part files and draft directories. */
 export class TaskParts {
   readonly #ports: TaskPartsPorts
   readonly #files: PartFiles
-  /** The directory of each attempt that has asked for one. Undefined when the disk refused. */
+  /** The draft directory of each attempt that requested one. Undefined if it could not be created. */
   readonly #drafts = new Map<string, Promise<string | undefined>>()
 
   constructor(ports: TaskPartsPorts) {
@@ -30,7 +30,10 @@ export class TaskParts {
     this.#files = new PartFiles((part, source) => ports.putPart(part, source))
   }
 
-  /** A place for the attempt's drafts, until its part is closed or abandoned. Undefined when it is to send bytes. */
+  /**
+   * Creates a draft directory that lasts until the part is closed or abandoned. If undefined, the worker sends bytes
+   * instead.
+   */
   async openDrafts(task: RunningTask): Promise<DraftPlace | undefined> {
     const partitionBytes = this.#ports.draftPartitionBytes()
     if (partitionBytes === undefined) return undefined
@@ -44,7 +47,7 @@ export class TaskParts {
       : { directory, format: this.#targetOf(task).format, partitionBytes }
   }
 
-  /** Resolves when the next bytes may come. */
+  /** Resolves when the next piece may be written. */
   async write(task: RunningTask, piece: PartPiece): Promise<void> {
     const key = keyOf(task)
     await this.#files.write(key, { ...this.#targetOf(task), isLarge: this.#drafts.has(key) }, piece)
@@ -68,7 +71,7 @@ export class TaskParts {
     this.#drafts.delete(key)
     const directory = await made
     if (directory === undefined) return
-    // A worker that is being ended may still make a file. What a failing disk keeps goes when the peer starts.
+    // A dying worker may still create a file. Anything left over is removed when the peer restarts.
     await rm(directory, { recursive: true, force: true, maxRetries: 3 }).catch(() => undefined)
   }
 

@@ -13,18 +13,17 @@ interface Report {
   task: { jobId: string; id: TaskId; outcome: EndedOutcome }
   kept: KeptChange[]
   tries: number
-  /** Counts the reports in the order in which their tasks ended. */
+  /** The sequence number, in order of task completion. */
   number: number
 }
 
 export interface TaskReportsParts {
   transport: Transport
   leader(): PeerId | undefined
-  /** Highest term heard of. */
+  /** The highest term seen. */
   term(): number
-  /** Rates to other peers that the leader of this term has not been told. */
+  /** Link rates that have not been reported in this term. */
   takeRates(term: number): LinkRate[]
-  /** How many tasks end here at about the same time. */
   workers: number
   /** Aborts when the executor closes. */
   signal: AbortSignal
@@ -32,9 +31,9 @@ export interface TaskReportsParts {
 }
 
 /**
- * Tells whoever leads how tasks ended; a new leader that asked for the inventory since has it from there. What ends while a
- * message is on its way goes together with the next one, so that short tasks cost few messages. A far leader's answer is
- * not waited for: that would add a round trip to each stage.
+ * Reports task outcomes to the current leader; a new leader also learns them from the inventory. Tasks that end while a
+ * message is in flight are batched into the next. Messages to a distant leader are pipelined, because waiting would add
+ * a round trip to each stage.
  */
 export class TaskReports {
   readonly #parts: TaskReportsParts
@@ -51,7 +50,7 @@ export class TaskReports {
     this.#parts = parts
   }
 
-  /** @param queued other tasks that wait for a worker here: the leader need not know at once that this one is free */
+  /** @param queued The number of tasks waiting for a worker. While there are some, the report can be delayed. */
   add(task: Report['task'], kept: KeptChange[], queued: number): void {
     this.#waiting.push({ task, kept, tries: 0, number: this.#added++ })
     if (this.#isSending) return
@@ -77,7 +76,7 @@ export class TaskReports {
   }
 
   async #send(): Promise<void> {
-    // What ends in this turn of the event loop goes together.
+    // This also batches the tasks that end in this turn of the event loop.
     await this.#pause
     while (this.#waiting.length > 0 && !this.#parts.signal.aborted) {
       const answered = this.#report(this.#take())
@@ -88,18 +87,18 @@ export class TaskReports {
       clearTimeout(timer)
       await this.#pause
     }
-    // In the same step as the last look at what waits: whoever adds after it begins anew.
+    // No await may separate this from the last check of the queue, or a report could be missed.
     this.#isSending = false
   }
 
-  /** A near leader that answers late is busy, and more messages would make that worse. */
+  /** A nearby leader that replies late is busy, and more messages would make that worse. */
   #isLeaderFar(): boolean {
     const leader = this.#parts.leader()
     const rttMs = leader === undefined ? undefined : this.#parts.transport.linkTo(leader)?.rttMs
     return rttMs !== undefined && rttMs >= SCHEDULER.roundTripMinMs
   }
 
-  /** Never rejects: what does not reach a leader waits again. */
+  /** Never rejects: undelivered reports are queued again. */
   async #report(batch: readonly Report[]): Promise<void> {
     const { signal, transport, log } = this.#parts
     const leader = this.#parts.leader()
@@ -125,12 +124,12 @@ export class TaskReports {
     this.#begin()
   }
 
-  /** The oldest, as many as fit into one message; at least one. */
+  /** Takes the oldest reports that fit in one message, and at least one. */
   #take(): Report[] {
     let bytes = 0
     let count = 0
     for (const { task, kept } of this.#waiting) {
-      // Errors may be long; what went well is short and of one length.
+      // Errors vary in size, whereas other outcomes are small and uniform.
       bytes += 'error' in task.outcome ? pack(task.outcome).byteLength : REPORT_BYTES
       bytes += kept.length * KEPT_BYTES
       if (count > 0 && bytes > EXECUTOR.reportBytesMax) break
@@ -140,6 +139,6 @@ export class TaskReports {
   }
 }
 
-/** About what a report takes that is no error. */
+/** The approximate size of a report without an error. */
 const REPORT_BYTES = 512
 const KEPT_BYTES = 160

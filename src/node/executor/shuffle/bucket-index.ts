@@ -1,7 +1,7 @@
 /**
- * Where the buckets are in this peer's map outputs of one shuffle. With thousands of maps and reduces most buckets are
- * empty, so an empty one takes two bits: a bitmap marks the others, and their rank in it is their place in a list of
- * offsets. The bitmap is stored by reduce partition, so that a request scans consecutive memory.
+ * Locates the buckets in this peer's map outputs of one shuffle. With thousands of maps and reduces most buckets are
+ * empty, so an empty one takes two bits: a bitmap marks the others, and their rank in it indexes a list of offsets. The
+ * bitmap is stored by reduce partition, so that a request scans consecutive memory.
  */
 export class BucketIndex<Output> {
   #size = 0
@@ -9,7 +9,10 @@ export class BucketIndex<Output> {
   /** By map: its slot plus 1, or 0 when its output is not here. */
   #slots = new Int32Array(0)
   readonly #outputs: (Output | undefined)[] = []
-  /** For each 32 reduces, two numbers a slot: a bit for each bucket that has bytes, and the place of the first one's offset. */
+  /**
+   * One column for every 32 reduces, with two numbers a slot: the bitmap of non-empty buckets, and the index of the
+   * first offset.
+   */
   readonly #columns: Int32Array[] = []
   #offsets = new Float64Array(0)
   #offsetsUsed = 0
@@ -44,7 +47,7 @@ export class BucketIndex<Output> {
     this.#offsetsUsed = last + 1
   }
 
-  /** Its slot is not used again: few outputs go before their whole shuffle does. */
+  /** The slot is not reused, since few outputs are dropped before their whole shuffle. */
   delete(map: number): void {
     const slot = (this.#slots[map] ?? 0) - 1
     if (slot < 0) return
@@ -53,7 +56,7 @@ export class BucketIndex<Output> {
     this.#size -= 1
   }
 
-  /** The buckets that have bytes, and the last one in any case; or the first map whose bucket is not here. */
+  /** Returns the non-empty buckets and always the last one, or else the first map that is missing. */
   find(reduce: number, maps: readonly number[]): IndexedBucket<Output>[] | { missing: number } {
     const slots = this.#slots
     const offsets = this.#offsets

@@ -7,7 +7,7 @@ import { bytesOf, fetchFailed, isSmall, joinPieces, type BucketPiece } from './b
 /** The map outputs of a shuffle, by the peers that hold them. */
 interface Holders {
   list: { peer: PeerId; maps: number[] }[]
-  /** For each map, the place of its holder in the list. */
+  /** For each map, the index of its holder in `list`. */
   places: number[]
 }
 
@@ -27,15 +27,15 @@ export function holdersOf(peers: readonly string[]): Holders {
 }
 
 interface Source {
-  /** The reader's: once it is aborted nobody wants the rest, and nothing is missing. */
+  /** The reader's signal. Errors after it aborts are not fetch failures. */
   signal: AbortSignal
   /** Opens the stream of the maps that the peer holds, ascending. It may leave out empty buckets, but not the last one. */
   open(peer: PeerId, maps: number[]): AsyncIterable<readonly BucketPiece[]>
 }
 
 /**
- * Buckets of all maps in map order, in chunks of whole batches; small buckets share a chunk. There is one stream for each
- * peer, and all are read ahead. Any trouble is FETCH_FAILED and names the map output that is missing.
+ * Merges the buckets of all maps in map order, into chunks of whole batches; small buckets share a chunk. Each peer has
+ * one stream, and all are read ahead. Any error becomes FETCH_FAILED with the missing map output.
  */
 export async function* mergeInMapOrder(
   shuffle: string,
@@ -55,7 +55,7 @@ export async function* mergeInMapOrder(
       try {
         if (step === 'starved' && (await streams[places[map]!]!.refill())) continue
       } catch (error) {
-        // What the other end cancelled, because it stops, is lost to this reader like anything else.
+        // A cancellation by a holder that is shutting down is a fetch failure too.
         if (hasCode(error, 'FETCH_FAILED') || source.signal.aborted) throw error
         throw fetchFailed(shuffle, map, peers[map]!, error)
       }
@@ -69,7 +69,7 @@ export async function* mergeInMapOrder(
 
 class HolderStream {
   pieces: readonly BucketPiece[] = []
-  /** The first of them that is not merged. */
+  /** The index of the first unmerged piece. */
   next = 0
   readonly #iterator: AsyncIterator<readonly BucketPiece[]>
   #ahead: Promise<IteratorResult<readonly BucketPiece[]>>
@@ -95,7 +95,7 @@ class HolderStream {
 
   #readAhead(): Promise<IteratorResult<readonly BucketPiece[]>> {
     const ahead = this.#iterator.next()
-    // Looked at when its turn comes; until then a failure must not count as unhandled.
+    // It is awaited later, and must not cause an unhandled rejection until then.
     ahead.catch(() => {})
     return ahead
   }
@@ -132,7 +132,7 @@ class BucketMerge {
       const { map, view, path, start, end, isLast } = piece
       if (map !== this.map) {
         if (map < this.map || places[map] !== place || this.#isInsideBucket) return 'wrong'
-        // What a stream leaves out is empty.
+        // Buckets that a stream omits are empty.
         do this.map += 1
         while (places[this.map] === place && this.map < map)
         continue

@@ -11,7 +11,7 @@ type Ask = (peer: PeerId, request: BucketRequest, signal: AbortSignal) => Promis
 export interface BucketFetch {
   peer: PeerId
   request: BucketRequest
-  /** Of the shuffle's contents. */
+  /** The version of the shuffle's contents. */
   version: number
 }
 
@@ -24,14 +24,14 @@ interface Prefetch extends BucketFetch {
 }
 
 /**
- * Fetches buckets into memory while their tasks wait for a worker. Large ones are left to their tasks: their time is
- * that of their bytes, and a body that nobody reads would hold credit and time out.
+ * Prefetches buckets into memory while their tasks wait for a worker. Large ones are skipped: they are bound by
+ * bandwidth, and an unread body would hold credit and time out.
  */
 export class BucketPrefetcher {
   readonly #ask: Ask
-  /** Not asked for yet, the oldest first. Bounded by the tasks that the leader lets this executor have. */
+  /** Not yet requested, oldest first. Bounded by the tasks that the leader assigns to this executor. */
   readonly #queued = new Map<string, Prefetch>()
-  /** Asked for, and not taken by a task. */
+  /** Requested, but not yet taken by a task. */
   readonly #begun = new Map<string, Prefetch>()
   #heldBytes = 0
 
@@ -39,7 +39,7 @@ export class BucketPrefetcher {
     this.#ask = ask
   }
 
-  /** @returns drops those that no task has taken by then */
+  /** @returns A handle that drops the prefetches which no task has taken. */
   add(fetches: readonly BucketFetch[]): Disposable {
     const added: Prefetch[] = []
     for (const fetch of fetches) {
@@ -58,7 +58,7 @@ export class BucketPrefetcher {
     }
   }
 
-  /** The reply that has come or is on its way, or else a new one. */
+  /** Returns the prefetched reply, or sends a new request. */
   async take(fetch: BucketFetch, signal: AbortSignal): Promise<BucketReply> {
     const key = keyOf(fetch)
     const found = this.#begun.get(key) ?? this.#queued.get(key)
@@ -88,7 +88,6 @@ export class BucketPrefetcher {
     try {
       const { head, body } = await this.#ask(peer, request, abort.signal)
       if (isTaken()) return { head, body }
-      // Peers of 0.2.0 do not tell the size.
       const { sizeBytes = Infinity } = head
       if (sizeBytes <= EXECUTOR.prefetchBytesMax && this.#hasRoomFor(sizeBytes) && !abort.signal.aborted) {
         prefetch.heldBytes = sizeBytes

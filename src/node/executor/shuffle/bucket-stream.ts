@@ -3,12 +3,12 @@ import { BatchCutter } from '../../../rdd/worker.ts'
 import { EXECUTOR } from '../../config.ts'
 
 /**
- * Buckets of one reduce partition on the wire: `[u32 map][u32 length][bytes]` each, in ascending map order, little
- * endian. Bytes arrive in any chunking. Empty buckets are left out, but for the last one, which says that the rest is
- * complete: of thousands of maps and reduces most buckets are empty.
+ * The wire format of one reduce partition: `[u32 map][u32 length][bytes]` for each bucket, little endian, in ascending
+ * map order and with arbitrary chunking. Most buckets of a wide shuffle are empty, so these are omitted, except for the
+ * last bucket, which marks the end.
  */
 const HEADER_BYTES = 8
-/** What the header can say. */
+/** The largest length that fits in the header. */
 export const BUCKET_BYTES_MAX = 0xffff_ffff
 
 /**
@@ -32,7 +32,7 @@ export function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): DataView
   return new DataView(buffer, byteOffset, byteLength)
 }
 
-/** Of a piece that is in memory. */
+/** The piece must be in memory. */
 export function bytesOf({ view, start, end }: BucketPiece): Uint8Array {
   return new Uint8Array(view.buffer, view.byteOffset + start, end - start)
 }
@@ -80,7 +80,7 @@ export function joinPieces(pieces: readonly BucketPiece[], { withHeaders = false
 export class BucketParser {
   readonly #header = new DataView(new ArrayBuffer(HEADER_BYTES))
   #headerBytes = 0
-  /** The bucket that goes on in the next chunk. */
+  /** The bucket that continues in the next chunk. */
   #open: { map: number; leftBytes: number; cutter: BatchCutter } | undefined
 
   /** @throws BAD_MESSAGE when the body has ended inside a bucket */

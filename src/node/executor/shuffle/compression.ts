@@ -3,19 +3,18 @@ import { constants, createZstdCompress, createZstdDecompress } from 'node:zlib'
 import { ShoalError } from '../../../base/index.ts'
 
 /**
- * Bytes of a body between hosts, as one zstd stream: at level 1 it takes a processor as long as a network of some
- * gigabits does, and columns of the row codec become two to four times smaller. On one host the bytes would only be
- * copied anyway.
+ * Compresses a body between hosts as one zstd stream. Level 1 keeps up with a network of several gigabits, and shrinks
+ * encoded rows two to four times. It does not pay within one host.
  */
 export async function* compress(
   chunks: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  // With a checksum: damage that still decodes would be other rows.
+  // Without the checksum, corrupt data could decode to wrong rows.
   const params = { [constants.ZSTD_c_compressionLevel]: 1, [constants.ZSTD_c_checksumFlag]: 1 }
   yield* through(chunks, createZstdCompress({ params }))
 }
 
-/** @throws BAD_MESSAGE for what is no such stream, or ends early */
+/** @throws BAD_MESSAGE if the stream is invalid or truncated */
 export async function* decompress(
   chunks: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array, void, undefined> {
@@ -25,7 +24,7 @@ export async function* decompress(
   })
 }
 
-/** Errors of the source are the reader's as they are; leaving the loop ends the source. */
+/** Errors of the source propagate unchanged. Stopping early closes the source. */
 async function* through(
   chunks: AsyncIterable<Uint8Array>,
   codec: ReturnType<typeof createZstdCompress> | ReturnType<typeof createZstdDecompress>,

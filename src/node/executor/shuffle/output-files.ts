@@ -6,10 +6,10 @@ import { viewOf } from './bucket-stream.ts'
 /** Descriptors, because a FileHandle costs more than reading a small bucket. */
 const [openFile, readFile, closeFile] = [promisify(open), promisify(read), promisify(close)]
 
-/** Read from disk at once. */
+/** The size of one disk read. */
 const PIECE_BYTES = 1 << 20
 const PAGE_BYTES = 4096
-/** Buckets up to this size are read through pages. A page reaches so far into the next one, so that none spans two. */
+/** Buckets up to this size are read through the page cache. Pages overlap by this much, so that no bucket spans two. */
 export const PAGED_BYTES_MAX = 1024
 
 /** A part of a file, a megabyte at a time, each in a buffer of its own. It ends early when the file is gone or too short. */
@@ -33,7 +33,7 @@ export async function* readPieces({
   }
 }
 
-/** As much of the part as there is. */
+/** The result is short if the file is missing or truncated. */
 export async function readPart(part: FilePart): Promise<Uint8Array> {
   const pieces: Uint8Array[] = []
   for await (const piece of readPieces(part)) pieces.push(piece)
@@ -42,7 +42,7 @@ export async function readPart(part: FilePart): Promise<Uint8Array> {
 
 export interface Page {
   path: string
-  /** Of its bytes in the file. */
+  /** The page's offset in the file. */
   start: number
   view: DataView
 }

@@ -21,7 +21,7 @@ interface Sealed extends StoredOutput {
 type SealFields = Pick<Sealed, 'jobId' | 'session' | 'id' | 'checksum'> &
   Partial<Pick<Sealed, 'shuffle' | 'inputs'>> & { offsets?: readonly number[] }
 
-/** A result in a file, without what its task added to accumulators. */
+/** A result in a file. The accumulator updates are not yet appended. */
 export interface ResultFile {
   file: string
   sizeBytes: number
@@ -37,7 +37,7 @@ export interface SealedDescription {
   sizeBytes: number
 }
 
-/** Whose map output it is, and where its buckets end. */
+/** The identity and bucket offsets of a map output. */
 interface MapOutputSeal {
   jobId: string
   session: string
@@ -54,8 +54,8 @@ interface MapOutputSeal {
 type StoredMapOutput = Pick<Sealed, 'checksum' | 'sizeBytes'>
 
 /**
- * Outputs of this executor's tasks, kept until their job (results) or session (map outputs) ends. The newest stay in
- * memory up to a budget; older ones go to files. Files are only a spill area: nothing here outlives the process.
+ * Stores task outputs until their job (results) or session (map outputs) ends. The newest stay in memory up to a
+ * budget, and older ones spill to files. Nothing outlives the process.
  */
 export class OutputStore {
   readonly #directory: string
@@ -66,9 +66,9 @@ export class OutputStore {
   #memoryBytes = 0
   #spilledBytes = 0
   #fileSeq = 0
-  /** Writing to disk: one output at a time, so that none is written twice. */
+  /** Serializes spills, so that no output is written twice. */
   #spilling: Promise<void> = Promise.resolve()
-  /** Its bytes are being read by the system. */
+  /** The output being written, whose buffer must not be freed. */
   #writing: Sealed | undefined
   /** Insertion order is age. */
   readonly #sealed = new Map<string, Sealed>()
@@ -77,10 +77,9 @@ export class OutputStore {
   readonly #pages: PageCache
 
   /**
-   * @param options.memoryBytesMax bytes kept in memory before the oldest go to disk.
-   * @param options.peer named in errors.
-   * @param options.onBehind The disk is slower than the tasks: as much as may stay in memory waits to be written, or no
-   * longer does. Until then no more should be made.
+   * @param options.memoryBytesMax Above this, the oldest outputs spill.
+   * @param options.peer Named in errors.
+   * @param options.onBehind Backpressure: true while the spill backlog exceeds the budget, and no task should start.
    */
   constructor(options: {
     directory: string
@@ -106,7 +105,7 @@ export class OutputStore {
     await mkdir(this.#directory, { recursive: true })
   }
 
-  /** @param bytes The store's from now on. */
+  /** @param bytes The store takes ownership. */
   async sealMapOutput(output: MapOutputSeal, bytes: Uint8Array): Promise<StoredMapOutput> {
     const { shuffle, ...rest } = output
     const key = mapKey(shuffle, output.id.partition)
@@ -118,7 +117,7 @@ export class OutputStore {
     return { checksum: output.checksum, sizeBytes }
   }
 
-  /** The same for one that its task wrote to a file of this store's directory; the file is the store's from now on. */
+  /** Seals a map output that its task wrote to this store's directory. The store takes ownership of the file. */
   async sealMapFile(
     output: MapOutputSeal,
     { file, sizeBytes }: { file: string; sizeBytes: number },
@@ -151,7 +150,7 @@ export class OutputStore {
     return Object.assign(earlier, { jobId, id })
   }
 
-  /** Removes what an attempt that came to nothing may have left under this name. */
+  /** Removes the output file that a failed attempt may have left. */
   async discard(name: string): Promise<void> {
     await rm(join(this.#directory, name), { force: true })
   }
@@ -163,7 +162,7 @@ export class OutputStore {
     await this.#seal(resultKey(output.jobId, output.id.partition), output, bytes)
   }
 
-  /** The same for one that its task wrote to a file of this store's directory; `updates` are put behind its rows. */
+  /** Seals a result that its task wrote to this store's directory, and appends `updates` to it. */
   async sealResultFile(
     output: { jobId: string; session: string; id: TaskId },
     { file, sizeBytes, checksum, updates }: ResultFile,
@@ -191,7 +190,7 @@ export class OutputStore {
     { jobId, session, id, shuffle, inputs, offsets = [], checksum }: SealFields,
     { sizeBytes, bytes, file }: { sizeBytes: number; bytes?: Uint8Array; file?: string },
   ): void {
-    // A result is offered to its requester beside.
+    // The sender of a result also holds its bytes.
     const isShared = shuffle === undefined
     const sealed = {
       jobId,
@@ -224,7 +223,7 @@ export class OutputStore {
     try {
       await spilled
     } catch (error) {
-      // Over the budget and nowhere to go: it is not kept, and its task runs again where there is room.
+      // It fits neither in memory nor on disk, so the task fails and is retried.
       await this.#drop(key)
       throw error
     }
@@ -257,7 +256,7 @@ export class OutputStore {
     }
   }
 
-  /** Of the bytes. What a shuffle writes would else fill the memory several times before the garbage is collected. */
+  /** Frees the buffer eagerly. Otherwise a shuffle would fill the memory several times before garbage is collected. */
   #letGo(sealed: Sealed): void {
     const { bytes, isShared } = sealed
     if (bytes === undefined) return
@@ -288,8 +287,8 @@ export class OutputStore {
   }
 
   /**
-   * A result, a megabyte at a time where it is on disk; its checksum was verified against what the worker computed.
-   * Undefined when this executor does not have it (any more) as it was.
+   * Reads a result after verifying the worker's checksum, a megabyte at a time if it is on disk. Returns undefined if
+   * it is missing or corrupt.
    */
   async result(
     jobId: string,
@@ -323,7 +322,7 @@ export class OutputStore {
     await this.#drop(resultKey(jobId, partition))
   }
 
-  /** Results go; map outputs belong to the session. */
+  /** Drops the job's results. Map outputs belong to the session. */
   async dropJob(jobId: string): Promise<void> {
     for (const [key, sealed] of this.#sealed) {
       if (sealed.jobId === jobId && sealed.shuffle === undefined) await this.#drop(key)
@@ -381,7 +380,7 @@ async function isIntact(sealed: Sealed): Promise<boolean> {
   return found === sealed.checksum
 }
 
-/** They end early when the output is dropped meanwhile. */
+/** Ends early if the output is dropped meanwhile. */
 async function* piecesOf(sealed: Sealed): AsyncGenerator<Uint8Array, void, undefined> {
   const { bytes, file, sizeBytes } = sealed
   if (bytes !== undefined) {

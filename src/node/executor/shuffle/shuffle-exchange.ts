@@ -32,10 +32,10 @@ import { PAGED_BYTES_MAX, readPieces } from './output-files.ts'
 import type { OutputStore } from './output-store.ts'
 import type { StoredBuckets } from './stored-buckets.ts'
 
-/** What is smaller than a few packets is not compressed. */
+/** Replies smaller than a few packets are not compressed. */
 const COMPRESS_BYTES_MIN = 8 * 1024
 
-/** Hands map outputs to the reducers that ask, and gets those that this peer's own reducers need. */
+/** The shuffle service: serves this peer's map outputs, and fetches buckets for its reduce tasks. */
 export class ShuffleExchange {
   readonly #transport: Transport
   readonly #store: OutputStore
@@ -43,7 +43,7 @@ export class ShuffleExchange {
   #fetchedBytes = 0
   #wireBytes = 0
 
-  /** @param isFar True of peers on other hosts: what comes from there is compressed. */
+  /** @param isRemote True for peers on other hosts, whose replies are compressed. */
   constructor(transport: Transport, store: OutputStore, isFar: (peer: PeerId) => boolean) {
     this.#transport = transport
     this.#store = store
@@ -52,7 +52,7 @@ export class ShuffleExchange {
     )
   }
 
-  /** Bytes of buckets that came from other peers since the start, and what of them was on the wire. */
+  /** Cumulative bytes fetched from other peers, after and before decompression. */
   get traffic(): { fetchedBytes: number; wireBytes: number } {
     return { fetchedBytes: this.#fetchedBytes, wireBytes: this.#wireBytes }
   }
@@ -99,11 +99,11 @@ export class ShuffleExchange {
       if (path !== undefined) markSingleWrite(piece)
       yield* inChunks(piece)
     }
-    // Dropped while it was sent; the reader must not take what follows for the rest of it.
+    // The output was dropped mid-transfer. The reader must not mistake the next bucket for its remainder.
     if (at !== end) throw fetchFailed(shuffle, map, this.#transport.self, undefined)
   }
 
-  /** Begins to fetch what a waiting task will read from other peers. @returns drops what it has not read */
+  /** Prefetches the remote buckets of a queued task. @returns A handle that drops those left unread. */
   prefetch(buckets: readonly { locations: ShuffleLocations; reduce: number }[]): Disposable {
     return this.#prefetcher.add(
       buckets.flatMap(({ locations: { shuffle, peers, version }, reduce }) =>

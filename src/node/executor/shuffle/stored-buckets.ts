@@ -3,7 +3,7 @@ import type { IndexedBucket } from './bucket-index.ts'
 import { NO_BYTES, viewOf, type BucketPiece } from './bucket-stream.ts'
 import { PAGED_BYTES_MAX, readPart, type Page, type PageCache } from './output-files.ts'
 
-/** Reads from disk that one request has under way. */
+/** The limit of concurrent disk reads for one request. */
 const READS_MAX = 16
 
 /** An output as the store has it. It has neither bytes nor a file once it is dropped. */
@@ -11,9 +11,9 @@ export interface StoredOutput {
   sizeBytes: number
   /** In memory, or undefined once it is in `file`. */
   bytes: Uint8Array | undefined
-  /** Of `bytes`, made when the first bucket is read. */
+  /** A view of `bytes`, created when the first bucket is read. */
   view: DataView | undefined
-  /** Somebody else has had them from here, or may have them still. */
+  /** A reader may still refer to `bytes`, so they must not be freed eagerly. */
   isShared: boolean
   file: string | undefined
 }

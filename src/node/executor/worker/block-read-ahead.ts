@@ -1,11 +1,11 @@
 import { SMALL_BLOCK_BYTES, SMALL_READS } from '../../../dht/worker.ts'
 
-/** The contents of the first of these blocks, at least of one; null for a block that is not small or could not be read. */
+/** Reads a non-empty prefix of these blocks. Null marks a block that is not small or could not be read. */
 export type FetchSmall = (blockIds: string[]) => Promise<(Uint8Array | null)[]>
 
 /**
- * Reads ahead for a task that reads many small blocks through its peer: with the one that it asks for come the next ones of its
- * input. The first block comes alone, so that a task that stops early, such as a sample, costs no more than it reads.
+ * Read-ahead for a task that reads many small blocks through its peer. The first block is fetched alone, so that a task
+ * that stops early, such as a sample, pays only for what it reads.
  */
 export class BlockReadAhead {
   /** In the order of the plan. */

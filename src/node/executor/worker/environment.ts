@@ -15,7 +15,7 @@ export function enterEnvironment({ variables, cwd }: WorkerEnvironment): void {
   if (cwd !== undefined) unavailable.push('the relative paths of runtimeEnv.files')
 }
 
-/** Prints once, as output of the running task, what this worker could not take on. */
+/** Warns once, in the running task's output, of settings that this worker could not apply. */
 export function warnOfEnvironment(): void {
   for (const what of unavailable)
     console.warn(`this peer runs tasks in threads, which cannot use ${what}; start it with --tasks processes`)

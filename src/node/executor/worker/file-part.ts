@@ -8,12 +8,12 @@ export interface FilePart {
   end: number
 }
 
-/** Read beyond the batch whose size is known: the head of the next one, or several small ones. */
+/** The read-ahead past a batch of known size. It covers the next header, or several small batches. */
 const AHEAD_BYTES = 16 * 1024
 
 /**
- * Reads a bucket in pieces of whole batches, without waiting: a worker has nothing else to do meanwhile. A bucket that ends inside
- * a batch ends with a piece that does not decode. Throws when the file is too short.
+ * Reads a bucket in pieces of whole batches, synchronously because a worker has nothing else to do. If the bucket ends
+ * inside a batch, the last piece fails to decode. Throws if the file is too short.
  */
 export function* readFilePart({ path, start, end }: FilePart): Generator<Uint8Array, void, undefined> {
   const descriptor = openSync(path, 'r')

@@ -14,15 +14,15 @@ import {
 import { spillFailure } from '../../disk/spill-failure.ts'
 
 /**
- * Files of kept partitions, written by workers as they compute, or here when memory runs out or a copy comes from another
- * peer. Each chunk has its checksum. Nothing here outlives the process: the directory is emptied when the peer starts.
+ * The files of cached partitions, with a checksum for each chunk. Workers write them as they compute; the peer writes
+ * evicted partitions and received replicas. The directory is emptied when the peer starts.
  */
 export class KeptFiles {
   readonly directory: string
   readonly #peer: string
   readonly #reserveBytes: number
 
-  /** @param options.reserveBytes free space of the disk that is left to others. @param options.peer named in errors. */
+  /** @param options.reserveBytes Disk space to leave free. @param options.peer Named in errors. */
   constructor(options: { directory: string; peer: string; reserveBytes: number }) {
     this.directory = options.directory
     this.#peer = options.peer
@@ -34,7 +34,7 @@ export class KeptFiles {
     await mkdir(this.directory, { recursive: true })
   }
 
-  /** @throws DISK_FULL, DISK_FAILED, and what the chunks throw: then there is no file. */
+  /** Leaves no file on failure. @throws DISK_FULL, DISK_FAILED, and the errors of `chunks` */
   async write(
     { partition }: { partition: number },
     chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
@@ -60,15 +60,15 @@ export class KeptFiles {
     return { path, sizeBytes }
   }
 
-  /** Who has it open reads on. */
+  /** Readers that have the file open are not affected. */
   remove(path: string): void {
     // A worker that ran SQL leaves a directory.
     void rm(path, { force: true, recursive: true }).catch(() => {
-      // It goes when the peer starts again.
+      // It is removed when the peer restarts.
     })
   }
 
-  /** What a thread wrote and did not hand over before it died. @param isKnown Files that are handed over. */
+  /** Removes the orphaned files of a dead worker. @param isKnown True for files that the cache owns. */
   async removeOf(threadPrefix: string, isKnown: (path: string) => boolean): Promise<void> {
     for (const name of await readdir(this.directory).catch(() => [])) {
       const path = join(this.directory, name)
@@ -76,7 +76,7 @@ export class KeptFiles {
     }
   }
 
-  /** The bytes of a file as they are, in pieces. Ends early when it cannot be read: the reader's checks say so. */
+  /** Reads the raw bytes of a file. The consumer verifies the frames. */
   async *frames(path: string): AsyncGenerator<Uint8Array, void, undefined> {
     const file = await open(path, 'r')
     try {
@@ -102,7 +102,7 @@ export async function* framed(chunks: Iterable<Uint8Array>): AsyncGenerator<Uint
   }
 }
 
-/** The chunks of frames that come in any pieces, each checked. @throws KEPT_DAMAGED */
+/** Parses and verifies frames from arbitrarily split bytes. @throws KEPT_DAMAGED */
 export async function* unframed(
   pieces: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array, void, undefined> {
@@ -127,7 +127,7 @@ export async function* unframed(
   if (bytes > 0) throw damaged('it is cut off')
 }
 
-/** The chunks of a file, read without waiting by whoever has nothing else to do meanwhile. Undefined when it is not there. */
+/** Reads the chunks of a file synchronously, for workers. Returns undefined if it is missing. */
 export function readKeptFile(path: string, sizeBytes: number): Iterable<Uint8Array> | undefined {
   let descriptor: number
   try {

@@ -7,7 +7,7 @@ import type { FromWorker, KeptAt } from './worker-protocol.ts'
 export interface KeptHereParts {
   /** This peer. */
   self: string
-  /** Encoded bytes that a worker without the peer's memory may have copies of. */
+  /** The limit for local copies, in encoded bytes. 0 if the worker shares the peer's memory. */
   copiedBytesMax: number
   post(message: Extract<FromWorker, { type: 'used' | 'keep' }>): void
   /** Chunks that a holder has. Throws NOT_FOUND when none has them. */
@@ -20,13 +20,13 @@ interface Copy extends Pick<KeptKey, 'version'> {
 }
 
 /**
- * What a worker knows of the partitions that its peer keeps. It reads them from the peer's memory, or from their files. Where
- * it has none of that memory, it keeps copies of those that it used last, as long as the peer has them, too.
+ * A worker's view of its peer's cache. It reads partitions from shared memory or from their files. A worker process
+ * shares no memory, so it holds LRU copies for as long as the peer caches the originals.
  */
 export class KeptHere {
   readonly #parts: KeptHereParts
   readonly #known = new Map<string, Pick<KeptKey, 'version'> & { at: KeptAt }>()
-  /** Those used longest ago come first. */
+  /** Least recently used first. */
   readonly #copies = new Map<string, Copy>()
   #copiedBytes = 0
 
@@ -45,13 +45,13 @@ export class KeptHere {
     this.#forgetCopy(cacheKey(key))
   }
 
-  /** The peer has less memory than it needs. */
+  /** Called under memory pressure. */
   forgetCopies(): void {
     this.#copies.clear()
     this.#copiedBytes = 0
   }
 
-  /** The task has computed a partition: this peer keeps it from now on. */
+  /** Passes a computed partition to the peer's cache. */
   keep(content: KeptContent): void {
     const { fingerprint, partition, version, level, sizeBytes } = content
     const key = { fingerprint, partition, version }
@@ -69,7 +69,7 @@ export class KeptHere {
     this.#parts.post({ type: 'keep', content: { ...key, level, sizeBytes, file, fileBytes } })
   }
 
-  /** Of this peer, else of the first holder that has it. */
+  /** Reads from this peer, or else from the first holder that has the partition. */
   read(key: KeptKey, holders: readonly string[]): KeptRows | undefined | Promise<KeptRows | undefined> {
     const known = this.#known.get(cacheKey(key))
     const at = known !== undefined && isOfVersion(known, key) ? known.at : undefined
@@ -83,7 +83,7 @@ export class KeptHere {
     return others.length === 0 ? undefined : this.#readElsewhere(key, others, at === 'peer')
   }
 
-  /** Undefined when it is not in reach, or its file has been removed since this worker heard of it. */
+  /** Returns undefined if there is no local copy, or the file has been removed. */
   #readHere(key: KeptKey, at: KeptAt): Iterable<Uint8Array> | undefined {
     if (at === 'peer') {
       const name = cacheKey(key)
@@ -105,7 +105,7 @@ export class KeptHere {
     try {
       yield* chunks
     } catch (error) {
-      // The next attempt is to compute it.
+      // Forget the partition, so that the next attempt recomputes it.
       this.#known.delete(cacheKey({ fingerprint, partition }))
       this.#parts.post({ type: 'used', key: { fingerprint, partition }, damaged: true })
       throw error

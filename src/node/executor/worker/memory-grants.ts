@@ -1,13 +1,13 @@
-/** Memory is granted in pages of this. */
+/** The granularity of memory grants. */
 export const PAGE_BYTES = 1 << 20
 
-/** For each task that may run at once, a peer has up to so many workers. The idle ones serve other runtime environments. */
+/** The limit of workers for each task slot. The idle ones serve other runtime environments. */
 export const WORKERS_PER_SLOT = 2
 
 /**
- * The one account of what all tasks of a peer hold together: a cell for each worker in shared memory, with the pages that
- * it has. A worker asks without waiting, by adding to its own cell and looking at the sum; two that ask for the last page
- * at once may both be refused, never both be granted. What a worker had that died is taken back by clearing its cell.
+ * A lock-free memory pool for all tasks of a peer. Each worker has a cell in shared memory with its page count. It
+ * raises its cell and then checks the sum, so two racing requests for the last page may both fail, but never both
+ * succeed. A dead worker's grant is released by clearing its cell.
  */
 export class MemoryGrants {
   readonly cells: Int32Array<SharedArrayBuffer>
@@ -33,8 +33,8 @@ export class MemoryGrants {
   }
 
   /**
-   * The worker wants to have so much in all; false when that is more than there is, and nothing has changed. Half of all
-   * is shared out evenly beforehand: that much a worker gets whatever the others have.
+   * Sets a worker's total grant, or returns false and changes nothing. Half of the pool is divided evenly into
+   * guaranteed shares.
    */
   resize(worker: number, totalBytes: number): boolean {
     const pages = Math.ceil(totalBytes / PAGE_BYTES)
@@ -45,7 +45,7 @@ export class MemoryGrants {
     return false
   }
 
-  /** What a worker gets whatever the others have. */
+  /** The guaranteed share of each worker. */
   get shareBytes(): number {
     return this.#share * PAGE_BYTES
   }
@@ -58,7 +58,7 @@ export class MemoryGrants {
     return this.cells.length / WORKERS_PER_SLOT
   }
 
-  /** @param least Counted for a slot that has less. Idle workers have nothing. */
+  /** @param least The minimum counted for each slot. Idle workers hold nothing. */
   #pages(least: number): number {
     let pages = least * this.#slots
     for (let i = 0; i < this.cells.length; i++) pages += Math.max(0, Atomics.load(this.cells, i) - least)

@@ -6,28 +6,28 @@ import type { FirstMessage, FromWorker, ToWorker } from './worker-protocol.ts'
 type Message = FirstMessage | ToWorker | FromWorker
 
 const PREFIX_BYTES = 4
-/** Plans, rows and chunks are not part of heads. What claims to be larger is no head. */
+/** Heads exclude plans, rows and chunks, so a larger length indicates corruption. */
 const HEAD_BYTES_MAX = 64 * 2 ** 20
 /** Bodies up to this are copied into one write with their head; larger ones are written as they are. */
 const COPIED_BYTES_MAX = 16 * 2 ** 10
 
 /**
- * Messages between a peer and a worker process, over a pipe: length of the head, head, bodies. Large byte arrays are bodies,
- * which nobody copies into a head; the head has their sizes.
+ * Frames messages on the pipe between a peer and a worker process: head length, head, bodies. Large byte arrays are
+ * sent as bodies to avoid copies, and the head lists their sizes.
  */
 export class MessageLine<Sent extends Message, Received extends Message> {
   readonly #pipe: Duplex
   readonly #onMessage: (message: Received) => void
   readonly #onBroken: (error: Error) => void
-  /** What is being read: undefined until its size is known. */
+  /** The part of the frame that is being read. */
   #part: 'prefix' | 'head' | 'bodies' = 'prefix'
   #needed = PREFIX_BYTES
-  /** The part as far as it has arrived, when it came in pieces. */
+  /** The reassembly buffer for a part that spans chunks. */
   #pieces: Buffer | undefined
   #have = 0
   #head: { message: Received; sizes: readonly number[] } | undefined
 
-  /** @param events.onBroken What arrived is no message. Nothing more is read. */
+  /** @param events.onBroken Called on a malformed message. Reading then stops. */
   constructor(
     pipe: Duplex,
     events: { onMessage: (message: Received) => void; onBroken: (error: Error) => void },
@@ -38,7 +38,7 @@ export class MessageLine<Sent extends Message, Received extends Message> {
     pipe.on('data', this.#onData)
   }
 
-  /** What is sent before the promises of this turn have settled is one write, and wakes the reader once. */
+  /** Coalesces the messages of one tick into one write, which wakes the reader once. */
   sendWithNext(message: Sent): void {
     if (this.#pipe.writableCorked === 0) {
       this.#pipe.cork()
@@ -81,7 +81,7 @@ export class MessageLine<Sent extends Message, Received extends Message> {
   readonly #onData = (chunk: Buffer): void => {
     const isCopied = this.#pieces !== undefined && this.#have + chunk.length <= this.#needed
     this.#read(chunk, false)
-    // What a socket has read is nobody else's. Left to the collector, it would set off collections of the whole heap.
+    // A socket's chunk has no other owner. Left to the garbage collector, it would trigger full collections.
     if (isCopied && this.#pipe instanceof Socket) freeIfWhole(chunk)
   }
 
@@ -115,7 +115,7 @@ export class MessageLine<Sent extends Message, Received extends Message> {
     return bytes
   }
 
-  /** @param isOwn Nothing else lies in the same memory. */
+  /** @param isOwn The buffer holds nothing else. */
   #onPart(bytes: Buffer, isOwn: boolean): void {
     if (this.#part === 'prefix') {
       const headBytes = bytes.readUInt32LE()
@@ -159,7 +159,7 @@ function headOf<Received extends Message>(bytes: Buffer): { message: Received; s
   return { message: message as Received, sizes: sizes as number[] }
 }
 
-/** A body that lies among others' bytes gets its own memory: it may be kept for long, and the others are to go. */
+/** Splits the bodies. A shared buffer is copied first, so that a long-lived body does not pin it. */
 function cut(bytes: Buffer, sizes: readonly number[], isOwn: boolean): Uint8Array[] {
   const own = isOwn ? bytes : new Uint8Array(bytes)
   let at = 0

@@ -1,10 +1,10 @@
 /**
- * How far a worker is ahead of its peer with the bytes of the part file that its task saves. The peer answers each chunk
- * when it has taken it; the worker waits only once it is too far ahead, so that both work at the same time.
+ * Flow control for the part file that a task saves. The peer acknowledges each chunk, and the worker waits only when
+ * its window is full, so that both work concurrently.
  */
 export class OutputCredit {
   readonly #bytesMax: number
-  /** Names the running task in messages: what comes late of an earlier one is not this one's. */
+  /** Tags messages, so that late acknowledgements for an earlier task are ignored. */
   #task = 0
   #aheadBytes = 0
   /** A piece that only ends a draft has no bytes. */
@@ -21,7 +21,7 @@ export class OutputCredit {
     return this.#task
   }
 
-  /** The next task begins, with nothing written. */
+  /** Resets the window for the next task. */
   begin(): void {
     this.#task++
     this.#aheadBytes = 0
@@ -29,14 +29,14 @@ export class OutputCredit {
     this.#failure = undefined
   }
 
-  /** Resolves when as many bytes may be sent, and counts them. Throws what the peer said of any chunk before. */
+  /** Waits for space in the window and claims it. Throws if the peer rejected an earlier chunk. */
   async take(bytes: number): Promise<void> {
     await this.#until(() => this.#aheadBytes < this.#bytesMax)
     this.#aheadBytes += bytes
     this.#aheadPieces++
   }
 
-  /** The peer has taken so many, or could not. */
+  /** Handles the peer's acknowledgement or rejection of a chunk. */
   taken(task: number, bytes: number, failure?: Error): void {
     if (task !== this.#task) return
     this.#aheadBytes -= bytes
@@ -45,7 +45,7 @@ export class OutputCredit {
     this.#wake?.()
   }
 
-  /** All that was sent has been taken. */
+  /** Resolves when all chunks are acknowledged. */
   async drained(): Promise<void> {
     await this.#until(() => this.#aheadPieces === 0)
   }

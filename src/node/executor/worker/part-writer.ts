@@ -8,15 +8,18 @@ const HELD_BYTES_MAX = 2 ** 20
 export interface PartWriterPorts {
   /** The bytes are encoded `FilePiece`s. */
   isNamed: boolean
-  /** Free space of the disk that drafts leave. */
+  /** Disk space that drafts must leave free. */
   reserveBytes: number
   /** Undefined when the peer stores no blocks. */
   openDrafts(): Promise<DraftPlace | undefined>
-  /** Resolves when more may be sent. Bytes are the receiver's from then on. */
+  /** Takes ownership of the bytes. Resolves when more may be sent. */
   send(piece: PartPiece): Promise<void>
 }
 
-/** Takes what one task saves. Large files go to drafts on the peer's disk. Small ones, and what that disk refuses, go to the peer. */
+/**
+ * Writes a task's saved output. Large files go to drafts on the peer's disk. Small ones, and any that the disk refuses,
+ * are sent to the peer.
+ */
 export class PartWriter {
   readonly #ports: PartWriterPorts
   /** Undefined until a file is large; null when there is no disk for drafts. */
@@ -31,7 +34,7 @@ export class PartWriter {
     this.#ports = ports
   }
 
-  /** The chunk is the caller's again afterwards. */
+  /** The caller may reuse the chunk afterwards. */
   async write(chunk: Uint8Array): Promise<void> {
     for (const piece of this.#ports.isNamed ? decodePieces(chunk) : [chunk]) {
       if (!(piece instanceof Uint8Array)) {
@@ -51,7 +54,6 @@ export class PartWriter {
     if (this.#outbox.length > 0) await this.#flush()
   }
 
-  /** The task has written all. */
   async end(): Promise<void> {
     this.#endFile()
     await this.#flush()

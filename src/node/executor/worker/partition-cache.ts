@@ -9,8 +9,8 @@ import {
 import type { KeptFiles } from './kept-files.ts'
 
 /**
- * A partition that this peer keeps: in shared memory, where every worker of the peer reads it without a copy, or in a
- * file, or (for a moment) in both.
+ * A partition in this peer's cache: in shared memory, which worker threads read without a copy, in a file, or briefly
+ * in both.
  */
 export interface CachedPartition extends KeptKey {
   session: string
@@ -27,34 +27,29 @@ export interface PartitionCacheParts {
   memoryBytesMax: number
   diskBytesMax: number
   files: Pick<KeptFiles, 'write' | 'remove'>
-  /**
-   * Tells workers and leader that a partition was kept or went to disk, or (`isGone`) that the peer keeps it no more.
-   */
+  /** Called when a partition is added, moved to disk, or removed (`isGone`). */
   onChange(entry: CachedPartition, isGone: boolean): void
   log: Logger
 }
 
 /**
- * Keeps partitions of cached RDDs within a budget of memory and one of disk. A task (`owner`) that computes a
- * partition is granted room before it uses it. The cache makes room by moving other partitions from memory to disk,
- * where their storage level allows that, or else by dropping them: those used longest ago first, but none of the same
- * RDD. That is Spark's rule: when an RDD does not fit, its partitions here are of use in the next pass, and the least
- * recently used would be just what the pass needs next. When even all candidates would not make room enough, none
- * goes.
+ * An LRU cache of RDD partitions, with one budget for memory and one for disk. A task (`owner`) reserves space before
+ * it uses it. Eviction moves partitions to disk if their storage level allows, and otherwise drops them. As in Spark, a
+ * partition never evicts one of the same RDD, or repeated scans of a large RDD would always miss. Nothing is evicted
+ * unless the candidates can free enough.
  *
- * A dropped partition costs only time, as lineage brings it back. A pinned one has no lineage, and is never dropped
- * for room.
+ * Lineage can recompute a dropped partition. A pinned one has no lineage, so eviction never drops it.
  */
 export class PartitionCache {
   readonly #parts: PartitionCacheParts
   readonly #used: Record<Place, number> = { memory: 0, disk: 0 }
   /** By fingerprint and partition. Insertion order is recency of use. */
   readonly #entries = new Map<string, CachedPartition>()
-  /** Room that was granted for partitions which their owners have not handed over yet, by owner, then partition. */
+  /** Reservations for partitions that are still being computed, by owner and partition. */
   readonly #grants = new Map<object, Map<string, Record<Place, number>>>()
-  /** Owners whose attempt is over. The cache grants them nothing, however late its answer is. */
+  /** Owners whose attempt has ended. Their pending requests are refused. */
   readonly #over = new WeakSet<object>()
-  /** The last request for room. Requests wait for each other, because moving a partition to disk takes a while. */
+  /** Serializes reservations, because eviction to disk is asynchronous. */
   #making: Promise<unknown> = Promise.resolve()
 
   constructor(parts: PartitionCacheParts) {
@@ -65,7 +60,7 @@ export class PartitionCache {
     return this.#entries.size
   }
 
-  /** Bytes in memory, with those that are granted and not yet handed over. */
+  /** Includes reservations. */
   get memoryBytes(): number {
     return this.#used.memory
   }
@@ -74,7 +69,7 @@ export class PartitionCache {
     return this.#used.disk
   }
 
-  /** Grants `owner` so many more bytes for a partition that it computes. 0 gives back what it was granted there. */
+  /** Reserves additional bytes for a partition that `owner` computes. 0 releases its reservation in that tier. */
   async room(owner: object, place: Place, key: KeptKey, bytes: number): Promise<boolean> {
     if (bytes === 0) {
       const grant = this.#grants.get(owner)?.get(cacheKey(key))
@@ -84,7 +79,7 @@ export class PartitionCache {
       return true
     }
     const there = this.#entries.get(cacheKey(key))
-    // Of no use to anybody: computed from map outputs that have come out different since.
+    // The entry is stale: the map outputs that it was computed from have changed.
     if (there !== undefined && !isOfVersion(there, key)) this.#drop(cacheKey(key), there)
     const made = this.#making.then(async () => {
       if (!(await this.#makeRoom(place, key.fingerprint, bytes)) || this.#over.has(owner)) return false
@@ -104,7 +99,7 @@ export class PartitionCache {
     return grant
   }
 
-  /** Ends the attempt of an owner, and frees what it was granted and has not handed over. */
+  /** Releases all reservations of an owner whose attempt has ended. */
   release(owner: object): void {
     for (const grant of this.#grants.get(owner)?.values() ?? []) {
       this.#used.memory -= grant.memory
@@ -114,7 +109,7 @@ export class PartitionCache {
     this.#over.add(owner)
   }
 
-  /** Takes over a partition that `owner` was granted room for. It replaces one that was kept before. */
+  /** Stores a partition for which `owner` has reserved space, replacing any earlier entry. */
   keep(owner: object, session: string, content: KeptContent): CachedPartition {
     const key = cacheKey(content)
     const grant = this.#grants.get(owner)?.get(key)
@@ -159,7 +154,7 @@ export class PartitionCache {
     return [...this.#entries.values()]
   }
 
-  /** Drops a partition whose file has other bytes than were written: it is as good as lost. */
+  /** Drops a partition whose file is corrupt. */
   dropDamaged(key: KeptKey): void {
     const entry = this.get(key)
     if (entry?.file !== undefined && entry.chunks === undefined) this.#drop(cacheKey(key), entry)

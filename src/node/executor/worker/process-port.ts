@@ -15,22 +15,22 @@ import {
   type ToWorker,
 } from './worker-protocol.ts'
 
-/** The other end of this is the peer's. */
+/** The peer holds the other end of this pipe. */
 const LINE_DESCRIPTOR = 3
 const MIB = 2 ** 20
 /** More than the pipe holds. By itself Node reads 64 KiB at a time, each into a new buffer. */
 const READ_BYTES = 256 * 1024
-/** Memory is asked for in such steps, so that few requests interrupt a task. */
+/** The granularity of memory requests, so that few of them interrupt a task. */
 const ASKED_MIB = 16
-/** No answer in this time is a no, and the task spills: its peer is too busy to be waited for. */
+/** A request that a busy peer does not answer in this time counts as refused, and the task spills. */
 const ANSWER_TIMEOUT_MS = 50
 /** Smaller map outputs take less time through the pipe than as a file of their own. */
 const FILE_BYTES_MIN = MIB
 
-/** The port of a worker that is a process of its own. The first message of its peer has the settings. */
+/** Creates the port of a worker process. The peer's first message carries the settings. */
 export async function processPort(): Promise<WorkerPort> {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-    // Service managers send them to every process. Its peer says when a worker is to go.
+    // Service managers signal every process, but only the peer may stop a worker.
     process.on(signal, () => {})
   }
   preferAsVictim()
@@ -51,7 +51,7 @@ export async function processPort(): Promise<WorkerPort> {
     writable: true,
     onread: { buffer, callback },
   })
-  // The one of Node: what functions of users find there throws.
+  // Save the original, because process.exit is later replaced by a function that throws.
   const exit = process.exit.bind(process)
   const end = (): void => exit(LINE_LOST_CODE)
   pipe.on('error', end)
@@ -69,7 +69,7 @@ export async function processPort(): Promise<WorkerPort> {
     },
     onBroken: end,
   })
-  // Node writes it when a process exits, which a worker never does. With it the next one starts in a third of the time.
+  // Node writes the cache on a normal exit, which a worker never has. It cuts the next worker's start-up to a third.
   flushCompileCache()
   const { totalBytes, shareBytes, copiedBytesMax, ...settings } = await begun.promise
   growHeaps(totalBytes)
@@ -88,7 +88,10 @@ export async function processPort(): Promise<WorkerPort> {
   }
 }
 
-/** Beyond its share a worker asks the peer, through the watch thread, for this one is in the middle of a task. */
+/**
+ * Requests memory beyond the worker's share through the watchdog thread, because the task blocks this thread's event
+ * loop.
+ */
 function askedMemory(shareBytes: number, cells: WorkerCells, watcher: Worker): TaskMemory {
   let grantedBytes = shareBytes
   let requests = 0
@@ -112,7 +115,7 @@ function askedMemory(shareBytes: number, cells: WorkerCells, watcher: Worker): T
         grantedBytes = wantedBytes
         return true
       }
-      // It may be granted too late.
+      // Undo the request, in case it is granted after the timeout.
       ask(grantedBytes > shareBytes ? grantedBytes : 0)
       return false
     },

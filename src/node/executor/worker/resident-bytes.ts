@@ -1,11 +1,11 @@
 let last = 0
 
-/** What the system says that this process has. Where it cannot say, for want of file descriptors or of /proc, what it said last. */
+/** The resident set size. Returns the last known value if file descriptors or /proc are unavailable. */
 export function residentBytes(): number {
   try {
     last = process.memoryUsage.rss()
   } catch {
-    // The caller looks again soon.
+    // The caller polls again soon.
   }
   return last
 }

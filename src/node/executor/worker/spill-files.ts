@@ -4,23 +4,23 @@ import { freeBytesOf } from '../../../base/index.ts'
 import type { SpillFile } from '../../../rdd/index.ts'
 import { diskFull, spillFailure } from '../../disk/spill-failure.ts'
 
-/** The free space of the disk is looked at after so many bytes. */
+/** Free disk space is checked each time this much has been written. */
 const LOOK_EVERY_BYTES = 64 * 1024 * 1024
 
 export interface SpillFilesOptions {
   /** Where files are made; emptied when the peer starts. */
   directory: string
-  /** Begins the names of this thread's files. */
+  /** The prefix of this worker's file names. */
   prefix: string
-  /** Free space that is left to others. */
+  /** Disk space to leave free. */
   reserveBytes: number
   /** Named in errors. */
   peer: string
 }
 
 /**
- * Files that tasks write for want of memory, read and written without waiting: a worker has nothing else to do meanwhile.
- * Scratch files lose their name at once where the system allows it, so they go with the thread, however it ends.
+ * Creates spill files. I/O is synchronous, because a worker has nothing else to do. Scratch files are unlinked at once
+ * where the system allows, so they vanish however the worker ends.
  */
 export class SpillFiles {
   readonly #options: SpillFilesOptions
@@ -31,7 +31,7 @@ export class SpillFiles {
     this.#options = options
   }
 
-  /** @param name Of a file that is kept; a scratch file needs none. */
+  /** @param name For a file that outlives the task. A scratch file needs none. */
   open(name?: string): SpillFile {
     const path = join(this.#options.directory, name ?? `${this.#options.prefix}-${this.#made++}.spill`)
     const descriptor = this.#try('open', () => {
@@ -104,7 +104,7 @@ function removed(path: string): boolean {
     rmSync(path, { force: true })
     return true
   } catch {
-    // Open files keep their name on some systems; it is removed when the file is closed, or when the peer starts.
+    // Some systems cannot unlink an open file. It is removed on close, or when the peer restarts.
     return false
   }
 }

@@ -2,7 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { inspect } from 'node:util'
 import { RateLimit, TASK_OUTPUT, type TaskId } from '../../../rdd/worker.ts'
 
-/** An attempt at a task, to which errors are laid that nobody waits for. */
+/** The task attempt to which an uncaught error is attributed. */
 export interface Attempt {
   jobId: string
   id: TaskId
@@ -14,17 +14,16 @@ interface Ongoing extends Attempt {
 }
 
 export interface StrayErrorsParts {
-  /** The attempt was over, or it is code of no attempt that threw. `text` says what; some are left out when there are many. */
+  /** Reports an error that belongs to a finished attempt, or to none. Calls are rate limited. */
   onLate(attempt: Attempt | undefined, text: string): void
-  /** What threw may have been in the middle of something, so this worker is not to be trusted any more. */
+  /** The error may have left the worker in an inconsistent state. */
   onUntrusted(): void
   nowMs(): number
 }
 
 /**
- * Errors in a worker that no code catches: rejected promises that nobody awaits, exceptions from timers. Each attempt runs
- * in a context that follows its code wherever it goes on, so such an error is laid to its own attempt, not to the one that
- * happens to run.
+ * Handles unhandled rejections and uncaught exceptions in a worker. AsyncLocalStorage attributes each to the attempt
+ * that caused it, not to the one that happens to be running.
  */
 export class StrayErrors {
   readonly #parts: StrayErrorsParts
@@ -37,7 +36,7 @@ export class StrayErrors {
     this.#rate = new RateLimit({ burst, perSecond, nowMs: parts.nowMs() })
   }
 
-  /** From now on no such error ends the worker, and neither does `process.exit`, which throws instead. */
+  /** Keeps such errors from ending the worker, and makes `process.exit` throw. */
   install(): void {
     process.on('uncaughtException', error => this.#onError(error, true))
     process.on('unhandledRejection', reason => this.#onError(reason, false))
@@ -46,7 +45,7 @@ export class StrayErrors {
     }
   }
 
-  /** Runs the attempt's code. `onStray` hears of errors that its functions left to nobody, until this has resolved. */
+  /** Runs an attempt. `onUncaught` receives its uncaught errors until it settles. */
   async run<Result>(
     { jobId, id }: Attempt,
     onStray: (error: unknown) => void,

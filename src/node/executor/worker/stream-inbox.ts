@@ -11,8 +11,8 @@ interface Stream {
 }
 
 /**
- * Streams that arrive in a worker as messages, to be read as async iterables. What is read is reported as consumed,
- * which is the sender's credit: at most that many bytes wait here.
+ * Turns the stream messages that a worker receives into async iterables. Consumed bytes are returned to the sender as
+ * credit, which bounds the buffers.
  */
 export class StreamInbox {
   readonly #streams = new Map<number, Stream>()
@@ -90,7 +90,7 @@ export class StreamInbox {
     }
   }
 
-  /** The task is over: whatever still waits is nobody's. */
+  /** Cancels all streams when the task ends. */
   closeAll(): void {
     for (const [id, stream] of this.#streams) {
       stream.error = new ShoalError('CANCELLED', { what: 'a stream of an ended task' })

@@ -6,25 +6,22 @@ const METHODS = ['log', 'info', 'warn', 'error', 'debug'] as const
 const SUPPRESSED = 0
 const GATHERED = 1
 
-/** Lines that a thread has neither handed on nor told the number of, when it is gone; there are none from then on. */
+/** Returns and resets the number of lines that a dead thread neither sent nor reported as suppressed. */
 export function takeUntold(counts: Int32Array): number {
   return Atomics.exchange(counts, SUPPRESSED, 0) + Atomics.exchange(counts, GATHERED, 0)
 }
 
 export interface TaskConsoleParts {
-  /** Hands lines on; must not wait. */
+  /** Sends lines to the peer. Must not block. */
   post(lines: PrintedLine[]): void
-  /**
-   * Two cells, shared with the peer's main thread, which outlive this one: lines left out since the last that was told,
-   * and lines gathered but not handed on.
-   */
+  /** Two shared counters that outlive the thread: unreported suppressed lines, and buffered lines. */
   counts: Int32Array
   nowMs(): number
 }
 
 /**
- * What user code prints in a worker thread: lines of `console` and of process.stdout and process.stderr, gathered for a
- * moment, at no more than a rate. Nothing here waits, and what is left out costs next to nothing.
+ * Captures `console`, stdout and stderr in a worker. Lines are batched and rate limited. Printing never blocks, and
+ * suppressed lines cost almost nothing.
  */
 export class TaskConsole {
   readonly #parts: TaskConsoleParts
@@ -33,9 +30,9 @@ export class TaskConsole {
   /** The first line goes at once. */
   #postedMs = -Infinity
   #timer: NodeJS.Timeout | undefined
-  /** The method that is printing now, for what arrives at the streams. */
+  /** The console method that is currently writing to the streams. */
   #level: OutputLevel | undefined
-  /** Ends of text without a line end, by stream. */
+  /** The unterminated last line of each stream. */
   readonly #open = { stdout: '', stderr: '' }
 
   constructor(parts: TaskConsoleParts) {
@@ -43,7 +40,7 @@ export class TaskConsole {
     this.#rate = this.#freshRate()
   }
 
-  /** From now on everything that is printed in this thread comes here. Before any function of the user is revived. */
+  /** Redirects all output of this thread. Call it before any user function is deserialized. */
   install(): void {
     for (const name of ['stdout', 'stderr'] as const) {
       const stream = process[name]
@@ -62,7 +59,7 @@ export class TaskConsole {
       const print = console[method].bind(console)
       console[method] = (...values: unknown[]): void => {
         const now = this.#parts.nowMs()
-        // Formatting is what costs; where nothing is shown only lines are counted.
+        // Formatting is expensive, so suppressed output is only counted.
         if (!this.#rate.pass(now)) this.#suppress(countLines(values))
         else {
           this.#level = method
@@ -78,7 +75,7 @@ export class TaskConsole {
     }
   }
 
-  /** The first line of what a method prints has passed the rate already. */
+  /** The first line of the current console call has already passed the rate limit. */
   #isPaid = false
 
   /** An attempt begins. */
@@ -88,12 +85,12 @@ export class TaskConsole {
     this.#open.stderr = ''
   }
 
-  /** Between slices of a task that prints little and computes long. */
+  /** Called between slices, to flush the output of a task that never yields to timers. */
   tick(): void {
     if (this.#lines.length > 0 && this.#parts.nowMs() - this.#postedMs >= TASK_OUTPUT.gatherMs) this.#post()
   }
 
-  /** The attempt is over: all that it printed goes. */
+  /** Flushes all output at the end of an attempt. */
   end(): void {
     for (const name of ['stdout', 'stderr'] as const) {
       if (this.#open[name] !== '') this.#write(name, '\n')
@@ -120,7 +117,7 @@ export class TaskConsole {
     Atomics.add(this.#parts.counts, GATHERED, 1)
     if (this.#lines.length >= TASK_OUTPUT.batchLines || now - this.#postedMs >= TASK_OUTPUT.gatherMs)
       this.#post()
-    // For a task that waits: a loop never gets to it, but to its slices.
+    // The timer serves tasks that await. Busy loops flush through `tick`.
     else this.#timer ??= setTimeout(() => this.#post(), TASK_OUTPUT.gatherMs).unref()
   }
 

@@ -42,15 +42,15 @@ import {
 } from './worker-protocol.ts'
 import { copiesDirectoryIn, fragmentSource } from '../../../sql/worker.ts'
 
-/** A task whose functions left an error to nobody has so long to end by itself. */
+/** How long a task may take to end after an uncaught error. */
 const STRAY_GRACE_MS = 200
 /** Larger results wait for their requester in a file, so that the peer's memory does not grow with them. */
 const RESULT_FILE_BYTES_MIN = 2 ** 20
 
 /**
- * Entry of a worker, be it a thread of the peer's process or a process of its own: runs one task at a time. Blocks of this
- * peer are read from disk right here; everything else comes through the port. A worker has no network and no state that
- * matters: it may be ended at any moment.
+ * The entry point of a worker thread or process, which runs one task at a time. It reads local blocks directly from
+ * disk, and everything else through the port. It has no mesh connection and no durable state, so it may be killed at
+ * any time.
  */
 const port = isMainThread ? await processPort() : threadPort()
 const { settings, cells, memory, filePrefix } = port
@@ -62,9 +62,9 @@ const spills = new SpillFiles({
   peer: settings.self,
 })
 const runner = new TaskRunner({ fragmentSource })
-/** Bytes until the first task runs, for the tasks that they came with may be taken back before. */
+/** Decoded lazily, because the tasks that came with a plan may be recalled. */
 const plans = new Map<string, { bytes: Uint8Array } | { plan: Plan }>()
-/** Bytes until a task reads it, its value from then on. */
+/** Decoded when a task first reads them. */
 const broadcasts = new Map<string, { bytes: Uint8Array } | { value: unknown }>()
 const taskConsole = new TaskConsole({
   post: lines => post({ type: 'printed', lines }),
@@ -85,22 +85,22 @@ const keptFiles = new SpillFiles({
   peer: settings.self,
 })
 let filesMade = 0
-/** Who waits to hear of room, by the number of the request. */
+/** Pending cache reservations, by request number. */
 const asking = new Map<number, (granted: boolean) => void>()
 let asked = 0
 const inbox = new StreamInbox({
   onConsumed: (stream, bytes) => post({ type: 'credit', stream, bytes }),
   onClosed: stream => post({ type: 'close-stream', stream }),
 })
-/** The running task, or the last one: its number is that in the hand that it came with. */
+/** The running or last task. `number` is its position in its batch. */
 let running = { hand: 0, number: 0, jobId: '', input: undefined as TaskInput | undefined }
-/** Of the running task, from its first read through the peer on. */
+/** Created when the running task first reads through the peer. */
 let readAhead: BlockReadAhead | undefined
 const output = new OutputCredit(OUTPUT_CREDIT_BYTES)
-/** Of the running task, once it saves. */
+/** Created when the running task first saves output. */
 let part: PartWriter | undefined
 let onDraftsOpened: ((place: DraftPlace | undefined) => void) | undefined
-/** What the running task's functions left to nobody. */
+/** The running task's first uncaught error. */
 let stray: { error: unknown } | undefined
 let isRetiring = false
 const strayErrors = new StrayErrors({
@@ -224,7 +224,7 @@ async function* fetchKept(key: KeptKey, holders: readonly string[]): AsyncGenera
   for await (const { bytes } of inbox.read(stream)) yield bytes
 }
 
-/** Of a map output of this peer. That its file is gone is as if the peer had lost it. */
+/** Reads a bucket of a local map output. A missing file is a fetch failure. */
 function* bucketInFile(shuffle: string, map: number, file: FilePart): Generator<Uint8Array> {
   try {
     yield* readFilePart(file)
@@ -234,7 +234,7 @@ function* bucketInFile(shuffle: string, map: number, file: FilePart): Generator<
   }
 }
 
-/** From the local disk as far as it is good, the rest from another holder: no byte twice, none left out. */
+/** Reads from the local disk, and on an error resumes at the same offset from another holder. */
 async function* readBlock(
   blockId: string,
   start: number,
@@ -243,7 +243,7 @@ async function* readBlock(
 ): AsyncGenerator<Uint8Array> {
   let at = start
   let elsewhere = holders
-  // A task of many blocks is told no holders.
+  // A task with many blocks receives no holder lists.
   const mayBeHere = holders.length === 0 || holders.includes(settings.self)
   if (mayBeHere && !isProgramBlock(blockId) && readAhead?.has(blockId) !== true) {
     try {
@@ -300,7 +300,7 @@ async function planOf(jobId: string): Promise<Plan> {
   const known = plans.get(jobId)
   if (known === undefined) throw new ShoalError('PLAN_INVALID', { reason: 'the worker was given no plan' })
   if ('plan' in known) return known.plan
-  // Its peer has checked it. The schemas would be a third of all that a worker loads.
+  // The peer has validated the plan. The schemas would be a third of all that a worker loads.
   const plan = unpack(known.bytes) as Plan
   plans.set(jobId, { plan })
   return plan
@@ -331,7 +331,7 @@ async function run(jobId: string, input: TaskInput): Promise<void> {
   }
 }
 
-/** An error that the task's functions left to nobody fails it as if it had been thrown. */
+/** Runs a task. An uncaught error of its functions fails it like a thrown one. */
 async function compute(jobId: string, plan: Plan, input: TaskInput): Promise<TaskOutcome> {
   const hung = Promise.withResolvers<undefined>()
   let timer: NodeJS.Timeout | undefined
@@ -343,19 +343,19 @@ async function compute(jobId: string, plan: Plan, input: TaskInput): Promise<Tas
   }
   const computed = strayErrors.run({ jobId, id: input.id }, onStray, async () => {
     const outcome = await runner.runTask(jobId, plan, input, ports)
-    // Promises that nobody awaits are told of after all others. Messages of the peer come here, too, between two tasks.
+    // Unhandled rejections are reported after the microtasks. This also lets the peer's messages in between tasks.
     await setImmediate()
     return outcome
   })
   const outcome = await Promise.race([computed, hung.promise])
   clearTimeout(timer)
-  // It may wait for what will never come now.
+  // The task may hang forever.
   if (outcome === undefined) retire()
   const failure = stray as { error: unknown } | undefined
   return outcome === undefined || failure !== undefined ? failedOutcome(failure?.error, input) : outcome
 }
 
-/** No other task begins here; the peer ends this worker, and starts another when it needs one. */
+/** Stops starting tasks. The peer kills this worker, and replaces it on demand. */
 function retire(): void {
   if (isRetiring) return
   isRetiring = true

@@ -1,23 +1,23 @@
 /**
- * What a peer and the watch thread of a worker process tell each other: three numbers a message, for it must be read and
- * answered at once, by code that loads nothing.
+ * The protocol between a peer and the watchdog thread of a worker process. A message is three numbers, so that the
+ * thread can reply at once and needs no codec.
  */
 export const WATCH = {
-  /** To the worker: no other task of the hand begins. */
+  /** To the worker: start no more tasks of the batch. */
   closeHand: 1,
-  /** The task of this hand and number is to stop. */
+  /** To the worker: stop the task with this batch and number. */
   stopTask: 2,
-  /** The answer to the request of this number: 1 when the memory is granted. */
+  /** To the worker: a request number, and 1 if the memory is granted. */
   granted: 3,
-  /** 1: peer and workers have nearly all the memory that they may. 0: no longer. */
+  /** To the worker: 1 when memory pressure begins, 0 when it ends. */
   shortage: 7,
-  /** From the worker: so many tasks of the hand have begun. */
+  /** From the worker: a batch, and how many of its tasks have started. */
   handClosed: 4,
-  /** Request and MiB: its tasks want to have so much in all. */
+  /** From the worker: a request number, and the total task memory wanted in MiB. */
   want: 5,
-  /** MiB that the process has, and lines that were printed and not told of. */
+  /** From the worker: resident MiB, and the number of unreported output lines. */
   state: 6,
-  /** Milliseconds of processor time that the process has used. */
+  /** From the worker: cumulative CPU time in milliseconds. */
   processor: 8,
 } as const
 
@@ -32,7 +32,7 @@ export function watchMessage(...numbers: WatchMessage): Uint8Array {
   return bytes
 }
 
-/** Finds the messages in what arrives, however it was cut. */
+/** Parses messages from arbitrarily split bytes. */
 export class WatchReader {
   readonly #message = new Uint8Array(BYTES)
   #have = 0

@@ -13,15 +13,15 @@ import {
 } from './worker-cells.ts'
 
 /**
- * Entry of the watch thread of a worker process. It goes on while a task is in a loop that nothing interrupts: it answers for
- * the worker, and ends it when the peer is gone. It loads next to nothing, for every worker has one.
+ * The watchdog thread of a worker process. It answers the peer while a task blocks the main thread, and kills the
+ * process when the peer is gone. It loads very little, because every worker has one.
  */
 
-/** The other end of this is the peer's. */
+/** The peer holds the other end of this pipe. */
 const WATCH_DESCRIPTOR = 4
-/** At a gigabyte a second, a task is over its memory by a tenth of that before the peer can know. */
+/** At 1 GB/s, a task can exceed its memory by 100 MB before the peer knows. */
 const STATE_EVERY_MS = 100
-/** An idle worker is to wake nobody. */
+/** Smaller increases of CPU time are not reported, so that an idle worker does not wake the peer. */
 const TOLD_PROCESSOR_MS = 50
 const MIB = 2 ** 20
 
@@ -29,7 +29,7 @@ const { cells } = workerData as { cells: WorkerCells }
 const line = new Socket({ fd: WATCH_DESCRIPTOR, readable: true, writable: true })
 const reader = new WatchReader()
 
-/** With what the task's functions have started. */
+/** Kills the process group, which includes the tasks' subprocesses. */
 function endAll(): void {
   try {
     process.kill(-process.pid, 'SIGKILL')
@@ -49,12 +49,12 @@ line.on('data', (chunk: Uint8Array) => {
   }
 })
 
-/** The task's thread waits for the answer, or not. */
+/** Forwards the memory requests of the main thread. */
 parentPort!.on('message', ({ request, mib }: { request: number; mib: number }) => {
   line.write(watchMessage(WATCH.want, request, mib))
 })
 
-// Without it each of these threads would hold a compiler of types, five times as much as all else that it has.
+// Without the cache, each watchdog would load the type stripper, which takes five times as much memory as the rest.
 flushCompileCache()
 
 let toldMib = 0

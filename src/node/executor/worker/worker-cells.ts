@@ -1,14 +1,14 @@
 /**
- * What a worker shares with whoever reaches it while its task computes: the peer's main thread, or the watch thread of the
- * worker's own process. Which tasks of a hand have begun, which of them is to stop, and what it has printed.
+ * Shared memory through which the peer's main thread, or the watchdog thread, controls a busy worker: which tasks of a
+ * batch have started, which must stop, and counts of output lines.
  */
 export type WorkerCells = Int32Array<SharedArrayBuffer>
 
-/** The hand that the worker has taken tasks of, whether it is closed, and how many of them have begun. */
+/** Packs the current batch number, a closed flag, and the count of started tasks. */
 const BEGUN = 0
-/** Hand and number of the task that is to stop. */
+/** The batch and number of the task to stop. */
 const STOPPED = 1
-/** Two cells; task-console.ts says what for. */
+/** Two counters, described in task-console.ts. */
 const OUTPUT = 2
 /** The last request for memory that was answered, and whether it was granted. */
 const ANSWERED = 4
@@ -16,10 +16,10 @@ const ANSWERED = 4
 const SHORTAGE = 5
 const CELLS = 6
 
-/** More tasks than a hand has. */
+/** Greater than the size of any batch. */
 const CLOSED = 1 << 6
 const HAND = CLOSED << 1
-/** Numbers of hands begin anew behind this. Only hands that are near each other are ever compared. */
+/** Batch numbers wrap around here. Only nearby numbers are ever compared. */
 const HANDS_MAX = 2 ** 31 / HAND - 1
 
 export function workerCells(): WorkerCells {
@@ -34,15 +34,15 @@ export function handAfter(hand: number): number {
   return (hand % HANDS_MAX) + 1
 }
 
-/** In the worker: whether it may begin the task of this number, counted from 1, which is the next one of the hand. */
+/** Atomically claims the next task of a batch, counted from 1. Returns false if the batch is closed. */
 export function mayBegin(cells: WorkerCells, hand: number, number: number): boolean {
   const before = Atomics.load(cells, BEGUN)
-  // Several hands may have been closed before the worker has seen the first of them.
+  // Several batches may have been closed before the worker has seen the first of them.
   const isNext = number === 1 ? isAfter(hand, handOf(before)) : before === hand * HAND + number - 1
   return isNext && Atomics.compareExchange(cells, BEGUN, before, hand * HAND + number) === before
 }
 
-/** No other task of the hand begins from now on. @returns how many have, however often it is asked */
+/** Prevents further tasks of the batch from starting. Idempotent. @returns how many have started */
 export function closeHand(cells: WorkerCells, hand: number): number {
   for (;;) {
     const before = Atomics.load(cells, BEGUN)
@@ -52,7 +52,7 @@ export function closeHand(cells: WorkerCells, hand: number): number {
   }
 }
 
-/** The task is to stop as soon as it looks. It is named with its hand, so what comes late stops no other. */
+/** Flags a task as cancelled. The batch number keeps a late call from stopping another task. */
 export function stopTask(cells: WorkerCells, hand: number, number: number): void {
   Atomics.store(cells, STOPPED, hand * HAND + number)
 }
@@ -61,7 +61,7 @@ export function isStopped(cells: WorkerCells, hand: number, number: number): boo
   return Atomics.load(cells, STOPPED) === hand * HAND + number
 }
 
-/** How many lines the running task has printed that the peer was not told of. */
+/** The number of lines that the running task has printed but not reported. */
 export function linesUntold(cells: WorkerCells): number {
   return Atomics.load(cells, OUTPUT) + Atomics.load(cells, OUTPUT + 1)
 }
@@ -80,7 +80,7 @@ export function isShortage(cells: WorkerCells): boolean {
   return Atomics.load(cells, SHORTAGE) === 1
 }
 
-/** Blocks the thread until the request is answered. False also when nobody answers in time. */
+/** Blocks the thread until the request is answered. A timeout counts as a refusal. */
 export function waitForAnswer(cells: WorkerCells, request: number, timeoutMs: number): boolean {
   const untilMs = performance.now() + timeoutMs
   for (;;) {

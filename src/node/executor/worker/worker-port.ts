@@ -3,30 +3,30 @@ import { MemoryGrants } from './memory-grants.ts'
 import type { WorkerCells } from './worker-cells.ts'
 import type { FromWorker, ThreadSettings, ToWorker, WorkerSettings } from './worker-protocol.ts'
 
-/** The account of what a worker's tasks hold. */
+/** A worker's part of the peer's task memory. */
 export interface TaskMemory {
-  /** What a worker gets whatever the others have. */
+  /** The guaranteed share of each worker. */
   readonly shareBytes: number
-  /** The task wants to have so much in all; false when it cannot, and nothing has changed. Does not wait for others. */
+  /** Sets the total grant, or returns false and changes nothing. Does not wait for others to release memory. */
   resize(totalBytes: number, isNeeded?: boolean): boolean
 }
 
-/** A worker's way to its peer. */
+/** A worker's connection to its peer. */
 export interface WorkerPort {
   readonly settings: WorkerSettings
   readonly cells: WorkerCells
   readonly memory: TaskMemory
-  /** Encoded bytes of kept partitions that the worker may have copies of; none where it sees the peer's memory. */
+  /** The limit for copies of cached partitions, in encoded bytes. 0 if the worker shares the peer's memory. */
   readonly copiedBytesMax: number
   /** Map outputs of this size go to files. */
   readonly fileBytesMin: number
-  /** Begins the names of the worker's files. */
+  /** The prefix of the worker's file names. */
   readonly filePrefix: string
   post(message: FromWorker, transfer?: TransferListItem[]): void
   listen(onMessage: (message: ToWorker) => void): void
 }
 
-/** That of a worker which is a thread of the peer's process. */
+/** Creates the port of a worker thread. */
 export function threadPort(): WorkerPort {
   const { cells, memoryBytes, memoryCells, worker, ...settings } = workerData as ThreadSettings
   const port = parentPort!

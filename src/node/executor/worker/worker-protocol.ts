@@ -18,23 +18,23 @@ import type { WorkerCells } from './worker-cells.ts'
  * worker are bounded by credit, so back-pressure reaches from the user's loop to the sending peer.
  */
 
-/** Bytes of one stream that may be on the way to a worker before it asks for more. */
+/** The flow-control window of one stream to a worker. */
 export const STREAM_CREDIT_BYTES = 4 * 1024 * 1024
 
-/** Bytes of a saved part that a worker may be ahead of what its peer has taken, so that both work at the same time. */
+/** The flow-control window for saved output from a worker to its peer. */
 export const OUTPUT_CREDIT_BYTES = 4 * 1024 * 1024
 
-/** What a worker hands to its peer of a saved part: bytes, or how many it has added to a draft. */
+/** Saved output that a worker sends to its peer: bytes, or the number that it has appended to a draft. */
 export type PartPiece = Uint8Array | DraftPiece
 
 export function bytesOfPiece(piece: PartPiece): number {
   return piece instanceof Uint8Array ? piece.length : piece.addedBytes
 }
 
-/** A worker process that has lost the way to its peer exits with this. */
+/** The exit code of a worker process whose pipe to the peer broke. */
 export const LINE_LOST_CODE = 70
 
-/** Name, among the peer's outputs, of the file of an attempt whose output does not fit into memory. */
+/** The name of an attempt's output file in the output store's directory. */
 export function keptFileOf({ jobId, input }: { jobId: string; input: TaskInput }): string {
   return `${createHash('sha256').update(jobId).digest('hex').slice(0, 16)}-${attemptKey(input.id)}.out`
 }
@@ -43,52 +43,51 @@ export interface WorkerSettings {
   /** Holds this peer's blocks, for direct reads. */
   dataDirectory: string
   self: string
-  /** What one task may hold. */
+  /** The memory limit of one task. */
   memoryLimitBytes: number
-  /** Of the peer, and what all their tasks may hold together. */
+  /** The peer's number of workers. `tasksBytes` is their combined task memory. */
   workers: number
   tasksBytes: number
-  /** For what tasks have no memory for. */
   spillDirectory: string
-  /** For partitions that are to be kept on disk. */
+  /** Holds the files of cached partitions. */
   keptDirectory: string
-  /** Free space of the disk that such files leave. */
+  /** Disk space that spill and cache files must leave free. */
   diskReserveBytes: number
-  /** Directory to find packages from that closures name. */
+  /** The directory from which the packages of closures are resolved. */
   packages: string
 }
 
-/** What a worker that is a thread of the peer's process shares with it. */
+/** The settings and shared memory of a worker thread. */
 export interface ThreadSettings extends WorkerSettings {
   cells: WorkerCells
-  /** What the tasks of all workers may hold together, and where they keep account of it (memory-grants.ts). */
+  /** The size of the task memory pool, whose cells follow (memory-grants.ts). */
   memoryBytes: number
   memoryCells: Int32Array<SharedArrayBuffer>
   /** This worker's cell. */
   worker: number
 }
 
-/** What a worker that is a process of its own is told first. */
+/** The settings of a worker process. */
 export interface ProcessSettings extends WorkerSettings {
-  /** What peer and workers may have together. */
+  /** The memory limit for the peer and its workers together. */
   totalBytes: number
-  /** What its tasks may hold without asking. */
+  /** The task memory that needs no request. */
   shareBytes: number
-  /** Encoded bytes of kept partitions that it may have copies of. */
+  /** The limit for copies of cached partitions, in encoded bytes. */
   copiedBytesMax: number
 }
 
-/** Where a kept partition is read: the same memory, or the same file, for all workers of the peer; or at the peer. */
+/** Where a worker reads a cached partition: in shared memory, in a file, or through a request to the peer. */
 export type KeptAt = { chunks: readonly Uint8Array[] } | { file: string; fileBytes: number } | 'peer'
 
-/** What a worker takes on before its first task, for the rest of its life. */
+/** The runtime environment that a worker enters before its first task, and never leaves. */
 export interface WorkerEnvironment {
   /** Equal for tasks that may share a worker. */
   key: string
   variables: Record<string, string>
-  /** The session whose end is the end of the worker. */
+  /** The worker is retired when this session ends. */
   program: string | undefined
-  /** Of the unpacked bundle. */
+  /** The directory of the unpacked bundle. */
   root?: string
   cwd?: string
 }
@@ -96,7 +95,7 @@ export interface WorkerEnvironment {
 /** A bucket that a worker reads from a file of its peer. */
 export interface BucketFile {
   map: number
-  /** It comes after so many bytes of its chunk. */
+  /** The offset in the chunk at which this bucket belongs. */
   at: number
   file: FilePart
 }
@@ -114,7 +113,7 @@ export interface FirstMessage {
 }
 
 export type ToWorker =
-  /** One after the other, until the hand is closed (worker-cells.ts). `plan` comes with the first tasks of the job that this worker gets. */
+  /** Runs tasks in order until the batch is closed (worker-cells.ts). `plan` is sent with a job's first batch only. */
   | {
       type: 'run'
       jobId: string
@@ -125,42 +124,42 @@ export type ToWorker =
   | { type: 'environment'; environment: WorkerEnvironment }
   | { type: 'forget-job'; jobId: string }
   | { type: 'cached'; key: KeptKey; at: KeptAt }
-  /** The answer to a `room`. */
+  /** The reply to `reserve-cache`. */
   | { type: 'room-made'; request: number; granted: boolean }
   | { type: 'uncached'; key: KeptKey }
   /** Before the first task that reads it. */
   | { type: 'broadcast'; id: string; bytes: Uint8Array }
   | { type: 'forget-broadcasts'; ids: string[] }
-  /** Of kept partitions: memory is short. */
+  /** Drops the copies of cached partitions under memory pressure. */
   | { type: 'forget-copies' }
   | ({ type: 'chunk'; stream: number } & StreamChunk)
   | { type: 'end'; stream: number }
   | { type: 'error'; stream: number; error: WireError }
   | { type: 'drafts-opened'; task: number; place: DraftPlace | undefined }
-  /** `task` as the `output` had it. */
+  /** Acknowledges an `output`, echoing its `task`. */
   | { type: 'output-taken'; task: number; bytes: number; error?: WireError }
 
 export type FromWorker =
-  /** It has loaded all that it needs, and begins with what it was sent. */
+  /** The worker has finished loading. */
   | { type: 'ready'; residentBytes: number }
   | { type: 'ended'; outcome: TaskOutcome }
-  /** It begins nothing more, for what an earlier task left behind. */
+  /** The worker starts no more tasks, because an earlier one may have corrupted its state. */
   | { type: 'retiring' }
-  /** An error that no code caught, of an attempt that was over or of nobody. */
+  /** An uncaught error that belongs to a finished attempt, or to none. */
   | { type: 'stray'; attempt: Attempt | undefined; text: string }
   | { type: 'read-block'; stream: number; blockId: string; start: number; end: number; holders: string[] }
-  /** The stream has one chunk: the packed list of what `readSmallBlocks` gives. */
+  /** The stream has one chunk: the encoded result of `readSmallBlocks`. */
   | { type: 'read-small'; stream: number; blockIds: string[] }
   | { type: 'fetch-buckets'; stream: number; node: number; reduce: number }
   | { type: 'credit'; stream: number; bytes: number }
-  /** The reader lost interest. */
+  /** The reader stopped before the end. */
   | { type: 'close-stream'; stream: number }
   /** The running task printed. */
   | { type: 'printed'; lines: PrintedLine[] }
   | { type: 'fetch-kept'; stream: number; key: KeptKey; holders: readonly string[] }
   | { type: 'room'; request: number; place: 'memory' | 'disk'; key: KeptKey; bytes: number }
   | { type: 'keep'; content: KeptContent }
-  /** A cached partition was read, or cannot be. */
+  /** A cached partition was read, or found to be corrupt. */
   | { type: 'used'; key: KeptKey; damaged: boolean }
   /** `task` numbers the tasks of the worker. */
   | { type: 'output'; task: number; bytes: Uint8Array }
