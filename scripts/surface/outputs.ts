@@ -1,6 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { program } from '../../src/cli/main.ts'
 import { reportError } from '../../src/cli/terminal/error-report.ts'
+import { connect } from '../../src/index.ts'
 
 /**
  * What commands print with `--json`, and their exit codes. Run in the folder of a mesh of three peers, it uses each command that
@@ -126,6 +127,13 @@ async function useJobs(): Promise<void> {
   const { jobId: slow } = await run('run --detach', 'surface/job.mjs', '600000')
   await run('cancel', String(slow))
   await run('job result', String(slow))
+  // Only a partitioned save has `merge` among its fields.
+  await using mesh = await connect()
+  const partitioned = await mesh
+    .parallelize([{ a: 1, b: 2 }], 1)
+    .detached()
+    .saveAsJsonLines('/surface-partitioned', { partitionBy: ['a'] })
+  await partitioned.wait()
   await run('jobs')
 }
 

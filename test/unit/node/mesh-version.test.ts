@@ -104,5 +104,5 @@ test('the version only rises, and a peer that does not know it says so, also aft
   for (const each of [state, other])
     expect(() => each.version.requireKnown('0.1.0')).toThrow(/runs shoal 0\.1\.0, .+ as shoal 9\.0\.0 does/)
   other.restore(before)
-  expect(other.version.number).toBe(1)
+  expect(other.version.logged).toBe(1)
 })
