@@ -164,10 +164,11 @@ test(
       Array.from({ length: 25 }, (_, n) => (40 * n + key) ** 2).reduce((a, b) => a + b),
     ])
     expect((await spanning.result({ keep: true })).toSorted(([a], [b]) => a - b)).toEqual(sums)
-    const { result } = JSON.parse(await run(old, mesh, 'job', 'result', jobId, '--json')) as {
-      result: [number, number][]
+    // By now the job is the oldest of a full history, which drops it as soon as its result is taken.
+    for (const [program, ...options] of [[older, '--keep'], [old, '--keep'], [PROGRAM]]) {
+      const { result } = JSON.parse(await run(program, mesh, 'job', 'result', jobId, '--json', ...options))
+      expect(result.toSorted(([a], [b]) => a - b)).toEqual(sums)
     }
-    expect(result.toSorted(([a], [b]) => a - b)).toEqual(sums)
   },
   TEST_MS,
 )

@@ -1,3 +1,4 @@
+import { hasCode } from '../../base/index.ts'
 import type { VerifiedBlock } from '../../dht/index.ts'
 import type { MeshOperations } from '../../node/control.ts'
 import { attached } from '../attached.ts'
@@ -55,11 +56,17 @@ export async function verify(patterns: readonly string[], settings: Settings): P
         quiet: settings.json,
       })
       for (const { path } of files) {
-        for await (const block of mesh.fs.verify(path, { signal, ...consistency(settings) })) {
-          bad.push(...count(sums, path, block))
-          progress.add(block.bytes)
+        try {
+          for await (const block of mesh.fs.verify(path, { signal, ...consistency(settings) })) {
+            bad.push(...count(sums, path, block))
+            progress.add(block.bytes)
+          }
+          sums.files++
+        } catch (error) {
+          // Files come and go while a directory is verified.
+          if (!hasCode(error, 'NOT_FOUND')) throw error
+          note(`${path} was removed or renamed before it was verified`)
         }
-        sums.files++
         progress.fileDone()
       }
     }

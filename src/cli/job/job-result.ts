@@ -14,8 +14,9 @@ export async function showResult(jobId: string, keep: boolean, settings: Setting
           `${parts.done} of ${parts.of} parts are done; waiting for the rest (Ctrl-C leaves the job alone)`,
         ),
       )
-    const result = await job.result({ signal, keep })
+    // The status comes first: once its result is taken, an old job may leave the job history at once.
     const { path } = await job.status({ signal })
+    const result = await job.result({ signal, keep })
     if (path === undefined) printValue(result, settings)
     else if (settings.json) printJson({ path })
     else print(`saved in ${path}`)
