@@ -1,6 +1,6 @@
 import { asBlockId, asFileId, hexDigits, type BlockId, type FileId, type Random } from '../base/index.ts'
 
-/** A block id taken apart: partition `index` of file `fileId`, as written by the attempt `writeId`. */
+/** A parsed block id: partition `index` of file `fileId`, as written by the attempt `writeId`. */
 export interface BlockName {
   fileId: FileId
   index: number
@@ -9,7 +9,7 @@ export interface BlockName {
 }
 
 export const FILE_ID_PATTERN = /^[0-9a-f]{32}$/
-/** Also what keeps a block id from ever being a path: no dot, no slash. */
+/** Also prevents path traversal: a block id has no dot and no slash. */
 export const BLOCK_ID_PATTERN = /^([0-9a-f]{32})-(0|[1-9][0-9]{0,7})-([0-9a-f]{1,16})$/
 
 export function newFileId(random: Random): FileId {
@@ -20,7 +20,7 @@ export function blockIdOf(fileId: FileId, index: number, writeId: string): Block
   return asBlockId(`${fileId}-${index}-${writeId}`)
 }
 
-/** Undefined when the text is no block id. */
+/** Undefined if the text is not a block id. */
 export function parseBlockId(text: string): BlockName | undefined {
   const match = BLOCK_ID_PATTERN.exec(text)
   if (match === null) return undefined

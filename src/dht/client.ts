@@ -1,4 +1,4 @@
-/** What clients of the mesh's files need of this folder, and nothing that only peers do. */
+/** The entry point for clients. It loads nothing that only peers need. */
 export * from './messages/block-messages.ts'
 export { BATCH_BYTES_MAX, BATCH_FILES_MAX, BATCH_PATHS_BYTES_MAX } from './config.ts'
 export * from './file-client/file-client.ts'

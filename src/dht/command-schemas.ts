@@ -19,7 +19,7 @@ const ROWS_MAX = 16_384
 /** Peers named in one slot command. */
 const PEERS_MAX = 65_536
 
-// Longer than any valid path, so that the path rules can say what is wrong with a slightly too long one.
+// Longer than any valid path, so that path validation can give a precise error for one that is slightly too long.
 const path = z.string().max(2 * PATH_BYTES_MAX)
 const peerId = z.string().min(1).max(128).transform(asPeerId)
 const peerIds = z.array(peerId).max(64)

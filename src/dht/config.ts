@@ -1,58 +1,61 @@
 /** Arcs of the hash ring. Fixed at genesis: every peer of a mesh must use the same. 16_384 beyond 500 peers. */
 export const SLOT_COUNT = 4096
-/** Copies of each block wanted when nobody asks for another number. Two can die before a third is needed. */
+/** The default replication factor. A block survives the loss of two replicas. */
 export const REPLICATION = 3
 
 /** A block up to this size fits into the frame of its request, and goes to each owner directly: a pipeline would add round trips. */
 export const SMALL_BLOCK_BYTES = 65_536
-/** One request reads many small files or blocks… */
+/** Limits of one batched read of small files or blocks. */
 export const SMALL_READS = {
-  /** …up to so many files, whose longest paths still fit into its head… */
+  /** Even with the longest paths, this many fit into the request's head. */
   files: 128,
-  /** …or so many blocks… */
   blocks: 512,
-  /** …and so many bytes, which the peer has in memory at once. */
+  /** The peer holds all of these bytes in memory at once. */
   bytes: 1024 * 1024,
 } as const
 
 /** Small files in one request of a client and in one log entry, and small blocks in one request to their owner. */
 export const BATCH_FILES_MAX = 100
-/** Their bytes. */
+/** Total content size of such a batch. */
 export const BATCH_BYTES_MAX = 1_048_576
-/** The bytes of their paths, so that the log entry fits with 16 holders for each file. */
+/** Total path size of such a batch, so that the log entry fits with 16 holders for each file. */
 export const BATCH_PATHS_BYTES_MAX = 65_536
-/** Fewer blocks for one peer travel alone and get files of their own, which workers read without asking their peer. */
+/** Fewer blocks for one peer are sent singly and stored as separate files, which workers can read directly. */
 export const PACK_BLOCKS_MIN = 4
 
 /** Sources of one `concat`: their paths must fit into a log entry. */
 export const CONCAT_SOURCES_MAX = 1_000
-/** Sources of `concat` whose new place is remembered for running jobs. */
+/** Sources of `concat` whose new location is remembered for running jobs. */
 export const ABSORBED_FILES_MAX = 100_000
 
-/** When an append merges the small blocks at the end of a file. */
+/** Thresholds at which an append merges the small blocks at the end of a file. */
 export const TAIL_MERGES = {
   /** A smaller block takes a page of the disk anyway, and is always merged. */
   alwaysBytes: 4_096,
-  /** Below this size, opening a block costs a reader more than its bytes. A larger one is merged when as many bytes are behind it. */
+  /**
+   * Below this size, opening a block costs more than reading it. A larger one is merged once as many bytes follow it.
+   */
   smallBytes: 1_048_576,
-  /** A small block is merged when it is at most so many times as large as all behind it. */
+  /** A small block is merged if its size is at most this multiple of the bytes that follow it. */
   smallRatio: 32,
 } as const
 
 export interface NamespaceLimits {
   /** Must equal the slot table's. @default 4096 */
   slotCount: number
-  /** Open writes; the next one is refused with BUSY. Bounds the replicated state a crowd of writers can pin. @default 10_000 */
+  /** Open writes; more are refused with BUSY. Bounds the replicated state that writers can pin. @default 10_000 */
   leasesMax: number
-  /** Longest time a lease may be asked for, so that a vanished writer's blocks do not stay. @default 600_000 */
+  /** The longest lease, so that the blocks of a dead writer are eventually freed. @default 600_000 */
   leaseMsMax: number
-  /** The same for a write with a token, whose client may come back to it (an upload that is resumed). @default 86_400_000 */
+  /** The longest lease of a resumable write (one with a token). @default 86_400_000 */
   tokenLeaseMsMax: number
   /** Blocks in one `add-blocks` or `report-holders`; keeps a log entry under 64 KiB. @default 128 */
   blocksPerCommandMax: number
   /** Partitions of one file. @default 1_048_576 (32 TiB at 32 MiB each) */
   blocksPerFileMax: number
-  /** Files and directories of the mesh; more are refused with BUSY. The namespace lies in each peer's memory. @default 10_000_000 */
+  /**
+   * Files and directories; more are refused with BUSY. Every peer holds the namespace in memory. @default 10_000_000
+   */
   entriesMax: number
   /** Files that one `commit-output` makes visible; 34 bytes each in the log entry. @default 10_000 */
   outputPartsMax: number
@@ -60,13 +63,13 @@ export interface NamespaceLimits {
   snapshotsPerDirectoryMax: number
   /** Snapshots of the mesh. @default 65_536 */
   snapshotsMax: number
-  /** Names that one `expunge` ends, so that applying it stays short; at least one removal goes whole. @default 10_000 */
+  /** Entries deleted per `expunge`, to bound its apply time; it deletes at least one whole removal. @default 10_000 */
   expungeMax: number
-  /** Client sessions remembered; the longest idle one goes first. @default 10_000 */
+  /** Client sessions retained; the least recently used is evicted. @default 10_000 */
   sessionsMax: number
   /** Log time after which an idle session is forgotten; far longer than any client retries. @default 3_600_000 */
   sessionIdleMs: number
-  /** Results remembered per session; must exceed what one client has under way at a time. @default 64 */
+  /** Results cached per session; must exceed the mutations that one client has in flight. @default 64 */
   resultsPerSessionMax: number
 }
 
@@ -90,44 +93,44 @@ export const NAMESPACE_DEFAULTS: NamespaceLimits = {
 /** Files in one `begin-files` or `stage-files`: with the longest names and 16 holders each, they fit into a log entry. */
 export const STAGED_FILES_PER_ENTRY = 100
 
-/** What `rm` puts into the trash ends after this long, by log time. */
+/** Trash retention, in log time. */
 export const TRASH_AGE_MS = 86_400_000
 
 /**
- * What leases, sessions and the trash age at most between two commands of different terms. A mesh that was down as a whole
- * takes its log time from one wall clock, which may show anything: the rest of such a leap ages nothing.
+ * The most that leases, sessions and the trash age between two commands of different terms. After a full restart, log
+ * time jumps to one peer's wall clock, which may be wrong, so the rest of the jump is not counted.
  */
 export const AGED_BETWEEN_TERMS_MS = 10_000
 
 export interface RepairOptions {
   /** @default 4096 */
   slotCount: number
-  /** Copies of a slot that the table names; fewer when there are fewer peers. @default 3 */
+  /** Owners per slot; fewer if there are fewer peers. @default 3 */
   replication: number
   /**
-   * From the moment a peer is declared dead until its slots get other owners: a restart should cost nothing. Peers
-   * that left on purpose are replaced at once. @default 30_000 (1_000–5_000 in tests)
+   * Grace period before a dead peer's slots are reassigned, so that a restart moves no data. Peers that left gracefully
+   * are replaced immediately. @default 30_000 (1_000–5_000 in tests)
    */
   graceMs: number
-  /** Block copies under way in the whole mesh; more wait. What the leader keeps in mind, not what peers can do: that is the next. @default 256 */
+  /** Block copies in flight in the whole mesh; more wait. This bounds the leader's state. @default 256 */
   copiesMax: number
-  /** Block copies under way into one peer, and out of one, so that repair leaves its disk and network to others. @default 4 */
+  /** Block copies in flight into one peer, and out of one, so that repair does not saturate it. @default 4 */
   copiesPerPeerMax: number
-  /** The same two bounds for blocks of which one living copy is left; these wait for nothing else. @default 256 */
+  /** Separate limits for blocks with a single live replica, so that they never queue behind others. @default 256 */
   urgentCopiesMax: number
   /** @default 16 */
   urgentCopiesPerPeerMax: number
-  /** Slots with data in motion at a time, as a share of all; the table refuses more than a quarter. @default 0.25 */
+  /** The fraction of slots that may be moving at once; the table refuses more than a quarter. @default 0.25 */
   movingShareMax: number
-  /** Before a failed copy (doubled each time, up to 32 times this) or a failed command is tried again. @default 1_000 */
+  /** Retry delay for a failed command or copy; for a copy it doubles, up to 32 times this. @default 1_000 */
   retryMs: number
-  /** Blocks looked at in one step, so that a step stays within a few milliseconds; the rest follows with the next. @default 5_000 */
+  /** Blocks scanned per step, which limits a step to a few milliseconds. @default 5_000 */
   scanBlocksMax: number
-  /** Between two looks at every slot, in case a change was not noticed. @default 60_000 */
+  /** Interval of the full rescan, which catches missed changes. @default 60_000 */
   rescanMs: number
-  /** Before a command without an answer (leader busy, no quorum) or a copy without progress is given up and planned anew. @default 120_000 */
+  /** Timeout of an unanswered proposal or a stalled copy, after which it is planned again. @default 120_000 */
   effectTimeoutMs: number
-  /** A copy that was read from end to end and found good counts as good for so long when another copy of the block is to go. @default 600_000 */
+  /** How long a replica's verification stays valid for deleting an excess replica of its block. @default 600_000 */
   checkedForMs: number
 }
 
@@ -156,9 +159,9 @@ export function copyDeadlineMs(sizeBytes: number): number {
 }
 
 export interface BlockStoreOptions {
-  /** Largest block taken. @default 2_147_483_648 (twice the splitter's hard limit) */
+  /** Largest block accepted. @default 2_147_483_648 (twice the splitter's hard limit) */
   blockBytesMax: number
-  /** Free space never given to blocks: the metadata log must be able to go on. @default 268_435_456 */
+  /** Free space that blocks never use, so that the metadata log can still be written. @default 268_435_456 */
   diskReserveBytes: number
 }
 
@@ -168,77 +171,90 @@ export const BLOCK_STORE_DEFAULTS: BlockStoreOptions = {
 }
 
 export interface FileOptions {
-  /** Where the splitter aims when the writer does not say. Large enough to amortise a task, small enough to share out. @default 33_554_432 */
+  /** Default target partition size: large enough to amortise a task, small enough to distribute. @default 33_554_432 */
   partitionBytes: number
-  /** Lease of an open write; extended at a third of it while bytes come. How long a vanished writer's blocks are kept, at least. @default 60_000 */
+  /**
+   * Lease of an open write, renewed every third of it. A dead writer's blocks stay until it expires. @default 60_000
+   */
   leaseMs: number
-  /** Lease of an upload that is to be taken up again, from the last time it was opened or extended. At most `leaseMsMax` of writes with a token. @default 86_400_000 */
+  /** Lease of a resumable upload, from its last renewal. At most `tokenLeaseMsMax`. @default 86_400_000 */
   resumableLeaseMs: number
-  /** Blocks of an upload that may be taken up again are recorded no later than this after they are safe. @default 1_000 */
+  /** Interval at which a resumable upload records its durable blocks in the log. @default 1_000 */
   recordMs: number
-  /** Blocks of one put under way: one is streamed while the one before is being synced by its owners. Blocks up to 1 MiB overlap three times as much. @default 2 */
+  /**
+   * Blocks in flight per put: one streams while the previous one syncs. Blocks up to 1 MiB overlap three times as much.
+   * @default 2
+   */
   blocksInFlight: number
   /** Blocks recorded in one log entry of a long put. Keeps the entry near 16 KiB. @default 64 */
   blocksPerEntry: number
   /** Bytes waiting for this peer's disk, or for an owner outside a pipeline, before the source waits. @default 1_048_576 */
   replicaQueueBytes: number
   /**
-   * Bytes sent into a pipeline beyond its next acknowledgement. They are kept to rebuild it. The start of a block is kept as long, so
-   * that another peer can take the place of an owner that fails early. @default 4_194_304
+   * The window of unacknowledged bytes in a pipeline, buffered for pipeline recovery. This much of a block's start is
+   * also retained, so that a spare can replace an owner that fails early. @default 4_194_304
    */
   replayBytes: number
-  /** An owner that makes no progress for this long while others do is left behind. Longer than a bad fsync. @default 5_000 */
+  /** An owner that stalls this long while others progress is dropped. Longer than a slow fsync. @default 5_000 */
   replicaStallMs: number
-  /** The same once enough owners have synced the block. @default 2_000 */
+  /** The stall timeout once enough owners have synced the block. @default 2_000 */
   lateReplicaMs: number
-  /** The same for an owner that is needed or is syncing. Also how long a broken pipeline waits to be rebuilt. @default 30_000 */
+  /**
+   * The stall timeout of a required or syncing owner, and how long a broken pipeline awaits recovery. @default 30_000
+   */
   ackTimeoutMs: number
   /** A source that is silent for this long has paused: its pipeline is closed. Well below the idle limit of a body. @default 10_000 */
   pauseMs: number
-  /** Longest pause of an upload; then it fails with TIMEOUT. A dead client is noticed much sooner, by its connection. @default 3_600_000 */
+  /**
+   * Longest pause of an upload before TIMEOUT. A dead client is detected much sooner, by its connection. @default
+   * 3_600_000
+   */
   uploadIdleMs: number
   /** Uploads of clients that may pause at one peer for longer than the idle limit of a body; another fails with BUSY. Half the `ingress` budget. @default 32 */
   pausedUploadsMax: number
   /** How long the request that carries a replica may make no progress. The limits above end it much sooner. @default 3_600_000 */
   blockWriteTimeoutMs: number
-  /** Until a holder begins to answer a read; then the next one is asked. @default 3_000 */
+  /** Timeout for a holder's reply to begin, after which the read fails over. @default 3_000 */
   readHeadTimeoutMs: number
-  /** Longest pause inside a read; then the next holder goes on from there. @default 5_000 */
+  /** Idle timeout within a read, after which it resumes at the next holder. @default 5_000 */
   readIdleMs: number
-  /** A second holder is asked when the first lets wait longer than nineteen of twenty reads had to, but never sooner than this, nor while bytes arrive. @default 50 */
+  /**
+   * Minimum delay of a hedged read, which otherwise starts at the p95 latency, and never while bytes arrive. @default
+   * 50
+   */
   hedgeFloorMs: number
-  /** Second holders asked, as a share of the reads. @default 0.05 */
+  /** The largest fraction of reads that are hedged. @default 0.05 */
   hedgeShareMax: number
   /** How often all holders are tried for one block without any progress. @default 3 */
   readRounds: number
   /** Pause between two rounds. @default 200 */
   readRetryMs: number
-  /** A block is opened when its reader has no more than this to read before it. @default 1_048_576 */
+  /** A block is opened once the reader is within this many bytes of it. @default 1_048_576 */
   prefetchBytes: number
   /** How long a block copy or a verification may make no progress. @default 120_000 */
   copyTimeoutMs: number
   /**
-   * Bytes per second that one peer pulls for repair and slot moves, all copies together: some of a disk's and a 1 Gbit/s
-   * network's rate, the most is left to people. Copies of blocks with one living copy left are not slowed. @default 33_554_432
+   * Total rate at which one peer pulls blocks for repair and rebalancing. It leaves most of a disk and of a 1 Gbit/s
+   * link to users. Blocks with a single live replica are not throttled. @default 33_554_432
    */
   copyBytesPerSecond: number
-  /** Checks of replicas under way on behalf of readers and people, here and asked of others; more are left to the scrub. @default 4 */
+  /** Concurrent on-demand checks and repairs of replicas, local and remote; more are left to the scrub. @default 4 */
   mendsMax: number
-  /** Until the log knows that a replica is lost; then it is said again with the next audit. @default 10_000 */
+  /** Timeout for reporting a lost replica to the log; the next audit retries. @default 10_000 */
   reportTimeoutMs: number
-  /** A surplus replica, or a block that the peer found at its start and that nothing needs, is deleted after this long. @default 600_000 */
+  /** Delay before deleting an excess replica, or an unreferenced block found at start-up. @default 600_000 */
   orphanGraceMs: number
-  /** The same for a block of a removed file or of an abandoned write: only reads that have begun still want it. @default 15_000 */
+  /** Delay before deleting a block of a removed file or abandoned write, for reads in progress. @default 15_000 */
   removedGraceMs: number
   /** How often the disk is compared with the namespace. With the value above, removed files free the disk within a minute. @default 15_000 */
   orphanSweepMs: number
-  /** How often what the log says this peer holds is compared with what its disk has. @default 60_000 */
+  /** Interval for comparing this peer's blocks in the log with those on its disk. @default 60_000 */
   auditMs: number
-  /** Each block is read and verified when that was last done this long ago. @default 604_800_000 (7 days) */
+  /** Interval at which each block is read and verified. @default 604_800_000 (7 days) */
   scrubPeriodMs: number
   /** Bytes per second that the scrub reads at most: a terabyte in a day and a half. @default 8_388_608 */
   scrubBytesPerSecond: number
-  /** How long one piece of the scrub (256 KiB) waits for reads and writes of others to end: under constant load it goes on at 1 MiB/s. @default 250 */
+  /** The longest that each 256 KiB of the scrub yields to other I/O: 1 MiB/s under constant load. @default 250 */
   scrubYieldMs: number
 }
 

@@ -6,11 +6,11 @@ import type {
 } from './namespace/namespace-commands.ts'
 import type { SlotCommand, SlotResult } from './slots/slot-table.machine.ts'
 
-/** Everything the log may carry for this folder; `src/node` hands each to the sub-machine that knows it. */
+/** All log commands of the file system; `src/node` dispatches each to its sub-machine. */
 export type DhtCommand = NamespaceCommand | SlotCommand
 export type DhtResult = NamespaceResult | SlotResult
 
-/** What applying a command of this type answers. */
+/** The result of applying a command of this type. */
 export type ResultOf<Command extends DhtCommand> = Command extends SlotCommand
   ? SlotResult
   : Command['type'] extends keyof NamespaceAnswers

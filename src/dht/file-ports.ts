@@ -21,16 +21,16 @@ import type { SlotView } from './slots/slot-table.machine.ts'
  */
 export const BARRIER_TIMEOUT_MS = 10_000
 
-/** What files, health, repair and transfer need of the process around them. */
+/** The dependencies that the peer provides to the file service, health checks, repair and transfers. */
 export interface FileServicePorts {
   transport: Transport
   /** The disk of this peer. */
   store: BlockStore
   /**
-   * Proposes a command through the leader, wherever that is. Resolves with the sub-machine's answer, refusals included,
-   * once it is applied here too, so that a read that follows sees it. Leader changes are waited out quietly;
-   * rejects with a coded error when nobody knows whether the command took effect, or that it did not.
-   * @param options `isStoring`: bytes of a file wait for this; giving up early would throw them away.
+   * Proposes a command through the leader, retrying across leader changes. Resolves with the sub-machine's result,
+   * which may be a refusal, once the command is also applied locally (read-your-writes). Rejects with a coded error if
+   * the command did not take effect, or if its outcome is unknown.
+   * @param options `isStoring`: an upload depends on this, and an early timeout would discard its bytes.
    */
   propose<C extends DhtCommand>(
     command: C,
@@ -46,14 +46,14 @@ export interface FileServicePorts {
   nameOf(peer: PeerId): string
   /** Index of the last entry applied here. */
   appliedIndex(): number
-  /** How old the state that this peer has applied may be. */
+  /** The staleness of the locally applied state. */
   asOf(): AsOf
   clock: Clock
   random: Random
   log: Logger
 }
 
-/** The answer, or its refusal thrown. */
+/** Returns a successful result, or throws the refusal. */
 export function accepted<Answer extends { ok: true }>(
   result: Answer | { ok: false; error: WireError },
 ): Answer {
@@ -78,7 +78,7 @@ export function replicaTargets(
   return [...targets]
 }
 
-/** A promise that nobody waits for any more: its failure is of no interest. */
+/** Fire and forget: suppresses the rejection of a promise that is not awaited. */
 export function forget(promise: Promise<unknown> | undefined): void {
   promise?.catch(() => undefined)
 }

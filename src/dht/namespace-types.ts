@@ -1,11 +1,11 @@
 import type { BlockId, FileId, PeerId } from '../base/index.ts'
 
-/** How a file was cut: at line ends, at line ends outside quotes, or at fixed sizes. */
+/** How a file was split: at line ends, at line ends outside quotes, or at fixed sizes. */
 export type FileFormat = 'lines' | 'csv' | 'binary'
 
 /**
- * Where in a record a block begins, when the one before it did not end with a record. All but `line` are of CSV: behind a delimiter,
- * in a quoted value, and behind a quote there that either closes the value or is the first of two.
+ * A seam is a block boundary inside a record; its value is the parser's state there. All but `line` are for CSV: after
+ * a delimiter, inside a quoted value, and after a quote that either closes the value or starts an escaped quote.
  */
 export const SEAMS = ['line', 'field', 'quoted', 'quote'] as const
 export type Seam = (typeof SEAMS)[number]
@@ -28,11 +28,11 @@ export interface FileStatus {
   /** Last part of the path; '' for the root. */
   name: string
   type: 'file' | 'directory'
-  /** Of a file; 0 for a directory. */
+  /** 0 for a directory. */
   sizeBytes: number
   /** Log time of the commit (file) or of the last change of its entries (directory). */
   modifiedMs: number
-  /** Only files. */
+  /** This and the next four fields are set only for files. */
   fileId?: FileId
   partitions?: number
   replication?: number
@@ -46,7 +46,7 @@ export interface FileStatus {
   group?: string
 }
 
-/** One committed partition and who has it. */
+/** A committed partition and its holders. */
 export interface BlockStatus {
   blockId: BlockId
   index: number
@@ -60,7 +60,7 @@ export interface BlockStatus {
   /** An append wrote it, and a later one may merge it with its neighbours. */
   tail?: boolean
   holders: readonly PeerId[]
-  /** Copies its file wants. */
+  /** Its file's replication factor. */
   replication: number
 }
 
@@ -77,19 +77,19 @@ export interface UnderReplicatedBlock {
   path: string
   blockId: BlockId
   index: number
-  /** Holders that live; 0 means the block is missing. */
+  /** The number of live holders; 0 means that the block is missing. */
   live: number
   wanted: number
 }
 
 export interface ReplicaCounts {
-  /** Blocks of files (snapshots included) with fewer living holders than wanted, or than there are living peers. */
+  /** Blocks of files and snapshots with fewer live replicas than `min(replication, live peers)`. */
   underReplicated: number
-  /** Of those, blocks without any living holder. */
+  /** The subset with no live replica. */
   missing: number
-  /** Blocks that want several copies and have one living holder. */
+  /** Blocks with a replication factor above 1 and a single live replica. */
   lastCopies: number
-  /** Blocks that all living peers hold, and that yet have fewer copies than wanted: only more peers can help. */
+  /** Blocks that are on every live peer, but still below their replication factor: only more peers can help. */
   short: number
 }
 
@@ -97,31 +97,30 @@ export interface Usage {
   files: number
   directories: number
   blocks: number
-  /** Once. */
+  /** Logical size, without replication. */
   sizeBytes: number
-  /** With every copy. */
+  /** Size of all existing replicas. */
   storedBytes: number
 }
 
-/** Something in the trash. */
 export interface TrashEntry {
-  /** Where it was. */
+  /** The original path. */
   path: string
-  /** Where it is. */
+  /** The current path, in the trash. */
   trashPath: string
-  /** Log time of its removal, which also names it: no two are the same. */
+  /** Log time of the removal, which is unique and serves as its id. */
   deletedMs: number
   type: 'file' | 'directory'
   files: number
   sizeBytes: number
 }
 
-/** Limits of a directory; without `limit` there is none. */
+/** The quotas of a directory; an absent `limit` means unlimited. */
 export interface QuotaStatus {
   path: string
   /** Files and directories, itself included. */
   names: { limit?: number; used: number }
-  /** With all copies wanted. */
+  /** File sizes times their replication factors. */
   bytes: { limit?: number; used: number }
 }
 
@@ -137,10 +136,10 @@ export interface OpenWriteStatus {
   fileId: FileId
   path: string
   token?: string
-  /** It adds to a file that is there. */
+  /** True if it appends to an existing file. */
   append: boolean
   expiresAtMs: number
-  /** Which opening of it. */
+  /** The fencing token: the log index of the command that last opened the write. */
   lease: number
   format: FileFormat
   replication: number
@@ -156,7 +155,7 @@ export interface LeaseStatus {
   blocks: number
 }
 
-/** The questions one may ask of the local replicated state. They throw ShoalErrors with the path rules' codes. */
+/** Read-only queries on the local namespace. They throw `ShoalError` for invalid or missing paths. */
 export interface NamespaceView {
   stat(path: string): FileStatus
   exists(path: string): boolean
@@ -169,7 +168,7 @@ export interface NamespaceView {
   /** The block that has a byte of a file now, and where in it that byte is. It follows the sources of `concat` into their target. */
   blockAt(fileId: FileId, offset: number): { path: string; block: BlockStatus; start: number } | undefined
   pathOf(fileId: FileId): string | undefined
-  /** Names a file that has the block, for people. */
+  /** A path to show in messages: that of some file that contains the block. */
   pathOfBlock(blockId: BlockId): string | undefined
   leaseOf(fileId: FileId): LeaseStatus | undefined
   openWrite(fileId: FileId): OpenWriteStatus | undefined
@@ -177,7 +176,7 @@ export interface NamespaceView {
   openWritesAt(path: string, token?: string): OpenWriteStatus[]
   /** Open writes; an expired one is among them until an `expire-leases` entry drops it. */
   openWrites(): number
-  /** True while a visible file, a snapshot or an open write may need the block: what is false is garbage, but see `fenceFor`. */
+  /** True while a file, snapshot or open write may need the block. Other blocks are garbage, but see `fenceFor`. */
   isReferenced(blockId: BlockId): boolean
   /**
    * For a block that nothing references but that a `put-file` may still name: the index for the `fence-puts` that must be applied
@@ -189,14 +188,14 @@ export interface NamespaceView {
   slotsWithData(): number[]
   /** Visible blocks with fewer live holders than `min(replication, live peers)`, the worst first. */
   underReplicated(live: ReadonlySet<PeerId>, limit?: number): UnderReplicatedBlock[]
-  /** How many those are, counted without looking at the blocks. */
+  /** Counts under-replicated blocks without scanning them. */
   replicaCounts(live: ReadonlySet<PeerId>): ReplicaCounts
-  /** Of a subtree; what only snapshots show is not in it. */
+  /** Totals of a subtree, excluding data that only snapshots reference. */
   usage(path?: string): Usage
   quota(path: string): QuotaStatus
   /** Snapshots of a directory, oldest first. */
   snapshots(path: string): SnapshotStatus[]
-  /** What was removed and can come back, the oldest first. */
+  /** Lists the trash, oldest first. */
   trash(options?: { startAfterMs?: number; limit?: number }): TrashEntry[]
   /** Log time of the oldest removal in the trash. */
   oldestTrashMs(): number | undefined

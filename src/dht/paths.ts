@@ -1,17 +1,17 @@
 import { invalidPath } from '../base/index.ts'
 
-/** Bytes of one name, as on most file systems, so that what is here can be copied there. */
+/** The name limit of most file systems, so that files can be copied to them. */
 export const NAME_BYTES_MAX = 255
 /** Bytes of a whole path, PATH_MAX of Linux. */
 export const PATH_BYTES_MAX = 4096
-/** What `rm` takes away lies here for a while, under its log time and the path it had: `/.trash/1760000000000/books/a.txt`. */
+/** `rm` moves entries here, under their log time and original path: `/.trash/1760000000000/books/a.txt`. */
 export const TRASH_NAME = '.trash'
 
 /**
- * The names along an absolute path; none for the root. Doubled and trailing slashes and `.` are dropped; names are
- * kept as they are otherwise (no Unicode normalisation: two spellings are two files, as on Linux).
- * Throws INVALID_PATH for relative paths, `..` (whoever resolved it must have known the directory), NUL, lone surrogates (they
- * have no UTF-8 form, so peers would disagree), and names or paths that are too long.
+ * Splits an absolute path into names; none for the root. Doubled and trailing slashes and `.` are dropped. There is no
+ * Unicode normalisation: two spellings are two files, as on Linux.
+ * Throws INVALID_PATH for relative paths, `..` (the caller must resolve it), NUL, lone surrogates (they have no UTF-8
+ * form, so peers would disagree), and names or paths that are too long.
  */
 export function pathNames(path: string): string[] {
   if (!path.startsWith('/')) throw invalidPath(path, 'it must be absolute: start it with /')
@@ -33,7 +33,7 @@ export function pathNames(path: string): string[] {
   return names
 }
 
-/** The one spelling of a path: `/a/b`, `/` for the root. Throws INVALID_PATH. */
+/** The canonical form of a path: `/a/b`, or `/` for the root. Throws INVALID_PATH. */
 export function normalisePath(path: string): string {
   return joinNames(pathNames(path))
 }
@@ -42,7 +42,7 @@ export function joinNames(names: readonly string[]): string {
   return `/${names.join('/')}`
 }
 
-/** Bytes of a path in its one spelling. */
+/** The UTF-8 length of a canonical path; 0 for the root. */
 export function pathBytes(path: string): number {
   return path === '/' ? 0 : utf8Bytes(path)
 }

@@ -1,4 +1,4 @@
-/** What threads that run tasks need of this folder: they read and write the files of blocks themselves. */
+/** The entry point for workers, which read and write block files directly. */
 export { SMALL_BLOCK_BYTES, SMALL_READS } from './config.ts'
 export { DraftWriter, type DraftPiece, type DraftPlace } from './writes/draft-writer.ts'
 export { readBlockFile } from './store/block-file.ts'

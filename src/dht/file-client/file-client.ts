@@ -57,26 +57,26 @@ export { againIfReplaced }
 const LOCATES_AT_ONCE = 4
 
 export interface ReadOptions extends AbortOptions {
-  /** `stale` answers from what one peer has, even without a leader. @default 'linearizable' */
+  /** `stale` reads one peer's local state, and works without a leader. @default 'linearizable' */
   consistency?: 'linearizable' | 'stale'
 }
 
 export interface ClientPutOptions extends AbortOptions {
-  /** Replace the file that is there, at the moment the new one is whole. @default false: ALREADY_EXISTS */
+  /** Atomically replace an existing file on commit. @default false: ALREADY_EXISTS */
   overwrite?: boolean
-  /** Make missing directories. @default false: NOT_FOUND */
+  /** Create missing parent directories. @default false: NOT_FOUND */
   parents?: boolean
   /** @default 'lines' */
   format?: FileFormat
   /** @default 33_554_432 */
   partitionBytes?: number
-  /** Copies wanted, 1–16. @default 3 */
+  /** Replication factor, 1–16. @default 3 */
   replication?: number
-  /** Names this upload, 1–64 of `[0-9A-Za-z_-]`: interrupted, it can be taken up again, as `upload` does it. */
+  /** Makes the upload resumable, as `upload` does: 1–64 of `[0-9A-Za-z_-]`. */
   token?: string
-  /** With a token: the source begins behind this many partitions, which are stored already. @default 0 */
+  /** With a token: the number of partitions already stored, which the source omits. @default 0 */
   from?: number
-  /** With a token: keep what is stored for a day. @default false: for a minute after the last byte */
+  /** With a token: retain a partial upload for a day. @default false: for a minute after the last byte */
   keep?: boolean
 }
 
@@ -85,9 +85,9 @@ export interface ClientGetOptions extends ReadOptions {
   start?: number
   /** One past the last byte. @default the end */
   end?: number
-  /** Only this partition; `start` and `end` then count inside it. */
+  /** Read only this partition; `start` and `end` are then relative to it. */
   partition?: number
-  /** Only this version: NOT_FOUND when the path names another one by now. */
+  /** Read only this version: NOT_FOUND if the file has been replaced. */
   fileId?: FileId
 }
 
@@ -108,7 +108,7 @@ function formatOf(path: string): FileFormat | undefined {
   return /\.[ct]sv$/i.test(path) ? 'csv' : undefined
 }
 
-/** The mesh's files as clients use them: the command line, the REPL and programs call the same methods. */
+/** The file system API, shared by the command line, the REPL and programs. */
 export class FileClient extends OperatorClient {
   readonly #requests: FileRequests
 
@@ -119,9 +119,9 @@ export class FileClient extends OperatorClient {
   }
 
   /**
-   * Writes a file; it becomes visible whole when this resolves. Not repeated by itself, for a source can be read only once:
-   * after UNDER_REPLICATED or a lost connection nothing is visible and the caller may put again. A `.csv` or `.tsv` is cut between
-   * records unless `format` says otherwise.
+   * Writes a file, which becomes visible atomically. It is not retried, because a source can be read only once: after
+   * UNDER_REPLICATED or a lost connection nothing is visible and the caller may put again. A `.csv` or `.tsv` is split
+   * between records unless `format` says otherwise.
    */
   async put(path: string, content: FileContent, options: ClientPutOptions = {}): Promise<PutReply> {
     const { signal, ...head } = options
@@ -142,7 +142,7 @@ export class FileClient extends OperatorClient {
     }
   }
 
-  /** Writes small files with one request. Static, so that it is no part of `mesh.fs`. */
+  /** Writes small files with one request. Static, so that it is not part of `mesh.fs`. */
   static async putMany(
     client: FileClient,
     files: readonly { path: string; content: Uint8Array; options: ClientPutOptions }[],
@@ -157,7 +157,7 @@ export class FileClient extends OperatorClient {
   }
 
   /**
-   * Adds to a file; readers see the file of before or all of it. Not repeated by itself: after a lost connection look at the size first.
+   * Appends to a file atomically. It is not retried: after a lost connection, check the file's size first.
    * Errors: NOT_FOUND, WRITE_CONFLICT while another append is open.
    */
   async append(path: string, content: FileContent, options: AbortOptions = {}): Promise<AppendReply> {
@@ -177,8 +177,8 @@ export class FileClient extends OperatorClient {
   }
 
   /**
-   * Shortens a file to `sizeBytes`, in one atomic step. The file gets a new `fileId`. Its old version goes to the trash, where running
-   * jobs and reads still find it; with `skipTrash` it goes for good.
+   * Atomically shortens a file to `sizeBytes`, which gives it a new `fileId`. The old version goes to the trash, where
+   * running jobs and reads still find it; `skipTrash` deletes it permanently.
    * Errors: NOT_FOUND, CONFIG_INVALID when the file is shorter, WRITE_CONFLICT while an append to it is open.
    */
   async truncate(
@@ -193,8 +193,8 @@ export class FileClient extends OperatorClient {
   }
 
   /**
-   * Exactly the bytes of the file or range, or an error. When the peer dies the read goes on at another one, at the very next
-   * byte, as long as the file is still the same version.
+   * Streams exactly the bytes of the file or range, or throws. If the peer dies, the read resumes at the next byte on
+   * another peer, provided that the file has not been replaced.
    */
   async *get(path: string, options: ClientGetOptions = {}): AsyncGenerator<Uint8Array, void> {
     const { signal, ...request } = options
@@ -230,7 +230,7 @@ export class FileClient extends OperatorClient {
     return firstLines(this.get(path, options), lines)
   }
 
-  /** The last `lines` lines; reads backwards, so it costs what it shows. */
+  /** The last `lines` lines. Reads backwards, so the cost is proportional to the result. */
   async tail(path: string, lines = 10, options: ReadOptions = {}): Promise<Uint8Array> {
     return againIfReplaced(async () => {
       const { sizeBytes, fileId } = await this.stat(path, options)
@@ -256,8 +256,8 @@ export class FileClient extends OperatorClient {
   }
 
   /**
-   * The entries of a directory, by name; of a file, the file itself.
-   * @param options.startAfter a name: only entries behind it. @default from the first
+   * Lists a directory in name order; for a file, returns the file itself.
+   * @param options.startAfter list only the entries after this name. @default from the first
    * @param options.limit @default all
    */
   async ls(
@@ -302,7 +302,7 @@ export class FileClient extends OperatorClient {
     return this.#requests.ask(namespaceRename, request, signal)
   }
 
-  /** Moves it to the trash, from where `undelete` brings it back for a day; with `skipTrash` it goes for good. */
+  /** Moves a path to the trash, where `undelete` can restore it for a day; `skipTrash` deletes it permanently. */
   async rm(
     path: string,
     options: AbortOptions & { recursive?: boolean; skipTrash?: boolean } = {},
@@ -311,19 +311,19 @@ export class FileClient extends OperatorClient {
     return this.#requests.ask(namespaceRm, { path, ...head, session: this.#requests.nextSession() }, signal)
   }
 
-  /** Of a stale read also how old it may be (`asOf`). */
+  /** A stale read also reports its staleness, as `asOf`. */
   async stat(path: string, options: ReadOptions = {}): Promise<FileEntry & { asOf?: AsOf | undefined }> {
     const { signal, ...head } = options
     return this.#requests.ask(namespaceStat, { path, ...head }, signal)
   }
 
-  /** Size and number of what is in a subtree. */
+  /** Total sizes and counts of a subtree. */
   async usage(path: string, options: ReadOptions = {}): Promise<Usage> {
     const { signal, ...head } = options
     return this.#requests.ask(namespaceUsage, { path, ...head }, signal)
   }
 
-  /** How safe all files are, as the peer that answers sees it. */
+  /** Replication health of all files, as seen by the answering peer. */
   async health(options: AbortOptions & { worstMax?: number } = {}): Promise<ReplicationHealth> {
     const { signal, ...head } = options
     return this.#requests.ask(replicationStatus, head, signal)
@@ -389,7 +389,7 @@ export class FileClient extends OperatorClient {
     return readSmallFiles(client.#requests, paths, options)
   }
 
-  /** How well each file under a path is kept, in the order of their names; a page is asked for at a time. */
+  /** The replication state of each file under a path, in name order, fetched a page at a time. */
   async *fsck(
     path: string,
     options: ReadOptions & { blocks?: boolean } = {},
@@ -411,7 +411,9 @@ export class FileClient extends OperatorClient {
     }
   }
 
-  /** The blocks of a large file come in several answers. One that was replaced meanwhile keeps what came. */
+  /**
+   * Fetches the remaining pages of a large file's blocks. The list may stay partial if the file is replaced meanwhile.
+   */
   async #allBlocks(
     { path, partitions, blocks = [] }: CheckedFile,
     head: Omit<ReadOptions, 'signal'>,
@@ -426,7 +428,7 @@ export class FileClient extends OperatorClient {
     }
   }
 
-  /** Has all holders of a file read their copies, partition after partition, and mend bad ones; what they found. */
+  /** Makes all holders verify their replicas of a file and repair bad ones. Yields the results by partition. */
   async *verify(path: string, options: ReadOptions = {}): AsyncGenerator<VerifiedBlock, void> {
     const { signal, ...head } = options
     for (let startAt = 0; ;) {
@@ -442,7 +444,7 @@ export class FileClient extends OperatorClient {
     }
   }
 
-  /** What the living peers say of their blocks: space, bad replicas found and mended, the scrub. */
+  /** Each live peer's block store status: disk space, bad replicas found and repaired, and scrub progress. */
   async blockHealth(options: AbortOptions = {}): Promise<MeshHealth> {
     return this.#requests.ask(meshBlockHealth, {}, options.signal)
   }

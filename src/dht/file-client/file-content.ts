@@ -2,7 +2,7 @@ import { ShoalError } from '../../base/errors.ts'
 
 type Piece = string | Uint8Array
 
-/** What a program may give as the content of a file: all of it, or piece by piece. Texts are stored as UTF-8. */
+/** The content of a file, whole or in chunks. Strings are stored as UTF-8. */
 export type FileContent = Piece | AsyncIterable<Piece> | Iterable<Piece>
 
 /** @throws VALUE_REFUSED at the first piece that is neither text nor bytes */

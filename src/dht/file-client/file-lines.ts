@@ -24,7 +24,7 @@ export async function firstLines(source: AsyncIterable<Uint8Array>, lines: numbe
   return Buffer.concat(kept)
 }
 
-/** The last `lines` lines of so many bytes; reads backwards, so it costs what it gives. */
+/** The last `lines` lines of a file of `sizeBytes`. Reads backwards, so the cost is proportional to the result. */
 export async function lastLines(
   read: (start: number, end: number) => AsyncIterable<Uint8Array>,
   sizeBytes: number,

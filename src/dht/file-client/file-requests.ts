@@ -11,7 +11,7 @@ import {
 } from '../../base/index.ts'
 import type { SessionSeq } from '../namespace/namespace-commands.ts'
 
-/** How a client reaches the mesh: the peer it is attached to now, another one after that died. */
+/** Sends requests to the client's current peer, which changes on failover. */
 export interface FileClientPort {
   call<Request, ReplyHead>(
     type: MessageType<Request, ReplyHead>,
@@ -21,31 +21,25 @@ export interface FileClientPort {
 }
 
 export interface FileClientOptions {
-  /** Names this client in its mutations, so that a repeated one is done once. @default random */
+  /** Identifies this client's mutations, so that retries are deduplicated. @default random */
   clientId?: string
   /** @default systemRandom */
   random?: Random
-  /** Until an answer begins. Longer than the mesh needs to find a new leader. @default 30_000 */
+  /** Timeout for a reply to begin. Longer than a leader election. @default 30_000 */
   timeoutMs?: number
   /** Longest `put`; its answer comes after the last byte. @default 86_400_000 */
   putTimeoutMs?: number
-  /** How often a request or a read goes on at another peer after its peer died. @default 5 */
+  /** How many times a request or read fails over to another peer. @default 5 */
   retriesMax?: number
 }
 
-/**
- * The peer is gone, not the request refused: another one can answer. Who says CANCELLED without having been told to is about to
- * stop.
- */
+/** Errors after which another peer may succeed. An unrequested CANCELLED means that the peer is shutting down. */
 const PEER_GONE: readonly ErrorCode[] = ['CONNECTION_LOST', 'UNREACHABLE', 'CANCELLED']
 /** Before the first retry; doubled each time, so that five take 1.5 s: time to find another peer. */
 const RETRY_MS = 50
 const DAY_MS = 86_400_000
 
-/**
- * Sends a client's requests. It repeats them when a peer dies, and numbers mutations, so that a repeated one is carried
- * out once.
- */
+/** Sends a client's requests and retries them when a peer dies. Mutations are numbered for deduplication. */
 export class FileRequests {
   readonly #port: FileClientPort
   readonly #clientId: string
@@ -67,7 +61,7 @@ export class FileRequests {
     return { clientId: this.#clientId, seq: ++this.#seq }
   }
 
-  /** For questions, and mutations with a session: they may be asked again. */
+  /** Sends with retries. Only for idempotent requests: reads, and mutations with a session. */
   async ask<Request, ReplyHead>(
     type: MessageType<Request, ReplyHead>,
     head: Request,
@@ -83,7 +77,7 @@ export class FileRequests {
     }
   }
 
-  /** Once, with a body to send. */
+  /** Sends a request with a body, without retries. */
   async send<Request, ReplyHead>(
     type: MessageType<Request, ReplyHead>,
     head: Request,
@@ -93,7 +87,7 @@ export class FileRequests {
     return (await this.#port.call(type, head, { body, timeoutMs: this.#putTimeoutMs, signal })).head
   }
 
-  /** Once, for a reply with a body; whoever reads it goes on elsewhere after `pause`. */
+  /** Opens a streamed reply, without retries. The caller resumes after `backOff`. */
   async open<Request, ReplyHead>(
     type: MessageType<Request, ReplyHead>,
     head: Request,
@@ -102,7 +96,7 @@ export class FileRequests {
     return this.#port.call(type, head, { timeoutMs: this.#timeoutMs, signal })
   }
 
-  /** Waits before the next try, or throws the error when another peer would not do better or it was tried often enough. */
+  /** Waits before the next retry, or rethrows if the error is not retryable or the retries are used up. */
   async pause(error: unknown, retries: number, signal: AbortSignal | undefined): Promise<void> {
     signal?.throwIfAborted()
     if (!PEER_GONE.some(code => hasCode(error, code)) || retries === this.#retriesMax) throw error

@@ -17,11 +17,11 @@ import {
 import type { QuotaStatus, SnapshotStatus, TrashEntry } from '../namespace-types.ts'
 
 interface AskOptions extends AbortOptions {
-  /** `stale` answers from what one peer has, even without a leader. @default 'linearizable' */
+  /** `stale` reads one peer's local state, and works without a leader. @default 'linearizable' */
   consistency?: 'linearizable' | 'stale'
 }
 
-/** The part of a FileClient that runs a mesh rather than moves bytes: trash, quotas, snapshots, copies, metadata. */
+/** The administrative part of `FileClient`: trash, quotas, snapshots, replication and attributes. */
 export class OperatorClient {
   readonly #requests: FileRequests
 
@@ -29,7 +29,7 @@ export class OperatorClient {
     this.#requests = requests
   }
 
-  /** What was removed and can come back, the oldest first. */
+  /** Lists the trash, oldest first. */
   async trash(options: AskOptions = {}): Promise<TrashEntry[]> {
     const { signal, ...head } = options
     const all: TrashEntry[] = []
@@ -43,9 +43,9 @@ export class OperatorClient {
   }
 
   /**
-   * Brings something back from the trash: to where it was, or to `to`; missing directories are made.
-   * @param path where it was; also of something in a directory that was removed
-   * @param options.deletedMs which removal. @default the last that has it
+   * Restores an entry from the trash to its original path, or to `to`, creating missing directories.
+   * @param path the original path, which may be inside a removed directory
+   * @param options.deletedMs selects the removal. @default the latest that contains the path
    */
   async undelete(
     path: string,
@@ -59,7 +59,7 @@ export class OperatorClient {
     )
   }
 
-  /** Ends what has lain in the trash for this long. @param options.ageMs @default 0: all of it */
+  /** Permanently deletes trash entries of at least this age. @param options.ageMs @default 0: all of them */
   async expunge(
     options: AbortOptions & { ageMs?: number } = {},
   ): Promise<{ entries: number; files: number }> {
@@ -80,9 +80,9 @@ export class OperatorClient {
   }
 
   /**
-   * Limits a directory and all below it; null lifts a limit, what is not named stays.
-   * @param limits.names files and directories, itself included
-   * @param limits.bytes with all copies wanted
+   * Sets the quotas of a directory tree. Null clears a limit, and an omitted one is unchanged.
+   * @param limits.names files and directories, including this one
+   * @param limits.bytes file sizes times their replication factors
    */
   async setQuota(
     path: string,
@@ -96,7 +96,7 @@ export class OperatorClient {
     )
   }
 
-  /** Keeps a directory readable as it is now, under `<directory>/.snapshot/<name>`. @param name @default the time in UTC */
+  /** Creates a read-only snapshot at `<directory>/.snapshot/<name>`. @param name @default the time in UTC */
   async createSnapshot(
     directory: string,
     name: string = snapshotName(),
@@ -145,7 +145,7 @@ export class OperatorClient {
     return (await this.#requests.ask(namespaceSnapshots, { path: directory, ...head }, signal)).snapshots
   }
 
-  /** Copies wanted, 1–16; repair makes or drops them afterwards. A directory needs `recursive`. */
+  /** Sets the replication factor, 1–16; repair then adds or removes replicas. A directory needs `recursive`. */
   async setReplication(
     path: string,
     replication: number,
@@ -156,7 +156,7 @@ export class OperatorClient {
     return this.#requests.ask(namespaceSetReplication, request, signal)
   }
 
-  /** Metadata for people and other systems; nothing enforces it. An empty owner or group takes it away. */
+  /** Sets metadata that is stored but not enforced. An empty owner or group clears it. */
   async setAttributes(
     path: string,
     attributes: { mode?: number; owner?: string; group?: string; modifiedMs?: number; recursive?: boolean },
@@ -166,7 +166,7 @@ export class OperatorClient {
     return this.#requests.ask(namespaceSetAttributes, request, options.signal)
   }
 
-  /** Sets the time of a file or directory (@default now, as the log sees it), or makes an empty file. */
+  /** Sets the modification time (@default the current log time), or creates an empty file. */
   async touch(
     path: string,
     options: AbortOptions & { modifiedMs?: number; create?: boolean } = {},
@@ -179,7 +179,7 @@ export class OperatorClient {
     )
   }
 
-  /** Writes that were begun at a path or below it; with a token that one, with its blocks. */
+  /** Lists the open writes at or below a path. With a token, returns only that write, including its blocks. */
   async openWrites(path: string, options: AskOptions & { token?: string } = {}): Promise<OpenWriteEntry[]> {
     const { signal, ...head } = options
     const all: OpenWriteEntry[] = []
@@ -198,7 +198,7 @@ export class OperatorClient {
   }
 }
 
-/** Sorts like the time: `20261122T190000.123Z`. */
+/** Sorts chronologically: `20261122T190000.123Z`. */
 function snapshotName(): string {
   return new Date().toISOString().replaceAll(/[-:]/g, '')
 }

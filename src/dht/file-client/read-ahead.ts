@@ -5,8 +5,8 @@ import { SMALL_BLOCK_BYTES } from '../config.ts'
 const READ_AHEAD_MS = 100
 
 /**
- * The same bytes, as a `WholeBody` when they are few and come at once: then they travel with their request. An error of the source
- * is left to the reader of the result. The caller closes the source.
+ * Buffers a small, promptly ending source into a `WholeBody`, which is sent inline with its request; streams any other.
+ * An error of the source surfaces when the result is read. The caller closes the source.
  */
 export async function readAhead(source: AsyncIterator<Uint8Array, void>): Promise<AsyncIterable<Uint8Array>> {
   const late = Promise.withResolvers<undefined>()
@@ -16,7 +16,7 @@ export async function readAhead(source: AsyncIterator<Uint8Array, void>): Promis
     const pending = source.next()
     const step = await Promise.race([pending.catch(() => undefined), late.promise])
     if (step?.done === true) return new WholeBody(chunks)
-    // Empty chunks count too: a source may give them without end, and never let the timer run.
+    // Empty chunks count too: an endless run of them would starve the timer.
     if (step === undefined || (bytes += Math.max(step.value.length, 1)) > SMALL_BLOCK_BYTES)
       return resumed(chunks, pending, source)
     // A source may fill the same buffer again.

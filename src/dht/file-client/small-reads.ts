@@ -4,14 +4,14 @@ import { fileGetSmall } from '../messages/small-read-messages.ts'
 import type { FileRequests } from './file-requests.ts'
 
 export interface SmallFileOptions extends AbortOptions {
-  /** Only so many bytes of each file. @default all */
+  /** Read at most this many bytes of each file. @default all */
   end?: number
   consistency?: 'linearizable' | 'stale'
 }
 
 export interface SmallFile {
   fileId: FileId
-  /** A view of the reply: who keeps it for long copies it. */
+  /** A view into the whole reply; copy it before retaining it. */
   bytes: Uint8Array
 }
 
@@ -28,7 +28,7 @@ export async function* readSmallFiles(
   }
 }
 
-/** The first of the paths; undefined from a peer of 0.2.0. */
+/** Reads a non-empty prefix of the paths. */
 async function readSome(
   requests: FileRequests,
   paths: string[],

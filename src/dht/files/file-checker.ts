@@ -13,31 +13,29 @@ import { PAGE_MAX } from '../messages/message-fields.ts'
 import type { BlockStatus, FileStatus, NamespaceView } from '../namespace-types.ts'
 import { handleRead } from './reads.ts'
 
-/** Blocks looked at for one page: what is answered in one go must not hold the peer up, nor be a long message. */
+/** Blocks checked per page, which bounds the time on the event loop and the size of the reply. */
 const BLOCKS_MAX = 4_000
-/** The same when they are named, with up to 16 holders of up to 150 bytes each: within the head of a message. */
+/** Blocks per page when they are listed: with 16 holders of 150 bytes each, they still fit a message head. */
 const NAMED_MAX = 400
-/** Replicas of one page that are verified at the same time, over all holders; no more than one holder checks at a time. */
+/** Concurrent verifications across all holders; no more than a single holder accepts. */
 const VERIFY_PARALLEL = 4
-/** Before a holder that has enough to check is asked again, and how often: half a minute. */
+/** Retry delay and count for a BUSY holder: half a minute in total. */
 const BUSY_WAIT_MS = 250
 const BUSY_TRIES = 120
-/** For so long what the holders said is taken as fresh, for the pages of one check: a peer that has just died must not count. */
+/** How long health reports are reused across pages. Short, so that a peer that has just died is not counted. */
 const HEARD_FRESH_MS = 500
 
-/** What the living peers said of their copies. */
+/** The live peers' reports on their replicas. */
 interface Heard {
   atMs: number
   tookMs: number
-  /** By peer: the state of its damaged copies. */
+  /** The state of each peer's damaged replicas. */
   damaged: ReadonlyMap<PeerId, ReadonlyMap<BlockId, 'corrupt' | 'missing'>>
-  /** Peers that did not answer: busy, or dead for so short a time that gossip has them as living. */
+  /** Peers that did not answer: busy, or dead but not yet detected. */
   unheard: ReadonlySet<PeerId>
 }
 
-/**
- * Answers `fsck` and `verify`, a page at a time: are the files under a path whole, and are their bytes what they were?
- */
+/** Serves `fsck` (replica counts) and `verify` (replica contents), a page at a time. */
 export class FileChecker {
   readonly #ports: FileServicePorts
   readonly #health: BlockHealth
@@ -150,7 +148,7 @@ export class FileChecker {
     }
   }
 
-  /** A new check asks the holders again, unless a silent one has just made the check before it wait. */
+  /** A new check polls the holders again, unless an unresponsive one has just delayed the previous check. */
   #heardLately(isFirstPage: boolean): Heard | undefined {
     const heard = this.#heard
     if (heard === undefined || this.#ports.clock.nowMs() - heard.atMs >= HEARD_FRESH_MS) return undefined
@@ -163,7 +161,7 @@ export class FileChecker {
     const askedMs = clock.nowMs()
     const { peers } = await this.#health.ofMesh(signal)
     this.#heard = {
-      // The time of the answer: one that a silent peer has delayed holds for the next pages, too.
+      // Stamped on arrival, so that reports delayed by an unresponsive peer still serve the next pages.
       atMs: clock.nowMs(),
       tookMs: clock.nowMs() - askedMs,
       damaged: new Map(
@@ -223,10 +221,7 @@ export class FileChecker {
   }
 }
 
-/**
- * The files under a path, names in order, and each directory behind what is in it; what comes behind `after`, which need not be
- * there any more.
- */
+/** Walks the tree under a path in post-order, sorted by name. Resumes after the path `after`, which need not exist. */
 export function* filesUnder(
   namespace: NamespaceView,
   path: string,

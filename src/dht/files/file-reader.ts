@@ -10,11 +10,11 @@ export interface OpenOptions extends AbortOptions {
   start?: number | undefined
   /** One past the last byte; past the end means the end. @default the end */
   end?: number | undefined
-  /** Only this partition; `start` and `end` then count inside it. */
+  /** Read only this partition; `start` and `end` are then relative to it. */
   partition?: number | undefined
   /** NOT_FOUND unless the path still names this version. */
   fileId?: FileId | undefined
-  /** `stale` asks nobody and may miss the latest commits. @default 'linearizable' */
+  /** `stale` skips the read barrier, and may miss the latest commits. @default 'linearizable' */
   consistency?: Consistency | undefined
 }
 
@@ -24,7 +24,7 @@ export interface OpenedFile {
   bytes: number
   /** Where `body` starts in the file, or in the partition when one was asked for. */
   start: number
-  /** Of the whole file. */
+  /** The size of the whole file. */
   sizeBytes: number
   partitions: number
   body: AsyncGenerator<Uint8Array, void>
@@ -40,7 +40,7 @@ export class FileReader {
     this.#ports = ports
   }
 
-  /** Looks the file up, then streams; a file that is replaced or removed meanwhile is read to its end all the same. */
+  /** Looks the file up and streams it. The read completes even if the file is replaced or removed meanwhile. */
   async open(path: string, options: OpenOptions = {}): Promise<OpenedFile> {
     const { consistency = 'linearizable', fileId, partition, signal } = options
     if (consistency === 'linearizable') await this.#ports.readBarrier({ signal })

@@ -31,8 +31,8 @@ import { StagedWriter, type StagedTarget } from '../writes/staged-writer.ts'
 import type { ReadBlock, WriteOptions } from '../writes/write-opening.ts'
 
 /**
- * Files as this peer serves them: to clients and to its own jobs (put, get, directories), and to the other peers
- * (replicas). Answers from construction on; `start` begins the collection of garbage.
+ * A peer's file service: serves files and directories to clients and local jobs, and replicas to other peers. It
+ * handles requests as soon as it is constructed; `start` begins the background tasks.
  */
 export class FileService implements AsyncDisposable {
   /** The size of partitions in drafts. Undefined while this peer takes no blocks. */
@@ -79,18 +79,18 @@ export class FileService implements AsyncDisposable {
     new FileChecker(ports, this.#health).register(ports.transport)
   }
 
-  /** Begins what goes on in the background: garbage, the audit, the scrub. */
+  /** Starts orphan collection, the audit and the scrub. */
   start(): void {
     this.#orphans.start()
     this.#health.start()
   }
 
-  /** Writes a file and makes it visible, whole, at once. */
+  /** Writes a file and makes it visible atomically. */
   async put(path: string, source: FileSource, options: WriteOptions = {}): Promise<PutResult> {
     return this.#writer.put(path, source, options)
   }
 
-  /** Writes a file that nobody sees before it is named in a `commit-output`; the caller keeps its lease alive. */
+  /** Writes a file that stays invisible until a `commit-output` names it. The caller renews its lease. */
   async writeOpen(
     path: string,
     source: FileSource,
@@ -99,7 +99,7 @@ export class FileService implements AsyncDisposable {
     return this.#writer.writeOpen(path, source, options)
   }
 
-  /** Writes files, each behind a marker with its name, that become one part of a job for `merge-output`. */
+  /** Writes the files of one part of a job, for `merge-output`. Each is preceded by a marker with its name. */
   async writeStaged(
     target: StagedTarget,
     source: AsyncIterable<Uint8Array | DraftPiece | { file: string }>,
@@ -130,12 +130,12 @@ export class FileService implements AsyncDisposable {
     return this.#ranges.readPlanned(blockId, range)
   }
 
-  /** Has a peer check its copy of a block or fetch one. */
+  /** Asks a peer to verify its replica of a block, or to fetch one. */
   async askToCopy(peer: PeerId, request: CopyRequest, options: CopyOptions = {}): Promise<CopyResult> {
     return this.#blocks.askToCopy(peer, request, options)
   }
 
-  /** Compares the disk with the namespace once and deletes what has been garbage for long enough. */
+  /** Runs one sweep, deleting the orphaned blocks whose grace period has passed. */
   async collectOrphans(options: AbortOptions = {}): Promise<SweepResult> {
     return this.#orphans.sweep(options)
   }

@@ -18,7 +18,7 @@ import { OperatorService } from './operator-service.ts'
 import { handleRead } from './reads.ts'
 import { replicationHealth } from './replication-health.ts'
 
-/** Answers what clients ask about and do to directories and files, without touching their bytes. */
+/** Serves the metadata operations on files and directories. */
 export class NamespaceService {
   readonly #ports: FileServicePorts
 
@@ -75,7 +75,7 @@ export class NamespaceService {
       const blocks = namespace.blocksOf(path)
       const page = blocks.slice(startAt, startAt + limit)
       return {
-        // `blocksOf` refused what is no file.
+        // `blocksOf` has thrown unless this is a file.
         fileId: fileId!,
         sizeBytes,
         format,
@@ -112,7 +112,7 @@ export class NamespaceService {
       wanted: block.replication,
       healthy: alive.length >= Math.min(block.replication, livePeers),
     }
-    // Clients of release 0.2.0 know no seams: this keeps them from reading half a record.
+    // Clients of 0.2.0 do not understand seams; `midLine` stops them from reading half a record.
     if (block.midLine === true || next?.seam !== undefined) place.midLine = true
     if (block.seam !== undefined) place.seam = block.seam
     if (block.tail === true) place.tail = true

@@ -18,7 +18,7 @@ import { PAGE_MAX } from '../messages/message-fields.ts'
 import type { OpenWriteStatus } from '../namespace-types.ts'
 import { handleRead } from './reads.ts'
 
-/** Answers what people who run a mesh ask and order: trash, quotas, snapshots, copies, metadata, open writes. */
+/** Serves administrative requests: trash, quotas, snapshots, replication, attributes and open writes. */
 export class OperatorService {
   readonly #ports: FileServicePorts
 
@@ -56,7 +56,7 @@ export class OperatorService {
     handleRead(transport, this.#ports, namespaceOpenWrites, (namespace, { head }) => {
       const { path, token, startAt = 0 } = head
       const writes = namespace.openWritesAt(path, token)
-      // One write is looked at block by block; of many only the first page, without theirs.
+      // Without a token, page over the writes and omit their blocks. With one, page over that write's blocks.
       if (token === undefined) {
         const shown = writes.slice(startAt, startAt + PAGE_MAX)
         return {
@@ -124,7 +124,7 @@ export class OperatorService {
   }
 }
 
-/** The same without what nobody said: commands have a field or have it not. */
+/** Omits undefined fields, which commands do not allow. */
 function given<Head extends object>(head: Head): { [Key in keyof Head]: Exclude<Head[Key], undefined> } {
   const entries = Object.entries(head).filter(([, value]) => value !== undefined)
   return Object.fromEntries(entries) as { [Key in keyof Head]: Exclude<Head[Key], undefined> }

@@ -36,7 +36,7 @@ export async function* prefetched<Range extends { start: number; end: number }>(
   }
 }
 
-/** A generator whose first step is taken before anybody reads: the call is made, and bytes fill the body's window. */
+/** An eagerly started generator: the request is sent, and the body's window fills, before it is read. */
 class StartedRead implements AsyncIterable<Uint8Array> {
   readonly #source: Chunks
   readonly #first: Promise<IteratorResult<Uint8Array, void>>
@@ -44,7 +44,7 @@ class StartedRead implements AsyncIterable<Uint8Array> {
   constructor(source: Chunks) {
     this.#source = source
     this.#first = source.next()
-    // Reported to whoever reads; nobody may.
+    // A rejection surfaces on reading, which may never happen.
     forget(this.#first)
   }
 

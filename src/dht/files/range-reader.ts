@@ -15,15 +15,14 @@ interface BlockPlace {
   offset: number
 }
 
-/** Bytes of a block; `start` and `end` count inside it. */
+/** A byte range; `start` and `end` are relative to the block. */
 export interface Slice extends BlockPlace {
   start: number
   end: number
 }
 
 /**
- * Reads by file id and offset, for those who looked a file up before appends merged its blocks. The bytes of a file id never change:
- * they only get more.
+ * Reads by file id and offset, so that a read survives appends that merge blocks. A file id's content is append-only.
  */
 export class RangeReader {
   readonly #namespace: () => NamespaceView

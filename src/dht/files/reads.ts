@@ -6,10 +6,7 @@ import type { NamespaceView } from '../namespace-types.ts'
 
 type ReadPorts = Pick<FileServicePorts, 'readBarrier' | 'namespace' | 'asOf'>
 
-/**
- * Answers reads of the namespace: with everything that was acknowledged before the question, or, when it allows that, with
- * what is here, and says how old that is.
- */
+/** Registers a namespace read: linearizable by default, or on request from local state, with its staleness. */
 export function handleRead<
   Request extends { consistency?: Consistency | undefined },
   Reply extends { asOf?: AsOf | undefined },

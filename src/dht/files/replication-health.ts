@@ -3,19 +3,19 @@ import type { FileServicePorts } from '../file-ports.ts'
 import type { UnderReplicatedBlock } from '../namespace-types.ts'
 
 export interface ReplicationHealth {
-  /** Visible blocks with fewer living holders than their file wants, or than there are living peers. */
+  /** Visible blocks with fewer live replicas than `min(replication, live peers)`. */
   underReplicated: number
-  /** Of those, blocks without any living holder: their files cannot be read whole now. */
+  /** The subset with no live replica, whose files cannot be read in full. */
   missing: number
-  /** Beside those: blocks on every living peer, of which there are fewer than copies wanted. */
+  /** Other blocks that are on every live peer, but still below their replication factor. */
   short: number
   /** Slots that change owners. */
   movingSlots: number
-  /** The worst of them, missing ones first. */
+  /** The most under-replicated blocks, missing ones first. */
   worst: UnderReplicatedBlock[]
 }
 
-/** How safe the files are, from the local replicated state and who is alive. */
+/** Computes replication health from the local replicated state and peer liveness. */
 export function replicationHealth(
   ports: Pick<FileServicePorts, 'namespace' | 'slots' | 'peers' | 'isAlive'>,
   worstMax = 100,

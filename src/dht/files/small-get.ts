@@ -30,7 +30,7 @@ interface Found {
   blocks: number
 }
 
-/** Of the first paths, until the batch is full. */
+/** Looks up paths in order until the batch is full. */
 function lookUp(
   namespace: NamespaceView,
   paths: readonly string[],

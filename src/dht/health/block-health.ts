@@ -15,13 +15,10 @@ import { ReplicaMender, type PullReplica, type ReplicaVerdict } from './replica-
 import { Scrubber } from './scrubber.ts'
 import { SlotAudit } from './slot-audit.ts'
 
-/** A peer that does not say how it is within this time counts as unheard. */
+/** A peer that does not report its health within this time counts as unresponsive. */
 const HEALTH_TIMEOUT_MS = 2_000
 
-/**
- * Keeps this peer's replicas good, by scrub and audit and whenever another peer reports a bad one, and answers how they
- * are.
- */
+/** Maintains this peer's replicas through the scrub, the audit and readers' reports, and reports their health. */
 export class BlockHealth implements AsyncDisposable {
   readonly #ports: FileServicePorts
   readonly #options: FileOptions
@@ -29,7 +26,7 @@ export class BlockHealth implements AsyncDisposable {
   readonly mender: ReplicaMender
   readonly scrubber: Scrubber
   readonly audit: SlotAudit
-  /** Checks that this peer's readers asked others for, by block and peer. */
+  /** Pending checks requested by this peer's readers, keyed by block and peer. */
   readonly #asked = new Set<string>()
 
   constructor(ports: FileServicePorts, options: FileOptions, pull: PullReplica, reads: () => ReadCounts) {
@@ -57,13 +54,10 @@ export class BlockHealth implements AsyncDisposable {
     this.audit.start()
   }
 
-  /**
-   * A reader found this replica gone, unreadable or wrong: its peer is told. Not waited for; what is lost here the scrub and
-   * the audit find.
-   */
+  /** Asks a holder to check a replica that a reader found bad. Best effort: the scrub and the audit catch the rest. */
   reportBad(peer: PeerId, block: BlockStatus): void {
     const key = `${block.blockId} ${peer}`
-    // A peer that is asked for a replica it was never said to hold did nothing wrong.
+    // A peer that the log does not list as a holder is not expected to have the block.
     if (!block.holders.includes(peer) || this.#asked.has(key) || this.#asked.size >= this.#options.mendsMax)
       return
     this.#asked.add(key)
@@ -79,7 +73,7 @@ export class BlockHealth implements AsyncDisposable {
       .finally(() => this.#asked.delete(key))
   }
 
-  /** Has a peer, which may be this one, check its replica. */
+  /** Asks a peer, possibly this one, to check its replica. */
   async ask(
     peer: PeerId,
     { blockId }: Pick<BlockStatus, 'blockId'>,
@@ -91,7 +85,7 @@ export class BlockHealth implements AsyncDisposable {
     return (await transport.call(peer, blockCheck, { blockId }, { timeoutMs, signal })).head
   }
 
-  /** How this peer's replicas are. All but the free space is known without looking at the disk. */
+  /** The health of this peer's store. Only the free space needs disk access. */
   async status(): Promise<StoreHealth> {
     const { store } = this.#ports
     const usage = await store
@@ -114,7 +108,7 @@ export class BlockHealth implements AsyncDisposable {
     }
   }
 
-  /** How the replicas of all living peers are, as they answer. */
+  /** Collects the store health of all live peers. */
   async ofMesh(signal?: AbortSignal): Promise<MeshHealth> {
     const { transport } = this.#ports
     const living = this.#ports.peers().filter(({ peerId }) => this.#ports.isAlive(peerId))

@@ -5,26 +5,26 @@ import { BARRIER_TIMEOUT_MS, type FileServicePorts } from '../file-ports.ts'
 
 export interface SweepResult {
   blocks: number
-  /** Blocks that nobody needs now; they are deleted when that has lasted for the grace time. */
+  /** Blocks that are currently unneeded; they are deleted after the grace period. */
   unneeded: number
   deleted: number
 }
 
-/** Blocks judged in one go. */
+/** Blocks examined per turn of the event loop. */
 const SLICE = 500
 
 /**
- * Deletes blocks that no file, lease or move needs. The collector lists the disk BEFORE it waits for fresh replicated
- * state, so it knows every lease under which a listed block can have been written. A small file's block has no lease, and
- * its log entry may come at any time, so the collector has the log refuse that entry first.
+ * Deletes blocks that no file, lease or move needs. It lists the disk BEFORE the read barrier, so it sees every lease
+ * under which a listed block can have been written. A small file's block has no lease and its log entry may arrive at
+ * any time, so the collector first fences that entry with `fence-puts`.
  */
 export class OrphanCollector implements AsyncDisposable {
   readonly #ports: FileServicePorts
   readonly #options: FileOptions
   readonly #isSurplus: (blockId: BlockId) => boolean
-  /** When each block was first seen to be unneeded, without a sweep in between that saw it needed, and how long it may stay. */
+  /** Since when each block has been continuously unneeded, and its grace period. */
   #since = new Map<BlockId, { sinceMs: number; graceMs: number }>()
-  /** Blocks that were on this disk at the start, and that no sweep has seen the log name: nothing says why they are there. */
+  /** Blocks found at start-up that no sweep has seen in the namespace. They get the longer grace period. */
   readonly #unexplained: Set<BlockId>
   #timer: NodeJS.Timeout | undefined
   #running: Promise<SweepResult> | undefined
@@ -41,7 +41,7 @@ export class OrphanCollector implements AsyncDisposable {
     this.#timer ??= setInterval(() => {
       this.sweep({ signal: this.#stop.signal }).catch((error: unknown) => {
         const reason = error instanceof Error ? error.message : String(error)
-        // Usual while there is no leader; then nothing may be deleted.
+        // Expected while there is no leader, when nothing may be deleted.
         if (hasCode(error, 'NO_QUORUM') || this.#stop.signal.aborted) return
         this.#ports.log.warn({ reason }, 'could not look for unneeded blocks')
       })
@@ -49,7 +49,7 @@ export class OrphanCollector implements AsyncDisposable {
     this.#timer.unref()
   }
 
-  /** One sweep at a time; a second caller shares the one under way. */
+  /** One sweep at a time; a second caller shares the one in progress. */
   async sweep(options: AbortOptions = {}): Promise<SweepResult> {
     this.#running ??= this.#sweep(options.signal).finally(() => {
       this.#running = undefined
@@ -93,7 +93,7 @@ export class OrphanCollector implements AsyncDisposable {
     for (const blockId of due) {
       signal?.throwIfAborted()
       if (this.#fenceFor(blockId) !== undefined) continue
-      // Time has passed since the block was judged, and a move may have made this peer an owner.
+      // Check again: a move may have made this peer an owner meanwhile.
       if (!this.#isRemoved(blockId) && !this.#isSurplus(blockId)) continue
       if (await this.#ports.store.delete(blockId)) deleted++
       this.#since.delete(blockId)
@@ -117,7 +117,7 @@ export class OrphanCollector implements AsyncDisposable {
     return this.#ports.namespace().fenceFor(blockId, this.#ports.appliedIndex())
   }
 
-  /** True when the block came while this peer ran, and the log has neither it nor a lease. No name comes twice. */
+  /** True for a block of known origin that no file or lease references. That is final, as ids are never reused. */
   #isRemoved(blockId: BlockId): boolean {
     return !this.#unexplained.has(blockId) && !this.#ports.namespace().isReferenced(blockId)
   }

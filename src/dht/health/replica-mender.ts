@@ -7,12 +7,12 @@ import { accepted, type FileServicePorts } from '../file-ports.ts'
 import type { SlotBlock } from '../namespace-types.ts'
 import { slotOf } from '../slots/ring.ts'
 
-/** What a check found of a replica, and what became of the replica. */
+/** The state in which a check found a replica, and the outcome. */
 export interface ReplicaVerdict {
   found: 'good' | 'corrupt' | 'missing'
   /**
-   * `good`: whole on this disk now. `reported`: the log no longer names this peer as a holder, so that repair makes a copy
-   * elsewhere. `bad`: nobody else has it, or nobody could be told; it is tried again. `unneeded`: no file counts on it here.
+   * `good`: intact on this disk. `reported`: removed from the holders, so the leader re-replicates the block. `bad`: no
+   * other replica is available, or the report failed; it is retried. `unneeded`: this peer is not a holder.
    */
   now: 'good' | 'reported' | 'bad' | 'unneeded'
 }
@@ -21,7 +21,7 @@ export interface ReplicaVerdict {
 export interface MendCounts {
   /** Replicas of this peer that differed from their checksums or could not be read. */
   corruptFound: number
-  /** Replicas that the log gives this peer and its disk does not have. */
+  /** Replicas that the log lists for this peer but that are not on its disk. */
   missingFound: number
   /** Corrupt and missing replicas that were fetched again from another holder. */
   repaired: number
@@ -34,20 +34,19 @@ export interface DamagedReplica {
   state: 'corrupt' | 'missing'
 }
 
-/** Fetches a block from the first of its sources that gives it, and writes it. */
+/** Fetches a block from the first source that can serve it, and stores it. */
 export type PullReplica = (request: CopyRequest, options: CopyOptions) => Promise<unknown>
 
 /**
- * Mends this peer's own replicas that are not what the log says. It puts a bad one aside and fetches the block again
- * from another holder, or reports it, so that repair copies the block elsewhere. It leaves the only copy that can be
- * had where it is, for most of it may be good.
+ * Repairs this peer's corrupt or missing replicas. It quarantines a corrupt one and refetches the block from another
+ * holder, or else reports it so that the leader re-replicates it. The last available replica stays in place, because
+ * most of it may be readable.
  */
 export class ReplicaMender {
   readonly #ports: FileServicePorts
   readonly #options: FileOptions
   readonly #pull: PullReplica
   readonly #running = new Map<BlockId, Promise<ReplicaVerdict>>()
-  /** Bad ones that are not mended yet. */
   readonly #damaged = new Map<BlockId, DamagedReplica['state']>()
   readonly counts: MendCounts = { corruptFound: 0, missingFound: 0, repaired: 0, reported: 0 }
 
@@ -57,7 +56,7 @@ export class ReplicaMender {
     this.#pull = pull
   }
 
-  /** Replicas known to be bad that nobody could mend so far. */
+  /** Replicas that are known to be bad and not repaired yet. */
   damaged(): DamagedReplica[] {
     return [...this.#damaged].map(([blockId, state]) => ({ blockId, state }))
   }
@@ -66,14 +65,14 @@ export class ReplicaMender {
     return this.#running.has(blockId)
   }
 
-  /** Checks run at a time on behalf of others. */
+  /** True at the limit of concurrent checks. */
   get busy(): boolean {
     return this.#running.size >= this.#options.mendsMax
   }
 
   /**
-   * Reads the replica whole, compares it with the log, and mends it when it is bad. A second caller shares the check under
-   * way. Rejects with DISK_FAILED when the whole store has failed, or with the signal's reason.
+   * Verifies the whole replica against the log, and repairs it if it is bad. Concurrent callers share one check.
+   * Rejects with DISK_FAILED if the whole store has failed, or with the signal's reason.
    */
   async check(blockId: BlockId, options: BlockVerifyOptions & CopyOptions = {}): Promise<ReplicaVerdict> {
     const running = this.#running.get(blockId)
@@ -87,17 +86,17 @@ export class ReplicaMender {
     }
   }
 
-  /** These replicas are not on this disk although the log says so: repair is to make other copies, by its own priorities. */
+  /** Reports replicas missing from this disk, so that the leader re-replicates them by its own priorities. */
   async reportMissing(blocks: readonly SlotBlock[]): Promise<void> {
     for (const { blockId } of blocks) this.#note(blockId, 'missing')
-    // The log never forgets the last holder of a block: to say it again and again would only fill it.
+    // The namespace never drops a block's last holder, so reporting that would only fill the log.
     const others = blocks.filter(({ holders }) => holders.length > 1)
     for (let at = 0; at < others.length; at += NAMESPACE_DEFAULTS.blocksPerCommandMax) {
       await this.#report(others.slice(at, at + NAMESPACE_DEFAULTS.blocksPerCommandMax))
     }
   }
 
-  /** Tries what is damaged once more, and deletes what was put aside and is safe elsewhere or needed no more. */
+  /** Retries damaged replicas, and deletes quarantined ones that are safe elsewhere or no longer needed. */
   async settle(signal: AbortSignal): Promise<void> {
     for (const { blockId } of this.damaged().slice(0, this.#options.mendsMax)) {
       if (!this.busy) await this.check(blockId, { signal })
@@ -108,7 +107,7 @@ export class ReplicaMender {
     }
   }
 
-  /** The block as the log knows it, of a visible file or an open write. */
+  /** The block's record in the namespace, from a file or an open write. */
   recordOf(blockId: BlockId): SlotBlock | undefined {
     const name = parseBlockId(blockId)
     if (name === undefined) return undefined
@@ -148,7 +147,7 @@ export class ReplicaMender {
       options.signal?.throwIfAborted()
       if (hasCode(error, 'CORRUPT_REPLICA')) return 'corrupt'
       if (hasCode(error, 'NOT_FOUND')) return store.has(blockId) ? 'corrupt' : 'missing'
-      // One file that cannot be read is a corrupt replica; a disk that does not work is another matter.
+      // An unreadable file is a corrupt replica only if the disk otherwise works.
       if (hasCode(error, 'DISK_FAILED') && (await store.probe(blockId))) return 'corrupt'
       throw error
     }
@@ -178,8 +177,8 @@ export class ReplicaMender {
   }
 
   /**
-   * Puts a bad replica aside. False when no other holder has the block: then it stays, for most of it may still be
-   * read.
+   * Quarantines a corrupt replica. Without another holder it stays, as most of it may be readable, and this returns
+   * false.
    */
   protected async putAside(
     blockId: BlockId,
@@ -190,7 +189,7 @@ export class ReplicaMender {
     return others > 0
   }
 
-  /** False when the log could not be told. */
+  /** Returns false if the report could not be committed. */
   async #report(blocks: readonly SlotBlock[]): Promise<boolean> {
     const { self } = this.#ports.transport
     using deadline = withDeadline('the report of lost replicas', this.#options.reportTimeoutMs)

@@ -9,27 +9,27 @@ export interface ScrubStatus {
   blocks: number
   bytes: number
   bad: number
-  /** Blocks that were due when they were last counted and are not done yet. */
+  /** Blocks remaining in the current pass. */
   due: number
-  /** When the block that was longest not verified was; milliseconds of the wall clock. Undefined without blocks. */
+  /** The wall-clock time of the least recent verification; undefined if there are no blocks. */
   oldestMs: number | undefined
 }
 
-/** Between two looks for blocks that are due. */
+/** Pause between passes. */
 const PASS_MS = 60_000
-/** A block verified longer than this after now was so by a clock that was wrong. */
+/** A verification time further in the future than this came from a wrong clock. */
 const CLOCK_SLACK_MS = 3_600_000
-/** Between two looks whether others still read and write. */
+/** Polling interval while yielding to other I/O. */
 const BUSY_POLL_MS = 25
-/** Blocks that are put in order at a time; the rest follows when they are done. */
+/** Blocks queued per pass; the rest wait for the next. */
 const QUEUE_MAX = 10_000
-/** Entries looked at in one go. */
+/** Blocks examined per turn of the event loop. */
 const SLICE = 2_000
 
 /**
- * Reads every block of this peer now and then, the one first that was not verified for the longest time, and has bad
- * ones mended. The disk keeps the time at which a block was last verified, so a restarted peer goes on where it was.
- * The scrub is slow on purpose: it reads at most `scrubBytesPerSecond`, and lets other reads and writes go first.
+ * The block scanner: periodically verifies every local block, least recently verified first, and has bad ones repaired.
+ * Verification times are stored on disk, so the scan resumes after a restart. It is throttled to `scrubBytesPerSecond`,
+ * and yields to other reads and writes.
  */
 export class Scrubber implements AsyncDisposable {
   readonly #ports: FileServicePorts
@@ -39,11 +39,11 @@ export class Scrubber implements AsyncDisposable {
   readonly #stop = new AbortController()
   #loop: Promise<void> | undefined
   #queue: BlockId[] = []
-  /** Monotonic: when the bytes read so far are paid for. */
+  /** The monotonic time at which the rate limit covers the bytes read so far. */
   #paidMs = 0
   readonly #status: ScrubStatus = { blocks: 0, bytes: 0, bad: 0, due: 0, oldestMs: undefined }
 
-  /** @param wallMs the wall clock, by which it is known over restarts when a block was verified. */
+  /** @param wallMs the wall clock, since verification times must survive restarts */
   constructor(
     ports: FileServicePorts,
     options: FileOptions,
@@ -66,7 +66,7 @@ export class Scrubber implements AsyncDisposable {
     return { ...this.#status, due: this.#queue.length }
   }
 
-  /** Verifies all that is due now, in order; how many blocks that were. */
+  /** Verifies the blocks that are due, and returns their number. */
   async pass(options: AbortOptions = {}): Promise<number> {
     const signal = options.signal ?? this.#stop.signal
     this.#queue = await this.#due(signal)
@@ -87,12 +87,12 @@ export class Scrubber implements AsyncDisposable {
     const { signal } = this.#stop
     while (!signal.aborted) {
       await this.pass({ signal })
-      // Also after work was done: a block that nobody can mend stays due.
+      // Sleep even after a pass that did work, because an unrepairable block stays due.
       await sleep(Math.min(PASS_MS, this.#options.scrubPeriodMs), { signal }).catch(() => undefined)
     }
   }
 
-  /** False when the block could not be looked at: gone, or the disk has failed. */
+  /** Returns false if the block is gone or the disk has failed. */
   async #verify(blockId: BlockId, signal: AbortSignal): Promise<boolean> {
     if (!this.#ports.store.has(blockId)) return false
     try {
@@ -108,7 +108,7 @@ export class Scrubber implements AsyncDisposable {
     }
   }
 
-  /** Waits for others to be done, for a while, and for as long as these bytes may take. */
+  /** Applies the rate limit, then yields to other I/O for a bounded time. */
   async #pace(bytes: number, signal: AbortSignal): Promise<void> {
     this.#status.bytes += bytes
     const { scrubBytesPerSecond, scrubYieldMs } = this.#options

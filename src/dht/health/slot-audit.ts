@@ -9,17 +9,17 @@ import { digestOf, sameDigest, StoreDigest } from './store-digest.ts'
 export interface AuditResult {
   /** Slots whose digests differed, so that they were listed. */
   listed: number
-  /** Blocks that the log gives this peer and its disk does not have; reported. */
+  /** Blocks that the log lists for this peer but that are not on its disk; they are reported. */
   missing: number
-  /** Blocks whose file has another length than the log says; checked and mended. */
+  /** Blocks whose size differs from the log's; they are checked and repaired. */
   misfits: number
-  /** Blocks that the log does not give this peer: the orphan collector judges them. */
+  /** Blocks that the log does not list for this peer; they are left to the orphan collector. */
   surplus: number
 }
 
-/** Slots compared in one go; 4,096 are done in 64 goes, each of a fraction of a millisecond for a usual mesh. */
+/** Slots compared per turn of the event loop: typically a fraction of a millisecond. */
 const SLICE_SLOTS = 64
-/** Pause between two tries of the first audit. */
+/** Retry delay for the first audit. */
 const FIRST_AGAIN_MS = 500
 
 /**
@@ -45,8 +45,8 @@ export class SlotAudit implements AsyncDisposable {
   }
 
   /**
-   * Begins with what is on the disk now, as soon as the log is up to date here: a peer may have come back without its blocks.
-   * Then each `auditMs`, and at once when the disk fails.
+   * Runs an audit as soon as the local state is current, because a peer may restart without its blocks. Then runs one
+   * every `auditMs`, and immediately if the disk fails.
    */
   start(): void {
     if (this.#timer !== undefined) return
@@ -65,18 +65,17 @@ export class SlotAudit implements AsyncDisposable {
         await this.run()
         return
       } catch {
-        // There is no leader yet, or this peer is no member.
+        // There is no leader yet, or this peer is not a member.
         await sleep(FIRST_AGAIN_MS, { signal }).catch(() => {})
       }
     }
   }
 
-  /** The newest result. */
   get last(): AuditResult | undefined {
     return this.#last
   }
 
-  /** One pass at a time; a second caller shares the one under way. Rejects with NO_QUORUM when a difference cannot be judged. */
+  /** Concurrent callers share one pass. Rejects with NO_QUORUM if a difference cannot be confirmed. */
   async run(options: AbortOptions = {}): Promise<AuditResult> {
     this.#running ??= this.#run(options.signal ?? this.#stop.signal).finally(() => {
       this.#running = undefined
@@ -116,7 +115,7 @@ export class SlotAudit implements AsyncDisposable {
       missing.push(...this.#list(slot, result))
     }
     if (missing.length > 0) {
-      // What is applied here may be old: the log may have taken the blocks from this peer long ago.
+      // The local state may be stale: this peer may have stopped being a holder long ago.
       using deadline = withDeadline('a fresh view of the files', BARRIER_TIMEOUT_MS, signal)
       await this.#ports.readBarrier({ signal: deadline })
       missing = missing.filter(({ blockId }) => this.#isMissing(this.#mender.recordOf(blockId)))
@@ -144,7 +143,7 @@ export class SlotAudit implements AsyncDisposable {
       .filter(block => block.holders.includes(self))
   }
 
-  /** Missing ones; the others are counted, and those of a wrong length are checked. */
+  /** Returns the slot's missing blocks, counts other differences, and checks blocks of the wrong size. */
   #list(slot: number, result: AuditResult): SlotBlock[] {
     const held = this.#held.blocksIn(slot)
     const expected = this.#expected(slot)

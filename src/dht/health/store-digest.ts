@@ -2,7 +2,7 @@ import { asFileId, type BlockId } from '../../base/index.ts'
 import { parseBlockId } from '../block-id.ts'
 import { hashText, slotOf } from '../slots/ring.ts'
 
-/** Stands for a set of blocks: two sets with the same digest are the same, but for one chance in 2^64. */
+/** An order-independent digest of a set of blocks, with a collision probability of 2^-64. */
 export interface SetDigest {
   count: number
   sizeBytes: number
@@ -13,7 +13,6 @@ export interface SetDigest {
 const SEED = 0x51ab
 const EMPTY: SetDigest = { count: 0, sizeBytes: 0, xor: [0, 0] }
 
-/** The digest of a list of blocks. */
 export function digestOf(blocks: Iterable<{ blockId: BlockId; sizeBytes: number }>): SetDigest {
   let digest = EMPTY
   for (const { blockId, sizeBytes } of blocks) digest = changed(digest, blockId, sizeBytes, 1)
@@ -24,7 +23,7 @@ export function sameDigest(a: SetDigest, b: SetDigest): boolean {
   return a.count === b.count && a.sizeBytes === b.sizeBytes && a.xor[0] === b.xor[0] && a.xor[1] === b.xor[1]
 }
 
-/** The blocks of a store by slot, with a digest of each slot that is kept up to date with every block that comes or goes. */
+/** A store's blocks by slot, with an incrementally maintained digest for each slot. */
 export class StoreDigest {
   readonly #slotCount: number
   readonly #slots = new Map<number, Map<BlockId, number>>()
@@ -34,7 +33,7 @@ export class StoreDigest {
     this.#slotCount = slotCount
   }
 
-  /** The block is there with this size, or not at all. */
+  /** Adds or updates a block; an undefined size removes it. */
   set(blockId: BlockId, sizeBytes: number | undefined): void {
     const name = parseBlockId(blockId)
     if (name === undefined) return

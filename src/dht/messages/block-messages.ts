@@ -3,7 +3,7 @@ import { message } from '../../base/index.ts'
 import { BATCH_FILES_MAX, SMALL_BLOCK_BYTES } from '../config.ts'
 import { blockId, count, offset, PAGE_MAX, path, peerId, sha256 } from './message-fields.ts'
 
-/** Damaged copies that one peer names; the rest is counted. */
+/** Damaged replicas that one peer lists; the rest are only counted. */
 export const DAMAGED_MAX = 1_000
 
 /** Peers named as sources of one copy. */
@@ -48,11 +48,11 @@ const pipeRequest = z.object({
   blockId,
   path,
   leaseIndex: count,
-  /** Of the body's first byte in the block: more than 0 when a broken pipeline is rebuilt. */
+  /** The block offset at which the body starts: above 0 during pipeline recovery. */
   offset,
   /** The rest of the pipeline, in order. */
   next: z.array(peerId).max(PIPELINE_MAX),
-  /** Replicas from the receiver on without which the block is not safe. */
+  /** The minimum number of replicas required from the receiver and its downstream peers. */
   needed: z.int().positive(),
 })
 export type PipeRequest = z.infer<typeof pipeRequest>
@@ -65,21 +65,21 @@ const replicaOutcome = z.union([
 export type ReplicaOutcome = z.infer<typeof replicaOutcome>
 
 /**
- * Body: a block, which the receiver stores and forwards at once. The answer says what became of its own replica and of those
- * behind it; the sender goes on with the peers that it does not name. Fenced like `dht.block.write`.
+ * Body: a block, which the receiver stores and forwards as it arrives. The reply has the outcomes of its own and the
+ * downstream replicas; the sender continues with any peer that it omits. Fenced like `dht.block.write`.
  */
 export const blockPipe = message({
   name: 'dht.block.pipe',
   from: 'peers',
   bodyClass: 'replica',
-  // In one class, pipelines that run in opposite directions could take all places at both peers, and wait for each other.
+  // With a single class, opposing pipelines could use up both peers' request limits and deadlock.
   requestClass: ({ next }) =>
     next.length > 1 ? 'pipeline-head' : next.length > 0 ? 'pipeline-middle' : 'replica',
   request: pipeRequest,
   reply: z.object({ replicas: z.array(replicaOutcome).max(PIPELINE_MAX + 1) }),
 })
 
-/** To the predecessor in a pipeline: all peers from the sender on have received so many bytes. It does not mean durable. */
+/** Sent upstream: the sender and all its downstream peers have received `bytes`, which may not be durable yet. */
 export const blockAck = message({
   name: 'dht.block.ack',
   from: 'peers',
@@ -87,7 +87,7 @@ export const blockAck = message({
   reply: z.void(),
 })
 
-/** From the writer: the block is given up, so its pipeline will not be rebuilt. */
+/** From the writer: the block is aborted, so its pipeline will not be recovered. */
 export const blockAbort = message({
   name: 'dht.block.abort',
   from: 'peers',
@@ -105,8 +105,7 @@ export const blockRead = message({
 })
 
 /**
- * "Have this block, verified": the receiver checks the copy it has, or pulls one from a holder, and answers only when
- * it has it on disk with this length and hash.
+ * The receiver verifies its replica or pulls one from a holder, and replies once it is on disk with this size and hash.
  */
 export const blockCopy = message({
   name: 'dht.block.copy',
@@ -116,9 +115,9 @@ export const blockCopy = message({
     bytes: count,
     sha256,
     from: z.array(peerId).max(SOURCES_MAX),
-    /** The slot's epoch as the asking planner sees it; where the slot has moved on it is refused with STALE_EPOCH. */
+    /** The slot's epoch according to the planner; refused with STALE_EPOCH if the receiver's is newer. */
     fence: z.object({ slot: count, epoch: count }).optional(),
-    /** Hardly a copy is left: do not slow it down. */
+    /** The block is at risk of loss, so the copy is not throttled. */
     urgent: z.boolean().optional(),
   }),
   reply: storedBlock.extend({ copied: z.boolean() }),
@@ -129,10 +128,7 @@ const replicaVerdict = z.object({
   now: z.enum(['good', 'reported', 'bad', 'unneeded']),
 })
 
-/**
- * "Your replica seems bad", or "is it good?": the holder reads it whole, compares it with the log, and mends it when it is bad.
- * Refused with BUSY when it has enough to check already.
- */
+/** The holder verifies its replica against the log and repairs it if needed. BUSY if too many checks are running. */
 export const blockCheck = message({
   name: 'dht.block.check',
   from: 'peers',
@@ -143,36 +139,36 @@ export const blockCheck = message({
 const storeHealth = z.object({
   blocks: count,
   usedBytes: count,
-  /** Before the reserve is taken off; 0 when the disk does not say. */
+  /** Includes the reserve; 0 if unknown. */
   freeBytes: count,
-  /** Why the whole store is given up. */
+  /** Why the whole store has failed. */
   failure: z.string().max(1_000).optional(),
   /** Since the peer started: bad replicas found, and what became of them. */
   corruptFound: count,
   missingFound: count,
   repaired: count,
   reported: count,
-  /** Bad ones that nobody could mend so far; no more than DAMAGED_MAX are named. */
+  /** Bad replicas that are not repaired yet; `damaged` lists at most DAMAGED_MAX. */
   damagedCount: count,
   damaged: z.array(z.object({ blockId, state: z.enum(['corrupt', 'missing']) })).max(DAMAGED_MAX),
-  /** Kept aside until good copies exist. */
+  /** Corrupt replicas, retained until enough good ones exist. */
   quarantined: count,
   scrub: z.object({
     blocks: count,
     bytes: count,
     bad: count,
     due: count,
-    /** Of the block that was longest not verified: how long ago. */
+    /** The age of the least recent verification. */
     oldestAgeMs: z.number().optional(),
   }),
-  /** The newest comparison of log and disk. */
+  /** The latest `AuditResult`. `misfits` counts blocks of the wrong size. */
   audit: z.object({ listed: count, missing: count, misfits: count, surplus: count }).optional(),
-  /** Reads of blocks by this peer; how many asked a second holder, and how often that one was faster. */
+  /** This peer's block reads, how many were hedged, and how often the hedge won. */
   reads: z.object({ reads: count, hedged: count, won: count }),
 })
 export type StoreHealth = z.infer<typeof storeHealth>
 
-/** How a peer's blocks are: its own counters, from memory. */
+/** The health counters of one peer's block store. */
 export const blockHealth = message({
   name: 'dht.block.health',
   from: 'everyone',
@@ -185,7 +181,7 @@ const meshHealth = z.object({
 })
 export type MeshHealth = z.infer<typeof meshHealth>
 
-/** The same of all living peers, asked by the one that answers; without `health` a peer did not say. */
+/** Store health of all live peers, gathered by the receiver. `health` is absent if a peer did not answer. */
 export const meshBlockHealth = message({
   name: 'dht.block.health.all',
   from: 'everyone',
@@ -194,8 +190,8 @@ export const meshBlockHealth = message({
 })
 
 /**
- * Deletes a replica that is one too many. The receiver decides from its own applied state: only when that has reached
- * `appliedIndex`, and only a block of which it is neither holder nor owner.
+ * Deletes an excess replica. The receiver does so only if it has applied `appliedIndex`, and its own state shows that
+ * it is neither a holder nor an owner of the block.
  */
 export const blockDelete = message({
   name: 'dht.block.delete',
@@ -204,7 +200,7 @@ export const blockDelete = message({
   reply: z.object({ deleted: z.boolean() }),
 })
 
-/** How safe the files are, as this peer sees it. */
+/** Replication health, as seen by the receiver. */
 export const replicationStatus = message({
   name: 'dht.replication.status',
   from: 'everyone',

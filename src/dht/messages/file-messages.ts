@@ -37,14 +37,14 @@ const partitionPlace = z.object({
   tail: z.boolean().optional(),
   sha256,
   slot: count,
-  /** Who should have it, in order. */
+  /** The peers that should store it, in order of preference. */
   owners: z.array(peerId),
-  /** Who has it, living ones first. */
+  /** The peers that store it, live ones first. */
   holders: z.array(peerId),
-  /** Living holders. */
+  /** The number of live holders. */
   live: count,
   wanted: count,
-  /** True when at least `min(wanted, living peers)` holders live. */
+  /** True if `live` is at least `min(wanted, live peers)`. */
   healthy: z.boolean(),
 })
 export type PartitionPlace = z.infer<typeof partitionPlace>
@@ -52,38 +52,38 @@ export type PartitionPlace = z.infer<typeof partitionPlace>
 const putRequest = z.object({
   path,
   overwrite: z.boolean().optional(),
-  /** Make missing directories. */
+  /** Create missing parent directories. */
   parents: z.boolean().optional(),
   partitionBytes: z.int().positive().max(PARTITION_BYTES_MAX).optional(),
   format: format.optional(),
   replication: z.int().min(1).max(16).optional(),
-  /** Names the upload, so that it can be taken up again. */
+  /** Identifies the upload, so that it can be resumed. */
   token: z
     .string()
     .regex(/^[\w-]{1,64}$/)
     .optional(),
-  /** The body begins behind this many partitions, which an earlier request of this token brought. */
+  /** The number of partitions already stored under this token, which the body omits. */
   from: count.optional(),
-  /** Keep what is recorded for a day, not only while bytes come. */
+  /** Retain a partial upload for a day, instead of for the ordinary lease. */
   keep: z.boolean().optional(),
-  /** The sender has the whole body at hand, and it is at most 64 KiB. */
+  /** The sender has buffered the whole body, which is at most 64 KiB. */
   small: z.boolean().optional(),
 })
 const putReply = z.object({
   fileId,
-  /** Of the whole file. */
+  /** The size of the whole file. */
   bytes: count,
   partitions: count,
-  /** Partitions that were committed with fewer copies than wanted; repair tops them up. */
+  /** Partitions that were committed under-replicated; repair completes them. */
   degraded: count.optional(),
-  /** Names of the peers whose disks had no room for the copies that are missing. */
+  /** Names of the peers whose disks were too full for the missing replicas. */
   fullDisks: z.array(z.string()).optional(),
   /** The log index at which the file became visible. */
   index: count,
 })
 export type PutReply = z.infer<typeof putReply>
 
-/** Body: the bytes of the file. Unless it is small, it is refused before any byte is read when the path will not do. */
+/** Body: the file's content. Unless the file is small, a bad path is refused before any byte is read. */
 export const filePut = message({
   name: 'dht.file.put',
   from: 'everyone',
@@ -93,8 +93,8 @@ export const filePut = message({
 })
 
 /**
- * Body: small files, one after the other. `exists`: another file has the path. `alone`: the file is not visible, and `dht.file.put`
- * stores it or says why not.
+ * Body: the concatenated small files. `exists`: the path is taken. `alone`: the file was not stored, and the client
+ * must send it with `dht.file.put`, which stores it or reports the error.
  */
 export const filePutMany = message({
   name: 'dht.file.put.many',
@@ -114,7 +114,7 @@ export const filePutMany = message({
 
 export type PutOutcome = z.infer<typeof filePutMany.reply>['files'][number]
 
-/** Body: the bytes to add. Refused before any byte is read when the path will not do, or another append is open. */
+/** Body: the bytes to append. A bad path or a concurrent append is refused before any byte is read. */
 export const fileAppend = message({
   name: 'dht.file.append',
   from: 'everyone',
@@ -125,7 +125,7 @@ export const fileAppend = message({
     seams: z.boolean().optional(),
   }),
   reply: putReply.extend({
-    /** Bytes that are new. */
+    /** The number of bytes appended. */
     appended: count,
   }),
 })
@@ -154,9 +154,9 @@ const getRequest = z.object({
   start: z.int().optional(),
   /** One past the last byte; past the end means the end. @default the end */
   end: offset.optional(),
-  /** Only this partition; `start` and `end` then count inside it. */
+  /** Read only this partition; `start` and `end` are then relative to it. */
   partition: count.optional(),
-  /** Refuse with NOT_FOUND unless the path still names this version (for reads that go on elsewhere). */
+  /** Refuse with NOT_FOUND if the file has been replaced; used when a read fails over. */
   fileId: fileId.optional(),
   consistency,
 })
@@ -166,7 +166,7 @@ const getReply = z.object({
   bytes: count,
   /** Where the body starts in the file or partition. */
   start: offset,
-  /** Of the whole file. */
+  /** The size of the whole file. */
   sizeBytes: count,
   partitions: count,
   asOf,
@@ -198,7 +198,7 @@ export const fileLocate = message({
     /** Release 0.2.0 does not say it. */
     format: format.optional(),
     places: z.array(partitionPlace),
-    /** True when there are partitions behind the last of `places`. */
+    /** True if more partitions follow `places`. */
     more: z.boolean(),
     asOf,
   }),
@@ -241,7 +241,7 @@ const checkedBlock = z.object({
       peer: peerId,
       name: z.string(),
       state: z.enum(['good', 'dead', 'corrupt', 'missing']),
-      /** Of a holder that counts as living but did not answer: its state is `dead` until it does. */
+      /** The holder is considered alive but did not answer, so it is reported as `dead`. */
       inDoubt: z.literal(true).optional(),
     }),
   ),
@@ -253,30 +253,30 @@ const checkedFile = z.object({
   sizeBytes: count,
   replication: count,
   partitions: count,
-  /** Blocks with fewer good copies than wanted, or than there are living peers; those without any are in `missing` instead. */
+  /** Blocks with fewer good replicas than `min(replication, live peers)`, excluding the `missing` ones. */
   underReplicated: count,
   missing: count,
-  /** Blocks that every living peer holds, of which there are fewer than copies wanted. */
+  /** Blocks that are on every live peer, but still below their replication factor. */
   short: count,
-  /** Copies that their holders know to be bad. */
+  /** Replicas that their holders know to be corrupt. */
   corrupt: count,
-  /** Copies whose holders count as living but did not answer, so they are not counted as good. Older peers do not say it. */
+  /** Replicas whose holders are considered alive but did not answer; they do not count as good. */
   inDoubt: count.optional(),
   blocks: z.array(checkedBlock).optional(),
 })
 export type CheckedFile = z.infer<typeof checkedFile>
 
-/** How well the files under a path are kept: by the log, by who is alive and answers, and by what the holders say of their damaged copies. */
+/** `fsck`: the replication state of the files under a path, from the log, peer liveness and the holders' reports. */
 export const fileCheck = message({
   name: 'dht.file.check',
   from: 'everyone',
   request: z.object({
     path,
-    /** A path: files behind it in the order of the walk. */
+    /** Resume the walk after this path. */
     startAfter: path.optional(),
-    /** Name the blocks and their holders too. */
+    /** Also list the blocks and their holders. */
     blocks: z.boolean().optional(),
-    /** Of a file with more blocks than one answer takes: those from here on. */
+    /** The first block to list, for a file with more blocks than fit one reply. */
     startBlock: count.optional(),
     filesMax: z.int().min(1).max(PAGE_MAX).optional(),
     consistency,
@@ -284,9 +284,9 @@ export const fileCheck = message({
   reply: z.object({
     files: z.array(checkedFile),
     more: z.boolean(),
-    /** Then: what to name as `startAfter`; the last file, or an empty directory behind it. */
+    /** With `more`: the next `startAfter`, which is the last file or directory visited. */
     next: path.optional(),
-    /** Living peers that did not say what is damaged. */
+    /** Live peers that did not report their damaged replicas. */
     unheard: z.array(peerId),
     asOf,
   }),
@@ -309,7 +309,7 @@ const verifiedBlock = z.object({
 })
 export type VerifiedBlock = z.infer<typeof verifiedBlock>
 
-/** Has the holders read their copies of a file's partitions and compare them with the committed hashes; bad ones are mended. */
+/** Makes the holders verify a file's replicas against the committed hashes, and repair bad ones. */
 export const fileVerify = message({
   name: 'dht.file.verify',
   from: 'everyone',

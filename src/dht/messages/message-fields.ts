@@ -3,12 +3,12 @@ import { asBlockId, asFileId, asPeerId } from '../../base/index.ts'
 import { BLOCK_ID_PATTERN, FILE_ID_PATTERN } from '../block-id.ts'
 import { PATH_BYTES_MAX } from '../paths.ts'
 
-/** Fields that several messages of this folder have. */
+/** Field schemas shared by messages and log commands. */
 
-/** Entries of one directory answer, or partitions of one locate answer: the rest is asked for next. */
+/** Page size of directory listings and block locations. */
 export const PAGE_MAX = 1_000
 
-// Longer than any valid path, so that the path rules can say what is wrong with a slightly too long one.
+// Longer than any valid path, so that path validation can give a precise error for one that is slightly too long.
 export const path = z.string().max(2 * PATH_BYTES_MAX)
 export const peerId = z.string().min(1).max(128).transform(asPeerId)
 export const fileId = z.string().regex(FILE_ID_PATTERN).transform(asFileId)
@@ -17,16 +17,16 @@ export const sha256 = z.string().regex(/^[0-9a-f]{64}$/)
 export const count = z.int().nonnegative()
 export const offset = z.int().nonnegative()
 export const format = z.enum(['lines', 'csv', 'binary'])
-/** Makes sending the mutation again harmless: the first answer is given again. */
+/** Makes a mutation idempotent: a retry gets the original result. */
 export const session = z.object({ clientId: z.string().min(1).max(128), seq: z.int().positive() }).optional()
-/** `stale` answers from what this peer has applied so far, even without a leader. */
+/** `stale` reads the peer's local state, and works without a leader. */
 export const consistency = z.enum(['linearizable', 'stale']).optional()
 
-/** How old a stale answer may be. Never in one that is not stale. */
+/** The staleness of a reply. Only stale reads have it. */
 export const asOfSchema = z.object({
-  /** The last log entry that it knows of. */
+  /** The applied index that the reply reflects. */
   index: count,
-  /** Since the answering peer last heard of a leader that a majority followed; absent when it has not since it began. */
+  /** Time since the peer's last contact with a leader that had a quorum; absent if none since start-up. */
   ageMs: z.number().min(0).optional(),
 })
 export type AsOf = z.infer<typeof asOfSchema>

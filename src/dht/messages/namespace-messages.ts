@@ -35,7 +35,7 @@ export const namespaceLs = message({
   from: 'everyone',
   request: z.object({
     path,
-    /** A name; entries behind it. */
+    /** List only the entries after this name. */
     startAfter: z.string().max(PATH_BYTES_MAX).optional(),
     limit: z.int().min(1).max(PAGE_MAX).optional(),
     consistency,
@@ -70,7 +70,7 @@ export const namespaceRm = message({
   request: z.object({
     path,
     recursive: z.boolean().optional(),
-    /** For good, at once. @default false: into the trash */
+    /** Delete permanently. @default false: move to the trash */
     skipTrash: z.boolean().optional(),
     session,
   }),
@@ -78,7 +78,7 @@ export const namespaceRm = message({
     files: count,
     directories: count,
     sizeBytes: count,
-    /** Where it is now. */
+    /** Its path in the trash. */
     trash: z.string().optional(),
     index: count,
   }),
@@ -88,9 +88,9 @@ const blockUsage = z.object({
   files: count,
   directories: count,
   blocks: count,
-  /** Each file once. */
+  /** Logical size, without replication. */
   sizeBytes: count,
-  /** With every copy. */
+  /** Size of all existing replicas. */
   storedBytes: count,
 })
 

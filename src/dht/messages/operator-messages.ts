@@ -3,8 +3,8 @@ import { message } from '../../base/index.ts'
 import { asOf, consistency, count, fileId, PAGE_MAX, path, session } from './message-fields.ts'
 
 /**
- * What people who run a mesh ask and order beyond everyday files: trash, quotas, snapshots, copies, metadata, open writes.
- * Mutations carry a session, which makes sending them again harmless: the first answer is given again.
+ * Administrative messages: trash, quotas, snapshots, replication, attributes and open writes. Mutations carry a
+ * session, which makes them idempotent.
  */
 
 const name = z.string().min(1).max(255)
@@ -23,7 +23,7 @@ export const namespaceExpunge = message({
   name: 'dht.namespace.expunge',
   from: 'everyone',
   request: z.object({ ageMs: count, session }),
-  /** `more`: some is left for the next request. */
+  /** `more`: another request is needed to finish. */
   reply: z.object({ entries: count, files: count, more: z.boolean(), index }),
 })
 
@@ -123,13 +123,13 @@ const openWrite = z.object({
   token: z.string().optional(),
   append: z.boolean(),
   expiresAtMs: z.number(),
-  /** Recorded so far, all writes of the answer taken together at most PAGE_MAX: go on with `startAt`. */
+  /** The blocks recorded so far, at most PAGE_MAX per reply; continue with `startAt`. */
   blocks: z.array(z.object({ index: count, sizeBytes: count, sha256: z.string() })),
   blockCount: count,
 })
 export type OpenWriteEntry = z.infer<typeof openWrite>
 
-/** Who has what open at a path or below it. Blocks are named only when one write is meant (by its token). */
+/** Lists the open writes at or below a path. Blocks are listed only if a token selects one write. */
 export const namespaceOpenWrites = message({
   name: 'dht.namespace.writes',
   from: 'everyone',

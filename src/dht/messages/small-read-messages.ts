@@ -3,11 +3,11 @@ import { message } from '../../base/index.ts'
 import { SMALL_BLOCK_BYTES, SMALL_READS } from '../config.ts'
 import { blockId, consistency, count, fileId, offset, path, sha256 } from './message-fields.ts'
 
-/** Reads of many small files or blocks in one request. Peers of 0.2.0 know neither message. */
+/** Reads of many small files or blocks in one request. */
 
 /**
- * Body of the reply: the files' bytes, one after the other. The reply may cover only the first paths, but at least one. A path
- * gets null when it is no small file or cannot be read this way: `fileGet` has its bytes or its error.
+ * Reply body: the concatenated files. The reply covers a non-empty prefix of the paths. A path gets null if it is not a
+ * small file or cannot be read this way; `fileGet` then gives its bytes or its error.
  */
 export const fileGetSmall = message({
   name: 'dht.file.get.small',
@@ -15,7 +15,7 @@ export const fileGetSmall = message({
   bodyClass: 'ingress',
   request: z.object({
     paths: z.array(path).min(1).max(SMALL_READS.files),
-    /** Only so many bytes of each file. @default all */
+    /** Read at most this many bytes of each file. @default all */
     end: offset.optional(),
     consistency,
   }),
@@ -37,7 +37,7 @@ export const blockReadSmall = message({
       .array(z.object({ blockId, sizeBytes: count.max(SMALL_BLOCK_BYTES), sha256 }))
       .max(SMALL_READS.blocks)
       .refine(blocks => blocks.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) <= SMALL_READS.bytes),
-    /** Only so many bytes of each block. @default all */
+    /** Read at most this many bytes of each block. @default all */
     end: offset.optional(),
   }),
   /** The indices of blocks that are missing, unreadable or corrupt. */

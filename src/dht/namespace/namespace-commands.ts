@@ -2,7 +2,7 @@ import type { BlockId, FileId, PeerId, WireError } from '../../base/index.ts'
 import type { OutputMerge } from '../../base/output-layout.ts'
 import type { BlockReport, FileFormat, Seam } from '../namespace-types.ts'
 
-/** Names a client's mutation, so that sending it again gives the first answer instead of doing it twice. */
+/** Identifies a client's mutation, so that a retry gets the original result instead of running twice. */
 export interface SessionSeq {
   clientId: string
   /** Counts up from 1 in each client. */
@@ -16,7 +16,7 @@ interface Mutation {
 export interface Mkdir extends Mutation {
   type: 'mkdir'
   path: string
-  /** Make missing parents too, and do not mind a directory that is there (`mkdir -p`). @default false */
+  /** Create missing parents, and accept an existing directory (`mkdir -p`). @default false */
   parents?: boolean
 }
 
@@ -29,26 +29,26 @@ export interface BeginFile extends Mutation {
   path: string
   fileId: FileId
   leaseMs: number
-  /** Replace the file that is there when this one is committed. @default false */
+  /** Replace an existing file on commit. @default false */
   overwrite?: boolean
-  /** Make missing directories at the commit. @default false: a missing directory is NOT_FOUND, now and at the commit */
+  /** Create missing directories on commit. @default false: NOT_FOUND, both now and on commit */
   parents?: boolean
   /** @default 'lines' */
   format?: FileFormat
-  /** Copies wanted, 1–16. @default 3 */
+  /** Replication factor, 1–16. @default 3 */
   replication?: number
-  /** What the splitter aimed at; for people to read. */
+  /** The splitter's target size. */
   partitionBytes?: number
   /**
-   * Chosen by the client, so that it can come back: an open write of the same path with the same token is taken over with the
-   * blocks it has, and whoever had it open loses it. Leases may be longer with one.
+   * Chosen by the client to make the write resumable. An open write with the same path and token is taken over with its
+   * blocks, and its previous writer loses the lease. A token allows longer leases.
    */
   token?: string
 }
 
 /**
- * Opens a write that adds to a file. One at a time for each file: another is WRITE_CONFLICT, unless it has the same token. Nothing is
- * visible until `commit-file`, which follows the file when it was renamed, and is NOT_FOUND when it was removed or replaced.
+ * Opens an append. A concurrent one gets WRITE_CONFLICT, unless it has the same token. Nothing is visible until the
+ * commit, which follows a renamed file, and fails with NOT_FOUND if the file was removed or replaced.
  */
 export interface BeginAppend extends Mutation {
   type: 'begin-append'
@@ -73,24 +73,27 @@ export interface AddBlocks extends Mutation, Leased {
   blocks: BlockReport[]
 }
 
-/** Makes the file visible, whole, at once. Repeating it after success is harmless. */
+/** Makes the file visible atomically. Idempotent. */
 export interface CommitFile extends Mutation, Leased {
   type: 'commit-file'
   fileId: FileId
   /** Partitions of the whole file; refused unless exactly 0 … blockCount − 1 (for an append: `from` … blockCount − 1) were added. */
   blockCount: number
-  /** The first partition that an append wrote: a new one after the last, or the last one, written anew and longer. */
+  /** The first partition that an append wrote: either a new one, or the last one, rewritten and extended. */
   from?: number
 }
 
-/** Ends an append: the blocks `from` … `blockCount` − 1 take the place of the file's blocks from `from` on, whose bytes they begin with. */
+/**
+ * Commits an append. Blocks `from` … `blockCount` − 1 replace the file's blocks from `from` on, and start with their
+ * bytes.
+ */
 export interface CommitAppend extends Mutation {
   type: 'commit-append'
   fileId: FileId
   lease: number
   from: number
   blockCount: number
-  /** Those that no `add-blocks` has recorded. */
+  /** The blocks that no `add-blocks` has recorded. */
   blocks: BlockReport[]
   /** At the start of block `from`. */
   seam?: Seam
@@ -101,19 +104,19 @@ export interface Concat extends Mutation {
   type: 'concat'
   path: string
   sources: string[]
-  /** Last blocks of these files that were seen to end with a record of this format. Behind any other there is a seam. */
+  /** The files' last blocks that are known to end on a record boundary. Any other is followed by a seam. */
   recordEnds: { format: FileFormat; blockIds: BlockId[] }
 }
 
-/** Replaces a file by one with its first bytes. That has a new id, so that the bytes of a file id never change. */
+/** Replaces a file with a prefix of it. The result has a new id, so that a file id's bytes never change. */
 export interface Truncate extends Mutation {
   type: 'truncate'
   path: string
   sizeBytes: number
   fileId: FileId
-  /** The old file goes for good. */
+  /** Delete the old version permanently. */
   skipTrash: boolean
-  /** When the new end lies inside a block of the file `of`: what stays of that block, written under a lease on `fileId`. BUSY when it does not fit. */
+  /** If the new end is inside a block of file `of`: its shortened copy, leased under `fileId`. BUSY if outdated. */
   cut?: { of: FileId; lease: number; block: BlockReport }
 }
 
@@ -160,22 +163,22 @@ export interface ExtendLease extends Mutation, Leased {
   leaseMs: number
 }
 
-/** Keeps many open writes (finished parts of a dataset that is not committed yet); those that are gone are passed over. */
+/** Renews many leases, such as those of a job's uncommitted parts. Writes that no longer exist are skipped. */
 export interface ExtendLeases extends Mutation {
   type: 'extend-leases'
-  /** At most 1,000; appends and writes with a token are passed over, too. */
+  /** Appends and writes with a token are skipped too. */
   fileIds: FileId[]
   leaseMs: number
 }
 
-/** Onto an existing directory it moves inside, as HDFS and POSIX do. */
+/** If `to` is an existing directory, moves into it, as HDFS and POSIX do. */
 export interface Mv extends Mutation {
   type: 'mv'
   from: string
   to: string
 }
 
-/** Gives something exactly the path `to`, in one step. */
+/** Atomically renames to exactly the path `to`. */
 export interface Rename extends Mutation {
   type: 'rename'
   from: string
@@ -189,33 +192,33 @@ export interface Rm extends Mutation {
   path: string
   /** Needed for a directory that is not empty. @default false */
   recursive?: boolean
-  /** Move it to the trash instead; what lies in the trash already goes for good. @default false */
+  /** Move it to the trash instead, unless it is already there. @default false */
   trash?: boolean
 }
 
-/** Moves something back from the trash, to where it was or to `to`; missing directories are made. */
+/** Restores an entry from the trash to its original path, or to `to`, creating missing directories. */
 export interface Undelete extends Mutation {
   type: 'undelete'
-  /** Where it was. */
+  /** The original path. */
   path: string
-  /** Which removal; @default the last one that has it */
+  /** Selects the removal. @default the latest that contains the path */
   deletedMs?: number
   to?: string
 }
 
-/** Ends what has lain in the trash for that long (0: all of it), a bounded number of names at a time. */
+/** Permanently deletes trash entries of at least this age (0: all), up to `expungeMax` per command. */
 export interface Expunge extends Mutation {
   type: 'expunge'
   ageMs: number
 }
 
-/** Limits for a directory and all below it; null lifts one, undefined leaves it. */
+/** Sets the quotas of a directory tree. Null clears a limit, and an omitted one is unchanged. */
 export interface SetQuota extends Mutation {
   type: 'set-quota'
   path: string
   /** Files and directories, itself included. */
   names?: number | null
-  /** With all copies wanted. */
+  /** File sizes times their replication factors. */
   bytes?: number | null
 }
 
@@ -238,7 +241,7 @@ export interface DeleteSnapshot extends Mutation {
   name: string
 }
 
-/** Copies wanted of a file, or of all files below a directory. */
+/** Sets the replication factor of a file, or of all files below a directory. */
 export interface SetReplication extends Mutation {
   type: 'set-replication'
   path: string
@@ -248,25 +251,24 @@ export interface SetReplication extends Mutation {
   recursive?: boolean
 }
 
-/** Metadata that nothing enforces. */
+/** Sets metadata that is stored but not enforced. */
 export interface SetAttributes extends Mutation {
   type: 'set-attributes'
   path: string
   /** 0–0o7777. */
   mode?: number
-  /** Empty takes it away. */
+  /** An empty owner or group clears it. */
   owner?: string
   group?: string
   modifiedMs?: number
-  /** Changes all below a directory, too. @default false */
   recursive?: boolean
 }
 
-/** Sets the time of a file or directory, or makes an empty file. */
+/** Sets the modification time, or creates an empty file. */
 export interface Touch extends Mutation {
   type: 'touch'
   path: string
-  /** Id of the file, should one be made. */
+  /** The id to use if a file is created. */
   fileId: FileId
   /** @default log time */
   modifiedMs?: number
@@ -296,20 +298,20 @@ export interface CommitOutput extends Mutation {
   winner: string
   /** Open writes, in partition order; each must have all its blocks. None with `gathered`. */
   parts: { fileId: FileId; blockCount: number }[]
-  /** Instead of `parts`: a directory with so many files and nothing else, which is moved to `path`. */
+  /** Instead of `parts`: a directory with exactly `files` files, which is moved to `path`. */
   gathered?: { directory: string; files: number }
   /** Appended to each part's name, e.g. `.json`. @default '' */
   suffix?: string
-  /** What `path` names goes to the trash first, unless the same winner committed it. @default false: ALREADY_EXISTS */
+  /** Move an existing `path` to the trash, unless the same winner committed it. @default false: ALREADY_EXISTS */
   overwrite?: boolean
-  /** Id of the empty file `_SUCCESS` that says that all is there. @default none */
+  /** The id of the empty `_SUCCESS` file. @default none */
   marker?: FileId
 }
 
 /** Opens the writes of several small files, which `stage-files` then names. */
 export interface BeginFiles extends Mutation {
   type: 'begin-files'
-  /** For people to read. */
+  /** For display only. */
   path: string
   fileIds: FileId[]
   leaseMs: number
@@ -328,8 +330,8 @@ export interface StagedFile {
 }
 
 /**
- * Makes open writes files of an attempt's directory. The names of a save would not fit into the one entry that commits it, so they
- * enter the log here, a batch at a time.
+ * Commits open writes as files in an attempt's directory. A save's file names would not fit into the one entry that
+ * commits it, so they enter the log here, in batches.
  */
 export interface StageFiles extends Mutation {
   type: 'stage-files'
@@ -343,7 +345,7 @@ export interface StageFiles extends Mutation {
   part?: string
 }
 
-/** Beside the directory of parts, which holds only finished ones. */
+/** Outside the parts directory, which holds only finished parts. */
 export function attemptDirectory(directory: string, attempt: string): string {
   return `${directory.slice(0, directory.lastIndexOf('/'))}/attempts/${attempt}`
 }
@@ -362,7 +364,7 @@ export interface MergeOutput extends Mutation {
   marker: FileId
 }
 
-/** Drops the writes whose lease ended before the entry's log time. Proposed now and then by the leader. */
+/** Drops the writes whose lease has expired by the entry's log time. The leader proposes it periodically. */
 export interface ExpireLeases extends Mutation {
   type: 'expire-leases'
 }
@@ -406,10 +408,10 @@ export interface Refusal {
   error: WireError
 }
 
-/** What each command answers when it was carried out. */
+/** The result of each command on success. */
 export interface NamespaceAnswers {
   mkdir: { ok: true; created: boolean }
-  /** `fileId`: of the write that was taken over, when there was one with the token; `blocks`: how many it has already. */
+  /** If the token resumed a write, `fileId` is that write's, and `blocks` counts its recorded blocks. */
   'begin-file': { ok: true; expiresAtMs: number; fileId: FileId; lease: number; blocks: number }
   'begin-append': {
     ok: true
@@ -417,7 +419,7 @@ export interface NamespaceAnswers {
     fileId: FileId
     lease: number
     blocks: number
-    /** Of the file as it is. */
+    /** This and the following fields describe the file before the append. */
     partitions: number
     sizeBytes: number
     format: FileFormat
@@ -436,13 +438,13 @@ export interface NamespaceAnswers {
   'abandon-file': { ok: true; abandoned: boolean }
   'extend-lease': { ok: true; expiresAtMs: number }
   'extend-leases': { ok: true; extended: number }
-  /** `path`: where it is now. */
+  /** `path`: the new path. */
   mv: { ok: true; path: string }
   rename: { ok: true; path: string }
-  /** `trash`: where it is now. */
+  /** `trash`: the path in the trash. */
   rm: { ok: true; files: number; directories: number; sizeBytes: number; trash?: string }
   undelete: { ok: true; path: string }
-  /** `more`: some is left for the next command. */
+  /** `more`: another command is needed to finish. */
   expunge: { ok: true; entries: number; files: number; more: boolean }
   'set-quota': { ok: true }
   'create-snapshot': { ok: true; path: string }

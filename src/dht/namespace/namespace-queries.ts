@@ -35,7 +35,7 @@ import { slotOf } from '../slots/ring.ts'
 import { SNAPSHOT_NAME } from './tree/snapshots.ts'
 import { trashNames } from './tree/trash.ts'
 
-/** Answers questions about the namespace; changes nothing. */
+/** Read-only queries on the namespace. */
 export class NamespaceQueries implements NamespaceView {
   readonly #state: NamespaceState
   readonly #slotCount: number
@@ -55,7 +55,7 @@ export class NamespaceQueries implements NamespaceView {
   exists(path: string): boolean {
     try {
       const names = pathNames(path)
-      // Most often it does not, and an error costs more than the search.
+      // The path is usually absent, and throwing costs more than the lookup.
       if (!names.includes(SNAPSHOT_NAME)) return this.#state.tree.find(names) !== undefined
       lookUp(this.#state, path)
       return true
@@ -173,8 +173,8 @@ export class NamespaceQueries implements NamespaceView {
   isReferenced(blockId: BlockId): boolean {
     const name = parseBlockId(blockId)
     if (name === undefined) return false
-    // A lease also covers blocks that were written but not reported yet. Those of earlier appends it must not: a file that is
-    // appended to without a pause would keep all that was merged.
+    // A lease also covers blocks that are written but not yet reported. It must not cover those of earlier appends, or
+    // a continuously appended file would never free its merged blocks.
     const write = this.#state.writes.get(name.fileId)
     const isLeased = write !== undefined && (appendLeaseOf(name.writeId) ?? Infinity) >= write.lease
     return isLeased || this.#state.block(blockId) !== undefined
@@ -182,7 +182,7 @@ export class NamespaceQueries implements NamespaceView {
 
   fenceFor(blockId: BlockId, appliedIndex: number): number | undefined {
     const index = unleasedIndexOf(blockId)
-    // An index that the log has not reached is of a log that was lost.
+    // An index beyond the applied one comes from a log that was lost.
     if (index === undefined || index <= this.#state.putFence || index > appliedIndex) return undefined
     return this.isReferenced(blockId) ? undefined : index
   }
@@ -275,7 +275,7 @@ export class NamespaceQueries implements NamespaceView {
     return this.#state.trash.oldestMs()
   }
 
-  /** Snapshots keep no sums: counted by going through it. */
+  /** Snapshots have no cached totals, so this walks the tree. */
   #usageAt(from: DirectoryNode, seq: number): Usage {
     const usage: Usage = { files: 0, directories: 0, blocks: 0, sizeBytes: 0, storedBytes: 0 }
     const stack = [from]

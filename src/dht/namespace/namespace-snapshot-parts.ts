@@ -4,8 +4,8 @@ import type { AbsorbedRow } from './tree/absorbed-files.ts'
 import type { Trash } from './tree/trash.ts'
 
 /**
- * A snapshot of the namespace is a list of parts, each small enough to be read in one go: whoever reads them does other
- * things in between. In this order: the head, directories, what is in them, open writes, the sources of `concat`.
+ * A namespace snapshot is a list of small parts, so that restoring it can yield to the event loop in between. Their
+ * order is: head, directories, directory entries, open writes, sources of `concat`.
  */
 export type NamespacePart =
   | NamespaceHead
@@ -28,37 +28,40 @@ export interface NamespaceHead {
   trash: ReturnType<Trash['snapshot']>
 }
 
-/** Some entries of one directory: as they are, or as one of its versions shows them. */
+/** A batch of one directory's entries, either current or from one of its snapshot versions. */
 export interface EntriesPart {
   kind: 'entries'
-  /** Its position among all rows of directories; the root is the first, those that only snapshots show are last. */
+  /** Its position among the directory rows: the root is first, and snapshot-only directories are last. */
   directory: number
-  /** Position of the version; `NONE` for what is there now. */
+  /** The position of the version; `NONE` for the current entries. */
   version: number
-  /** Of a version: a directory may have had another name then. */
+  /** Only for a version, since a directory may have been renamed later. */
   names: string[]
   rows: (EntryRow | null)[]
   /** 16 bytes for each file, in the order of the rows. */
   fileIds: Uint8Array
   /** 32 bytes for each block of the files, in the order of the rows. */
   hashes: Uint8Array
-  /** Of the files that have any, by the position of the row. */
+  /** The seams of the files that have any, by row position. */
   seams?: [row: number, seams: [position: number, seam: Seam][]][]
 }
 
 /** Stands for "none" in rows: msgpack has no undefined. */
 export const NONE = -1
 
-/** How a block ends: with a line, as nearly all do, or inside one. */
+/** Whether a block ends at a line end or inside a line. */
 export const LINE_END = -1
 export const MID_LINE = -2
 export const FILE_ID_BYTES = 16
 export const HASH_BYTES = 32
-/** In a file's row before its blocks. */
+/** The number of values before the blocks in a `FileRow`. */
 export const FILE_VALUES = 4
 export const BLOCK_VALUES = 4
 
-/** Four values for each block, flat, so that a file of one block costs no more than it must. A block that lies elsewhere than its id says has that whole id for `writeId`. */
+/**
+ * Flattened into the file's row for compactness. For a borrowed block (see `FileTable`), `writeId` is the whole block
+ * id.
+ */
 export type BlockRow = [writeId: string, sizeBytes: number, group: number, end: number]
 export type FileRow = [
   name: string,
@@ -67,7 +70,7 @@ export type FileRow = [
   attributes: number,
   ...blocks: (string | number)[],
 ]
-/** A directory by its number, or a file. In versions null: the name meant nothing. */
+/** A directory's position, or a file. In a version, a null row means that the name did not exist. */
 export type EntryRow = number | FileRow
 export type DirectoryRow = [
   name: string,

@@ -27,7 +27,7 @@ import {
 import type { NamespaceState } from './tree/namespace-state.ts'
 import { ownText } from './tree/packed-text.ts'
 
-/** Restores a namespace from the parts of a snapshot. The namespace is whole only when `finish` has ended. */
+/** Restores a namespace from the parts of a snapshot. It is consistent only after `finish` has completed. */
 export class NamespaceSnapshotReader {
   readonly #state: NamespaceState
   readonly #directories: DirectoryNode[] = []
@@ -35,7 +35,7 @@ export class NamespaceSnapshotReader {
   #attributes: readonly (Attributes | undefined)[] = []
   #holders: readonly (readonly PeerId[])[] = []
 
-  /** @param state of which nothing stays as it was */
+  /** @param state is cleared and rebuilt */
   constructor(state: NamespaceState) {
     this.#state = state
     state.clear()
@@ -68,7 +68,7 @@ export class NamespaceSnapshotReader {
     }
   }
 
-  /** Sums up what is below each directory; yields where other things may be done. */
+  /** Computes each directory's totals, yielding periodically. */
   *finish(): Generator<undefined> {
     yield* this.#state.tree.sumUp(this.#directories)
   }
@@ -157,7 +157,7 @@ export class NamespaceSnapshotReader {
     const [name, modifiedMs, shape, attributes] = row
     // Files have blocks in common, and after `concat` one file may have a block twice.
     const made = new Map<string, BlockRecord>()
-    // Of its length from the start: an array that grows takes room for more.
+    // Allocated at its final length, because a growing array over-allocates.
     const blocks = Array.from({ length: (row.length - FILE_VALUES) / BLOCK_VALUES }, (_, index) => {
       const at = FILE_VALUES + index * BLOCK_VALUES
       const hash = hashes.next()
@@ -245,7 +245,7 @@ export class NamespaceSnapshotReader {
   }
 }
 
-/** Hashes that lie one after the other. */
+/** Reads concatenated hashes in order. */
 class Hashes {
   readonly #bytes: Buffer
   #at = 0
@@ -260,7 +260,7 @@ class Hashes {
   }
 }
 
-/** The same bytes. */
+/** A view, not a copy. */
 function bufferOf(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 }

@@ -28,14 +28,14 @@ import type { NamespaceState, OpenWrite } from './tree/namespace-state.ts'
 /** Rows and blocks of one part: a few milliseconds to read, on a busy machine too. */
 const PART_ITEMS = 512
 
-/** Everything that `NamespaceSnapshotReader` needs, in an order that only the log decides. */
+/** Serializes the namespace for `NamespaceSnapshotReader`, in an order that depends only on the log. */
 export function namespaceParts(state: NamespaceState): { parts: NamespacePart[]; isSpliced: boolean } {
   const writer = new Writer(state)
   const parts = writer.write()
   return { parts, isSpliced: writer.isSpliced }
 }
 
-/** Positions of values in the order in which they first came. */
+/** Dictionary encoding: numbers values in order of first appearance. */
 class Positions<Value> {
   readonly #positions = new Map<Value, number>()
 
@@ -46,20 +46,20 @@ class Positions<Value> {
     return this.#positions.size - 1
   }
 
-  /** Those met while one goes through them come, too. */
+  /** Includes the values added during iteration. */
   values(): IterableIterator<Value> {
     return this.#positions.keys()
   }
 }
 
 class Writer {
-  /** It has written something that only version 5 has. */
+  /** True once the output needs snapshot version 5. */
   isSpliced = false
   readonly #state: NamespaceState
   readonly #peers = new Positions<PeerId>()
   readonly #groups = new Positions<HolderGroup>()
   readonly #shapes = new Positions<FileShape>()
-  /** As JSON: what snapshots show may have equal attributes that are not the same object. */
+  /** Keyed by JSON, because snapshots may hold equal attributes in distinct objects. */
   readonly #attributes = new Positions<string>()
   readonly #directories = new Positions<DirectoryNode>()
   readonly #entries: EntriesPart[] = []
@@ -202,7 +202,7 @@ class Writer {
   }
 }
 
-/** In order, in pieces that weigh no more than a part should, or are of one item. */
+/** Splits items, in order, into parts that weigh at most `PART_ITEMS` or hold a single item. */
 function inParts<Item>(items: readonly Item[], weigh: (item: Item) => number): Item[][] {
   const parts: Item[][] = []
   let part: Item[] = []

@@ -22,8 +22,8 @@ import * as writes from './commands/writes.ts'
 import { SessionTable, type SessionRow } from './session-table.ts'
 
 /**
- * 5 adds seams, blocks that lie elsewhere than their ids say, and the sources of `concat`. A state without these is written as 4, which
- * peers of release 0.2.0 read.
+ * Version 5 adds seams, borrowed blocks and the sources of `concat`. A state without these is written as version 4, the
+ * format that 0.2.0 stored.
  */
 const SNAPSHOT_VERSION = { plain: 4, spliced: 5 } as const
 
@@ -40,21 +40,20 @@ interface SessionsPart {
 }
 
 /**
- * The replicated half of the name node: which blocks a file has, and which peers hold them. Every peer applies the same
- * commands in the same order and comes to the same state; log time is the only clock. A command is carried out whole,
- * or is refused and changes nothing.
+ * The name node's replicated state machine: the blocks of each file, and their holders. It is deterministic, and log
+ * time is its only clock. A command either applies atomically, or is refused and changes nothing.
  *
- * Invariants (with those of NamespaceState): a file is visible whole or not at all; a block that was visible goes only
- * with its file and the snapshots that show it; the last holder of a block is never removed; one output directory has
- * one winner; a snapshot never changes.
+ * Invariants (with those of `NamespaceState`): a file is fully visible or not at all; a committed block is freed only
+ * when no file or snapshot references it; a block's last holder is never removed; an output directory has one winner; a
+ * snapshot never changes.
  */
 export class Namespace extends NamespaceQueries implements SubMachine<NamespaceCommand, NamespaceResult> {
   readonly #state: NamespaceState
   readonly #limits: NamespaceLimits
   readonly #sessions: SessionTable
-  /** Log time of the newest entry: an older one would bring dead leases back. */
+  /** Log time of the newest entry. It must not decrease, or expired leases would become valid again. */
   #timeMs = 0
-  /** Of that entry. */
+  /** The term of the newest entry. */
   #term = 0
 
   constructor(limits: Partial<NamespaceLimits> = {}) {
@@ -69,7 +68,7 @@ export class Namespace extends NamespaceQueries implements SubMachine<NamespaceC
   apply(command: NamespaceCommand, { timeMs, index, term }: ApplyContext): NamespaceResult {
     invariant(timeMs >= this.#timeMs, 'log time does not go back')
     this.#passTime(timeMs, term)
-    // What a planner of another term reports was true then; its leader no longer orders what happens to the copies.
+    // Fence reports from a deposed leader's planner, which no longer controls the replicas.
     if (command.type === 'report-holders' && command.term !== undefined && command.term !== term) {
       const details = { term: command.term, seen: term }
       return { ok: false, error: toWire(new ShoalError('STALE_LEADER', details)) }
@@ -78,7 +77,7 @@ export class Namespace extends NamespaceQueries implements SubMachine<NamespaceC
     const first = session === undefined ? undefined : this.#sessions.recall(session)
     if (first !== undefined) return first
     const result = attempt({ state: this.#state, limits: this.#limits, timeMs, index }, command)
-    // BUSY is no answer: the same request may succeed later.
+    // BUSY is not cached, because a retry may succeed.
     const final = result.ok || result.error.code !== 'BUSY'
     if (session !== undefined && final) this.#sessions.remember(session, result, timeMs)
     return result
@@ -94,7 +93,7 @@ export class Namespace extends NamespaceQueries implements SubMachine<NamespaceC
     this.#term = term
   }
 
-  /** In parts, each small enough to be read in one go. */
+  /** Returns small parts, so that restoring can yield between them. */
   snapshot(): unknown[] {
     const { parts, isSpliced } = namespaceParts(this.#state)
     const version = SNAPSHOT_VERSION[isSpliced ? 'spliced' : 'plain']
@@ -107,7 +106,7 @@ export class Namespace extends NamespaceQueries implements SubMachine<NamespaceC
     for (const _ of this.restoring(parts as unknown[]));
   }
 
-  /** Part by part: other things may be done whenever it yields, but nothing may look at this namespace before the end. */
+  /** Restores incrementally, yielding after each part. The namespace must not be read until it finishes. */
   *restoring(parts: Iterable<unknown>): Generator<undefined> {
     const reader = new NamespaceSnapshotReader(this.#state)
     this.#sessions.clear()

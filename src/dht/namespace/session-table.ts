@@ -1,7 +1,7 @@
 import { ShoalError, toWire } from '../../base/index.ts'
 import type { NamespaceResult, SessionSeq } from './namespace-commands.ts'
 
-/** Each has up to 64 answers. */
+/** Sessions per snapshot part; each has up to 64 results. */
 const SESSIONS_IN_PART = 32
 
 export interface SessionLimits {
@@ -13,7 +13,7 @@ export interface SessionLimits {
 interface Session {
   /** Log time of its last mutation. */
   seenMs: number
-  /** Every seq up to this one was applied or given up; its result is forgotten. */
+  /** The results of sequence numbers up to this one have been evicted. */
   forgottenSeq: number
   results: Map<number, NamespaceResult>
 }
@@ -27,9 +27,8 @@ export type SessionRow = [
 ]
 
 /**
- * The answers that clients got to their last mutations: one that is sent twice is carried out once, and answered alike.
- * Log time and the order of the log alone decide which answers are forgotten, so every peer remembers the same.
- * Sessions lie in order of last use.
+ * Client sessions for exactly-once mutations (Raft thesis §6.3): a duplicate gets the cached result. Eviction depends
+ * only on log time and log order, so it is the same on every peer. Sessions are stored in LRU order.
  */
 export class SessionTable {
   readonly #limits: SessionLimits
@@ -39,7 +38,7 @@ export class SessionTable {
     this.#limits = limits
   }
 
-  /** The first answer when there was one; UNKNOWN_OUTCOME when it is forgotten; undefined for a new mutation. */
+  /** The cached result; UNKNOWN_OUTCOME if it was evicted; undefined for a new mutation. */
   recall({ clientId, seq }: SessionSeq): NamespaceResult | undefined {
     const session = this.#sessions.get(clientId)
     if (session === undefined) return undefined
@@ -64,7 +63,7 @@ export class SessionTable {
     this.#evict(timeMs)
   }
 
-  /** Log time has leapt: no session is idle longer because of that. */
+  /** Excludes a jump in log time from the sessions' idle time. */
   leapt(leapMs: number): void {
     for (const session of this.#sessions.values()) session.seenMs += leapMs
   }
@@ -77,7 +76,7 @@ export class SessionTable {
     }
   }
 
-  /** In parts that are read in one go each. */
+  /** Returns small parts, so that restoring can yield between them. */
   snapshot(): SessionRow[][] {
     const rows = [...this.#sessions].map(([clientId, session]): SessionRow => [
       clientId,

@@ -2,7 +2,7 @@ import { invariant, type BlockId, type PeerId } from '../../base/index.ts'
 import { copyDeadlineMs, type RepairOptions } from '../config.ts'
 import { copyKey } from './repair-copies.ts'
 
-/** A check of the copy that stays, before another copy of the block goes. */
+/** The verification of a remaining replica, before an excess one is deleted. */
 export interface Check {
   slot: number
   blockId: BlockId
@@ -12,20 +12,20 @@ export interface Check {
   sinceMs: number
 }
 
-/** Results kept in mind; beyond it the oldest is forgotten, and asked for anew. */
+/** Verification results cached; an evicted one is verified again when needed. */
 const FOUND_MAX = 65_536
 
 /**
- * Which holders read their copy of a block from end to end lately, and found it good. Before a surplus copy is deleted
- * the other holders must have done so: the log does not know of rot, and the surplus copy may be the only good one.
+ * Tracks which replicas were fully verified recently. An excess replica is deleted only after the others were: the log
+ * cannot see bit rot, and the excess replica may be the only good one.
  */
 export class RepairChecks {
   readonly #options: RepairOptions
   readonly #running = new Map<string, Check>()
   readonly #perPeer = new Map<PeerId, number>()
-  /** Until when each copy counts as good; oldest first. */
+  /** When each replica's verification expires; oldest first. */
   readonly #good = new Map<string, number>()
-  /** Before which time a check that failed is not tried again. */
+  /** The earliest retry time of each failed check. */
   readonly #waits = new Map<string, number>()
 
   constructor(options: RepairOptions) {
@@ -40,12 +40,12 @@ export class RepairChecks {
     return this.#running.has(copyKey(blockId, peer))
   }
 
-  /** Read and found good not long ago, or written and verified. */
+  /** True if the replica was verified or written recently. */
   isGood(blockId: BlockId, peer: PeerId, nowMs: number): boolean {
     return (this.#good.get(copyKey(blockId, peer)) ?? -Infinity) > nowMs
   }
 
-  /** False when it has to wait: for others of that peer, or because it failed not long ago. */
+  /** Returns false if a concurrency limit or the retry delay prevents it. */
   begin(check: Check, nowMs: number): boolean {
     const { copiesMax, copiesPerPeerMax, retryMs } = this.#options
     const { blockId, peer } = check
@@ -64,7 +64,7 @@ export class RepairChecks {
     if (check !== undefined) check.sinceMs = nowMs
   }
 
-  /** Undefined when nobody waits for it any more. */
+  /** Returns undefined if it is no longer pending. */
   settle(blockId: BlockId, peer: PeerId, good: boolean, nowMs: number): Check | undefined {
     const key = copyKey(blockId, peer)
     const check = this.#running.get(key)
@@ -80,7 +80,7 @@ export class RepairChecks {
     return check
   }
 
-  /** The peer has just written the copy, read back what it wrote, and synced it. */
+  /** Marks a replica that was just written or checked as verified. */
   written(blockId: BlockId, peer: PeerId, nowMs: number): void {
     const key = copyKey(blockId, peer)
     this.#good.delete(key)
@@ -91,7 +91,7 @@ export class RepairChecks {
     }
   }
 
-  /** Running checks that nobody reported on in time. */
+  /** Running checks that have timed out. */
   overdue(nowMs: number): Check[] {
     const { effectTimeoutMs } = this.#options
     return this.running().filter(
@@ -99,7 +99,7 @@ export class RepairChecks {
     )
   }
 
-  /** Drops what counts no more. */
+  /** Drops expired results and retry delays. */
   forget(nowMs: number): void {
     for (const [key, untilMs] of this.#good) {
       if (untilMs > nowMs) break

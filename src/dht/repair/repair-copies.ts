@@ -5,36 +5,35 @@ export interface Copy {
   slot: number
   blockId: BlockId
   to: PeerId
-  /** Who is asked for the bytes first. */
+  /** The first source to try. */
   source: PeerId
   sizeBytes: number
   urgent: boolean
   /** When it began, or last made progress. */
   sinceMs: number
-  /** False when the copy is made and only its report is to come: it no longer burdens anyone. */
+  /** False once it has finished and awaits its report; it then counts against no limit. */
   running: boolean
 }
 
-/** Doublings of the wait after failures of one copy. */
+/** The largest exponent of the retry backoff. */
 const BACKOFF_MAX = 5
 /** Failures in a row after which another peer is asked for an urgent copy. */
 const UNFIT_FAILURES = 2
 
-/** A copy of one block on one peer. */
+/** Identifies one replica: a block on a peer. */
 export function copyKey(blockId: BlockId, peer: PeerId): string {
   return `${blockId}>${peer}`
 }
 
 /**
- * Copies that repair has under way, with bounds for the whole mesh and for the streams into and out of each peer.
- * Urgent copies have bounds of their own, so that no other copy keeps them waiting. A copy that failed waits before it
- * is tried again.
+ * The block copies in flight, limited for the whole mesh and per source and target. Urgent copies have separate limits,
+ * so that they never queue behind others. A failed copy is retried with exponential backoff.
  */
 export class RepairCopies {
   readonly #options: RepairOptions
   readonly #copies = new Map<string, Copy>()
   readonly #backoff = new Map<string, { failures: number; untilMs: number }>()
-  /** Running copies by target and by source, urgent ones apart. */
+  /** Running copies by target and by source, with urgent ones counted separately. */
   readonly #streams = { normal: new StreamCounts(), urgent: new StreamCounts() }
 
   constructor(options: RepairOptions) {
@@ -49,13 +48,13 @@ export class RepairCopies {
     return [...this.#copies.values()].filter(copy => copy.running)
   }
 
-  /** True while another copy may be begun at all. */
+  /** True while the mesh-wide limit allows another copy. */
   hasRoom(urgent: boolean): boolean {
     const { copiesMax, urgentCopiesMax } = this.#options
     return this.#counts(urgent).total < (urgent ? urgentCopiesMax : copiesMax)
   }
 
-  /** True when this copy has to wait for the peers at its ends, or because it failed not long ago. */
+  /** True if the source or target is at its limit, or the copy is in backoff. */
   mustWait(blockId: BlockId, to: PeerId, source: PeerId, urgent: boolean, nowMs: number): boolean {
     const { copiesPerPeerMax, urgentCopiesPerPeerMax } = this.#options
     const perPeerMax = urgent ? urgentCopiesPerPeerMax : copiesPerPeerMax
@@ -64,12 +63,12 @@ export class RepairCopies {
     return (this.#backoff.get(copyKey(blockId, to))?.untilMs ?? 0) > nowMs
   }
 
-  /** A target that failed again and again: its disk may be full or broken. */
+  /** True for a target that failed repeatedly: its disk may be full or broken. */
   isUnfit(blockId: BlockId, to: PeerId): boolean {
     return (this.#backoff.get(copyKey(blockId, to))?.failures ?? 0) >= UNFIT_FAILURES
   }
 
-  /** Living holders, the one that serves the fewest copies first; `turn` decides among equals, so that not all pull from the same. */
+  /** Orders sources from the least loaded. `turn` rotates ties, to spread the load. */
   sourcesByLoad(sources: readonly PeerId[], turn: number): PeerId[] {
     const first = turn % sources.length
     const load = (peer: PeerId): number =>
@@ -87,7 +86,7 @@ export class RepairCopies {
     if (copy !== undefined) copy.sinceMs = nowMs
   }
 
-  /** The copy is made; it stays known until `reported`. Undefined when nobody waits for it any more. */
+  /** Marks a copy as finished; it is tracked until `reported`. Returns undefined if it is no longer pending. */
   finish(blockId: BlockId, to: PeerId): Copy | undefined {
     const copy = this.get(blockId, to)
     if (copy === undefined || !copy.running) return undefined
@@ -96,7 +95,7 @@ export class RepairCopies {
     return copy
   }
 
-  /** Undefined when nobody waits for it any more. */
+  /** Returns undefined if it is no longer pending. */
   fail(blockId: BlockId, to: PeerId, nowMs: number): Copy | undefined {
     const copy = this.get(blockId, to)
     if (copy === undefined || !copy.running) return undefined
@@ -113,7 +112,7 @@ export class RepairCopies {
     this.#copies.delete(copyKey(blockId, to))
   }
 
-  /** Running copies that nobody reported on in time: the driver lost them, or a peer hangs. */
+  /** Running copies that have timed out: the driver lost them, or a peer hangs. */
   overdue(nowMs: number): Copy[] {
     const { effectTimeoutMs } = this.#options
     return this.running().filter(
@@ -121,7 +120,7 @@ export class RepairCopies {
     )
   }
 
-  /** Forgets waits that ended before this time: most are of blocks that are gone. */
+  /** Drops backoffs that ended before this time; most belong to deleted blocks. */
   forgetWaits(beforeMs: number): void {
     for (const [key, { untilMs }] of this.#backoff) if (untilMs < beforeMs) this.#backoff.delete(key)
   }

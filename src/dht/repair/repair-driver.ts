@@ -10,14 +10,14 @@ import { Repair, type RepairEffect, type RepairEvent, type RepairMember } from '
 import { slotOf } from '../slots/ring.ts'
 
 export interface RepairDriverPorts extends FileServicePorts {
-  /** Has a peer check its copy of a block or fetch one (`FileService.askToCopy`). */
+  /** Asks a peer to verify its replica of a block, or to fetch one (`FileService.askToCopy`). */
   askToCopy(peer: PeerId, request: CopyRequest, options?: CopyOptions): Promise<CopyResult>
 }
 
 export interface RepairDriverOptions extends Partial<RepairOptions> {
-  /** How often the planner looks at the time: retries, the grace of dead peers, slots still to be scanned. @default 250 */
+  /** Interval of the planner's ticks, which drive retries, grace periods and scanning. @default 250 */
   tickMs?: number
-  /** How often leases that ran out are dropped, when there are open writes at all. @default 30_000 */
+  /** Interval for dropping expired leases, while there are open writes. @default 30_000 */
   leaseSweepMs?: number
   /** How long removed files stay in the trash. @default 86_400_000 */
   trashAgeMs?: number
@@ -25,13 +25,13 @@ export interface RepairDriverOptions extends Partial<RepairOptions> {
 
 const TICK_MS = 250
 const LEASE_SWEEP_MS = 30_000
-/** Looks at the trash within the time that things stay there. */
+/** Trash sweeps per retention period. */
 const TRASH_SWEEPS = 24
 
 /**
- * Runs the machine `Repair` while this peer leads: turns applied commands, changes of members and finished copies into
- * its events, and performs its effects. It also proposes to end the leases of writers that went away, and to empty the
- * trash. A new term starts an empty machine, which finds everything in the replicated state.
+ * Runs the `Repair` machine on the leader: turns applied commands, membership changes and finished copies into its
+ * events, and performs its effects. It also proposes lease and trash expiry. Each term starts a new machine, which
+ * derives everything from the replicated state.
  */
 export class RepairDriver implements Disposable {
   readonly #ports: RepairDriverPorts
@@ -46,7 +46,7 @@ export class RepairDriver implements Disposable {
         stop: AbortController
         timer: NodeJS.Timeout
         leaseTimer: NodeJS.Timeout
-        /** The next slice of its work is asked for. */
+        /** The next slice of work is already scheduled. */
         continuing: boolean
       }
     | undefined
@@ -61,9 +61,9 @@ export class RepairDriver implements Disposable {
   }
 
   /**
-   * This peer leads from now on, and what it has applied includes its own term's first entry.
-   * @param members all of them, as the log knows them.
-   * @param term in which it leads: what it reports is void in another one.
+   * Call once this peer leads and has applied its term's first entry.
+   * @param members all members in the log
+   * @param term fences the reports, which are refused in any other term
    */
   start(members: readonly RepairMember[], term?: number): void {
     this.stop()
@@ -78,7 +78,7 @@ export class RepairDriver implements Disposable {
     this.#step({ type: 'members-changed', members })
   }
 
-  /** This peer leads no more: peers finish the copies under way, but nothing follows from them. */
+  /** Call on losing leadership. Peers finish the copies in flight, but their results are ignored. */
   stop(): void {
     if (this.#run === undefined) return
     clearInterval(this.#run.timer)
@@ -91,25 +91,22 @@ export class RepairDriver implements Disposable {
     this.stop()
   }
 
-  /** Call whenever the log changed a member. Without effect on a peer that does not lead. */
+  /** Call whenever the log changes a member. A no-op except on the leader. */
   onMembers(members: readonly RepairMember[]): void {
     this.#step({ type: 'members-changed', members })
   }
 
-  /** Call with each command of this folder after it was applied here. Without effect on a peer that does not lead. */
+  /** Call after each file system command is applied. A no-op except on the leader. */
   onApplied(command: DhtCommand): void {
     const slots = this.#run === undefined ? [] : this.#slotsOf(command)
     if (slots.length > 0) this.#step({ type: 'blocks-changed', slots })
   }
 
-  /**
-   * Proposes to end leases that ran out, and to empty the trash. Else the blocks of a writer that died would be kept
-   * for ever.
-   */
+  /** Proposes lease and trash expiry. Without the former, a dead writer's blocks would never be freed. */
   #expireLeases(signal: AbortSignal): void {
     const namespace = this.#ports.namespace()
     if (namespace.openWrites() > 0) forget(this.#propose({ type: 'expire-leases' }, signal))
-    // Log time decides what goes, and stands still while nothing is written: now and then this makes it go on.
+    // Expiry uses log time, which advances only with writes, so this proposes periodically whatever the age.
     const nowMs = this.#ports.clock.nowMs()
     if (namespace.oldestTrashMs() === undefined || nowMs < this.#trashDueMs) return
     this.#trashDueMs = nowMs + this.#trashAgeMs / TRASH_SWEEPS
@@ -122,7 +119,7 @@ export class RepairDriver implements Disposable {
     for (const effect of run.machine.step(event, this.#ports.clock.nowMs())) {
       this.#perform(effect, run.stop.signal).then(
         outcome => {
-          // A planner of an earlier term no longer listens.
+          // Ignore outcomes from an earlier term.
           if (this.#run === run) this.#step(outcome)
         },
         (error: unknown) => {
@@ -135,14 +132,14 @@ export class RepairDriver implements Disposable {
     }
     if (!run.machine.isBusy || run.continuing) return
     run.continuing = true
-    // Between two slices of its work everybody else gets a turn.
+    // Yield to the event loop between slices of work.
     setImmediate(() => {
       run.continuing = false
       if (this.#run === run) this.#step({ type: 'tick' })
     })
   }
 
-  /** Never rejects for what the network or a peer does; resolves with what the planner must know. */
+  /** Resolves with the outcome as an event. Network and peer failures do not reject. */
   async #perform(effect: RepairEffect, signal: AbortSignal): Promise<RepairEvent> {
     switch (effect.type) {
       case 'propose':
@@ -180,7 +177,7 @@ export class RepairDriver implements Disposable {
     }
   }
 
-  /** Has a peer fetch a block. A peer that has it already reads its copy, and fetches nothing when that is good. */
+  /** Asks a peer to fetch a block. A peer that has it verifies its replica, and fetches only if that is bad. */
   async #copy(
     effect: Omit<Extract<RepairEffect, { type: 'copy' }>, 'type'>,
     signal: AbortSignal,
@@ -209,8 +206,7 @@ export class RepairDriver implements Disposable {
   }
 
   /**
-   * Tells a peer that its copy is surplus. That is a hint: the peer decides, and its own orphan collector finds what it
-   * missed.
+   * Asks a peer to delete an excess replica. Best effort: the peer decides, and its orphan collector is the fallback.
    */
   async #drop(blockId: BlockId, peer: PeerId, signal: AbortSignal): Promise<void> {
     const { transport, log } = this.#ports
@@ -225,7 +221,7 @@ export class RepairDriver implements Disposable {
     }
   }
 
-  /** Leaves out a new block that is just where it belongs, for repair would look at all other blocks of its slot again. */
+  /** Skips new blocks that are already placed correctly, to avoid rescanning their whole slots. */
   #unsettledSlots(files: readonly SmallFile[]): number[] {
     return files.flatMap(({ fileId, replication, block }) => {
       if (block === undefined) return []
@@ -260,13 +256,13 @@ export class RepairDriver implements Disposable {
           return name === undefined ? [] : [slotOf(asFileId(name.fileId), name.index, slotCount)]
         })
       case 'concat': {
-        // The blocks of the sources may want another number of replicas now. The command may have been refused.
+        // The sources' blocks may have a new replication factor. The command may also have been refused.
         const namespace = this.#ports.namespace()
         const isFile = namespace.exists(command.path) && namespace.stat(command.path).type === 'file'
         return isFile ? namespace.blocksOf(command.path).map(({ slot }) => slot) : []
       }
       case 'set-replication':
-        // The command may change the replicas wanted of many blocks: repair looks at every slot once.
+        // This may affect any number of blocks, so rescan every slot.
         return this.#ports.namespace().slotsWithData()
       case 'slots-assign':
       case 'slot-move-begin':

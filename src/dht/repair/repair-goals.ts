@@ -9,14 +9,11 @@ const SLICES_MAX = 4
 export interface PlanInput {
   eligible: readonly RingPeer[]
   replication: number
-  /** Back from the dead since the last plan: moves that were to replace them are better called off. */
+  /** Peers that have recovered since the last plan; moves that would replace them should be cancelled. */
   returned: ReadonlySet<PeerId>
 }
 
-/**
- * The owners that slots should get, for those that have others now. Placement computes them in slices; commands for the
- * slot table carry them out.
- */
+/** The target owners of the slots that need to change. Placement computes them in slices; slot commands apply them. */
 export class RepairGoals {
   readonly #slots: SlotView
   #goals = new Map<number, PeerId[]>()
@@ -55,7 +52,7 @@ export class RepairGoals {
     this.#goals.delete(slot)
   }
 
-  /** Begins a plan from the table as it is now; one under way is void. */
+  /** Starts planning from the current table, discarding any plan in progress. */
   begin({ eligible, replication, returned }: PlanInput): void {
     const cancelled = new Set<number>()
     const mayOwn = new Set(eligible.map(peer => peer.peerId))
@@ -73,7 +70,7 @@ export class RepairGoals {
     this.#planning = { steps: planSteps(table, eligible, replication), cancelled, eligible }
   }
 
-  /** Computes a slice or two; answers the peers that the plan was made for, once it is done. */
+  /** Computes a few slices. Once the plan is complete, returns the peers that it was made for. */
   proceed(): readonly RingPeer[] | undefined {
     const planning = this.#planning
     if (planning === undefined) return undefined
@@ -95,7 +92,7 @@ export class RepairGoals {
       if (isSame(goal, pending)) this.#goals.delete(slot)
       else this.#goals.set(slot, goal)
     }
-    // A plan that changes nothing says nothing about the last change.
+    // An empty plan does not overwrite the statistics of the last change.
     if (moves.length > 0) this.lastPlan = { added, ideal }
   }
 

@@ -2,12 +2,12 @@ import type { PeerId } from '../../base/index.ts'
 import type { RepairMember } from './repair-types.ts'
 import { Rendezvous } from '../slots/ring.ts'
 
-/** The members as repair sees them: which live, which may own slots, which may get new copies. */
+/** Repair's view of the members: which are alive, may own slots, and may receive replicas. */
 export class RepairMembers {
   readonly #members = new Map<PeerId, RepairMember>()
   /** When each dead peer was first seen dead by this machine. */
   readonly #deadSinceMs = new Map<PeerId, number>()
-  /** Peers that were dead and live again, since the last plan. */
+  /** Peers that have recovered since the last plan. */
   #returned = new Set<PeerId>()
   readonly #rendezvous = new Rendezvous()
   #owningCount = 0
@@ -29,7 +29,7 @@ export class RepairMembers {
     return this.#members.size
   }
 
-  /** Living peers that may own slots: more copies than these cannot be asked for. */
+  /** The number of live peers that may own slots, which caps the achievable replication. */
   get owningCount(): number {
     return this.#owningCount
   }
@@ -42,7 +42,6 @@ export class RepairMembers {
     return this.#members.get(peer)?.state === 'alive'
   }
 
-  /** How many of them live. */
   livingOf(peers: readonly PeerId[]): number {
     return peers.filter(peer => this.isAlive(peer)).length
   }
@@ -57,7 +56,7 @@ export class RepairMembers {
     return sinceMs === undefined ? undefined : nowMs - sinceMs
   }
 
-  /** Peers back from the dead since this was last asked. */
+  /** Peers that have recovered since the last call. */
   takeReturned(): ReadonlySet<PeerId> {
     const returned = this.#returned
     this.#returned = new Set()
@@ -65,8 +64,8 @@ export class RepairMembers {
   }
 
   /**
-   * Who is to take a copy at once when no living owner can: none that is out of the question, on another zone or host than the source where
-   * there is one, the best of the ring among those.
+   * The target for an urgent copy when no live owner can take it: the highest-ranked peer that is not excluded,
+   * preferably in a different zone or host from the source.
    */
   substitute(slot: number, source: PeerId, isOut: (peer: PeerId) => boolean): PeerId | undefined {
     const near = this.#members.get(source)

@@ -13,7 +13,7 @@ interface Step {
   reachesGoals?: boolean
 }
 
-/** Moves of slots between owners: which are ready for their next step, and the command that takes the most pressing step. */
+/** Tracks which slot moves are ready for their next phase, and builds the highest-priority slot command. */
 export class RepairMoves {
   readonly #views: RepairViews
   readonly #members: RepairMembers
@@ -27,7 +27,7 @@ export class RepairMoves {
     this.#goals = goals
   }
 
-  /** Repair has looked at a slot, and found which steps of its move are safe now. */
+  /** Records which phases of a slot's move a scan found safe. */
   found(slot: number, { promotable, retirable }: { promotable: boolean; retirable: boolean }): void {
     if (promotable) this.#promotable.add(slot)
     else this.#promotable.delete(slot)
@@ -35,7 +35,7 @@ export class RepairMoves {
     else this.#retirable.delete(slot)
   }
 
-  /** The next command to propose, and the slots that it names: they count as dealt with. @param room for so many more moves */
+  /** Dequeues the next command to propose, with its slots. @param capacity how many more moves may begin */
   next(room: (moving: number) => number): { command: SlotCommand; slots: readonly number[] } | undefined {
     const step = this.#nextStep(room)
     if (step === undefined) return undefined
@@ -61,7 +61,7 @@ export class RepairMoves {
     const promotable = [...this.#promotable].filter(slot => !goals.has(slot))
     if (promotable.length > 0) return { type: 'slot-move-promote', slots: promotable }
     if (this.#retirable.size > 0) return { type: 'slot-move-retire', slots: [...this.#retirable] }
-    // A plan under way may find that what an older one wanted is wrong.
+    // A plan in progress may supersede the current goals.
     if (goals.size === 0 || goals.planning) return undefined
     const obsolete = goals.slots().filter(slot => slots.row(slot).pending.length > 0)
     if (obsolete.length > 0) return { type: 'slot-move-cancel', slots: obsolete }

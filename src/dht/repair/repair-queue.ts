@@ -1,4 +1,4 @@
-/** Slots that repair has to look at, in order: first those with hardly a living owner. */
+/** The slots that repair has to scan. Those with fewer than two live owners come first. */
 export class RepairQueue {
   readonly #endangered = new Set<number>()
   readonly #others = new Set<number>()
@@ -8,7 +8,7 @@ export class RepairQueue {
     return this.#endangered.size + this.#others.size
   }
 
-  /** The last scan ended before all was looked at. */
+  /** The last scan ran out of budget. */
   get isCut(): boolean {
     return this.#isCut
   }
@@ -17,7 +17,7 @@ export class RepairQueue {
     for (const slot of slots) if (!this.#endangered.has(slot)) this.#others.add(slot)
   }
 
-  /** Repair looks at these slots first from now on, and at no others before them. */
+  /** Replaces the set of high-priority slots. */
   putFirst(slots: Iterable<number>): void {
     this.#endangered.clear()
     for (const slot of slots) {
@@ -27,8 +27,8 @@ export class RepairQueue {
   }
 
   /**
-   * Looks at slots while the budget lasts.
-   * @param look answers what that cost, and whether the slot must be looked at again without anything happening to it
+   * Scans slots until the budget is spent.
+   * @param visit returns the cost, and whether to requeue the slot
    */
   scan(budget: number, look: (slot: number) => { cost: number; again: boolean }): void {
     let left = budget

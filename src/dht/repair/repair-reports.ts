@@ -5,14 +5,14 @@ import { copyKey } from './repair-copies.ts'
 import type { HolderChange } from './repair-types.ts'
 
 /**
- * Changes of holders that the leader has to propose. Before a peer may delete a surplus copy, the log must no longer
- * name it as a holder. From the decision on the copy no longer counts.
+ * Holder changes that the leader has to propose. A peer may delete an excess replica only once the log no longer lists
+ * it as a holder. The replica stops counting as soon as its removal is decided.
  */
 export class RepairReports {
   /** Holder changes still to be reported, in order. */
   #changes: HolderChange[] = []
   #underWay: readonly HolderChange[] = []
-  /** Copies that should not be, from the decision until the peer has deleted its own: since when. */
+  /** Replicas being removed, from the decision until their deletion, with the start time of the current phase. */
   readonly #removals = new Map<string, number>()
 
   isGoing(blockId: BlockId, peer: PeerId): boolean {
@@ -28,7 +28,7 @@ export class RepairReports {
     this.#changes.push({ slot, blockId, peer, what: 'remove' })
   }
 
-  /** The peer was told to delete it. */
+  /** The delete request has been sent. */
   dropping(blockId: BlockId, peer: PeerId, nowMs: number): void {
     this.#removals.set(copyKey(blockId, peer), nowMs)
   }
@@ -37,7 +37,7 @@ export class RepairReports {
     this.#removals.delete(copyKey(blockId, peer))
   }
 
-  /** The next command, of as many changes as one entry takes; undefined when there is nothing to report. */
+  /** The next command, with as many changes as fit one entry; undefined if there are none. */
   next(term: number | undefined): ReportHolders | undefined {
     if (this.#changes.length === 0) return undefined
     const byBlock = new Map<BlockId, ReportHolders['blocks'][number]>()
@@ -56,20 +56,20 @@ export class RepairReports {
     return { type: 'report-holders', ...(term === undefined ? {} : { term }), blocks: [...byBlock.values()] }
   }
 
-  /** What the command under way said, once it was applied. */
+  /** Returns the changes of the pending command, which has been applied. */
   accepted(): readonly HolderChange[] {
     const changes = this.#underWay
     this.#underWay = []
     return changes
   }
 
-  /** It is said again. */
+  /** Requeues the changes of the pending command. */
   refused(): void {
     this.#changes.unshift(...this.#underWay)
     this.#underWay = []
   }
 
-  /** A removal that nobody reported on since then is no longer waited for. */
+  /** Stops waiting for deletions that were requested before this time. */
   expire(beforeMs: number): void {
     const unsettled = new Set(this.#unsettled().map(({ blockId, peer }) => copyKey(blockId, peer)))
     for (const [key, sinceMs] of this.#removals) {

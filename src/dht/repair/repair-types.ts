@@ -10,20 +10,20 @@ export interface RepairMember extends RingPeer {
 }
 
 export type RepairEvent =
-  /** All members, whenever one changed; first of all events. */
+  /** The full member list, on every change. It must be the first event. */
   | { type: 'members-changed'; members: readonly RepairMember[] }
-  /** Holders or files changed in these slots by somebody else's command. */
+  /** A command has changed the blocks or holders in these slots. */
   | { type: 'blocks-changed'; slots: readonly number[] }
   /** The copy or the check at this peer makes progress. */
   | { type: 'copy-progress'; blockId: BlockId; peer: PeerId }
   /** The target has written, verified and synced the copy. */
   | { type: 'copy-finished'; blockId: BlockId; to: PeerId }
   | { type: 'copy-failed'; blockId: BlockId; to: PeerId }
-  /** The peer has read its copy from end to end (`good`: now, if need be after fetching it anew), or could not. */
+  /** A verification has ended. `good`: the replica is now intact, possibly after being refetched. */
   | { type: 'check-settled'; blockId: BlockId; peer: PeerId; good: boolean }
-  /** The peer has deleted its copy, or could not be told; then its own garbage collection does it later. */
+  /** The peer has deleted its replica, or was unreachable and leaves it to its orphan collector. */
   | { type: 'drop-settled'; blockId: BlockId; peer: PeerId }
-  /** The command was applied here (`accepted`: by the sub-machine too), or it was not or nobody knows. */
+  /** `accepted`: the command was applied locally and succeeded. Otherwise it failed, or its outcome is unknown. */
   | { type: 'proposal-settled'; id: number; accepted: boolean }
   | { type: 'tick' }
 
@@ -33,17 +33,17 @@ export type RepairEffect =
   | {
       type: 'copy'
       slot: number
-      /** Of the slot, as this planner sees it: a target whose table has moved on refuses. */
+      /** The slot's epoch according to the planner; a target with a newer one refuses. */
       epoch: number
       blockId: BlockId
       sizeBytes: number
       sha256: string
       to: PeerId
       from: readonly PeerId[]
-      /** Only one living copy is left: it waits for no budget of bytes. */
+      /** Only one live replica is left, so the copy is not throttled. */
       urgent: boolean
     }
-  /** Ask the peer to read its copy from end to end, and to fetch it anew from one of `from` if it is bad: another is to go. */
+  /** Before an excess replica is dropped: ask `peer` to verify its own, and to refetch it if it is bad. */
   | {
       type: 'check'
       slot: number
@@ -54,7 +54,7 @@ export type RepairEffect =
       peer: PeerId
       from: readonly PeerId[]
     }
-  /** Tell the peer, which the log no longer names as holder, that it may delete its copy. */
+  /** Ask a peer that the log no longer lists as a holder to delete its replica. */
   | { type: 'drop'; slot: number; blockId: BlockId; peer: PeerId }
 
 export interface RepairViews {
@@ -62,7 +62,7 @@ export interface RepairViews {
   blocks: Pick<NamespaceView, 'blocksInSlot' | 'slotsWithData'>
 }
 
-/** A holder that the log is to learn of, or to forget. */
+/** A holder to add to a block, or to remove from it. */
 export interface HolderChange {
   slot: number
   blockId: BlockId

@@ -21,25 +21,23 @@ interface TableProposal {
 }
 
 /**
- * Gives every slot the owners that placement plans for the living members, and every block to the peers that should
- * hold it. Only the leader runs it. It keeps nothing that the replicated state does not know: a new leader starts an
- * empty machine, which looks at every slot and goes on with moves under way.
+ * Re-replication and rebalancing: gives every slot the owners that placement plans, and copies every block to the peers
+ * that should hold it. Only the leader runs it. All its state is soft: a new leader starts an empty machine, which
+ * scans every slot and resumes the moves in progress.
  *
- * The machine looks at one slot after another, again and again:
- * 1. The plan wants other owners: a slot without data gets them at once (`slots-assign`); one with data begins to move
- *    (`slot-move-begin`), the most endangered first.
- * 2. A living owner, present or new, lacks a block: it copies the block from a living holder. A block with one living
- *    copy left is copied before all others, to any peer that can take it.
- * 3. All new owners of a moving slot have every block that anybody still has: they become its owners.
- * 4. All owners have enough copies: the former owners are let go.
- * 5. A peer holds a block that it should not, and enough others should and do: those read their copies from end to end,
- *    for the log knows nothing of rot. Then the log no longer names the surplus holder, and then that peer may delete
- *    its copy.
+ * For each slot that it scans:
+ * 1. If the plan has other owners, an empty slot gets them at once (`slots-assign`), and one with data starts to move
+ * (`slot-move-begin`), the most endangered first.
+ * 2. A live current or pending owner that lacks a block copies it from a live holder. A block with a single live
+ * replica has priority, and goes to any peer that can take it.
+ * 3. Once the pending owners have every available block, they are promoted.
+ * 4. Once the owners have enough replicas, the former owners are retired.
+ * 5. Before an excess replica is dropped, the remaining holders verify theirs, because the log cannot see bit rot. Then
+ * the excess holder is removed from the log, and only then may it delete its replica.
  *
- * Invariants: at most one command for the slot table and one report of holders are under way; copies stay within their
- * bounds; none goes to a dead peer; no copy is dropped unless as many living peers as wanted (or as there are) hold the
- * block and found it good lately; no more slots move than allowed; a plan adds at most 1.3 times the owners that it
- * must.
+ * Invariants: at most one slot command and one holder report are in flight; copies stay within their limits, and none
+ * targets a dead peer; a replica is dropped only if `min(replication, live peers)` others were verified recently; no
+ * more slots move than allowed; a plan adds at most 1.3 times the minimum number of owners.
  */
 export class Repair {
   readonly #options: RepairOptions
@@ -63,9 +61,7 @@ export class Repair {
   #rescannedMs: number | undefined
   #effects: RepairEffect[] = []
 
-  /**
-   * @param term In which this peer leads: its reports are void in another one. Without a term they are valid in any.
-   */
+  /** @param term fences the reports, which are refused in any other term; without it they are always valid */
   constructor(options: Partial<RepairOptions>, views: RepairViews, term?: number) {
     this.#options = { ...REPAIR_DEFAULTS, ...options }
     this.#views = views
@@ -128,53 +124,47 @@ export class Repair {
     return this.#goals.planning || this.#queue.isCut
   }
 
-  // ---- The rules, which tests replace by wrong ones.
+  // ---- Safety rules, which mutation tests override.
 
-  /**
-   * May a slot's new owners become its owners? `verified`: they all live, and hold every block of it that any living
-   * peer has.
-   */
+  /** Whether to promote the pending owners. `verified`: all are alive and hold every available block of the slot. */
   protected mayPromote(verified: boolean): boolean {
     return verified
   }
 
-  /** May a slot's former owners be let go? `safe`: as many living owners as wanted hold each block. */
+  /** Whether to retire the former owners. `safe`: each block is fully replicated on live owners. */
   protected mayRetire(safe: boolean): boolean {
     return safe
   }
 
-  /** May copies of a block go that are not on its owners? `held`: living owners that have the block. */
+  /** Whether to drop a block's excess replicas. `held`: the live owners that have the block. */
   protected mayForget(held: number, wanted: number): boolean {
     return held >= wanted
   }
 
-  /**
-   * Must the holders that stay read their copies before the one at `goes` is dropped? A dead peer's copy is only struck
-   * off the list.
-   */
+  /** Whether to verify the remaining replicas before dropping this peer's. A dead peer's is only delisted. */
   protected mustCheck(goes: PeerId): boolean {
     return this.#members.isAlive(goes)
   }
 
-  /** Must a block be copied now, whatever the grace and the load? `live`: its copies on living peers. */
+  /** Whether to copy a block regardless of grace period and load. `live`: its live replicas. */
   protected isUrgent(live: number): boolean {
     return live === 1
   }
 
-  /** How many more slots may be set in motion. */
+  /** How many more slots may start moving. */
   protected roomToMove(moving: number): number {
     const { slots } = this.#views
     const share = Math.floor(this.#options.movingShareMax * slots.slotCount)
     return Math.max(0, Math.max(1, Math.min(share, slots.movingMax)) - moving)
   }
 
-  /** May a member go on owning slots? `deadForMs`: undefined while it lives. */
+  /** Whether a member may continue to own slots. `deadForMs` is undefined while it is alive. */
   protected keepsSlots(member: RepairMember, deadForMs: number | undefined): boolean {
     if (member.state === 'left') return false
     return deadForMs === undefined || deadForMs < this.#options.graceMs
   }
 
-  /** The members as placement is to see them. */
+  /** The members to pass to placement. */
   protected placed(members: readonly RingPeer[]): readonly RingPeer[] {
     return members
   }
@@ -206,7 +196,7 @@ export class Repair {
   #onSettled(id: number, accepted: boolean, nowMs: number): void {
     if (this.#table?.id === id) {
       this.#queue.add(this.#table.slots)
-      // Another command changed the table, or nobody knows what became of this one: plan again from the table as it is.
+      // Another command changed the table, or this one's outcome is unknown: replan from the current table.
       if (!accepted) this.#planStale = true
       this.#table = undefined
     } else if (this.#report?.id === id) {
@@ -229,7 +219,7 @@ export class Repair {
     this.#queue.add([slot])
   }
 
-  /** Gives up copies, checks and commands without an answer: the driver lost them, or the peer hangs. */
+  /** Times out copies, checks and proposals: the driver lost them, or a peer hangs. */
   #expire(nowMs: number): void {
     const oldestMs = nowMs - this.#options.effectTimeoutMs
     for (const { blockId, to } of this.#copies.overdue(nowMs)) this.#onCopyFailed(blockId, to, nowMs)
@@ -240,7 +230,7 @@ export class Repair {
     this.#reports.expire(oldestMs)
   }
 
-  // ---- What the owners should be
+  // ---- Planning owners
 
   #rescan(nowMs: number): void {
     this.#rescannedMs ??= nowMs
@@ -269,7 +259,7 @@ export class Repair {
     this.#queue.add(blocks.slotsWithData())
   }
 
-  // ---- Who holds what
+  // ---- Scanning replicas
 
   #scan(nowMs: number): void {
     this.#queue.scan(this.#options.scanBlocksMax, slot => {
@@ -278,12 +268,12 @@ export class Repair {
     })
   }
 
-  /** False when copies had to wait: then the slot is looked at again, even if nothing happens to it. */
+  /** Returns false if a copy or check had to wait, so that the slot is requeued. */
   #scanSlot(slot: number, blocks: readonly SlotBlock[], nowMs: number): boolean {
     const row = this.#views.slots.row(slot)
     const added = row.pending.filter(peer => !row.owners.includes(peer))
     let allStarted = true
-    // A new owner that is gone for good, and that nobody can replace, must not hold up those that have the data.
+    // A pending owner that is permanently gone and has no replacement must not block the others' promotion.
     const isGone = (peer: PeerId): boolean =>
       !this.#members.isAlive(peer) &&
       this.#members.owningCount < row.pending.length &&
@@ -291,18 +281,18 @@ export class Repair {
     let verified = added.every(peer => this.#members.isAlive(peer) || isGone(peer))
     let safe = true
     for (const block of blocks) {
-      // A copy that its peer was told to delete no longer counts, even if that peer is to be an owner again.
+      // A replica that is being deleted no longer counts, even if its peer is to become an owner again.
       const holders = block.holders.filter(peer => !this.#reports.isGoing(block.blockId, peer))
       const sources = holders.filter(peer => this.#members.isAlive(peer))
       const [source] = sources
-      // A block without living holders can only wait for one: it must not hold up the others.
+      // A block with no live holder cannot be repaired, and must not block the others.
       if (source === undefined) continue
       const wanted = this.#wantedHolders(slot, row, block.replication)
       const missing = wanted.filter(peer => !holders.includes(peer))
       const takers = missing.filter(peer => this.#members.isAlive(peer) && !this.#members.isQuarantined(peer))
       if (missing.some(peer => added.includes(peer) && !isGone(peer))) verified = false
       const urgent = this.isUrgent(sources.length) && block.replication > 1
-      // The copy belongs on a living owner. While none can take it, another peer does.
+      // If no live owner can take the replica, use a substitute.
       if (urgent && takers.every(peer => this.#copies.isUnfit(block.blockId, peer))) {
         const { blockId } = block
         const substitute = this.#members.substitute(
@@ -334,13 +324,10 @@ export class Repair {
     return allStarted
   }
 
-  /**
-   * The peers that should hold a slot's blocks: its owners and new owners, and further peers of the ring when a file
-   * wants more copies than that.
-   */
+  /** The peers that should hold a block: the current and pending owners, and further ones for higher replication. */
   #wantedHolders(slot: number, { owners, pending }: SlotRow, replication: number): PeerId[] {
     const wanted = new Set(replicaOwners(slot, owners, replication, this.#eligible))
-    // The new owners of a move that is to be called off need no blocks any more.
+    // The pending owners of a move that is about to be cancelled need no blocks.
     if (pending.length > 0 && !this.#goals.has(slot)) {
       for (const peer of replicaOwners(slot, pending, replication, this.#eligible)) wanted.add(peer)
     }
@@ -358,7 +345,7 @@ export class Repair {
     nowMs: number,
   ): boolean {
     if (this.#copies.get(blockId, to) !== undefined) return true
-    // The peer was told to delete its old copy: that could hit the new one.
+    // A pending deletion of the peer's old replica could hit the new one.
     if (this.#reports.isGoing(blockId, to)) return false
     if (!this.#copies.hasRoom(urgent)) return false
     const from = this.#copies.sourcesByLoad(sources, slot)
@@ -369,10 +356,7 @@ export class Repair {
     return true
   }
 
-  /**
-   * Holders whose copies may go. Retiring owners keep theirs until they are let go, and dead peers while they may come
-   * back soon.
-   */
+  /** Holders of excess replicas. Retiring owners, and dead peers within their grace period, are exempt. */
   #surplus(holders: readonly PeerId[], row: SlotRow, wanted: readonly PeerId[]): PeerId[] {
     return holders.filter(
       peer =>
@@ -441,5 +425,5 @@ export class Repair {
   }
 }
 
-/** A plan may add so many times the owners that it must, and one more for each peer, for shares are rounded. */
+/** Bound on a plan's added owners, as a multiple of the minimum. One more per peer is allowed for rounding. */
 const MOVES_MAX = 1.3

@@ -11,9 +11,8 @@ export interface SlotMove {
 }
 
 /**
- * Failure domains (zones, and hosts in them) and how much each may take. `hostPerSlotMax` and `zonePerSlotMax` are the
- * smallest numbers of copies of one slot in one domain with which all copies still find a place: 1 when there are
- * enough domains.
+ * Failure domains (zones, and hosts within them) and their capacities. `hostPerSlotMax` and `zonePerSlotMax` are the
+ * lowest per-domain limits on a slot's replicas that still fit them all: 1 if there are enough domains.
  */
 interface Topology {
   peers: readonly RingPeer[]
@@ -31,21 +30,20 @@ interface Topology {
 
 interface Level {
   domainOf: (peer: RingPeer) => string
-  /** Domains that must have their most copies of every slot, with that number. */
+  /** Saturated domains, which must hold their maximum number of replicas of every slot, with that number. */
   full: ReadonlyMap<string, number>
 }
 
 const hostKey = (peer: RingPeer): string => `${peer.zone}\0${peer.host}`
 
-/** Changes of the slot table, and what they cost beside the least that they could. */
+/** Changes to the slot table, with their cost and its lower bound. */
 export interface Plan {
   moves: SlotMove[]
-  /** Owners that come to slots they did not own. */
+  /** The total number of owners added to slots. */
   added: number
   /**
-   * The fewest owners that any planner must add to get from the table to the shares that these peers have: what peers lack of
-   * their shares, or the places that are vacant or have to change hands because some hosts or zones are to own part of every
-   * slot, if that is more.
+   * A lower bound on `added` for any planner. It is the larger of the peers' total shortfall from their shares, and the
+   * owner positions that are vacant or must move to a saturated host or zone.
    */
   ideal: number
 }
@@ -86,7 +84,7 @@ export function* planSteps(
   return { moves, added: moves.reduce((sum, move) => sum + move.added.length, 0), ideal }
 }
 
-/** Old owners that nobody could replace stay at the end of the list, so that it does not get shorter. */
+/** Old owners with no replacement stay at the end of the list, so that it never shrinks. */
 function withUnreplaceable(owners: PeerId[], old: readonly PeerId[]): PeerId[] {
   const missing = old.length - owners.length
   if (missing <= 0) return owners
@@ -102,7 +100,7 @@ class Planner {
   readonly #topology: Topology
   readonly #rendezvous = new Rendezvous()
   readonly #loads = new Map<PeerId, number>()
-  /** Places of each slot that lack an owner: positions in the old list, which a substitute takes over. */
+  /** Each slot's vacant positions in its old owner list, which replacements take over. */
   readonly #vacancies: number[][]
   /** Scores since the last yield. */
   #work = 0
@@ -136,8 +134,8 @@ class Planner {
   }
 
   /**
-   * Places that are vacant or taken by one domain where another one is due. Where all shares are within the limits that is a
-   * place for each owner that went; else the place of one that went may be open to others than those who lack one.
+   * Counts the owner positions that are vacant or in the wrong domain. Without saturated domains that is one per
+   * departed owner; with them, a vacancy may not be open to the peers that are below their share.
    */
   #misplaced({ domainOf, full }: Level, replication: number): number {
     const { byId } = this.#topology
@@ -162,7 +160,7 @@ class Planner {
       while (owners.length < this.#topology.replication) {
         if (this.#work >= SLICE_SCORES) yield* this.#pause()
         const peer = this.#bestFor(slot, owners)
-        // Only quarantined peers are left to ask.
+        // Only quarantined peers are left.
         if (peer === undefined) break
         const position = this.#vacancies[slot]!.shift() ?? this.#rankOf(slot, peer, owners)
         owners.splice(Math.min(position, owners.length), 0, peer)
@@ -171,7 +169,10 @@ class Planner {
     }
   }
 
-  /** The place of an additional owner. Blocks of few replicas go to the first owners: at the end, a newcomer would get none of them. */
+  /**
+   * The position of an additional owner. Low-replication blocks go to the first owners, so appending would starve new
+   * peers.
+   */
   #rankOf(slot: number, peer: PeerId, owners: readonly PeerId[]): number {
     const scoreOf = (id: PeerId): number => this.#rendezvous.score(slot, this.#topology.byId.get(id)!)
     const score = scoreOf(peer)
@@ -184,13 +185,11 @@ class Planner {
     yield
   }
 
-  /**
-   * The best peer of the ring among those below their share; when no such peer fits, the one that is least above it.
-   */
+  /** The highest-scoring peer below its share or, if none fits, the least overloaded one. */
   #bestFor(slot: number, owners: readonly PeerId[]): PeerId | undefined {
     const candidates = this.#topology.takers.filter(peer => this.#fits(owners, peer))
-    // The limits are the smallest with room for all copies, so whatever fits so far can be completed, but for places that are
-    // a quarantined peer's: then rather a second copy in one domain than one copy less.
+    // The domain limits fit all replicas, so only quarantined peers can leave a position unfillable. A second replica
+    // in one domain is then better than a missing one.
     if (candidates.length === 0) {
       candidates.push(...this.#topology.takers.filter(peer => !owners.includes(peer.peerId)))
     }
@@ -210,8 +209,8 @@ class Planner {
   }
 
   *rebalance(): Generator<void> {
-    // First every peer gets its share rounded down, from peers above theirs; then no peer keeps more than its share rounded up.
-    // This repeats while it helps, for one move can make room for another. Each move brings the loads closer, so it ends.
+    // First raise every peer to its share rounded down, then lower every peer to its share rounded up. Repeat, because
+    // one move can enable another. Each move reduces the imbalance, so this terminates.
     let moved: number
     do {
       moved = yield* this.#pass(
@@ -231,7 +230,7 @@ class Planner {
       if (!mayTake(taker.peerId)) continue
       const givers = new Set<PeerId>()
       for (const { peerId } of this.#topology.peers) if (mustGive(peerId)) givers.add(peerId)
-      // Ranking costs most of the time, and mostly nobody has anything to give.
+      // Ranking dominates the cost, and usually no peer has slots to give.
       if (givers.size === 0) break
       if (this.#work >= SLICE_SCORES) yield* this.#pause()
       // A taker gets its best slots of the ring first, so that they come evenly from all givers and stay when others join.
@@ -344,14 +343,14 @@ function topologyOf(all: readonly RingPeer[], slotCount: number, wanted: number)
   return { peers, takers, byId, replication, hostPerSlotMax, zonePerSlotMax, targets, levels }
 }
 
-/** Smallest limit with which domains of these sizes take `count` together. */
+/** The smallest per-domain limit at which domains of these sizes hold `count` in total. */
 function smallestLimit(sizes: readonly number[], count: number): number {
   let limit = 1
   while (sizes.reduce((sum, size) => sum + Math.min(limit, size), 0) < count) limit++
   return limit
 }
 
-/** Splits `total` by weight; who would get more than its maximum gets that, and the others share the rest. */
+/** Splits `total` by weight, capping each part at its maximum and redistributing the rest (water-filling). */
 function shares(total: number, parts: readonly { weight: number; max: number }[]): number[] {
   const result = parts.map(() => 0)
   let open = [...parts.keys()]

@@ -4,13 +4,13 @@ import { SLOT_COUNT } from '../config.ts'
 /** A peer as placement sees it. */
 export interface RingPeer {
   peerId: PeerId
-  /** Machine it runs on; copies go to distinct hosts while there are enough. */
+  /** The machine that it runs on; replicas go to distinct hosts if there are enough. */
   host: string
-  /** Failure domain above the host; '' when nobody said. Copies go to distinct zones first. */
+  /** The failure domain above the host; '' if unset. Replicas go to distinct zones first. */
   zone: string
   /** Share of the data it takes, relative to the others; 0 takes none (draining). */
   weight: number
-  /** It comes and goes too often: it keeps what it owns and gets nothing new. @default false */
+  /** A flapping peer keeps its slots but gets no new ones. @default false */
   quarantined?: boolean
 }
 
@@ -22,7 +22,7 @@ function mix(value: number): number {
   return (hash ^ (hash >>> 16)) >>> 0
 }
 
-/** FNV-1a over UTF-16 units, finalised; unsigned 32 bits. Part of the data format: where a block lies follows from it. */
+/** FNV-1a over UTF-16 units, finalised; unsigned 32 bits. Part of the data format, as it determines block locations. */
 export function hashText(text: string, seed = 0): number {
   let hash = 0x811c9dc5 ^ seed
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193)
@@ -62,8 +62,8 @@ export class Rendezvous {
 }
 
 /**
- * Who is to hold a block of which `replication` copies are wanted: the slot's owners in order and, beyond them, the next best peers of
- * the ring. Fewer than wanted when there are fewer peers.
+ * The peers that should hold a block: the slot's owners in order, then the highest-scoring other peers, up to
+ * `replication` or as many as there are.
  */
 export function replicaOwners(
   slot: number,

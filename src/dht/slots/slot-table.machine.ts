@@ -9,15 +9,15 @@ import {
 } from '../../base/index.ts'
 import { SLOT_COUNT } from '../config.ts'
 
-/** One arc of the hash ring and who is to keep its blocks. */
+/** The owners of one arc of the hash ring. */
 export interface SlotRow {
-  /** Raised by each change; 0: never assigned. The fence of the next change. */
+  /** Incremented by each change, and fences the next one. 0 if the slot was never assigned. */
   epoch: number
-  /** In order of preference; the first is where readers and tasks look first. */
+  /** In order of preference for readers and tasks. */
   owners: readonly PeerId[]
-  /** The whole owner list to be, while blocks are copied to its new names; empty when the slot does not move. */
+  /** The complete future owner list, while blocks are copied to it; empty unless the slot is moving. */
   pending: readonly PeerId[]
-  /** Owners no more, whose copies are kept until the new owners' were verified. */
+  /** Former owners, which retain their replicas until the new owners' are verified. */
   retiring: readonly PeerId[]
 }
 
@@ -25,7 +25,7 @@ export interface SlotRow {
 export interface SlotChange {
   slot: number
   epoch: number
-  /** Full owner list, in order; empty for promote, cancel and retire, which only move what the table knows. */
+  /** The full owner list, in order; empty for promote, cancel and retire. */
   owners: readonly PeerId[]
 }
 
@@ -37,9 +37,9 @@ export interface SlotBatch {
 }
 
 /**
- * `slots-assign`: owners of slots that hold no data: at once. Otherwise begin (writers write to old and new) →
- * promote (the new list is the list; dropped owners keep their copies) → retire (they may delete them).
- * `slot-move-cancel` forgets a begun move, e.g. because a new owner died.
+ * `slots-assign` sets the owners of empty slots directly. Other slots move in phases: begin (writes go to old and new
+ * owners) → promote (the pending list takes over; former owners retain their replicas) → retire (they may delete them).
+ * `slot-move-cancel` abandons a move before its promotion, such as when a new owner dies.
  */
 export interface SlotCommand {
   type: 'slots-assign' | 'slot-move-begin' | 'slot-move-promote' | 'slot-move-retire' | 'slot-move-cancel'
@@ -48,22 +48,22 @@ export interface SlotCommand {
 
 export type SlotResult = { ok: true; changed: number } | { ok: false; error: WireError }
 
-/** The questions one may ask of the local slot table. */
+/** Read-only queries on the local slot table. */
 export interface SlotView {
   readonly slotCount: number
   row(slot: number): SlotRow
-  /** Peers that must get new blocks of the slot: owners first, then the new names of a move under way. */
+  /** The peers that must receive the slot's new blocks: its owners, then its pending owners. */
   writersOf(slot: number): PeerId[]
-  /** Slots with a move or a retirement under way. */
+  /** Slots with a move or a retirement in progress. */
   moving(): number[]
-  /** Slots that may be in motion at a time. */
+  /** Limit on concurrently moving slots. */
   readonly movingMax: number
 }
 
 const UNASSIGNED: SlotRow = { epoch: 0, owners: [], pending: [], retiring: [] }
-/** Owners of one slot: more than anyone asks for; bounds what a bad command could store. */
+/** Limit on the owners of one slot, which bounds what a bad command can store. */
 const OWNERS_MAX = 16
-/** Slots in motion at a time, as a share of all (at least one): what is copied competes with what people do. */
+/** The fraction of slots that may move at once (at least one slot), since copying competes with user traffic. */
 export const MOVING_SHARE_MAX = 0.25
 
 export function slotBatch(changes: readonly SlotChange[]): SlotBatch {
@@ -90,7 +90,7 @@ export function slotBatch(changes: readonly SlotChange[]): SlotBatch {
 export class SlotTable implements SubMachine<SlotCommand, SlotResult>, SlotView {
   readonly slotCount: number
   #rows: SlotRow[]
-  /** Slots with a move or a retirement under way. */
+  /** Slots with a move or a retirement in progress. */
   readonly #moving = new Set<number>()
 
   constructor(slotCount = SLOT_COUNT) {
@@ -113,7 +113,7 @@ export class SlotTable implements SubMachine<SlotCommand, SlotResult>, SlotView 
     return [...this.#moving].sort((a, b) => a - b)
   }
 
-  /** Slots that may be in motion at a time; a begin beyond it is refused. */
+  /** Limit on concurrently moving slots; a begin beyond it is refused. */
   get movingMax(): number {
     return Math.max(1, Math.floor(MOVING_SHARE_MAX * this.slotCount))
   }

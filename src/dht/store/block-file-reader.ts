@@ -14,7 +14,7 @@ import type { BlockReadOptions, SmallReadProgress, StoredBlock } from './block-s
 import { readFully, type StoreDisk } from './store-disk.ts'
 import type { StoreFile } from './store-fs.ts'
 
-/** Verified bytes of the block at `path`, about READ_BYTES at a time; the next ones are read while the reader is at these. */
+/** Streams a block's verified bytes, about READ_BYTES at a time, with one piece of read-ahead. */
 export async function* readBlockFiles(
   disk: StoreDisk,
   blockId: BlockId,
@@ -27,12 +27,12 @@ export async function* readBlockFiles(
   try {
     const checksums = await loadChecksums(disk, blockId, path)
     const span = chunkSpan(checksums, start, end)
-    // A block may have chunks of another size than ours: only whole ones can be checked.
+    // The block's chunk size may differ from the default, and only whole chunks can be verified.
     const stepBytes = Math.max(1, Math.floor(READ_BYTES / checksums.chunkBytes)) * checksums.chunkBytes
     const piece = (at: number): Promise<Buffer> | undefined => {
       if (at >= span.alignedEnd) return undefined
       const reading = readPiece(disk, blockId, file, at, Math.min(stepBytes, span.alignedEnd - at))
-      // Thrown when it is its turn; nobody may come to that.
+      // A rejection surfaces when the piece is awaited, which may never happen.
       reading.catch(() => undefined)
       return reading
     }
@@ -47,7 +47,7 @@ export async function* readBlockFiles(
       yield bytes.subarray(Math.max(span.start - at, 0), Math.min(span.end - at, bytes.length))
     }
   } finally {
-    // Nobody may close the file under a read.
+    // The file must not be closed during a read.
     await ahead?.catch(() => undefined)
     await file.close()
   }
@@ -56,7 +56,7 @@ export async function* readBlockFiles(
 /** Files that one call of `readSmallBlocks` has open at a time. */
 const SMALL_READS_AT_ONCE = 16
 
-/** As `BlockStore.readSmall`. With the SHA-256 at hand, no checksum file is opened. */
+/** Implements `BlockStore.readSmall`. The SHA-256 is known, so no checksum file is opened. */
 export async function readSmallBlocks(
   disk: StoreDisk,
   blocks: readonly StoredBlock[],
@@ -83,7 +83,7 @@ export async function readSmallBlocks(
   return read
 }
 
-/** Of the block at `path`; CORRUPT_REPLICA when they are damaged, or missing beside data; NOT_FOUND when both are gone. */
+/** Throws CORRUPT_REPLICA if the checksum file is damaged or missing, and NOT_FOUND if the data is gone too. */
 export async function loadChecksums(
   disk: StoreDisk,
   blockId: BlockId,
@@ -93,7 +93,7 @@ export async function loadChecksums(
     .do('read', blockId, () => disk.fs.readFile(path + CHECKSUMS_SUFFIX))
     .catch(async (error: unknown) => {
       if (!hasCode(error, 'NOT_FOUND')) throw error
-      // Without the data the block was deleted meanwhile.
+      // If the data is missing too, the block was deleted meanwhile.
       await disk.do('stat', blockId, () => disk.fs.stat(path))
       return undefined
     })
@@ -104,7 +104,7 @@ export async function loadChecksums(
   return checksums
 }
 
-/** Whole, or CORRUPT_REPLICA. */
+/** Throws CORRUPT_REPLICA on a short read. */
 async function readPiece(
   disk: StoreDisk,
   blockId: BlockId,
@@ -112,7 +112,7 @@ async function readPiece(
   at: number,
   sizeBytes: number,
 ): Promise<Buffer> {
-  // Filled to the last byte or thrown away; zeroing it first would cost as much as checking it.
+  // The buffer is either filled or discarded; zeroing it would cost as much as verifying it.
   const bytes = Buffer.allocUnsafeSlow(sizeBytes)
   const count = await disk.do('read', blockId, () => readFully(file, bytes, at))
   if (count < sizeBytes) throw corruptReplica(blockId, disk.peer, `it ends at byte ${at + count}`)

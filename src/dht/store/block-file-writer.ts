@@ -14,10 +14,10 @@ export interface BlockFileOptions {
 
 /** Bytes gathered before they are written: few system calls, and at most twice this per writer in memory. */
 const WRITE_BYTES = 2 ** 20
-/** Bytes written between two looks at the free space. */
+/** Bytes written between checks of the free space. */
 const SPACE_CHECK_BYTES = 16 * 2 ** 20
 
-/** Writes data and checksums to new files at `path` and beside it, both synced; what it leaves when it fails the caller removes. */
+/** Writes and syncs a new data file at `path` and its checksum file. On failure the caller removes them. */
 export async function writeBlockFiles(
   disk: StoreDisk,
   blockId: BlockId,
@@ -46,13 +46,13 @@ export async function writeBlockFiles(
     async () => complete(large ?? (await create(path, WRITE_THROUGH)), rest),
     async () => complete(await create(path + CHECKSUMS_SUFFIX, WRITE_THROUGH), [encodeChecksums(checksums)]),
   ].map(start => start())
-  // Nobody may close a file under a write.
+  // A file must not be closed during a write.
   await Promise.allSettled(completing)
   await Promise.all(completing)
   return checksums
 }
 
-/** As `writeBlockFiles`, of data that are in the file `draft` already: it moves them to `path`. */
+/** Like `writeBlockFiles`, but moves the existing data file `draft` to `path`. */
 export async function adoptBlockFiles(
   disk: StoreDisk,
   blockId: BlockId,
@@ -76,7 +76,7 @@ export async function adoptBlockFiles(
   return checksums
 }
 
-/** Writes one full batch while the next one is gathered and hashed. @returns also the last bytes, which it has not written */
+/** Writes each full batch while the next is gathered and hashed. @returns the checksums and the unwritten rest */
 async function fill(
   disk: StoreDisk,
   blockId: BlockId,
@@ -119,7 +119,7 @@ async function fill(
     }
     signal.throwIfAborted()
   } finally {
-    // Nobody may close the file under a write.
+    // The file must not be closed during a write.
     await underWay.catch(() => undefined)
   }
   await underWay

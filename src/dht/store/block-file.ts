@@ -40,7 +40,7 @@ export function encodeChecksums({ sizeBytes, sha256, chunkBytes, crcs }: BlockCh
   return bytes
 }
 
-/** Undefined when the bytes are damaged or of an unknown version: then nothing is known about the data. */
+/** Undefined if the bytes are corrupt or have an unknown version; the data is then unverifiable. */
 export function decodeChecksums(raw: Uint8Array): BlockChecksums | undefined {
   const bytes = Buffer.from(raw.buffer, raw.byteOffset, raw.byteLength)
   if (bytes.length < HEAD_BYTES + 4 || bytes.readUInt32LE(0) !== MAGIC || bytes.readUInt16LE(4) !== VERSION) {
@@ -98,9 +98,9 @@ export interface ReadBlockFileOptions {
 }
 
 /**
- * The verified bytes of a block on the local disk, up to 256 KiB at a time, synchronously: for worker threads only.
- * Each has memory of its own, the reader's to keep. Throws CORRUPT_REPLICA when bytes differ from their checksums, NOT_FOUND when the block is gone,
- * DISK_FAILED when the disk does not answer. Close early by leaving the loop.
+ * Synchronously streams a local block's verified bytes, up to 256 KiB at a time; for workers only. The caller owns each
+ * chunk. Throws CORRUPT_REPLICA on a checksum mismatch, NOT_FOUND if the block is gone, and DISK_FAILED on an I/O
+ * error. Leaving the loop closes the file.
  */
 export function* readBlockFile(
   dataPath: string,
@@ -146,7 +146,7 @@ export function corruptReplica(block: string, peer: string, reason: string): Sho
 /** Operations for which a missing file means that there is no such block, rather than a disk that lost a directory. */
 const READING: ReadonlySet<string> = new Set(['open', 'read', 'stat'])
 
-/** What the operating system said, as a coded error. */
+/** Converts a system error to a coded one. */
 export function diskError(error: unknown, operation: string, block: string, peer: string): ShoalError {
   if (error instanceof ShoalError) return error
   const code = error instanceof Error && 'code' in error ? String(error.code) : ''

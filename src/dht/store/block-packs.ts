@@ -23,7 +23,7 @@ interface Pack {
   live: Set<Place>
   tombstones: string[]
   deadBytes: number
-  /** Wall clock: since then all its blocks were written or verified. The time of its file. */
+  /** The wall-clock time since which all its blocks were written or verified; stored as the file's mtime. */
   verifiedMs: number
   /** Blocks that were verified later. */
   verified?: Set<Place> | undefined
@@ -41,10 +41,10 @@ const TOMBSTONE_NAME = /^([0-9a-f]{24})\.\d+$/
 const SCAN_PARALLEL = 16
 
 /**
- * Small blocks that came together, in `blocks/packs/<random name>`: one write and two syncs for all of them. A pack is written to `tmp/`,
- * synced and renamed. A removed block gets the empty file `<pack>.<offset>` as its tombstone, and a pack that is half dead is
- * written again without the dead. Like the deletion of a block file, a tombstone is not synced: a block that a crash brings back is
- * an orphan, or is found corrupt again.
+ * Stores batches of small blocks in `blocks/packs/<random name>`, with one write and two syncs per batch. A pack is
+ * written to `tmp/`, synced and renamed. A removed block gets the empty file `<pack>.<offset>` as its tombstone, and a
+ * pack is compacted once half of it is dead. Like block deletions, tombstones are not synced: a block that reappears
+ * after a crash is an orphan, or is found corrupt again.
  */
 export class BlockPacks {
   readonly #disk: StoreDisk
@@ -148,7 +148,7 @@ export class BlockPacks {
     }
   }
 
-  /** Those of the blocks that are packed and good, with one read for each pack. */
+  /** Returns the requested blocks that are in packs and intact, with one read per pack. */
   async readMany(
     blocks: readonly StoredBlock[],
     { signal, onProgress }: SmallReadProgress,
@@ -162,7 +162,7 @@ export class BlockPacks {
       for (const [at, raw] of (await this.#records(some).catch(() => [])).entries()) {
         const { blockId } = some[at]!
         const record = decodeRecord(raw)
-        // Copied: a view would keep all that lies between the blocks in memory.
+        // Copied, because a view would retain the whole span that was read.
         if (record && record.checksums.sha256 === hashes.get(blockId))
           found.set(blockId, Buffer.from(record.bytes))
       }
@@ -171,7 +171,7 @@ export class BlockPacks {
     return found
   }
 
-  /** The block is gone at once. @param aside where its record is kept, if it can be read */
+  /** The block becomes invisible immediately. @param aside a path at which to save its record, if readable */
   async remove(blockId: BlockId, aside?: string): Promise<void> {
     const place = this.#places.get(blockId)
     if (place === undefined) return
@@ -182,7 +182,7 @@ export class BlockPacks {
     })
   }
 
-  /** When all blocks of a pack were found good, checks its index too, and notes the time for after a restart. */
+  /** Once all blocks of a pack are verified, checks its index too, and persists the time. */
   async noteVerified(blockId: BlockId): Promise<void> {
     await this.#inTurn(async () => {
       const place = this.#places.get(blockId)
@@ -197,13 +197,13 @@ export class BlockPacks {
     }).catch(() => undefined)
   }
 
-  /** Waits for the changes under way. A compaction that outlived its store could remove the pack that the next store has chosen. */
+  /** Waits for the changes in progress. A compaction that outlived its store could remove the pack that the next store has chosen. */
   async close(): Promise<void> {
     this.#isClosed = true
     await this.#changes
   }
 
-  /** Changes of existing packs never overlap. */
+  /** Serializes changes to existing packs. */
   #inTurn(change: () => Promise<void>): Promise<void> {
     if (this.#isClosed) return Promise.resolve()
     const turn = this.#changes.then(change)
@@ -222,14 +222,14 @@ export class BlockPacks {
           await (await this.#disk.fs.open(this.#pathOf(tombstoneOf(place)), 'wx')).close()
       })
     } catch (error) {
-      // A full disk must be able to delete: the pack goes with its last block.
+      // Deletion must work on a full disk; the pack is unlinked with its last block.
       if (!hasCode(error, 'DISK_FULL')) throw error
     }
     // When it fails the pack stays as it is, and the next removal tries again.
     if (liveBytes > 0 && liveBytes <= pack.deadBytes) await this.#compact(pack).catch(() => undefined)
   }
 
-  /** Records are copied as they are, so a damaged one is still known as such. After a crash `open` may find both packs. */
+  /** Records are copied verbatim, so corruption stays detectable. After a crash, `open` may find both packs. */
   async #compact(old: Pack): Promise<void> {
     const places = [...old.live]
     const head = encodePackHead(places)
@@ -264,7 +264,7 @@ export class BlockPacks {
     return newPack(name, Date.now())
   }
 
-  /** The pack goes before its tombstones. */
+  /** The pack is deleted before its tombstones. */
   async #unlink({ name, tombstones }: Pack): Promise<void> {
     const remove = (file: string): Promise<void> =>
       this.#disk.fs.unlink(this.#pathOf(file)).catch((error: NodeJS.ErrnoException) => {
@@ -286,7 +286,7 @@ export class BlockPacks {
     await writeAll(file, record)
   }
 
-  /** Of one pack. What lies behind the end of a file that was cut short is zeros, which no checksum accepts. */
+  /** Reads records of one pack. Bytes past the end of a truncated file read as zeros, which fail the checksum. */
   async #records(places: readonly Place[]): Promise<Uint8Array[]> {
     const { name } = places[0]!.pack
     const spans = places.map(place => ({ start: place.offset, end: place.offset + recordBytes(place) }))
@@ -319,7 +319,7 @@ function newPack(name: string, verifiedMs: number): Pack {
   return { name, live: new Set(), tombstones: [], deadBytes: 0, verifiedMs }
 }
 
-/** Adds them to the pack. */
+/** Computes the entries' locations, and adds them to the pack. */
 function placesIn(pack: Pack, entries: readonly PackEntry[], headBytes: number): Place[] {
   let offset = headBytes
   return entries.map(({ blockId, sizeBytes }) => {

@@ -11,20 +11,20 @@ export function blockDataPath(directory: string, blockId: BlockId): string {
   return join(fanOf(directory, blockId), blockId)
 }
 
-/** Begins the paths of directories whose files the store may adopt. It removes them when it opens. */
+/** The path prefix of directories whose files the store may adopt. It removes them when it opens. */
 export function draftsPrefixIn(directory: string): string {
   return join(directory, 'tmp', 'drafts-')
 }
 
 /** The directory that holds the block's two files. */
 export function fanOf(directory: string, blockId: BlockId): string {
-  // Only ids of this form ever become file names, whatever a remote peer calls its blocks.
+  // Prevents path traversal through a block id from a remote peer.
   if (!BLOCK_ID_PATTERN.test(blockId))
     throw new ShoalError('BAD_MESSAGE', { type: 'block id', reason: blockId })
   return join(directory, 'blocks', fanName(hashText(blockId) % FAN_OUT))
 }
 
-/** All directories of blocks. */
+/** All shard directories under `blocks/`. */
 export function fansOf(directory: string): string[] {
   return Array.from({ length: FAN_OUT }, (_, fan) => join(directory, 'blocks', fanName(fan)))
 }

@@ -1,7 +1,7 @@
 import { ShoalError, type AbortOptions, type BlockId } from '../../base/index.ts'
 import type { BlockChecksums } from './block-file.ts'
 
-/** What a peer knows of a block on its disk. */
+/** Metadata of a block on the local disk. */
 export interface StoredBlock {
   blockId: BlockId
   sizeBytes: number
@@ -16,9 +16,9 @@ export interface SmallBlock {
 }
 
 export interface BlockWriteOptions extends AbortOptions {
-  /** What the block must turn out to be; anything else is refused with CORRUPT_REPLICA and leaves nothing. */
+  /** The expected size and hash. A mismatch fails with CORRUPT_REPLICA and stores nothing. */
   expect?: { sizeBytes?: number; sha256?: string }
-  /** Most bytes taken from the source; one more is refused with TOO_LARGE. @default blockBytesMax of the store */
+  /** A longer source fails with TOO_LARGE. @default blockBytesMax of the store */
   sizeBytesMax?: number
 }
 
@@ -35,7 +35,7 @@ export interface SmallReadProgress extends AbortOptions {
 }
 
 export interface BlockVerifyOptions extends AbortOptions {
-  /** Awaited after each piece was read, with its length: whoever verifies in the background waits here. */
+  /** Awaited with the length of each piece read, so that background verification can be throttled. */
   pace?: (bytes: number) => Promise<void>
 }
 
@@ -43,24 +43,24 @@ export interface StoreUsage {
   blocks: number
   /** Bytes of the blocks, without their checksums. */
   usedBytes: number
-  /** Free bytes of the disk, before the reserve is taken off. */
+  /** Free bytes of the disk, including the reserve. */
   freeBytes: number
 }
 
-/** A block came (with its size) or went. */
+/** Called when a block is added, with its size, or removed, with undefined. */
 export type StoreListener = (blockId: BlockId, sizeBytes: number | undefined) => void
 
 /**
- * The blocks of one peer. A block is there whole and durable, or not at all.
- * Errors: DISK_FULL (no space, or the reserve would be touched), DISK_FAILED (the disk said no), CORRUPT_REPLICA
- * (bytes differ from their checksums), NOT_FOUND (no such block), and the signal's reason.
- * When the disk does not work at all (`failure`), the store holds nothing any more and takes nothing.
+ * The blocks of one peer. A block is either complete and durable, or absent.
+ * Errors: DISK_FULL (no space above the reserve), DISK_FAILED (I/O error), CORRUPT_REPLICA (checksum mismatch),
+ * NOT_FOUND (no such block), and the signal's reason.
+ * Once the whole disk has failed (`failure`), the store appears empty and refuses writes.
  */
 export interface BlockStore extends AsyncDisposable {
   /**
-   * Writes all of `source`, resolves when data and checksums are on the disk for good. The chunks must not change
-   * after they were yielded. A block that is already there is replaced at once by the new bytes (that is how a
-   * corrupt replica is mended), and what was put aside of it is deleted. Ends the source early (`return()`) when it fails.
+   * Writes all of `source`, and resolves once data and checksums are durable. Yielded chunks must not be modified. An
+   * existing block is replaced, which is how a corrupt replica is repaired, and its quarantined copy is deleted. On
+   * failure, closes the source with `return()`.
    */
   write(
     blockId: BlockId,
@@ -68,8 +68,8 @@ export interface BlockStore extends AsyncDisposable {
     options?: BlockWriteOptions,
   ): Promise<StoredBlock>
   /**
-   * As `write`, of a complete data file under `tmp/` that another process has written: syncs it and moves it into place.
-   * CORRUPT_REPLICA when its size is not that of the checksums. The file may be gone after a failure.
+   * Like `write`, for a complete data file that another process wrote under `tmp/`: syncs it and moves it into place.
+   * Throws CORRUPT_REPLICA if its size differs from the checksums'. The file may be gone after a failure.
    */
   adopt(
     blockId: BlockId,
@@ -77,9 +77,9 @@ export interface BlockStore extends AsyncDisposable {
     checksums: BlockChecksums,
     options?: AbortOptions,
   ): Promise<StoredBlock>
-  /** Writes small blocks as one pack, and resolves when all are on the disk for good. A block that is there already stays as it is. */
+  /** Writes small blocks as one pack, and resolves once all are durable. Existing blocks are left unchanged. */
   writeMany(blocks: readonly SmallBlock[]): Promise<StoredBlock[]>
-  /** Verified bytes; each chunk was checked before it is yielded. The chunks are the caller's to keep. */
+  /** Streams the block, verifying each chunk before it is yielded. The caller owns the chunks. */
   read(blockId: BlockId, options?: BlockReadOptions): AsyncIterable<Uint8Array>
   /** Whole small blocks, each verified against the given size and SHA-256; undefined for one that is missing, unreadable or corrupt. */
   readSmall(blocks: readonly StoredBlock[], options?: SmallReadProgress): Promise<(Uint8Array | undefined)[]>
@@ -94,28 +94,30 @@ export interface BlockStore extends AsyncDisposable {
    * is no such block.
    */
   verifiedMs(blockId: BlockId): number | undefined
-  /** False when there was nothing to delete. Readers that have it open read on. */
+  /** Returns false if there is no such block. Open readers are unaffected. */
   delete(blockId: BlockId): Promise<boolean>
-  /** Puts a bad block aside: it is there no more, but its bytes are kept until `write` or `release`. False when there is none. */
+  /**
+   * Hides a corrupt block, but retains its bytes until `write` or `release`. Returns false if there is no such block.
+   */
   quarantine(blockId: BlockId): Promise<boolean>
-  /** What was put aside; after a restart too. */
+  /** The quarantined blocks, which persist across restarts. */
   quarantined(): BlockId[]
-  /** Deletes what was put aside of the block. */
+  /** Deletes the block's quarantined copy. */
   release(blockId: BlockId): Promise<void>
   usage(): Promise<StoreUsage>
-  /** Reads and writes under way for others than `verify`. */
+  /** The number of reads and writes in progress, excluding `verify`. */
   busy(): number
-  /** Tells of every block that is there, at once, and then of each that comes or goes. */
+  /** Calls the listener immediately for every existing block, and then on each change. */
   onChange(listener: StoreListener): void
-  /** Tries the disk where that block is or would be: false when it does not work; `failure` says so from then on. */
+  /** Tests the disk in that block's directory. If it fails, returns false and sets `failure` permanently. */
   probe(blockId: BlockId): Promise<boolean>
   readonly failure: ShoalError | undefined
   onFailure(listener: (failure: ShoalError) => void): void
-  /** Where the data file lies, for readers in worker threads (`readBlockFile`); the file may be gone by then. A packed block has none. */
+  /** The data file's path, for workers (`readBlockFile`). It may be deleted at any time; a block in a pack has none. */
   pathOf(blockId: BlockId): string
 }
 
-/** True for what says something of a replica, rather than of the way to it. */
+/** True for errors that indicate a bad replica rather than a network failure. */
 export function isBadReplica(error: unknown): error is ShoalError {
   return error instanceof ShoalError && ['CORRUPT_REPLICA', 'NOT_FOUND', 'DISK_FAILED'].includes(error.code)
 }

@@ -34,14 +34,14 @@ export interface DiskBlockStoreOptions extends Partial<BlockStoreOptions> {
 
 interface Entry {
   sizeBytes: number
-  /** Wall clock, from the time of the checksum file. */
+  /** Wall-clock time, persisted as the mtime of the checksum file. */
   verifiedMs: number
 }
 
 /** Makes the two synced files of a block at `tmp`. */
 type MakeFiles = (tmp: string, signal: AbortSignal) => Promise<BlockChecksums>
 
-/** Files looked at together while opening. */
+/** Directories scanned concurrently while opening. */
 const SCAN_PARALLEL = 16
 
 /**
@@ -115,7 +115,7 @@ export class DiskBlockStore implements BlockStore {
       if (BLOCK_ID_PATTERN.test(name)) {
         const { size } = await fs.stat(join(fan, name))
         const sums = name + CHECKSUMS_SUFFIX
-        // A block without its checksums is corrupt: the scrub comes to it first.
+        // A block without checksums is corrupt, so the scrub should visit it first.
         const verifiedMs = names.has(sums) ? (await fs.stat(join(fan, sums))).mtimeMs : 0
         this.#enter(asBlockId(name), size, verifiedMs)
       } else if (name.endsWith(CHECKSUMS_SUFFIX) && !names.has(name.slice(0, -CHECKSUMS_SUFFIX.length))) {
@@ -188,7 +188,7 @@ export class DiskBlockStore implements BlockStore {
       await this.#packs.remove(blockId)
       await this.release(blockId)
     })
-    // Nothing is left to remove, and looking costs a small block much of its time.
+    // Nothing is left to clean up, and trying would add much to a small block's cost.
     undo.move()
     return { blockId, sizeBytes: checksums.sizeBytes, sha256: checksums.sha256 }
   }
@@ -206,7 +206,7 @@ export class DiskBlockStore implements BlockStore {
     this.#busy++
     try {
       const stored = await writing
-      // The answer vouches for the copy that stays.
+      // An existing replica stays in place, so verify it before acknowledging it.
       for (const [at, { blockId }] of stored.entries())
         if (known.has(blockId)) stored[at] = await this.verify(blockId)
       return stored
@@ -290,7 +290,7 @@ export class DiskBlockStore implements BlockStore {
     }
     entry.verifiedMs = Date.now()
     const seconds = entry.verifiedMs / 1000
-    // Only a note for the time after a restart: without it the block is verified sooner again.
+    // Best effort: without the timestamp, the block is only verified sooner after a restart.
     if (isPacked) await this.#packs.noteVerified(blockId)
     else await this.#disk.fs.utimes(path + CHECKSUMS_SUFFIX, seconds, seconds).catch(() => undefined)
     return { blockId, sizeBytes, sha256 }
@@ -301,7 +301,7 @@ export class DiskBlockStore implements BlockStore {
   }
 
   async delete(blockId: BlockId): Promise<boolean> {
-    // The block is gone for all callers BEFORE the disk deletes it: nobody may vouch for it any more.
+    // Remove it from the index BEFORE the disk, so that no caller can still acknowledge it.
     if (!this.#leave(blockId)) return false
     if (this.#packs.has(blockId)) {
       await this.#packs.remove(blockId)
@@ -311,7 +311,7 @@ export class DiskBlockStore implements BlockStore {
     const { fs, directory } = this.#disk
     const trash = join(directory, 'trash', `${blockId}.${this.#tmpCount++}`)
     await this.#inTurn(blockId, async () => {
-      // The block was written anew meanwhile: the old bytes are gone, and nobody wanted the new ones deleted.
+      // The block was rewritten meanwhile, and the deletion does not apply to the new bytes.
       if (this.has(blockId)) return
       await this.#disk.do('delete', blockId, async () => {
         await fs.rename(path, trash)
@@ -384,7 +384,7 @@ export class DiskBlockStore implements BlockStore {
     return blockDataPath(this.#disk.directory, blockId)
   }
 
-  /** Ends the writes under way, which leave nothing behind. */
+  /** Aborts the writes in progress, which leave nothing behind. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#closing.abort(new ShoalError('CANCELLED', { what: 'writing a block: the peer is stopping' }))
     await Promise.allSettled(this.#writing)
@@ -403,7 +403,7 @@ export class DiskBlockStore implements BlockStore {
     return true
   }
 
-  /** Renames of one block never overlap. */
+  /** Serializes the renames of one block. */
   async #inTurn(blockId: BlockId, action: () => Promise<void>): Promise<void> {
     const turn = (this.#turns.get(blockId) ?? Promise.resolve()).then(action)
     const settled = turn.catch(() => undefined)

@@ -19,7 +19,7 @@ export const PACK_PREFIX_BYTES = 12
 
 const MAGIC = 0x504c4853 // "SHLP" as a little-endian u32
 const VERSION = 1
-/** A packed block has one chunk. */
+/** A block in a pack has one chunk. */
 const CHECKSUMS_BYTES = 60
 const HEAD_BYTES_MAX = 2 ** 20
 
@@ -27,7 +27,7 @@ export function recordBytes({ sizeBytes }: PackEntry): number {
   return CHECKSUMS_BYTES + sizeBytes
 }
 
-/** All that comes before the records. */
+/** Encodes everything before the records. */
 export function encodePackHead(entries: readonly PackEntry[]): Uint8Array {
   const indexBytes = entries.reduce((sum, { blockId }) => sum + 5 + blockId.length, 0)
   const bytes = Buffer.alloc(PACK_PREFIX_BYTES + indexBytes + 4)
@@ -42,7 +42,7 @@ export function encodePackHead(entries: readonly PackEntry[]): Uint8Array {
   return bytes
 }
 
-/** How long the head is that begins with these bytes. Undefined when they are damaged. */
+/** The length of the head that starts with `prefix`; undefined if that is corrupt. */
 export function packHeadBytes(prefix: Buffer): number | undefined {
   if (prefix.length < PACK_PREFIX_BYTES || prefix.readUInt32LE(0) !== MAGIC) return undefined
   const headBytes = PACK_PREFIX_BYTES + prefix.readUInt32LE(8) + 4

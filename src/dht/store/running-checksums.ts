@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { crc32 } from 'node:zlib'
 import { CHUNK_BYTES, type BlockChecksums } from './block-file.ts'
 
-/** Checksums of a block while its bytes come by in pieces of any size. */
+/** Computes a block's checksums incrementally, from pieces of any size. */
 export class RunningChecksums {
   readonly #hash = createHash('sha256')
   readonly #crcs: number[] = []

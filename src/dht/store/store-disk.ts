@@ -18,7 +18,7 @@ export interface StoreDiskOptions {
 }
 
 const PROBE_BYTES = 4096
-/** A crash may leave one behind among the blocks. */
+/** Prefix of probe files, which a crash may leave among the blocks. */
 export const PROBE_PREFIX = 'probe.'
 
 /**
@@ -44,7 +44,7 @@ export class StoreDisk {
     this.#reserveBytes = diskReserveBytes
   }
 
-  /** Why the disk as a whole is given up; it stays so until the peer is started again. */
+  /** Why the whole disk is considered failed. Only a restart clears it. */
   get failure(): ShoalError | undefined {
     return this.#failure
   }
@@ -57,7 +57,7 @@ export class StoreDisk {
     if (this.#failure !== undefined) throw this.#failure
   }
 
-  /** What the disk says, as DISK_FULL, NOT_FOUND or DISK_FAILED; after the last it is tried as a whole. */
+  /** Runs an operation and maps its errors to DISK_FULL, NOT_FOUND or DISK_FAILED. The last triggers a probe. */
   async do<T>(operation: string, block: string, action: () => Promise<T>): Promise<T> {
     try {
       return await action()
@@ -71,9 +71,9 @@ export class StoreDisk {
   }
 
   /**
-   * Takes a small file the way of a block: written and synced in `tmp/`, moved among the blocks, that folder synced, and read. True when
-   * all of it works, so that an error was of one file only. A full disk works. False sets `failure`, for good.
-   * @param block in whose folder an error was seen; else any folder will do
+   * Tests the disk by taking a small file through a block's write path and reading it back. Returns true if that works
+   * or the disk is merely full, so an earlier error affected only one file. Otherwise sets `failure` permanently.
+   * @param block selects the directory in which an error occurred; by default any is used
    */
   async probe(block = ''): Promise<boolean> {
     if (this.#failure !== undefined) return false
@@ -84,7 +84,7 @@ export class StoreDisk {
   }
 
   async freeBytes(): Promise<number> {
-    // Writes that begin together share one look.
+    // Concurrent writes share one `statfs` call.
     this.#measuring ??= this.fs
       .statfs(this.directory)
       .then(freeBytesOf)
@@ -114,7 +114,7 @@ export class StoreDisk {
     return [...this.#fans]
   }
 
-  /** Makes a directory of blocks when its first one comes. It is durable BEFORE this resolves. */
+  /** Creates a shard directory on first use. It is durable BEFORE this resolves. */
   async needFan(fan: string): Promise<void> {
     if (this.#fans.has(fan)) return
     await this.fs.mkdir(fan, { recursive: false }).catch((error: NodeJS.ErrnoException) => {

@@ -3,17 +3,17 @@ import type { DiskRoom } from '../../base/index.ts'
 
 const { O_CREAT, O_DIRECTORY, O_DSYNC, O_EXCL, O_RDONLY, O_WRONLY } = constants
 
-/** A new file whose writes are durable when they return. Only Linux promises of `O_DSYNC` what it does of `fdatasync`. */
+/** Flags for a new file with synchronous writes. Only on Linux is `O_DSYNC` as strong as `fdatasync`. */
 export const WRITE_THROUGH = process.platform === 'linux' ? O_WRONLY | O_CREAT | O_EXCL | O_DSYNC : 'wx'
-/** A directory that was just changed, to sync it. */
+/** Flags for opening a just-modified directory in order to sync it. */
 export const CHANGED_DIRECTORY = O_RDONLY | O_DIRECTORY
 
 /** `r`: a file to read; `wx`: a new file, EEXIST when it is there; or one of the two above. */
 export type OpenFlags = 'r' | 'wx' | number
 
 /**
- * What the block store needs of the file system: `node:fs/promises` fits as it is, and so does a disk that fails, lies or
- * forgets. Errors are those of Node: `error.code` is `ENOENT`, `ENOSPC`, `EDQUOT`, `EIO`, `EROFS` …
+ * The subset of `node:fs/promises` that the block store uses, so that tests can inject faults. Errors are those of
+ * Node: `error.code` is `ENOENT`, `ENOSPC`, `EDQUOT`, `EIO`, `EROFS` …
  */
 export interface StoreFs {
   open(path: string, flags: OpenFlags): Promise<StoreFile>
@@ -34,11 +34,11 @@ export interface StoreFs {
 export interface StoreFile extends AsyncDisposable {
   /** May read less than asked for; 0 at the end of the file. */
   read(bytes: Uint8Array, offset: number, length: number, position: number): Promise<{ bytesRead: number }>
-  /** At the end of what was written so far. May write less than it was given. */
+  /** Appends. May write fewer bytes than given. */
   writev(chunks: Uint8Array[]): Promise<{ bytesWritten: number }>
-  /** What was written survives a crash, once its directory was synced too. */
+  /** Makes the written data durable; a new file also needs its directory synced. */
   datasync(): Promise<void>
-  /** Of a directory: its renames survive a crash. */
+  /** For a directory: makes its renames durable. */
   sync(): Promise<void>
   close(): Promise<void>
 }

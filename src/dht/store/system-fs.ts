@@ -13,8 +13,8 @@ const calls = {
 }
 
 /**
- * The file system of this machine. A small block costs little but its calls into the thread pool, so files are plain
- * descriptors: a `FileHandle` takes more to make and to collect, and always closes through the pool.
+ * The real file system. Thread pool calls dominate the cost of a small block, so this uses plain descriptors: a
+ * `FileHandle` costs more to create and collect, and always closes through the pool.
  */
 export const systemFs: StoreFs = {
   ...promises,
@@ -25,7 +25,7 @@ export const systemFs: StoreFs = {
   },
 }
 
-/** Must not be closed while a call is under way. */
+/** Must not be closed while a call is in progress. */
 class OpenFile implements StoreFile {
   /** Negative once closed: the number may be another file's by then. */
   #descriptor: number

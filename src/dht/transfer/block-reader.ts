@@ -21,10 +21,9 @@ export interface BlockRange extends AbortOptions {
 }
 
 /**
- * Reads one block from its holders, the nearest first. When a holder fails, the next one goes on at the very next byte,
- * so the reader sees each byte once. When a holder stalls, a second one is asked too, and the faster goes on. Holders
- * check each 64 KiB against its checksum before they send it. A block that is read whole from another peer is also
- * checked here against the committed SHA-256, BEFORE its last chunk is handed out.
+ * Reads one block from its nearest holder. On failure the next holder resumes at the next byte, so the reader sees each
+ * byte once. A stalled read is hedged with a second holder. Holders verify each 64 KiB before sending it. A whole block
+ * from another peer is also verified here against the committed SHA-256, BEFORE its last chunk is yielded.
  */
 export class BlockReader {
   /** Reads many small blocks at once, with the same ranking of holders. */
@@ -70,7 +69,7 @@ export class BlockReader {
         const from = progress.at
         if (peer !== this.#ports.transport.self) range.onRemote?.(peer)
         yield* this.#readFrom(peer, block, progress, signal)
-        // Each round with progress is a new beginning, or a long read would use up its tries.
+        // Progress resets the retry count, or a long read would exhaust it.
         if (progress.at > from) round = 0
       }
     }
@@ -89,12 +88,12 @@ export class BlockReader {
     } catch (error) {
       signal?.throwIfAborted()
       this.#onFailed(stream.peer, block, progress, error)
-      // Wrong bytes were handed out and cannot be taken back, so another holder cannot help.
+      // Corrupt bytes have already been yielded, so failing over cannot help.
       if (hasCode(error, 'CORRUPT_REPLICA') && progress.hash === 'contradicted') throw error
     }
   }
 
-  /** The holder's bytes, one chunk late, so that the last is handed out only when all of them are right. */
+  /** Yields the holder's bytes one chunk late, so that the last is withheld if verification fails. */
   async *#checked(
     stream: HedgedStream,
     block: BlockStatus,
@@ -111,20 +110,20 @@ export class BlockReader {
         if (chunk !== undefined && at + chunk.length > progress.end)
           throw corrupt(block, stream.peer, 'it has too many bytes')
       } catch (error) {
-        // The bytes in hand are good, as far as their holder checked them; the last of the block only with the hash.
+        // The holder has verified the buffered chunk, so yield it, unless it is the last, which needs the hash check.
         if (held !== undefined && at < progress.end) yield handOut(progress, held)
         throw error
       }
       if (chunk === undefined) break
       if (held !== undefined) yield handOut(progress, held)
-      // Local bytes were checked on this very machine; ranges cannot be checked against the hash of the whole.
+      // Local reads are already verified on this machine, and a range cannot be checked against the block's hash.
       else if (progress.at === 0 && progress.whole && stream.peer !== this.#ports.transport.self)
         progress.hash = createHash('sha256')
       held = chunk
     }
     if (held === undefined) return
     if (typeof progress.hash === 'object' && progress.hash.update(held).digest('hex') !== block.sha256) {
-      // Only when nothing of the block was handed out yet can another holder still serve it right.
+      // Failing over is possible only if nothing has been yielded yet.
       progress.hash = progress.at === 0 ? undefined : 'contradicted'
       throw corrupt(block, stream.peer, 'its bytes differ from the SHA-256 that was committed')
     }
@@ -147,7 +146,7 @@ export class BlockReader {
       },
       spare: (at: number) => {
         if (at >= progress.end) return undefined
-        // Only living holders are asked as second ones: the others come when all living ones have failed.
+        // Hedge only to live holders; other peers are a last resort.
         const spare = this.#ranking
           .order(block)
           .find(
@@ -214,14 +213,14 @@ export class BlockReader {
 }
 
 interface Progress {
-  /** The next byte to hand out. */
+  /** The next byte to yield. */
   at: number
   end: number
   /** True when all bytes of the block are read. */
   whole: boolean
-  /** SHA-256 over the bytes that were handed out; absent when the read cannot be checked as a whole. */
+  /** SHA-256 of the bytes yielded so far; undefined if the read is not verified as a whole. */
   hash: Hash | 'contradicted' | undefined
-  /** Holders whose replica is no good. */
+  /** Holders with a bad replica. */
   bad: Set<PeerId>
   /** By holder: what went wrong. */
   failures: Map<PeerId, string>

@@ -24,9 +24,9 @@ export interface CopyRequest {
   sha256: string
   /** Peers that should have the block, the best first. */
   from: readonly PeerId[]
-  /** The slot's epoch as the planner sees it: refused with STALE_EPOCH where the slot has moved on. */
+  /** The slot's epoch according to the planner; refused with STALE_EPOCH if the local one is newer. */
   fence?: { slot: number; epoch: number } | undefined
-  /** Hardly a copy is left: this one is not slowed down. @default false */
+  /** The block is at risk of loss, so the copy is not throttled. @default false */
   urgent?: boolean | undefined
 }
 
@@ -44,21 +44,18 @@ export interface CopyResult {
   blockId: BlockId
   bytes: number
   sha256: string
-  /** False when the copy that was there already proved good. */
+  /** False if the existing replica passed verification. */
   copied: boolean
 }
 
-/** Serves other peers with single blocks: sends, copies and deletes replicas on this peer's disk. */
+/** Serves requests to read, copy and delete replicas on this peer's disk. */
 export class BlockService implements Disposable {
   readonly #ports: FileServicePorts
   readonly #options: FileOptions
-  /** Copies under way, so that two requests for one block share one transfer. */
+  /** Copies in progress, so that two requests for one block share one transfer. */
   readonly #copies = new Map<BlockId, RunningCopy>()
   readonly #stop = new AbortController()
-  /**
-   * Blocks that this peer said it has, with the time (monotonic) until which it must keep them, whatever it applies
-   * meanwhile.
-   */
+  /** Blocks that this peer has acknowledged, each protected from deletion until the given monotonic time. */
   readonly #vouched = new Map<BlockId, number>()
 
   readonly #throttle: CopyThrottle
@@ -66,7 +63,7 @@ export class BlockService implements Disposable {
   constructor(ports: FileServicePorts, options: FileOptions) {
     this.#ports = ports
     this.#options = options
-    // Each copy under way listens, and repair bounds their number.
+    // Each copy in progress listens, and repair bounds their number.
     setMaxListeners(0, this.#stop.signal)
     this.#throttle = new CopyThrottle(options.copyBytesPerSecond, ports.clock)
   }
@@ -85,8 +82,8 @@ export class BlockService implements Disposable {
   }
 
   /**
-   * Makes sure that this peer has a good copy on disk; rejects with BLOCK_UNAVAILABLE when no source could give one. The signal
-   * ends only the wait: the next leader asks for the same copy, and must not begin it again.
+   * Ensures that this peer has a verified replica; rejects with BLOCK_UNAVAILABLE if no source can serve it. The signal
+   * cancels only the wait, so that the next leader's request can join the same transfer.
    */
   async copy(request: CopyRequest, { signal, onProgress }: CopyOptions = {}): Promise<CopyResult> {
     this.#checkEpoch(request.fence)
@@ -100,7 +97,7 @@ export class BlockService implements Disposable {
     }
   }
 
-  /** Has a peer, which may be this one, check or fetch a block. */
+  /** Asks a peer, possibly this one, to verify or fetch a block. */
   async askToCopy(peer: PeerId, request: CopyRequest, options: CopyOptions = {}): Promise<CopyResult> {
     const { transport } = this.#ports
     if (peer === transport.self) return this.copy(request, options)
@@ -113,14 +110,14 @@ export class BlockService implements Disposable {
     return head
   }
 
-  /** Ends the copies under way. */
+  /** Aborts the copies in flight. */
   [Symbol.dispose](): void {
     this.#stop.abort(new ShoalError('CANCELLED', { what: 'copying a block: the peer is stopping' }))
   }
 
-  /** True when, by the state applied here, nobody needs this peer's copy of the block. */
+  /** True if the locally applied state shows that this peer's replica is not needed. */
   isSurplus(blockId: BlockId): boolean {
-    // The leader asked for this copy, and this peer may not have applied the move yet that it is for.
+    // The leader requested this replica, and this peer may not have applied the corresponding move yet.
     if (this.#copies.has(blockId) || (this.#vouched.get(blockId) ?? 0) > this.#ports.clock.nowMs())
       return false
     const namespace = this.#ports.namespace()
@@ -160,16 +157,14 @@ export class BlockService implements Disposable {
     const nowMs = this.#ports.clock.nowMs()
     this.#vouched.delete(blockId)
     this.#vouched.set(blockId, nowMs + this.#options.orphanGraceMs)
-    // In the order of their ends.
+    // The map is ordered by expiry.
     for (const [old, untilMs] of this.#vouched) {
       if (untilMs > nowMs) break
       this.#vouched.delete(old)
     }
   }
 
-  /**
-   * Refuses a leader whose view of the slot is older than this peer's: it leads no more, or is about to see the change.
-   */
+  /** Fences a leader with an older view of the slot: it is deposed, or about to see the change. */
   #checkEpoch(fence: CopyRequest['fence']): void {
     if (fence === undefined) return
     const { slot, epoch } = fence
@@ -285,7 +280,7 @@ export class BlockService implements Disposable {
         body => this.#ports.store.write(blockId, body, { signal, expect: { sizeBytes: bytes, sha256 } }),
       )
     } finally {
-      // A full disk refuses before it reads a byte: an untouched body would keep its share of what may be under way to this peer.
+      // A full disk fails before reading, and an unread body would hold its share of the flow-control budget.
       forget(reply.body[Symbol.asyncIterator]().return?.())
     }
   }

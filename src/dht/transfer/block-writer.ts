@@ -22,17 +22,16 @@ import {
   type StoredReplica,
 } from './replicator.ts'
 
-/** Copies that a block must have before it counts, when there are as many peers: one disk may die at any time. */
+/** Minimum replicas for a write to succeed, if there are that many peers: one disk may fail at any time. */
 export const ACKS_MIN = 2
 
 export interface BlockPlan extends BlockFence {
   fileId: FileId
   index: number
-  /** Copies wanted. */
   replication: number
   /** Called while replicas make progress. */
   onProgress?: (() => void) | undefined
-  /** Gives the block's hash once it has all its bytes, where their producer computes it. */
+  /** Returns the hash of the complete block, if the producer of its bytes computes it. */
   sha256?: () => string
 }
 
@@ -50,7 +49,7 @@ export interface WrittenBlock {
   holders: PeerId[]
   /** True when fewer acknowledged than were wanted. */
   degraded: boolean
-  /** Names of peers whose disks had no room for it. */
+  /** Names of the peers whose disks were too full for it. */
   fullDisks: string[]
 }
 
@@ -70,7 +69,7 @@ export class BlockWriter {
   readonly #spares: PeerId[]
   readonly #wanted: number
   readonly #required: number
-  /** Replicas below which a spare is asked. */
+  /** A spare is used while there are fewer replicas than this. */
   #enough: number
   readonly #failures: ReplicaFailure[] = []
   /** Absent when this peer's own store computes the hash of the very same bytes. */
@@ -125,7 +124,7 @@ export class BlockWriter {
     )
   }
 
-  /** Resolves when every owner has room for more. The chunk must not change afterwards. */
+  /** Resolves when every owner can accept more (backpressure). The chunk must not be modified afterwards. */
   async write(chunk: Uint8Array): Promise<void> {
     this.#hash?.update(chunk)
     if (this.#replicator.bytes + chunk.length > SMALL_BLOCK_BYTES) this.#start({ isSmall: false })
@@ -135,7 +134,7 @@ export class BlockWriter {
       throw this.#underReplicated(0)
   }
 
-  /** The block has all its bytes. Waits for every owner that makes progress. */
+  /** Ends the block, and waits for every owner that is making progress. */
   async finish(signal: AbortSignal): Promise<WrittenBlock> {
     const replicator = this.#replicator
     try {
@@ -158,10 +157,9 @@ export class BlockWriter {
     }
   }
 
-  /** Gives up what is still under way. */
   abort(error: Error): void {
     this.#replicator.abort(error)
-    // They would wait for the pipeline to be rebuilt.
+    // Otherwise the pipeline's peers would wait for its recovery.
     for (const peer of this.#pipeline.splice(0))
       this.#ports.transport.send(peer, blockAbort, { blockId: this.#plan.blockId })
   }
@@ -189,7 +187,7 @@ export class BlockWriter {
     this.#replayToSpares()
   }
 
-  /** This peer's store gives no hash. That the peers of a pipeline agree proves little: all have the bytes of the first. */
+  /** Replaces the failed local store's hash. Agreement within a pipeline proves little, as all copy its first peer. */
   #hashHere(): void {
     if (this.#hash !== undefined || !this.#replicator.isReplayable) return
     this.#hash = createHash('sha256')
@@ -213,10 +211,10 @@ export class BlockWriter {
     }
   }
 
-  /** The block's first bytes are no longer here, so spares fetch it from its holders. Adds them to these. */
+  /** The block's start is no longer buffered, so spares fetch it from `holders`, and are added to that list. */
   async #copyToSpares(sha256: string, holders: PeerId[], signal: AbortSignal): Promise<void> {
     const { blockId } = this.#plan
-    // Several peers of a pipeline may each have left a stalled replica behind, counting on the others.
+    // Several peers of a pipeline may each have dropped a stalled replica, relying on the others.
     const stalled = this.#failures.flatMap(({ peer, code }) =>
       code === 'TIMEOUT' && this.#pipeline.length > 0 ? [peer] : [],
     )
@@ -239,13 +237,13 @@ export class BlockWriter {
     }
   }
 
-  /** The block's hash, and the peers that stored these very bytes. */
+  /** The block's hash, and the peers whose replicas match it. */
   #verified(replicas: readonly StoredReplica[]): { sha256: string; holders: PeerId[] } {
     const own = replicas.find(({ peer }) => peer === this.#ports.transport.self)
     const truth = this.#plan.sha256?.() ?? this.#hash?.digest('hex') ?? own?.sha256
     const sha256 = truth ?? replicas[0]?.sha256
     const good = replicas.filter(each => each.sha256 === sha256 && each.bytes === this.#replicator.bytes)
-    // Without a hash of our own nobody can say which of two answers is the right one.
+    // Without a local hash, conflicting replies cannot be resolved.
     const contradictory = truth === undefined && good.length < replicas.length
     if (sha256 === undefined || good.length === 0 || contradictory) throw this.#underReplicated(0)
     return { sha256, holders: good.map(({ peer }) => peer) }

@@ -1,11 +1,11 @@
 import { sleep, type Clock } from '../../base/index.ts'
 
-/** Saved up while nothing is copied: a second's worth lets small blocks go without any wait. */
+/** The bucket's capacity. One second's worth lets small blocks pass without delay. */
 const BURST_SECONDS = 1
 
 /**
- * Bounds the bytes per second that this peer pulls for repair, all copies together: a token bucket, of which each chunk takes
- * its size after it came in. One that is in debt waits until the debt is paid, so the rate holds whatever the chunk size.
+ * A token bucket that limits the total rate at which this peer pulls blocks for repair. Each chunk is charged on
+ * arrival and waits out any deficit, so the rate holds for any chunk size.
  */
 export class CopyThrottle {
   readonly #bytesPerSecond: number
@@ -30,7 +30,7 @@ export class CopyThrottle {
     }
   }
 
-  /** Takes so many bytes out of the bucket; answers how long to wait until they are paid. */
+  /** Charges `bytes` to the bucket, and returns how long to wait, in milliseconds. */
   take(bytes: number): number {
     if (this.#bytesPerSecond === Infinity) return 0
     const nowMs = this.#clock.nowMs()

@@ -2,7 +2,7 @@ import type { PeerId } from '../../base/index.ts'
 import { forget } from '../file-ports.ts'
 import type { HedgePolicy } from './hedge-policy.ts'
 
-/** Opens a block at a holder, from this byte on. The signal ends it for good. `onProgress`: its bytes are on their way. */
+/** Opens a block at a holder from byte `at`. The signal cancels the read; `onProgress` reports bytes in transit. */
 export type OpenSource = (
   peer: PeerId,
   at: number,
@@ -13,12 +13,12 @@ export type OpenSource = (
 export interface HedgedStreamParts {
   open: OpenSource
   policy: HedgePolicy
-  /** Whom to ask from byte `at` on when the present holder lets wait. */
+  /** The holder with which to hedge from byte `at`, if any. */
   spare(at: number): PeerId | undefined
   rttMs(peer: PeerId): number
   /** The holder was overtaken by another one. */
   onSlow(peer: PeerId): void
-  /** One of two holders that were asked failed, and the other goes on or fails too. */
+  /** One of two racing holders failed. */
   onFailed(peer: PeerId, error: unknown): void
 }
 
@@ -26,13 +26,13 @@ interface Source {
   peer: PeerId
   iterator: AsyncIterator<Uint8Array, unknown>
   controller: AbortController
-  /** The answer under way, if any. */
+  /** The answer in progress, if any. */
   answer: Promise<Answer> | undefined
   /** When it last reported progress. */
   movedMs: number
 }
 
-/** A holder that has made progress has stalled after this long without any. Longer than the pause between two reports of it. */
+/** Stall timeout for a holder that has made progress. Longer than the interval between progress reports. */
 const STALL_MS = 1_000
 /** A request, and the credit for its reply's body. */
 const FIRST_BYTES_ROUND_TRIPS = 2
@@ -40,8 +40,8 @@ const FIRST_BYTES_ROUND_TRIPS = 2
 type Answer = { source: Source; chunk: Uint8Array | undefined } | { source: Source; error: unknown }
 
 /**
- * Reads a block from one holder, and asks a second one when the first is late to begin or stalls. The holder that answers
- * first goes on alone, and the other stream is cancelled.
+ * A hedged read: asks a second holder if the first is slow to start or stalls. The first to answer continues, and the
+ * other stream is cancelled.
  */
 export class HedgedStream implements Disposable {
   readonly #parts: HedgedStreamParts
@@ -78,12 +78,11 @@ export class HedgedStream implements Disposable {
     return answer.chunk
   }
 
-  /** Cancels what is under way. */
   [Symbol.dispose](): void {
     this.#end(this.#source)
   }
 
-  /** The present holder is late: its answer, or that of another one if that is sooner. */
+  /** Races the current holder, which is late, against a spare. */
   async #hedge(at: number): Promise<Answer> {
     const { policy } = this.#parts
     const late = this.#source
@@ -93,7 +92,7 @@ export class HedgedStream implements Disposable {
     const first = await Promise.race([this.#ask(late), this.#ask(spare)])
     let answer = first
     if (!isGood(first)) {
-      // Only bytes win: a holder that fails must not end the read while the other may go on.
+      // Only data wins the race: one holder's failure must not end the read while the other may succeed.
       const second = await this.#ask(first.source === late ? spare : late)
       answer = isGood(second) || first.source === spare ? second : first
       const lost = answer === first ? second : first
@@ -110,8 +109,8 @@ export class HedgedStream implements Disposable {
   }
 
   /**
-   * Nobody waits for a holder that was overtaken, but what it says of its replica counts: a disk that fails is slow first, and
-   * a bad replica would stay there until the scrub comes by.
+   * Awaits the losing holder in the background, to report its error. A failing disk is slow first, and its bad replica
+   * would otherwise remain until the next scrub.
    */
   #hearOut(late: Source): void {
     void this.#ask(late).then(answer => {
@@ -129,7 +128,7 @@ export class HedgedStream implements Disposable {
     return source
   }
 
-  /** Never rejects. While an answer is under way nothing more is asked. */
+  /** Never rejects. Reuses the pending answer, if there is one. */
   #ask(source: Source): Promise<Answer> {
     source.answer ??= source.iterator.next().then(
       result => ({ source, chunk: result.done === true ? undefined : result.value }),

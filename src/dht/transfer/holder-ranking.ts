@@ -3,13 +3,13 @@ import type { FileServicePorts } from '../file-ports.ts'
 import type { BlockStatus } from '../namespace-types.ts'
 import type { RingPeer } from '../slots/ring.ts'
 
-/** A holder that let a read wait is asked after the others for so long. */
+/** How long a slow holder is deprioritized. */
 const SLOW_MS = 10_000
 
 /**
- * The order in which a reader asks peers for a block: this peer; living holders on the same host, in the same zone,
- * anywhere, among equals the one that serves the fewest reads of this peer; holders that were slow lately; owners that
- * may have the block though the log does not say so; dead holders.
+ * Orders the peers to read a block from: this peer; live holders on the same host, in the same zone, then elsewhere,
+ * with ties broken by the fewest reads in flight; recently slow holders; owners that the log does not list as holders;
+ * dead holders.
  */
 export class HolderRanking {
   readonly #ports: Pick<
@@ -40,7 +40,7 @@ export class HolderRanking {
     return ranked.sort((a, b) => a.rank - b.rank || a.underWay - b.underWay).map(({ peer }) => peer)
   }
 
-  /** The first living holder in that order that may be asked. */
+  /** The best-ranked live holder that `mayAsk` accepts. */
   bestHolder(block: BlockStatus, mayAsk: (peer: PeerId) => boolean): PeerId | undefined {
     const { self } = this.#ports.transport
     const fits = (peer: PeerId): boolean => block.holders.includes(peer) && mayAsk(peer)
@@ -49,7 +49,7 @@ export class HolderRanking {
     return this.order(block).find(peer => fits(peer) && this.#ports.isAlive(peer))
   }
 
-  /** A read from this holder begins; the result ends it. */
+  /** Counts a read from this holder as in flight until the result is disposed. */
   begin(peer: PeerId): Disposable {
     this.#underWay.set(peer, (this.#underWay.get(peer) ?? 0) + 1)
     return {
@@ -61,7 +61,6 @@ export class HolderRanking {
     }
   }
 
-  /** It let a read wait. */
   onSlow(peer: PeerId): void {
     this.#slowUntilMs.set(peer, this.#ports.clock.nowMs() + SLOW_MS)
   }

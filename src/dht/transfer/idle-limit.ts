@@ -1,6 +1,6 @@
 import { ShoalError, timerMs, untilAborted } from '../../base/index.ts'
 
-/** Limits how long a reader waits for its next chunk while nothing moves. The reader's own pauses do not count. */
+/** An idle timeout for a stream. Time spent in the consumer does not count. */
 export class IdleLimit {
   readonly #what: string
   readonly #idleMs: number
@@ -11,7 +11,7 @@ export class IdleLimit {
     this.#idleMs = idleMs
   }
 
-  /** Bytes move that the next chunk waits behind. */
+  /** Resets the timeout, when bytes queued ahead of the next chunk are moving. */
   onProgress(): void {
     this.#timer?.refresh()
   }

@@ -3,7 +3,7 @@ import type { FileOptions } from '../config.ts'
 import { ACK_BYTES, blockAck, type PipeRequest, type ReplicaOutcome } from '../messages/block-messages.ts'
 import { Replicator, type SendReplica } from './replicator.ts'
 
-/** A request that brings the block's bytes. */
+/** An upstream request that carries the block's bytes. */
 interface Feed {
   from: PeerId
   ackedBytes: number
@@ -11,9 +11,9 @@ interface Feed {
 }
 
 /**
- * One owner's part in the pipeline of a block: it stores the bytes, forwards them, and acknowledges them to its predecessor.
- * It outlives a request, because another peer goes on when the predecessor fails. All requests bring the same bytes, so it
- * takes each byte from the first that has it, and need not decide who the predecessor is.
+ * One owner's stage in a write pipeline: stores the bytes, forwards them, and acknowledges them upstream. It outlives a
+ * request, because another peer resumes if the predecessor fails. All requests carry the same bytes, so it takes each
+ * byte from whichever delivers it first, and need not track its predecessor.
  */
 export class PipelineHop {
   readonly #transport: Transport
@@ -46,7 +46,7 @@ export class PipelineHop {
     return this.#feeds.size > 0
   }
 
-  /** Takes the bytes of a request. Resolves with what became of the replicas from this peer on. */
+  /** Consumes a request's bytes. Resolves with the outcomes of this and the downstream replicas. */
   async feed(incoming: Incoming<PipeRequest>): Promise<ReplicaOutcome[]> {
     const { from, head, signal, onProgress } = incoming
     if (head.offset > this.#replicator.bytes) throw bytesMissing(head)

@@ -14,9 +14,8 @@ interface Waiting {
 }
 
 /**
- * A sink for the writers of many small blocks: the replicas that they send to one peer in one turn of the event loop share a
- * request and a pack. Each writer still decides for its own block what follows from a failure. All peers must know
- * `dht.block.write.many`.
+ * Batches small blocks: the replicas sent to one peer in one turn of the event loop share a request and a pack. Each
+ * writer still handles the failures of its own block.
  */
 export class ReplicaBatch implements ReplicaSink {
   readonly askToCopy: ReplicaSink['askToCopy']
@@ -91,7 +90,7 @@ export class ReplicaBatch implements ReplicaSink {
   }
 }
 
-/** Takes apart a body that has these parts one after the other. @throws BAD_MESSAGE when their sizes do not add up */
+/** Splits a body into its concatenated parts. @throws BAD_MESSAGE if their sizes do not add up */
 export function splitBody(type: string, parts: readonly { bytes: number }[], body: Uint8Array): Uint8Array[] {
   let at = 0
   const pieces = parts.map(({ bytes }) => body.subarray(at, (at += bytes)))

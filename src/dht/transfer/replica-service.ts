@@ -24,7 +24,7 @@ import { bytesMissing, PipelineHop } from './pipeline-hop.ts'
 import { splitBlocks } from './replica-batch.ts'
 import type { BlockFence, SendReplica } from './replicator.ts'
 
-/** Broken pipelines that wait to be rebuilt; beyond it the oldest is given up. */
+/** Limit on broken pipelines awaiting recovery; beyond it the oldest is aborted. */
 const WAITING_MAX = 64
 
 /** Sends and receives the replicas of new blocks. */
@@ -88,7 +88,7 @@ export class ReplicaService implements Disposable {
     const { store } = this.#ports
     this.#checkLease(head)
     if (!this.#hops.has(head.blockId) && store.has(head.blockId)) {
-      // The predecessor failed after the last byte. The sender asks the peers behind this one itself.
+      // The predecessor failed after the last byte. The sender contacts the downstream peers itself.
       const stored = await store.stat(head.blockId)
       if (stored === undefined) throw bytesMissing(head)
       return [this.#own(stored)]
@@ -138,7 +138,7 @@ export class ReplicaService implements Disposable {
   }
 
   #checkLease({ blockId, path, leaseIndex }: BlockFence): void {
-    // A peer that lags behind cannot know the lease yet; what it takes in vain the orphan collector removes.
+    // A lagging peer cannot know the lease yet. The orphan collector removes any block that it accepts wrongly.
     if (this.#ports.appliedIndex() < leaseIndex || unleasedIndexOf(blockId) !== undefined) return
     const fileId = asFileId(parseBlockId(blockId)?.fileId ?? '')
     if (this.#ports.namespace().leaseOf(fileId) !== undefined) return

@@ -17,27 +17,27 @@ export interface ReplicaStream {
   to: PeerId
   /** The peers that `to` forwards to. Absent when it is not part of a pipeline. */
   next: PeerId[] | undefined
-  /** Of the body's first byte in the block. */
+  /** The block offset at which the body starts. */
   offset: number
   /** How many of these peers must store the block. */
   needed: number
   body: AsyncIterable<Uint8Array>
   signal: AbortSignal
   onProgress: () => void
-  /** Every peer of the pipeline that has not failed has so many bytes. */
+  /** Called when every surviving peer of the pipeline has received `bytes`. */
   onAck: (bytes: number) => void
 }
 
-/** Resolves when the stream's peers have synced the block or failed. It may say nothing of some of them. */
+/** Resolves when the stream's peers have synced the block or failed. The result may omit some of them. */
 export type SendReplica = (stream: ReplicaStream) => Promise<ReplicaOutcome[]>
 
 export interface ReplicatorParts {
   block: BlockFence
   options: FileOptions
   send: SendReplica
-  /** Replicas without which the block is not safe. Their peers are waited for longer. */
+  /** The minimum number of replicas. Peers that are needed to reach it get a longer timeout. */
   needed: number
-  /** All bytes are kept while there are no more than these, so that `add` can start at the first one. */
+  /** The whole block is buffered up to this size, so that `add` can replay it from the start. */
   prefixBytes: number
   onProgress: () => void
   /** Called when `ackedBytes` may have grown. */
@@ -63,13 +63,13 @@ interface Route {
 }
 
 const REASON_CHARS_MAX = 1_000
-/** Checks for stalls within the shortest limit. */
+/** Stall checks per shortest timeout. */
 const CHECKS = 4
 
 /**
- * Passes the bytes of one block on as they come: at its writer, and at each peer of its pipeline. It keeps what is not
- * acknowledged, so that the rest of a pipeline goes on from there when its first peer fails or stalls. A replica that makes
- * progress is never given up.
+ * Streams one block to its replicas, at the writer and at each peer of the pipeline. It buffers unacknowledged bytes
+ * for pipeline recovery: if the next peer fails or stalls, the rest resume from there. A replica that is making
+ * progress is never dropped.
  */
 export class Replicator {
   readonly #parts: ReplicatorParts
@@ -85,7 +85,7 @@ export class Replicator {
     this.#parts = parts
   }
 
-  /** Resolves when no replica is under way any more, which is before the end when all have failed. */
+  /** Resolves once no replica is in flight, which happens early if all fail. */
   get settled(): Promise<ReplicaOutcome[]> {
     return this.#settled.promise
   }
@@ -94,26 +94,26 @@ export class Replicator {
     return this.#tee.bytes
   }
 
-  /** What all replicas under way have received. */
+  /** The bytes that every replica in flight has received. */
   get ackedBytes(): number {
     let bytes = this.#routes.size === 0 ? 0 : Infinity
     for (const route of this.#routes) bytes = Math.min(bytes, route.ackedBytes)
     return bytes
   }
 
-  /** Replicas that are stored or under way, as far as is known here. */
+  /** Replicas that are stored or in progress, as far as is known here. */
   get live(): number {
     let count = this.#stored
     for (const route of this.#routes) count += route.peers.length
     return count
   }
 
-  /** True while a new replica can have every byte. */
+  /** True while the buffer still starts at the block's first byte. */
   get isReplayable(): boolean {
     return this.#tee.start === 0 && !this.#isOver
   }
 
-  /** The bytes that are still here: all so far while `isReplayable`. */
+  /** The buffered bytes: the whole block so far while `isReplayable`. */
   get chunks(): readonly Uint8Array[] {
     return this.#tee.whole().chunks
   }
@@ -156,23 +156,21 @@ export class Replicator {
     this.#timer ??= setInterval(() => this.#dropStalled(everyMs), everyMs)
   }
 
-  /** Resolves when there is room for more. The chunk must not change afterwards. */
+  /** Resolves when the buffer can accept more (backpressure). The chunk must not be modified afterwards. */
   async write(chunk: Uint8Array): Promise<void> {
     if (this.#isOver) return
     this.#tee.push(chunk)
     while (this.#isFull()) await (this.#room ??= Promise.withResolvers()).promise
   }
 
-  /** The block has all its bytes. */
   end(): void {
     this.#tee.end()
   }
 
-  /** Gives up what is under way. */
   abort(error: Error): void {
     for (const { peers, isPipeline, controller } of this.#routes) {
       controller.abort(error)
-      // Nothing is said of a pipeline: when only this peer stops, its predecessor goes on with it.
+      // A pipeline gets no outcome: if only this peer is stopping, its predecessor takes the pipeline over.
       if (!isPipeline) this.#outcomes.push(...peers.map(peer => failureOf(peer, error)))
     }
     this.#routes.clear()
@@ -209,7 +207,7 @@ export class Replicator {
       outcomes.unshift({ peer: first, code: 'BAD_MESSAGE', reason: 'its reply says nothing of its replica' })
     this.#outcomes.push(...outcomes)
     for (const other of this.#routes) other.stalledMs = 0
-    // Closes the gap: those behind it have all that was acknowledged, and wait for the rest.
+    // Pipeline recovery: the downstream peers have all acknowledged bytes, and are waiting for the rest.
     const rest = route.peers.filter(peer => !outcomes.some(outcome => outcome.peer === peer))
     this.add(rest, true)
     for (const outcome of outcomes) {
@@ -220,7 +218,7 @@ export class Replicator {
     else this.#onAcked()
   }
 
-  /** Counts checks, not time: a pause of this process is nobody else's fault. */
+  /** Counts timer ticks rather than elapsed time, so that a local pause is not blamed on other peers. */
   #dropStalled(elapsedMs: number): void {
     for (const route of this.#routes) {
       const dueBytes = route.isPipeline ? this.bytes - (this.bytes % ACK_BYTES) : this.bytes
@@ -238,13 +236,13 @@ export class Replicator {
     )
   }
 
-  /** A pipeline gets the time once for each of its peers, so that the one next to a stalled peer acts first. */
+  /** The timeout scales with the pipeline's length, so that a stalled peer's direct predecessor acts first. */
   #stallTimeoutMs(route: Route): number {
     const { needed, options } = this.#parts
     const { length } = route.peers
     if (this.#stored >= needed) return options.lateReplicaMs * length
     const isSyncing = this.#tee.isEnded && route.takenBytes === this.bytes
-    // When nobody makes progress the fault may be here, and nobody holds another up.
+    // If all routes stall, the fault may be local, and no route is delaying another.
     const isGeneral = this.#routes.size > 1 && this.#routes.values().every(({ stalledMs }) => stalledMs > 0)
     const stallMs = options.replicaStallMs * length
     return isSyncing || isGeneral || this.live <= needed ? Math.max(options.ackTimeoutMs, stallMs) : stallMs

@@ -17,17 +17,17 @@ import type { BlockStatus } from '../namespace-types.ts'
 import type { SmallReadProgress, StoredBlock } from '../store/block-store.ts'
 import type { HolderRanking } from './holder-ranking.ts'
 
-/** A replica that is not what it should be: gone, unreadable, short, or with other bytes. */
+/** Called for a replica that is missing, unreadable, truncated or corrupt. */
 export type BadReplicaListener = (peer: PeerId, block: BlockStatus) => void
 
 export interface SmallReadOptions extends SmallReadProgress {
-  /** Only so many bytes of each block. @default all */
+  /** Read at most this many bytes of each block. @default all */
   end?: number | undefined
   /** Called when another peer is asked for bytes. */
   onRemote?: (peer: PeerId) => void
 }
 
-/** By the index of the block; undefined where there are no good bytes. */
+/** By block index; undefined for a block that could not be read. */
 export type SmallBlocks = (Uint8Array | undefined)[]
 
 /** Collects the small blocks of one batch, within the limits of a request. */
@@ -35,7 +35,7 @@ export class SmallBatch {
   readonly blocks: BlockStatus[] = []
   #bytes = 0
 
-  /** Adds all of the blocks, or none. `large`: they would not do for any batch. */
+  /** Adds all of the blocks, or none. `large`: they are too large for any batch. */
   add(blocks: readonly BlockStatus[]): 'added' | 'large' | 'full' {
     const bytes = blocks.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
     if (bytes > SMALL_BLOCK_BYTES || blocks.length > SMALL_READS.blocks) return 'large'
@@ -48,9 +48,9 @@ export class SmallBatch {
 }
 
 /**
- * Reads many small blocks with one request to each holder, and answers such requests. Each block is checked against its committed
- * SHA-256. What a holder fails to give is asked of the next living one. What none gives is left to `BlockReader`, which tries
- * harder, and names the cause.
+ * Reads many small blocks with one request per holder, and serves such requests. Each block is verified against its
+ * committed SHA-256, and fails over to the next live holder. Blocks that no holder serves are left to `BlockReader`,
+ * which retries and reports the cause.
  */
 export class SmallBlockReader {
   readonly #ports: FileServicePorts
@@ -120,7 +120,7 @@ export class SmallBlockReader {
     return isAdded.map(added => (added ? read.shift() : undefined) ?? null)
   }
 
-  /** Undefined when the holder as a whole fails: it is gone, stalls, or is of 0.2.0. */
+  /** Returns undefined if the whole request fails or stalls. */
   async #fromHolder(
     peer: PeerId,
     blocks: readonly BlockStatus[],

@@ -1,8 +1,8 @@
 import { invariant, WholeBody } from '../../base/index.ts'
 
 /**
- * One stream of bytes for several readers, who may begin at any time with the oldest byte that was not released. Chunks are
- * shared, not copied. The tee has no bound of its own: its writer decides how far it goes ahead of the readers.
+ * Fans a byte stream out to several readers, each starting at the oldest unreleased byte. Chunks are shared, not
+ * copied. The buffer is unbounded, so the writer must apply backpressure.
  */
 export class Tee {
   /** By their offsets. */
@@ -49,7 +49,7 @@ export class Tee {
     }
   }
 
-  /** The bytes from `start` that are there now. */
+  /** The currently buffered bytes. */
   whole(): WholeBody {
     return new WholeBody([...this.#chunks.values()])
   }

@@ -7,8 +7,9 @@ import { abandonWrite } from './write-lease.ts'
 import type { AppendOptions, ReadBlock, WriteOpening } from './write-opening.ts'
 
 /**
- * Opens a file to be added to: behind its last block, or some small blocks earlier, which are then merged with the new bytes.
- * Clients of 0.2.0 know no seams. For them the last block is written again unless it is full and ends with a record.
+ * Opens an append. It starts after the last block, or rewrites small trailing blocks to merge them with the new bytes.
+ * Clients of 0.2.0 do not understand seams, so for them the last block is rewritten unless it is full and ends a
+ * record.
  */
 export async function openAppend(
   ports: FileServicePorts,
@@ -66,8 +67,8 @@ export async function openAppend(
 }
 
 /**
- * The first block that an append writes again. A block is merged once the blocks behind it have caught up with it, so sizes fall
- * geometrically towards the end of the file, and each byte is rewritten a logarithmic number of times.
+ * The first block that an append rewrites (size-tiered compaction). A block is merged once those after it have caught
+ * up in size, so sizes fall geometrically, and each byte is rewritten a logarithmic number of times.
  */
 function firstMerged(
   blocks: readonly BlockStatus[],

@@ -10,17 +10,17 @@ import { PausableBlock, type PausableBlockParts } from './pausable-block.ts'
 import type { SplitPiece } from './splitter.ts'
 import type { AppendOptions, ReadBlock, WriteOpening } from './write-opening.ts'
 
-/** A file whose bytes are all safe, but which nobody sees yet: commit or abandon it before its lease ends. */
+/** A durable but uncommitted file. Commit or abandon it before its lease expires. */
 export interface OpenFile {
   fileId: FileId
   bytes: number
   /** Number of partitions. */
   blockCount: number
-  /** Partitions with fewer copies than wanted. */
+  /** The number of under-replicated partitions. */
   degraded: number
-  /** Names of the peers whose disks had no room for copies of these. */
+  /** Names of the peers whose disks were too full for those partitions. */
   fullDisks: string[]
-  /** With `commitsBlocks`: those that the commit has to record. */
+  /** With `commitsBlocks`: the blocks that the commit has to record. */
   unrecorded?: BlockReport[]
 }
 
@@ -30,10 +30,10 @@ type StreamedFile = WriteOpening & Pick<AppendOptions, 'onProgress'> & { readBlo
 const SHORT_BLOCK_BYTES = 2 ** 20
 const SHORT_BLOCKS_FACTOR = 3
 
-/** How long a failed write that may be taken up again tries to keep what it has; then its error is told. */
+/** How long a failed resumable write may spend recording its blocks before it throws. */
 const SALVAGE_TIMEOUT_MS = 3_000
 
-/** Brings the partitions of one file to their owners: one is being sent while the owners sync those before it. */
+/** Streams a file's partitions to their owners, sending one while the previous ones sync. */
 export class BlockStream {
   readonly #file: StreamedFile
   readonly #ports: FileServicePorts
@@ -49,9 +49,9 @@ export class BlockStream {
   readonly #fullDisks = new Set<string>()
   #recordedMs: number
   #pause: NodeJS.Timeout | undefined
-  /** Never rejects. Until it resolves, nobody else touches the blocks in flight or their reports. */
+  /** Never rejects. Until it resolves, it has exclusive use of `#inFlight` and `#reports`. */
   #recordingInPause: Promise<void> = Promise.resolve()
-  /** Ends the waiting of blocks that are being synced when the file is given up. */
+  /** Cancels the wait for syncing blocks when the write is aborted. */
   readonly #stop = new AbortController()
 
   constructor(file: StreamedFile, ports: FileServicePorts, options: FileOptions, sink: ReplicaSink) {
@@ -83,19 +83,19 @@ export class BlockStream {
     if (piece.end !== undefined) await this.#close(block, piece.end.midLine, signal)
   }
 
-  /** The bytes of a draft that its worker could not complete, if there is one. Its block is to be written again from them. */
+  /** Abandons a draft that its worker could not complete, if any, and returns its bytes for rewriting. */
   dissolveDraft(): AsyncIterable<Uint8Array> | undefined {
     const block = this.#current
     if (!(block instanceof DraftedBlock)) return undefined
     this.#current = undefined
     this.#next--
     const reason = new ShoalError('CANCELLED', { what: `a draft of ${this.#file.path}` })
-    // Nobody may come to read it.
+    // The caller may never read the result.
     this.#stop.signal.addEventListener('abort', () => block.abort(reason), { once: true })
     return block.dissolve(reason)
   }
 
-  /** Waits until all partitions are safe and recorded under the lease. */
+  /** Waits until all partitions are durable and recorded under the lease. */
   async end(signal: AbortSignal): Promise<OpenFile> {
     invariant(this.#current === undefined, 'a file ends with a complete block')
     await this.#endPause(signal)
@@ -113,14 +113,14 @@ export class BlockStream {
     }
   }
 
-  /** Records what is safe, for whoever takes the write up again; as far as that is possible in a moment. */
+  /** Records the durable blocks so that the write can be resumed. Best effort, with a short deadline. */
   async salvage(): Promise<void> {
     using deadline = withDeadline('recording what is stored', SALVAGE_TIMEOUT_MS)
     try {
       await this.#endPause(deadline)
       await this.#settle(0, deadline)
     } catch {
-      // A block that is not safe, and those behind it, are written again.
+      // The failed block and those after it are rewritten on resuming.
     }
     if (this.#reports.length > 0) await this.#record(deadline).catch(() => undefined)
   }
@@ -155,7 +155,7 @@ export class BlockStream {
     ).unref()
   }
 
-  /** The next block may take an hour. Repair, and peers that leave, look after only the blocks that the log names. */
+  /** Runs when the source pauses, perhaps for an hour: repair and draining protect only blocks that are in the log. */
   async #recordAll(): Promise<void> {
     const { signal } = this.#stop
     try {

@@ -14,7 +14,7 @@ export interface DraftPlace {
   partitionBytes: number
 }
 
-/** Stands for the next bytes of a file, which are at the end of a draft. */
+/** Refers to the next bytes of a file, which were appended to a draft. */
 export interface DraftPiece {
   draft: string
   addedBytes: number
@@ -22,10 +22,10 @@ export interface DraftPiece {
   end?: { checksums: Uint8Array; midLine: boolean }
 }
 
-/** The peer hears of new bytes when there are so many, or when the last report is so old. */
+/** New bytes are reported to the peer at this size, or after this interval. */
 const REPORT_BYTES = 2 * 2 ** 20
 const REPORT_MS = 500
-/** Bytes written between two looks at the free space. */
+/** Bytes written between checks of the free space. */
 const SPACE_CHECK_BYTES = 16 * 2 ** 20
 
 interface Draft {
@@ -35,7 +35,7 @@ interface Draft {
   reportedBytes: number
 }
 
-/** Cuts files into blocks as a peer would, and writes each to a draft. It blocks its thread: for workers only. */
+/** Splits files into blocks as a peer would, and writes each to a draft. Synchronous, so for workers only. */
 export class DraftWriter {
   readonly #place: DraftPlace
   readonly #reserveBytes: number
@@ -53,7 +53,7 @@ export class DraftWriter {
     this.#splitter = new Splitter(place)
   }
 
-  /** @returns the end of the chunk that the disk did not take, if any. The writer is closed then, and has reported all before it. */
+  /** @returns the unwritten rest if the disk refuses it; the writer has then reported all earlier bytes and closed */
   write(chunk: Uint8Array): Uint8Array | undefined {
     let at = 0
     for (const { bytes, cut, midLine } of this.#splitter.push(chunk)) {
@@ -72,7 +72,7 @@ export class DraftWriter {
     return undefined
   }
 
-  /** Further bytes are of another file. */
+  /** Later bytes start a new file. */
   endFile(): void {
     this.#endBlock(false)
     this.#splitter = new Splitter(this.#place)

@@ -16,8 +16,8 @@ interface DraftedBlockParts {
 const READ_BYTES = 512 * 1024
 
 /**
- * A block that a worker writes to a draft. This peer reads the draft as it grows to send it to other owners, which must arrive
- * at the worker's SHA-256. Its own replica is the draft itself, so where it is the only owner it reads nothing.
+ * A block that a worker writes to a draft. This peer tails the draft and sends it to the other owners, whose hashes
+ * must match the worker's. The draft itself becomes the local replica, so a sole owner reads nothing.
  */
 export class DraftedBlock {
   #plan: BlockPlan
@@ -49,7 +49,7 @@ export class DraftedBlock {
     this.#isDeferred = this.#writer.isLocalOnly
   }
 
-  /** Resolves when every owner has room for more. */
+  /** Resolves when every owner can accept more (backpressure). */
   async write({ draft, addedBytes, end }: DraftPiece): Promise<void> {
     invariant(draft === this.#path, 'a draft ends before the next one begins')
     clearTimeout(this.#pause)
@@ -86,7 +86,7 @@ export class DraftedBlock {
     this.#release()
   }
 
-  /** Gives up the block, and yields the bytes that it had. */
+  /** Aborts the block, and yields its bytes so far. */
   async *dissolve(reason: Error): AsyncGenerator<Uint8Array, void> {
     clearTimeout(this.#pause)
     this.#writer.abort(reason)
@@ -111,7 +111,7 @@ export class DraftedBlock {
     return new BlockWriter({ ...this.#plan, sha256 }, this.#options, this.#ports, { ...this.#sink, send })
   }
 
-  /** The task pauses, and an open pipeline holds one of few places at each owner. The block begins anew when it is complete. */
+  /** The task has paused, and each owner allows few open pipelines. The block is resent once it is complete. */
   #defer(): void {
     const { fileId, index, blockId } = this.#plan
     this.#writer.abort(new ShoalError('CANCELLED', { what: `the write of ${blockId}` }))
@@ -168,7 +168,7 @@ export class DraftedBlock {
     return this.#checksums
   }
 
-  /** A draft that was not adopted goes now, and not only with its directory: a part may be larger than this disk. */
+  /** Deletes an unadopted draft now rather than with its directory, since a part may be larger than this disk. */
   #release(): void {
     clearTimeout(this.#pause)
     forget(this.#file.then(file => file.close()))

@@ -10,16 +10,16 @@ import { seamBehind } from './seams.ts'
 import { abandonWrite, WriteLease } from './write-lease.ts'
 import type { ReadBlock } from './write-opening.ts'
 
-/** Ends of files that are read at the same time. */
+/** Concurrent reads of the files' last blocks. */
 const READS_AT_ONCE = 8
-/** A try fails only when an append has merged the block that is cut, or the file was replaced. */
+/** An attempt fails only if an append has merged the affected block, or the file was replaced. */
 const TRUNCATE_TRIES = 5
 
 type Truncation = Pick<Truncate, 'type' | 'path' | 'sizeBytes' | 'skipTrash' | 'session'>
 
 /**
- * Serves `concat` and `truncate`. It only prepares what their log entries need of the blocks' bytes. The log decides what is refused,
- * so a repeated request gets its first answer.
+ * Serves `concat` and `truncate`. It does only the block I/O that their log entries need. Validation is left to the
+ * state machine, so that a retried request gets its original result.
  */
 export class FileSplicer {
   readonly #ports: FileServicePorts
@@ -52,7 +52,7 @@ export class FileSplicer {
     })
   }
 
-  /** Finds which of the files end with a record. Readers can start behind those without a search. */
+  /** Finds the files that end on a record boundary, after which readers can start without a search. */
   async #recordEnds(path: string, sources: string[], signal: AbortSignal): Promise<Concat['recordEnds']> {
     const { format = 'binary' } = this.#fileAt(path) ?? {}
     const blockIds: BlockId[] = []
@@ -60,7 +60,7 @@ export class FileSplicer {
       const last = this.#fileAt(each)?.blocks.at(-1)
       if (last === undefined) return
       const read = (start: number) => this.#readBlock(each, last, { start, signal })
-      // A block that cannot be read now does not keep its file from being joined.
+      // An unreadable block does not prevent the concat; assume a seam.
       const seam = await seamBehind(format, last, read).catch(() => 'line')
       if (seam === undefined) blockIds.push(last.blockId)
     }
@@ -73,7 +73,7 @@ export class FileSplicer {
     return { format, blockIds }
   }
 
-  /** Blocks never change, so what stays of the one that is cut is copied. */
+  /** Blocks are immutable, so the retained part of the last one is copied. */
   async #truncate(command: Truncation, signal: AbortSignal): Promise<SpliceReply> {
     const ports = this.#ports
     const { path, sizeBytes } = command

@@ -16,12 +16,12 @@ import {
   type WriteOptions,
 } from './write-opening.ts'
 
-/** The content of a file. Drafts begin at its start, and only bytes follow bytes. */
+/** The content of a file. Any drafts come before all plain bytes. */
 export type FileSource = AsyncIterable<Uint8Array | DraftPiece>
 
 export interface PutResult {
   fileId: FileId
-  /** Of the whole file. */
+  /** The size of the whole file. */
   bytes: number
   partitions: number
   degraded?: number
@@ -30,14 +30,14 @@ export interface PutResult {
 }
 
 export interface AppendResult extends PutResult {
-  /** Bytes that are new. */
+  /** The number of bytes appended. */
   appended: number
 }
 
 /**
- * Writes files: cuts a stream into partitions, and brings each to its owners while its bytes come in. Memory is bounded
- * by the queues of the blocks under way, whatever the size of file and partitions. A file is visible only after its
- * commit; of a write that ended before, the lease ends, and the orphan collector deletes the blocks.
+ * Writes files: splits a stream into partitions, and streams each to its owners. Memory is bounded by the queues of the
+ * blocks in flight, whatever the file and partition size. A file is visible only after its commit. If a write fails
+ * before that, its lease ends and the orphan collector deletes its blocks.
  */
 export class FileWriter {
   readonly #ports: FileServicePorts
@@ -83,7 +83,7 @@ export class FileWriter {
     return file === undefined ? this.put(path, bodyOf(bytes), options) : this.#result(file)
   }
 
-  /** Adds to a file, and makes all of it visible at once. One writer at a time: WRITE_CONFLICT. */
+  /** Appends to a file atomically. A concurrent append fails with WRITE_CONFLICT. */
   async append(
     path: string,
     source: AsyncIterable<Uint8Array>,

@@ -15,9 +15,9 @@ export interface PausableBlockParts {
 }
 
 /**
- * Writes one block whose source may pause. An open pipeline holds memory and one of few places at each of its peers, so a pause
- * closes it: the bytes so far are stored as a piece, a block that the log never names. The lease protects the pieces. At the
- * end they are read back and written as one block, so no byte is written more than twice, however often the source pauses.
+ * Writes one block whose source may pause. An open pipeline holds memory and scarce request capacity at each peer, so a
+ * pause closes it and stores the bytes so far as a piece: a temporary block, protected by the lease but never logged.
+ * At the end the pieces are read back and written as one block, so no byte is written more than twice.
  */
 export class PausableBlock {
   readonly #plan: BlockPlan
@@ -35,7 +35,7 @@ export class PausableBlock {
     this.#writer = new BlockWriter(plan, parts.options, parts.ports, parts.sink)
   }
 
-  /** Resolves when every owner has room for more. The chunk must not change afterwards. */
+  /** Resolves when every owner can accept more (backpressure). The chunk must not be modified afterwards. */
   async write(chunk: Uint8Array): Promise<void> {
     this.#isWriting = true
     if (this.#writer === undefined) await this.#pieces.at(-1)
@@ -44,13 +44,13 @@ export class PausableBlock {
     this.#writerBytes += chunk.length
     await this.#writer.write(chunk)
     this.#isWriting = false
-    // Up to this size a writer has sent nothing, and only keeps the bytes.
+    // Up to this size a writer only buffers, and has no pipeline.
     if (this.#writerBytes <= SMALL_BLOCK_BYTES || this.#aborted.signal.aborted) return
     this.#pause ??= setTimeout(() => this.#onPause(), this.#parts.options.pauseMs).unref()
     this.#pause.refresh()
   }
 
-  /** The block has all its bytes. Its id differs from the plan's if it was made of pieces. */
+  /** Ends the block. Its id differs from the plan's if it was assembled from pieces. */
   async finish(signal: AbortSignal): Promise<WrittenBlock> {
     clearTimeout(this.#pause)
     using _ = addAbortListener(signal, () => this.abort(this.#cancelled()))
@@ -61,7 +61,6 @@ export class PausableBlock {
     return hasPaused ? await this.#join(pieces, signal) : pieces[0]!
   }
 
-  /** Gives up what is under way. */
   abort(error: Error): void {
     clearTimeout(this.#pause)
     this.#writer?.abort(error)

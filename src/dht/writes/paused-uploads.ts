@@ -4,9 +4,9 @@ import type { FileOptions } from '../config.ts'
 type Upload = Pick<Incoming<{ path: string }>, 'from' | 'head' | 'body' | 'onProgress'>
 
 /**
- * Keeps the requests of uploads alive while their sources pause. A paused body from another process holds one of this peer's
- * places for bodies, so only some are kept alive; the idle limit of the transport ends the others. Uploads of this process,
- * as those over HTTP, hold no such place.
+ * Keeps upload requests alive while their sources pause. A remote upload counts against this peer's limit on open
+ * bodies, so only `pausedUploadsMax` may pause; the transport's idle timeout ends the others. In-process uploads, such
+ * as those over HTTP, are exempt.
  */
 export class PausedUploads {
   readonly #self: PeerId
@@ -23,7 +23,7 @@ export class PausedUploads {
     const { pauseMs, uploadIdleMs, pausedUploadsMax } = this.#options
     const { path } = upload.head
     const idle = new AbortController()
-    /** Undefined while the reader has the turn. Counted in checks: a pause of this process is not the source's fault. */
+    /** Undefined while the consumer runs. Counted in timer ticks, so that a local pause is not blamed on the source. */
     let pausedMs: number | undefined = 0
     let isRefused = false
     using timer = setInterval(() => {

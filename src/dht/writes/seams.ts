@@ -7,7 +7,7 @@ const QUOTE = Uint8Array.of(0x22)
 /** For each seam, the shortest CSV text that ends in it. */
 const LEADS: Record<Seam, string> = { line: 'x', field: ',', quoted: '"', quote: '""' }
 
-/** Follows the quotes of a CSV file from a seam on, or from the start of a record. */
+/** The CSV quote state at a seam, or at the start of a record. */
 export function quotesAt(seam: Seam | undefined): CsvQuotes {
   const quotes = new CsvQuotes()
   if (seam !== undefined) follow(quotes, Buffer.from(LEADS[seam]))
@@ -26,7 +26,7 @@ export async function seamBehind(
   if (format === 'binary') return undefined
   const quotes = quotesAt(seam)
   let lastByte: number | undefined
-  // Whether a newline is between quotes, only the whole block tells.
+  // A CSV block must be read in full to determine whether its last newline is quoted.
   for await (const chunk of read(format === 'csv' ? 0 : sizeBytes - 1)) {
     follow(quotes, chunk)
     lastByte = chunk.at(-1) ?? lastByte

@@ -50,7 +50,7 @@ export async function putMany(
 ): Promise<PutOutcome[]> {
   const signal = AbortSignal.any([given])
   setMaxListeners(0, signal)
-  // All writers begin in this turn, so they share one look at the mesh.
+  // All writers start in this turn of the event loop, so they can share one view of the mesh.
   const [peers, asOf, appliedIndex] = [ports.peers(), ports.asOf(), ports.appliedIndex()]
   const seen = { ...ports, peers: () => peers, asOf: () => asOf, appliedIndex: () => appliedIndex }
   const parts = { ports: seen, defaults, sink: new ReplicaBatch(ports, defaults, sink) }
@@ -77,7 +77,7 @@ export async function putMany(
   })
 }
 
-/** Brings the file's block to its owners. Undefined when the file needs a lease. */
+/** Writes the file's block to its owners. Returns undefined if the file needs a lease. */
 async function writeUnleased(
   { ports, defaults, sink }: Parts,
   path: string,
@@ -104,7 +104,7 @@ async function writeUnleased(
   try {
     await writer.write(bytes)
     const { sizeBytes, sha256, holders, degraded, fullDisks } = await writer.finish(signal)
-    // All others seem dead. Only a lease shows that it is not this peer that is cut off.
+    // All other peers seem dead. Only obtaining a lease proves that this peer is not the isolated one.
     if (holders.length < Math.min(ACKS_MIN, replication, ports.peers().length)) return undefined
     entry.block = { index: 0, blockId, sizeBytes, sha256, holders }
     const lacking = degraded ? { degraded: 1, fullDisks } : { degraded: 0, fullDisks: [] }

@@ -6,11 +6,11 @@ export interface SplitterOptions {
   format: FileFormat
   /** Where in a record the input begins. @default at its start */
   seam?: Seam | undefined
-  /** What a partition should be near. @default 33_554_432 */
+  /** The target partition size. @default 33_554_432 */
   partitionBytes?: number
   /**
-   * Where even a line is cut. A string of V8 has at most 536,870,888 characters, so no line beyond 1 GiB could
-   * ever be a record; below it a line always stays whole. @default 1_073_741_824
+   * The hard limit, at which even a line is split. A V8 string has at most 536,870,888 characters, so no line beyond 1
+   * GiB could be a record. @default 1_073_741_824
    */
   partitionBytesMax?: number
 }
@@ -30,18 +30,17 @@ export const PARTITION_BYTES_MAX = 2 ** 30
 const NEWLINE = 0x0a
 
 /**
- * Cuts a stream of bytes into partitions without keeping any of it: each pushed chunk comes back at once as slices with marks.
+ * Splits a byte stream into partitions without buffering: each pushed chunk is returned at once as marked slices.
  *
- * - `lines`: a partition ends after the first newline at or beyond its target size, so it is longer than the target by at most
- *   the rest of one line. A record is never in two partitions, so whoever reads one partition reads whole records and needs
- *   no other. (HDFS cuts at fixed sizes and lets readers look into the next block; then no task is ever only local.)
- *   A longer line makes its partition grow up to the hard limit; beyond that it is cut and marked `midLine`, since
- *   storing any file matters more, and readers of text refuse a marked block instead of giving half a line.
+ * - `lines`: a partition ends after the first newline at or beyond its target size. No record spans two partitions, so
+ *   a reader needs only one. (HDFS splits at fixed sizes and readers continue into the next block, so no task is fully
+ *   local.) A long line grows its partition up to the hard limit, where it is split and marked `midLine`. Any file can
+ *   thus be stored, and text readers refuse a marked block instead of returning half a line.
  * - `csv`: the same, but a newline in a quoted value does not count (csv-quotes.ts).
  * - `binary`: exactly the target size.
  *
- * Where it cuts depends on the bytes alone, not on how they arrive in chunks. The last partition has what is left;
- * an empty input has no partitions.
+ * The boundaries depend only on the bytes, not on their chunking. The last partition has the remainder, and an empty
+ * input has no partitions.
  */
 export class Splitter {
   readonly #format: FileFormat
@@ -50,7 +49,7 @@ export class Splitter {
   /** Bytes of the open partition. */
   #size = 0
   readonly #quotes: CsvQuotes
-  /** Of the pushed chunk: the bytes up to `end` are in a quoted value, or outside of any. */
+  /** The current run of the pushed chunk: up to `end`, it is entirely inside or outside a quoted value. */
   #stretch = { end: 0, isQuoted: false }
 
   constructor({

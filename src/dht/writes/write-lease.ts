@@ -4,12 +4,12 @@ import { accepted, forget, type FileServicePorts } from '../file-ports.ts'
 /** A write as the log granted it. */
 export interface WriteGrant {
   fileId: FileId
-  /** Which opening of the write it is: another one since makes everything that this one says void. */
+  /** The fencing token. Reopening the write invalidates all commands that carry an earlier one. */
   lease: number
   leaseMs: number
 }
 
-/** How long a failed write is tried to be called off in the log; its lease ends it in any case. */
+/** Timeout for logging that a write is abandoned; its lease expires in any case. */
 const ABANDON_TIMEOUT_MS = 10_000
 
 /** Keeps the lease of a write alive until disposed of. */
@@ -42,14 +42,14 @@ export class WriteLease implements Disposable {
         await this.#ports.propose({ type: 'extend-lease', fileId, leaseMs, lease }, { signal: deadline }),
       )
     }
-    // Without a leader log time stands still, so only a refusal means that the lease is gone.
+    // Log time does not advance without a leader, so only a refusal means that the lease is lost.
     extend().catch((error: unknown) => {
       if (hasCode(error, 'LEASE_LOST')) this.#lost.abort(error)
     })
   }
 }
 
-/** Calls a write off in the log, without waiting for it. @param lease absent when nobody knows whether it was granted */
+/** Abandons a write in the background. @param lease absent if it is unknown whether one was granted */
 export function abandonWrite(ports: FileServicePorts, fileId: FileId, lease?: number): void {
   const abandon = async (): Promise<void> => {
     using deadline = withDeadline('calling off a write', ABANDON_TIMEOUT_MS)

@@ -13,35 +13,35 @@ export interface AppendOptions extends AbortOptions {
 }
 
 export interface WriteOptions extends AppendOptions {
-  /** Replace the file that is there, at the moment the new one is whole. @default false: ALREADY_EXISTS */
+  /** Atomically replace an existing file on commit. @default false: ALREADY_EXISTS */
   overwrite?: boolean | undefined
-  /** Make missing directories. @default false: NOT_FOUND */
+  /** Create missing parent directories. @default false: NOT_FOUND */
   parents?: boolean | undefined
   /** @default 'lines' */
   format?: FileFormat | undefined
   /** @default 33_554_432 */
   partitionBytes?: number | undefined
-  /** Copies wanted, 1–16. @default 3 */
+  /** Replication factor, 1–16. @default 3 */
   replication?: number | undefined
-  /** A copy of the first partition is to be on this peer, so that it need not travel there. @default false: wherever chance has it */
+  /** Place a replica of the first partition on this peer, which saves a transfer. @default false: random placement */
   near?: boolean | undefined
-  /** With `near`: the file may have several partitions, and the next few are to be on this peer, too. @default false */
+  /** With `local`: the file may have several partitions, so place the next few on this peer too. @default false */
   isLarge?: boolean | undefined
   /**
-   * Names this upload, so that it can be taken up again when it was interrupted: what is recorded under its lease stays. 1–64 of
-   * `[0-9A-Za-z_-]`. @default none: an interrupted write is called off
+   * Makes the upload resumable: its recorded blocks survive an interruption. 1–64 of `[0-9A-Za-z_-]`.
+   * @default none: an interrupted write is abandoned
    */
   token?: string | undefined
-  /** With a token: the source begins behind this many partitions, which are recorded already. @default 0: nothing of before is used */
+  /** With a token: the number of partitions already recorded, which the source omits. @default 0: start over */
   from?: number | undefined
-  /** With a token: keep what is recorded for `resumableLeaseMs`. @default false: for the ordinary lease */
+  /** With a token: retain a partial upload for `resumableLeaseMs`. @default false: for the ordinary lease */
   keep?: boolean | undefined
 }
 
-/** A granted write, how its bytes are to be cut and kept, and where they begin. */
+/** A granted write, with its storage settings and its starting position. */
 export interface WriteOpening extends WriteGrant {
   path: string
-  /** Log index at which the lease was there: the fence of the writes. */
+  /** A log index at which the lease existed; it fences the block writes. */
   leaseIndex: number
   format: FileFormat
   partitionBytes: number
@@ -50,13 +50,13 @@ export interface WriteOpening extends WriteGrant {
   from: number
   /** Bytes before it. */
   bytesBefore: number
-  /** Bytes of the file that readers see until the commit; of a new one none. */
+  /** The file size that readers see until the commit; 0 for a new file. */
   visibleBytes: number
-  /** Bytes that the first partition begins with: the last blocks of a file that is added to, when they are written again. */
+  /** For an append: the bytes of the trailing blocks that it rewrites. */
   prefix?: AsyncIterable<Uint8Array>
   /** Where in a record the first partition begins. */
   seam?: Seam | undefined
-  /** Of all its blocks. @default a random one for each */
+  /** The write id of all its blocks. @default a random one for each */
   writeId?: string
   /** The commit carries the last blocks, which saves a log entry. */
   commitsBlocks?: boolean
@@ -67,7 +67,7 @@ export interface WriteOpening extends WriteGrant {
 /** Reads one partition of a file, from wherever it is. */
 export type ReadBlock = (path: string, block: BlockStatus, range: BlockRange) => AsyncIterable<Uint8Array>
 
-/** Opens a new file, or goes on with the interrupted upload that its token names. */
+/** Opens a new file, or resumes the interrupted upload with the same token. */
 export async function openWrite(
   ports: FileServicePorts,
   defaults: FileOptions,
@@ -84,7 +84,7 @@ export async function openWrite(
     const file = { path, fileId, leaseMs, overwrite, parents, format, replication, partitionBytes }
     const command = { type: 'begin-file' as const, ...file, ...(token !== undefined && { token }) }
     const granted = await ports.propose(command, { signal, isStoring: true }).catch((error: unknown) => {
-      // Nobody knows whether the lease was granted; one with a token is taken over by the next try.
+      // The lease may or may not have been granted. With a token, the next attempt takes it over.
       if (token === undefined) abandonWrite(ports, fileId)
       throw error
     })
@@ -92,7 +92,7 @@ export async function openWrite(
   }
   let begun = await propose()
   if (from === 0 && begun.blocks > 0) {
-    // The recorded partitions are of another cut of the source, or too few to be worth it: the upload begins anew.
+    // The recorded partitions were split differently, or are too few to be worth resuming, so start over.
     const { fileId: old, lease } = begun
     accepted(await ports.propose({ type: 'abandon-file', fileId: old, lease }, { signal, isStoring: true }))
     begun = await propose()
@@ -121,12 +121,15 @@ export async function openWrite(
   }
 }
 
-/** Ids drawn for one that is near: enough for a mesh of hundreds of peers; a peer that takes no blocks finds none. */
+/** Random ids tried: enough for hundreds of peers. A peer that stores no blocks never finds a match. */
 const NEAR_DRAWS_MAX = 1024
 /** 128 MiB by default, which HDFS also keeps on the writer's machine. The rest of a file is spread over all peers. */
 const NEAR_BLOCKS = 4
 
-/** An id whose first partitions belong to this peer, as many of `blocks` as the draws give, since where partitions lie follows from ids. */
+/**
+ * Placement follows from the file id, so this samples ids for one whose first `blocks` partitions are local (best
+ * effort).
+ */
 export function nearFileId(ports: FileServicePorts, replication: number, blocks = 1): FileId {
   const { slotCount } = ports.slots()
   const { self } = ports.transport

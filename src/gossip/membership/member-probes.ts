@@ -114,7 +114,7 @@ export class MemberProbes {
     return probe
   }
 
-  /** The sequence of the ping to send to the target, or undefined when too many are under way. */
+  /** The sequence of the ping to send to the target, or undefined when too many are in progress. */
   relay(target: PeerId, asker: PeerId, askerSequence: number, nowMs: number): number | undefined {
     if (this.#relays.size >= this.#options.relaysMax) return undefined
     const { probeTimeoutMs, indirectTimeoutMs } = this.#options

@@ -16,7 +16,7 @@ export interface RaftContext {
   life: LogLife | undefined
   /** The wall clock when this process started. */
   readonly startedWallMs: number
-  /** Time of the step under way; only the machine sets it. */
+  /** Time of the step in progress; only the machine sets it. */
   nowMs: number
   /** `nowMs` minus the time for which this process was stalled. Timeouts on peers use it. Only the machine sets it. */
   awakeMs: number

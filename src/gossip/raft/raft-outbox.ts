@@ -15,7 +15,7 @@ export class RaftOutbox {
 
   #seq = 0
   #durableIndex: number
-  /** Flushes under way, and the last index that each makes durable. */
+  /** Flushes in progress, and the last index that each makes durable. */
   #flushes: { seq: number; lastIndex: number; hardState: boolean; sinceMs: number }[] = []
 
   constructor(durableIndex: number) {

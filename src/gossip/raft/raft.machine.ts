@@ -262,7 +262,7 @@ export class RaftMachine {
   }
 
   /**
-   * A leader changes one voter at a time, and none before its term's first entry is committed: two changes under way
+   * A leader changes one voter at a time, and none before its term's first entry is committed: two changes in progress
    * may have disjoint majorities.
    */
   protected mayChangeConfig(): boolean {

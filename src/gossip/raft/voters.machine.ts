@@ -18,7 +18,7 @@ export interface LivePeer {
 /** What the leader knows of the voters and the live peers. Only a leader runs this machine. */
 export interface VotersView {
   self: PeerId
-  /** True when the log would take a change now: an entry of this term is committed and no change is under way. */
+  /** True when the log would take a change now: an entry of this term is committed and no change is in progress. */
   mayChange: boolean
   voters: readonly PeerId[]
   lastIndex: number

@@ -176,7 +176,7 @@ export class SimNameNode {
     repair.assertInvariants()
     for (const effect of effects) {
       run(this.#perform(effect), outcome => {
-        // A planner of an earlier term no longer listens.
+        // Ignore outcomes from an earlier term.
         if (this.#terms === term) this.#step(outcome)
       })
     }

@@ -10,7 +10,7 @@ import { ownText } from '../tree/packed-text.ts'
 import type { BlockReport } from '../../namespace-types.ts'
 import { joinNames, TRASH_NAME } from '../../paths.ts'
 
-/** Files that are added to: the new blocks stay apart until the commit shows them with the old ones. */
+/** Appends. The new blocks belong to the open write until the commit adds them to the file. */
 
 /** The file at a path, if its content may change. */
 export function appendable({ state }: CommandContext, path: string): FileNode {
@@ -41,7 +41,7 @@ export function beginAppend(context: CommandContext, command: BeginAppend): Name
   const open = state.writes.get(fileId)
   const mine = open?.token !== undefined && open.token === command.token
   if (!mine) needNoAppend(context, node)
-  // Nobody came back for it.
+  // The previous append's lease has expired.
   if (open !== undefined && !mine) state.dropWrite(open)
   if (open === undefined) needLease(context)
   const expiresAtMs = timeMs + leaseMsOf(context, command)
@@ -78,7 +78,7 @@ export function beginAppend(context: CommandContext, command: BeginAppend): Name
   }
 }
 
-/** The commit of an append by release 0.2.0, which writes at most the last block again. */
+/** Commits an append that rewrites at most the last block. Clients of 0.2.0 and stored logs need this. */
 export function commitAppend(context: CommandContext, command: CommitFile): NamespaceAnswers['commit-file'] {
   const { state, timeMs } = context
   const { fileId, blockCount, from } = command
@@ -112,7 +112,7 @@ export function firstOfAppend(context: CommandContext, write: OpenWrite): number
   return Math.max(appendedTo(context, write).blocks.length - 1, 0)
 }
 
-/** Room for what the write has and for `coming`, less the blocks of the file that they replace. */
+/** Checks the quota for the write's blocks and `coming`, minus the file's blocks that they replace. */
 export function needAppendQuota(
   context: CommandContext,
   write: OpenWrite,

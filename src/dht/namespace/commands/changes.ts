@@ -71,7 +71,7 @@ export function setReplication(
   for (const each of state.tree.walk(node)) {
     if (each.kind === 'file' && each.shape.replication !== replication) changed.push(each)
   }
-  // First all the room, then the changes: a command is carried out whole or not at all.
+  // Check all quotas before changing anything, because commands are atomic.
   const from = node.kind === 'file' ? node.parent : node
   const bytes = changed.reduce(
     (sum, { sizeBytes, shape }) => sum + sizeBytes * (replication - shape.replication),
@@ -85,7 +85,7 @@ export function setReplication(
   return { ok: true, files: changed.length }
 }
 
-/** Room in directories with a quota of their own below the one that the command names. */
+/** Checks the quotas of the directories below `top`. */
 function needInnerQuotas(
   { state: { tree } }: CommandContext,
   changed: readonly FileNode[],
@@ -165,7 +165,7 @@ export function reportHolders(
     const { peers } = block.holders
     const all = [...new Set([...peers, ...add])]
     const kept = all.filter(peer => !remove.includes(peer)).slice(0, HOLDERS_MAX)
-    // Whoever was last may still have good bytes; forgetting it would lose them for sure.
+    // Never drop the last holder: it may still have good bytes.
     if (kept.length === 0) continue
     if (kept.length === peers.length && kept.every((peer, at) => peer === peers[at])) continue
     state.setHolders(block, kept)
@@ -186,7 +186,7 @@ function changeNode(
   }
 }
 
-/** Empty names take an attribute away. */
+/** An empty owner or group clears the attribute. */
 function merged(
   before: Attributes | undefined,
   change: { mode: number | undefined; owner: string | undefined; group: string | undefined },

@@ -5,7 +5,7 @@ import type { NamespaceState } from '../tree/namespace-state.ts'
 import { invalidPath, joinNames, pathNames, TRASH_NAME } from '../../paths.ts'
 import { readOnly, SNAPSHOT_NAME } from '../tree/snapshots.ts'
 
-/** What carrying out a command needs: the state, the limits, and when and where in the log it stands. */
+/** The state and limits that a command runs against, and its position in the log. */
 export interface CommandContext {
   readonly state: NamespaceState
   readonly limits: NamespaceLimits
@@ -15,21 +15,21 @@ export interface CommandContext {
   readonly index: number
 }
 
-/** Copies of one block: more than anyone asks for; bounds what a bad command could store. */
+/** Limit on the replicas of one block, which bounds what a bad command can store. */
 export const HOLDERS_MAX = 16
 
 export function badCommand(command: NamespaceCommand, reason: string): ShoalError<'BAD_MESSAGE'> {
   return new ShoalError('BAD_MESSAGE', { type: command.type, reason }, `${command.type} refused: ${reason}`)
 }
 
-/** Names along a path that is to be changed. Throws READ_ONLY in a snapshot. */
+/** Splits a path that is to be modified. Throws READ_ONLY in a snapshot. */
 export function changeable(path: string): string[] {
   const names = pathNames(path)
   if (names.includes(SNAPSHOT_NAME)) throw readOnly(joinNames(names))
   return names
 }
 
-/** Names along a path at which something is to be made. Throws READ_ONLY in a snapshot, INVALID_PATH in the trash. */
+/** Splits a path that is to be created. Throws READ_ONLY in a snapshot, INVALID_PATH in the trash. */
 export function makeable(path: string): string[] {
   const names = changeable(path)
   if (names[0] === TRASH_NAME) {
@@ -38,7 +38,7 @@ export function makeable(path: string): string[] {
   return names
 }
 
-/** Throws BUSY when the mesh has no room for so many more files and directories. */
+/** Throws BUSY if `count` more files and directories would exceed `entriesMax`. */
 export function needRoom({ state, limits }: CommandContext, count: number): void {
   const limit = limits.entriesMax
   if (state.files.size + state.tree.root.sums.directories + count <= limit) return
@@ -49,7 +49,7 @@ export function needRoom({ state, limits }: CommandContext, count: number): void
   )
 }
 
-/** Throws BAD_MESSAGE unless so many copies may be asked for. */
+/** Throws BAD_MESSAGE if the replication factor is out of range. */
 export function needReplication(command: NamespaceCommand, replication: number): void {
   if (Number.isInteger(replication) && replication >= 1 && replication <= HOLDERS_MAX) return
   throw badCommand(command, `replication is a whole number from 1 to ${HOLDERS_MAX}`)

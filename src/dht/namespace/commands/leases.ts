@@ -9,7 +9,7 @@ import type {
 import { badCommand, type CommandContext } from './command-context.ts'
 import type { OpenWrite } from '../tree/namespace-state.ts'
 
-/** Leases of open writes: who may still write, and for how long. */
+/** Commands and checks for the leases of open writes. */
 
 const TOKEN_PATTERN = /^[0-9A-Za-z_-]{1,64}$/
 
@@ -55,7 +55,7 @@ export function expireLeases({ state, timeMs }: CommandContext): NamespaceAnswer
   return { ok: true, expired }
 }
 
-/** The open write, while its lease lasts. */
+/** Returns the open write. Throws LEASE_LOST if its lease has expired or been taken over. */
 export function leased(
   { state, timeMs }: CommandContext,
   fileId: FileId,
@@ -71,7 +71,7 @@ export function leased(
   )
 }
 
-/** A write that only its client knows needs no proof of which opening is meant. */
+/** Only writes that can be taken over (appends, and those with a token) must present their lease. */
 function isLease(write: OpenWrite, lease: number | undefined): boolean {
   if (lease === undefined) return !write.append && write.token === undefined
   return lease === write.lease

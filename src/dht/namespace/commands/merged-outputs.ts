@@ -69,7 +69,7 @@ export function mergeOutput(context: CommandContext, command: MergeOutput): Name
   return { ok: true }
 }
 
-/** By name, and not hidden. The path is relative. */
+/** The relative path of the first non-hidden file, in name order. */
 function firstFile(directory: DirectoryNode): string | undefined {
   for (const name of [...directory.entries.keys()].sort()) {
     if (/^[._]/.test(name)) continue
@@ -82,8 +82,8 @@ function firstFile(directory: DirectoryNode): string | undefined {
 }
 
 /**
- * What a directory gains by these nodes, where folders of one name become one.
- * @throws ALREADY_EXISTS for a name that a file shares; QUOTA_EXCEEDED for the folders that are there
+ * The quota usage that these nodes add to a directory, when directories of the same name are merged.
+ * @throws ALREADY_EXISTS if a file's name collides; QUOTA_EXCEEDED for an existing subdirectory
  */
 function growthOf(
   context: CommandContext,

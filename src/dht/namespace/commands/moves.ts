@@ -70,7 +70,7 @@ function needReplaceable(node: TreeNode, occupant: TreeNode, path: string): void
   throw new ShoalError('DIRECTORY_NOT_EMPTY', { path }, `${path} is not empty, so it cannot be replaced`)
 }
 
-/** The trash and the folders in it go only with what is in them. */
+/** The trash directory and its per-removal directories cannot be moved. */
 function needTrashWhole(names: readonly string[]): void {
   if (names[0] !== TRASH_NAME || names.length > 2) return
   throw invalidPath(joinNames(names), `it is the trash; move what is in it, or undelete it`)

@@ -12,7 +12,7 @@ import { complete } from './writes.ts'
 import { ownText } from '../tree/packed-text.ts'
 import { joinNames, pathNames } from '../../paths.ts'
 
-/** Outputs of jobs: all parts of a dataset become visible at once, and those of one winner only. */
+/** Job output commit: all parts become visible atomically, and only one attempt wins. */
 
 export function commitOutput(
   context: CommandContext,
@@ -41,7 +41,7 @@ export function commitOutput(
   const files = parts.length + (marker === undefined ? 0 : 1)
   if (marker !== undefined && (state.files.has(marker) || state.writes.has(marker)))
     throw badCommand(command, `file id ${marker} is in use`)
-  // Old and new are there together for a while, so quotas count both.
+  // The old and the new output coexist for a while, so quotas count both.
   const { lowest, missing } = state.tree.reached(names)
   needRoom(context, missing + files)
   const bytes = writes.reduce((sum, write) => sum + write.sizeBytes * write.shape.replication, 0)
@@ -56,7 +56,7 @@ export function commitOutput(
   return { ok: true, ...outputOf(directory) }
 }
 
-/** The same for parts that are files already, each committed by itself: what counts is that all of them are there. */
+/** Commits a directory of individually committed part files, after checking that all are present. */
 function commitGathered(
   context: CommandContext,
   command: CommitOutput,
@@ -95,7 +95,7 @@ function commitGathered(
   return { ok: true, ...outputOf(directory) }
 }
 
-/** Says to tools that look for it that all parts are there; datasets do not read it. */
+/** Adds the `_SUCCESS` marker for external tools; datasets ignore it. */
 export function showMarker({ state, timeMs }: CommandContext, fileId: FileId, parent: DirectoryNode): void {
   const shape = state.shapeOf({ format: 'binary', replication: REPLICATION, partitionBytes: undefined })
   state.addFile(parent, { name: SUCCESS_NAME, fileId: asFileId(ownText(fileId)), blocks: [], shape, timeMs })

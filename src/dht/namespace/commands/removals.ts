@@ -84,7 +84,7 @@ export function expunge(context: CommandContext, { ageMs }: Expunge): NamespaceA
   return { ok: true, entries, files, more: false }
 }
 
-/** Something was taken out of the trash: removals of which nothing is left go. */
+/** Drops removals whose content has been taken out of the trash. */
 export function pruneTrash(context: CommandContext, deletedMs: number): void {
   const { state, timeMs } = context
   const removals = Number.isNaN(deletedMs) ? [...state.trash.entries()].map(([time]) => time) : [deletedMs]

@@ -8,7 +8,7 @@ import { ownText } from '../tree/packed-text.ts'
 import { badCommand, makeable, needReplication, type CommandContext } from './command-context.ts'
 import { faultOf, placeFor } from './writes.ts'
 
-/** Files that take one log entry. A fence does for their blocks what a lease does for others. */
+/** Files written with a single log entry. A fence, instead of a lease, protects their blocks. */
 
 export function putFile(context: CommandContext, command: PutFile): NamespaceAnswers['put-file'] {
   const { state, timeMs, index } = context

@@ -57,7 +57,7 @@ export function deleteSnapshot(
   return { ok: true }
 }
 
-/** Throws HAS_SNAPSHOTS when the node, or a directory below it, has snapshots: they would go with it. */
+/** Throws HAS_SNAPSHOTS if the node or a descendant has snapshots, which would be moved or deleted with it. */
 export function needNoSnapshots(context: CommandContext, node: TreeNode): void {
   if (node.kind === 'file') return
   for (const root of context.state.snapshots.roots()) {
@@ -88,7 +88,7 @@ function snapshotNamed({ state }: CommandContext, directory: DirectoryNode, name
   return record
 }
 
-/** A name that is valid and free. */
+/** Checks that the name is valid and unused. */
 function snapshotName(context: CommandContext, directory: DirectoryNode, name: string): string {
   if (
     pathNames(`/${name}`).join('/') !== name ||

@@ -13,7 +13,7 @@ import { leased } from './leases.ts'
 import { rm } from './removals.ts'
 import { faultOf } from './writes.ts'
 
-/** Commands that make a file of blocks that are stored already. */
+/** `concat` and `truncate`, which build a file from existing blocks. */
 
 export function concat(context: CommandContext, command: Concat): NamespaceAnswers['concat'] {
   const { state, limits, timeMs } = context
@@ -60,7 +60,7 @@ function sourcesOf(context: CommandContext, { path, sources }: Concat, target: F
   return [...found]
 }
 
-/** What is known of the boundaries between the blocks of the joined file. */
+/** The format and seams of the concatenated file. */
 function joined(
   target: FileNode,
   sources: readonly FileNode[],
@@ -118,7 +118,7 @@ export function truncate(context: CommandContext, command: Truncate): NamespaceA
     blocks.push(write.blocks.get(whole)!)
     state.writes.delete(fileId)
   }
-  // Before the old file goes, or the blocks that they share would go with it.
+  // Create it before removing the old file, or their shared blocks would be freed.
   const shorter = state.newFile({ name, fileId: asFileId(ownText(fileId)), blocks, shape, timeMs })
   Object.assign(shorter, { attributes, seams: seamsBefore(node, blocks.length) })
   if (skipTrash) state.remove(node, timeMs)
@@ -126,7 +126,7 @@ export function truncate(context: CommandContext, command: Truncate): NamespaceA
   return { ok: true, sizeBytes, partitions: blocks.length }
 }
 
-/** The copy of what stays of the block that is cut. */
+/** Validates the shortened copy of the block that contains the new end. */
 function cutOf(context: CommandContext, command: Truncate, node: FileNode, index: number, sizeBytes: number) {
   const { cut, fileId } = command
   if (cut?.of !== node.fileId || cut.block.index !== index || cut.block.sizeBytes !== sizeBytes)
@@ -139,7 +139,7 @@ function cutOf(context: CommandContext, command: Truncate, node: FileNode, index
   return cut.block
 }
 
-/** BUSY, because a session does not remember that answer: the peer looks again and repeats the command. */
+/** BUSY is not cached in the session, so the peer can look the file up again and retry. */
 function outdated(path: string): ShoalError<'BUSY'> {
   return new ShoalError('BUSY', { what: path, limit: 1 }, `${path} changed while it was truncated; try again`)
 }

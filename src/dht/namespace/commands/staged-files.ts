@@ -18,7 +18,10 @@ import { needQuota } from '../tree/quotas.ts'
 import { needNoSnapshots } from './snapshot-changes.ts'
 import { complete, faultOf } from './writes.ts'
 
-/** The files of tasks that name their own: stored in batches in a directory of the attempt, which becomes a part of the job. */
+/**
+ * Task output with custom file names. It is staged in batches in a per-attempt directory, which becomes a part of the
+ * job.
+ */
 
 export function beginFiles(context: CommandContext, command: BeginFiles): NamespaceAnswers['begin-files'] {
   const { state, timeMs, index } = context
@@ -75,7 +78,7 @@ export function stageFiles(context: CommandContext, command: StageFiles): Namesp
   }
   if (part !== undefined && parts.sums.files + before + files.length > SAVED_FILES_MAX) throw tooManyFiles()
   const taken = new FileNames()
-  // Counted generously: files of one new folder each count it.
+  // An upper bound: a new directory is counted once for each file in it.
   let names = tree.reached(own).missing
   const places = files.map(({ name }) => {
     taken.add(name)

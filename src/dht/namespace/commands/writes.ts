@@ -50,7 +50,7 @@ export function beginFile(context: CommandContext, command: BeginFile): Namespac
   if (open === undefined) needLease(context)
   const expiresAtMs = timeMs + leaseMsOf(context, command)
   const { format = 'lines', partitionBytes } = command
-  // Only who comes with a token takes over; a command that came twice is the same opening.
+  // Only a token takes over a write; a duplicate command keeps the same lease.
   const lease = open !== undefined && command.token === undefined ? open.lease : context.index
   state.writes.set(fileId, {
     fileId: asFileId(ownText(fileId)),
@@ -61,7 +61,7 @@ export function beginFile(context: CommandContext, command: BeginFile): Namespac
     lease,
     overwrite,
     parents,
-    // What is written already was cut as it was asked for then.
+    // A resumed write keeps the settings with which its existing blocks were split.
     shape: resumed?.shape ?? state.shapeOf({ format, replication, partitionBytes }),
     sizeBytes: open?.sizeBytes ?? 0,
     blocks: open?.blocks ?? new Map(),
@@ -71,7 +71,7 @@ export function beginFile(context: CommandContext, command: BeginFile): Namespac
 
 export function addBlocks(context: CommandContext, command: AddBlocks): NamespaceAnswers['add-blocks'] {
   const { write, record } = checkBlocks(context, command)
-  // Said now rather than at the commit, when all the bytes have come in vain.
+  // Fail early, rather than at the commit after the whole upload.
   if (write.append) needAppendQuota(context, write, command.blocks)
   else {
     const bytes = command.blocks.reduce(
@@ -142,7 +142,7 @@ export function commitFile(context: CommandContext, command: CommitFile): Namesp
   const { fileId, blockCount } = command
   const visible = state.files.visible(fileId)
   const open = state.writes.get(fileId)
-  // Said twice: the first one did it.
+  // A duplicate commit.
   if (visible !== undefined && open === undefined) {
     return { ok: true, sizeBytes: visible.sizeBytes, partitions: visible.blocks.length }
   }
@@ -161,7 +161,7 @@ export function commitFile(context: CommandContext, command: CommitFile): Namesp
   return answer
 }
 
-/** Where a file may become visible, and the file that it would replace; throws when it may not. */
+/** Checks that a file may be created at the path, and returns the file that it would replace. */
 export function placeFor(
   context: CommandContext,
   write: Pick<OpenWrite, 'path' | 'overwrite' | 'parents'>,
@@ -182,7 +182,7 @@ export function placeFor(
   return { names, replaced: there }
 }
 
-/** Room for the bytes so far. Whether the path will do is decided at the commit. */
+/** Checks the quota for the bytes so far. The path is validated at the commit. */
 function needWriteQuota({ state: { tree } }: CommandContext, write: OpenWrite, bytes: number): void {
   const names = pathNames(write.path)
   const there = tree.tryFind(names)

@@ -4,8 +4,8 @@ import { ABSORBED_FILES_MAX, TRASH_AGE_MS } from '../../config.ts'
 export type AbsorbedRow = [fileId: FileId, sizeBytes: number, into: FileId, offset: number, timeMs: number]
 
 /**
- * Where `concat` has put the bytes of its sources, for jobs and reads that still name them by their old file ids.
- * A source is remembered as long as a removed file stays in the trash.
+ * Redirects the file ids of `concat` sources into their target, for jobs and reads that still use those ids. An entry
+ * is retained for as long as a removed file stays in the trash.
  */
 export class AbsorbedFiles {
   /** Oldest first. */
@@ -20,7 +20,7 @@ export class AbsorbedFiles {
     }
   }
 
-  /** Where a byte of a source went. */
+  /** The new location of a source's byte. */
   find(fileId: FileId, offset: number): { fileId: FileId; offset: number } | undefined {
     const row = this.#rows.get(fileId)
     if (row === undefined) return undefined

@@ -4,7 +4,7 @@ import type { BlockRecord } from './nodes.ts'
 import type { ReplicaCounts } from '../../namespace-types.ts'
 import { slotOf } from '../../slots/ring.ts'
 
-/** All blocks by slot and by who holds them: those of visible files, of snapshots and of open writes. */
+/** Indexes the blocks of files, snapshots and open writes by slot and by holders. */
 export class BlockIndex {
   readonly #slotCount: number
   readonly #slots = new Map<number, Set<BlockRecord>>()
@@ -18,7 +18,7 @@ export class BlockIndex {
     return slotOf(block.fileId, block.index, this.#slotCount)
   }
 
-  /** For a block that is to be added. */
+  /** Acquires the holder group for a block that is about to be added. */
   groupOf(holders: readonly PeerId[]): HolderGroup {
     return this.#groups.take(holders)
   }
@@ -38,12 +38,12 @@ export class BlockIndex {
     this.#groups.release(block.holders)
   }
 
-  /** Counts a block among those that are to have `replication` copies, or no longer. */
+  /** Adds a committed block to the counts for its replication factor, or removes it. */
   show(block: BlockRecord, replication: number, sign: 1 | -1): void {
     this.#groups.show(block.holders, this.slotOf(block), replication, sign)
   }
 
-  /** @param replication of a block that is counted; undefined for one of an open write. */
+  /** @param replication undefined for a block of an open write, which is not counted */
   setHolders(block: BlockRecord, holders: readonly PeerId[], replication: number | undefined): void {
     if (replication !== undefined) this.show(block, replication, -1)
     const before = block.holders
@@ -64,7 +64,7 @@ export class BlockIndex {
     return this.#groups.counts(live)
   }
 
-  /** Blocks of groups that lack living holders, the worst first; also those of open writes, and of files that want less. */
+  /** Candidates for under-replication, worst first. May include blocks of open writes, or with a lower factor. */
   *lacking(live: ReadonlySet<PeerId>): Generator<{ block: BlockRecord; holders: number }> {
     for (const { group, holders } of this.#groups.lacking(live)) {
       for (const slot of group.slots.keys()) {
@@ -78,10 +78,7 @@ export class BlockIndex {
     this.#groups.clear()
   }
 
-  /**
-   * @param owned all blocks that files, snapshots and open writes have, and the copies that those of files and
-   * snapshots want.
-   */
+  /** @param owned every block with its replication factor, which is undefined for those of open writes */
   assertInvariants(owned: ReadonlyMap<BlockRecord, number | undefined>): void {
     const seen = new Map<HolderGroup, { uses: number; shown: number }>()
     let indexed = 0

@@ -4,15 +4,15 @@ import type { BlockIndex } from './block-index.ts'
 import { idOf, isNative, type BlockRecord, type FileNode } from './nodes.ts'
 
 /**
- * Files by id, visible ones and those that only snapshots show. Versions of one file (before and after an append, say) share
- * blocks, and `concat` and `truncate` give blocks to other files. A block stays while any of these has it, and is to have as many
- * replicas as the one that wants most.
+ * Files by id, including those only in snapshots. Versions of a file (such as before and after an append) share blocks,
+ * and `concat` and `truncate` let other files borrow them. A block lives as long as any file references it, and has the
+ * highest replication factor among them.
  */
 export class FileTable {
   readonly #blocks: BlockIndex
-  /** Versions of one id hang together by `other`. */
+  /** The versions of one id form a linked list through `other`. */
   readonly #files = new Map<FileId, FileNode>()
-  /** Blocks that lie elsewhere than their id says. A file is listed once for each such place. */
+  /** Blocks used at a file or position other than the one in their id. A file is listed once per use. */
   readonly #borrowed = new Map<BlockId, { block: BlockRecord; users: FileNode[] }>()
   #count = 0
 
@@ -41,7 +41,7 @@ export class FileTable {
     return undefined
   }
 
-  /** The files that have a block, once for each place that it has in them. */
+  /** The files that reference a block, once per occurrence. */
   usersOf(block: BlockRecord): FileNode[] {
     const users = this.#borrowed.size === 0 ? [] : [...(this.#borrowed.get(idOf(block))?.users ?? [])]
     for (let node = this.#files.get(block.fileId); node !== undefined; node = node.other) {
@@ -50,7 +50,7 @@ export class FileTable {
     return users
   }
 
-  /** The file to speak of when a block is spoken of: a visible one if one has it. */
+  /** A file that contains the block, preferably a visible one. */
   versionWith(block: BlockRecord): FileNode | undefined {
     const users = this.usersOf(block)
     return users.find(node => node.parent !== undefined) ?? users[0]
@@ -64,7 +64,7 @@ export class FileTable {
     return this.#borrowed.get(blockIdOf(fileId, index, writeId))?.block
   }
 
-  /** Replicas wanted of a block; undefined when no file has it. */
+  /** The block's replication factor; undefined if no file references it. */
   replicationOf(block: BlockRecord): number | undefined {
     let most = 0
     for (const { shape } of this.usersOf(block)) most = Math.max(most, shape.replication)
@@ -116,7 +116,7 @@ export class FileTable {
     this.#count = 0
   }
 
-  /** @param found every version there is. */
+  /** @param found all file versions */
   assertInvariants(found: ReadonlySet<FileNode>): void {
     invariant(found.size === this.#count, 'every version of a file is counted')
     let borrowings = 0
@@ -139,7 +139,7 @@ export class FileTable {
     invariant(listed === borrowings, 'only files that have a block are listed for it')
   }
 
-  /** Carries out a change that concerns these blocks. Those that no file has after it go. */
+  /** Applies a change that affects these blocks, updates their counts, and frees those left unreferenced. */
   #recount(blocks: readonly BlockRecord[], change: () => void): void {
     const distinct = blocks.length > 1 ? [...new Set(blocks)] : blocks
     const wanted = distinct.map(block => this.replicationOf(block))

@@ -2,28 +2,25 @@ import { asPeerId, invariant, type PeerId } from '../../../base/index.ts'
 import type { ReplicaCounts } from '../../namespace-types.ts'
 import { ownText } from './packed-text.ts'
 
-/** Blocks that lie at the same peers. There are about as many groups as slots, however many blocks. */
+/** The blocks with the same holders. There are about as many groups as slots, whatever the number of blocks. */
 export interface HolderGroup {
   readonly key: string
   readonly peers: readonly PeerId[]
-  /** Blocks of the group, of open writes too. */
+  /** Reference count: the group's blocks, including those of open writes. */
   uses: number
-  /** Visible blocks by copies wanted. */
+  /** Counts of committed blocks, by replication factor. */
   readonly shown: Map<number, number>
-  /** Visible blocks by slot. */
+  /** Counts of committed blocks, by slot. */
   readonly slots: Map<number, number>
 }
 
-/**
- * The different sets of holders, with how many blocks each has: to know how safe the mesh's blocks are, one need not
- * look at each.
- */
+/** The distinct sets of holders with their block counts, so that replication health needs no scan of the blocks. */
 export class HolderGroups {
   readonly #groups = new Map<string, HolderGroup>()
-  /** One string per peer instead of one per mention: ids come from decoded messages. */
+  /** Interns peer ids, since every decoded message has its own strings. */
   readonly #peers = new Map<PeerId, PeerId>()
 
-  /** The group of these peers, one use more. */
+  /** Returns the group of these peers, and increments its reference count. */
   take(peers: readonly PeerId[]): HolderGroup {
     const key = peers.join(' ')
     let group = this.#groups.get(key)
@@ -61,7 +58,7 @@ export class HolderGroups {
     return counts
   }
 
-  /** Groups with too few living holders for some of their blocks, the worst first. */
+  /** Groups with too few live holders for some of their blocks, worst first. */
   lacking(live: ReadonlySet<PeerId>): { group: HolderGroup; holders: number }[] {
     const found: { group: HolderGroup; holders: number }[] = []
     for (const group of this.#groups.values()) {
@@ -77,7 +74,7 @@ export class HolderGroups {
     this.#peers.clear()
   }
 
-  /** @param seen uses by group and visible blocks by group, counted anew. */
+  /** @param seen independently recomputed counts for each group */
   assertInvariants(seen: ReadonlyMap<HolderGroup, { uses: number; shown: number }>): void {
     invariant(seen.size === this.#groups.size, 'every group of holders is used')
     for (const [key, group] of this.#groups) {

@@ -1,7 +1,7 @@
-/** Values kept; with more than these the table starts anew. */
+/** The table is cleared when it reaches this size. */
 const VALUES_MAX = 4_096
 
-/** One object for all equal plain values: most files of a mesh have one of a few shapes. */
+/** Shares one object among equal plain values: most files have one of a few shapes. */
 export class Interner<Value extends object> {
   readonly #known = new Map<string, Value>()
 

@@ -4,7 +4,7 @@ import { notADirectory, notFound } from './namespace-tree.ts'
 import { joinNames, pathNames } from '../../paths.ts'
 import { SNAPSHOT_NAME } from './snapshots.ts'
 
-/** What a path means: something of the tree, something as a snapshot shows it, or the folder of a directory's snapshots. */
+/** A resolved path: a current node, a node in snapshot `seq`, or a directory's `.snapshot` directory. */
 export type Found =
   | { kind: 'node'; names: string[]; node: TreeNode; seq: number | undefined }
   | { kind: 'snapshots'; names: string[]; directory: DirectoryNode }
@@ -35,7 +35,7 @@ export function lookUp({ tree, snapshots }: NamespaceState, path: string): Found
   return { kind: 'node', names, node, seq }
 }
 
-/** What is in a directory, as it is or as a snapshot shows it. */
+/** A directory's entries, either current or in snapshot `seq`. */
 export function entriesOf(
   { snapshots }: NamespaceState,
   directory: DirectoryNode,

@@ -1,10 +1,10 @@
 import type { DirectoryNode } from './nodes.ts'
 
-/** Smaller directories are listed in a page or two: sorting them costs less than keeping an order. */
+/** Smaller directories take a page or two to list, so sorting is cheaper than caching. */
 const KEPT_FROM = 1_000
-/** Directories whose order is kept; the one not listed for longest goes first. 8 bytes a name. */
+/** Directories cached, with LRU eviction. The cache costs 8 bytes per name. */
 const KEPT_MAX = 8
-/** A directory that changes so often without being listed is no longer kept in order. */
+/** A directory is evicted after this many changes without a listing. */
 const CHANGES_MAX = 1_000
 
 interface Order {
@@ -13,11 +13,11 @@ interface Order {
   changes: number
 }
 
-/** The names of large directories in their order, from the first page of a listing on, so that the next page need not sort them all again. */
+/** Caches the sorted names of large directories, so that each page of a listing need not sort them again. */
 export class NameOrder {
   readonly #orders = new Map<DirectoryNode, Order>()
 
-  /** Up to `limit` names behind that one, in order. */
+  /** Up to `limit` names after `startAfter`, in order. */
   page(directory: DirectoryNode, startAfter: string | undefined, limit: number): string[] {
     const { entries } = directory
     if (entries.size < KEPT_FROM) {
@@ -25,7 +25,7 @@ export class NameOrder {
       return pageOf(entries.keys(), startAfter, limit)
     }
     const names = this.#orders.get(directory)?.names ?? [...entries.keys()].sort()
-    // Last in the order of the map: used last.
+    // Reinsert it as the most recently used.
     this.#orders.delete(directory)
     this.#orders.set(directory, { names, changes: 0 })
     for (const [oldest] of this.#orders) {
@@ -57,13 +57,13 @@ export class NameOrder {
   }
 }
 
-/** The same of names in any order. */
+/** One sorted page of unsorted names. */
 export function pageOf(names: Iterable<string>, startAfter: string | undefined, limit: number): string[] {
   const behind = [...names].filter(name => startAfter === undefined || name > startAfter).sort()
   return behind.slice(0, limit)
 }
 
-/** Where the name is, or would be. */
+/** Binary search for the name's position or insertion point. */
 function placeOf(names: readonly string[], name: string): number {
   let [low, high] = [0, names.length]
   while (low < high) {

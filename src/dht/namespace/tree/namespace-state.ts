@@ -23,10 +23,10 @@ import { ownText, packHex } from './packed-text.ts'
 import { Snapshots } from './snapshots.ts'
 import { Trash } from './trash.ts'
 
-/** A write under way: its lease, and the blocks that it has so far. Nobody sees them before the commit. */
+/** A write in progress: its lease and its blocks so far, which are invisible until the commit. */
 export interface OpenWrite {
   fileId: FileId
-  /** Where the file is to be; of an append, where it was when the append began. */
+  /** The target path; for an append, the file's path when the append began. */
   path: string
   token: string | undefined
   append: boolean
@@ -36,7 +36,7 @@ export interface OpenWrite {
   overwrite: boolean
   parents: boolean
   shape: FileShape
-  /** Bytes of the blocks together. */
+  /** Total size of the blocks. */
   sizeBytes: number
   blocks: Map<number, BlockRecord>
 }
@@ -47,7 +47,7 @@ export interface Removed {
   sizeBytes: number
 }
 
-/** What commands may change of a visible file. */
+/** The fields of a visible file that commands may change. */
 export type FileChange = Partial<
   Pick<FileNode, 'blocks' | 'seams' | 'sizeBytes' | 'modifiedMs' | 'shape' | 'attributes'>
 >
@@ -61,8 +61,8 @@ interface NewFile {
 }
 
 /**
- * The collections of the namespace, kept in step with each other. A block belongs to files, visible or in
- * snapshots, or to one open write, and lies in the index from when it was added until the last of them goes.
+ * The namespace's data structures, and the operations that update them consistently. A block belongs either to files
+ * (visible or in snapshots) or to one open write, and stays in the index until its last reference is gone.
  */
 export class NamespaceState {
   readonly snapshots = new Snapshots()
@@ -145,7 +145,7 @@ export class NamespaceState {
     return node
   }
 
-  /** Blocks of the write's that follow on the file's own become part of it. The write must be an append to it. */
+  /** Commits an append: the write's blocks replace those of the file from position `from` on. */
   append(write: OpenWrite, node: FileNode, from: number, timeMs: number, seam?: Seam): FileNode {
     const added = Array.from({ length: write.blocks.size }, (_, at) => write.blocks.get(from + at)!)
     const blocks = [...node.blocks.slice(0, from), ...added]
@@ -156,7 +156,7 @@ export class NamespaceState {
     return this.changeFile(node, { blocks, seams, sizeBytes, modifiedMs: timeMs })
   }
 
-  /** Changes a visible file; snapshots go on showing it as it was. */
+  /** Changes a visible file, copying it first if a snapshot references it. */
   changeFile(node: FileNode, change: FileChange): FileNode {
     const { parent } = node
     invariant(parent !== undefined, 'only a visible file is changed')
@@ -178,16 +178,16 @@ export class NamespaceState {
     return changed
   }
 
-  /** Log time has leapt to `timeMs`: no lease ends, and nothing in the trash is older, because of `leapMs` of that. */
+  /** Log time has jumped to `timeMs`. Excludes `jumpMs` of that from the age of leases and trash entries. */
   leapt(timeMs: number, leapMs: number): void {
     for (const write of this.writes.values()) write.expiresAtMs += leapMs
     this.trash.leapt(timeMs, leapMs)
   }
 
-  /** Takes a node and all below it out; blocks that nothing else has become garbage. */
+  /** Removes a subtree; blocks left unreferenced become garbage. */
   remove(node: TreeNode, timeMs: number): Removed {
     const { files, directories, sizeBytes } = sumsOf(node)
-    // Below first: what a snapshot keeps is found by looking upwards.
+    // Children first, because the covering snapshots are found through parent links.
     for (const each of [...this.tree.walk(node)].reverse()) {
       const kept = this.tree.unlink(each, timeMs)
       if (each.kind === 'file' && !kept) this.files.leave(each)
@@ -195,11 +195,11 @@ export class NamespaceState {
     return { files, directories, sizeBytes }
   }
 
-  /** Gives a node another place, which must be free. */
+  /** Moves a node. The target name must be unused. */
   move(node: TreeNode, parent: DirectoryNode, name: string, timeMs: number): void {
     if (node.kind === 'directory') this.snapshots.pin(node)
     const kept = this.tree.unlink(node, timeMs)
-    // What a snapshot shows under the old name stays as it is; the tree goes on with a copy.
+    // Copy on write: the snapshot retains the original under its old name.
     const moved: TreeNode = node.kind === 'file' && kept ? { ...node, other: undefined } : node
     moved.name = ownText(name)
     this.tree.link(parent, moved, timeMs)

@@ -4,7 +4,7 @@ import { NameOrder } from './name-order.ts'
 import { invalidPath, joinNames, pathNames, utf8Bytes } from '../../paths.ts'
 import type { Snapshots } from './snapshots.ts'
 
-/** Directories of a snapshot that are summed up in one go. */
+/** Directories totalled between yields while restoring. */
 const SUMMED_AT_ONCE = 1_000
 
 /** Directories and files by path. Nodes know their parents, so that moving a directory touches nothing below it. */
@@ -36,7 +36,7 @@ export class NamespaceTree {
     return node
   }
 
-  /** The lowest directory that there is on the way. */
+  /** The deepest existing directory along the path. */
   lowest(names: readonly string[]): DirectoryNode {
     let lowest: DirectoryNode = this.root
     for (const name of names) {
@@ -73,10 +73,7 @@ export class NamespaceTree {
     return { parent, name }
   }
 
-  /**
-   * The lowest directory there is on the way, and how many are missing below it. Throws NOT_A_DIRECTORY when a file is in
-   * the way.
-   */
+  /** The deepest existing directory along the path, and how many are missing below it. May throw NOT_A_DIRECTORY. */
   reached(names: readonly string[]): { lowest: DirectoryNode; missing: number } {
     let lowest: DirectoryNode = this.root
     for (const [depth, name] of names.entries()) {
@@ -88,7 +85,7 @@ export class NamespaceTree {
     return { lowest, missing: 0 }
   }
 
-  /** The directory at `names`, made with all that is missing above it; ask `reached` first. */
+  /** Like `mkdir -p`. Call `resolvePrefix` first, to rule out a file along the path. */
   makeDirectories(names: readonly string[], timeMs: number): DirectoryNode {
     let node: DirectoryNode = this.root
     for (const name of names) {
@@ -103,7 +100,7 @@ export class NamespaceTree {
     return node
   }
 
-  /** Up to `limit` names of a directory as it is now, behind that one, in order. */
+  /** Up to `limit` of a directory's current names after `startAfter`, in order. */
   namesAfter(directory: DirectoryNode, startAfter: string | undefined, limit: number): string[] {
     return this.#order.page(directory, startAfter, limit)
   }
@@ -126,7 +123,7 @@ export class NamespaceTree {
     }
   }
 
-  /** True when a snapshot goes on showing the node. */
+  /** Returns true if a snapshot still references the node. */
   unlink(node: TreeNode, timeMs: number): boolean {
     const { parent, name } = node
     invariant(parent !== undefined, 'only a node in a directory is unlinked')
@@ -140,14 +137,14 @@ export class NamespaceTree {
     return kept
   }
 
-  /** Out of a snapshot: what is below a directory is counted by `sumUp`, when all are in their places. */
+  /** Links a restored node. Subdirectories are totalled later, by `sumUp`. */
   restoreEntry(directory: DirectoryNode, node: TreeNode): void {
     directory.entries.set(node.name, node)
     node.parent = directory
     if (node.kind === 'file') countIn(directory, node)
   }
 
-  /** Counts directories, the lowest first, into those above them. Yields now and then. */
+  /** Adds each directory's totals to its parent's, bottom-up, yielding periodically. */
   *sumUp(directories: readonly DirectoryNode[]): Generator<undefined> {
     /** Directories right below that are not counted yet. */
     const waiting = new Map<DirectoryNode, number>()
@@ -174,11 +171,11 @@ export class NamespaceTree {
     old.parent = undefined
   }
 
-  /** True when a path in or below the directory would be longer than a path may be if its own path had this many bytes. */
+  /** True if a path in the node's subtree would exceed `limitBytes`, were the node's own path `pathBytes` long. */
   tooLongAt(node: TreeNode, pathBytes: number, limitBytes: number): boolean {
     if (node.kind === 'file') return pathBytes > limitBytes
     if (pathBytes + node.reachBytes <= limitBytes) return false
-    // The kept bound does not shrink with removals: look again.
+    // The cached bound does not shrink on removals, so check exactly.
     const stack: [DirectoryNode, number][] = [[node, pathBytes]]
     for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
       const [directory, bytes] = next

@@ -3,35 +3,35 @@ import { blockIdOf } from '../../block-id.ts'
 import type { HolderGroup } from './holder-groups.ts'
 import type { FileFormat, Seam } from '../../namespace-types.ts'
 
-/** One partition. Kept small: there is one for each block of the mesh, on every peer. */
+/** One partition. It must stay small: every peer holds one for each block of the mesh. */
 export interface BlockRecord {
-  /** With `index` and `writeId`, its id: where it was written. `concat` and `truncate` give it other places. */
+  /** With `index` and `writeId`, forms the block id. After `concat` or `truncate`, other files may use the block. */
   readonly fileId: FileId
   readonly index: number
   readonly writeId: string
   readonly sizeBytes: number
-  /** SHA-256, packed. */
+  /** SHA-256, encoded by `packHex`. */
   readonly hash: string
   holders: HolderGroup
   /** It ends inside a line. */
   readonly midLine: boolean
 }
 
-/** What a write asked for, and what its file keeps. Shared by all files with the same. */
+/** A file's storage settings, fixed by its write. Interned. */
 export interface FileShape {
   readonly format: FileFormat
   readonly replication: number
   readonly partitionBytes: number | undefined
 }
 
-/** Stored for people and other systems; nothing here is enforced. Shared by all nodes with the same. */
+/** Metadata that is stored but not enforced. Interned. */
 export interface Attributes {
   readonly mode?: number
   readonly owner?: string
   readonly group?: string
 }
 
-/** A version of a file. It lies in one place: in the tree (then it has a parent) or in one directory's past. */
+/** A version of a file. It is either in the tree, and has a parent, or in exactly one `DirectoryVersion`. */
 export interface FileNode {
   readonly kind: 'file'
   name: string
@@ -44,7 +44,7 @@ export interface FileNode {
   modifiedMs: number
   shape: FileShape
   attributes: Attributes | undefined
-  /** Another version with the same id, kept by a snapshot or shown beside one. */
+  /** The next version with the same id; snapshots can retain several. */
   other: FileNode | undefined
 }
 
@@ -57,19 +57,16 @@ export interface DirectoryNode {
   attributes: Attributes | undefined
   /** When the directory is a job's output: the attempt that committed it. */
   winner: string | undefined
-  /** Sums over all that is below the directory. */
+  /** Totals of the subtree. */
   readonly sums: Sums
   /** No path below it is longer than this many bytes; may be too high after removals. */
   reachBytes: number
   quota: Quota | undefined
   /** Snapshots of this directory, oldest first. */
   snapshots: SnapshotRecord[] | undefined
-  /** Snapshots that show this directory where it was before it was moved. */
+  /** Snapshots that contain this directory at its location before a move. */
   pins: number[] | undefined
-  /**
-   * The directory as snapshots show it, oldest first. Each version has what changed until the next one, the last what
-   * changed until now.
-   */
+  /** Reverse diffs for snapshots, oldest first. Each covers the changes until the next one, or until now. */
   versions: DirectoryVersion[] | undefined
   /** No snapshot up to this one needs a new version: the directory, or its last version, was made after it. */
   savedSeq: number
@@ -77,39 +74,39 @@ export interface DirectoryNode {
 
 export type TreeNode = FileNode | DirectoryNode
 
-/** Sums over a directory's tree. Each change adds to those of all directories above it, so that nobody has to count. */
+/** Totals of a subtree. Each change updates all ancestors, so queries need no traversal. */
 export interface Sums {
   files: number
   directories: number
   blocks: number
   /** Bytes of the files, each counted once. */
   sizeBytes: number
-  /** Bytes with all copies that there are. */
+  /** Size of all existing replicas. */
   storedBytes: number
-  /** Bytes with all copies that are wanted: what the byte quota counts. */
+  /** File sizes times their replication factors, which the byte quota limits. */
   wantedBytes: number
 }
 
 /** Undefined means without limit. */
 export interface Quota {
-  /** Most files and directories, itself included. */
+  /** Limit on files and directories, including this one. */
   readonly names: number | undefined
-  /** Most bytes, with all copies that are wanted. */
+  /** Limit on `Sums.wantedBytes`. */
   readonly bytes: number | undefined
 }
 
 export interface SnapshotRecord {
-  /** Number of the snapshot, rising over the whole mesh. */
+  /** A sequence number that increases across the whole mesh. */
   readonly seq: number
   name: string
   readonly createdMs: number
 }
 
-/** A directory as some snapshots show it. */
+/** A reverse diff that restores a directory's state for some snapshots. */
 export interface DirectoryVersion {
-  /** Numbers of the snapshots that need this version, rising. */
+  /** The sequence numbers of the snapshots that need this version, ascending. */
   needed: number[]
-  /** What the changed names meant then; null: nothing. */
+  /** The previous node of each changed name; null if the name did not exist. */
   readonly entries: Map<string, TreeNode | null>
   readonly modifiedMs: number
   readonly attributes: Attributes | undefined
@@ -149,7 +146,7 @@ export function seamsBefore({ seams }: FileNode, count: number): Map<number, Sea
   return kept.length === 0 ? undefined : new Map(kept)
 }
 
-/** What a node counts for in the directories above it. */
+/** A node's contribution to its ancestors' totals. */
 export function sumsOf(node: TreeNode): Sums {
   if (node.kind === 'directory') return { ...node.sums, directories: node.sums.directories + 1 }
   const { sizeBytes, blocks, shape } = node
@@ -174,7 +171,7 @@ export function addSums(to: Sums, added: Readonly<Sums>, sign: 1 | -1 = 1): void
   to.wantedBytes += sign * added.wantedBytes
 }
 
-/** The directory and all above it. */
+/** The directory and its ancestors. */
 export function* upwards(from: DirectoryNode | undefined): Generator<DirectoryNode> {
   for (let at = from; at !== undefined; at = at.parent) yield at
 }

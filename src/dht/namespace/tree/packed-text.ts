@@ -1,12 +1,9 @@
-/**
- * A string of its own. One that comes out of a decoded message may be a window onto the whole message, which would stay in
- * memory with it.
- */
+/** Copies a string. One from a decoded message may be a V8 sliced string, which would retain the whole message. */
 export function ownText(text: string): string {
   return Buffer.from(text).toString()
 }
 
-/** Hexadecimal digits at half the bytes: one character for each two. Only lower case comes back as it was. */
+/** Halves the size of a hex string by storing two digits per character. Only lower case round-trips. */
 export function packHex(hex: string): string {
   return Buffer.from(hex, 'hex').toString('latin1')
 }

@@ -7,13 +7,13 @@ import { invalidPath, joinNames, PATH_BYTES_MAX, pathBytes } from '../../paths.t
 export interface Growth {
   /** Files and directories. */
   names?: number
-  /** With all copies wanted. */
+  /** File sizes times their replication factors. */
   bytes?: number
 }
 
 /**
- * Throws QUOTA_EXCEEDED when a directory from here upwards, up to `except` (itself not), has no room for this. What does not
- * grow is not refused, even where a limit was set below what is there.
+ * Throws QUOTA_EXCEEDED if the growth exceeds a quota of `from` or an ancestor, stopping before any in `except`. A
+ * change that adds nothing is allowed even in a directory that is already over its quota.
  */
 export function needQuota(
   tree: NamespaceTree,
@@ -35,7 +35,7 @@ export function needQuota(
   }
 }
 
-/** Room by quota for a node at another place, and by length for all paths below it. */
+/** Checks the quotas and path lengths for moving a node. */
 export function needMoveRoom(
   tree: NamespaceTree,
   node: TreeNode,
@@ -51,7 +51,7 @@ export function needMoveRoom(
   const [added, freed] = [sumsOf(node), replaced && sumsOf(replaced)]
   const names = missing.length + added.files + added.directories - (freed === undefined ? 0 : 1)
   const bytes = added.wantedBytes - (freed?.wantedBytes ?? 0)
-  // What is above both gains nothing but the directories that are made.
+  // Common ancestors gain only the newly created directories.
   const shared = new Set(upwards(node.parent))
   needQuota(tree, parent, { names, bytes }, shared)
   const common = [...upwards(parent)].find(above => shared.has(above))

@@ -10,19 +10,18 @@ import {
   type TreeNode,
 } from './nodes.ts'
 
-/** Under this name a directory's snapshots can be read; nothing may be called so. */
+/** The reserved name under which a directory's snapshots are readable. */
 export const SNAPSHOT_NAME = '.snapshot'
 
 /**
- * Snapshots of directories. Making one copies nothing: each directory below it remembers, when a name in it first
- * changes, what that name meant before.
+ * Copy-on-write directory snapshots, as in HDFS. Creating one copies nothing: when an entry first changes, its
+ * directory records the previous node in a reverse diff.
  *
- * A directory is within a snapshot when it, or one above it, has the snapshot, or when it was moved out from there
- * (pins).
+ * A snapshot covers its root, all descendants, and directories that were moved out of it (`pins`).
  */
 export class Snapshots {
   #lastSeq = 0
-  /** Where each snapshot is. */
+  /** The root directory of each snapshot. */
   readonly #roots = new Map<number, DirectoryNode>()
   /** Directories with a version for the snapshot. */
   readonly #versioned = new Map<number, Set<DirectoryNode>>()
@@ -46,7 +45,7 @@ export class Snapshots {
     return record
   }
 
-  /** Answers the files that nothing shows any more. */
+  /** Returns the files that are no longer referenced. */
   delete(directory: DirectoryNode, { seq }: SnapshotRecord): FileNode[] {
     const freed: FileNode[] = []
     for (const holder of this.#versioned.get(seq) ?? []) this.#forget(holder, seq, freed)
@@ -57,7 +56,7 @@ export class Snapshots {
     return freed
   }
 
-  /** Living snapshots that the directory is within. */
+  /** The existing snapshots that cover the directory. */
   covering(directory: DirectoryNode): number[] {
     if (this.#roots.size === 0) return []
     const seqs = new Set<number>()
@@ -69,7 +68,7 @@ export class Snapshots {
     return [...seqs].sort((a, b) => a - b)
   }
 
-  /** Call before anything of a directory changes. */
+  /** Call before any change to a directory. */
   preserve(directory: DirectoryNode): void {
     const needed = this.covering(directory).filter(seq => seq > directory.savedSeq)
     directory.savedSeq = this.#lastSeq
@@ -78,7 +77,7 @@ export class Snapshots {
     this.restoreVersion(directory, { needed, entries: new Map(), modifiedMs, attributes })
   }
 
-  /** Call before a name changes. True when a snapshot goes on showing `old` under it. */
+  /** Call before an entry changes. Returns true if a snapshot retains `old`. */
   record(directory: DirectoryNode, name: string, old: TreeNode | null): boolean {
     this.preserve(directory)
     const entries = directory.versions?.at(-1)?.entries
@@ -87,13 +86,13 @@ export class Snapshots {
     return old !== null
   }
 
-  /** Call before a directory moves: the snapshots that it was within go on showing it. */
+  /** Call before a directory moves, so that its snapshots continue to cover it. */
   pin(directory: DirectoryNode): void {
     const seqs = this.covering(directory)
     directory.pins = seqs.length === 0 ? undefined : seqs
   }
 
-  /** What a name in a directory meant for a snapshot. */
+  /** Resolves a name in a directory as of a snapshot. */
   childAt(directory: DirectoryNode, name: string, seq: number): TreeNode | undefined {
     if (isTrash(directory, name)) return undefined
     for (const version of versionsSince(directory, seq)) {
@@ -124,7 +123,7 @@ export class Snapshots {
     return versionsSince(directory, seq)[0] ?? directory
   }
 
-  /** A version made now, or one out of a snapshot of the log. */
+  /** Adds a version, either new or restored from a Raft snapshot. */
   restoreVersion(directory: DirectoryNode, version: DirectoryVersion): void {
     directory.versions = [...(directory.versions ?? []), version]
     for (const seq of version.needed) {
@@ -145,7 +144,7 @@ export class Snapshots {
     for (const { seq } of records) this.#roots.set(seq, directory)
   }
 
-  /** @param directories all there are, those that only snapshots show included. */
+  /** @param directories all of them, including those only in snapshots */
   assertInvariants(directories: ReadonlySet<DirectoryNode>): void {
     let records = 0
     for (const directory of directories) {
@@ -183,7 +182,7 @@ export class Snapshots {
     if (version.needed.length > 0) return
     const earlier = versions[at - 1]
     for (const [name, then] of version.entries) {
-      // The version before counts on what this one said, where it says nothing itself.
+      // Merge into the previous diff, which relies on this one for the names that it lacks.
       if (earlier !== undefined && !earlier.entries.has(name)) earlier.entries.set(name, then)
       else if (then?.kind === 'file') freed.push(then)
     }
@@ -198,7 +197,7 @@ function versionsSince({ versions = [] }: DirectoryNode, seq: number): readonly 
   return at === -1 ? [] : versions.slice(at)
 }
 
-/** The trash is in no snapshot: what is emptied out of it must go. */
+/** Snapshots exclude the trash, so that emptying it frees space. */
 function isTrash(directory: DirectoryNode | undefined, name: string): boolean {
   return name === TRASH_NAME && directory?.name === ''
 }

@@ -3,17 +3,17 @@ import { TRASH_NAME } from '../../paths.ts'
 import type { TreeNode } from './nodes.ts'
 import type { NamespaceTree } from './namespace-tree.ts'
 
-/** Time that did not age anything, and the log time at which it was over. */
+/** A jump in log time that does not count towards ages: when it ended, and its length. */
 type Leap = [atMs: number, leapMs: number]
 
-/** Leaps remembered one by one; more are taken together, so that what lies between them goes later than it might. */
+/** Beyond this the oldest jumps are merged, which can only delay expiry. */
 const LEAPS_MAX = 64
 
-/** Each removal has a folder of its own in the trash, named after its log time; two at the same time follow each other by a millisecond. */
+/** Each removal has its own directory in the trash, named after its log time, plus a millisecond on a collision. */
 export class Trash {
-  /** Names along the path that was removed, by removal; oldest first. */
+  /** The original path of each removal, oldest first. */
   readonly #removals = new Map<number, readonly string[]>()
-  /** Only those that some removal has lived through, in order. */
+  /** The jumps since the oldest removal, in order. */
   #leaps: Leap[] = []
   #lastMs = 0
 
@@ -30,7 +30,7 @@ export class Trash {
     return this.#removals
   }
 
-  /** A new removal: the folder it goes to, which does not exist yet. */
+  /** The unique timestamp for a new removal. */
   next(timeMs: number): number {
     return Math.max(Math.floor(timeMs), this.#lastMs + 1)
   }
@@ -46,7 +46,7 @@ export class Trash {
     this.#leaps = this.#leaps.filter(([atMs]) => atMs > oldestMs)
   }
 
-  /** Log time has just leapt to `atMs`, and nothing is to be older because of `leapMs` of that. */
+  /** Log time has jumped to `atMs`. Excludes `jumpMs` of that from the entries' age. */
   leapt(atMs: number, leapMs: number): void {
     if (this.#removals.size === 0) return
     this.#leaps.push([atMs, leapMs])
@@ -55,18 +55,18 @@ export class Trash {
     this.#leaps = [[secondAtMs, first + second], ...rest]
   }
 
-  /** How long that removal has lain here at this log time, leaps not counted. */
+  /** The age of a removal at this log time, excluding jumps. */
   ageMs(deletedMs: number, timeMs: number): number {
     const leapt = this.#leaps.reduce((sum, [atMs, leapMs]) => (atMs > deletedMs ? sum + leapMs : sum), 0)
     return timeMs - deletedMs - leapt
   }
 
-  /** Names along the path that was removed then. */
+  /** The original path of a removal. */
   namesOf(deletedMs: number): readonly string[] | undefined {
     return this.#removals.get(deletedMs)
   }
 
-  /** Where something that had this path is, if a removal has it: the one asked for, or the last. */
+  /** Finds a node by its original path, in the given removal or else the latest that contains it. */
   find(
     tree: NamespaceTree,
     names: readonly string[],
@@ -75,7 +75,7 @@ export class Trash {
     const asked = deletedMs === undefined ? [...this.#removals.keys()].reverse() : [deletedMs]
     for (const time of asked) {
       const removed = this.#removals.get(time)
-      // The whole of what was removed, or something in it.
+      // The removed path must be a prefix of `names`.
       if (removed === undefined || removed.some((name, depth) => names[depth] !== name)) continue
       const node = tree.tryFind(trashNames(time, names))
       if (node !== undefined) return { deletedMs: time, node }
