@@ -13,7 +13,7 @@ import {
   type BlockSource,
   type PulledRows,
 } from '../task/blocks/block-source.ts'
-import { rangeBlock, rowsBlock, type Block, type SourceShape } from '../task/blocks/block.ts'
+import { rangeBlock, type SourceShape } from '../task/blocks/block.ts'
 import {
   branchOf,
   invalid,
@@ -34,7 +34,6 @@ import type { SinkCode } from './loop-spec.ts'
 import { PartitionWriter } from './cache/partition-writer.ts'
 import { Pipeline, returnedSource, type PullPipeline, type ResolvedStep, type SinkHooks } from './pipeline.ts'
 import type { ResultRows } from './result-rows.ts'
-import { RepeatedRows } from './cache/repeated-rows.ts'
 import { RowIterator } from '../task/blocks/row-iterator.ts'
 import { encoderSink, yieldSink, type EncoderState } from './sinks/sinks.ts'
 import type { StageFunctions } from './stage-functions.ts'
@@ -45,6 +44,7 @@ import type { TaskContext } from './task-context.ts'
 import { sortedPairs, sortsPairs, sortTexts, takesValues } from './text/text-branch.ts'
 import { sliceSource } from './sources/slice-source.ts'
 import { textSource } from './sources/text-source.ts'
+import { cartesianSource } from './sources/cartesian-source.ts'
 
 type Node<Op extends PlanNode['op']> = Extract<PlanNode, { op: Op }>
 
@@ -394,15 +394,10 @@ export class BranchRunner {
     return await returnedSource(fn(iterators, partition), operatorName(node), this.#task)
   }
 
-  /**
-   * A nested-loop cross join. The right side is buffered as bytes, because it is scanned once for each left element.
-   */
   async #crossed(id: NodeId, node: Node<'cartesian'>, partition: number): Promise<BlockSource> {
     const [left, right] = narrowInputs(this.#task.plan, id, partition) as [PartitionOf, PartitionOf]
-    const rights = new RepeatedRows(this.#task.holding(operatorName(node)))
-    rights.appendAll(await this.#rows(right))
-    const lefts = await this.#rows(left)
-    return { kind: 'blocks', blocks: crossed(lefts, rights), made: true }
+    const memory = this.#task.holding(operatorName(node))
+    return await cartesianSource(() => this.#rows(left), await this.#rows(right), memory)
   }
 
   async #tabulated(
@@ -426,13 +421,6 @@ export class BranchRunner {
       this.#task.metrics.bytesFetched += bytes.length
       yield bytes
     }
-  }
-}
-
-/** Pairs left elements, in their order, with the rows of each right batch. */
-function* crossed(lefts: Iterable<unknown>, rights: RepeatedRows): Generator<Block, void, undefined> {
-  for (const left of lefts) {
-    for (const batch of rights.batches()) yield rowsBlock(Array.from(batch, right => [left, right]))
   }
 }
 

@@ -29,3 +29,32 @@ export class TaskSpill {
     this.#files.clear()
   }
 }
+
+/** An append-only list of byte chunks in a spill file. */
+export class SpilledChunks implements Iterable<Uint8Array> {
+  readonly file: SpillFile
+  readonly #spill: TaskSpill
+  readonly #extents: [start: number, end: number][] = []
+
+  /** @param file Several lists may share one. */
+  constructor(spill: TaskSpill, file = spill.open()) {
+    this.#spill = spill
+    this.file = file
+  }
+
+  /** @param records The number of rows in the chunk, for the task's metrics. */
+  append(chunk: Uint8Array, records = 0): void {
+    const start = this.file.append(chunk)
+    this.#extents.push([start, start + chunk.length])
+    this.#spill.bytes += chunk.length
+    this.#spill.records += records
+  }
+
+  read(index: number): Uint8Array {
+    return this.file.read(...this.#extents[index]!)
+  }
+
+  *[Symbol.iterator](): Generator<Uint8Array, void, undefined> {
+    for (const [start, end] of this.#extents) yield this.file.read(start, end)
+  }
+}

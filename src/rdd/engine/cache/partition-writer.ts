@@ -3,7 +3,7 @@ import { ShoalError } from '../../../base/errors.ts'
 import type { RowEncoder } from '../../../rows/codec/index.ts'
 import type { KeptLevel } from '../../plan/storage-level.ts'
 import type { KeptKey, KeptPorts, SpillFile } from '../../plan/task.ts'
-import type { TaskSpill } from '../../task/task-spill.ts'
+import { type TaskSpill, SpilledChunks } from '../../task/task-spill.ts'
 
 /** The approximate size of a cached chunk. A chunk holds whole batches of encoded rows. */
 const CHUNK_BYTES = 256 * 1024
@@ -70,7 +70,7 @@ export class PartitionWriter {
   #place: 'memory' | 'disk' | 'scratch'
   readonly #chunks: Uint8Array<SharedArrayBuffer>[] = []
   #file: SpillFile | undefined
-  readonly #extents: [start: number, end: number][] = []
+  #scratch: SpilledChunks | undefined
   #sizeBytes = 0
   #fileBytes = 0
 
@@ -154,17 +154,14 @@ export class PartitionWriter {
   }
 
   #writeScratch(chunk: Uint8Array): void {
-    this.#file ??= this.#spill.open()
-    const start = this.#file.append(chunk)
-    this.#extents.push([start, start + chunk.length])
-    this.#spill.bytes += chunk.length
+    this.#scratch ??= new SpilledChunks(this.#spill)
+    this.#scratch.append(chunk)
   }
 
   *#scratchChunks(): Generator<Uint8Array, void, undefined> {
-    const file = this.#file
-    if (file === undefined) return
-    for (const [start, end] of this.#extents) yield file.read(start, end)
-    this.#spill.close(file)
+    if (this.#scratch === undefined) return
+    yield* this.#scratch
+    this.#spill.close(this.#scratch.file)
   }
 
   #noRoom(): ShoalError<'CACHE_FULL'> {

@@ -7,6 +7,7 @@ import type { PartitionOf } from '../builtins/partition-function.ts'
 import { combinedBytes } from './spilling-table.ts'
 import type { SpillFile } from '../../plan/task.ts'
 import type { MemoryHolding } from '../../task/task-memory.ts'
+import { SpilledChunks } from '../../task/task-spill.ts'
 
 /** Freeing a smaller batch costs more than leaving it to the collector. */
 const FREED_BYTES_MIN = 1024
@@ -48,7 +49,7 @@ export class MapOutput {
   readonly #memory: MemoryHolding
   readonly #openKept: () => SpillFile
   /** The spill file, and each bucket's batches in it. */
-  #spilled: { file: SpillFile; extents: [start: number, end: number][][] } | undefined
+  #spilled: { file: SpillFile; buckets: (SpilledChunks | undefined)[] } | undefined
 
   /**
    * @param partitionOf Null for hash partitioning.
@@ -121,16 +122,15 @@ export class MapOutput {
 
   #writeBatches(): void {
     const { spill } = this.#memory
-    this.#spilled ??= { file: spill.open(), extents: this.buckets.map(() => []) }
-    const { file, extents } = this.#spilled
+    this.#spilled ??= { file: spill.open(), buckets: this.buckets.map(() => undefined) }
+    const { file, buckets } = this.#spilled
     this.#restingBytes = 0
     for (const [r, encoder] of this.#encoders.entries()) {
       if (encoder === undefined) continue
       const encoded = encoder.take()
+      const spilled = (buckets[r] ??= new SpilledChunks(spill, file))
       for (const chunk of encoded.chunks) {
-        const start = file.append(chunk)
-        extents[r]!.push([start, start + chunk.length])
-        spill.bytes += chunk.length
+        spilled.append(chunk)
         this.#free(chunk)
       }
       spill.records += encoded.rows
@@ -231,7 +231,7 @@ export class MapOutput {
     }
   }
 
-  #onDisk({ file, extents }: { file: SpillFile; extents: [number, number][][] }): FinishedOutput {
+  #onDisk({ file, buckets }: { file: SpillFile; buckets: (SpilledChunks | undefined)[] }): FinishedOutput {
     const kept = this.#openKept()
     const offsets = [0]
     let sizeBytes = 0
@@ -244,7 +244,7 @@ export class MapOutput {
     }
     try {
       for (const [r, encoder] of this.#encoders.entries()) {
-        for (const [start, end] of extents[r]!) write(file.read(start, end))
+        for (const chunk of buckets[r] ?? []) write(chunk)
         for (const chunk of encoder?.finish() ?? []) write(chunk)
         offsets.push(sizeBytes)
       }

@@ -3,10 +3,7 @@ import { SpilledRows } from './spilled-rows.ts'
 import type { TaskSpill } from '../../task/task-spill.ts'
 import type { SpillFile } from '../../plan/task.ts'
 
-/**
- * So many runs are merged at once: each has a batch of a quarter of a megabyte in memory. More runs are merged in
- * several passes.
- */
+/** Runs merged in one pass. Each holds a batch of 256 KiB in memory. */
 const FAN_IN = 64
 /** The merge yields slices of the size that loops take, so that downstream output does not depend on spilling. */
 const SLICE_ROWS = ENGINE.sliceElements
@@ -22,19 +19,12 @@ type Batches = Iterable<ArrayLike<unknown>>
 export class SortedRuns {
   readonly #spill: TaskSpill
   readonly #order: RunOrder
-  readonly #fanIn: number
   #file: SpillFile | undefined
   #runs: SpilledRows[] = []
 
-  /** @param fanIn The number of runs merged at once, at least 2. */
-  constructor(spill: TaskSpill, order: RunOrder, fanIn = FAN_IN) {
+  constructor(spill: TaskSpill, order: RunOrder) {
     this.#spill = spill
     this.#order = order
-    this.#fanIn = fanIn
-  }
-
-  get count(): number {
-    return this.#runs.length
   }
 
   /** Writes a run of rows that are in order. */
@@ -55,7 +45,7 @@ export class SortedRuns {
     inMemory: readonly (readonly unknown[])[],
     check: () => void,
   ): Generator<unknown[], void, undefined> {
-    while (this.#runs.length > this.#fanIn) this.#mergeSome(check)
+    while (this.#runs.length > FAN_IN) this.#mergeSome(check)
     const runs: Batches[] = this.#runs.map(run => run.batches())
     for (const rows of inMemory) runs.push(slicesOf(rows))
     for (const slice of mergeRuns(runs, this.#order)) {
@@ -71,8 +61,8 @@ export class SortedRuns {
     const file = this.#file
     this.#runs = []
     this.#file = undefined
-    for (let at = 0; at < before.length; at += this.#fanIn) {
-      const some = before.slice(at, at + this.#fanIn).map(run => run.batches())
+    for (let at = 0; at < before.length; at += FAN_IN) {
+      const some = before.slice(at, at + FAN_IN).map(run => run.batches())
       this.add(flat(mergeRuns(some, this.#order), check))
     }
     if (file !== undefined) this.#spill.close(file)

@@ -1,6 +1,7 @@
 import { encodeTextPairs, textPairBatches, TextSlices, type TextPairs } from '../../../rows/codec/index.ts'
 import type { SpillFile } from '../../plan/task.ts'
 import type { MemoryHolding } from '../../task/task-memory.ts'
+import { SpilledChunks } from '../../task/task-spill.ts'
 
 /** The limits of one write or read. The merge holds one such piece of each run in memory. */
 const PIECE_ROWS = 4096
@@ -11,41 +12,30 @@ export type Take = (from: TextPairs, row: number) => void
 /** Passes all rows of a run to `take`, in order. */
 export type Rows = (take: Take) => void
 
-/** One sorted run on disk. */
-class TextRun {
-  readonly #file: SpillFile
-  readonly #memory: MemoryHolding
-  readonly #extents: [start: number, end: number][] = []
-
-  constructor(file: SpillFile, memory: MemoryHolding, rows: Rows) {
-    this.#file = file
-    this.#memory = memory
-    const { spill } = memory
-    const piece = new TextSlices()
-    const write = (): void => {
-      if (piece.count === 0) return
-      const bytes = encodeTextPairs(piece.pairs())
-      const start = file.append(bytes)
-      this.#extents.push([start, start + bytes.length])
-      spill.bytes += bytes.length
-      spill.records += piece.count
-      memory.free(bytes)
-      piece.clear()
-    }
-    rows((from, row) => {
-      piece.append(from, row)
-      if (piece.count === PIECE_ROWS || piece.sizeBytes >= PIECE_BYTES) write()
-    })
-    write()
+/** Spills one sorted run. */
+function writeRun(file: SpillFile, memory: MemoryHolding, rows: Rows): SpilledChunks {
+  const run = new SpilledChunks(memory.spill, file)
+  const piece = new TextSlices()
+  const write = (): void => {
+    if (piece.count === 0) return
+    const bytes = encodeTextPairs(piece.pairs())
+    run.append(bytes, piece.count)
+    memory.free(bytes)
+    piece.clear()
   }
+  rows((from, row) => {
+    piece.append(from, row)
+    if (piece.count === PIECE_ROWS || piece.sizeBytes >= PIECE_BYTES) write()
+  })
+  write()
+  return run
+}
 
-  /** Yields the rows piece by piece. A piece is valid until the next is requested. */
-  *pieces(): Generator<TextPairs, void, undefined> {
-    for (const [start, end] of this.#extents) {
-      const bytes = this.#file.read(start, end)
-      for (const batch of textPairBatches(bytes)) if ('texts' in batch) yield batch.texts
-      this.#memory.free(bytes)
-    }
+/** Yields the rows piece by piece. A piece is valid until the next is requested. */
+function* readRun(run: SpilledChunks, memory: MemoryHolding): Generator<TextPairs, void, undefined> {
+  for (const bytes of run) {
+    for (const batch of textPairBatches(bytes)) if ('texts' in batch) yield batch.texts
+    memory.free(bytes)
   }
 }
 
@@ -54,32 +44,28 @@ export class TextRuns {
   readonly #memory: MemoryHolding
   readonly #sign: 1 | -1
   #file: SpillFile | undefined
-  #runs: TextRun[] = []
+  #runs: SpilledChunks[] = []
 
   constructor(memory: MemoryHolding, ascending: boolean) {
     this.#memory = memory
     this.#sign = ascending ? 1 : -1
   }
 
-  get count(): number {
-    return this.#runs.length
-  }
-
   add(rows: Rows): void {
     this.#file ??= this.#memory.spill.open()
-    this.#runs.push(new TextRun(this.#file, this.#memory, rows))
+    this.#runs.push(writeRun(this.#file, this.#memory, rows))
   }
 
   /** Yields all rows, run by run. */
   *pieces(): Generator<TextPairs, void, undefined> {
-    for (const run of this.#runs) yield* run.pieces()
+    for (const run of this.#runs) yield* readRun(run, this.#memory)
   }
 
   /** Starts the merge of all runs. @param skipped The length of the common prefix of all keys. */
   merge(skipped: number, fanIn: number): TextMerge {
     while (this.#runs.length > fanIn) this.#mergeSome(skipped, fanIn)
     return new TextMerge(
-      this.#runs.map(run => run.pieces()),
+      this.#runs.map(run => readRun(run, this.#memory)),
       skipped,
       this.#sign,
     )
@@ -92,7 +78,7 @@ export class TextRuns {
     this.#runs = []
     this.#file = undefined
     for (let at = 0; at < before.length; at += fanIn) {
-      const some = before.slice(at, at + fanIn).map(run => run.pieces())
+      const some = before.slice(at, at + fanIn).map(run => readRun(run, this.#memory))
       const merge = new TextMerge(some, skipped, this.#sign)
       this.add(take => merge.take(Number.MAX_SAFE_INTEGER, take))
     }

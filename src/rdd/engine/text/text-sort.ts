@@ -15,7 +15,7 @@ import { compareKeyBytes, TextRuns, type Take } from './text-runs.ts'
 const ROW_BYTES = 32
 /** Fewer rows are not worth a run, and stay in memory regardless of the limits. */
 const RUN_ROWS_MIN = 8192
-/** So many runs are merged at once. */
+/** Runs merged in one pass. */
 const FAN_IN = 64
 /** The number of batches that a 32-bit row id can address. */
 const BATCHES_MAX = 2 ** (32 - ROW_BITS)

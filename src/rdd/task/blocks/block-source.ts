@@ -1,5 +1,4 @@
 import { decodeBatches, decodePairBatches, estimateBytes } from '../../../rows/codec/index.ts'
-import type { SpillFile } from '../../plan/task.ts'
 import { pairsBlock, pulledBlock, rowsBlock, textBlock, type Block, type Pulled } from './block.ts'
 import { isIterable } from './iterables.ts'
 import type { MemoryHolding } from '../task-memory.ts'
@@ -7,6 +6,7 @@ import type { Slices } from './row-iterator.ts'
 import type { TextLines } from './text-lines.ts'
 import type { LineText } from './line-text.ts'
 import type { TextOrigin } from './text-place.ts'
+import { ChunkBuffer } from '../chunk-buffer.ts'
 
 /** The input of a loop: blocks that are ready, or chunks of bytes that the task may have to await. */
 export type BlockSource =
@@ -85,27 +85,9 @@ export async function blocksNow(source: BlockSource): Promise<Iterable<Block>> {
   }
   const { chunks, decoder, memory } = source
   if (isSync(chunks)) return decoded(chunks, decoder)
-  const gathered: Uint8Array[] = []
-  let onDisk: { file: SpillFile; extents: [start: number, end: number][] } | undefined
-  for await (const chunk of chunks) {
-    if (onDisk === undefined && memory.tryGrow(chunk.length)) {
-      gathered.push(chunk)
-      continue
-    }
-    onDisk ??= { file: memory.spill.open(), extents: [] }
-    const start = onDisk.file.append(chunk)
-    onDisk.extents.push([start, start + chunk.length])
-    memory.spill.bytes += chunk.length
-  }
-  return decoded(onDisk === undefined ? gathered : chunksOf(gathered, onDisk), decoder)
-}
-
-function* chunksOf(
-  gathered: readonly Uint8Array[],
-  { file, extents }: { file: SpillFile; extents: readonly [start: number, end: number][] },
-): Generator<Uint8Array, void, undefined> {
-  yield* gathered
-  for (const [start, end] of extents) yield file.read(start, end)
+  const buffer = new ChunkBuffer(memory)
+  for await (const chunk of chunks) buffer.append(chunk)
+  return decoded(buffer, decoder)
 }
 
 /** The sampling interval of the size estimate, in rows. */

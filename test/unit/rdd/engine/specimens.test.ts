@@ -7,7 +7,7 @@ const ENGINE = new URL('../../../../src/rdd/engine/', import.meta.url).href
 /** Has V8 optimise a look-up, drops its table, and prints whether the code outlives some collections. */
 const PROGRAM = `
   import '${ENGINE}task-runner.ts'
-  import { TaskMemory } from '${ENGINE}memory/task-memory.ts'
+  import { TaskMemory } from '${ENGINE}../task/task-memory.ts'
   import { AggregationTable } from '${ENGINE}tables/aggregation-table.ts'
   const { findString } = AggregationTable.prototype
   const job = () => new AggregationTable(new TaskMemory(0).holding(''), { freezes: false }).findString('a');

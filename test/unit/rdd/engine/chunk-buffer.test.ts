@@ -1,24 +1,22 @@
 import { expect, test } from 'vitest'
-import { RepeatedRows } from '../../../../src/rdd/engine/cache/repeated-rows.ts'
+import { ChunkBuffer } from '../../../../src/rdd/task/chunk-buffer.ts'
 import { TaskMemory } from '../../../../src/rdd/task/task-memory.ts'
 import { TaskSpill } from '../../../../src/rdd/task/task-spill.ts'
 import { MemorySpill } from '../../../../src/rdd/local/memory-spill.ts'
 import { createLocal } from '../../../../src/sql/index.ts'
 
-test('repeated rows are the same whether some of them are on disk or not, each time', () => {
+test('every read returns the same chunks, whether or not some have spilled', () => {
   for (const [limitBytes, isOnDisk] of [
     [1 << 30, false],
     [10_000, true],
   ] as const) {
     const spills = new MemorySpill()
     const spill = new TaskSpill(() => spills.open())
-    const kept = new RepeatedRows(new TaskMemory(limitBytes, undefined, spill).holding('cartesian'))
-    for (let i = 0; i < 50; i++) kept.append([i, `row ${i}`, 'x'.repeat(100 * i)])
+    const buffer = new ChunkBuffer(new TaskMemory(limitBytes, undefined, spill).holding('cartesian'))
+    const chunks = Array.from({ length: 50 }, (_, i) => new Uint8Array(20 * i).fill(i))
+    for (const chunk of chunks) buffer.append(chunk, 1)
     expect(spill.records > 0).toBe(isOnDisk)
-    for (let time = 0; time < 2; time++) {
-      const rows = [...kept.batches()].flatMap(batch => Array.from(batch))
-      expect(rows).toEqual(Array.from({ length: 50 }, (_, i) => [i, `row ${i}`, 'x'.repeat(100 * i)]).flat())
-    }
+    for (let time = 0; time < 2; time++) expect([...buffer]).toEqual(chunks)
     spill.closeAll()
     expect(spills.openFiles).toBe(0)
   }
