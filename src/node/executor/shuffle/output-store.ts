@@ -1,4 +1,4 @@
-import { appendFile, mkdir, rm, writeFile } from 'node:fs/promises'
+import { appendFile, mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import type { TaskId } from '../../../rdd/index.ts'
@@ -7,6 +7,7 @@ import { EXECUTOR } from '../../config.ts'
 import { BucketIndex } from './bucket-index.ts'
 import { PageCache, readPieces } from './output-files.ts'
 import { StoredBuckets, type StoredOutput } from './stored-buckets.ts'
+import { SpillingStore } from './spilling-store.ts'
 
 /** One sealed output: a map task's buckets, or a result that is too large to send with the report. */
 interface Sealed extends StoredOutput {
@@ -62,16 +63,8 @@ export class OutputStore {
   readonly #memoryBytesMax: number
   readonly #peer: string
   readonly #onBehind: (isBehind: boolean) => void
-  #closed = false
-  #memoryBytes = 0
-  #spilledBytes = 0
-  #fileSeq = 0
-  /** Serializes spills, so that no output is written twice. */
-  #spilling: Promise<void> = Promise.resolve()
-  /** The output being written, whose buffer must not be freed. */
-  #writing: Sealed | undefined
-  /** Insertion order is age. */
-  readonly #sealed = new Map<string, Sealed>()
+  #isBehind = false
+  readonly #sealed: SpillingStore<Sealed>
   /** The map outputs among them, by shuffle. */
   readonly #shuffles = new Map<string, BucketIndex<Sealed>>()
   readonly #pages: PageCache
@@ -90,13 +83,18 @@ export class OutputStore {
     this.#directory = options.directory
     this.#peer = options.peer
     this.#memoryBytesMax = options.memoryBytesMax
+    this.#sealed = new SpillingStore({
+      ...options,
+      pathOf: fileNumber => join(options.directory, `${fileNumber}.out`),
+      onRelease: this.#onRelease.bind(this),
+    })
     this.#pages = new PageCache(options.memoryBytesMax * EXECUTOR.outputPagesShare)
     this.#onBehind = options.onBehind ?? (() => {})
   }
 
   /** Outputs that went from memory to files since the start. */
   get spilledBytes(): number {
-    return this.#spilledBytes
+    return this.#sealed.spilledBytes
   }
 
   /** Empties the spill area of an earlier process. */
@@ -109,7 +107,7 @@ export class OutputStore {
   async sealMapOutput(output: MapOutputSeal, bytes: Uint8Array): Promise<StoredMapOutput> {
     const { shuffle, ...rest } = output
     const key = mapKey(shuffle, output.id.partition)
-    const earlier = this.#sealed.has(key) ? await this.#preferEarlier(key, output) : undefined
+    const earlier = this.#sealed.entries.has(key) ? await this.#preferEarlier(key, output) : undefined
     if (earlier !== undefined) return earlier
     // Before sealing, which may free the bytes.
     const sizeBytes = bytes.byteLength
@@ -125,7 +123,7 @@ export class OutputStore {
     const { shuffle, ...rest } = output
     const map = output.id.partition
     const key = mapKey(shuffle, map)
-    const earlier = this.#sealed.has(key) ? await this.#preferEarlier(key, output) : undefined
+    const earlier = this.#sealed.entries.has(key) ? await this.#preferEarlier(key, output) : undefined
     if (earlier !== undefined) {
       await rm(file, { force: true })
       return earlier
@@ -144,9 +142,9 @@ export class OutputStore {
     key: string,
     { jobId, id, inputs, checksum }: MapOutputSeal,
   ): Promise<Sealed | undefined> {
-    const earlier = this.#sealed.get(key)
+    const earlier = this.#sealed.entries.get(key)
     if (earlier?.inputs !== inputs || earlier.checksum === checksum) return undefined
-    if (!(await isIntact(earlier)) || this.#sealed.get(key) !== earlier) return undefined
+    if (!(await isIntact(earlier)) || this.#sealed.entries.get(key) !== earlier) return undefined
     return Object.assign(earlier, { jobId, id })
   }
 
@@ -215,13 +213,10 @@ export class OutputStore {
   async #seal(key: string, fields: SealFields, bytes: Uint8Array): Promise<void> {
     const replaced = this.#drop(key)
     this.#add(key, fields, { sizeBytes: bytes.byteLength, bytes })
-    this.#count(bytes.byteLength)
+    this.#updateBackpressure()
     await replaced
-    if (this.#memoryBytes <= this.#memoryBytesMax) return
-    const spilled = this.#spilling.then(() => this.#spill())
-    this.#spilling = spilled.catch(() => {})
     try {
-      await spilled
+      await this.#sealed.enforceBudget()
     } catch (error) {
       // It fits neither in memory nor on disk, so the task fails and is retried.
       await this.#drop(key)
@@ -229,51 +224,17 @@ export class OutputStore {
     }
   }
 
-  /** The oldest outputs go to disk until the budget holds. */
-  async #spill(): Promise<void> {
-    for (const sealed of this.#sealed.values()) {
-      if (this.#memoryBytes <= this.#memoryBytesMax || this.#closed) return
-      const { bytes } = sealed
-      if (bytes === undefined) continue
-      const file = join(this.#directory, `${this.#fileSeq++}.out`)
-      this.#writing = sealed
-      try {
-        await writeFile(file, bytes)
-      } catch (error) {
-        await rm(file, { force: true })
-        throw spillFailure(this.#peer, 'write', error)
-      } finally {
-        this.#writing = undefined
-      }
-      if (sealed.bytes === undefined) {
-        // Dropped while it was written.
-        await rm(file, { force: true })
-        continue
-      }
-      sealed.file = file
-      this.#spilledBytes += bytes.byteLength
-      this.#letGo(sealed)
-    }
-  }
-
   /** Frees the buffer eagerly. Otherwise a shuffle would fill the memory several times before garbage is collected. */
-  #letGo(sealed: Sealed): void {
-    const { bytes, isShared } = sealed
-    if (bytes === undefined) return
-    sealed.bytes = undefined
+  #onRelease(sealed: Sealed, { buffer }: Uint8Array, isWriting: boolean): void {
     sealed.view = undefined
-    this.#count(-bytes.byteLength)
-    if (!isShared && sealed !== this.#writing && bytes.buffer instanceof ArrayBuffer) bytes.buffer.transfer(0)
+    this.#updateBackpressure()
+    if (!sealed.isShared && !isWriting && buffer instanceof ArrayBuffer) buffer.transfer(0)
   }
 
-  #count(bytes: number): void {
+  #updateBackpressure(): void {
     const wasBehind = this.#isBehind
-    this.#memoryBytes += bytes
-    if (this.#isBehind !== wasBehind) this.#onBehind(!wasBehind)
-  }
-
-  get #isBehind(): boolean {
-    return this.#memoryBytes > 2 * this.#memoryBytesMax
+    this.#isBehind = this.#sealed.memoryBytes > 2 * this.#memoryBytesMax
+    if (this.#isBehind !== wasBehind) this.#onBehind(this.#isBehind)
   }
 
   /** @param lost Makes the error for a map output that this executor does not have, now or when it is read. */
@@ -294,18 +255,18 @@ export class OutputStore {
     jobId: string,
     partition: number,
   ): Promise<{ sizeBytes: number; checksum: number; pieces: AsyncIterable<Uint8Array> } | undefined> {
-    const sealed = this.#sealed.get(resultKey(jobId, partition))
+    const sealed = this.#sealed.entries.get(resultKey(jobId, partition))
     if (sealed === undefined) return undefined
     const { sizeBytes, checksum } = sealed
     return (await isIntact(sealed)) ? { sizeBytes, checksum, pieces: piecesOf(sealed) } : undefined
   }
 
   hasResult(jobId: string, partition: number): boolean {
-    return this.#sealed.has(resultKey(jobId, partition))
+    return this.#sealed.entries.has(resultKey(jobId, partition))
   }
 
   list(): SealedDescription[] {
-    return [...this.#sealed.values()].map(({ jobId, id, shuffle, checksum, sizeBytes }) => ({
+    return [...this.#sealed.entries.values()].map(({ jobId, id, shuffle, checksum, sizeBytes }) => ({
       jobId,
       id,
       checksum,
@@ -315,7 +276,7 @@ export class OutputStore {
   }
 
   sessions(): string[] {
-    return [...new Set(Array.from(this.#sealed.values(), sealed => sealed.session))]
+    return [...new Set(Array.from(this.#sealed.entries.values(), sealed => sealed.session))]
   }
 
   async dropResult(jobId: string, partition: number): Promise<void> {
@@ -324,44 +285,38 @@ export class OutputStore {
 
   /** Drops the job's results. Map outputs belong to the session. */
   async dropJob(jobId: string): Promise<void> {
-    for (const [key, sealed] of this.#sealed) {
+    for (const [key, sealed] of this.#sealed.entries) {
       if (sealed.jobId === jobId && sealed.shuffle === undefined) await this.#drop(key)
     }
   }
 
   async dropShuffles(shuffles: readonly string[]): Promise<void> {
-    const keys = [...this.#sealed].filter(
+    const keys = [...this.#sealed.entries].filter(
       ([, { shuffle }]) => shuffle !== undefined && shuffles.includes(shuffle.key),
     )
     await Promise.all(keys.map(([key]) => this.#drop(key)))
   }
 
   async dropSession(session: string): Promise<void> {
-    for (const [key, sealed] of this.#sealed) if (sealed.session === session) await this.#drop(key)
+    for (const [key, sealed] of this.#sealed.entries) if (sealed.session === session) await this.#drop(key)
   }
 
   async #drop(key: string): Promise<void> {
-    const sealed = this.#sealed.get(key)
+    const sealed = this.#sealed.entries.get(key)
     if (sealed === undefined) return
-    this.#sealed.delete(key)
-    this.#letGo(sealed)
     const { shuffle, file } = sealed
     if (shuffle !== undefined) {
       const index = this.#shuffles.get(shuffle.key)
       index?.delete(shuffle.map)
       if (index?.size === 0) this.#shuffles.delete(shuffle.key)
     }
-    if (file === undefined) return
-    sealed.file = undefined
-    this.#pages.forget(file)
-    await rm(file, { force: true })
+    if (file !== undefined) this.#pages.forget(file)
+    await this.#sealed.delete(key)
   }
 
   async close(): Promise<void> {
-    this.#closed = true
-    this.#sealed.clear()
     this.#shuffles.clear()
-    await this.#spilling
+    await this.#sealed.close()
     await rm(this.#directory, { recursive: true, force: true })
   }
 }

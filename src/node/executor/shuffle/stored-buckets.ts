@@ -2,20 +2,18 @@ import { EXECUTOR } from '../../config.ts'
 import type { IndexedBucket } from './bucket-index.ts'
 import { NO_BYTES, viewOf, type BucketPiece } from './bucket-stream.ts'
 import { PAGED_BYTES_MAX, readPart, type Page, type PageCache } from './output-files.ts'
+import type { Spillable } from './spilling-store.ts'
 
 /** The limit of concurrent disk reads for one request. */
 const READS_MAX = 16
 
-/** An output as the store has it. It has neither bytes nor a file once it is dropped. */
-export interface StoredOutput {
+/** An entry of the output store. */
+export interface StoredOutput extends Spillable {
   sizeBytes: number
-  /** In memory, or undefined once it is in `file`. */
-  bytes: Uint8Array | undefined
   /** A view of `bytes`, created when the first bucket is read. */
   view: DataView | undefined
   /** A reader may still refer to `bytes`, so they must not be freed eagerly. */
   isShared: boolean
-  file: string | undefined
 }
 
 /** The buckets of one reduce partition in this peer's map outputs: those that have bytes, and the last one. */
