@@ -25,7 +25,7 @@ export function routeTaskOutput(
         await ports.transport.call(leader, taskPrinted, head, options)
       } catch (error) {
         // A slow leader may have stored these lines, so a retry could duplicate them.
-        if (!hasCode(error, 'UNKNOWN_MESSAGE') && !hasCode(error, 'TIMEOUT')) throw error
+        if (!hasCode(error, 'TIMEOUT')) throw error
       }
     },
   })

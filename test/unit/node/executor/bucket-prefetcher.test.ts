@@ -72,7 +72,7 @@ test('what was fetched of other contents of the shuffle is not used', async () =
 
 test.each([
   ['large', { sizeBytes: EXECUTOR.prefetchBytesMax + 1 }],
-  ['of unknown size, as from a peer of 0.2.0', {}],
+  ['of unknown size', {}],
 ])('a reply that is %s is cancelled, unless its task waits for it', async (_, size) => {
   const added = prefetcher.add(fetches(2))
   const rows = read(fetchOf(0))
