@@ -20,7 +20,7 @@ export class DemoMesh implements AsyncDisposable {
   readonly #directory: MeshDirectory
   readonly #attached = new Set<Mesh>()
   /** Leave everything as it is at the end. */
-  kept = false
+  keepRunning = false
 
   private constructor(folder: string) {
     this.folder = folder
@@ -80,7 +80,7 @@ export class DemoMesh implements AsyncDisposable {
   /** Stops whatever still runs, and removes the folder. */
   async [Symbol.asyncDispose](): Promise<void> {
     for (const mesh of this.#attached) await mesh.close()
-    if (this.kept) return
+    if (this.keepRunning) return
     await stopPeers(this.#directory, await runningPeers(this.#directory), { wait: true })
     await rm(this.folder, { recursive: true, force: true, maxRetries: 5 })
   }

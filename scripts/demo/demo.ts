@@ -10,9 +10,9 @@ import { readMeshKeyFile } from '../../src/node/index.ts'
 import { DemoMesh } from './demo-mesh.ts'
 import { storeFiles } from './files-scene.ts'
 import { readInputs } from './inputs.ts'
-import { askQuestions, lateness } from './questions.ts'
+import { runExampleJobs, delayByAirport } from './questions.ts'
 import { Screen } from './screen.ts'
-import { surviveKills } from './survival.ts'
+import { runFailoverScene } from './survival.ts'
 import { watchedJob } from './watched-job.ts'
 
 /**
@@ -64,24 +64,24 @@ async function demo(screen: Screen, local: DemoMesh, keep: boolean, signal: Abor
     'Run jobs',
     `This program is a client of ${attachedTo}. Its closures are serialized and sent to the peers that hold the data.`,
   )
-  await askQuestions({ screen, mesh, inputs, signal })
+  await runExampleJobs({ screen, mesh, inputs, signal })
 
   screen.scene(
     'The execution plan',
     'The leader splits the last job into stages. Within a stage, each partition is pipelined through all operators;',
     'between stages, the peers shuffle rows.',
   )
-  screen.quote(await lateness(mesh).explain({ signal }))
+  screen.quote(await delayByAirport(mesh).explain({ signal }))
 
   screen.scene(
     'Two peers die in the middle of a job',
     'The leader first, then another. The new leader collects the task state of the surviving peers and resumes the job.',
   )
-  await surviveKills(screen, { local, mesh, attachedTo, inputs, signal })
+  await runFailoverScene(screen, { local, mesh, attachedTo, inputs, signal })
 
   screen.say()
   if (keep) {
-    local.kept = true
+    local.keepRunning = true
     const [{ addresses } = { addresses: [] }] = alive.filter(({ name }) => name === attachedTo)
     screen.say(`The mesh stays up with three running peers: ${local.folder}`)
     screen.say(`npm run repl -- --peer ${addresses[0] ?? ''} --key ${local.keyFile}`)
@@ -101,7 +101,7 @@ async function watch(screen: Screen, local: DemoMesh, keep: boolean, signal: Abo
     await sleep(BROWSER_MS, { signal })
   }
   await watchedJob(screen, local, open, signal)
-  local.kept = keep
+  local.keepRunning = keep
   screen.say()
   screen.title(
     `The web UI replays the job step by step. ${keep ? `\`npm run shoal -- down --dir ${local.folder}\`` : 'Ctrl-C'} stops the mesh.`,

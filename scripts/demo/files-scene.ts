@@ -15,7 +15,7 @@ export const AIRPORTS = '/flights/airports.csv'
 /** Small, so that even a book has several partitions; the default is 32 MiB. */
 const PARTITION_BYTES = 128 * 1024
 /** The network sends a file in pieces; so do we. */
-const PIECE_BYTES = 64 * 1024
+const CHUNK_BYTES = 64 * 1024
 
 /** Puts the input into the mesh, shows where it lies, and reads it back. */
 export async function storeFiles(
@@ -34,7 +34,7 @@ export async function storeFiles(
     screen.progress(`putting ${path} …`)
     const startMs = performance.now()
     const options = { parents: true, partitionBytes: PARTITION_BYTES, format, signal }
-    const put = await mesh.fs.put(path, pieces(bytes), options)
+    const put = await mesh.fs.put(path, chunks(bytes), options)
     rows.push([
       path,
       humanBytes(put.bytes),
@@ -52,7 +52,7 @@ export async function storeFiles(
   )
   screen.say(colors.dim('The flights are a single line of JSON, and lines are never split: one partition.'))
   screen.say()
-  await showPlaces(screen, mesh, BOOK, signal)
+  await showReplicas(screen, mesh, BOOK, signal)
   for (const { path, bytes } of files) {
     const back = createHash('sha256')
     for await (const chunk of mesh.fs.get(path, { signal })) back.update(chunk)
@@ -62,7 +62,7 @@ export async function storeFiles(
 }
 
 /** Which peers keep which partition. */
-async function showPlaces(screen: Screen, mesh: Mesh, path: string, signal: AbortSignal): Promise<void> {
+async function showReplicas(screen: Screen, mesh: Mesh, path: string, signal: AbortSignal): Promise<void> {
   const { members } = await mesh.status({ signal })
   const { partitions } = await mesh.fs.locate(path, { signal })
   const peers = byName(members)
@@ -90,6 +90,6 @@ function count(partitions: { holders: PeerId[] }[], peerId: string): number {
   return partitions.filter(({ holders }) => holders.includes(asPeerId(peerId))).length
 }
 
-async function* pieces(bytes: Buffer): AsyncGenerator<Uint8Array, void> {
-  for (let at = 0; at < bytes.length; at += PIECE_BYTES) yield bytes.subarray(at, at + PIECE_BYTES)
+async function* chunks(bytes: Buffer): AsyncGenerator<Uint8Array, void> {
+  for (let at = 0; at < bytes.length; at += CHUNK_BYTES) yield bytes.subarray(at, at + CHUNK_BYTES)
 }

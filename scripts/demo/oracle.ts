@@ -17,7 +17,7 @@ export function sumTo(last: number): number {
   return sum
 }
 
-export function greatest(numbers: readonly number[]): number {
+export function maximum(numbers: readonly number[]): number {
   let best = -Infinity
   for (const number of numbers) if (number > best) best = number
   return best

@@ -5,7 +5,7 @@ import type { Inputs } from './inputs.ts'
 import * as oracle from './oracle.ts'
 import { bar, whole, type Screen } from './screen.ts'
 
-export interface Asking {
+export interface DemoContext {
   screen: Screen
   mesh: Mesh
   inputs: Inputs
@@ -13,7 +13,7 @@ export interface Asking {
 }
 
 /** Everything about one question; the job is shown as its source stands here. */
-interface Question<Answer> {
+interface ExampleJob<Answer> {
   title: string
   explanation: string
   job: (mesh: Mesh) => Promise<Answer>
@@ -63,7 +63,7 @@ const tenMillion = (mesh: Mesh): RDD<number> =>
   mesh.union([mesh.range(1, 9_000_001, 1, 4), mesh.range(9_000_001, TEN_MILLION + 1, 1, 4)])
 
 /** Lateness by airport, with the airports' names: two shuffles, a join and a sort. */
-export const lateness = (mesh: Mesh): RDD<oracle.DelayRow> => {
+export const delayByAirport = (mesh: Mesh): RDD<oracle.DelayRow> => {
   const means = mesh
     .textFile('/flights/flights-20k.json')
     .flatMap(flightsOf)
@@ -75,8 +75,8 @@ export const lateness = (mesh: Mesh): RDD<oracle.DelayRow> => {
   return means.join(names).sortBy(([code, [mean]]) => [-mean, code])
 }
 
-export async function askQuestions(asking: Asking): Promise<void> {
-  await ask(asking, {
+export async function runExampleJobs(context: DemoContext): Promise<void> {
+  await runExample(context, {
     title: 'The odd squares of the numbers 1 to 100',
     explanation:
       'map and filter run on each partition independently; collect concatenates the results in order.',
@@ -89,7 +89,7 @@ export async function askQuestions(asking: Asking): Promise<void> {
     expected: () => oracle.oddSquares(100),
     show: squares => `${squares.slice(0, 6).join(', ')}, … ${squares.at(-1)}: ${squares.length} squares`,
   })
-  await ask(asking, {
+  await runExample(context, {
     title: 'The sum of the numbers 1 to 100',
     explanation:
       'Each partition is reduced locally, then the partial results are combined in partition order.',
@@ -97,15 +97,15 @@ export async function askQuestions(asking: Asking): Promise<void> {
     expected: () => oracle.sumTo(100),
     show: String,
   })
-  await ask(asking, {
+  await runExample(context, {
     title: `The maximum of ${NUMBERS.join(', ')}`,
     explanation: 'The same with another function. NUMBERS is a variable of this program.',
     job: mesh => mesh.parallelize(NUMBERS).reduce((a, b) => (a > b ? a : b)),
-    expected: () => oracle.greatest(NUMBERS),
+    expected: () => oracle.maximum(NUMBERS),
     show: String,
   })
-  await askForMean(asking)
-  await ask(asking, {
+  await runMeanExample(context)
+  await runExample(context, {
     title: 'The ten most frequent words of Moby-Dick',
     explanation:
       'Words are counted in each partition first, so that only partial counts are shuffled (a map-side combine).',
@@ -122,11 +122,11 @@ export async function askQuestions(asking: Asking): Promise<void> {
         .map(([word, n]) => `${word.padEnd(6)}${whole.format(n).padStart(7)} ${bar(n, counts[0]![1], 40)}`)
         .join('\n'),
   })
-  await ask(asking, {
+  await runExample(context, {
     title: 'Mean delay by airport, with airport names',
     explanation: `A join of two files. Airports with at least ${FLIGHTS_MIN} departures, longest delay first.`,
-    job: mesh => lateness(mesh).collect(),
-    source: lateness,
+    job: mesh => delayByAirport(mesh).collect(),
+    source: delayByAirport,
     expected: ({ flights, airports }) =>
       oracle.meanDelays(flights.toString(), airports.toString(), FLIGHTS_MIN),
     show: rows =>
@@ -139,8 +139,8 @@ export async function askQuestions(asking: Asking): Promise<void> {
   })
 }
 
-async function askForMean(asking: Asking): Promise<void> {
-  await ask(asking, {
+async function runMeanExample(context: DemoContext): Promise<void> {
+  await runExample(context, {
     title: 'The mean of ten million numbers',
     explanation:
       'Each partition gives its sum and its count; the pairs are added up, and divided only at the end.',
@@ -153,11 +153,11 @@ async function askForMean(asking: Asking): Promise<void> {
     expected: () => oracle.meanTo(TEN_MILLION),
     show: mean => whole.format(Math.floor(mean)) + String(mean % 1).slice(1),
   })
-  const averages = tenMillion(asking.mesh)
+  const averages = tenMillion(context.mesh)
     .mapPartitions(sumAndCount)
     .map(([sum, count]) => sum / count)
-  const wrong = await averages.mean({ signal: asking.signal })
-  asking.screen.say(
+  const wrong = await averages.mean({ signal: context.signal })
+  context.screen.say(
     colors.dim(
       `The average of the partitions' averages would be ${whole.format(Math.floor(wrong))}: four of the eight partitions\n` +
         'hold nine tenths of the numbers, and would weigh no more than the other four.',
@@ -165,24 +165,24 @@ async function askForMean(asking: Asking): Promise<void> {
   )
 }
 
-async function ask<Answer>(
-  { screen, mesh, inputs, signal }: Asking,
-  question: Question<Answer>,
+async function runExample<Answer>(
+  { screen, mesh, inputs, signal }: DemoContext,
+  example: ExampleJob<Answer>,
 ): Promise<void> {
   screen.say()
-  screen.say(colors.bold(question.title))
-  screen.say(question.explanation)
-  screen.quote(sourceOf(question.source ?? question.job))
+  screen.say(colors.bold(example.title))
+  screen.say(example.explanation)
+  screen.quote(sourceOf(example.source ?? example.job))
   const startMs = performance.now()
-  using _ = watch(screen, mesh)
-  const answer = await raceAbort(question.job(mesh), signal)
+  using _ = showProgress(screen, mesh)
+  const answer = await raceAbort(example.job(mesh), signal)
   const tookMs = performance.now() - startMs
-  screen.say(question.show(answer))
-  screen.check('matches a plain loop in one process', answer, question.expected(inputs), tookMs)
+  screen.say(example.show(answer))
+  screen.check('matches a plain loop in one process', answer, example.expected(inputs), tookMs)
 }
 
 /** Tasks done so far, on a terminal. */
-export function watch(screen: Screen, mesh: Mesh): Disposable {
+export function showProgress(screen: Screen, mesh: Mesh): Disposable {
   return mesh.onJobEvent(event => {
     if (event.type !== 'progress') return
     const { done, tasks } = totalOf(event.progress.stages)

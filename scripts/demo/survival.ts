@@ -6,7 +6,7 @@ import type { DemoMesh } from './demo-mesh.ts'
 import { BOOK, byName } from './files-scene.ts'
 import type { Inputs } from './inputs.ts'
 import { countWords } from './oracle.ts'
-import { totalOf, watch } from './questions.ts'
+import { totalOf, showProgress } from './questions.ts'
 import { whole, type Screen } from './screen.ts'
 
 /** First as many copies of the book, undisturbed, to learn how fast this machine is … */
@@ -19,7 +19,7 @@ const COPIES_MAX = 600
 const FIRST_KILL_AT = 0.3
 const SECOND_KILL_AT = 0.6
 const POLL_MS = 20
-const TAKE_OVER_TIMEOUT_MS = 20_000
+const FAILOVER_TIMEOUT_MS = 20_000
 
 interface KillParts {
   local: DemoMesh
@@ -30,19 +30,19 @@ interface KillParts {
 }
 
 /** Kills the leader and then another peer in the middle of a job, and compares the answer. */
-export async function surviveKills(screen: Screen, parts: KillParts & { inputs: Inputs }): Promise<void> {
+export async function runFailoverScene(screen: Screen, parts: KillParts & { inputs: Inputs }): Promise<void> {
   const { mesh, inputs, signal } = parts
   const once = countWords(inputs.book.toString())
   screen.say()
-  const calmMs = await countCopies(screen, mesh, WARM_UP_COPIES, once, signal)
+  const baselineMs = await countCopies(screen, mesh, WARM_UP_COPIES, once, signal)
   const copies = Math.round(
-    Math.min(COPIES_MAX, Math.max(COPIES_MIN, (WARM_UP_COPIES * TARGET_MS) / Math.max(1, calmMs))),
+    Math.min(COPIES_MAX, Math.max(COPIES_MIN, (WARM_UP_COPIES * TARGET_MS) / Math.max(1, baselineMs))),
   )
   screen.say()
-  const job = await despiteKills(screen, parts, watched =>
+  const job = await runWithKills(screen, parts, watched =>
     countCopies(screen, mesh, copies, once, signal, watched),
   )
-  const [again, tasks] = [job.startedAgain(), job.tasks].map(count => whole.format(count))
+  const [again, tasks] = [job.retriedTasks(), job.tasks].map(count => whole.format(count))
   screen.say(
     `${again} of ${tasks} tasks had to run again: those that were finished, running or queued on the two peers.`,
   )
@@ -57,7 +57,7 @@ export async function surviveKills(screen: Screen, parts: KillParts & { inputs: 
 }
 
 /** Runs one job, and kills two peers under it. */
-export async function despiteKills(
+export async function runWithKills(
   screen: Screen,
   parts: KillParts,
   run: (job: WatchedJob) => Promise<unknown>,
@@ -83,7 +83,7 @@ async function countCopies(
     `The words of ${copies} copies of the book, ${humanBytes(sizeBytes * copies)}, ${job === undefined ? 'without failures' : 'while two peers are killed'}:`,
   )
   const startMs = performance.now()
-  using _ = job === undefined ? watch(screen, mesh) : undefined
+  using _ = job === undefined ? showProgress(screen, mesh) : undefined
   const counts = await mesh
     .textFile(Array.from({ length: copies }, () => BOOK))
     .flatMap(line => line.toLowerCase().match(/[a-z']+/g) ?? [])
@@ -107,14 +107,14 @@ async function killTwo(
   const leader = nameOf(before.leader, before.members)
   const pid = await local.kill(leader, signal)
   const killedMs = performance.now()
-  job.tell(
+  job.log(
     `SIGKILL for ${leader} (process ${pid}), the leader: it scheduled this job and ran some of its tasks`,
   )
 
   const after = await nextLeader(mesh, before.leader, signal)
   const next = nameOf(after.leader, after.members)
   const tookMs = performance.now() - killedMs
-  job.tell(
+  job.log(
     `${colors.green(next)} leads now (term ${after.term}), ${humanMs(tookMs)} later; it collects the task state of the others`,
   )
 
@@ -122,7 +122,7 @@ async function killTwo(
   const others = byName(after.members).filter(({ name }) => ![leader, next, attachedTo].includes(name))
   const victim = others[0]!.name
   const otherPid = await local.kill(victim, signal)
-  job.tell(`SIGKILL for ${victim} (process ${otherPid}): its tasks are rescheduled on the remaining three`)
+  job.log(`SIGKILL for ${victim} (process ${otherPid}): its tasks are rescheduled on the remaining three`)
 }
 
 async function nextLeader(
@@ -130,11 +130,11 @@ async function nextLeader(
   former: string | undefined,
   signal: AbortSignal,
 ): Promise<Awaited<ReturnType<Mesh['status']>>> {
-  const untilMs = performance.now() + TAKE_OVER_TIMEOUT_MS
+  const untilMs = performance.now() + FAILOVER_TIMEOUT_MS
   for (;;) {
     const status = await mesh.status({ signal })
     if (status.leader !== undefined && status.leader !== former) return status
-    if (performance.now() > untilMs) throw new Error(`no new leader within ${humanMs(TAKE_OVER_TIMEOUT_MS)}`)
+    if (performance.now() > untilMs) throw new Error(`no new leader within ${humanMs(FAILOVER_TIMEOUT_MS)}`)
     await sleep(POLL_MS, { signal })
   }
 }
@@ -167,11 +167,11 @@ class WatchedJob implements Disposable {
   }
 
   /** Attempts beyond the first of each task, by all leaders. */
-  startedAgain(): number {
+  retriedTasks(): number {
     return Math.max(0, this.#startedEarlier + (this.#progress?.started ?? 0) - this.tasks)
   }
 
-  tell(text: string): void {
+  log(text: string): void {
     this.#screen.say(`${colors.dim(this.#clock())}  ${this.#share()}  ${text}`)
   }
 

@@ -5,7 +5,7 @@ import { BOOK } from './files-scene.ts'
 import { readInputs } from './inputs.ts'
 import { countWords } from './oracle.ts'
 import { whole, type Screen } from './screen.ts'
-import { despiteKills } from './survival.ts'
+import { runWithKills } from './survival.ts'
 
 /** Two dozen partitions: few enough to tell apart, and enough for several rounds of tasks. */
 const PARTITION_BYTES = 50 * 1024
@@ -20,7 +20,7 @@ const POLL_MS = 100
 export async function watchedJob(
   screen: Screen,
   local: DemoMesh,
-  onDoor: (url: string) => Promise<void>,
+  onUrl: (url: string) => Promise<void>,
   signal: AbortSignal,
 ): Promise<void> {
   const { book } = await readInputs()
@@ -31,13 +31,13 @@ export async function watchedJob(
   const mesh = await local.connect(signal, attachedTo)
   await mesh.fs.put(BOOK, book, { parents: true, partitionBytes: PARTITION_BYTES, signal })
   screen.scene('The web UI', 'Every peer serves it. "How it works" explains the next job step by step.')
-  await onDoor(await doorOf(mesh, attachedTo, signal))
+  await onUrl(await webUiUrl(mesh, attachedTo, signal))
 
   screen.scene(
     'Two peers die in the middle of a job',
     'It counts the words of Moby-Dick. Its tasks are slowed down; everything else runs normally.',
   )
-  await despiteKills(screen, { local, mesh, attachedTo, signal }, async () => {
+  await runWithKills(screen, { local, mesh, attachedTo, signal }, async () => {
     const counts = await mesh
       .textFile(BOOK)
       .mapPartitions(slowly)
@@ -64,7 +64,7 @@ function slowly<T>(rows: Iterable<T>): Iterable<T> {
 }
 
 /** A door opens a moment after its peer serves. */
-async function doorOf(mesh: Mesh, peer: string, outer: AbortSignal): Promise<string> {
+async function webUiUrl(mesh: Mesh, peer: string, outer: AbortSignal): Promise<string> {
   const signal = AbortSignal.any([outer, AbortSignal.timeout(30_000)])
   for (;;) {
     const url = (await mesh.report({ signal })).peers.find(({ name }) => name === peer)?.vitals?.http

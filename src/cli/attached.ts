@@ -12,7 +12,7 @@ export async function attached<T>(
   work: (mesh: MeshOperations, signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const { connectControl } = await import('../node/control.ts')
-  return await letGoAfter(connectControl, 'shoal', settings, work)
+  return await withConnection(connectControl, 'shoal', settings, work)
 }
 
 /** The same with datasets, for commands that compute. Loading datasets takes as long as loading everything else. */
@@ -21,10 +21,10 @@ export async function attachedToCompute<T>(
   work: (mesh: Mesh, signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const { connect } = await import('../node/index.ts')
-  return await letGoAfter(connect, 'shoal run', settings, work)
+  return await withConnection(connect, 'shoal run', settings, work)
 }
 
-async function letGoAfter<M extends AsyncDisposable, T>(
+async function withConnection<M extends AsyncDisposable, T>(
   open: (options: ControlConnectOptions) => Promise<M>,
   name: string,
   settings: Settings,

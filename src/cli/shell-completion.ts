@@ -2,7 +2,7 @@ import type { Command } from 'commander'
 import { quoted } from './terminal/shell-quote.ts'
 
 /** What may follow the words of a command, such as '/fs/put'; of `shoal` alone ''. */
-interface Place {
+interface CommandNode {
   at: string
   commands: { name: string; text: string }[]
   options: { long: string; short: string | undefined; takesValue: boolean; text: string }[]
@@ -15,11 +15,11 @@ type Shell = 'bash' | 'zsh' | 'fish'
  * command takes other words, the shell completes names of files.
  */
 export function completionFor(shell: Shell, root: Command): string {
-  const places = placesOf(root, '')
-  return { bash, zsh, fish }[shell](places)
+  const nodes = nodesOf(root, '')
+  return { bash, zsh, fish }[shell](nodes)
 }
 
-function placesOf(command: Command, at: string): Place[] {
+function nodesOf(command: Command, at: string): CommandNode[] {
   const commands = command.commands.map(each => ({
     name: each.name(),
     text: firstSentence(each.description()),
@@ -35,7 +35,7 @@ function placesOf(command: Command, at: string): Place[] {
           : [{ long, short: short ?? undefined, takesValue: required, text: firstSentence(description) }],
       ),
     },
-    ...command.commands.flatMap(each => placesOf(each, `${at}/${each.name()}`)),
+    ...command.commands.flatMap(each => nodesOf(each, `${at}/${each.name()}`)),
   ]
 }
 
@@ -44,8 +44,8 @@ function firstSentence(text: string): string {
   return text.split(/(?<=[^.])[.:;](?: |$)| \(/)[0]!
 }
 
-function bash(places: readonly Place[]): string {
-  const cases = places.map(({ at, commands, options }) => {
+function bash(nodes: readonly CommandNode[]): string {
+  const cases = nodes.map(({ at, commands, options }) => {
     const names = commands.map(({ name }) => name).join(' ')
     return `    ${quoted(at)}) commands=${quoted(names)} options=${quoted(options.map(({ long }) => long).join(' '))} ;;`
   })
@@ -53,7 +53,7 @@ function bash(places: readonly Place[]): string {
   local at='' commands='' options='' i word="\${COMP_WORDS[COMP_CWORD]}"
   for ((i = 1; i < COMP_CWORD; i++)); do
     case "$at/\${COMP_WORDS[i]}" in
-      ${wordsOf(places).join(' | ')}) at="$at/\${COMP_WORDS[i]}" ;;
+      ${wordsOf(nodes).join(' | ')}) at="$at/\${COMP_WORDS[i]}" ;;
     esac
   done
   case "$at" in
@@ -66,9 +66,9 @@ complete -o default -F _shoal shoal
 `
 }
 
-function zsh(places: readonly Place[]): string {
+function zsh(nodes: readonly CommandNode[]): string {
   const item = (name: string, text: string): string => quoted(`${name}:${text.replaceAll(':', ' ')}`)
-  const cases = places.map(({ at, commands, options }) => {
+  const cases = nodes.map(({ at, commands, options }) => {
     const names = commands.map(({ name, text }) => item(name, text)).join(' ')
     const longs = options.map(({ long, text }) => item(long, text)).join(' ')
     return `    (${quoted(at)}) commands=(${names}) options=(${longs}) ;;`
@@ -78,7 +78,7 @@ function zsh(places: readonly Place[]): string {
   local -a commands options
   for word in "\${(@)words[2,CURRENT-1]}"; do
     case "$at/$word" in
-      (${wordsOf(places).join('|')}) at="$at/$word" ;;
+      (${wordsOf(nodes).join('|')}) at="$at/$word" ;;
     esac
   done
   case "$at" in
@@ -93,8 +93,8 @@ compdef _shoal shoal
 `
 }
 
-function fish(places: readonly Place[]): string {
-  const lines = places.flatMap(({ at, commands, options }) => {
+function fish(nodes: readonly CommandNode[]): string {
+  const lines = nodes.flatMap(({ at, commands, options }) => {
     const here = `complete -c shoal -n ${quoted(`__shoal_at "${at}"`)}`
     return [
       ...commands.map(({ name, text }) => `${here} -f -a ${name} -d ${quoted(text)}`),
@@ -109,7 +109,7 @@ function fish(places: readonly Place[]): string {
   set -l words (commandline -opc)
   for word in $words[2..]
     switch "$at/$word"
-      case ${wordsOf(places).join(' ')}
+      case ${wordsOf(nodes).join(' ')}
         set at "$at/$word"
     end
   end
@@ -119,6 +119,6 @@ ${lines.join('\n')}
 `
 }
 
-function wordsOf(places: readonly Place[]): string[] {
-  return places.map(({ at }) => at).filter(at => at !== '')
+function wordsOf(nodes: readonly CommandNode[]): string[] {
+  return nodes.map(({ at }) => at).filter(at => at !== '')
 }

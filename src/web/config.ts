@@ -1,6 +1,6 @@
 /** Limits and timers of the HTTP door: unit, reason, what happens at the bound. */
 
-export const DOOR = {
+export const HTTP_SERVER = {
   /** Where a peer serves HTTP unless told otherwise: on loopback… */
   host: '127.0.0.1',
   /** …at the first free port from this one on… */
@@ -8,7 +8,7 @@ export const DOOR = {
   /** …of so many; after them at any free one. */
   portTries: 100,
   /** Pause before a port is tried again that was asked for and is taken: its last holder may be about to end. */
-  portAgainMs: 2_000,
+  portRetryMs: 2_000,
   /** Bytes of a request's line and headers; more get status 431. */
   headerBytes: 16 * 1024,
   /** How long a header may take to arrive; then the request gets status 408. */
@@ -22,13 +22,13 @@ export const DOOR = {
   /** How long an unused connection stays open for the next request. */
   keepAliveMs: 75_000,
   /** How long the rest of an admitted visitor's unwanted body is read and thrown away; then its connection is cut. */
-  dumpMs: 30_000,
+  discardMs: 30_000,
   /** Requests of one connection that wait for their answers; more get status 429. */
   requestsMax: 100,
   /** Connections of which no request was admitted yet. Another one closes the oldest of them. */
-  strangersMax: 200,
+  pendingConnectionsMax: 200,
   /** Connections of admitted visitors. Another one gets status 503. */
-  guestsMax: 1_000,
+  admittedConnectionsMax: 1_000,
   /** How long open answers may go on when the peer stops. */
   closeMs: 1_000,
   /** How long a ticket opens a door: until a browser has started. */
@@ -60,7 +60,7 @@ export const PREVIEW = {
   /** A larger .json file is taken for a document, not for JSON lines, if its first line has more bytes. */
   firstLineBytes: 2 ** 20,
   /** Bytes of a preview; a larger one gets status 413. */
-  answerBytes: 32 * 2 ** 20,
+  responseBytes: 32 * 2 ** 20,
 } as const
 
 export const SQL_API = {

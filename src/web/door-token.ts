@@ -1,5 +1,5 @@
 import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
-import { DOOR } from './config.ts'
+import { HTTP_SERVER } from './config.ts'
 
 /**
  * What opens the HTTP doors of a mesh: 32 hexadecimal digits. Whoever has the mesh's key can compute them; they do not tell the
@@ -13,30 +13,30 @@ export function doorToken(meshKey: Uint8Array): string {
  * Opens one door once, and not for long: for addresses that others may see, as those in the list of processes. A browser gets the
  * cookie for it.
  */
-export function doorTicket(meshKey: Uint8Array, nowMs: number): string {
-  const text = `${(nowMs + DOOR.ticketMs).toString(36)}.${randomBytes(8).toString('hex')}`
+export function loginTicket(meshKey: Uint8Array, nowMs: number): string {
+  const text = `${(nowMs + HTTP_SERVER.ticketMs).toString(36)}.${randomBytes(8).toString('hex')}`
   return `${text}.${sign(meshKey, `shoal http ticket ${text}`)}`
 }
 
 /** Takes each ticket once. */
-export class TicketTaker {
+export class TicketValidator {
   /** Used ones with their ends. */
   readonly #used = new Map<string, number>()
 
-  take(ticket: string, meshKey: Uint8Array, nowMs: number): boolean {
+  redeem(ticket: string, meshKey: Uint8Array, nowMs: number): boolean {
     const [, text = '', end = '', signature = ''] = /^(([\da-z]+)\.\w+)\.(\w+)$/.exec(ticket) ?? []
     const endMs = Number.parseInt(end, 36)
     for (const [used, untilMs] of this.#used) if (untilMs < nowMs) this.#used.delete(used)
-    if (!isSame(signature, sign(meshKey, `shoal http ticket ${text}`))) return false
+    if (!constantTimeEqual(signature, sign(meshKey, `shoal http ticket ${text}`))) return false
     // A peer whose clock is behind takes it for longer, but not for ever.
-    if (!(endMs > nowMs && endMs < nowMs + 10 * DOOR.ticketMs) || this.#used.has(ticket)) return false
+    if (!(endMs > nowMs && endMs < nowMs + 10 * HTTP_SERVER.ticketMs) || this.#used.has(ticket)) return false
     this.#used.set(ticket, endMs)
     return true
   }
 }
 
 /** Takes the same time whatever is given. */
-export function isSame(given: string, wanted: string): boolean {
+export function constantTimeEqual(given: string, wanted: string): boolean {
   return timingSafeEqual(digest(given), digest(wanted))
 }
 

@@ -3,15 +3,15 @@ import { createServer as createSecureServer } from 'node:https'
 import type { AddressInfo, Socket } from 'node:net'
 import { ShoalError, sleep, toWire, type Logger } from '../base/index.ts'
 import type { Mesh } from '../node/index.ts'
-import { Admission } from './admission.ts'
-import { DOOR } from './config.ts'
-import { doorTicket } from './door-token.ts'
+import { AccessControl } from './admission.ts'
+import { HTTP_SERVER } from './config.ts'
+import { loginTicket } from './door-token.ts'
 import { hostAndPort, type HttpAddress } from './http-address.ts'
 import { Router } from './router.ts'
 import { allRoutes } from './routes.ts'
 import { QueryPool } from './sql/query-pool.ts'
-import { UnparsedRequests } from './unparsed-requests.ts'
-import { Visitors } from './visitors.ts'
+import { ClientErrorHandler } from './unparsed-requests.ts'
+import { RequestHandler } from './visitors.ts'
 
 export interface DoorOptions {
   mesh: Mesh
@@ -23,7 +23,7 @@ export interface DoorOptions {
   /** @default loopback, at the first free port from 4040 on */
   at?: Partial<HttpAddress>
   /** The port to try first where none is given, as that of the last time. */
-  likelyPort?: number | undefined
+  preferredPort?: number | undefined
   /** `read`: readers need no token. @default nobody comes in without */
   open?: 'read'
   /**
@@ -50,81 +50,83 @@ export interface Door extends AsyncDisposable {
  */
 export async function openDoor(options: DoorOptions): Promise<Door> {
   const { tls, at = {}, signal, log } = options
-  const host = at.host ?? DOOR.host
+  const host = at.host ?? HTTP_SERVER.host
   const queries = new QueryPool()
-  const visitors = visitorsOf(options, queries)
+  const handler = createHandler(options, queries)
   const settings = {
-    maxHeaderSize: DOOR.headerBytes,
-    headersTimeout: DOOR.headerMs,
+    maxHeaderSize: HTTP_SERVER.headerBytes,
+    headersTimeout: HTTP_SERVER.headerMs,
     // Files take as long as they take. `RequestBody` sees to those that stand still.
     requestTimeout: 0,
     keepAlive: true,
-    keepAliveInitialDelay: DOOR.probeAfterMs,
-    keepAliveTimeout: DOOR.keepAliveMs,
-    connectionsCheckingInterval: DOOR.headerMs / 10,
+    keepAliveInitialDelay: HTTP_SERVER.probeAfterMs,
+    keepAliveTimeout: HTTP_SERVER.keepAliveMs,
+    connectionsCheckingInterval: HTTP_SERVER.headerMs / 10,
   }
   const server =
     tls === undefined
       ? createServer(settings)
-      : createSecureServer({ ...settings, ...tls, handshakeTimeout: DOOR.headerMs })
-  const onRequest: RequestListener = (request, response) => void visitors.receive(request, response)
-  server.on('connection', (socket: Socket) => visitors.places.enter(socket))
+      : createSecureServer({ ...settings, ...tls, handshakeTimeout: HTTP_SERVER.headerMs })
+  const onRequest: RequestListener = (request, response) => void handler.handle(request, response)
+  server.on('connection', (socket: Socket) => handler.connections.add(socket))
   server.on('request', onRequest)
   // Else Node asks for the body before anybody has looked at the request.
   server.on('checkContinue', onRequest)
-  const unparsed = new UnparsedRequests(onRequest)
+  const unparsed = new ClientErrorHandler(onRequest)
   server.on('clientError', (error: Error, socket: Socket) =>
-    unparsed.answer(error, socket, visitors.waitingOn(socket)),
+    unparsed.handle(error, socket, handler.pendingResponses(socket)),
   )
-  for (const port of ports(at.port, options.likelyPort)) {
+  for (const port of ports(at.port, options.preferredPort)) {
     signal.throwIfAborted()
     const isOpen = await listen(server, host, port)
     if (isOpen) break
     if (port !== at.port) continue
     log.warn({ address: hostAndPort(host, port) }, 'the port for HTTP is taken; trying again')
-    await sleep(DOOR.portAgainMs, { signal })
+    await sleep(HTTP_SERVER.portRetryMs, { signal })
   }
   server.on('error', error => log.warn({ error: toWire(error) }, 'a connection could not be accepted'))
   // It must not keep a process that has nothing else to do.
   server.unref()
   const { port } = server.address() as AddressInfo
-  const name = host === '0.0.0.0' || host === '::' ? (options.hosts?.[0] ?? DOOR.host) : host
+  const name = host === '0.0.0.0' || host === '::' ? (options.hosts?.[0] ?? HTTP_SERVER.host) : host
   const url = `${tls === undefined ? 'http' : 'https'}://${hostAndPort(name, port)}/`
   log.info({ url }, 'serves HTTP')
   return {
     port,
     url,
     async [Symbol.asyncDispose]() {
-      visitors.close()
+      handler.close()
       server.close()
       server.closeIdleConnections()
-      const timer = setTimeout(() => server.closeAllConnections(), DOOR.closeMs)
-      if (server.listening || visitors.places.count > 0) await new Promise(done => server.once('close', done))
+      const timer = setTimeout(() => server.closeAllConnections(), HTTP_SERVER.closeMs)
+      if (server.listening || handler.connections.count > 0)
+        await new Promise(done => server.once('close', done))
       clearTimeout(timer)
       await queries[Symbol.asyncDispose]()
     },
   }
 }
 
-function visitorsOf(options: DoorOptions, queries: QueryPool): Visitors {
+function createHandler(options: DoorOptions, queries: QueryPool): RequestHandler {
   const { mesh, meshId, meshKey, addresses, open, hosts = [], tls, log } = options
-  const ticket = (): string => doorTicket(meshKey(), Date.now())
+  const ticket = (): string => loginTicket(meshKey(), Date.now())
   const router = new Router(allRoutes({ mesh, ticket, queries, addresses, meshKey, log }))
-  const admission = new Admission({
+  const access = new AccessControl({
     meshKey,
     meshId,
     ...(open === undefined ? {} : { open }),
     hosts: hosts.map(host => host.toLowerCase()),
     isSecure: tls !== undefined,
   })
-  return new Visitors(admission, router, log)
+  return new RequestHandler(access, router, log)
 }
 
 /** A port that was asked for comes again and again. */
-function* ports(asked: number | undefined, likely: number | undefined): Generator<number> {
-  if (asked !== undefined) for (;;) yield asked
-  if (likely !== undefined) yield likely
-  for (let port: number = DOOR.port; port < DOOR.port + DOOR.portTries; port++) yield port
+function* ports(requested: number | undefined, preferred: number | undefined): Generator<number> {
+  if (requested !== undefined) for (;;) yield requested
+  if (preferred !== undefined) yield preferred
+  for (let port: number = HTTP_SERVER.port; port < HTTP_SERVER.port + HTTP_SERVER.portTries; port++)
+    yield port
   yield 0
 }
 

@@ -1,33 +1,33 @@
 import type { PeerStatus } from '../node/index.ts'
-import { DOOR } from './config.ts'
+import { HTTP_SERVER } from './config.ts'
 import { text, type Route, type RouteParts } from './route.ts'
 
 /** For load balancers and container engines, which have no token: they hear a word, and why not. */
 export function healthRoutes({ mesh }: RouteParts): Route[] {
-  let looked: { atMs: number; status: Promise<PeerStatus> } | undefined
+  let cached: { atMs: number; status: Promise<PeerStatus> } | undefined
   const recent = async (): Promise<PeerStatus> => {
     const nowMs = performance.now()
-    if (looked === undefined || nowMs - looked.atMs > DOOR.readyAgeMs)
-      looked = { atMs: nowMs, status: mesh.status() }
-    return await looked.status
+    if (cached === undefined || nowMs - cached.atMs > HTTP_SERVER.readyAgeMs)
+      cached = { atMs: nowMs, status: mesh.status() }
+    return await cached.status
   }
   return [
     // The page of another peer asks this, to find one that lives.
-    { method: 'GET', path: '/healthz', open: true, answer: () => forAll(text('ok')) },
+    { method: 'GET', path: '/healthz', open: true, handle: () => allowCrossOrigin(text('ok')) },
     {
       method: 'GET',
       path: '/readyz',
       open: true,
-      answer: async () => {
+      handle: async () => {
         const why = whyNotReady(await recent())
-        return forAll(why === undefined ? text('ready') : text(why, 503))
+        return allowCrossOrigin(why === undefined ? text('ready') : text(why, 503))
       },
     },
   ]
 }
 
-function forAll(answer: ReturnType<typeof text>): ReturnType<typeof text> {
-  return { ...answer, headers: { ...answer.headers, 'cross-origin-resource-policy': 'cross-origin' } }
+function allowCrossOrigin(reply: ReturnType<typeof text>): ReturnType<typeof text> {
+  return { ...reply, headers: { ...reply.headers, 'cross-origin-resource-policy': 'cross-origin' } }
 }
 
 /** Undefined when the peer takes part in a mesh that has a leader. */

@@ -1,5 +1,5 @@
 import { ShoalError } from '../base/index.ts'
-import { DOOR } from './config.ts'
+import { HTTP_SERVER } from './config.ts'
 
 /** Where to serve HTTP. Without a port: at the first free one. */
 export interface HttpAddress {
@@ -11,7 +11,7 @@ export interface HttpAddress {
 export function parseHttpAddress(text: string, option = '--http'): HttpAddress {
   const isPort = /^\d+$/.test(text)
   // Of a scheme that it does not know, URL takes neither 80 for the default nor 4040 for an address.
-  const url = URL.parse(`shoal://${isPort ? `${DOOR.host}:${text}` : text}`)
+  const url = URL.parse(`shoal://${isPort ? `${HTTP_SERVER.host}:${text}` : text}`)
   if (url !== null && url.hostname !== '' && url.href === `shoal://${url.host}`) {
     const host = url.hostname.replaceAll(/[[\]]/g, '')
     return url.port === '' ? { host } : { host, port: Number(url.port) }

@@ -1,21 +1,21 @@
 import { collect, ShoalError, withDeadline } from '../base/index.ts'
 import type { FileEntry } from '../dht/client.ts'
 import type { Mesh } from '../node/index.ts'
-import { beginningOf } from './api/file-answers.ts'
+import { fileHead } from './api/file-answers.ts'
 import { formatOf } from './api/table-format.ts'
 import { PREVIEW } from './config.ts'
-import type { Answer, Route, RouteParts, Visit } from './route.ts'
+import type { Reply, Route, RouteParts, RequestContext } from './route.ts'
 import type { SqlParts } from './sql/sql-routes.ts'
 
 /** The first rows of a file or directory. As a POST it needs the token, so anonymous readers start no query process. */
 export function previewRoutes(parts: RouteParts & SqlParts): Route[] {
-  return [{ method: 'POST', path: '/api/v1/files/preview', answer: visit => answer(parts, visit) }]
+  return [{ method: 'POST', path: '/api/v1/files/preview', handle: context => handlePreview(parts, context) }]
 }
 
-async function answer(
+async function handlePreview(
   { mesh, queries, addresses, meshKey }: RouteParts & SqlParts,
-  { url, signal }: Visit,
-): Promise<Answer> {
+  { url, signal }: RequestContext,
+): Promise<Reply> {
   using deadline = withDeadline('the preview', PREVIEW.timeoutMs, signal)
   // Only paths of the mesh pass: the query process would also read those of this machine, and URLs.
   const entry = await mesh.fs.stat(url.searchParams.get('path') ?? '/', { signal: deadline })
@@ -32,7 +32,7 @@ async function answer(
   )
   return {
     headers: { 'content-type': 'application/json; charset=utf-8' },
-    body: await collect(pieces, PREVIEW.answerBytes),
+    body: await collect(pieces, PREVIEW.responseBytes),
   }
 }
 
@@ -46,7 +46,7 @@ async function refuseCostly(mesh: Mesh, entry: FileEntry, signal: AbortSignal): 
       throw noPreview(path, `the schema depends on all of its ${files.toLocaleString('en-US')} files`)
   } else if (format === 'xlsx') throw noPreview(path, 'a workbook can only be read whole')
   else if ((format === 'json' || format === undefined) && sizeBytes > PREVIEW.documentBytes) {
-    const { text = '' } = await beginningOf(mesh, path, signal, PREVIEW.firstLineBytes)
+    const { text = '' } = await fileHead(mesh, path, signal, PREVIEW.firstLineBytes)
     if (isDocument(text)) throw noPreview(path, 'a JSON document can only be read whole, unlike JSON lines')
   }
 }

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { ShoalError, untilAborted } from '../base/index.ts'
-import { DOOR } from './config.ts'
+import { HTTP_SERVER } from './config.ts'
 
 /**
  * The body of a request. A client that asks before it sends (`Expect: 100-continue`) is told to go on when somebody begins to
@@ -18,7 +18,7 @@ export class RequestBody implements AsyncIterable<Uint8Array> {
     this.#signal = signal
   }
 
-  get stoodStill(): boolean {
+  get hasTimedOut(): boolean {
     return this.#idle.signal.aborted
   }
 
@@ -27,7 +27,7 @@ export class RequestBody implements AsyncIterable<Uint8Array> {
     let isWaiting = true
     const timer = setTimeout(() => {
       if (isWaiting) this.#idle.abort(timeout())
-    }, DOOR.bodyIdleMs)
+    }, HTTP_SERVER.bodyIdleMs)
     // A reader that gives up must leave the connection open for the answer that says why.
     const chunks = this.#request.iterator({ destroyOnReturn: false })
     try {
@@ -50,15 +50,15 @@ export class RequestBody implements AsyncIterable<Uint8Array> {
  * Reads what is left of a body that nobody wanted, for a while: many clients look at the answer only when they have sent all, and
  * would report a broken connection instead of the cause.
  */
-export function dumpBody(request: IncomingMessage): void {
+export function discardBody(request: IncomingMessage): void {
   if (request.destroyed) return
   request.on('data', () => {}).on('error', () => {})
   if (request.complete) return
-  const timer = setTimeout(() => request.destroy(), DOOR.dumpMs).unref()
+  const timer = setTimeout(() => request.destroy(), HTTP_SERVER.discardMs).unref()
   request.once('close', () => clearTimeout(timer))
 }
 
 function timeout(): ShoalError {
-  const details = { what: 'the body of the request', timeoutMs: DOOR.bodyIdleMs }
-  return new ShoalError('TIMEOUT', details, `nothing of the body came for ${DOOR.bodyIdleMs / 1000} s`)
+  const details = { what: 'the body of the request', timeoutMs: HTTP_SERVER.bodyIdleMs }
+  return new ShoalError('TIMEOUT', details, `nothing of the body came for ${HTTP_SERVER.bodyIdleMs / 1000} s`)
 }

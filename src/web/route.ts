@@ -2,7 +2,7 @@ import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http'
 import type { Mesh } from '../node/index.ts'
 
 /** A request that was let in, as a route sees it. */
-export interface Visit {
+export interface RequestContext {
   readonly request: IncomingMessage
   /** As the client wrote it. Its path is still percent-encoded. */
   readonly url: URL
@@ -22,7 +22,7 @@ export interface Visit {
   readonly body: AsyncIterable<Uint8Array>
 }
 
-export interface Answer {
+export interface Reply {
   /** @default 200 */
   status?: number
   headers?: OutgoingHttpHeaders
@@ -40,11 +40,11 @@ export interface Route {
   /** Anybody may ask. @default false */
   open?: true
   /** What it throws becomes an answer with a fitting status and the error as `--json` prints it. */
-  answer(visit: Visit): Answer | Promise<Answer>
+  handle(context: RequestContext): Reply | Promise<Reply>
   /** Answers what was thrown, where a protocol has its own form for that. */
-  failure?: (error: unknown, request: IncomingMessage) => Answer
+  onError?: (error: unknown, request: IncomingMessage) => Reply
   /** Answers a visitor who is not let in, likewise. @default a line of text */
-  refusal?: (message: string, status: number) => Answer
+  onDenied?: (message: string, status: number) => Reply
 }
 
 /** What routes may use. */
@@ -54,7 +54,7 @@ export interface RouteParts {
   ticket: () => string
 }
 
-export function json(value: unknown, status = 200): Answer {
+export function json(value: unknown, status = 200): Reply {
   return {
     status,
     headers: { 'content-type': 'application/json; charset=utf-8' },
@@ -62,6 +62,6 @@ export function json(value: unknown, status = 200): Answer {
   }
 }
 
-export function text(body: string, status = 200): Answer {
+export function text(body: string, status = 200): Reply {
   return { status, headers: { 'content-type': 'text/plain; charset=utf-8' }, body: `${body}\n` }
 }

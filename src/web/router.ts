@@ -2,7 +2,7 @@ import findMyWay from 'find-my-way'
 import type { Route } from './route.ts'
 
 /** A route that fits a request, with the decoded parts of its path. */
-export interface Found {
+export interface RouteMatch {
   route: Route
   params: Record<string, string | undefined>
 }
@@ -18,10 +18,10 @@ export class Router {
     }
   }
 
-  find(method: string, path: string): Found | undefined {
+  find(method: string, path: string): RouteMatch | undefined {
     const found = this.#tree.find(method as findMyWay.HTTPMethod, path)
     if (found === null) return undefined
-    const { store, params } = found as { store: Route; params: Found['params'] }
+    const { store, params } = found as { store: Route; params: RouteMatch['params'] }
     return { route: store, params }
   }
 }

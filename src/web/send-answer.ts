@@ -1,9 +1,9 @@
 import { once } from 'node:events'
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http'
 import { ShoalError, toWire, withDeadline } from '../base/index.ts'
-import { DOOR } from './config.ts'
-import { dumpBody } from './request-body.ts'
-import { json, type Answer } from './route.ts'
+import { HTTP_SERVER } from './config.ts'
+import { discardBody } from './request-body.ts'
+import { json, type Reply } from './route.ts'
 
 /** For all answers, unless they say otherwise: what users stored must not run as part of our page. */
 const HEADERS = {
@@ -15,10 +15,10 @@ const HEADERS = {
 } as const
 
 /** Sends an answer, a stream as fast as the client takes it. @throws what the stream does, and TIMEOUT when nobody reads */
-export async function sendAnswer(
+export async function sendReply(
   request: IncomingMessage,
   response: ServerResponse,
-  { status = 200, headers = {}, body = '' }: Answer,
+  { status = 200, headers = {}, body = '' }: Reply,
   signal: AbortSignal,
 ): Promise<void> {
   const isWhole = typeof body === 'string' || body instanceof Uint8Array
@@ -34,11 +34,11 @@ export async function sendAnswer(
     }
     response.end()
   }
-  dumpBody(request)
+  discardBody(request)
 }
 
 async function drained(response: ServerResponse, signal: AbortSignal): Promise<void> {
-  using deadline = withDeadline('the reader of an answer', DOOR.readerIdleMs, signal)
+  using deadline = withDeadline('the reader of an answer', HTTP_SERVER.readerIdleMs, signal)
   await once(response, 'drain', { signal: deadline })
 }
 
@@ -83,8 +83,8 @@ function statusOf(error: unknown): number {
 }
 
 /** The error as `--json` prints it. */
-export function errorAnswer(error: unknown, status = statusOf(error), headers?: OutgoingHttpHeaders): Answer {
+export function errorReply(error: unknown, status = statusOf(error), headers?: OutgoingHttpHeaders): Reply {
   const { code, message, details } = toWire(error)
-  const answer = json({ error: { code, message, details } }, status)
-  return { ...answer, headers: { ...answer.headers, ...headers } }
+  const reply = json({ error: { code, message, details } }, status)
+  return { ...reply, headers: { ...reply.headers, ...headers } }
 }

@@ -1,7 +1,7 @@
 import { createServer, STATUS_CODES, type RequestListener, type Server } from 'node:http'
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
-import { DOOR } from './config.ts'
+import { HTTP_SERVER } from './config.ts'
 
 /** What Node's parser says of a request that it does not take. */
 interface ParseError extends Error {
@@ -20,13 +20,13 @@ const STATUS: Partial<Record<string, number>> = {
  * Answers requests that Node's parser refuses. Most get a status. But Hadoop's client writes letters beyond ASCII into the path as
  * they are, and HDFS takes that: such a request is percent-encoded and parsed again, and is then admitted or not like any other.
  */
-export class UnparsedRequests {
+export class ClientErrorHandler {
   /** It listens nowhere. */
   readonly #parser: Server
-  readonly #answered = new WeakSet<Socket>()
+  readonly #handled = new WeakSet<Socket>()
 
   constructor(onRequest: RequestListener) {
-    this.#parser = createServer({ maxHeaderSize: DOOR.headerBytes }, (request, response) => {
+    this.#parser = createServer({ maxHeaderSize: HTTP_SERVER.headerBytes }, (request, response) => {
       // The connection's own parser cannot go on after its error.
       response.shouldKeepAlive = false
       onRequest(request, response)
@@ -34,12 +34,12 @@ export class UnparsedRequests {
   }
 
   /** @param waiting the answers that the connection has not got whole yet */
-  answer(error: ParseError, socket: Socket, waiting: readonly { headersSent: boolean }[]): void {
-    if (this.#answered.has(socket)) return
-    this.#answered.add(socket)
+  handle(error: ParseError, socket: Socket, waiting: readonly { headersSent: boolean }[]): void {
+    if (this.#handled.has(socket)) return
+    this.#handled.add(socket)
     const head = waiting.length === 0 ? encodedHead(error) : undefined
     if (head !== undefined) {
-      this.#parser.emit('connection', standIn(socket.pause(), head))
+      this.#parser.emit('connection', replayStream(socket.pause(), head))
       return
     }
     const status = STATUS[error.code ?? ''] ?? 400
@@ -62,7 +62,7 @@ function encodedHead({ code, rawPacket }: ParseError): Buffer | undefined {
 }
 
 /** A connection that has brought this head, and writes to the socket. */
-function standIn(socket: Socket, head: Buffer): Duplex {
+function replayStream(socket: Socket, head: Buffer): Duplex {
   const stream = new Duplex({
     read() {},
     write: (chunk: Buffer, _encoding, done) => void socket.write(chunk, done),

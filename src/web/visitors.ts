@@ -1,70 +1,70 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { ShoalError, toWire, type Logger } from '../base/index.ts'
-import { isRead, type Admission } from './admission.ts'
-import { DOOR } from './config.ts'
-import { Places } from './places.ts'
+import { isRead, type AccessControl } from './admission.ts'
+import { HTTP_SERVER } from './config.ts'
+import { ConnectionLimits } from './places.ts'
 import { RequestBody } from './request-body.ts'
-import { text, type Answer } from './route.ts'
-import type { Found, Router } from './router.ts'
-import { errorAnswer, sendAnswer } from './send-answer.ts'
+import { text, type Reply } from './route.ts'
+import type { RouteMatch, Router } from './router.ts'
+import { errorReply, sendReply } from './send-answer.ts'
 
 /** Looks at each request, lets it in or not, and answers it. */
-export class Visitors {
-  readonly places = new Places(DOOR)
-  readonly #admission: Admission
+export class RequestHandler {
+  readonly connections = new ConnectionLimits(HTTP_SERVER)
+  readonly #access: AccessControl
   readonly #router: Router
   readonly #log: Logger
   #stopped: ShoalError | undefined
   /** The open answers of each connection, and what calls each off. */
   readonly #open = new Map<Socket, Map<ServerResponse, AbortController>>()
 
-  constructor(admission: Admission, router: Router, log: Logger) {
-    this.#admission = admission
+  constructor(access: AccessControl, router: Router, log: Logger) {
+    this.#access = access
     this.#router = router
     this.#log = log
   }
 
   /** The answers that a connection has not got whole yet. */
-  waitingOn(socket: Socket): ServerResponse[] {
+  pendingResponses(socket: Socket): ServerResponse[] {
     return [...(this.#open.get(socket)?.keys() ?? [])]
   }
 
   close(): void {
     this.#stopped = new ShoalError('CANCELLED', { what: 'this peer' }, 'this peer is stopping')
-    for (const answers of this.#open.values())
-      for (const answer of answers.values()) answer.abort(this.#stopped)
+    for (const responses of this.#open.values())
+      for (const reply of responses.values()) reply.abort(this.#stopped)
   }
 
   #openOn(socket: Socket): Map<ServerResponse, AbortController> {
     const known = this.#open.get(socket)
     if (known !== undefined) return known
-    const answers = new Map<ServerResponse, AbortController>()
-    this.#open.set(socket, answers)
+    const responses = new Map<ServerResponse, AbortController>()
+    this.#open.set(socket, responses)
     // An answer that waits behind another one hears nothing of the end of its connection.
     socket.once('close', () => {
       this.#open.delete(socket)
-      for (const answer of answers.values()) answer.abort(readerGone())
+      for (const reply of responses.values()) reply.abort(clientGone())
     })
-    return answers
+    return responses
   }
 
-  async receive(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { socket } = request
     const ended = new AbortController()
     const { signal } = ended
     const waiting = this.#openOn(socket).set(response, ended)
     response.once('close', () => {
       waiting.delete(response)
-      ended.abort(readerGone())
+      ended.abort(clientGone())
     })
     if (this.#stopped !== undefined) ended.abort(this.#stopped)
     try {
-      const answer =
-        waiting.size > DOOR.requestsMax
-          ? lastly(text('Too many requests wait on this connection.', 429))
-          : await this.#answer(request, response, signal)
-      await sendAnswer(request, response, answer, signal)
+      const reply =
+        waiting.size > HTTP_SERVER.requestsMax
+          ? withConnectionClose(text('Too many requests wait on this connection.', 429))
+          : await this.#dispatch(request, response, signal)
+      await sendReply(request, response, reply, signal)
     } catch (error) {
       if (!signal.aborted)
         this.#log.debug({ url: pathOf(request), error: toWire(error) }, 'a response was aborted')
@@ -73,49 +73,52 @@ export class Visitors {
     }
   }
 
-  async #answer(request: IncomingMessage, response: ServerResponse, signal: AbortSignal): Promise<Answer> {
-    const url = request.url?.startsWith('/') === true ? URL.parse(`http://door${request.url}`) : null
-    if (url === null) return lastly(text('The request names no path.', 400))
+  async #dispatch(request: IncomingMessage, response: ServerResponse, signal: AbortSignal): Promise<Reply> {
+    const url = request.url?.startsWith('/') === true ? URL.parse(`http://server${request.url}`) : null
+    if (url === null) return withConnectionClose(text('The request names no path.', 400))
     if (!isDecodable(pathOf(request)))
-      return lastly(text('The path is not percent-encoded UTF-8: a % in a name is written %25.', 400))
+      return withConnectionClose(
+        text('The path is not percent-encoded UTF-8: a % in a name is written %25.', 400),
+      )
     const found = this.#router.find(request.method ?? '', url.pathname)
-    if (isRead(request) && hasBody(request)) return lastly(text('A request that reads has no body.', 413))
-    const refusal = this.#admission.answer(request, url, found?.route)
-    if (refusal !== undefined) return lastly(refusal)
-    if (found?.route.open !== true && !this.places.admit(request.socket))
-      return lastly(text('Too many connections are open.', 503))
+    if (isRead(request) && hasBody(request))
+      return withConnectionClose(text('A request that reads has no body.', 413))
+    const refusal = this.#access.check(request, url, found?.route)
+    if (refusal !== undefined) return withConnectionClose(refusal)
+    if (found?.route.open !== true && !this.connections.admit(request.socket))
+      return withConnectionClose(text('Too many connections are open.', 503))
     if (found === undefined) return text(`There is nothing at ${url.pathname}.`, 404)
-    return await this.#visit(found, request, response, url, signal)
+    return await this.#runRoute(found, request, response, url, signal)
   }
 
-  async #visit(
-    { route, params }: Found,
+  async #runRoute(
+    { route, params }: RouteMatch,
     request: IncomingMessage,
     response: ServerResponse,
     url: URL,
     signal: AbortSignal,
-  ): Promise<Answer> {
+  ): Promise<Reply> {
     const body = new RequestBody(request, response, signal)
     try {
-      const hasToken = (): boolean => this.#admission.knows(request, url)
-      return await route.answer({ request, url, params, hasToken, signal, body })
+      const hasToken = (): boolean => this.#access.isAuthenticated(request, url)
+      return await route.handle({ request, url, params, hasToken, signal, body })
     } catch (error) {
-      const answer = route.failure?.(error, request) ?? errorAnswer(error)
-      if (body.stoodStill) return lastly({ ...answer, status: 408 })
-      if (answer.status === 500 && !signal.aborted)
+      const reply = route.onError?.(error, request) ?? errorReply(error)
+      if (body.hasTimedOut) return withConnectionClose({ ...reply, status: 408 })
+      if (reply.status === 500 && !signal.aborted)
         this.#log.warn({ url: pathOf(request), error: toWire(error) }, 'a request failed')
-      return answer
+      return reply
     }
   }
 }
 
-function readerGone(): ShoalError {
+function clientGone(): ShoalError {
   return new ShoalError('CANCELLED', { what: 'the answer: its reader is gone' })
 }
 
 /** The connection ends with this answer. */
-function lastly(answer: Answer): Answer {
-  return { ...answer, headers: { ...answer.headers, connection: 'close' } }
+function withConnectionClose(reply: Reply): Reply {
+  return { ...reply, headers: { ...reply.headers, connection: 'close' } }
 }
 
 function hasBody({ headers }: IncomingMessage): boolean {

@@ -7,13 +7,13 @@ import { InProcessMesh } from './in-process-mesh.ts'
 import { WebHdfsClient } from './webhdfs-client.ts'
 
 /** One peer with its door in this process, for all tests of a file. */
-export function useDoor(onOpen: (mesh: Mesh, client: WebHdfsClient) => void): void {
+export function useHttpServer(onOpen: (mesh: Mesh, client: WebHdfsClient) => void): void {
   const stack = new AsyncDisposableStack()
   beforeAll(async () => {
     const peer = stack.use(await InProcessMesh.start(1)).peers[0]!
     const { mesh, meshId } = peer
     const { signal } = new AbortController()
-    const door = stack.use(
+    const server = stack.use(
       await openDoor({
         mesh,
         meshId,
@@ -24,7 +24,7 @@ export function useDoor(onOpen: (mesh: Mesh, client: WebHdfsClient) => void): vo
         signal,
       }),
     )
-    onOpen(mesh, new WebHdfsClient(door.url, doorToken(peer.meshKey())))
+    onOpen(mesh, new WebHdfsClient(server.url, doorToken(peer.meshKey())))
   })
   afterAll(() => stack.disposeAsync())
 }

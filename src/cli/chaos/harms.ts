@@ -5,10 +5,10 @@ import type { HistoryRecorder } from '../../chaos/index.ts'
 import { blockDataPath } from '../../dht/index.ts'
 import type { Mesh, MeshDirectory } from '../../node/index.ts'
 import { killWorker } from './kill-worker.ts'
-import type { HarmName } from './names.ts'
+import type { FaultName } from './names.ts'
 import { runningPeers, startPeer, type RunningPeer } from '../peer/local-peers.ts'
 
-export interface HarmParts {
+export interface FaultContext {
   directory: MeshDirectory
   random: Random
   recorder: HistoryRecorder
@@ -23,14 +23,14 @@ export interface HarmParts {
 }
 
 /** Bounds for the time that a peer stays dead, paused, cut off or without a disk. */
-const TROUBLE_MS_MIN = 1_000
-const TROUBLE_MS_MAX = 6_000
+const FAULT_MS_MIN = 1_000
+const FAULT_MS_MAX = 6_000
 const CORRUPT_FILE_BYTES = 200_000
 
-type Harm = (peers: readonly RunningPeer[], parts: HarmParts) => Promise<string>
+type Fault = (peers: readonly RunningPeer[], context: FaultContext) => Promise<string>
 
 /** Each harm begins, ends, and says what it was. */
-const HARMS: Record<HarmName, Harm> = {
+const FAULTS: Record<FaultName, Fault> = {
   kill,
   'kill-worker': killOneWorker,
   pause,
@@ -40,31 +40,31 @@ const HARMS: Record<HarmName, Harm> = {
 }
 
 /** Does one harm. @returns what was done, for people @throws when the mesh did not recover from it */
-export async function harm(name: HarmName, parts: HarmParts): Promise<string> {
-  const peers = shuffled(parts.random, await runningPeers(parts.directory))
-  return await HARMS[name](peers, parts)
+export async function injectFault(name: FaultName, context: FaultContext): Promise<string> {
+  const peers = shuffled(context.random, await runningPeers(context.directory))
+  return await FAULTS[name](peers, context)
 }
 
-async function kill(peers: readonly RunningPeer[], parts: HarmParts): Promise<string> {
+async function kill(peers: readonly RunningPeer[], context: FaultContext): Promise<string> {
   const { name, pid } = first(peers)
-  const ms = troubleMs(parts.random)
+  const ms = faultMs(context.random)
   process.kill(pid, 'SIGKILL')
   // The peer is started again even when the run is cancelled.
-  await sleep(ms, parts).catch(() => {})
-  await startAgain(parts, name)
+  await sleep(ms, context).catch(() => {})
+  await restartPeer(context, name)
   return `killed ${name}, started it again after ${ms} ms`
 }
 
 /** Costs a job some time, and nobody else anything. */
-async function killOneWorker(peers: readonly RunningPeer[], parts: HarmParts): Promise<string> {
-  const mesh = await parts.attach(undefined, parts.signal)
+async function killOneWorker(peers: readonly RunningPeer[], context: FaultContext): Promise<string> {
+  const mesh = await context.attach(undefined, context.signal)
   let done: string
   try {
-    done = await killWorker(mesh, peers, parts)
+    done = await killWorker(mesh, peers, context)
   } finally {
     await mesh.close()
   }
-  const pids = new Set((await runningPeers(parts.directory)).map(({ pid }) => pid))
+  const pids = new Set((await runningPeers(context.directory)).map(({ pid }) => pid))
   const ended = peers.filter(({ pid }) => !pids.has(pid)).map(({ name }) => name)
   if (ended.length === 0) return done
   const reason = `${ended.join(', ')} exited when a worker was killed`
@@ -72,8 +72,8 @@ async function killOneWorker(peers: readonly RunningPeer[], parts: HarmParts): P
 }
 
 /** Starts a peer of the local mesh that does not run. */
-export async function startAgain(
-  { directory, workers, allowChaos }: Pick<HarmParts, 'directory' | 'workers' | 'allowChaos'>,
+export async function restartPeer(
+  { directory, workers, allowChaos }: Pick<FaultContext, 'directory' | 'workers' | 'allowChaos'>,
   name: string,
 ): Promise<void> {
   const join = (await directory.peers()).flatMap(({ addresses }) => addresses)
@@ -81,42 +81,42 @@ export async function startAgain(
   await startPeer(directory, { name, workers, allowChaos, join, signal })
 }
 
-async function pause(peers: readonly RunningPeer[], parts: HarmParts): Promise<string> {
+async function pause(peers: readonly RunningPeer[], context: FaultContext): Promise<string> {
   const { name, pid } = first(peers)
-  const ms = troubleMs(parts.random)
+  const ms = faultMs(context.random)
   process.kill(pid, 'SIGSTOP')
   try {
-    await sleep(ms, parts)
+    await sleep(ms, context)
   } finally {
     process.kill(pid, 'SIGCONT')
   }
   return `paused ${name} for ${ms} ms`
 }
 
-async function cut(peers: readonly RunningPeer[], parts: HarmParts): Promise<string> {
-  const ms = troubleMs(parts.random)
-  const few = peers.slice(0, Math.max(1, Math.floor((peers.length - 1) / 2)))
-  const ids = await idsOf(parts)
-  const others = [...ids].filter(([name]) => !few.some(peer => peer.name === name)).map(([, id]) => id)
-  for (const peer of few) {
-    const mesh = await parts.attach(peer, parts.signal)
+async function cut(peers: readonly RunningPeer[], context: FaultContext): Promise<string> {
+  const ms = faultMs(context.random)
+  const minority = peers.slice(0, Math.max(1, Math.floor((peers.length - 1) / 2)))
+  const ids = await idsOf(context)
+  const others = [...ids].filter(([name]) => !minority.some(peer => peer.name === name)).map(([, id]) => id)
+  for (const peer of minority) {
+    const mesh = await context.attach(peer, context.signal)
     try {
-      await ordered(mesh.cutOff(others, ms, parts))
+      await requireChaosAllowed(mesh.cutOff(others, ms, context))
     } finally {
       await mesh.close()
     }
   }
-  await sleep(ms, parts)
-  return `cut ${few.map(({ name }) => name).join(', ')} off from the others for ${ms} ms`
+  await sleep(ms, context)
+  return `cut ${minority.map(({ name }) => name).join(', ')} off from the others for ${ms} ms`
 }
 
-async function fill(peers: readonly RunningPeer[], parts: HarmParts): Promise<string> {
-  const ms = troubleMs(parts.random)
+async function fill(peers: readonly RunningPeer[], context: FaultContext): Promise<string> {
+  const ms = faultMs(context.random)
   const peer = first(peers)
-  const mesh = await parts.attach(peer, parts.signal)
+  const mesh = await context.attach(peer, context.signal)
   try {
-    await ordered(mesh.fillDisk(ms, parts))
-    await sleep(ms, parts)
+    await requireChaosAllowed(mesh.fillDisk(ms, context))
+    await sleep(ms, context)
   } finally {
     await mesh.close()
   }
@@ -124,11 +124,11 @@ async function fill(peers: readonly RunningPeer[], parts: HarmParts): Promise<st
 }
 
 /** Flips a byte in one copy of a new file, and reads the file through the peer that has this copy. */
-async function corrupt(peers: readonly RunningPeer[], parts: HarmParts): Promise<string> {
-  const { random, recorder, directory, signal } = parts
-  const path = `${parts.path}/${parts.round}`
-  const content = `${parts.round} `.repeat(CORRUPT_FILE_BYTES / 10)
-  const mesh = await parts.attach(undefined, signal)
+async function corrupt(peers: readonly RunningPeer[], context: FaultContext): Promise<string> {
+  const { random, recorder, directory, signal } = context
+  const path = `${context.path}/${context.round}`
+  const content = `${context.round} `.repeat(CORRUPT_FILE_BYTES / 10)
+  const mesh = await context.attach(undefined, signal)
   let victim: RunningPeer
   try {
     const created = recorder.begin('chaos', 'create', path, content)
@@ -136,7 +136,7 @@ async function corrupt(peers: readonly RunningPeer[], parts: HarmParts): Promise
     created.end({ ok: null })
     const { partitions } = await mesh.fs.locate(path, { signal })
     const [place] = partitions
-    const ids = await idsOf(parts)
+    const ids = await idsOf(context)
     const holders = peers.filter(({ name }) => place?.holders.some(holder => holder === ids.get(name)))
     if (place === undefined || holders.length < 2)
       return 'nothing: a replica is corrupted only if there is another one'
@@ -145,7 +145,7 @@ async function corrupt(peers: readonly RunningPeer[], parts: HarmParts): Promise
   } finally {
     await mesh.close()
   }
-  const reader = await parts.attach(victim, signal)
+  const reader = await context.attach(victim, signal)
   try {
     const read = recorder.begin('chaos', 'read', path)
     read.end({ ok: await textOf(reader.fs.get(path, { signal })) })
@@ -166,7 +166,7 @@ async function flip(path: string, random: Random): Promise<void> {
   await file.sync()
 }
 
-async function idsOf({ attach, signal }: HarmParts): Promise<Map<string, string>> {
+async function idsOf({ attach, signal }: FaultContext): Promise<Map<string, string>> {
   const mesh = await attach(undefined, signal)
   try {
     const { members } = await mesh.status({ signal })
@@ -176,9 +176,9 @@ async function idsOf({ attach, signal }: HarmParts): Promise<Map<string, string>
   }
 }
 
-async function ordered(order: Promise<void>): Promise<void> {
+async function requireChaosAllowed(request: Promise<void>): Promise<void> {
   try {
-    await order
+    await request
   } catch (error) {
     if (!hasCode(error, 'UNKNOWN_MESSAGE')) throw error
     throw new ShoalError(
@@ -196,8 +196,8 @@ function first(peers: readonly RunningPeer[]): RunningPeer {
   throw new ShoalError('UNREACHABLE', { peer: '' }, 'no peer of the local mesh runs')
 }
 
-function troubleMs(random: Random): number {
-  return TROUBLE_MS_MIN + below(random, TROUBLE_MS_MAX - TROUBLE_MS_MIN)
+function faultMs(random: Random): number {
+  return FAULT_MS_MIN + below(random, FAULT_MS_MAX - FAULT_MS_MIN)
 }
 
 async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
@@ -211,6 +211,6 @@ async function textOf(source: AsyncIterable<Uint8Array>): Promise<string> {
 }
 
 /** Draws one of the actions. */
-export function drawHarm(random: Random, names: readonly HarmName[]): HarmName {
+export function pickFault(random: Random, names: readonly FaultName[]): FaultName {
   return pick(random, names) ?? 'kill'
 }

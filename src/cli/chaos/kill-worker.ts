@@ -8,9 +8,9 @@ import type { RunningPeer } from '../peer/local-peers.ts'
 const TASKS_PER_WORKER = 4
 /** How long a task computes at least. Its worker is found within a few looks. */
 const TASK_MS = 250
-const LOOK_EVERY_MS = 10
+const POLL_MS = 10
 /** Long enough that no worker does the tasks of its neighbours, too. */
-const GREETING_MS = 20
+const PID_TASK_MS = 20
 const ROWS = 10_000
 const KEYS = 97
 /** What the process of a worker runs. */
@@ -30,7 +30,7 @@ export async function killWorker(
   const known = await mesh
     .range(0, tasks, 1, tasks)
     .map(() => {
-      compute(GREETING_MS)
+      compute(PID_TASK_MS)
       return process.pid
     })
     .collect({ signal })
@@ -45,7 +45,7 @@ export async function killWorker(
   answer.catch(() => {})
   let victim: (typeof candidates)[number] | undefined
   while (victim === undefined && !over.signal.aborted) {
-    await sleep(LOOK_EVERY_MS)
+    await sleep(POLL_MS)
     victim = candidates.find(({ peer, pid }) => isWorkerOf(peer, pid) && statOf(pid)?.state === 'R')
   }
   if (victim !== undefined) process.kill(victim.pid, 'SIGKILL')

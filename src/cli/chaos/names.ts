@@ -1,6 +1,6 @@
 /** What `--actions` may name. */
-export const HARMS = ['kill', 'kill-worker', 'pause', 'cut', 'corrupt', 'fill'] as const
-export type HarmName = (typeof HARMS)[number]
+export const FAULTS = ['kill', 'kill-worker', 'pause', 'cut', 'corrupt', 'fill'] as const
+export type FaultName = (typeof FAULTS)[number]
 
 /** Models of `shoal chaos check --model`. */
 export const MODELS = ['namespace', 'register', 'set'] as const

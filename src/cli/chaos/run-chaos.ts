@@ -13,17 +13,17 @@ import {
   wrongReads,
 } from '../../chaos/index.ts'
 import { attach, MESH_DIRECTORY, MeshDirectory, type Mesh, type PeerStatus } from '../../node/index.ts'
-import type { HarmName } from './names.ts'
+import type { FaultName } from './names.ts'
 import { EXIT_FAILED } from '../terminal/error-report.ts'
 import { interruptible, Interrupted } from '../terminal/interrupt.ts'
 import { runningPeers, type RunningPeer } from '../peer/local-peers.ts'
 import type { Settings } from '../settings.ts'
 import { colors, note, print, printJson } from '../terminal/terminal.ts'
 import { counted, humanMs } from '../terminal/units.ts'
-import { drawHarm, harm, startAgain, type HarmParts } from './harms.ts'
+import { pickFault, injectFault, restartPeer, type FaultContext } from './harms.ts'
 
 export interface ChaosOptions {
-  actions: HarmName[]
+  actions: FaultName[]
   rounds: number
   clients: number
   seed?: number
@@ -61,13 +61,13 @@ export async function runChaos(options: ChaosOptions, settings: Settings): Promi
     `seed ${seed}: ${counted(options.rounds, 'round')} of ${options.actions.join(', ')} on ${counted(peers.length, 'peer')}`,
   )
   const names = peers.map(({ name }) => name)
-  const verdict = await interruptible(signal => play({ directory, names, seed, options, signal }))
+  const verdict = await interruptible(signal => runRounds({ directory, names, seed, options, signal }))
   if (settings.json) printJson(verdict)
   else report(verdict)
   if (!verdict.kept) process.exitCode = EXIT_FAILED
 }
 
-interface Play {
+interface ChaosRun {
   directory: MeshDirectory
   names: readonly string[]
   seed: number
@@ -91,12 +91,12 @@ interface Verdict {
   problems: string[]
 }
 
-async function play({ directory, names, seed, options, signal }: Play): Promise<Verdict> {
+async function runRounds({ directory, names, seed, options, signal }: ChaosRun): Promise<Verdict> {
   const random = seededRandom(seed)
   using recorder = new HistoryRecorder(options.history === undefined ? {} : { file: options.history })
   const base = `/chaos/${new Date().toISOString().replaceAll(/\D/g, '').slice(0, 17)}`
-  const way = (client: number) => inTurn(directory, client)
-  const shared = { recorder, random, attach: way }
+  const attachClient = (client: number) => roundRobinAttach(directory, client)
+  const shared = { recorder, random, attach: attachClient }
   const loads = [
     new NamespaceLoad({ ...shared, directory: `${base}/shared`, clients: options.clients }),
     // These clients never delete files, so each acknowledged file must exist in the end.
@@ -110,14 +110,14 @@ async function play({ directory, names, seed, options, signal }: Play): Promise<
       pauseMs: 100,
     }),
   ]
-  const { workers, allowChaos } = await howPeersRun(directory, names, signal)
+  const { workers, allowChaos } = await detectPeerOptions(directory, names, signal)
   const problems: string[] = []
   let rounds = 0
   let healMsMax = 0
   try {
     for (let round = 1; round <= options.rounds; round++) {
       await sleep(WORK_MS, { signal })
-      const parts: HarmParts = {
+      const parts: FaultContext = {
         directory,
         random,
         recorder,
@@ -128,9 +128,9 @@ async function play({ directory, names, seed, options, signal }: Play): Promise<
         attach: (peer, abort) => attachTo(directory, peer, abort),
         signal,
       }
-      const done = await harm(drawHarm(random, options.actions), parts)
+      const done = await injectFault(pickFault(random, options.actions), parts)
       const startMs = performance.now()
-      await agreement(directory, names, signal)
+      await waitUntilHealed(directory, names, signal)
       const healMs = performance.now() - startMs
       healMsMax = Math.max(healMsMax, healMs)
       rounds = round
@@ -141,7 +141,7 @@ async function play({ directory, names, seed, options, signal }: Play): Promise<
     // Ctrl-C ends the run early. What was done until then is checked all the same.
     if (!(error instanceof Interrupted)) problems.push(`round ${rounds + 1}: ${String(error)}`)
   } finally {
-    await mend(directory, names, { workers, allowChaos })
+    await restoreAllPeers(directory, names, { workers, allowChaos })
     note('waiting for the clients …')
     await Promise.all(loads.map(load => load.stop()))
   }
@@ -237,7 +237,7 @@ async function attachTo(
 }
 
 /** Attaches a client to the running peers in turn. */
-function inTurn(directory: MeshDirectory, client: number): (signal: AbortSignal) => Promise<Mesh> {
+function roundRobinAttach(directory: MeshDirectory, client: number): (signal: AbortSignal) => Promise<Mesh> {
   let turn = client
   return async signal => {
     const serving = await directory.peers()
@@ -252,7 +252,7 @@ function inTurn(directory: MeshDirectory, client: number): (signal: AbortSignal)
 }
 
 /** Finds out how the peers run, so that they are started again in the same way. */
-async function howPeersRun(
+async function detectPeerOptions(
   directory: MeshDirectory,
   names: readonly string[],
   signal: AbortSignal,
@@ -268,7 +268,7 @@ async function howPeersRun(
   return { workers: workers ?? shares, allowChaos }
 }
 
-async function agreement(
+async function waitUntilHealed(
   directory: MeshDirectory,
   names: readonly string[],
   signal: AbortSignal,
@@ -278,7 +278,7 @@ async function agreement(
   while (performance.now() < untilMs) {
     try {
       await using mesh = await attachTo(directory, undefined, signal)
-      const lacking = whatLacks(await mesh.status({ signal }), names)
+      const lacking = unmetCondition(await mesh.status({ signal }), names)
       if (lacking === undefined) return
       reason = lacking
     } catch (error) {
@@ -294,7 +294,7 @@ async function agreement(
   )
 }
 
-function whatLacks(status: PeerStatus, names: readonly string[]): string | undefined {
+function unmetCondition(status: PeerStatus, names: readonly string[]): string | undefined {
   if (status.leader === undefined) return 'no leader'
   if (status.voters.length < status.votersTarget) return 'voters are missing'
   const up = status.members.filter(({ state, liveness }) => state === 'up' && liveness === 'alive')
@@ -303,12 +303,12 @@ function whatLacks(status: PeerStatus, names: readonly string[]): string | undef
 }
 
 /** Continues and starts all peers, however the run ended. */
-async function mend(
+async function restoreAllPeers(
   directory: MeshDirectory,
   names: readonly string[],
   how: { workers: number; allowChaos: boolean },
 ): Promise<void> {
   for (const { pid } of await runningPeers(directory)) process.kill(pid, 'SIGCONT')
   const running = new Set((await runningPeers(directory)).map(({ name }) => name))
-  for (const name of names) if (!running.has(name)) await startAgain({ directory, ...how }, name)
+  for (const name of names) if (!running.has(name)) await restartPeer({ directory, ...how }, name)
 }

@@ -1,6 +1,6 @@
 import { Command, InvalidArgumentError, type Command as CommandType } from 'commander'
 import { settingsOf, shared, wholeNumber } from '../settings.ts'
-import { HARMS, MODELS, type HarmName, type ModelName } from '../chaos/names.ts'
+import { FAULTS, MODELS, type FaultName, type ModelName } from '../chaos/names.ts'
 import type { ChaosOptions } from '../chaos/run-chaos.ts'
 
 export function chaosCommand(): CommandType {
@@ -9,7 +9,7 @@ export function chaosCommand(): CommandType {
       'Inject faults into the local mesh. Clients read and write meanwhile, and the command checks that no acknowledged ' +
         'write is lost, no read returns wrong bytes, and the history is linearizable. Exits with 1 if a check fails.',
     )
-    .option('--actions <list>', `comma-separated faults: ${HARMS.join(', ')}`, harmsOf, [
+    .option('--actions <list>', `comma-separated faults: ${FAULTS.join(', ')}`, parseFaults, [
       'kill',
       'pause',
       'corrupt',
@@ -40,7 +40,7 @@ function checkCommand(): CommandType {
   const command = new Command('check')
     .description('Check a recorded history for linearizability.')
     .argument('<file>', 'JSON lines written by --history')
-    .option('--model <name>', `model to check against: ${MODELS.join(', ')}`, modelOf, 'namespace')
+    .option('--model <name>', `model to check against: ${MODELS.join(', ')}`, parseModel, 'namespace')
   return shared(command, 'shoal chaos check chaos.jsonl').action(
     async (file: string, options: { model: ModelName }, self: CommandType) => {
       const { checkHistory } = await import('../chaos/check-history.ts')
@@ -49,15 +49,15 @@ function checkCommand(): CommandType {
   )
 }
 
-function harmsOf(text: string): HarmName[] {
+function parseFaults(text: string): FaultName[] {
   return text.split(',').map(word => {
-    const found = HARMS.find(harm => harm === word.trim())
-    if (found === undefined) throw new InvalidArgumentError(`Expected any of ${HARMS.join(', ')}.`)
+    const found = FAULTS.find(fault => fault === word.trim())
+    if (found === undefined) throw new InvalidArgumentError(`Expected any of ${FAULTS.join(', ')}.`)
     return found
   })
 }
 
-function modelOf(text: string): ModelName {
+function parseModel(text: string): ModelName {
   const found = MODELS.find(model => model === text)
   if (found === undefined) throw new InvalidArgumentError(`Expected one of ${MODELS.join(', ')}.`)
   return found

@@ -1,5 +1,5 @@
 import { Command, type Command as CommandType } from 'commander'
-import { careCommands } from './fs/care.ts'
+import { adminCommands } from './fs/care.ts'
 import { changeCommands } from './fs/changes.ts'
 import { healthCommands } from './fs/health.ts'
 import { listingCommands } from './fs/listings.ts'
@@ -14,7 +14,7 @@ export function fsCommand(): CommandType {
     ...readingCommands(),
     ...listingCommands(),
     ...changeCommands(),
-    ...careCommands(),
+    ...adminCommands(),
     ...healthCommands(),
   ]
   for (const command of all) fs.addCommand(command)

@@ -10,8 +10,8 @@ export function planCommand(): CommandType {
     )
   return shared(command, 'shoal plan --if-peer-dies p2').action(
     async ({ ifPeerDies }: { ifPeerDies: string }, self: CommandType) => {
-      const { showDeathPlan } = await import('../mesh/mesh-plan.ts')
-      await showDeathPlan(ifPeerDies, settingsOf(self))
+      const { showFailurePlan } = await import('../mesh/mesh-plan.ts')
+      await showFailurePlan(ifPeerDies, settingsOf(self))
     },
   )
 }

@@ -1,7 +1,10 @@
 import { ShoalError, type ErrorCode } from '../../base/errors.ts'
 
 /** Adds to the mesh's refusal which option of this very command would change it. */
-export async function advised<T>(work: Promise<T>, advice: Partial<Record<ErrorCode, string>>): Promise<T> {
+export async function withAdvice<T>(
+  work: Promise<T>,
+  advice: Partial<Record<ErrorCode, string>>,
+): Promise<T> {
   try {
     return await work
   } catch (error) {
@@ -19,7 +22,7 @@ export function writeAdvice({
 }: {
   overwrite?: boolean
   parents?: boolean
-}): Parameters<typeof advised>[1] {
+}): Parameters<typeof withAdvice>[1] {
   return {
     ...(overwrite !== true && { ALREADY_EXISTS: 'replace it with --overwrite' }),
     ...(parents !== true && { NOT_FOUND: 'make missing directories with --parents' }),

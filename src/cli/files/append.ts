@@ -4,7 +4,7 @@ import { ByteProgress } from '../terminal/byte-progress.ts'
 import type { Settings } from '../settings.ts'
 import { print, printJson } from '../terminal/terminal.ts'
 import { humanBytes, humanMs } from '../terminal/units.ts'
-import { advised } from './advice.ts'
+import { withAdvice } from './advice.ts'
 import { noteDegraded } from './moved.ts'
 
 /** `shoal fs append`: all given files as one addition. */
@@ -37,7 +37,7 @@ export async function appendFiles(
       throw failure.error ?? error
     })
     const unknown = '`shoal fs stat` shows whether the bytes arrived'
-    const added = await advised(adding, {
+    const added = await withAdvice(adding, {
       NOT_FOUND: 'make it with `shoal fs put` or `shoal fs touch`',
       CONNECTION_LOST: unknown,
       UNKNOWN_OUTCOME: unknown,

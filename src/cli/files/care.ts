@@ -1,6 +1,6 @@
 import { ShoalError } from '../../base/errors.ts'
 import { attached } from '../attached.ts'
-import { wholeDisks } from '../disks.ts'
+import { diskTotals } from '../disks.ts'
 import type { Settings } from '../settings.ts'
 import { table } from '../terminal/table.ts'
 import { print, printJson } from '../terminal/terminal.ts'
@@ -91,8 +91,8 @@ export async function deleteSnapshot(directory: string, name: string, settings: 
 }
 
 /** `shoal fs setrep`. With `wait` until all copies are there. */
-export async function setCopies(
-  copies: number,
+export async function setReplication(
+  replicas: number,
   patterns: readonly string[],
   options: { recursive?: boolean },
   settings: Settings,
@@ -101,10 +101,10 @@ export async function setCopies(
     let files = 0
     for (const path of await expandPaths(mesh, patterns, signal, settings)) {
       const recursive = options.recursive === true
-      files += (await mesh.fs.setReplication(path, copies, { recursive, signal })).files
+      files += (await mesh.fs.setReplication(path, replicas, { recursive, signal })).files
     }
-    if (settings.json) printJson({ files, replication: copies })
-    else print(`replication factor set to ${copies} for ${counted(files, 'file')}`)
+    if (settings.json) printJson({ files, replication: replicas })
+    else print(`replication factor set to ${replicas} for ${counted(files, 'file')}`)
   })
 }
 
@@ -178,7 +178,7 @@ export async function showDisks(options: { bytes?: boolean }, settings: Settings
           },
     )
     const stores = peers.flatMap(({ vitals }) => (vitals === undefined ? [] : [vitals.store]))
-    const { usedBytes, freeBytes } = wholeDisks(stores)
+    const { usedBytes, freeBytes } = diskTotals(stores)
     const whole = {
       name: 'all',
       capacityBytes: usedBytes + freeBytes,

@@ -4,7 +4,7 @@ import { attached } from '../attached.ts'
 import type { Settings } from '../settings.ts'
 import { print, printJson } from '../terminal/terminal.ts'
 import { counted, humanBytes } from '../terminal/units.ts'
-import { advised } from './advice.ts'
+import { withAdvice } from './advice.ts'
 import { expandPaths } from './paths.ts'
 
 /** `shoal fs mkdir`. */
@@ -17,7 +17,7 @@ export async function makeDirectories(
     const all = []
     for (const path of paths) {
       const making = mesh.fs.mkdir(path, { parents, signal })
-      const { created } = await advised(
+      const { created } = await withAdvice(
         making,
         parents ? {} : { NOT_FOUND: 'make missing directories with --parents' },
       )
@@ -47,7 +47,7 @@ export async function move(
     }
     const moveOne = async (source: string): Promise<{ path: string }> => {
       if (!overwrite)
-        return await advised(mesh.fs.mv(source, to, { signal }), {
+        return await withAdvice(mesh.fs.mv(source, to, { signal }), {
           ALREADY_EXISTS: 'replace it with --overwrite',
         })
       const there = await mesh.fs.stat(to, { signal }).catch((error: unknown) => {
@@ -82,16 +82,16 @@ export async function remove(
             skipTrash: options.skipTrash === true,
             signal,
           })
-          const { files, directories, sizeBytes, trash } = await advised(removing, {
+          const { files, directories, sizeBytes, trash } = await withAdvice(removing, {
             DIRECTORY_NOT_EMPTY: 'delete it and its contents with --recursive',
           })
           all.push({ path, files, directories, sizeBytes, ...(trash !== undefined && { trash }) })
           if (settings.json) continue
-          const kept = trash === undefined ? ' permanently' : '; `shoal fs undelete` brings it back'
+          const trashNote = trash === undefined ? ' permanently' : '; `shoal fs undelete` brings it back'
           if (directories > 0) {
             const folders = directories === 1 ? '1 directory' : `${directories} directories`
-            print(`removed ${folders} with ${counted(files, 'file')}, ${humanBytes(sizeBytes)}${kept}`)
-          } else print(`removed ${path}, ${humanBytes(sizeBytes)}${kept}`)
+            print(`removed ${folders} with ${counted(files, 'file')}, ${humanBytes(sizeBytes)}${trashNote}`)
+          } else print(`removed ${path}, ${humanBytes(sizeBytes)}${trashNote}`)
         }
       } catch (error) {
         if (options.force !== true || !hasCode(error, 'NOT_FOUND')) throw error

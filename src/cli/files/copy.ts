@@ -2,8 +2,8 @@ import type { PutReply } from '../../dht/index.ts'
 import { attached } from '../attached.ts'
 import { ByteProgress } from '../terminal/byte-progress.ts'
 import type { Settings } from '../settings.ts'
-import { advised, writeAdvice } from './advice.ts'
-import { Moved } from './moved.ts'
+import { withAdvice, writeAdvice } from './advice.ts'
+import { TransferSummary } from './moved.ts'
 import { expandAll, targetPath } from './paths.ts'
 
 /** `shoal fs cp`: inside the mesh. */
@@ -17,7 +17,7 @@ export async function copyFiles(
     const startedMs = performance.now()
     const entries = await expandAll(mesh, paths, signal, settings)
     const isSeveral = entries.length > 1
-    const moved = new Moved()
+    const summary = new TransferSummary()
     using progress = new ByteProgress({
       label: target,
       totalBytes: entries.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
@@ -27,14 +27,14 @@ export async function copyFiles(
     for (const entry of entries) {
       const root = await targetPath(mesh, isSeveral ? `${target}/` : target, entry.name, signal)
       const how = { overwrite, signal, onBytes: (bytes: number) => progress.add(bytes) }
-      const onFile = (file: PutReply): void => moved.add(file)
+      const onFile = (file: PutReply): void => summary.add(file)
       const copying =
         entry.type === 'file'
           ? mesh.fs.cp(entry.path, root, { ...how, parents }).then(onFile)
           : mesh.fs.cpTree(entry.path, root, { ...how, onFile })
-      await advised(copying, writeAdvice(options))
+      await withAdvice(copying, writeAdvice(options))
     }
     progress[Symbol.dispose]()
-    moved.report(target, performance.now() - startedMs, settings)
+    summary.report(target, performance.now() - startedMs, settings)
   })
 }

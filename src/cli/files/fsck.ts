@@ -51,17 +51,17 @@ export async function fsck(path: string, options: FsckOptions, settings: Setting
   await attached(settings, async (mesh, signal) => {
     using line = new StatusLine()
     const sums = noSums()
-    const told: CheckedFile[] = []
-    const unheard = unheardPeers(mesh, signal)
+    const reported: CheckedFile[] = []
+    const unheard = unresponsivePeers(mesh, signal)
     // When the examination fails, that is the one error to tell.
     unheard.catch(() => {})
     const onChecked = (): void => {
       if (sums.files % SHOW_EVERY_FILES === 0) line.show(`${path}: ${counted(sums.files, 'file')} checked …`)
     }
-    const ask = { signal, ...consistency(settings) }
-    for await (const file of examine(mesh, path, { ...options, ask, sums, onChecked })) {
+    const read = { signal, ...consistency(settings) }
+    for await (const file of checkFiles(mesh, path, { ...options, read, sums, onChecked })) {
       if (settings.json) {
-        told.push(file)
+        reported.push(file)
         continue
       }
       line[Symbol.dispose]()
@@ -70,7 +70,7 @@ export async function fsck(path: string, options: FsckOptions, settings: Setting
     line[Symbol.dispose]()
     const verdict = verdictOf(sums)
     const silent = await unheard
-    if (settings.json) printJson({ path, verdict, sums, unheard: silent, files: told })
+    if (settings.json) printJson({ path, verdict, sums, unheard: silent, files: reported })
     else print(describeSums(path, sums, silent))
     if (verdict !== 'healthy') process.exitCode = EXIT_FAILED
   })
@@ -80,42 +80,46 @@ export async function fsck(path: string, options: FsckOptions, settings: Setting
 export async function fsckText(mesh: MeshOperations, path: string, signal: AbortSignal): Promise<string> {
   const sums = noSums()
   const lines: string[] = []
-  for await (const file of examine(mesh, path, { ask: { signal }, sums }))
+  for await (const file of checkFiles(mesh, path, { read: { signal }, sums }))
     lines.push(...describeChecked(file, {}))
-  return [...lines, describeSums(path, sums, await unheardPeers(mesh, signal))].join('\n')
+  return [...lines, describeSums(path, sums, await unresponsivePeers(mesh, signal))].join('\n')
 }
 
-type Ask = { signal: AbortSignal; consistency?: 'stale' }
+type ReadOptions = { signal: AbortSignal; consistency?: 'stale' }
 
-interface Examination extends FsckOptions {
-  ask: Ask
+interface CheckOptions extends FsckOptions {
+  read: ReadOptions
   /** Sums that the walk fills. */
   sums: FsckSums
   onChecked?: () => void
 }
 
 /** Gives the files to list: all if asked for, else the unhealthy ones, the first of them with their partitions. */
-async function* examine(
+async function* checkFiles(
   mesh: MeshOperations,
   path: string,
-  { files, blocks, locations, ask, sums, onChecked }: Examination,
+  { files, blocks, locations, read, sums, onChecked }: CheckOptions,
 ): AsyncGenerator<CheckedFile, void> {
   const named = blocks === true || locations === true
-  for await (const file of mesh.fs.fsck(path, { ...ask, ...(named && { blocks: true }) })) {
+  for await (const file of mesh.fs.fsck(path, { ...read, ...(named && { blocks: true }) })) {
     add(sums, file)
     onChecked?.()
     const isBad = verdictOf(file) !== 'healthy'
     if (isBad) sums.bad++
     else if (files !== true && !named) continue
     const explains = isBad && !named && sums.bad <= EXPLAINED_MAX
-    yield explains ? ((await blocksOf(mesh, file.path, ask)) ?? file) : file
+    yield explains ? ((await blocksOf(mesh, file.path, read)) ?? file) : file
   }
 }
 
 /** Reads one file with its partitions; undefined when it was removed meanwhile. */
-async function blocksOf(mesh: MeshOperations, path: string, ask: Ask): Promise<CheckedFile | undefined> {
+async function blocksOf(
+  mesh: MeshOperations,
+  path: string,
+  read: ReadOptions,
+): Promise<CheckedFile | undefined> {
   try {
-    for await (const file of mesh.fs.fsck(path, { ...ask, blocks: true })) return file
+    for await (const file of mesh.fs.fsck(path, { ...read, blocks: true })) return file
   } catch (error) {
     if (!hasCode(error, 'NOT_FOUND')) throw error
   }
@@ -123,7 +127,7 @@ async function blocksOf(mesh: MeshOperations, path: string, ask: Ask): Promise<C
 }
 
 /** Living peers that did not say which of their copies are bad. */
-async function unheardPeers(mesh: MeshOperations, signal: AbortSignal): Promise<string[]> {
+async function unresponsivePeers(mesh: MeshOperations, signal: AbortSignal): Promise<string[]> {
   const { peers } = await mesh.fs.blockHealth({ signal })
   return peers.flatMap(({ name, health }) => (health === undefined ? [name] : []))
 }
@@ -161,23 +165,23 @@ export function verdictOf(
 export function describeChecked(file: CheckedFile, options: FsckOptions): string[] {
   const { path, sizeBytes, partitions, replication, blocks = [] } = file
   const size = `${humanBytes(sizeBytes)} in ${counted(partitions, 'partition')}, ×${replication}`
-  const lines = [`${path}: ${[...troubles(file), size].join(', ')}`]
+  const lines = [`${path}: ${[...problemsOf(file), size].join(', ')}`]
   const showsAll = options.blocks === true || options.locations === true
   for (const block of blocks) {
-    if (showsAll || !isWell(block)) lines.push(`  ${describeBlock(block, options)}`)
+    if (showsAll || !isHealthy(block)) lines.push(`  ${describeBlock(block, options)}`)
   }
   return lines
 }
 
-function troubles({ missing, underReplicated, short, corrupt, inDoubt = 0 }: CheckedFile): string[] {
+function problemsOf({ missing, underReplicated, short, corrupt, inDoubt = 0 }: CheckedFile): string[] {
   const { red, yellow, green } = colors
-  const said: string[] = []
-  if (missing > 0) said.push(red(`${counted(missing, 'partition')} MISSING`))
-  if (underReplicated > 0) said.push(yellow(`${counted(underReplicated, 'partition')} under-replicated`))
-  if (short > 0) said.push(yellow(`${counted(short, 'partition')} limited by too few peers`))
-  if (corrupt > 0) said.push(red(counted(corrupt, 'corrupt replica')))
-  if (inDoubt > 0) said.push(yellow(`${counted(inDoubt, 'replica')} in doubt`))
-  return said.length === 0 ? [green('healthy')] : said
+  const problems: string[] = []
+  if (missing > 0) problems.push(red(`${counted(missing, 'partition')} MISSING`))
+  if (underReplicated > 0) problems.push(yellow(`${counted(underReplicated, 'partition')} under-replicated`))
+  if (short > 0) problems.push(yellow(`${counted(short, 'partition')} limited by too few peers`))
+  if (corrupt > 0) problems.push(red(counted(corrupt, 'corrupt replica')))
+  if (inDoubt > 0) problems.push(yellow(`${counted(inDoubt, 'replica')} in doubt`))
+  return problems.length === 0 ? [green('healthy')] : problems
 }
 
 function describeBlock(block: CheckedBlock, options: FsckOptions): string {
@@ -210,12 +214,12 @@ function namesOf({ holders }: CheckedBlock, state: CheckedBlock['holders'][numbe
   return holders.filter(holder => holder.state === state && !holder.inDoubt).map(({ name }) => name)
 }
 
-function isWell(block: CheckedBlock): boolean {
+function isHealthy(block: CheckedBlock): boolean {
   const good = namesOf(block, 'good').length
   return good >= block.wanted && namesOf(block, 'corrupt').length === 0
 }
 
-const SAID: Record<Verdict, string> = {
+const VERDICT_TEXTS: Record<Verdict, string> = {
   healthy: 'every partition is fully replicated',
   degraded: 'everything can be read, but not every partition is fully replicated',
   damaged: 'some partitions have no live replica: their files cannot be read whole now',
@@ -232,7 +236,7 @@ export function describeSums(path: string, sums: FsckSums, unheard: readonly str
     ['limited by too few peers', short],
   ]
   const lines = [
-    `${path}: ${bold(color(verdict.toUpperCase()))}: ${files === 0 ? 'there are no files' : SAID[verdict]}`,
+    `${path}: ${bold(color(verdict.toUpperCase()))}: ${files === 0 ? 'there are no files' : VERDICT_TEXTS[verdict]}`,
     `  ${counted(files, 'file')} in ${counted(partitions, 'partition')}, ${humanBytes(sizeBytes)}`,
     ...counts.map(([what, count]) => `  ${count} ${what}`),
     `  ${counted(corrupt, 'corrupt replica')}`,

@@ -9,7 +9,7 @@ import { S3Target } from '../../rdd/io/remote/transfers.ts'
 import { attached } from '../attached.ts'
 import type { Settings } from '../settings.ts'
 import { ByteProgress } from '../terminal/byte-progress.ts'
-import { Moved } from './moved.ts'
+import { TransferSummary } from './moved.ts'
 import { consistency, expandAll } from './paths.ts'
 
 const FILES_AT_ONCE = 8
@@ -46,14 +46,14 @@ export async function getToS3(
           files.push({ file, key: under(root, posix.relative(entry.path, file.path)) })
       }
     }
-    refuseTwins(files)
+    refuseDuplicateKeys(files)
     using progress = new ByteProgress({
       label: entries[0]?.name ?? '',
       totalBytes: files.reduce((sum, { file }) => sum + file.sizeBytes, 0),
       totalFiles: files.length,
       quiet,
     })
-    const moved = new Moved()
+    const summary = new TransferSummary()
     await inParallel(files, parallel, signal, async ({ file, key }, stop) => {
       let bytes = 0
       const content = counted(mesh.fs.get(file.path, { ...reading, signal: stop }), more => {
@@ -62,15 +62,15 @@ export async function getToS3(
       })
       try {
         await target.put(key, content, { overwrite, signal: stop })
-        moved.add({ bytes })
+        summary.add({ bytes })
       } catch (error) {
         if (files.length === 1 || !isOfOneFile(error)) throw error
-        moved.fail(file.path, error)
+        summary.fail(file.path, error)
       }
       progress.fileDone()
     })
     progress[Symbol.dispose]()
-    moved.report(to, performance.now() - startedMs, settings)
+    summary.report(to, performance.now() - startedMs, settings)
   })
 }
 
@@ -79,7 +79,7 @@ function under(prefix: string, name: string): string {
 }
 
 /** They are uploaded at the same time, so neither would find the other. */
-function refuseTwins(files: readonly { file: FileEntry; key: string }[]): void {
+function refuseDuplicateKeys(files: readonly { file: FileEntry; key: string }[]): void {
   for (const [key, [first, ...others]] of Map.groupBy(files, ({ key }) => key)) {
     const other = others.find(({ file }) => file.path !== first?.file.path)
     if (other === undefined) continue

@@ -17,7 +17,7 @@ import { ByteProgress } from '../terminal/byte-progress.ts'
 import type { Settings } from '../settings.ts'
 import { print, printBytes, printJson } from '../terminal/terminal.ts'
 import { humanBytes, humanMs } from '../terminal/units.ts'
-import { Moved } from './moved.ts'
+import { TransferSummary } from './moved.ts'
 import { consistency, expandAll } from './paths.ts'
 
 export interface GetOptions {
@@ -62,7 +62,7 @@ export async function getFiles(
       ...(!isOne && { totalFiles: sizes.reduce((sum, { files }) => sum + files, 0) }),
       quiet: options.quiet === true,
     })
-    const moved = new Moved()
+    const summary = new TransferSummary()
     const how = {
       ...reading,
       overwrite: options.overwrite === true,
@@ -74,12 +74,14 @@ export async function getFiles(
       progress[Symbol.dispose]()
       if (settings.json) printJson(got)
       else
-        print(`${got.local}: ${humanBytes(got.bytes)}, ${humanMs(performance.now() - startedMs)}${kept(got)}`)
+        print(
+          `${got.local}: ${humanBytes(got.bytes)}, ${humanMs(performance.now() - startedMs)}${resumeNote(got)}`,
+        )
       return
     }
     const onFile = (file: Downloaded): void => {
       progress.fileDone()
-      moved.add(file)
+      summary.add(file)
     }
     const files: Wanted[] = []
     // In order, because two of them may have the same name.
@@ -95,16 +97,16 @@ export async function getFiles(
         ...how,
         ...(options.parallel !== undefined && { parallel: options.parallel }),
         onFile,
-        onFailed: (failed, error) => moved.fail(failed, error),
+        onFailed: (failed, error) => summary.fail(failed, error),
       })
     }
     await getNamed()
     progress[Symbol.dispose]()
-    moved.report(local ?? target(0), performance.now() - startedMs, settings)
+    summary.report(local ?? target(0), performance.now() - startedMs, settings)
   })
 }
 
-function kept({ resumedAt = 0 }: { resumedAt?: number }): string {
+function resumeNote({ resumedAt = 0 }: { resumedAt?: number }): string {
   return resumedAt > 0 ? ` (${humanBytes(resumedAt)} of it was here before)` : ''
 }
 

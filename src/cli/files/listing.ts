@@ -100,14 +100,14 @@ export async function find(words: readonly string[], settings: Settings): Promis
       tests.push(entry => entry.modifiedMs > modifiedMs)
     }
     const found: FileEntry[] = []
-    const look = (entry: FileEntry): void => {
+    const visit = (entry: FileEntry): void => {
       if (!tests.every(test => test(entry))) return
       if (settings.json) found.push(entry)
       else print(entry.path)
     }
     for (const root of await expandAll(mesh, paths, signal, settings)) {
-      look(root)
-      for await (const entry of mesh.fs.walk(root.path, reading)) look(entry)
+      visit(root)
+      for await (const entry of mesh.fs.walk(root.path, reading)) visit(entry)
     }
     if (settings.json) printJson(found)
   })
@@ -252,7 +252,7 @@ export async function countEntries(
 }
 
 /** `shoal fs locate`. */
-export async function showPlaces(path: string, settings: Settings): Promise<void> {
+export async function showLocations(path: string, settings: Settings): Promise<void> {
   await attached(settings, async (mesh, signal) => {
     const located = await mesh.fs.locate(path, { signal, ...consistency(settings) })
     const name = await namesOf(mesh, signal)

@@ -9,7 +9,7 @@ import { counted, humanBytes, humanMs } from '../terminal/units.ts'
 type Degraded = Pick<Partial<PutReply>, 'degraded' | 'fullDisks'>
 
 /** Collects what one command moved, and what it left out. */
-export class Moved {
+export class TransferSummary {
   #files = 0
   #bytes = 0
   #partitions = 0

@@ -11,8 +11,8 @@ import { Interrupted } from '../terminal/interrupt.ts'
 import type { Settings } from '../settings.ts'
 import { note, print, printJson } from '../terminal/terminal.ts'
 import { counted, humanBytes, humanMs } from '../terminal/units.ts'
-import { advised, writeAdvice } from './advice.ts'
-import { Moved, noteDegraded } from './moved.ts'
+import { withAdvice, writeAdvice } from './advice.ts'
+import { TransferSummary, noteDegraded } from './moved.ts'
 import { targetPath } from './paths.ts'
 
 export interface PutOptions extends Pick<
@@ -85,7 +85,7 @@ async function putOne(
       quiet: options.quiet === true,
     })
     const storing = uploadFile(mesh.fs, source, target, {
-      ...chosen(options),
+      ...uploadOptions(options),
       resume: options.resume === true,
       signal,
       onBytes: (bytes, before) => progress.add(bytes, before),
@@ -93,7 +93,7 @@ async function putOne(
         if (!settings.json) note(retryLine(error, resumedAt))
       },
     })
-    const stored = await advised(hinted(storing, options), writeAdvice(options))
+    const stored = await withAdvice(withResumeHint(storing, options), writeAdvice(options))
     progress[Symbol.dispose]()
     if (settings.json) printJson({ ...stored, path: target })
     else print(storedLine(target, stored, performance.now() - startedMs))
@@ -109,7 +109,7 @@ async function putTrees(
 ): Promise<void> {
   await attached(settings, async (mesh, signal) => {
     const startedMs = performance.now()
-    const moved = new Moved(trees.flatMap(tree => tree.skipped))
+    const summary = new TransferSummary(trees.flatMap(tree => tree.skipped))
     using progress = new ByteProgress({
       label: trees.length === 1 ? trees[0]!.name : path,
       totalBytes: trees.reduce((sum, tree) => sum + tree.sizeBytes, 0),
@@ -117,24 +117,24 @@ async function putTrees(
       quiet: options.quiet === true,
     })
     const storing = uploadTrees(mesh.fs, trees, path, {
-      ...chosen(options),
+      ...uploadOptions(options),
       ...(options.parallel !== undefined && { parallel: options.parallel }),
       resume: options.resume === true,
       signal,
       onBytes: (bytes, before) => progress.add(bytes, before),
       onFile: file => {
         progress.fileDone()
-        moved.add(file)
+        summary.add(file)
       },
-      onFailed: (failed, error) => moved.fail(failed, error),
+      onFailed: (failed, error) => summary.fail(failed, error),
     })
-    await advised(hinted(storing, options), writeAdvice(options))
+    await withAdvice(withResumeHint(storing, options), writeAdvice(options))
     progress[Symbol.dispose]()
-    moved.report(path, performance.now() - startedMs, settings)
+    summary.report(path, performance.now() - startedMs, settings)
   })
 }
 
-function chosen({
+function uploadOptions({
   overwrite,
   parents,
   partitionBytes,
@@ -151,7 +151,7 @@ function chosen({
 }
 
 /** Whoever interrupts a resumable upload is told what is left of it. */
-async function hinted<T>(work: Promise<T>, { resume }: PutOptions): Promise<T> {
+async function withResumeHint<T>(work: Promise<T>, { resume }: PutOptions): Promise<T> {
   try {
     return await work
   } catch (error) {

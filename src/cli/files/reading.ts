@@ -9,7 +9,7 @@ import { consistency, expandAll } from './paths.ts'
 /** `shoal fs cat` and `text`: whole files, one behind the other; `-` is standard input. */
 export async function printFiles(
   paths: readonly string[],
-  options: { unpack: boolean; encoding?: string },
+  options: { decompress: boolean; encoding?: string },
   settings: Settings,
 ): Promise<void> {
   const written = options.encoding === undefined ? {} : { encoding: options.encoding }
@@ -21,7 +21,7 @@ export async function printFiles(
         continue
       }
       for (const { path } of await expandAll(mesh, [given], signal, settings)) {
-        const source = options.unpack
+        const source = options.decompress
           ? mesh.fs.text(path, { ...reading, ...written })
           : mesh.fs.get(path, reading)
         for await (const chunk of source) await printBytes(chunk)

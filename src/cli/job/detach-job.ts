@@ -19,15 +19,15 @@ export async function detachJob(
 ): Promise<void> {
   process.argv = [process.argv[0] ?? process.execPath, resolve(file), ...args]
   const { default: make } = await importJob(file)
-  if (typeof make !== 'function') throw nothing(file)
+  if (typeof make !== 'function') throw nothingToDetach(file)
   await attachedToCompute(settings, async (mesh, signal) => {
     const made: unknown = await (make as (mesh: unknown, args: readonly string[]) => unknown)(mesh, args)
     const job = isDetachedJob(made)
       ? made
       : isDataset(made)
-        ? await handedOver(made, save, signal)
+        ? await submitDetached(made, save, signal)
         : undefined
-    if (job === undefined) throw nothing(file)
+    if (job === undefined) throw nothingToDetach(file)
     if (settings.json) printJson({ jobId: job.jobId })
     else {
       print(job.jobId)
@@ -36,7 +36,7 @@ export async function detachJob(
   })
 }
 
-async function handedOver(
+async function submitDetached(
   rdd: RDD<unknown>,
   save: string | undefined,
   signal: AbortSignal,
@@ -45,7 +45,7 @@ async function handedOver(
   return save === undefined ? await detached.collect() : await detached.saveAsTextFile(save)
 }
 
-function nothing(file: string): ShoalError<'PLAN_INVALID'> {
+function nothingToDetach(file: string): ShoalError<'PLAN_INVALID'> {
   const reason = `${file} gives nothing that could be detached`
   return new ShoalError(
     'PLAN_INVALID',

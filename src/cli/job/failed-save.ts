@@ -8,7 +8,7 @@ import {
 } from '../../node/control.ts'
 
 /** The last event of a job precedes the log entry of its end. The list of jobs is read again so often, with this pause. */
-const ASKS_MAX = 10
+const POLLS_MAX = 10
 const PAUSE_MS = 100
 
 /**
@@ -20,7 +20,7 @@ export async function withFailedSave(
   view: JobView,
   signal: AbortSignal,
 ): Promise<JobView & { advice?: string }> {
-  for (let asks = 0; view.status !== 'running' && asks < ASKS_MAX; asks++) {
+  for (let polls = 0; view.status !== 'running' && polls < POLLS_MAX; polls++) {
     const job = (await mesh.jobs({ signal })).find(({ jobId }) => jobId === view.jobId)
     if (job?.detached?.output.kind !== 'files') break
     const { jobId, status, code = 'FAILED', reason = '', keptUntilMs, detached } = job

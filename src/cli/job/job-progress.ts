@@ -3,7 +3,7 @@ import { counted, humanMs } from '../terminal/units.ts'
 
 export type Progress = Extract<JobEvent, { type: 'progress' }>['progress']
 
-interface Followed {
+interface TrackedJob {
   name: string
   startedMs: number
   progress?: Progress
@@ -16,7 +16,7 @@ const QUIET_MS = 300
 
 /** Follows the running jobs of a program, for the one bar that a terminal or a notebook draws of them. */
 export class JobProgress {
-  readonly #running = new Map<string, Followed>()
+  readonly #running = new Map<string, TrackedJob>()
 
   get isIdle(): boolean {
     return this.#running.size === 0
@@ -34,7 +34,7 @@ export class JobProgress {
   }
 
   /** The oldest job, once it deserves a bar. Its note counts the others. */
-  shown(): (Followed & { elapsedMs: number }) | undefined {
+  shown(): (TrackedJob & { elapsedMs: number }) | undefined {
     const [job] = this.#running.values()
     if (job === undefined) return undefined
     const elapsedMs = performance.now() - job.startedMs

@@ -1,6 +1,6 @@
 import type { Settings } from '../settings.ts'
 import { attachedToCompute } from '../attached.ts'
-import { colors, isWatched, note, print, printJson } from '../terminal/terminal.ts'
+import { colors, isTerminal, note, print, printJson } from '../terminal/terminal.ts'
 import { printValue } from './job-value.ts'
 
 /** `shoal job result`. @throws what the job failed with, RESULT_GONE, JOB_UNKNOWN */
@@ -8,7 +8,7 @@ export async function showResult(jobId: string, keep: boolean, settings: Setting
   await attachedToCompute(settings, async (mesh, signal) => {
     const job = mesh.detachedJob(jobId)
     const { status, parts } = await job.status({ signal })
-    if (status === 'running' && isWatched())
+    if (status === 'running' && isTerminal())
       note(
         colors.dim(
           `${parts.done} of ${parts.of} parts are done; waiting for the rest (Ctrl-C leaves the job alone)`,

@@ -42,7 +42,7 @@ export function timeline(
     if (at.length === 0) return '·'
     const isBad = at.some(span => isFailure(span) && column(span.endedMs ?? nowMs) === index)
     if (isBad) return 'x'
-    const count = atOnce(at, startMs + index * columnMs, startMs + (index + 1) * columnMs, nowMs)
+    const count = maxConcurrency(at, startMs + index * columnMs, startMs + (index + 1) * columnMs, nowMs)
     return count > 9 ? '+' : String(count)
   }
   const rows = [
@@ -68,7 +68,7 @@ function isFailure({ outcome }: Span): boolean {
 }
 
 /** The highest number of these tasks that ran at the same time, between the two moments. */
-function atOnce(spans: readonly Span[], fromMs: number, toMs: number, nowMs: number): number {
+function maxConcurrency(spans: readonly Span[], fromMs: number, toMs: number, nowMs: number): number {
   const changes: [atMs: number, by: number][] = []
   for (const { startedMs, endedMs } of spans) {
     changes.push([Math.max(fromMs, startedMs), 1], [Math.min(toMs, endedMs ?? nowMs), -1])

@@ -8,12 +8,12 @@ import { JobBar } from './job-bar.ts'
 import { importJob } from './job-file.ts'
 import { isDataset, isDetachedJob, printValue } from './job-value.ts'
 import { RunningJobs } from './running-jobs.ts'
-import { SkewNotes } from './skew-notes.ts'
+import { SkewWarnings } from './skew-notes.ts'
 
 /**
  * A module that ends without closing its mesh keeps the process alive. After so long without a job the user is told.
  */
-const FORGOTTEN_MS = 5_000
+const UNCLOSED_WARNING_MS = 5_000
 
 export interface RunOptions {
   /** Print what the job returns. @default only on a terminal: the output of the job may be what another program reads */
@@ -36,7 +36,7 @@ export async function runJob(
   process.argv = [process.argv[0] ?? process.execPath, resolve(file), ...args]
   const library = await import('./job-library.ts')
   const bar = new JobBar()
-  const skew = new SkewNotes()
+  const skew = new SkewWarnings()
   const meshes = new Map<Mesh, RunningJobs>()
   library.watchMeshes(mesh => {
     meshes.set(
@@ -65,7 +65,7 @@ export async function runJob(
       await using mesh = await library.connect({ name: 'shoal run' })
       const returned = await (job as (mesh: unknown, args: readonly string[]) => unknown)(mesh, args)
       bar[Symbol.dispose]()
-      tell(returned, file, options, settings)
+      printResult(returned, file, options, settings)
     }
   } catch (error) {
     // The interrupt was reported above. Errors that follow from it are not shown.
@@ -75,10 +75,10 @@ export async function runJob(
   } finally {
     bar[Symbol.dispose]()
   }
-  remind(file, meshes)
+  warnIfUnclosed(file, meshes)
 }
 
-function tell(returned: unknown, file: string, options: RunOptions, settings: Settings): void {
+function printResult(returned: unknown, file: string, options: RunOptions, settings: Settings): void {
   if (isDataset(returned)) {
     note(
       `${file} returned a dataset, and no action ran on it: return \`await rdd.collect()\`, or submit it with --detach`,
@@ -91,8 +91,8 @@ function tell(returned: unknown, file: string, options: RunOptions, settings: Se
 
 async function stopAll(meshes: ReadonlyMap<{ close(): Promise<void> }, RunningJobs>): Promise<void> {
   for (const [mesh, jobs] of meshes) {
-    const trouble = await jobs.cancelAll('interrupted at the terminal')
-    if (trouble !== undefined) note(errorColors.dim(`the leader could not be notified: ${trouble}`))
+    const failure = await jobs.cancelAll('interrupted at the terminal')
+    if (failure !== undefined) note(errorColors.dim(`the leader could not be notified: ${failure}`))
     await mesh.close()
   }
 }
@@ -100,7 +100,7 @@ async function stopAll(meshes: ReadonlyMap<{ close(): Promise<void> }, RunningJo
 /**
  * A module may go on after its last line, so the process is not ended. But an open mesh would keep it alive for ever.
  */
-function remind(file: string, meshes: ReadonlyMap<unknown, RunningJobs>): void {
+function warnIfUnclosed(file: string, meshes: ReadonlyMap<unknown, RunningJobs>): void {
   setTimeout(() => {
     if (meshes.size === 0) return
     const isBusy = [...meshes.values()].some(({ count }) => count > 0)
@@ -109,5 +109,5 @@ function remind(file: string, meshes: ReadonlyMap<unknown, RunningJobs>): void {
       `${file} has ended but seems to have left its mesh open: write \`await using mesh = await connect()\`, or close() it. ` +
         'Ctrl-C ends it now.',
     )
-  }, FORGOTTEN_MS).unref()
+  }, UNCLOSED_WARNING_MS).unref()
 }

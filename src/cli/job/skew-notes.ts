@@ -1,5 +1,5 @@
 import type { JobEvent, Skew } from '../../node/control.ts'
-import { errorColors, isWatched, note } from '../terminal/terminal.ts'
+import { errorColors, isTerminal, note } from '../terminal/terminal.ts'
 import { counted } from '../terminal/units.ts'
 import { skewLine } from './skew-line.ts'
 
@@ -8,22 +8,22 @@ const EVERY_MS = 10_000
 /** How many jobs are followed. Older ones get no line. */
 const JOBS_MAX = 100
 
-interface Seen {
+interface JobSkew {
   name: string
   found: { stage: number; skew: Skew }[]
 }
 
 /** Tells people, when a job is over, which of its partitions was far larger or slower than the others. */
-export class SkewNotes {
-  readonly #say: (line: string) => void
+export class SkewWarnings {
+  readonly #print: (line: string) => void
   readonly #nowMs: () => number
-  readonly #jobs = new Map<string, Seen>()
-  #saidMs = -Infinity
+  readonly #jobs = new Map<string, JobSkew>()
+  #printedMs = -Infinity
   /** Number of skewed jobs since the last line. */
-  #unsaid = 0
+  #suppressed = 0
 
-  constructor(say: (line: string) => void = onTerminal, nowMs: () => number = () => performance.now()) {
-    this.#say = say
+  constructor(print: (line: string) => void = onTerminal, nowMs: () => number = () => performance.now()) {
+    this.#print = print
     this.#nowMs = nowMs
   }
 
@@ -40,25 +40,26 @@ export class SkewNotes {
     // Only `job-ended` comes after the events of all stages.
     if (event.type !== 'job-ended') return
     this.#jobs.delete(event.jobId)
-    if (event.status === 'done') this.#tell(event.jobId, job)
+    if (event.status === 'done') this.#report(event.jobId, job)
   }
 
-  #tell(jobId: string, { name, found }: Seen): void {
+  #report(jobId: string, { name, found }: JobSkew): void {
     const [worst] = found.toSorted((a, b) => b.skew.times - a.skew.times)
     if (worst === undefined) return
-    if (this.#nowMs() - this.#saidMs < EVERY_MS) {
-      this.#unsaid += 1
+    if (this.#nowMs() - this.#printedMs < EVERY_MS) {
+      this.#suppressed += 1
       return
     }
-    this.#saidMs = this.#nowMs()
+    this.#printedMs = this.#nowMs()
     const others = found.length === 1 ? '' : `; ${counted(found.length - 1, 'other partition')} too`
-    const before = this.#unsaid === 0 ? '' : `; ${counted(this.#unsaid, 'job')} before it were skewed as well`
-    this.#unsaid = 0
-    this.#say(`${name}: ${skewLine(worst.stage, worst.skew)}${others}${before}. More: shoal job ${jobId}`)
+    const before =
+      this.#suppressed === 0 ? '' : `; ${counted(this.#suppressed, 'job')} before it were skewed as well`
+    this.#suppressed = 0
+    this.#print(`${name}: ${skewLine(worst.stage, worst.skew)}${others}${before}. More: shoal job ${jobId}`)
   }
 }
 
 function onTerminal(line: string): void {
   // Erases a progress bar that may be there.
-  if (isWatched()) note(`\r\x1b[2K${errorColors.yellow(line)}`)
+  if (isTerminal()) note(`\r\x1b[2K${errorColors.yellow(line)}`)
 }

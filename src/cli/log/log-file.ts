@@ -51,7 +51,7 @@ export class LogFile {
       rotate(this.#path)
     }
     if (this.#fd === undefined) this.reopen()
-    const text = this.#dropped === 0 ? line : `${this.#confession()}${line}`
+    const text = this.#dropped === 0 ? line : `${this.#droppedLinesRecord()}${line}`
     if (this.#append(text)) this.#dropped = 0
     else this.#dropped++
   }
@@ -69,7 +69,7 @@ export class LogFile {
   }
 
   /** It begins with the end of a line that may have been cut. */
-  #confession(): string {
+  #droppedLinesRecord(): string {
     const msg = `${this.#dropped} lines of this log could not be written`
     return `\n${JSON.stringify({ level: 40, time: Date.now(), dropped: this.#dropped, msg })}\n`
   }

@@ -1,7 +1,7 @@
 import { errorColors } from '../terminal/terminal.ts'
 
 /** What every line has, or what its text says already. */
-const TOLD = new Set(['level', 'time', 'msg', 'peer', 'part', 'pid', 'hostname'])
+const STANDARD_FIELDS = new Set(['level', 'time', 'msg', 'peer', 'part', 'pid', 'hostname'])
 const WARN = 40
 const ERROR = 50
 const VALUE_CHARS_MAX = 200
@@ -31,7 +31,9 @@ export function readableLine(line: string, who?: string, colors = errorColors): 
   const rest = Object.entries(fields).flatMap(([name, value]) => {
     const text = typeof value === 'string' ? value : JSON.stringify(value)
     // The text of many lines ends with the reason.
-    return TOLD.has(name) || msg.includes(text) ? [] : [`${name}=${text.slice(0, VALUE_CHARS_MAX)}`]
+    return STANDARD_FIELDS.has(name) || msg.includes(text)
+      ? []
+      : [`${name}=${text.slice(0, VALUE_CHARS_MAX)}`]
   })
   const details = rest.length === 0 ? '' : colors.dim(`  ${rest.join(' ')}`)
   return `${colors.dim(clock)} ${who === undefined ? '' : `${who} `}${severity}${topic}${msg}${details}`

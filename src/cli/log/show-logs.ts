@@ -19,7 +19,7 @@ const LINES_DEFAULT = 100
 /** How much of the end of a file is read for its last lines. */
 const TAIL_BYTES = 4 * 1024 * 1024
 /** Pause between two looks for new lines. */
-const LOOK_MS = 250
+const POLL_MS = 250
 
 /** `shoal logs`: the last lines of local peers, in the order of time, and with `follow` those that come. */
 export async function showLogs(
@@ -47,7 +47,7 @@ export async function showLogs(
       while (!signal.aborted) {
         for (const { name, log } of tails) for (const line of await log.read()) show(name, line)
         // Ctrl-C is the normal end.
-        await sleep(LOOK_MS, { signal }).catch(() => {})
+        await sleep(POLL_MS, { signal }).catch(() => {})
       }
     })
   } finally {
@@ -77,7 +77,7 @@ class LogTail implements AsyncDisposable {
   }
 
   async read(): Promise<string[]> {
-    const lines = await this.#readOn()
+    const lines = await this.#readAppended()
     const next = await open(this.#path, 'r').catch(() => undefined)
     if (next === undefined) return lines
     const [now, before] = await Promise.all([next.stat(), this.#file?.stat()])
@@ -88,14 +88,14 @@ class LogTail implements AsyncDisposable {
     await this.#file?.close()
     this.#at = before === undefined ? Math.max(0, now.size - TAIL_BYTES) : 0
     this.#file = next
-    return [...lines, ...(await this.#readOn())]
+    return [...lines, ...(await this.#readAppended())]
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#file?.close()
   }
 
-  async #readOn(): Promise<string[]> {
+  async #readAppended(): Promise<string[]> {
     if (this.#file === undefined) return []
     const { size } = await this.#file.stat()
     if (size <= this.#at) return []

@@ -1,6 +1,6 @@
 import { connectivityOf, type MeshReport } from '../../node/control.ts'
 import { attached } from '../attached.ts'
-import { describeLeader, filesTrouble, health, slowLinks, worries } from './mesh-status.ts'
+import { describeLeader, replicationProblems, health, slowLinks, healthWarningLines } from './mesh-status.ts'
 import type { Settings } from '../settings.ts'
 import { print, printJson } from '../terminal/terminal.ts'
 
@@ -38,12 +38,12 @@ export function checkOf(report: MeshReport): Check {
   if (leader === undefined) critical.push(leads!, safety!)
   else if (connectivityOf(report).mayBeLost < spare) degraded.push(safety!)
   for (const member of members) {
-    const isWell = member.state === 'left' || (member.state === 'up' && member.liveness === 'alive')
-    if (!isWell || member.quarantined) degraded.push(`${member.name} is ${health(member)}`)
+    const isHealthy = member.state === 'left' || (member.state === 'up' && member.liveness === 'alive')
+    if (!isHealthy || member.quarantined) degraded.push(`${member.name} is ${health(member)}`)
   }
-  const trouble = filesTrouble(report)
-  if (trouble.length > 0) (files.missing > 0 ? critical : degraded).push(`replicas: ${trouble.join('; ')}`)
-  degraded.push(...worries(report).filter(line => line !== ''))
+  const problems = replicationProblems(report)
+  if (problems.length > 0) (files.missing > 0 ? critical : degraded).push(`replicas: ${problems.join('; ')}`)
+  degraded.push(...healthWarningLines(report).filter(line => line !== ''))
   const state = critical.length > 0 ? 'critical' : degraded.length > 0 ? 'degraded' : 'well'
   const notes = slowLinks(report)
   return { state, reasons: [...critical, ...degraded], ...(notes.length > 0 && { notes }) }

@@ -2,9 +2,9 @@ import { hasCode, ShoalError } from '../../base/errors.ts'
 import { sleep, systemClock } from '../../base/index.ts'
 import type { DrainProgress } from '../../node/control.ts'
 import { attached } from '../attached.ts'
-import { advised } from '../files/advice.ts'
+import { withAdvice } from '../files/advice.ts'
 import type { Settings } from '../settings.ts'
-import { isWatched, note, print, printJson } from '../terminal/terminal.ts'
+import { isTerminal, note, print, printJson } from '../terminal/terminal.ts'
 import { counted, humanBytes } from '../terminal/units.ts'
 
 export interface DrainOptions {
@@ -14,7 +14,7 @@ export interface DrainOptions {
 }
 
 /** Pause between two looks at the progress. */
-const LOOK_MS = 500
+const POLL_MS = 500
 /** A replacement that was started a moment ago has joined by then. */
 const JOIN_WAIT_MS = 15_000
 
@@ -25,16 +25,16 @@ export async function drain(
   settings: Settings,
 ): Promise<void> {
   await attached(settings, async (mesh, signal) => {
-    const order = (): Promise<DrainProgress> =>
+    const request = (): Promise<DrainProgress> =>
       mesh.drain(peer, {
         signal,
         ...(cancel === undefined ? {} : { cancel }),
         ...(degraded === undefined ? {} : { degraded }),
         ...(forGood === undefined ? {} : { forGood }),
       })
-    const begun = await advised(
-      settings.wait ? awaitingReplacement(order, signal) : order(),
-      repeatAdvice(`shoal drain ${peer}${cancel === true ? ' --cancel' : ''}`),
+    const begun = await withAdvice(
+      settings.wait ? awaitingReplacement(request, signal) : request(),
+      retryAdvice(`shoal drain ${peer}${cancel === true ? ' --cancel' : ''}`),
     )
     const say = (text: string, progress: DrainProgress): void => {
       if (settings.json) printJson(progress)
@@ -83,36 +83,37 @@ export async function drain(
         )
       }
       const text = `${progress.name}: ${describe(progress)}`
-      if (text !== shown && !settings.json && (isWatched() || shown === '')) process.stderr.write(`${text}\n`)
+      if (text !== shown && !settings.json && (isTerminal() || shown === ''))
+        process.stderr.write(`${text}\n`)
       shown = text
-      await sleep(LOOK_MS, { signal })
+      await sleep(POLL_MS, { signal })
     }
   })
 }
 
 /** Repeats an order that is refused for want of peers: `systemctl start` returns before the new peer is a member. */
 async function awaitingReplacement(
-  order: () => Promise<DrainProgress>,
+  request: () => Promise<DrainProgress>,
   signal: AbortSignal,
 ): Promise<DrainProgress> {
   const endMs = systemClock.nowMs() + JOIN_WAIT_MS
   for (let isFirst = true; ; isFirst = false) {
     try {
-      return await order()
+      return await request()
     } catch (error) {
       const needsPeers = hasCode(error, 'DRAIN_REFUSED') && error.details.takers !== undefined
       if (!needsPeers || systemClock.nowMs() >= endMs) throw error
     }
     if (isFirst)
       note(`too few peers would be left: waiting ${JOIN_WAIT_MS / 1_000} s for a new one to join …`)
-    await sleep(LOOK_MS, { signal })
+    await sleep(POLL_MS, { signal })
   }
 }
 
 /** `shoal forget`. @throws DRAIN_REFUSED when it lives, or has the last copy of something */
 export async function forget(peer: string, settings: Settings): Promise<void> {
   await attached(settings, async (mesh, signal) => {
-    await advised(mesh.forget(peer, { signal }), repeatAdvice(`shoal forget ${peer}`))
+    await withAdvice(mesh.forget(peer, { signal }), retryAdvice(`shoal forget ${peer}`))
     if (settings.json) printJson({ forgotten: peer })
     else print(`${peer} is out of the mesh, and others take over its share. A new machine may have its name.`)
   })
@@ -126,14 +127,14 @@ export async function weigh(peer: string, text: string, settings: Settings): Pro
     throw new ShoalError('CONFIG_INVALID', { option: 'weight', reason }, `weight: ${reason}`)
   }
   await attached(settings, async (mesh, signal) => {
-    await advised(mesh.weigh(peer, weight, { signal }), repeatAdvice(`shoal weigh ${peer} ${text}`))
+    await withAdvice(mesh.weigh(peer, weight, { signal }), retryAdvice(`shoal weigh ${peer} ${text}`))
     if (settings.json) printJson({ peer, weight })
     else print(`${peer} now has storage weight ${weight}`)
   })
 }
 
 /** What to do when the mesh could not say, for all its patience, whether an order was carried out. */
-function repeatAdvice(command: string): Parameters<typeof advised>[1] {
+function retryAdvice(command: string): Parameters<typeof withAdvice>[1] {
   const advice = `no leader confirmed it; it is safe to run \`${command}\` again`
   return { UNKNOWN_OUTCOME: advice, TIMEOUT: advice }
 }

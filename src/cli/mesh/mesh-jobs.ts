@@ -26,7 +26,7 @@ export async function showJobs(settings: Settings): Promise<void> {
 /** The list of jobs that the mesh remembers, with the progress of those that run. */
 export async function jobsText(mesh: MeshOperations, signal: AbortSignal): Promise<string> {
   const jobs = await mesh.jobs({ signal })
-  const running = jobs.filter(({ status }) => status === 'running').slice(-LOOKED_AT_MAX)
+  const running = jobs.filter(({ status }) => status === 'running').slice(-PROGRESS_JOBS_MAX)
   const views = await Promise.all(
     running.map(async ({ jobId }) => {
       // The job may have ended and been forgotten meanwhile.
@@ -110,7 +110,7 @@ function progressOf({ stages }: Pick<JobView, 'stages'>): {
 }
 
 /** How many running jobs are asked for their events. */
-const LOOKED_AT_MAX = 20
+const PROGRESS_JOBS_MAX = 20
 
 /** Marks detached jobs, and says which of them have a result that waits. */
 function detachedNote(

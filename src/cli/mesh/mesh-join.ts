@@ -29,7 +29,7 @@ export interface JoinOptions extends JoinedPeerOptions {
 }
 
 /** How long the mesh is looked for. A member then starts without it. */
-const SURVEY_MS = 10_000
+const STATUS_TIMEOUT_MS = 10_000
 /** How many addresses of members are remembered. One that answers is enough. */
 const ADDRESSES_MAX = 16
 
@@ -54,7 +54,7 @@ export async function joinMesh(
     const client = options.client ?? staysClient
     await directory.writeJoined({ ...before, client })
     const mayBeAlone = !client && (await isMember(directory))
-    let status = await survey(directory, before, signal).catch((error: unknown) => {
+    let status = await fetchStatus(directory, before, signal).catch((error: unknown) => {
       // After a power cut, some machine has to be the first.
       if (mayBeAlone && hasCode(error, 'UNREACHABLE')) return undefined
       throw error
@@ -89,12 +89,12 @@ async function joinedBefore(directory: MeshDirectory): Promise<JoinedMesh> {
 }
 
 /** The mesh as one of the remembered peers sees it. @throws UNREACHABLE, NOT_ADMITTED */
-async function survey(
+async function fetchStatus(
   directory: MeshDirectory,
   { addresses }: JoinedMesh,
   interrupt: AbortSignal,
 ): Promise<PeerStatus> {
-  using signal = withDeadline('the search for the mesh', SURVEY_MS, interrupt)
+  using signal = withDeadline('the search for the mesh', STATUS_TIMEOUT_MS, interrupt)
   try {
     const meshKey = await directory.meshKey()
     await using mesh = await attachControl({ peers: addresses, meshKey, name: 'shoal join', signal })

@@ -9,7 +9,7 @@ import { counted, humanBytes, humanMs } from '../terminal/units.ts'
 const SHOWN_MAX = 10
 
 /** `shoal plan --if-peer-dies`. @throws CONFIG_INVALID when there is no such member. */
-export async function showDeathPlan(peer: string, settings: Settings): Promise<void> {
+export async function showFailurePlan(peer: string, settings: Settings): Promise<void> {
   await attached(settings, async (mesh, signal) => {
     const plan = await mesh.planIfPeerDies(peer, { signal })
     if (settings.json) printJson(plan)
@@ -42,11 +42,11 @@ export function describePlan(plan: DeathPlan): string {
   }
   if (plan.unplaced > 0)
     lines.push('', colors.yellow(`${counted(plan.unplaced, 'replica')} would find no peer: too few are left`))
-  lines.push('', ...danger(plan))
+  lines.push('', ...filesAtRisk(plan))
   return lines.join('\n')
 }
 
-function danger({ lost, lostBlocks, single, singleBlocks }: DeathPlan): string[] {
+function filesAtRisk({ lost, lostBlocks, single, singleBlocks }: DeathPlan): string[] {
   const lines: string[] = []
   const list = (paths: DeathPlan['lost']): string =>
     paths

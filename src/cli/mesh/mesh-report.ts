@@ -8,9 +8,9 @@ import {
   shortAddress,
   statusJson,
   vitalsOf,
-  worries,
+  healthWarningLines,
 } from './mesh-status.ts'
-import { wholeDisks } from '../disks.ts'
+import { diskTotals } from '../disks.ts'
 import type { Settings } from '../settings.ts'
 import { colors, print, printJson } from '../terminal/terminal.ts'
 import { counted, humanBytes, humanMs } from '../terminal/units.ts'
@@ -32,7 +32,7 @@ export function describePeers(report: MeshReport): string {
   const stores = [...vitals.values()].map(({ store }) => store)
   const sum = (key: 'blocks' | 'corrupt' | 'missing'): number =>
     stores.reduce((total, store) => total + store[key], 0)
-  const { usedBytes: used, freeBytes: free } = wholeDisks(stores)
+  const { usedBytes: used, freeBytes: free } = diskTotals(stores)
   const { files } = status
   const whole = facts([
     ['capacity', humanBytes(used + free)],
@@ -55,7 +55,7 @@ export function describePeers(report: MeshReport): string {
   const lines = [...describeLeader(report), '', whole]
   for (const member of present) lines.push('', describePeer(member, vitals.get(member.peerId)))
   if (left.length > 0) lines.push('', colors.dim(`left: ${left.toSorted(byName).join(', ')}`))
-  lines.push(...worries(report))
+  lines.push(...healthWarningLines(report))
   return lines.join('\n')
 }
 

@@ -13,7 +13,7 @@ import {
   type Worry,
 } from '../../node/control.ts'
 import { attached } from '../attached.ts'
-import { wholeDisks } from '../disks.ts'
+import { diskTotals } from '../disks.ts'
 import type { Settings } from '../settings.ts'
 import { table } from '../terminal/table.ts'
 import { colors, print, printJson } from '../terminal/terminal.ts'
@@ -87,7 +87,7 @@ export function describeReport(report: MeshReport): string {
     ...slowLinks(report),
     ...localProcesses(report),
     ...(page === undefined ? [] : [`web UI: ${page} (shoal open)`]),
-    ...worries(report),
+    ...healthWarningLines(report),
     '',
     colors.dim(
       `seen by ${name}: shoal ${version}, up ${humanMs(upMs)}, ${counted(members.length, 'member')}`,
@@ -139,7 +139,7 @@ function describeFiles({ status, peers }: MeshReport): string[] {
     `files: ${files.files} in ${counted(files.blocks, 'partition')}, ${humanBytes(files.sizeBytes)}; ` +
       `${humanBytes(files.storedBytes)} with all replicas`,
   ]
-  const parts = filesTrouble({ status, peers })
+  const parts = replicationProblems({ status, peers })
   if (parts.length === 0 && files.blocks === 0) parts.push('nothing is stored yet')
   else if (parts.length === 0) {
     const isSilent = (peer: string): boolean =>
@@ -152,7 +152,7 @@ function describeFiles({ status, peers }: MeshReport): string[] {
   lines.push(`replicas: ${parts.join('; ')}`)
   if (files.slotsMoving > 0) lines.push(`slots: ${files.slotsMoving} moving`)
   const stores = peers.flatMap(({ vitals }) => (vitals === undefined ? [] : [vitals.store]))
-  const { usedBytes: used, freeBytes: free } = wholeDisks(stores)
+  const { usedBytes: used, freeBytes: free } = diskTotals(stores)
   if (stores.length > 0)
     lines.push(
       `disks: ${humanBytes(used)} used by replicas, ${humanBytes(free)} free of ${humanBytes(used + free)}`,
@@ -161,7 +161,7 @@ function describeFiles({ status, peers }: MeshReport): string[] {
 }
 
 /** What is not as it should be with the replicas of files. */
-export function filesTrouble({ status: { files }, peers }: MeshReport): string[] {
+export function replicationProblems({ status: { files }, peers }: MeshReport): string[] {
   const { red, yellow } = colors
   const parts: string[] = []
   if (files.missing > 0)
@@ -191,7 +191,7 @@ function localProcesses({ status: { members }, peers }: MeshReport): string[] {
 }
 
 /** What is wrong with peers, one line each. */
-export function worries(report: MeshReport): string[] {
+export function healthWarningLines(report: MeshReport): string[] {
   const lines = peerWorries(report).map(colored)
   return lines.length === 0 ? [] : ['', ...lines]
 }

@@ -17,7 +17,13 @@ import {
 } from '../../node/control.ts'
 import { hostAndPort, parseHttpAddress } from '../../web/http-address.ts'
 import { interruptible } from '../terminal/interrupt.ts'
-import { crowding, runningPeers, startPeer, stopPeers, type StartOptions } from '../peer/local-peers.ts'
+import {
+  oversubscription,
+  runningPeers,
+  startPeer,
+  stopPeers,
+  type StartOptions,
+} from '../peer/local-peers.ts'
 import { listenAddress } from '../peer/listen-address.ts'
 import { report, type FailedPeer } from './up-report.ts'
 import type { Settings } from '../settings.ts'
@@ -52,7 +58,7 @@ const PEERS_DEFAULT = 3
  * How long the peers may take to agree after the last one has started: an election, and one voter added after
  * another.
  */
-const AGREE_TIMEOUT_MS = 60_000
+const READY_TIMEOUT_MS = 60_000
 /** How long the address of the page is waited for; then it is left out. */
 const PAGE_WAIT_MS = 1_000
 const POLL_MS = 50
@@ -65,7 +71,7 @@ const WATCH_MS = 300
  */
 export async function up(options: UpOptions, settings: Settings): Promise<void> {
   const startedMs = performance.now()
-  const directory = place(options)
+  const directory = meshDirectoryOf(options)
   const present = await directory.names()
   const running = await runningPeers(directory)
   const names = namesOf(present, options)
@@ -88,7 +94,7 @@ export async function up(options: UpOptions, settings: Settings): Promise<void> 
   await interruptible(async signal => {
     using line = new StatusLine()
     try {
-      const sick = await start(directory, {
+      const failures = await start(directory, {
         names,
         missing,
         isMember,
@@ -106,19 +112,19 @@ export async function up(options: UpOptions, settings: Settings): Promise<void> 
         line,
         signal,
       })
-      const isWell = (name: string): boolean => !sick.some(peer => peer.name === name)
-      const well = names.filter(isWell)
-      const status = settings.wait ? await agreement(directory, well, line, signal) : undefined
+      const hasStarted = (name: string): boolean => !failures.some(peer => peer.name === name)
+      const healthy = names.filter(hasStarted)
+      const status = settings.wait ? await waitUntilReady(directory, healthy, line, signal) : undefined
       line[Symbol.dispose]()
       const tookMs = performance.now() - startedMs
       const isPageDue = settings.wait && !settings.json && missing.length > 0 && options.http !== false
-      const page = await pageOf(directory, isPageDue ? PAGE_WAIT_MS : 0, signal)
+      const page = await webUiUrl(directory, isPageDue ? PAGE_WAIT_MS : 0, signal)
       report({
         directory,
         page,
-        names: well,
-        missing: missing.filter(isWell),
-        sick,
+        names: healthy,
+        missing: missing.filter(hasStarted),
+        failures,
         mayInvite: options.listen !== undefined,
         status,
         tookMs,
@@ -141,11 +147,11 @@ export async function up(options: UpOptions, settings: Settings): Promise<void> 
       await stopPeers(directory, started, { wait: true })
       throw error
     }
-    if (options.foreground === true) await stay(directory, signal)
+    if (options.foreground === true) await superviseInForeground(directory, signal)
   })
 }
 
-function place({ dir }: UpOptions): MeshDirectory {
+function meshDirectoryOf({ dir }: UpOptions): MeshDirectory {
   if (dir !== undefined) return new MeshDirectory(join(dir, MESH_DIRECTORY))
   return MeshDirectory.find() ?? new MeshDirectory(MESH_DIRECTORY)
 }
@@ -196,16 +202,16 @@ async function start(directory: MeshDirectory, parts: StartParts): Promise<Faile
   let serving = names.length - missing.length
   const show = (): void => line.show(`starting peers: ${serving} of ${names.length} …`)
   show()
-  const sick: FailedPeer[] = []
+  const failures: FailedPeer[] = []
   const one = async (name: string): Promise<void> => {
     const join = (await directory.peers()).flatMap(({ addresses }) => addresses)
     try {
-      const door = http === undefined ? {} : { http: httpOf(http, names.indexOf(name)) }
+      const httpOption = http === undefined ? {} : { http: httpOf(http, names.indexOf(name)) }
       await startPeer(directory, {
         name,
         workers: workersOf(name),
         ...how,
-        ...door,
+        ...httpOption,
         ...(listen === undefined ? {} : { listen: listenAddress(listen, names.indexOf(name)) }),
         join,
         peers: names.length,
@@ -215,20 +221,20 @@ async function start(directory: MeshDirectory, parts: StartParts): Promise<Faile
       show()
     } catch (error) {
       if (signal.aborted || !(error instanceof ShoalError)) throw error
-      sick.push({ name, error })
+      failures.push({ name, error })
     }
   }
   const others = new Set(missing)
   for (const name of missing) {
     // A peer without data would found a second mesh beside the one that cannot be started.
-    if (serving > 0 || (sick.length > 0 && !isMember(name))) break
+    if (serving > 0 || (failures.length > 0 && !isMember(name))) break
     others.delete(name)
     await one(name)
   }
-  if (serving === 0 && sick[0] !== undefined) throw sick[0].error
+  if (serving === 0 && failures[0] !== undefined) throw failures[0].error
   const started = await Promise.allSettled([...others].map(one))
   for (const result of started) if (result.status === 'rejected') throw result.reason
-  return sick
+  return failures
 }
 
 /** Peers of one machine cannot share a port, so each takes the one after that of the peer before. */
@@ -239,7 +245,7 @@ function httpOf(http: string | false, index: number): string | false {
 }
 
 /** The address of a page, if any peer serves one by now. A door opens a moment after its peer serves. */
-async function pageOf(
+async function webUiUrl(
   directory: MeshDirectory,
   waitMs: number,
   signal: AbortSignal,
@@ -251,15 +257,15 @@ async function pageOf(
 }
 
 /** Waits until there is a leader, all peers are up, and the mesh has the voters that its size asks for. */
-async function agreement(
+async function waitUntilReady(
   directory: MeshDirectory,
   names: readonly string[],
   line: StatusLine,
   signal: AbortSignal,
 ): Promise<PeerStatus> {
   const peers = (await directory.peers()).flatMap(({ addresses }) => addresses)
-  const slowdown = crowding(names.length)
-  const timeoutMs = slowdown * AGREE_TIMEOUT_MS
+  const slowdown = oversubscription(names.length)
+  const timeoutMs = slowdown * READY_TIMEOUT_MS
   await using mesh = await attachControl({
     peers,
     meshKey: await directory.meshKey(),
@@ -271,7 +277,7 @@ async function agreement(
   const untilMs = performance.now() + timeoutMs
   for (;;) {
     const status = await mesh.status({ signal })
-    const lacking = whatLacks(status, names, await directory.peers())
+    const lacking = unmetCondition(status, names, await directory.peers())
     if (lacking === undefined) return status
     line.show(`waiting for ${lacking} …`)
     if (performance.now() > untilMs) {
@@ -281,12 +287,12 @@ async function agreement(
         `the mesh is not ready after ${timeoutMs / 1000} s: still waiting for ${lacking}; see the logs in ${join(directory.path, 'log')}`,
       )
     }
-    await ended(directory, names)
+    await assertRunning(directory, names)
     await sleep(slowdown * POLL_MS, { signal })
   }
 }
 
-function whatLacks(
+function unmetCondition(
   status: PeerStatus,
   names: readonly string[],
   serving: readonly LocalPeer[],
@@ -308,7 +314,7 @@ function whatLacks(
 }
 
 /** @throws UNREACHABLE when one of these peers has ended */
-async function ended(directory: MeshDirectory, names: readonly string[]): Promise<void> {
+async function assertRunning(directory: MeshDirectory, names: readonly string[]): Promise<void> {
   const running = await runningPeers(directory)
   const gone = names.find(name => !running.some(peer => peer.name === name))
   if (gone === undefined) return
@@ -323,7 +329,7 @@ async function ended(directory: MeshDirectory, names: readonly string[]): Promis
  * Stays until Ctrl-C, which stops the mesh. It reports peers that end before, those included that were started
  * elsewhere.
  */
-async function stay(directory: MeshDirectory, signal: AbortSignal): Promise<void> {
+async function superviseInForeground(directory: MeshDirectory, signal: AbortSignal): Promise<void> {
   note('\nCtrl-C stops them.')
   let watched = await runningPeers(directory)
   while (!signal.aborted && watched.length > 0) {

@@ -14,17 +14,17 @@ export async function rotateMeshKey(
   without: readonly string[],
   { peer, key, json }: Settings,
 ): Promise<void> {
-  const tell = json ? () => {} : note
+  const report = json ? () => {} : note
   const rotation = await interruptible(async signal => {
     signal.addEventListener('abort', () =>
-      tell('peers may still accept the old key: run `shoal key rotate` again'),
+      report('peers may still accept the old key: run `shoal key rotate` again'),
     )
     return await rotateKey({
       ...(peer === undefined ? {} : { peer }),
       ...(key === undefined ? {} : { keyFile: key }),
       without,
       signal,
-      onStep: step => tell(STEPS_DONE[step]),
+      onStep: step => report(STEPS_DONE[step]),
     })
   })
   if (json) return printJson(rotation)

@@ -109,14 +109,14 @@ async function followJob(
   for await (const event of mesh.jobEvents(jobId, { follow: true, signal })) {
     viewer.add(event)
     if (options.events || settings.json) printLine(event)
-    else if (isForPeople(event)) print(noteLine(event, viewer.view(), nameOf))
+    else if (isNotable(event)) print(noteLine(event, viewer.view(), nameOf))
   }
   if (options.events || settings.json) return
   print(`\n${report(await withFailedSave(mesh, viewer.view(), signal), nameOf, [], options.timeline)}`)
 }
 
 /** False for events of single tasks that went well, which are too many to read. */
-function isForPeople(event: JobEvent): boolean {
+function isNotable(event: JobEvent): boolean {
   if (event.type === 'task-started') return false
   return event.type !== 'task-ended' || !isOrdinary(event.outcome)
 }

@@ -18,7 +18,7 @@ interface Report {
   directory: MeshDirectory
   names: readonly string[]
   missing: readonly string[]
-  sick: readonly FailedPeer[]
+  failures: readonly FailedPeer[]
   mayInvite: boolean
   status: PeerStatus | undefined
   tookMs: number
@@ -39,22 +39,22 @@ export function report({
   page,
   names,
   missing,
-  sick,
+  failures,
   mayInvite,
   status,
   tookMs,
   settings,
 }: Report): void {
-  for (const { name, error } of sick) {
+  for (const { name, error } of failures) {
     process.exitCode = EXIT_FAILED
     note(`error ${error.code}: ${error.message}`)
     note(
       `The others continue without ${name}. \`shoal start ${name}\` tries again. To have a new peer in its place: ` +
-        `\`shoal forget ${name}\`, remove ${directory.dataDirectory(name)}, \`shoal up --peers ${names.length + sick.length}\`.\n`,
+        `\`shoal forget ${name}\`, remove ${directory.dataDirectory(name)}, \`shoal up --peers ${names.length + failures.length}\`.\n`,
     )
   }
   if (settings.json) {
-    const failed = sick.map(({ name, error }) => ({ name, error: toWire(error) }))
+    const failed = failures.map(({ name, error }) => ({ name, error: toWire(error) }))
     printJson({
       directory: directory.path,
       started: missing,

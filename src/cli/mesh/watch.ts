@@ -17,7 +17,7 @@ const CLEAR = '\x1b[2J'
  * @param every seconds; true: WATCH_SECONDS_DEFAULT
  */
 export async function watch<Seen>(
-  look: () => Promise<Seen>,
+  poll: () => Promise<Seen>,
   describe: (seen: Seen) => string,
   every: number | true,
   { json, signal }: { json: boolean; signal: AbortSignal },
@@ -27,13 +27,13 @@ export async function watch<Seen>(
   const show = (text: string): void =>
     print(isScreen ? `${REDRAW}${humanTime(Date.now())}, every ${everyMs / 1_000} s\n\n${text}` : text)
   try {
-    const first = await look()
+    const first = await poll()
     if (isScreen) process.stdout.write(CLEAR)
     show(json ? JSON.stringify(first) : describe(first))
     for (;;) {
       await sleep(everyMs, { signal })
       try {
-        const seen = await look()
+        const seen = await poll()
         show(json ? JSON.stringify(seen) : `${isScreen ? '' : '\n'}${describe(seen)}`)
       } catch (error) {
         signal.throwIfAborted()

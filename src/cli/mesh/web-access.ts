@@ -1,7 +1,7 @@
 import { resolve } from 'node:path'
 import { ShoalError } from '../../base/errors.ts'
 import { findMesh } from '../../node/control.ts'
-import { doorTicket, doorToken } from '../../web/door-token.ts'
+import { loginTicket, doorToken } from '../../web/door-token.ts'
 import { attached } from '../attached.ts'
 import { writeHadoopToken } from './hadoop-token-file.ts'
 import type { Settings } from '../settings.ts'
@@ -13,7 +13,7 @@ export async function openWebUi(
   { print: isPrinted = false }: { print?: boolean },
   settings: Settings,
 ): Promise<void> {
-  const { meshKey } = await findMesh(placeOf(settings))
+  const { meshKey } = await findMesh(connectOptions(settings))
   const url = await attached(settings, async (mesh, signal) => {
     const { status, peers } = await mesh.report({ signal })
     const wanted = peer ?? status.name
@@ -36,7 +36,7 @@ export async function browse(url: string, meshKey: Uint8Array, isPrinted = false
   else {
     const { default: open } = await import('open')
     // Others can see what a program was started with, so it gets only a single-use ticket.
-    const browser = await open(address(doorTicket(meshKey, Date.now())))
+    const browser = await open(address(loginTicket(meshKey, Date.now())))
     browser.on('error', () => note(`no browser could be started; open ${address(doorToken(meshKey))}`))
     print(`${url} opens in the browser`)
   }
@@ -47,7 +47,7 @@ export async function showToken(
   { hadoop: file, address = [] }: { hadoop?: string; address?: string[] },
   settings: Settings,
 ): Promise<void> {
-  const { meshKey } = await findMesh(placeOf(settings))
+  const { meshKey } = await findMesh(connectOptions(settings))
   const token = doorToken(meshKey)
   if (file === undefined) {
     if (settings.json) printJson({ token })
@@ -63,7 +63,7 @@ export async function showToken(
     print(`${resolve(file)} has the token for ${addresses.join(', ')}: name it in HADOOP_TOKEN_FILE_LOCATION`)
 }
 
-function placeOf({ peer, key }: Settings): { peer?: string; keyFile?: string } {
+function connectOptions({ peer, key }: Settings): { peer?: string; keyFile?: string } {
   return { ...(peer === undefined ? {} : { peer }), ...(key === undefined ? {} : { keyFile: key }) }
 }
 

@@ -47,7 +47,7 @@ export class CellQueue {
   }
 
   async #run(request: Request): Promise<void> {
-    tellState(request, 'busy')
+    publishStatus(request, 'busy')
     const reply = await this.#execute(request)
     const { stop_on_error, silent } = request.content
     if (reply['status'] === 'error' && stop_on_error !== false && silent !== true) {
@@ -57,16 +57,16 @@ export class CellQueue {
       this.abortWaiting()
     }
     request.reply(reply)
-    tellState(request, 'idle')
+    publishStatus(request, 'idle')
   }
 }
 
-export function tellState(request: Request, state: 'busy' | 'idle'): void {
+export function publishStatus(request: Request, state: 'busy' | 'idle'): void {
   request.publish('status', { execution_state: state })
 }
 
 function abort(request: Request, count: number): void {
-  tellState(request, 'busy')
+  publishStatus(request, 'busy')
   request.reply({ status: 'aborted', execution_count: count })
-  tellState(request, 'idle')
+  publishStatus(request, 'idle')
 }

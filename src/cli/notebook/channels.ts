@@ -31,20 +31,24 @@ export async function openChannels(workerData: GuardData, listener: Listener): P
     workerData,
     resourceLimits: { maxYoungGenerationSizeMb: 1 },
   })
-  const tell = (message: ToGuard): void => guard.postMessage(message)
-  guard.on('message', (told: FromGuard) => {
-    if (told.type === 'probe') tell({ type: 'awake' })
-    if (told.type === 'orphaned') listener.onOrphaned()
-    if (told.type !== 'request') return
-    const { type, header, content, route } = told.message
+  const post = (message: ToGuard): void => guard.postMessage(message)
+  guard.on('message', (received: FromGuard) => {
+    if (received.type === 'probe') post({ type: 'awake' })
+    if (received.type === 'orphaned') listener.onOrphaned()
+    if (received.type !== 'request') return
+    const { type, header, content, route } = received.message
     const replyType = type.replace(/_request$/, '_reply')
     listener.onRequest({
       type,
       content,
       reply: answer =>
-        tell({ type: 'reply', to: told.from, frames: [...route, ...wire.encode(replyType, answer, header)] }),
-      publish: (topic, news) =>
-        tell({ type: 'publish', frames: [Buffer.from(topic), ...wire.encode(topic, news, header)] }),
+        post({
+          type: 'reply',
+          to: received.from,
+          frames: [...route, ...wire.encode(replyType, answer, header)],
+        }),
+      publish: (topic, body) =>
+        post({ type: 'publish', frames: [Buffer.from(topic), ...wire.encode(topic, body, header)] }),
     })
   })
   await once(guard, 'message')

@@ -13,7 +13,7 @@ export const NOTEBOOK = {
   /** How long jobs and the mesh may take to close. Jupyter sends SIGTERM after 2.5 s. */
   shutdownMs: 2_000,
   /** How long text is gathered. Jupyter's server drops output beyond 1,000 messages a second. */
-  gatherMs: 50,
+  flushMs: 50,
   /** Text that a cell prints. The rest is counted. */
   textBytesMax: 2 ** 20,
   /** Values that a cell displays. The rest is counted. */

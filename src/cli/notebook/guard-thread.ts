@@ -72,12 +72,12 @@ await Promise.all([
 ])
 // Cells come last, when the main thread is about to hear that all is ready.
 await routers.shell.bind(connection.shell)
-tell({ type: 'listening' })
+post({ type: 'listening' })
 
 // A Jupyter that is killed cannot tell its kernels to end.
 while (hasParent()) await wait(PARENT_EVERY_MS)
 void wake()
-tell({ type: 'orphaned' })
+post({ type: 'orphaned' })
 await wait(BLOCKED_MS)
 process.kill(process.pid, 'SIGKILL')
 
@@ -86,7 +86,7 @@ function receive(frames: Frames, from: Sender): void {
   if (message === undefined) return
   // A cell that delays other answers must be left alone.
   if (message.type === 'interrupt_request' || message.type === 'shutdown_request') void wake()
-  tell({ type: 'request', message, from })
+  post({ type: 'request', message, from })
 }
 
 /** Greets only the new subscriber: jupyter_client fails when two of its sockets get the same greeting. */
@@ -102,17 +102,17 @@ async function wake(): Promise<void> {
   interrupt.abort()
   waking = new AbortController()
   const { signal } = waking
-  tell({ type: 'probe' })
-  await untilSpent(signal)
+  post({ type: 'probe' })
+  await waitForCpuTime(signal)
   // SIGINT breaks a cell that has not awaited anything yet. On Windows it would end the process.
   if (!signal.aborted && process.platform !== 'win32') process.kill(process.pid, 'SIGINT')
-  await untilSpent(signal)
+  await waitForCpuTime(signal)
   if (!signal.aborted) await terminate()
   waking = undefined
 }
 
 /** Counts processor time, so that the kernel's own work on a starved machine is not taken for an endless loop. */
-async function untilSpent(signal: AbortSignal): Promise<void> {
+async function waitForCpuTime(signal: AbortSignal): Promise<void> {
   const before = process.cpuUsage()
   for (let waitedMs = 0; waitedMs < BLOCKED_MS && !signal.aborted; waitedMs += POLL_MS) {
     const { user, system } = process.cpuUsage(before)
@@ -138,6 +138,6 @@ function hasParent(): boolean {
   }
 }
 
-function tell(message: FromGuard): void {
+function post(message: FromGuard): void {
   parentPort?.postMessage(message)
 }

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { sleep } from '../../base/deadline.ts'
-import { CellQueue, tellState } from './cell-queue.ts'
+import { CellQueue, publishStatus } from './cell-queue.ts'
 import { Cell } from './cell/cell.ts'
 import { CellRunner } from './cell/cell-runner.ts'
 import { completenessOf, isCode } from './cell/cell-source.ts'
@@ -8,7 +8,7 @@ import { cellName, failureOf, type Failure } from './cell/traceback.ts'
 import type { Request } from './channels.ts'
 import type { SendToGuard } from './children/blocking-child.ts'
 import { NOTEBOOK } from './config.ts'
-import { TypingHelp } from './help/typing-help.ts'
+import { CodeAssist } from './help/typing-help.ts'
 import { History } from './history.ts'
 import { shrinkWhenIdle } from './idle-memory.ts'
 import { PROTOCOL_VERSION, type Content } from './protocol/wire.ts'
@@ -33,7 +33,7 @@ export class Kernel {
   )
   readonly #runner = new CellRunner()
   readonly #history = new History()
-  readonly #help = new TypingHelp(() => this.#runner.mesh.attached)
+  readonly #help = new CodeAssist(() => this.#runner.mesh.attached)
   readonly #idle = shrinkWhenIdle(() => this.#queue.running === undefined)
 
   constructor(version: string) {
@@ -43,17 +43,17 @@ export class Kernel {
   /** Gives this process to the cells: its globals, its output, its children, and the errors that nobody catches. */
   start(toGuard: SendToGuard): void {
     this.#runner.start(toGuard)
-    const onStray = (error: unknown): void =>
+    const onUncaught = (error: unknown): void =>
       Cell.current()?.output.write('stderr', `${this.#failure(error).traceback.join('\n')}\n`)
     process.removeAllListeners('uncaughtException')
-    process.on('uncaughtException', onStray)
-    process.on('unhandledRejection', onStray)
+    process.on('uncaughtException', onUncaught)
+    process.on('unhandledRejection', onUncaught)
     process.on('SIGINT', () => this.#interrupt())
   }
 
   onRequest(request: Request): void {
     if (request.type === 'execute_request') this.#queue.add(request)
-    else void this.#answer(request)
+    else void this.#handle(request)
   }
 
   onOrphaned(): void {
@@ -70,7 +70,7 @@ export class Kernel {
       cell.output.publish('execute_input', { code, execution_count })
       const data = await this.#runner.run(cell, code, cellName(isCounted ? execution_count : 0))
       if (data !== undefined) cell.output.result(data, execution_count)
-      if (isCode(code)) this.#help.learn(code)
+      if (isCode(code)) this.#help.addCell(code)
       const answers = await this.#evaluate(user_expressions ?? {})
       return { status: 'ok', execution_count, payload: [], user_expressions: answers }
     } catch (error) {
@@ -101,20 +101,20 @@ export class Kernel {
     return Object.fromEntries(answers)
   }
 
-  async #answer(request: Request): Promise<void> {
-    tellState(request, 'busy')
+  async #handle(request: Request): Promise<void> {
+    publishStatus(request, 'busy')
     try {
-      const answer = await this.#answerTo(request)
+      const answer = await this.#replyTo(request)
       if (answer !== undefined) request.reply({ status: 'ok', ...answer })
     } catch (error) {
       request.reply({ status: 'error', ...this.#failure(error) })
     }
-    tellState(request, 'idle')
+    publishStatus(request, 'idle')
     // Frontends show the last state that they have heard of, whoever asked.
-    if (this.#queue.running !== undefined) tellState(this.#queue.running, 'busy')
+    if (this.#queue.running !== undefined) publishStatus(this.#queue.running, 'busy')
   }
 
-  async #answerTo({ type, content, publish }: Request): Promise<Content | undefined> {
+  async #replyTo({ type, content, publish }: Request): Promise<Content | undefined> {
     switch (type) {
       case 'kernel_info_request':
         return kernelInfo(this.#version)

@@ -78,7 +78,7 @@ class PeerHttpServer {
       meshId: peer.meshId,
       meshKey: () => peer.meshKey(),
       addresses: () => peer.listening(),
-      ...(last > 0 && last < 65_536 ? { likelyPort: last } : {}),
+      ...(last > 0 && last < 65_536 ? { preferredPort: last } : {}),
       log: log.child({ part: 'http' }),
       signal: this.#closing.signal,
     })

@@ -17,7 +17,7 @@ import { note } from '../terminal/terminal.ts'
 import { listenAddress, PEER_PORT } from './listen-address.ts'
 import { runningPeers, startPeer, stopPeers, type StartOptions } from './local-peers.ts'
 import { checkPeerName, nameFromHost } from './peer-name.ts'
-import { readStart } from './start-record.ts'
+import { readStartRecord } from './start-record.ts'
 
 export interface JoinedPeerOptions extends Partial<
   Pick<StartOptions, 'name' | 'announce' | 'host' | 'zone' | 'workers' | 'memory' | 'resources' | 'http'>
@@ -89,7 +89,7 @@ export async function startJoinedPeer(
   await stopPeers(directory, running, { wait: true })
   if (hasOldKey) await replaceSecretFile(keyFile, key)
 
-  const last = await readStart(directory, name)
+  const last = await readStartRecord(directory, name)
   const workers = defaultWorkers(thisMachine(), { memoryBytes: given.memory })
   const start = (at: string): Promise<LocalPeer> =>
     startPeer(directory, { workers, ...last, ...given, listen: at, name, join: addresses, signal })

@@ -8,7 +8,7 @@ import { fromWire, ShoalError, type WireError } from '../../base/errors.ts'
 import { resourcesText, type Resources } from '../../base/resources.ts'
 import { rotate } from '../log/log-file.ts'
 import { fieldsOf, readableLine } from '../log/log-line.ts'
-import { keepStart, readStart } from './start-record.ts'
+import { writeStartRecord, readStartRecord } from './start-record.ts'
 import {
   isRunning,
   lockHolder,
@@ -68,7 +68,7 @@ export interface StartOptions {
 }
 
 /** How many times longer peers may take when so many share this machine. */
-export function crowding(peers: number): number {
+export function oversubscription(peers: number): number {
   return Math.max(1, Math.ceil(peers / (PEERS_PER_CORE * availableParallelism())))
 }
 
@@ -79,15 +79,15 @@ export function crowding(peers: number): number {
  */
 export async function startPeer(directory: MeshDirectory, options: StartOptions): Promise<LocalPeer> {
   const { name, workers, join, signal } = options
-  const { listen, announce, host, zone } = { ...(await readStart(directory, name)), ...options }
-  await keepStart(directory, name, {
+  const { listen, announce, host, zone } = { ...(await readStartRecord(directory, name)), ...options }
+  await writeStartRecord(directory, name, {
     ...options,
     ...(listen === undefined ? {} : { listen }),
     ...(announce === undefined ? {} : { announce }),
     ...(host === undefined ? {} : { host }),
     ...(zone === undefined ? {} : { zone }),
   })
-  const slowdown = crowding(options.peers ?? (await directory.names()).length)
+  const slowdown = oversubscription(options.peers ?? (await directory.names()).length)
   const logFile = directory.logFile(name)
   await mkdir(dirname(logFile), { recursive: true, mode: 0o700 })
   // Now, as its first lines tell why a peer cannot start.

@@ -11,11 +11,11 @@ import {
 import { interruptible } from '../terminal/interrupt.ts'
 import { runningPeers, startPeer, stopPeers } from './local-peers.ts'
 import type { Settings } from '../settings.ts'
-import { readStart } from './start-record.ts'
+import { readStartRecord } from './start-record.ts'
 import { print, printJson } from '../terminal/terminal.ts'
 
 /** The folder of a local mesh, and one of the peers that have data in it. @throws NOT_A_MESH, CONFIG_INVALID */
-async function placeOf(name: string, dir: string | undefined): Promise<MeshDirectory> {
+async function meshDirectoryOf(name: string, dir: string | undefined): Promise<MeshDirectory> {
   const directory = dir === undefined ? MeshDirectory.find() : new MeshDirectory(join(dir, MESH_DIRECTORY))
   if (directory === undefined || !existsSync(directory.path)) {
     const path = dir ?? process.cwd()
@@ -33,7 +33,7 @@ export async function stopOne(
   { dir, kill }: { dir?: string; kill?: boolean },
   settings: Settings,
 ): Promise<void> {
-  const directory = await placeOf(name, dir)
+  const directory = await meshDirectoryOf(name, dir)
   const running = (await runningPeers(directory)).filter(peer => peer.name === name)
   const killed = await stopPeers(directory, running, { wait: settings.wait, kill: kill === true })
   if (settings.json) printJson({ stopped: running.map(peer => peer.name), killed })
@@ -50,7 +50,7 @@ export async function stopOne(
  * it was drained for good.
  */
 export async function startOne(name: string, { dir }: { dir?: string }, settings: Settings): Promise<void> {
-  const directory = await placeOf(name, dir)
+  const directory = await meshDirectoryOf(name, dir)
   const names = await directory.names()
   if ((await runningPeers(directory)).some(peer => peer.name === name)) {
     if (settings.json) printJson({ started: [] })
@@ -63,7 +63,7 @@ export async function startOne(name: string, { dir }: { dir?: string }, settings
     await readmit(directory, name, join, signal)
     const { pid, addresses } = await startPeer(directory, {
       workers,
-      ...(await readStart(directory, name)),
+      ...(await readStartRecord(directory, name)),
       name,
       join,
       signal,

@@ -115,7 +115,7 @@ export async function runPeer(options: PeerProcessOptions, settings: Settings): 
   })
   try {
     await register(peer, home)
-    introduce(peer, home, settings)
+    printAddresses(peer, home, settings)
     void server?.open(peer, home.data, log, async http => {
       await register(peer, home, http)
       if (!settings.json) print(`web UI: ${http} (shoal open ${peer.name} opens it)`)
@@ -126,7 +126,7 @@ export async function runPeer(options: PeerProcessOptions, settings: Settings): 
   } finally {
     await server?.close()
     await home.local?.unregister(home.name)
-    await Promise.race([peer.stop(), late()])
+    await Promise.race([peer.stop(), stopTimeout()])
     log.info({}, 'stopped')
   }
 }
@@ -192,7 +192,7 @@ async function register(peer: Peer, { name, data, local }: Home, http?: string):
   })
 }
 
-function introduce(peer: Peer, { data, local }: Home, { json }: Settings): void {
+function printAddresses(peer: Peer, { data, local }: Home, { json }: Settings): void {
   const addresses = peer.addresses()
   if (json) {
     print(
@@ -214,7 +214,7 @@ async function aborted(signal: AbortSignal): Promise<void> {
   await promise
 }
 
-async function late(): Promise<void> {
+async function stopTimeout(): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>()
   setTimeout(resolve, STOP_TIMEOUT_MS).unref()
   await promise

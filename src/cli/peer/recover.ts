@@ -29,9 +29,9 @@ export async function recover(
   if (
     [inspect === true, unsafe === true, rejoin !== undefined, restored === true].filter(Boolean).length !== 1
   )
-    throw wrong('give one of --inspect, --unsafe, --rejoin and --restored')
+    throw usageError('give one of --inspect, --unsafe, --rejoin and --restored')
   if (unsafe === true && directories.length !== 1)
-    throw wrong('--unsafe takes one directory: the one with the longest log, which --inspect shows')
+    throw usageError('--unsafe takes one directory: the one with the longest log, which --inspect shows')
   const reports = await Promise.all(directories.map(inspectDirectory))
   if (inspect === true) {
     if (settings.json) printJson({ directories: reports, best: bestOf(reports)?.directory })
@@ -66,7 +66,7 @@ export async function recover(
 /** @param isMeant go on although the other voters that a copy knows are no majority: they may have changed since */
 async function restore(
   reports: readonly DirectoryReport[],
-  isMeant: boolean,
+  isForced: boolean,
   settings: Settings,
 ): Promise<void> {
   const restored = new Set(reports.map(({ peerId }) => peerId))
@@ -74,8 +74,8 @@ async function restore(
     ({ voters }) =>
       voters.length > 0 && 2 * voters.filter(voter => !restored.has(voter)).length <= voters.length,
   )
-  if (stuck !== undefined && !isMeant) {
-    throw wrong(
+  if (stuck !== undefined && !isForced) {
+    throw usageError(
       `by the log in ${stuck.directory}, no majority of the voters is left to catch up with, so nobody could lead. ` +
         'Restore all peers from one backup and start them as they are. If the mesh has gained voters since the backup, add --yes',
     )
@@ -130,7 +130,7 @@ async function confirm({ directory, name, voters, lastIndex, isDamaged }: Direct
     `and so is every partition without a replica on a peer that rejoins. Of its ${voters.length} voters, only`,
   )
   note('go on if a majority can never come back: if they can, start them instead. Copy the directory first.')
-  if (!process.stdin.isTTY) throw wrong('there is no terminal to ask at: confirm with --yes')
+  if (!process.stdin.isTTY) throw usageError('there is no terminal to ask at: confirm with --yes')
   const terminal = createInterface({ input: process.stdin, output: process.stderr })
   try {
     const answer = await terminal.question(`Type the peer's name, ${bold(name)}, to go on: `)
@@ -141,7 +141,7 @@ async function confirm({ directory, name, voters, lastIndex, isDamaged }: Direct
   }
 }
 
-function wrong(reason: string): ShoalError<'CONFIG_INVALID'> {
+function usageError(reason: string): ShoalError<'CONFIG_INVALID'> {
   return new ShoalError('CONFIG_INVALID', { option: 'recover', reason }, reason)
 }
 

@@ -23,14 +23,21 @@ const record = z.object({
 })
 export type StartRecord = z.infer<typeof record>
 
-export async function keepStart(directory: MeshDirectory, name: string, how: StartRecord): Promise<void> {
+export async function writeStartRecord(
+  directory: MeshDirectory,
+  name: string,
+  how: StartRecord,
+): Promise<void> {
   const path = pathOf(directory, name)
   await mkdir(dirname(path), { recursive: true, mode: 0o700 })
   await writeFile(path, `${JSON.stringify(record.parse(how))}\n`, { mode: 0o600 })
 }
 
 /** @returns undefined when it was not started here, or the file is damaged */
-export async function readStart(directory: MeshDirectory, name: string): Promise<StartRecord | undefined> {
+export async function readStartRecord(
+  directory: MeshDirectory,
+  name: string,
+): Promise<StartRecord | undefined> {
   try {
     return record.parse(JSON.parse(await readFile(pathOf(directory, name), 'utf8')))
   } catch {

@@ -10,7 +10,7 @@ import { describeError, EXIT_FAILED } from '../terminal/error-report.ts'
 import { Interrupted } from '../terminal/interrupt.ts'
 import { JobBar } from '../job/job-bar.ts'
 import { RunningJobs } from '../job/running-jobs.ts'
-import { SkewNotes } from '../job/skew-notes.ts'
+import { SkewWarnings } from '../job/skew-notes.ts'
 import type { Settings } from '../settings.ts'
 import { colors, note, print, shown } from '../terminal/terminal.ts'
 import { counted } from '../terminal/units.ts'
@@ -57,14 +57,14 @@ class Session {
   readonly #settings: Settings
   readonly #isInteractive = process.stdin.isTTY === true && process.stdout.isTTY === true
   readonly #bar = new JobBar()
-  readonly #skew = new SkewNotes()
+  readonly #skew = new SkewWarnings()
   readonly #jobs: RunningJobs
   readonly #evaluator = new Evaluator(process.stdin)
   #snippets = 0
-  #isAnswering = false
+  #isEvaluating = false
   /** True after a line of `.sql` alone. */
   #isQueryNext = false
-  #asking: AbortController | undefined
+  #commandAbort: AbortController | undefined
   #isCancelling = false
   #onIdle: () => void = () => {}
   #hasFailed = false
@@ -81,39 +81,39 @@ class Session {
   async run(): Promise<void> {
     Object.assign(globalThis, { mesh: this.#mesh })
     hookModules()
-    if (this.#isInteractive) await this.#converse()
+    if (this.#isInteractive) await this.#runInteractive()
     else await this.#readScript()
     if (this.#jobs.count > 0) await this.#jobs.cancelAll('the REPL was closed')
     this.#bar[Symbol.dispose]()
   }
 
-  async #converse(): Promise<void> {
-    await this.#greet()
+  async #runInteractive(): Promise<void> {
+    await this.#printBanner()
     const server: REPLServer = repl.start({
       prompt: PROMPT,
       useGlobal: true,
       ignoreUndefined: true,
       writer: shown,
       eval: (source, _context, _file, done) =>
-        this.#isQueryNext ? this.#answerQuery(server, source, done) : this.#answer(source, done),
+        this.#isQueryNext ? this.#onQueryInput(server, source, done) : this.#onInput(source, done),
       completer: (line: string, done: (error: Error | null, found: Completions) => void) => {
         void this.#complete(line, done)
       },
     })
     this.#addCommands(server)
     explainDots(server)
-    this.#holdKeys(server)
+    this.#bufferKeys(server)
     this.#takeOverInterrupts(server)
-    this.#catchStrays(() => server.displayPrompt(true))
-    await keepHistory(server)
+    this.#catchUncaught(() => server.displayPrompt(true))
+    await setUpHistory(server)
     await once(server, 'exit')
   }
 
   /** Adds `.status`, `.sql` and the like. */
   #addCommands(server: REPLServer): void {
     const start = (command: DotCommand): void =>
-      void this.#carryOut(
-        () => this.#obey(command),
+      void this.#runExclusive(
+        () => this.#runCommand(command),
         () => server.displayPrompt(),
       )
     for (const [name, { help, run }] of Object.entries(OPERATOR_COMMANDS)) {
@@ -141,21 +141,21 @@ class Session {
   }
 
   /** Runs a command, and reports errors instead of throwing them. Ctrl-C cancels it. */
-  async #obey(command: DotCommand): Promise<void> {
-    this.#asking = new AbortController()
+  async #runCommand(command: DotCommand): Promise<void> {
+    this.#commandAbort = new AbortController()
     try {
-      await command(this.#asking.signal)
+      await command(this.#commandAbort.signal)
     } catch (error) {
       this.#hasFailed = true
-      if (this.#asking.signal.aborted) note('interrupted')
+      if (this.#commandAbort.signal.aborted) note('interrupted')
       else this.#report(error)
     }
-    this.#asking = undefined
+    this.#commandAbort = undefined
   }
 
   /** Runs piped input to its end, and prints results only. Errors do not end it, but make the exit code 1. */
   async #readScript(): Promise<void> {
-    this.#catchStrays(() => {})
+    this.#catchUncaught(() => {})
     process.on('SIGINT', () => this.#interrupt())
     let source = ''
     for await (const line of createInterface({ input: process.stdin })) {
@@ -172,9 +172,9 @@ class Session {
     const query = /^\s*\.sql(?=\s)[ \t]*([^]*)/.exec(source)?.[1]
     if (query !== undefined) {
       if (query.startsWith('\n') && !isQueryEnded(query)) return false
-      await this.#obey(signal => showQuery(this.#mesh, query.trim(), signal))
+      await this.#runCommand(signal => showQuery(this.#mesh, query.trim(), signal))
     } else if (source.trim() === '.tables') {
-      await this.#obey(signal => showTables(this.#mesh, signal))
+      await this.#runCommand(signal => showTables(this.#mesh, signal))
     } else {
       const prepared = this.#prepare(source)
       if (prepared === 'incomplete') return false
@@ -188,15 +188,15 @@ class Session {
    * Holds keys back while a line runs, as Node's own REPL does. Else pasted lines would run at the same time, and be
    * drawn over the progress bar.
    */
-  #holdKeys(server: REPLServer): void {
+  #bufferKeys(server: REPLServer): void {
     const usual: unknown = Reflect.get(server, '_ttyWrite')
     if (typeof usual !== 'function') return
     const waiting: [text: unknown, key: Key | undefined][] = []
     this.#onIdle = () => {
-      while (waiting.length > 0 && !this.#isAnswering) Reflect.apply(usual, server, waiting.shift()!)
+      while (waiting.length > 0 && !this.#isEvaluating) Reflect.apply(usual, server, waiting.shift()!)
     }
     const hold = (text: unknown, key?: Key): void => {
-      if (this.#isAnswering && !(key?.ctrl === true && key.name === 'c')) waiting.push([text, key])
+      if (this.#isEvaluating && !(key?.ctrl === true && key.name === 'c')) waiting.push([text, key])
       else Reflect.apply(usual, server, [text, key])
     }
     Reflect.set(server, '_ttyWrite', hold)
@@ -206,7 +206,7 @@ class Session {
     done(null, await complete(line, this.#mesh))
   }
 
-  async #greet(): Promise<void> {
+  async #printBanner(): Promise<void> {
     const { name, leader, members, version } = await this.#mesh.status()
     const up = members.filter(({ state }) => state === 'up').length
     const leading = members.find(({ peerId }) => peerId === leader)?.name
@@ -217,24 +217,24 @@ class Session {
     note(dim('Ctrl-C cancels a job, Ctrl-D leaves, Tab completes, .editor takes several lines'))
   }
 
-  #answer(source: string, done: Done): void {
+  #onInput(source: string, done: Done): void {
     const prepared = source.trim() === '' ? undefined : this.#prepare(source)
     // Called at once, because node:repl opens the next line before anything else happens.
     if (prepared === 'incomplete') done(new repl.Recoverable(new SyntaxError(prepared)))
     else if (prepared === undefined) done(null)
-    else void this.#carryOut(() => this.#evaluate(prepared, source), done)
+    else void this.#runExclusive(() => this.#evaluate(prepared, source), done)
   }
 
-  #answerQuery(server: REPLServer, lines: string, done: Done): void {
+  #onQueryInput(server: REPLServer, lines: string, done: Done): void {
     if (!isQueryEnded(lines)) return done(new repl.Recoverable(new SyntaxError('incomplete')))
     this.#expectQuery(server, false)
-    void this.#carryOut(() => this.#obey(signal => showQuery(this.#mesh, lines, signal)), done)
+    void this.#runExclusive(() => this.#runCommand(signal => showQuery(this.#mesh, lines, signal)), done)
   }
 
-  async #carryOut(work: () => Promise<unknown>, done: Done): Promise<void> {
-    this.#isAnswering = true
+  async #runExclusive(work: () => Promise<unknown>, done: Done): Promise<void> {
+    this.#isEvaluating = true
     const value = await work()
-    this.#isAnswering = false
+    this.#isEvaluating = false
     done(null, value)
     this.#onIdle()
   }
@@ -284,7 +284,7 @@ class Session {
     server.removeAllListeners('SIGINT')
     const onInterrupt = (): void => {
       this.#expectQuery(server, false)
-      if (this.#asking !== undefined || this.#evaluator.isBusy) this.#interrupt()
+      if (this.#commandAbort !== undefined || this.#evaluator.isBusy) this.#interrupt()
       else for (const listener of usual) Reflect.apply(listener, server, [])
     }
     server.on('SIGINT', onInterrupt)
@@ -294,7 +294,7 @@ class Session {
 
   /** The first Ctrl-C cancels the running jobs, which may still report. After the second nobody waits for them. */
   #interrupt(): void {
-    if (this.#asking !== undefined) return this.#asking.abort(new Interrupted())
+    if (this.#commandAbort !== undefined) return this.#commandAbort.abort(new Interrupted())
     const atOnce = this.#isCancelling || this.#jobs.count === 0
     this.#evaluator.interrupt({ atOnce })
     if (!atOnce) void this.#cancelJobs()
@@ -302,13 +302,13 @@ class Session {
 
   async #cancelJobs(): Promise<void> {
     this.#isCancelling = true
-    const trouble = await this.#jobs.cancelAll('interrupted at the terminal')
+    const failure = await this.#jobs.cancelAll('interrupted at the terminal')
     this.#isCancelling = false
-    if (trouble !== undefined) note(`the leader could not be notified: ${trouble}`)
+    if (failure !== undefined) note(`the leader could not be notified: ${failure}`)
   }
 
   /** Reports errors of promises that nobody awaits. They must not end the session. */
-  #catchStrays(after: () => void): void {
+  #catchUncaught(after: () => void): void {
     const report = (error: unknown): void => {
       note('')
       this.#report(error)
@@ -353,7 +353,7 @@ function historyAtHome(): string | undefined {
 }
 
 /** Keeps the history in ~/.shoal_history, or in the file that SHOAL_HISTORY names. The REPL works without one. */
-async function keepHistory(server: REPLServer): Promise<void> {
+async function setUpHistory(server: REPLServer): Promise<void> {
   const filePath = process.env['SHOAL_HISTORY'] ?? historyAtHome()
   if (filePath === undefined) return
   const { promise, resolve } = Promise.withResolvers<Error | null>()

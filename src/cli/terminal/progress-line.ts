@@ -1,5 +1,5 @@
 import { SingleBar } from 'cli-progress'
-import { isWatched } from './terminal.ts'
+import { isTerminal } from './terminal.ts'
 
 const TICK_MS = 100
 
@@ -20,7 +20,7 @@ export class ProgressLine implements Disposable {
   /** @param text called at each tick; undefined shows no line */
   constructor(text: () => string | undefined) {
     this.#text = text
-    if (!isWatched()) return
+    if (!isTerminal()) return
     this.#timer = setInterval(() => this.#draw(), TICK_MS).unref()
   }
 

@@ -1,11 +1,11 @@
-import { isWatched, note } from './terminal.ts'
+import { isTerminal, note } from './terminal.ts'
 
 /** One line on stderr that changes in place on a terminal; elsewhere nothing. */
 export class StatusLine implements Disposable {
   #shown = ''
 
   show(text: string): void {
-    if (!isWatched() || text === this.#shown) return
+    if (!isTerminal() || text === this.#shown) return
     this.#shown = text
     const width = process.stderr.columns || 80
     process.stderr.write(`\r\x1b[2K${text.length < width ? text : `${text.slice(0, width - 2)}…`}`)

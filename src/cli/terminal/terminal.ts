@@ -40,7 +40,7 @@ export async function printBytes(chunk: Uint8Array): Promise<void> {
 }
 
 /** True when stderr is a terminal, so that people see progress. */
-export function isWatched(): boolean {
+export function isTerminal(): boolean {
   return process.stderr.isTTY === true && process.env['TERM'] !== 'dumb'
 }
 

@@ -1,15 +1,15 @@
-import { json, type Route, type RouteParts, type Visit } from '../route.ts'
-import type { Answers } from './api-types.ts'
+import { json, type Route, type RouteParts, type RequestContext } from '../route.ts'
+import type { ApiResponses } from './api-types.ts'
 import { fileRoutes } from './file-routes.ts'
 import { jobRoutes } from './job-routes.ts'
 import { liveStream } from './live-stream.ts'
-import { meshNow, MeshWatch } from './mesh-watch.ts'
+import { meshState, MeshPoller } from './mesh-watch.ts'
 
 /** What the page shows, as JSON. Most of it is what this peer knows, and is answered without a leader too. */
 export function apiRoutes({ mesh, ticket }: Pick<RouteParts, 'mesh' | 'ticket'>): Route[] {
-  const watch = new MeshWatch(mesh)
+  const poller = new MeshPoller(mesh)
   return [
-    route('mesh', ({ signal }) => meshNow(mesh, signal)),
+    route('mesh', ({ signal }) => meshState(mesh, signal)),
     route('history', ({ signal }) => mesh.history({ signal })),
     route('placement', ({ url: { searchParams }, signal }) =>
       mesh.placement(searchParams.has('path') ? searchParams.getAll('path') : ['/'], { signal }),
@@ -20,18 +20,18 @@ export function apiRoutes({ mesh, ticket }: Pick<RouteParts, 'mesh' | 'ticket'>)
     {
       method: 'GET',
       path: '/api/v1/live',
-      answer: visit => ({
+      handle: context => ({
         // The second header keeps nginx from holding events back.
         headers: { 'content-type': 'text/event-stream; charset=utf-8', 'x-accel-buffering': 'no' },
-        body: liveStream({ mesh, ticket, watch }, visit),
+        body: liveStream({ mesh, ticket, poller }, context),
       }),
     },
   ]
 }
 
-function route<Path extends keyof Answers>(
+function route<Path extends keyof ApiResponses>(
   path: Path,
-  answer: (visit: Visit) => Promise<Answers[Path]>,
+  handle: (context: RequestContext) => Promise<ApiResponses[Path]>,
 ): Route {
-  return { method: 'GET', path: `/api/v1/${path}`, answer: async visit => json(await answer(visit)) }
+  return { method: 'GET', path: `/api/v1/${path}`, handle: async context => json(await handle(context)) }
 }

@@ -18,7 +18,7 @@ export type {
 export type { CachedDataset, MeshEvent, MeshHistory, PeerSample, Placement } from '../../node/index.ts'
 
 /** What `shoal status --json` prints, and the worries that it prints for people. */
-export interface MeshNow extends PeerStatus {
+export interface MeshState extends PeerStatus {
   peers: MeshReport['peers']
   connectivity: Connectivity
   worries: Worry[]
@@ -64,7 +64,7 @@ export interface Listing {
 }
 
 /** Where a page can go on when its peer dies. */
-export interface OtherDoors {
+export interface OtherServers {
   /** A door has no `url` when it listens on the loopback of another machine. */
   doors: { name: string; url?: string }[]
   /** Opens each of them once. Readers without the token get none. */
@@ -72,8 +72,8 @@ export interface OtherDoors {
 }
 
 /** Path below `/api/v1/` → its answer. */
-export interface Answers {
-  mesh: MeshNow
+export interface ApiResponses {
+  mesh: MeshState
   history: MeshHistory
   placement: Placement
   jobs: JobListing[]
@@ -88,11 +88,11 @@ export interface Answers {
 /** Name of a server-sent event → its data. */
 export interface LiveEvents {
   beat: { nowMs: number }
-  mesh: MeshNow
+  mesh: MeshState
   news: MeshHistory
   placement: Placement
   jobs: ListedJob[]
-  doors: OtherDoors
+  doors: OtherServers
   job: JobEvent[]
   /** No more events of the job will come. */
   'job-end': { error?: { code: string; message: string } }

@@ -10,11 +10,11 @@ export const PAGE = {
   /** …it looks only so often where the first partitions lie: a large folder that changes is sorted for each look. */
   placementEveryMs: 30_000,
   /** How far back each look goes. Looks overlap, so a page that misses one misses nothing. */
-  newsMs: 10_000,
+  historyWindowMs: 10_000,
   /** How often a live stream sends what is new… */
   liveEveryMs: 250,
   /** …a sign of life… */
-  beatEveryMs: 2_000,
+  heartbeatEveryMs: 2_000,
   /** …and a new ticket for the other doors. */
   ticketEveryMs: 30_000,
   /** Events of a job that are handled in one go. No more are read until a slow reader has taken them. */
@@ -30,7 +30,7 @@ export const PAGE = {
   /** Names of a folder that one request sorts or filters. Later ones are left out, and the answer says so. */
   scannedMax: 100_000,
   /** Bytes of the beginning of a file that are shown. */
-  beginningBytes: 4_096,
+  headBytes: 4_096,
   /** How long a request waits for the leader to cancel a job or to list cached datasets. */
   leaderWaitMs: 10_000,
 } as const

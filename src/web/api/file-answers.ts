@@ -4,7 +4,7 @@ import { textBytes } from '../../base/content/text-bytes.ts'
 import { hasCode } from '../../base/index.ts'
 import type { FileEntry } from '../../dht/client.ts'
 import type { Mesh } from '../../node/index.ts'
-import type { Answers, Listing, ListingOrder } from './api-types.ts'
+import type { ApiResponses, Listing, ListingOrder } from './api-types.ts'
 import { PAGE } from './config.ts'
 import { formatOf } from './table-format.ts'
 
@@ -82,7 +82,11 @@ async function addFolderSizes(fs: Files, entries: readonly FileEntry[], read: Re
 }
 
 /** The latest removals whose path contains the filter. */
-export async function trashOf({ fs }: Mesh, filter: string, signal: AbortSignal): Promise<Answers['trash']> {
+export async function trashOf(
+  { fs }: Mesh,
+  filter: string,
+  signal: AbortSignal,
+): Promise<ApiResponses['trash']> {
   const found = (await fs.trash({ consistency: 'stale', signal })).filter(({ path }) => hasText(path, filter))
   return { entries: found.slice(-PAGE.entriesAtOnce).reverse(), more: found.length > PAGE.entriesAtOnce }
 }
@@ -93,12 +97,12 @@ function hasText(name: string, filter: string): boolean {
 }
 
 /** The first bytes of a file, decompressed, if they are text. */
-export async function beginningOf(
+export async function fileHead(
   { fs }: Mesh,
   path: string,
   signal: AbortSignal,
-  bytesMax: number = PAGE.beginningBytes,
-): Promise<Answers['files/head']> {
+  bytesMax: number = PAGE.headBytes,
+): Promise<ApiResponses['files/head']> {
   const stored = fs.get(path, { end: COMPRESSED_BYTES, consistency: 'stale', signal })
   const chunks: Uint8Array[] = []
   let bytes = 0

@@ -1,8 +1,8 @@
 import { ShoalError } from '../../base/index.ts'
 import type { Mesh } from '../../node/index.ts'
-import { json, type Route, type Visit } from '../route.ts'
+import { json, type Route, type RequestContext } from '../route.ts'
 import type { ListingOrder } from './api-types.ts'
-import { beginningOf, listingOf, trashOf } from './file-answers.ts'
+import { fileHead, listingOf, trashOf } from './file-answers.ts'
 
 /** The file browser's API. Uploads, renames and removals go through WebHDFS. */
 export function fileRoutes(mesh: Mesh): Route[] {
@@ -12,7 +12,7 @@ export function fileRoutes(mesh: Mesh): Route[] {
     route('GET', 'files/locate', (query, { signal }) =>
       fs.locate(pathIn(query), { consistency: 'stale', signal }),
     ),
-    route('GET', 'files/head', (query, { signal }) => beginningOf(mesh, pathIn(query), signal)),
+    route('GET', 'files/head', (query, { signal }) => fileHead(mesh, pathIn(query), signal)),
     route('GET', 'trash', (query, { signal }) => trashOf(mesh, query.get('filter') ?? '', signal)),
     // Unlike WebHDFS's MKDIRS, it refuses a name that is taken.
     route('POST', 'files/mkdir', (query, { signal }) => fs.mkdir(pathIn(query), { signal })),
@@ -32,12 +32,12 @@ export function fileRoutes(mesh: Mesh): Route[] {
 function route(
   method: Route['method'],
   path: string,
-  answer: (query: URLSearchParams, visit: Visit) => Promise<unknown>,
+  handle: (query: URLSearchParams, context: RequestContext) => Promise<unknown>,
 ): Route {
   return {
     method,
     path: `/api/v1/${path}`,
-    answer: async visit => json(await answer(visit.url.searchParams, visit)),
+    handle: async context => json(await handle(context.url.searchParams, context)),
   }
 }
 

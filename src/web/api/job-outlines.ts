@@ -27,8 +27,8 @@ export class JobOutlines {
       if (status === 'running') this.#read.delete(jobId)
       const isKnown = this.#read.has(jobId) || this.#reading.has(jobId)
       // Jobs that run for hours must not take the last place.
-      const places = PAGE.outlinesAtOnce - (status === 'running' ? 1 : 0)
-      if (!isKnown && this.#reading.size < places) void this.#follow(jobId, status === 'running', signal)
+      const limit = PAGE.outlinesAtOnce - (status === 'running' ? 1 : 0)
+      if (!isKnown && this.#reading.size < limit) void this.#follow(jobId, status === 'running', signal)
     }
     return jobs.map(job => {
       const viewer = this.#reading.get(job.jobId)

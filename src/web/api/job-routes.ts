@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises'
 import { ShoalError, withDeadline } from '../../base/index.ts'
 import { groupJobs } from '../../node/control.ts'
 import type { Mesh } from '../../node/index.ts'
-import { json, type Route, type Visit } from '../route.ts'
+import { json, type Route, type RequestContext } from '../route.ts'
 import type { JobEvent } from './api-types.ts'
 import { PAGE } from './config.ts'
 
@@ -14,37 +14,40 @@ export function jobRoutes(mesh: Mesh): Route[] {
     {
       method: 'GET',
       path: PATH,
-      answer: async visit => {
-        const jobId = idIn(visit, 'events', 'the events of a job are at /api/v1/jobs/ID/events')
-        const { events } = await mesh.jobHistory(jobId, { signal: visit.signal })
+      handle: async context => {
+        const jobId = idIn(context, 'events', 'the events of a job are at /api/v1/jobs/ID/events')
+        const { events } = await mesh.jobHistory(jobId, { signal: context.signal })
         return { headers: { 'content-type': 'application/x-ndjson; charset=utf-8' }, body: jsonLines(events) }
       },
     },
     {
       method: 'POST',
       path: PATH,
-      answer: async visit => {
-        const jobId = idIn(visit, 'cancel', 'a job is cancelled at /api/v1/jobs/ID/cancel')
-        await fromLeader(visit, signal => cancel(mesh, jobId, signal))
+      handle: async context => {
+        const jobId = idIn(context, 'cancel', 'a job is cancelled at /api/v1/jobs/ID/cancel')
+        await fromLeader(context, signal => cancel(mesh, jobId, signal))
         return json({ jobId, cancelled: true })
       },
     },
     {
       method: 'GET',
       path: '/api/v1/cached',
-      answer: async visit => json(await fromLeader(visit, signal => mesh.cachedDatasets({ signal }))),
+      handle: async context => json(await fromLeader(context, signal => mesh.cachedDatasets({ signal }))),
     },
   ]
 }
 
-function idIn({ url, params }: Visit, last: string, advice: string): string {
+function idIn({ url, params }: RequestContext, last: string, advice: string): string {
   const rest = params['*'] ?? ''
   if (!rest.endsWith(`/${last}`)) throw new ShoalError('NOT_FOUND', { path: url.pathname }, advice)
   return rest.slice(0, -last.length - 1)
 }
 
 /** A mesh waits for a leader without a limit. */
-async function fromLeader<T>({ signal }: Visit, ask: (signal: AbortSignal) => Promise<T>): Promise<T> {
+async function fromLeader<T>(
+  { signal }: RequestContext,
+  ask: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
   using deadline = withDeadline('asking the leader', PAGE.leaderWaitMs, signal)
   return await ask(deadline)
 }

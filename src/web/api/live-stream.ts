@@ -1,18 +1,18 @@
 import { sleep } from '../../base/index.ts'
-import type { RouteParts, Visit } from '../route.ts'
+import type { RouteParts, RequestContext } from '../route.ts'
 import { PAGE } from './config.ts'
 import { JobFeed } from './job-feed.ts'
-import { liveEvent, type MeshWatch } from './mesh-watch.ts'
+import { liveEvent, type MeshPoller } from './mesh-watch.ts'
 
 /**
  * The server-sent events for one page. Nothing queues up for a slow reader: it gets the latest of the mesh when it is ready, and
  * the events of its job wait at their source.
  */
 export async function* liveStream(
-  { mesh, ticket, watch }: Pick<RouteParts, 'mesh' | 'ticket'> & { watch: MeshWatch },
-  { url: { searchParams }, request, hasToken, signal }: Visit,
+  { mesh, ticket, poller }: Pick<RouteParts, 'mesh' | 'ticket'> & { poller: MeshPoller },
+  { url: { searchParams }, request, hasToken, signal }: RequestContext,
 ): AsyncGenerator<string> {
-  using _ = watch.join()
+  using _ = poller.subscribe()
   const jobId = searchParams.get('job')
   const after = String(request.headers['last-event-id'] ?? searchParams.get('after'))
   using job = jobId === null ? undefined : new JobFeed(mesh, jobId, after)
@@ -28,8 +28,10 @@ export async function* liveStream(
   // When the mesh's key is replaced, whoever came in by the old one has to leave.
   while (hasToken() === hadToken) {
     const nowMs = Date.now()
-    const { doors, latest } = watch
-    let text = isNew('beat', `${Math.floor(nowMs / PAGE.beatEveryMs)}`) ? liveEvent('beat', { nowMs }) : ''
+    const { doors, latest } = poller
+    let text = isNew('beat', `${Math.floor(nowMs / PAGE.heartbeatEveryMs)}`)
+      ? liveEvent('beat', { nowMs })
+      : ''
     // Before the mesh, so that a view knows at its first draw whether it has the token.
     if (latest.has('mesh') && isNew('doors', JSON.stringify([doors, Math.floor(nowMs / PAGE.ticketEveryMs)])))
       text += liveEvent('doors', { doors, ...(hadToken && { ticket: ticket() }) })

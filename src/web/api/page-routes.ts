@@ -1,4 +1,4 @@
-import { text, type Answer, type Route, type Visit } from '../route.ts'
+import { text, type Reply, type Route, type RequestContext } from '../route.ts'
 import { readPageFiles, type PageFiles } from './page-files.ts'
 
 /** All have the same HTML: the page reads its address itself. */
@@ -12,14 +12,14 @@ export function pageRoutes(): Route[] {
       reading = undefined
       throw error
     }))
-  const view = async (): Promise<Answer> => {
+  const view = async (): Promise<Reply> => {
     const { html, policy } = await read()
     return {
       headers: { 'content-type': 'text/html; charset=utf-8', 'content-security-policy': policy },
       body: html,
     }
   }
-  const file = async ({ url, request }: Visit): Promise<Answer> => {
+  const file = async ({ url, request }: RequestContext): Promise<Reply> => {
     const found = (await read()).files.get(url.pathname)
     if (found === undefined) return text('The web UI has no such file.', 404)
     const headers = { 'content-type': found.type, 'cache-control': 'private, no-cache', etag: found.etag }
@@ -28,7 +28,7 @@ export function pageRoutes(): Route[] {
       : { headers, body: found.text }
   }
   return [
-    ...VIEWS.map((path): Route => ({ method: 'GET', path, answer: view })),
-    { method: 'GET', path: '/page/*', answer: file },
+    ...VIEWS.map((path): Route => ({ method: 'GET', path, handle: view })),
+    { method: 'GET', path: '/page/*', handle: file },
   ]
 }

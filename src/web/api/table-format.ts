@@ -4,7 +4,7 @@ import type { FileEntry } from '../../dht/client.ts'
 import type { Mesh } from '../../node/index.ts'
 import type { TableFormat } from './api-types.ts'
 
-const ENDINGS: readonly (readonly [TableFormat, RegExp])[] = [
+const EXTENSIONS: readonly (readonly [TableFormat, RegExp])[] = [
   ['csv', /\.[ct]sv(?:\.gz|\.zst)?$/i],
   ['jsonl', /\.(?:jsonl|ndjson)(?:\.gz|\.zst)?$/i],
   ['json', /\.json(?:\.gz|\.zst)?$/i],
@@ -12,7 +12,7 @@ const ENDINGS: readonly (readonly [TableFormat, RegExp])[] = [
   ['xlsx', /\.xlsx$/i],
 ]
 /** Spark writes a hidden checksum file for each part, and those sort first. */
-const NAMES_LOOKED_AT = 1_000
+const NAMES_SCANNED_MAX = 1_000
 
 /** Whether SQL reads a path as a table, judged by names alone. */
 export async function formatOf(
@@ -35,7 +35,7 @@ export async function formatOf(
   if (await has('_delta_log')) return 'delta'
   if (!(await has('_SUCCESS'))) return undefined
   for (let folder = path; ;) {
-    const entries = await fs.ls(folder, { ...read, limit: NAMES_LOOKED_AT })
+    const entries = await fs.ls(folder, { ...read, limit: NAMES_SCANNED_MAX })
     const first = entries.find(each => !/^[._]/.test(each.name))
     if (first?.type !== 'directory') return formatByName(first?.name ?? '') && 'parts'
     if (!first.name.includes('=')) return undefined
@@ -44,5 +44,5 @@ export async function formatOf(
 }
 
 function formatByName(name: string): TableFormat | undefined {
-  return ENDINGS.find(([, ending]) => ending.test(name))?.[0]
+  return EXTENSIONS.find(([, ending]) => ending.test(name))?.[0]
 }

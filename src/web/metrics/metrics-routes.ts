@@ -2,7 +2,7 @@ import { Counter, Gauge, Registry } from 'prom-client'
 import { METERS, type MeterReading } from '../../node/index.ts'
 import type { Route, RouteParts } from '../route.ts'
 import { countJobs, countRequests } from './counted-series.ts'
-import { READ_SERIES } from './read-series.ts'
+import { COLLECTED_SERIES } from './read-series.ts'
 
 /** `/metrics`, for Prometheus. A peer tells what it knows itself, so it answers also while others hang or nobody leads. */
 export function metricsRoutes({ mesh }: RouteParts): Route[] {
@@ -14,7 +14,7 @@ export function metricsRoutes({ mesh }: RouteParts): Route[] {
     {
       method: 'GET',
       path: '/metrics',
-      answer: async ({ signal }) => {
+      handle: async ({ signal }) => {
         const all = Registry.merge([registryOf(await meter.read(signal)), counted])
         return { headers: { 'content-type': all.contentType }, body: await all.metrics() }
       },
@@ -32,7 +32,7 @@ function registryOf(reading: MeterReading): Registry {
     { peer, mesh, version },
     1,
   )
-  for (const [name, series] of Object.entries(READ_SERIES)) {
+  for (const [name, series] of Object.entries(COLLECTED_SERIES)) {
     const options = {
       name,
       help: series.help,

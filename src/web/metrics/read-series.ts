@@ -1,12 +1,12 @@
 import type { MeterReading, PeerStatus } from '../../node/index.ts'
 
 /** A series whose value is looked up at each scrape. One whose name ends in `_total` is a counter. */
-export type ReadSeries = { help: string } & (
+export type CollectedSeries = { help: string } & (
   | { read: (reading: MeterReading) => number | boolean }
   | { label: string; read: (reading: MeterReading) => Readonly<Record<string, number>> }
 )
 
-function one(help: string, read: (reading: MeterReading) => number | boolean): ReadSeries {
+function one(help: string, read: (reading: MeterReading) => number | boolean): CollectedSeries {
   return { help, read }
 }
 
@@ -14,7 +14,7 @@ function by(
   label: string,
   help: string,
   read: (reading: MeterReading) => Readonly<Record<string, number>>,
-): ReadSeries {
+): CollectedSeries {
   return { help, label, read }
 }
 
@@ -142,7 +142,7 @@ const EXECUTOR = {
   })),
 }
 
-export const READ_SERIES: Readonly<Record<string, ReadSeries>> = { ...PEER, ...MESH, ...EXECUTOR }
+export const COLLECTED_SERIES: Readonly<Record<string, CollectedSeries>> = { ...PEER, ...MESH, ...EXECUTOR }
 
 /** Gossip knows of a death also while no leader can write it to the log. */
 function membersByState({ members }: PeerStatus): Record<string, number> {

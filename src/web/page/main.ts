@@ -2,7 +2,7 @@ import { h, render } from 'preact'
 import { isQueryId } from '../../rdd/events/job-entries.ts'
 import { currentAddress, followLink } from './data/address.ts'
 import { Connection } from './data/connection.ts'
-import { arrive } from './data/other-peers.ts'
+import { restoreAfterFailover } from './data/other-peers.ts'
 import { Uploads } from './data/uploads.ts'
 import { LazySql } from './lazy-sql.ts'
 import { FilesView } from './files/files-view.ts'
@@ -21,15 +21,15 @@ import { WithReplay } from './views/with-replay.ts'
 
 /** What the browser runs: it draws what is known, at the address, whenever one of them changes. */
 
-const cameFrom = arrive()
+const cameFrom = restoreAfterFailover()
 const connection = new Connection(draw)
 const uploads = new Uploads(draw)
 /** Counts changes of the address: a view begins anew with each. */
-let visits = 0
+let navigations = 0
 
 addEventListener('click', followLink)
 addEventListener('popstate', () => {
-  visits++
+  navigations++
   draw()
   scrollTo(0, 0)
   document.querySelector('main')?.focus({ preventScroll: true })
@@ -37,27 +37,27 @@ addEventListener('popstate', () => {
 draw()
 
 function draw(): void {
-  const { known } = connection
-  const { mesh, jobs } = known
+  const { live } = connection
+  const { mesh, jobs } = live
   const address = currentAddress()
   const { view, rest } = address
   const follow = (jobId: string): void => connection.follow(jobId)
-  const listed = isQueryId(rest) ? entriesOf(jobs ?? [], known.nowMs) : jobs
+  const listed = isQueryId(rest) ? entriesOf(jobs ?? [], live.nowMs) : jobs
   const subject = listed?.find(({ jobId }) => jobId === rest)?.name ?? rest
   document.title = [subject, VIEW_NAMES.get(view), 'Shoal'].filter(Boolean).join(' · ')
   const page = el(
     'div.app',
-    h(TopBar, { view, known }),
-    h(Banner, { view, known, cameFrom }),
+    h(TopBar, { view, live }),
+    h(Banner, { view, live, cameFrom }),
     el(
       'main',
-      { key: visits, tabindex: -1 },
+      { key: navigations, tabindex: -1 },
       mesh === undefined || jobs === undefined
         ? loading()
-        : viewOf({ ...known, mesh, jobs, address, uploads, follow }),
+        : viewOf({ ...live, mesh, jobs, address, uploads, follow }),
     ),
     mesh !== undefined &&
-      el('footer', `Shoal ${mesh.version} · mesh ${mesh.meshId.slice(0, 8)}`, h(Announcer, { known })),
+      el('footer', `Shoal ${mesh.version} · mesh ${mesh.meshId.slice(0, 8)}`, h(Announcer, { live })),
   )
   render(page, document.body)
 }

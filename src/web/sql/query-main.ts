@@ -40,7 +40,7 @@ class QueryRun {
   async run(query: Query): Promise<void> {
     let error: WireError | undefined
     try {
-      await this.#answer(query)
+      await this.#streamResult(query)
     } catch (thrown) {
       // It may quote a value of any size, which the peer would have to hold and encode.
       error = shortened(toWire(thrown))
@@ -89,7 +89,7 @@ class QueryRun {
     return this.#mesh
   }
 
-  async #answer(query: Query): Promise<void> {
+  async #streamResult(query: Query): Promise<void> {
     const { signal } = this.#cancelled
     for await (const chunk of await this.#chunks(query)) {
       const bytes = typeof chunk === 'string' ? Buffer.from(chunk) : chunk

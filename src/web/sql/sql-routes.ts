@@ -9,8 +9,8 @@ import {
   type Logger,
 } from '../../base/index.ts'
 import { SQL_API } from '../config.ts'
-import type { Answer, Route, Visit } from '../route.ts'
-import { errorAnswer } from '../send-answer.ts'
+import type { Reply, Route, RequestContext } from '../route.ts'
+import { errorReply } from '../send-answer.ts'
 import { acceptedFormat, contentTypeOf, OFFERED_TYPES } from './formats.ts'
 import type { QueryPool } from './query-pool.ts'
 import type { RunningQuery } from './query-process.ts'
@@ -30,13 +30,16 @@ const UPLOAD = 'the upload of the query'
 /** `POST /api/v1/sql`, and the list of tables. The peer only moves bytes: even the body is parsed in the query process. */
 export function sqlRoutes(parts: SqlParts): Route[] {
   return [
-    { method: 'POST', path: PATH, answer: visit => answer(parts, visit), failure },
+    { method: 'POST', path: PATH, handle: context => handleQuery(parts, context), onError },
     // POST, because anonymous readers may GET, and must not start processes.
-    { method: 'POST', path: '/api/v1/tables', answer: visit => tables(parts, visit), failure },
+    { method: 'POST', path: '/api/v1/tables', handle: context => handleTables(parts, context), onError },
   ]
 }
 
-async function tables({ queries, addresses, meshKey }: SqlParts, { signal }: Visit): Promise<Answer> {
+async function handleTables(
+  { queries, addresses, meshKey }: SqlParts,
+  { signal }: RequestContext,
+): Promise<Reply> {
   const { pieces } = await queries.run(
     async () => ({
       body: new Uint8Array(),
@@ -53,17 +56,20 @@ async function tables({ queries, addresses, meshKey }: SqlParts, { signal }: Vis
   }
 }
 
-async function answer({ queries, addresses, meshKey, log }: SqlParts, visit: Visit): Promise<Answer> {
-  const { request, signal } = visit
+async function handleQuery(
+  { queries, addresses, meshKey, log }: SqlParts,
+  context: RequestContext,
+): Promise<Reply> {
+  const { request, signal } = context
   const format = acceptedFormat(request.headers.accept)
   if (format === undefined) return refusal(`Accept must allow one of ${OFFERED_TYPES.join(', ')}`, 406)
   const announcedBytes = Number(request.headers['content-length'])
   if (announcedBytes > SQL_API.bodyBytes) throw tooLarge(announcedBytes)
   const query = await queries.run(
-    async () => ({ body: await bodyOf(visit), format, peers: addresses(), meshKey: meshKey() }),
+    async () => ({ body: await bodyOf(context), format, peers: addresses(), meshKey: meshKey() }),
     signal,
   )
-  const { bytes, isWhole } = await beginningOf(query)
+  const { bytes, isWhole } = await bufferHead(query)
   const headers = { 'content-type': contentTypeOf(format), ...warningsHeader(query.warnings) }
   if (isWhole) return { headers, body: bytes }
   if (request.httpVersion === '1.0') {
@@ -74,7 +80,7 @@ async function answer({ queries, addresses, meshKey, log }: SqlParts, visit: Vis
   return { headers, body: streamed(bytes, query, log, signal) }
 }
 
-async function bodyOf({ body, signal }: Visit): Promise<Uint8Array> {
+async function bodyOf({ body, signal }: RequestContext): Promise<Uint8Array> {
   using deadline = withDeadline(UPLOAD, SQL_API.uploadMs, signal)
   try {
     return await collect(untilAborted(body, deadline), SQL_API.bodyBytes)
@@ -84,7 +90,7 @@ async function bodyOf({ body, signal }: Visit): Promise<Uint8Array> {
 }
 
 /** The start of a result is held back, so that a query that fails early gets a proper status. */
-async function beginningOf({ pieces }: RunningQuery): Promise<{ bytes: Uint8Array; isWhole: boolean }> {
+async function bufferHead({ pieces }: RunningQuery): Promise<{ bytes: Uint8Array; isWhole: boolean }> {
   const held: Uint8Array[] = []
   for (let heldBytes = 0; heldBytes <= SQL_API.heldBytes;) {
     const next = await pieces.next()
@@ -121,16 +127,14 @@ function warningsHeader(warnings: readonly string[]): OutgoingHttpHeaders {
   return {}
 }
 
-function failure(error: unknown): Answer {
+function onError(error: unknown): Reply {
   if (hasCode(error, 'TIMEOUT') && error.details.what === UPLOAD)
-    return errorAnswer(error, 408, { connection: 'close' })
-  return hasCode(error, 'BUSY')
-    ? errorAnswer(error, 429, { 'retry-after': RETRY_AFTER_S })
-    : errorAnswer(error)
+    return errorReply(error, 408, { connection: 'close' })
+  return hasCode(error, 'BUSY') ? errorReply(error, 429, { 'retry-after': RETRY_AFTER_S }) : errorReply(error)
 }
 
-function refusal(reason: string, status: number): Answer {
-  return errorAnswer(new ShoalError('BAD_MESSAGE', { type: `POST ${PATH}`, reason }, reason), status)
+function refusal(reason: string, status: number): Reply {
+  return errorReply(new ShoalError('BAD_MESSAGE', { type: `POST ${PATH}`, reason }, reason), status)
 }
 
 function tooLarge(bytes: number): ShoalError<'TOO_LARGE'> {

@@ -1,7 +1,7 @@
 import { posix } from 'node:path'
 import type { FileEntry } from '../../dht/index.ts'
 import { unless, type Call } from './call.ts'
-import { USUAL_MODE } from './file-status.ts'
+import { DEFAULT_MODE } from './file-status.ts'
 
 interface Attributes {
   mode?: number
@@ -13,10 +13,10 @@ const ABSENT = ['NOT_FOUND', 'NOT_A_DIRECTORY'] as const
 
 /** What a request says of what it creates. Defaults are not stored. @throws CONFIG_INVALID */
 export function wantedAttributes({ query }: Call, type: FileEntry['type']): Attributes {
-  const { mode = USUAL_MODE[type] } = query
+  const { mode = DEFAULT_MODE[type] } = query
   const owner = query.name('user.name')
   if (owner !== undefined) return { mode, owner }
-  return mode === USUAL_MODE[type] ? {} : { mode }
+  return mode === DEFAULT_MODE[type] ? {} : { mode }
 }
 
 /**

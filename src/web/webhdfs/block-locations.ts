@@ -1,7 +1,7 @@
 import type { PartitionPlace } from '../../dht/client.ts'
 import type { PeerStatus } from '../../node/index.ts'
 import { hostAndPort } from '../http-address.ts'
-import { json, type Answer } from '../route.ts'
+import { json, type Reply } from '../route.ts'
 import type { Call } from './call.ts'
 import { numericId } from './file-status.ts'
 
@@ -20,7 +20,7 @@ interface DataNode {
 type Block = PartitionPlace & { nodes: DataNode[] }
 
 /** Schedulers ask for this, to run tasks on the hosts that have the bytes. */
-export async function getFileBlockLocations(call: Call): Promise<Answer> {
+export async function getFileBlockLocations(call: Call): Promise<Reply> {
   const { asked } = await blocksOf(call)
   const locations = asked.map(({ offset, bytes, nodes }) => ({
     cachedHosts: [],
@@ -36,7 +36,7 @@ export async function getFileBlockLocations(call: Call): Promise<Answer> {
 }
 
 /** The same in the form that older clients of Hadoop ask for. */
-export async function getBlockLocations(call: Call): Promise<Answer> {
+export async function getBlockLocations(call: Call): Promise<Reply> {
   const { asked, last } = await blocksOf(call)
   return json({
     LocatedBlocks: {

@@ -1,7 +1,7 @@
 import { hasCode, type ErrorCode } from '../../base/index.ts'
 import { invalidPath, normalisePath } from '../../dht/client.ts'
 import type { Mesh } from '../../node/index.ts'
-import type { Answer, Visit } from '../route.ts'
+import type { Reply, RequestContext } from '../route.ts'
 import { Parameters } from './parameters.ts'
 
 export const PREFIX = '/webhdfs/v1'
@@ -14,24 +14,24 @@ export interface Call {
   readonly path: string
   readonly query: Parameters
   readonly signal: AbortSignal
-  readonly visit: Visit
+  readonly context: RequestContext
 }
 
-export type Operation = (call: Call) => Answer | Promise<Answer>
+export type Operation = (call: Call) => Reply | Promise<Reply>
 
 /** @throws INVALID_PATH */
-export function callOf(mesh: Mesh, visit: Visit): Call {
+export function callOf(mesh: Mesh, context: RequestContext): Call {
   // The parsed URL would name another file: it turns backslashes into slashes.
-  const [written = ''] = (visit.request.url ?? '').split('?', 1)
+  const [written = ''] = (context.request.url ?? '').split('?', 1)
   if (!`${written}/`.startsWith(`${PREFIX}/`)) throw invalidPath(written, `it must begin with ${PREFIX}`)
   const path = normalisePath(`/${decodeURIComponent(written.slice(PREFIX.length))}`)
   return {
     mesh,
     fs: mesh.fs,
     path,
-    query: new Parameters(visit.url.searchParams),
-    signal: visit.signal,
-    visit,
+    query: new Parameters(context.url.searchParams),
+    signal: context.signal,
+    context,
   }
 }
 

@@ -1,16 +1,16 @@
 import { ShoalError } from '../../base/index.ts'
 import { normalisePath, REPLICATION } from '../../dht/index.ts'
-import { json, type Answer } from '../route.ts'
+import { json, type Reply } from '../route.ts'
 import { planAttributes } from './attributes.ts'
 import { unless, type Call } from './call.ts'
-import { USUAL_MODE } from './file-status.ts'
+import { DEFAULT_MODE } from './file-status.ts'
 import { invalidParameter } from './parameters.ts'
 
 /** Operations that change names and what is noted of them. Where HDFS answers false instead of an error, so do they. */
 
 const ABSENT = ['NOT_FOUND', 'NOT_A_DIRECTORY'] as const
 
-export async function mkdirs(call: Call): Promise<Answer> {
+export async function mkdirs(call: Call): Promise<Reply> {
   const { fs, path, signal } = call
   const setAttributes = await planAttributes(call, 'directory')
   const { created } = await fs.mkdir(path, { parents: true, signal })
@@ -18,7 +18,7 @@ export async function mkdirs(call: Call): Promise<Answer> {
   return json({ boolean: true })
 }
 
-export async function rename(call: Call): Promise<Answer> {
+export async function rename(call: Call): Promise<Reply> {
   const { fs, path, query, signal } = call
   const to = normalisePath(query.required('destination'))
   const options = query.text('renameoptions')
@@ -29,7 +29,7 @@ export async function rename(call: Call): Promise<Answer> {
 }
 
 /** The rename of Hadoop's FileContext never moves into a directory, and fails with errors. */
-async function renameExactly(call: Call, to: string, overwrite: boolean): Promise<Answer> {
+async function renameExactly(call: Call, to: string, overwrite: boolean): Promise<Reply> {
   const { fs, path, signal } = call
   if (to === path) {
     await fs.stat(path, { signal })
@@ -39,22 +39,22 @@ async function renameExactly(call: Call, to: string, overwrite: boolean): Promis
   return {}
 }
 
-export async function remove({ fs, path, query, signal }: Call): Promise<Answer> {
+export async function remove({ fs, path, query, signal }: Call): Promise<Reply> {
   const options = { recursive: query.flag('recursive'), skipTrash: query.flag('skiptrash'), signal }
   return json({ boolean: path !== '/' && (await unless(ABSENT, fs.rm(path, options))) !== undefined })
 }
 
-export async function setReplication({ fs, path, query, signal }: Call): Promise<Answer> {
+export async function setReplication({ fs, path, query, signal }: Call): Promise<Reply> {
   const setting = fs.setReplication(path, query.replication ?? REPLICATION, { signal })
   return json({ boolean: (await unless([...ABSENT, 'IS_A_DIRECTORY'], setting)) !== undefined })
 }
 
-export async function setPermission({ fs, path, query, signal }: Call): Promise<Answer> {
-  await fs.setAttributes(path, { mode: query.mode ?? USUAL_MODE.directory }, { signal })
+export async function setPermission({ fs, path, query, signal }: Call): Promise<Reply> {
+  await fs.setAttributes(path, { mode: query.mode ?? DEFAULT_MODE.directory }, { signal })
   return {}
 }
 
-export async function setOwner({ fs, path, query, signal }: Call): Promise<Answer> {
+export async function setOwner({ fs, path, query, signal }: Call): Promise<Reply> {
   const [owner, group] = [query.name('owner'), query.name('group')]
   if (owner === undefined && group === undefined)
     throw invalidParameter('owner', 'give an owner, a group, or both')
@@ -64,7 +64,7 @@ export async function setOwner({ fs, path, query, signal }: Call): Promise<Answe
 }
 
 /** The mesh keeps no times of access. A time of -1 changes nothing. */
-export async function setTimes({ fs, path, query, signal }: Call): Promise<Answer> {
+export async function setTimes({ fs, path, query, signal }: Call): Promise<Reply> {
   const modifiedMs = query.integer('modificationtime', -1, DATE_MS_MAX) ?? -1
   if (modifiedMs === -1) await fs.stat(path, { signal })
   else await fs.setAttributes(path, { modifiedMs }, { signal })
@@ -75,7 +75,7 @@ export async function setTimes({ fs, path, query, signal }: Call): Promise<Answe
 const DATE_MS_MAX = 8.64e15
 
 /** A limit of -1 is lifted, and one of Java's largest number stays as it is. */
-export async function setQuota({ fs, path, query, signal }: Call): Promise<Answer> {
+export async function setQuota({ fs, path, query, signal }: Call): Promise<Reply> {
   const limits: { names?: number | null; bytes?: number | null } = {}
   for (const [what, name] of [
     ['names', 'namespacequota'],
@@ -89,22 +89,22 @@ export async function setQuota({ fs, path, query, signal }: Call): Promise<Answe
 }
 
 /** Every directory may have snapshots. */
-export async function allowSnapshot({ fs, path, signal }: Call): Promise<Answer> {
+export async function allowSnapshot({ fs, path, signal }: Call): Promise<Reply> {
   await fs.snapshots(path, { signal })
   return {}
 }
 
-export async function createSnapshot({ fs, path, query, signal }: Call): Promise<Answer> {
+export async function createSnapshot({ fs, path, query, signal }: Call): Promise<Reply> {
   const snapshot = await fs.createSnapshot(path, query.text('snapshotname'), { signal })
   return json({ Path: snapshot.path })
 }
 
-export async function renameSnapshot({ fs, path, query, signal }: Call): Promise<Answer> {
+export async function renameSnapshot({ fs, path, query, signal }: Call): Promise<Reply> {
   await fs.renameSnapshot(path, query.required('oldsnapshotname'), query.required('snapshotname'), { signal })
   return {}
 }
 
-export async function deleteSnapshot({ fs, path, query, signal }: Call): Promise<Answer> {
+export async function deleteSnapshot({ fs, path, query, signal }: Call): Promise<Reply> {
   await fs.deleteSnapshot(path, query.required('snapshotname'), { signal })
   return {}
 }

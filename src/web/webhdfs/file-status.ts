@@ -4,8 +4,8 @@ import { FILE_DEFAULTS, type FileEntry } from '../../dht/index.ts'
 import type { Call } from './call.ts'
 
 /** Clients need a mode, an owner and a group also where none was noted. */
-export const USUAL_MODE = { file: 0o644, directory: 0o755 } as const
-export const USUAL_OWNER = 'shoal'
+export const DEFAULT_MODE = { file: 0o644, directory: 0o755 } as const
+export const DEFAULT_OWNER = 'shoal'
 
 /** An entry as WebHDFS tells it. @param pathSuffix its name in a listing of its directory */
 export function fileStatus(entry: FileEntry, pathSuffix = ''): object {
@@ -16,12 +16,12 @@ export function fileStatus(entry: FileEntry, pathSuffix = ''): object {
     blockSize: isFile ? blockBytesOf(entry) : 0,
     childrenNum: entry.children ?? 0,
     fileId: numericId(entry.fileId ?? entry.path),
-    group: entry.group ?? USUAL_OWNER,
+    group: entry.group ?? DEFAULT_OWNER,
     length: isFile ? entry.sizeBytes : 0,
     modificationTime,
-    owner: entry.owner ?? USUAL_OWNER,
+    owner: entry.owner ?? DEFAULT_OWNER,
     pathSuffix,
-    permission: (entry.mode ?? USUAL_MODE[entry.type]).toString(8),
+    permission: (entry.mode ?? DEFAULT_MODE[entry.type]).toString(8),
     replication: entry.replication ?? 0,
     storagePolicy: 0,
     type: isFile ? 'FILE' : 'DIRECTORY',

@@ -1,20 +1,20 @@
 import { FILE_DEFAULTS, REPLICATION, type FileEntry } from '../../dht/index.ts'
 import { WEBHDFS } from '../config.ts'
-import { json, type Answer } from '../route.ts'
+import { json, type Reply } from '../route.ts'
 import { unless, type Call } from './call.ts'
-import { fileStatus, USUAL_OWNER } from './file-status.ts'
+import { fileStatus, DEFAULT_OWNER } from './file-status.ts'
 import { remoteException } from './remote-exception.ts'
 
 /** Operations that look at names and sizes, and change nothing. */
 
 const NO_QUOTA = -1
 
-export async function getFileStatus({ fs, path, signal }: Call): Promise<Answer> {
+export async function getFileStatus({ fs, path, signal }: Call): Promise<Reply> {
   return json({ FileStatus: fileStatus(await fs.stat(path, { signal })) })
 }
 
 /** A large directory is sent page by page, so that it neither fills the memory nor holds up the peer. */
-export async function listStatus({ fs, path, signal }: Call): Promise<Answer> {
+export async function listStatus({ fs, path, signal }: Call): Promise<Reply> {
   const limit = WEBHDFS.listedMax
   let page = await fs.ls(path, { limit, signal })
   if (page.length < limit) return json(fileStatuses(path, page))
@@ -30,7 +30,7 @@ export async function listStatus({ fs, path, signal }: Call): Promise<Answer> {
   return { ...json({}), body: pieces() }
 }
 
-export async function listStatusBatch({ fs, path, query, signal }: Call): Promise<Answer> {
+export async function listStatusBatch({ fs, path, query, signal }: Call): Promise<Reply> {
   const { listedMax } = WEBHDFS
   const entries = await fs.ls(path, { startAfter: query.text('startafter'), limit: listedMax + 1, signal })
   // Clients only ask whether any remain. To count them would cost each batch a walk of the directory.
@@ -43,11 +43,11 @@ function fileStatuses(path: string, entries: readonly FileEntry[]): object {
   return { FileStatuses: { FileStatus: statuses } }
 }
 
-export async function getContentSummary(call: Call): Promise<Answer> {
+export async function getContentSummary(call: Call): Promise<Reply> {
   return json({ ContentSummary: await summaryOf(call) })
 }
 
-export async function getQuotaUsage(call: Call): Promise<Answer> {
+export async function getQuotaUsage(call: Call): Promise<Reply> {
   const { directoryCount, fileCount, length: _, ...quotas } = await summaryOf(call)
   return json({ QuotaUsage: { fileAndDirectoryCount: directoryCount + fileCount, ...quotas } })
 }
@@ -75,7 +75,7 @@ async function summaryOf({
   }
 }
 
-export async function getStatus({ mesh, signal }: Call): Promise<Answer> {
+export async function getStatus({ mesh, signal }: Call): Promise<Reply> {
   const { peers } = await mesh.report({ signal })
   // Peers that share a disk share its free bytes.
   const free = new Map(
@@ -86,28 +86,28 @@ export async function getStatus({ mesh, signal }: Call): Promise<Answer> {
   return json({ FsStatus: { used, remaining, capacity: used + remaining } })
 }
 
-export function getHomeDirectory(call: Call): Answer {
+export function getHomeDirectory(call: Call): Reply {
   return json({ Path: homeOf(call) })
 }
 
 /** A client that keeps a trash of its own moves files there, as into any directory. */
-export function getTrashRoot(call: Call): Answer {
+export function getTrashRoot(call: Call): Reply {
   return json({ Path: `${homeOf(call)}/.Trash` })
 }
 
 function homeOf({ query }: Call): string {
-  return `/user/${query.name('user.name') ?? USUAL_OWNER}`
+  return `/user/${query.name('user.name') ?? DEFAULT_OWNER}`
 }
 
 /** Modes give and take no right. Only the token does. */
-export async function checkAccess({ fs, path, query, signal, visit }: Call): Promise<Answer> {
+export async function checkAccess({ fs, path, query, signal, context }: Call): Promise<Reply> {
   const action = query.matching('fsaction', /^[r-][w-][x-]$/, 'an action such as r-x')
   await fs.stat(path, { signal })
-  if (action?.includes('w') !== true || visit.hasToken()) return {}
+  if (action?.includes('w') !== true || context.hasToken()) return {}
   return remoteException('AccessControlException', `Writing to ${path} needs the token of the mesh.`)
 }
 
-export function getServerDefaults(): Answer {
+export function getServerDefaults(): Reply {
   const { partitionBytes: blockSize } = FILE_DEFAULTS
   // Hadoop's client needs a type of checksum; 2 is CRC32C.
   const checksums = { bytesPerChecksum: 512, checksumType: 2 }
@@ -126,6 +126,6 @@ export function getServerDefaults(): Answer {
 }
 
 /** An HDFS without Kerberos gives out no tokens either. Jobs ask before they start, and go on with what they have. */
-export function getDelegationToken(): Answer {
+export function getDelegationToken(): Reply {
   return json({ Token: null })
 }

@@ -2,7 +2,7 @@ import { ShoalError } from '../../base/index.ts'
 import { againIfReplaced } from '../../dht/client.ts'
 import type { Mesh } from '../../node/index.ts'
 import { WEBHDFS } from '../config.ts'
-import type { Answer, Route, Visit } from '../route.ts'
+import type { Reply, Route, RequestContext } from '../route.ts'
 import { getBlockLocations, getFileBlockLocations } from './block-locations.ts'
 import { callOf, type Operation } from './call.ts'
 import * as changes from './changes.ts'
@@ -10,7 +10,7 @@ import * as lookups from './lookups.ts'
 import { invalidParameter } from './parameters.ts'
 import { getFileChecksum, open } from './reads.ts'
 import { remoteException } from './remote-exception.ts'
-import { isSecondStep } from './second-step.ts'
+import { isDataRequest } from './second-step.ts'
 import { concat, truncate } from './splices.ts'
 import { append, create } from './writes.ts'
 
@@ -63,12 +63,12 @@ export class Operations {
     this.#mesh = mesh
   }
 
-  async answer(method: Route['method'], visit: Visit): Promise<Answer> {
-    const call = callOf(this.#mesh, visit)
+  async handle(method: Route['method'], context: RequestContext): Promise<Reply> {
+    const call = callOf(this.#mesh, context)
     const op = call.query.required('op').toUpperCase()
     const operation = OPERATIONS[method][op]
     if (operation === undefined) return unknown(method, op)
-    if (isSecondStep(call)) this.#beginTransfer(method === 'GET' ? 'reads' : 'uploads', visit.signal)
+    if (isDataRequest(call)) this.#beginTransfer(method === 'GET' ? 'reads' : 'uploads', context.signal)
     // No byte of an answer has been sent before its operation returns.
     return await (method === 'GET' ? againIfReplaced(async () => operation(call)) : operation(call))
   }
@@ -86,7 +86,7 @@ export class Operations {
   }
 }
 
-function unknown(method: string, op: string): Answer {
+function unknown(method: string, op: string): Reply {
   const [right] = Object.entries(OPERATIONS).find(([, operations]) => op in operations) ?? []
   if (right !== undefined) throw invalidParameter('op', `${op} needs the method ${right}, not ${method}`)
   if (UNSUPPORTED.test(op))

@@ -1,11 +1,11 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import { hasCode, type FileId } from '../../base/index.ts'
-import { json, type Answer } from '../route.ts'
+import { json, type Reply } from '../route.ts'
 import type { Call } from './call.ts'
 import { blockBytesOf, fileOf } from './file-status.ts'
 import { hdfsChecksum } from './hdfs-checksum.ts'
 import { remoteException } from './remote-exception.ts'
-import { isSecondStep, toSecondStep } from './second-step.ts'
+import { isDataRequest, redirectToData } from './second-step.ts'
 
 interface Range {
   start: number
@@ -13,8 +13,8 @@ interface Range {
   end: number
 }
 
-export async function open(call: Call): Promise<Answer> {
-  const { path, query, visit } = call
+export async function open(call: Call): Promise<Reply> {
+  const { path, query, context } = call
   const offset = query.integer('offset') ?? 0
   const wanted = query.integer('length') ?? Infinity
   const { fileId, name, sizeBytes, modifiedMs } = await fileOf(call)
@@ -23,16 +23,16 @@ export async function open(call: Call): Promise<Answer> {
       'EOFException',
       `Offset ${offset} is past the end of ${path}, which has ${sizeBytes} bytes.`,
     )
-  if (!isSecondStep(call)) return toSecondStep(call, 'OPEN')
+  if (!isDataRequest(call)) return redirectToData(call, 'OPEN')
 
   const length = Math.min(wanted, sizeBytes - offset)
   // An append keeps the id and changes the size.
   const version = { etag: `"${fileId}-${sizeBytes}"`, 'last-modified': new Date(modifiedMs).toUTCString() }
-  const range = rangeOf(visit.request.headers, length, version.etag)
+  const range = rangeOf(context.request.headers, length, version.etag)
   if (range !== undefined && range.start >= range.end)
     return { status: 416, headers: { 'content-range': `bytes */${length}` } }
   const { start, end } = range ?? { start: 0, end: length }
-  const isEmpty = start === end || visit.request.method === 'HEAD'
+  const isEmpty = start === end || context.request.method === 'HEAD'
   return {
     status: range === undefined ? 200 : 206,
     headers: {
@@ -43,13 +43,15 @@ export async function open(call: Call): Promise<Answer> {
       ...version,
       ...(range !== undefined && { 'content-range': `bytes ${start}-${end - 1}/${length}` }),
     },
-    body: isEmpty ? '' : await begun(bytesOf(call, fileId, { start: offset + start, end: offset + end })),
+    body: isEmpty
+      ? ''
+      : await awaitFirstChunk(bytesOf(call, fileId, { start: offset + start, end: offset + end })),
   }
 }
 
-export async function getFileChecksum(call: Call): Promise<Answer> {
+export async function getFileChecksum(call: Call): Promise<Reply> {
   const file = await fileOf(call)
-  if (!isSecondStep(call)) return toSecondStep(call, 'GETFILECHECKSUM')
+  if (!isDataRequest(call)) return redirectToData(call, 'GETFILECHECKSUM')
   const bytes = bytesOf(call, file.fileId, { start: 0, end: file.sizeBytes })
   return json({ FileChecksum: await hdfsChecksum(bytes, blockBytesOf(file)) })
 }
@@ -83,7 +85,7 @@ async function* bytesOf(
 }
 
 /** Waits for the first bytes, so that a file that cannot be read gets an error with its cause, and no broken connection. */
-async function begun(bytes: AsyncGenerator<Uint8Array, void>): Promise<AsyncIterable<Uint8Array>> {
+async function awaitFirstChunk(bytes: AsyncGenerator<Uint8Array, void>): Promise<AsyncIterable<Uint8Array>> {
   const first = await bytes.next()
   return (async function* () {
     if (first.done !== true) yield first.value

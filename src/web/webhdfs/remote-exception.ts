@@ -1,5 +1,5 @@
 import { toWire, type ErrorCode } from '../../base/index.ts'
-import { json, type Answer } from '../route.ts'
+import { json, type Reply } from '../route.ts'
 
 /** The Java classes by which clients tell errors apart: their packages, and the status that comes with each. */
 const EXCEPTIONS = {
@@ -42,7 +42,7 @@ const OF_CODE: Partial<Record<ErrorCode, Exception>> = {
   INTERNAL: 'RuntimeException',
 }
 
-export function remoteException(exception: Exception, message: string): Answer {
+export function remoteException(exception: Exception, message: string): Reply {
   const [javaPackage, status] = EXCEPTIONS[exception]
   return json(
     { RemoteException: { exception, javaClassName: `${javaPackage}.${exception}`, message } },
@@ -51,7 +51,7 @@ export function remoteException(exception: Exception, message: string): Answer {
 }
 
 /** What HDFS would answer for an error of the mesh. */
-export function exceptionOf(error: unknown, method: string): Answer {
+export function exceptionOf(error: unknown, method: string): Reply {
   const { code, message, details } = toWire(error)
   const path = String(details['path'])
   // PyPI's hdfs tells a missing path by these words.

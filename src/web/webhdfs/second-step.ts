@@ -1,17 +1,17 @@
-import { json, type Answer } from '../route.ts'
+import { json, type Reply } from '../route.ts'
 import { PREFIX, type Call } from './call.ts'
 
 /**
  * In HDFS a name node sends the client on to a data node for the bytes, and clients insist on these two steps. Here both are at
  * the same door, and `data=true` marks the second one.
  */
-export function isSecondStep({ query }: Call): boolean {
+export function isDataRequest({ query }: Call): boolean {
   return query.flag('data')
 }
 
 /** Sends the client to the address that it has used: behind a proxy or outside a container it can reach no other. */
-export function toSecondStep(call: Call, op: string): Answer {
-  const given = [...call.visit.url.searchParams].filter(([name]) => !/^(op|data|noredirect)$/i.test(name))
+export function redirectToData(call: Call, op: string): Reply {
+  const given = [...call.context.url.searchParams].filter(([name]) => !/^(op|data|noredirect)$/i.test(name))
   const query = new URLSearchParams([['op', op], ['data', 'true'], ...given])
   // fsspec makes the address for APPEND by replacing each CREATE in this one.
   const path = encodedPath(call).replaceAll('CREATE', 'CRE%41TE')
@@ -29,10 +29,10 @@ function encodedPath({ path }: Call): string {
 }
 
 /** Admission has checked it. */
-function hostOf({ visit }: Call): string {
-  return visit.request.headers.host ?? ''
+function hostOf({ context }: Call): string {
+  return context.request.headers.host ?? ''
 }
 
-function isSecure({ visit: { request } }: Call): boolean {
+function isSecure({ context: { request } }: Call): boolean {
   return 'encrypted' in request.socket || request.headers['x-forwarded-proto'] === 'https'
 }

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http'
-import type { Answer, Route, RouteParts } from '../route.ts'
+import type { Reply, Route, RouteParts } from '../route.ts'
 import { PREFIX } from './call.ts'
 import type { Operations } from './operations.ts'
 import { exceptionOf, remoteException } from './remote-exception.ts'
@@ -11,13 +11,13 @@ export function webHdfsRoutes({ mesh }: RouteParts): Route[] {
   const route = (method: Route['method'], path: string): Route => ({
     method,
     path,
-    answer: async visit => {
+    handle: async context => {
       loading ??= import('./operations.ts').then(loaded => new loaded.Operations(mesh))
       const operations = await loading
-      return forClient(visit.request, await operations.answer(method, visit))
+      return forClient(context.request, await operations.handle(method, context))
     },
-    failure: (error, request) => forClient(request, exceptionOf(error, method)),
-    refusal,
+    onError: (error, request) => forClient(request, exceptionOf(error, method)),
+    onDenied,
   })
   return (['GET', 'PUT', 'POST', 'DELETE'] as const).flatMap(method => [
     route(method, PREFIX),
@@ -31,13 +31,13 @@ export function webHdfsRoutes({ mesh }: RouteParts): Route[] {
  */
 function forClient(
   { headers: { accept = '', 'user-agent': agent = '' } }: IncomingMessage,
-  answer: Answer,
-): Answer {
-  const { 'content-type': type, ...headers } = answer.headers ?? {}
+  reply: Reply,
+): Reply {
+  const { 'content-type': type, ...headers } = reply.headers ?? {}
   const isHadoop = agent.startsWith('Java/') && !accept.includes('json')
-  return isHadoop && String(type).includes('json') ? { ...answer, headers } : answer
+  return isHadoop && String(type).includes('json') ? { ...reply, headers } : reply
 }
 
-function refusal(message: string, status: number): Answer {
+function onDenied(message: string, status: number): Reply {
   return remoteException(status === 401 ? 'SecurityException' : 'AccessControlException', message)
 }

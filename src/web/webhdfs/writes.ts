@@ -1,27 +1,27 @@
 import { ShoalError } from '../../base/index.ts'
 import { WEBHDFS } from '../config.ts'
-import type { Answer } from '../route.ts'
+import type { Reply } from '../route.ts'
 import { planAttributes, wantedAttributes } from './attributes.ts'
 import { unless, type Call } from './call.ts'
 import { fileOf } from './file-status.ts'
-import { fileUri, isSecondStep, toSecondStep } from './second-step.ts'
+import { fileUri, isDataRequest, redirectToData } from './second-step.ts'
 
 /** The file becomes visible when its last byte is stored, or not at all. */
-export async function create(call: Call): Promise<Answer> {
-  const { fs, path, query, signal, visit } = call
+export async function create(call: Call): Promise<Reply> {
+  const { fs, path, query, signal, context } = call
   const overwrite = query.flag('overwrite') || /\boverwrite\b/i.test(query.text('createflag') ?? '')
   const parents = query.flag('createparent', true)
   const partitionBytes = query.integer('blocksize', WEBHDFS.blockBytesMin, WEBHDFS.blockBytesMax)
   const { replication } = query
-  if (!isSecondStep(call)) {
+  if (!isDataRequest(call)) {
     // Most clients read no answer before they have sent all bytes, so they hear it now.
     wantedAttributes(call, 'file')
     if ((await unless(['NOT_FOUND'], fileOf(call))) !== undefined && !overwrite)
       throw new ShoalError('ALREADY_EXISTS', { path }, `${path} already exists; overwrite=true replaces it`)
-    return toSecondStep(call, 'CREATE')
+    return redirectToData(call, 'CREATE')
   }
   const setAttributes = await planAttributes(call, 'file')
-  await fs.put(path, visit.body, {
+  await fs.put(path, context.body, {
     overwrite,
     parents,
     ...(partitionBytes !== undefined && { partitionBytes }),
@@ -33,11 +33,11 @@ export async function create(call: Call): Promise<Answer> {
 }
 
 /** The address of the second step may be used again and again, as fsspec does for each of its buffers. */
-export async function append(call: Call): Promise<Answer> {
-  const { fs, path, signal, visit } = call
+export async function append(call: Call): Promise<Reply> {
+  const { fs, path, signal, context } = call
   // An append of nothing needs no lease.
-  const hasBytes = isSecondStep(call) && visit.request.headers['content-length'] !== '0'
-  if (hasBytes) await fs.append(path, visit.body, { signal })
+  const hasBytes = isDataRequest(call) && context.request.headers['content-length'] !== '0'
+  if (hasBytes) await fs.append(path, context.body, { signal })
   else await fileOf(call)
-  return isSecondStep(call) ? {} : toSecondStep(call, 'APPEND')
+  return isDataRequest(call) ? {} : redirectToData(call, 'APPEND')
 }

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { describeJob } from '../../../src/cli/job/job-report.ts'
 import { timeline } from '../../../src/cli/job/job-timeline.ts'
 import { skewLine } from '../../../src/cli/job/skew-line.ts'
-import { SkewNotes } from '../../../src/cli/job/skew-notes.ts'
+import { SkewWarnings } from '../../../src/cli/job/skew-notes.ts'
 import type { JobEvent } from '../../../src/rdd/events/job-event.ts'
 import { viewJob } from '../../../src/rdd/events/job-view.ts'
 
@@ -206,7 +206,7 @@ test('skew is one line', () => {
 test('a skewed job gets one line when it is over, and a loop of them does not fill the screen', () => {
   const lines: string[] = []
   let nowMs = 0
-  const notes = new SkewNotes(
+  const notes = new SkewWarnings(
     line => lines.push(line),
     () => nowMs,
   )

@@ -5,7 +5,7 @@ import { noSums } from '../../../src/rdd/events/job-view.ts'
 import { chaptersOf } from '../../../src/web/page/model/chapters.ts'
 import { JobRecorder } from '../../../src/web/page/model/job-recorder.ts'
 import { leaderAt, runningAt, tasksAt } from '../../../src/web/page/model/replay.ts'
-import { spentOf, storyOf } from '../../../src/web/page/model/story.ts'
+import { workerTimeOf, jobSummary } from '../../../src/web/page/model/story.ts'
 import { JobScript } from '../../support/job-script.ts'
 import { runs } from '../../support/thorough.ts'
 
@@ -36,7 +36,7 @@ const TAKEN_OVER = new JobScript([4, 1])
 
 test('a take-over shows what was lost, when nobody led, and what ran again', () => {
   const replay = replayOf(TAKEN_OVER)
-  expect(storyOf(replay)).toBe(
+  expect(jobSummary(replay)).toBe(
     '5 tasks in two stages on two peers. p1, the leader, was lost at 1.5 s; p2 took over 500 ms later. Two tasks ran again, and the result is complete.',
   )
   expect(
@@ -51,7 +51,7 @@ test('a take-over shows what was lost, when nobody led, and what ran again', () 
     ['p2', 'done done done done'],
   ])
   expect(runningAt(replay, 6_000)).toEqual([])
-  expect(spentOf(replay)).toMatchObject({ usefulMs: 4_900, lostMs: 1_500, idleMs: 1_100 })
+  expect(workerTimeOf(replay)).toMatchObject({ usefulMs: 4_900, lostMs: 1_500, idleMs: 1_100 })
   expect(
     chaptersOf(replay)
       .map(({ idea }) => idea)

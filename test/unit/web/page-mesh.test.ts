@@ -4,9 +4,9 @@ import type { MeshEvent } from '../../../src/node/index.ts'
 import { MeshDiary } from '../../../src/node/status/mesh-diary.machine.ts'
 import type { Connectivity } from '../../../src/web/api/api-types.ts'
 import { linksOf } from '../../../src/web/page/model/links.ts'
-import { mergeHistory, momentAt } from '../../../src/web/page/model/moment.ts'
-import { newsOf } from '../../../src/web/page/model/news.ts'
-import { verdictOf } from '../../../src/web/page/model/verdict.ts'
+import { mergeHistory, snapshotAt } from '../../../src/web/page/model/moment.ts'
+import { eventLogOf } from '../../../src/web/page/model/news.ts'
+import { healthSummary } from '../../../src/web/page/model/verdict.ts'
 
 const PEERS = ['p1', 'p2', 'p3', 'p4', 'p5']
 
@@ -52,7 +52,7 @@ test.each([
   ],
 ])('the verdict on %j is "%s"', (state, head, text) => {
   expect(
-    verdictOf(momentAt(look(0, state), 0), false, { pairs: [], mayBeLost: 2, indispensable: [] }),
+    healthSummary(snapshotAt(look(0, state), 0), false, { pairs: [], mayBeLost: 2, indispensable: [] }),
   ).toMatchObject({
     head,
     text: expect.stringContaining(text),
@@ -74,7 +74,7 @@ test.each<[Connectivity | undefined, string]>([
   ],
   [undefined, ''],
 ])('the margin of five live voters with the links %j is "%s"', (connectivity, margin) => {
-  expect(verdictOf(momentAt(look(0), 0), false, connectivity).text).toBe(
+  expect(healthSummary(snapshotAt(look(0), 0), false, connectivity).text).toBe(
     `Every partition has all its replicas. p1 leads.${margin}`,
   )
 })
@@ -119,7 +119,7 @@ test('the diary keeps what changed, and gives back each moment', () => {
     { leader: 'p2', term: 3 },
   ]
   for (const [timeMs, state] of states.entries()) diary.note(look(timeMs, state))
-  expect(newsOf(diary.since(0)).map(({ atMs, text }) => `${atMs} ${text}`)).toEqual([
+  expect(eventLogOf(diary.since(0)).map(({ atMs, text }) => `${atMs} ${text}`)).toEqual([
     '2 p1 is gone.',
     '2 No leader: an election begins.',
     '2 4 partitions lack a replica.',
@@ -129,7 +129,7 @@ test('the diary keeps what changed, and gives back each moment', () => {
     '5 Every partition has all its replicas again.',
   ])
   for (const [timeMs, state] of states.entries())
-    expect(momentAt(diary.since(0), timeMs).peers).toEqual(momentAt(look(0, state), 0).peers)
+    expect(snapshotAt(diary.since(0), timeMs).peers).toEqual(snapshotAt(look(0, state), 0).peers)
 })
 
 test('a peer that comes and goes for ever does not push out what is known of the others', () => {
@@ -137,7 +137,7 @@ test('a peer that comes and goes for ever does not push out what is known of the
   for (let timeMs = 0; timeMs < HISTORY.eventsMax + 100; timeMs++)
     diary.note(look(timeMs, { gone: timeMs % 2 === 1 ? 'p2' : '' }))
   diary.assertInvariants()
-  expect(momentAt(diary.since(0), Infinity).peers.map(({ state }) => state)).toEqual([
+  expect(snapshotAt(diary.since(0), Infinity).peers.map(({ state }) => state)).toEqual([
     'up',
     'gone',
     'up',

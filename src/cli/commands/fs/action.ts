@@ -6,7 +6,7 @@ import { settingsOf, shared, type Settings } from '../../settings.ts'
 type Action = (args: string[], options: Record<string, unknown>, settings: Settings) => Promise<void>
 
 /** Gives a command its shared options, its examples and what it does. */
-export function on(command: Command, examples: string[], action: Action): Command {
+export function withAction(command: Command, examples: string[], action: Action): Command {
   return shared(command, ...examples).action(async (...given: unknown[]) => {
     const self = given.at(-1) as Command
     await action(
@@ -34,7 +34,7 @@ export function withHumanSizes(
 }
 
 /** The last argument says where to: one alone is not enough. @throws CONFIG_INVALID */
-export function needTarget(args: readonly string[], name: string): void {
+export function requireTarget(args: readonly string[], name: string): void {
   if (args.length >= 2) return
   const reason = `it is missing: give ${name} last, after the sources`
   throw new ShoalError('CONFIG_INVALID', { option: name, reason }, `${name}: ${reason} (--help shows how)`)

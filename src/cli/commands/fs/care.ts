@@ -1,15 +1,15 @@
 import { Command } from 'commander'
 import { wholeNumber } from '../../settings.ts'
-import { on, withHumanSizes } from './action.ts'
+import { withAction, withHumanSizes } from './action.ts'
 
 /** trash, undelete, expunge, quota, snapshot, setrep, chmod, chown, touch, df. */
-export function careCommands(): Command[] {
+export function adminCommands(): Command[] {
   return [trash(), undelete(), expunge(), quota(), snapshot(), setrep(), chmod(), chown(), touch(), df()]
 }
 
 function trash(): Command {
   const command = new Command('trash').description('List the trash. It holds deleted files for one day.')
-  return on(command, ['shoal fs trash'], async (_args, _options, settings) => {
+  return withAction(command, ['shoal fs trash'], async (_args, _options, settings) => {
     const { showTrash } = await import('../../files/trash.ts')
     await showTrash(settings)
   })
@@ -20,9 +20,9 @@ function undelete(): Command {
     .description('Restore a file or directory from the trash.')
     .argument('<path>', 'original path, which may be inside a deleted directory')
     .option('--to <path>', 'restore to this path instead')
-  return on(command, ['shoal fs undelete /data/old.csv'], async (args, options, settings) => {
-    const { undelete: bringBack } = await import('../../files/trash.ts')
-    await bringBack(args[0]!, options, settings)
+  return withAction(command, ['shoal fs undelete /data/old.csv'], async (args, options, settings) => {
+    const { undelete: restore } = await import('../../files/trash.ts')
+    await restore(args[0]!, options, settings)
   })
 }
 
@@ -34,7 +34,7 @@ function expunge(): Command {
       'only entries deleted at least this long ago',
       wholeNumber('--older-than', 0, 1_000_000),
     )
-  return on(
+  return withAction(
     command,
     ['shoal fs expunge', 'shoal fs expunge --older-than 60'],
     async (_args, options, settings) => {
@@ -50,7 +50,7 @@ function quota(): Command {
     .argument('<path>', 'mesh directory')
     .option('--names <n>', 'name quota: files and directories, itself included; none clears it')
     .option('--bytes <n>', 'space quota, counting all replicas, such as 10g; none clears it')
-  return on(
+  return withAction(
     command,
     ['shoal fs quota /data --bytes 10g', 'shoal fs quota /data'],
     async (args, options, settings) => {
@@ -81,19 +81,27 @@ function snapshot(): Command {
     .argument('<directory>', 'mesh directory')
     .argument('<name>', 'snapshot name')
   const all = [
-    on(create, ['shoal fs snapshot create /data before-cleaning'], async ([directory, name], _, settings) => {
-      const { createSnapshot } = await import('../../files/care.ts')
-      await createSnapshot(directory!, name, settings)
-    }),
-    on(list, ['shoal fs snapshot list /data'], async ([directory], _, settings) => {
+    withAction(
+      create,
+      ['shoal fs snapshot create /data before-cleaning'],
+      async ([directory, name], _, settings) => {
+        const { createSnapshot } = await import('../../files/care.ts')
+        await createSnapshot(directory!, name, settings)
+      },
+    ),
+    withAction(list, ['shoal fs snapshot list /data'], async ([directory], _, settings) => {
       const { listSnapshots } = await import('../../files/care.ts')
       await listSnapshots(directory!, settings)
     }),
-    on(rename, ['shoal fs snapshot rename /data before good'], async ([directory, name, to], _, settings) => {
-      const { renameSnapshot } = await import('../../files/care.ts')
-      await renameSnapshot([directory!, name!, to!], settings)
-    }),
-    on(remove, ['shoal fs snapshot delete /data before'], async ([directory, name], _, settings) => {
+    withAction(
+      rename,
+      ['shoal fs snapshot rename /data before good'],
+      async ([directory, name, to], _, settings) => {
+        const { renameSnapshot } = await import('../../files/care.ts')
+        await renameSnapshot([directory!, name!, to!], settings)
+      },
+    ),
+    withAction(remove, ['shoal fs snapshot delete /data before'], async ([directory, name], _, settings) => {
       const { deleteSnapshot } = await import('../../files/care.ts')
       await deleteSnapshot(directory!, name!, settings)
     }),
@@ -108,10 +116,14 @@ function setrep(): Command {
     .argument('<replicas>', 'replication factor, 1 to 16', wholeNumber('<replicas>', 1, 16))
     .argument('<path...>', 'mesh paths')
     .option('-R, --recursive', 'apply to all files in directories')
-  return on(command, ['shoal fs setrep 2 /data/old.csv'], async ([copies, ...paths], options, settings) => {
-    const { setCopies } = await import('../../files/care.ts')
-    await setCopies(Number(copies), paths, options, settings)
-  })
+  return withAction(
+    command,
+    ['shoal fs setrep 2 /data/old.csv'],
+    async ([replicas, ...paths], options, settings) => {
+      const { setReplication } = await import('../../files/care.ts')
+      await setReplication(Number(replicas), paths, options, settings)
+    },
+  )
 }
 
 function chmod(): Command {
@@ -120,7 +132,7 @@ function chmod(): Command {
     .argument('<mode>', 'octal, such as 644')
     .argument('<path...>', 'mesh paths')
     .option('-R, --recursive', 'apply recursively')
-  return on(
+  return withAction(
     command,
     ['shoal fs chmod 640 /data/flights.csv'],
     async ([mode, ...paths], options, settings) => {
@@ -136,10 +148,14 @@ function chown(): Command {
     .argument('<owner>', 'OWNER, OWNER:GROUP or :GROUP')
     .argument('<path...>', 'mesh paths')
     .option('-R, --recursive', 'apply recursively')
-  return on(command, ['shoal fs chown ada:staff /data'], async ([owner, ...paths], options, settings) => {
-    const { ownerOf, setAttributes } = await import('../../files/care.ts')
-    await setAttributes(ownerOf(owner!), paths, options, settings)
-  })
+  return withAction(
+    command,
+    ['shoal fs chown ada:staff /data'],
+    async ([owner, ...paths], options, settings) => {
+      const { ownerOf, setAttributes } = await import('../../files/care.ts')
+      await setAttributes(ownerOf(owner!), paths, options, settings)
+    },
+  )
 }
 
 function touch(): Command {
@@ -148,17 +164,21 @@ function touch(): Command {
     .argument('<path...>', 'mesh paths')
     .option('-c, --no-create', 'do not create files')
     .option('-t, --time <time>', 'use this time, such as 2026-11-22 (local midnight) or 2026-11-22T19:04:05Z')
-  return on(command, ['shoal fs touch /data/_SUCCESS'], async (args, { create, ...options }, settings) => {
-    const { touch: setTime } = await import('../../files/care.ts')
-    await setTime(args, { ...options, noCreate: create === false }, settings)
-  })
+  return withAction(
+    command,
+    ['shoal fs touch /data/_SUCCESS'],
+    async (args, { create, ...options }, settings) => {
+      const { touch: setTime } = await import('../../files/care.ts')
+      await setTime(args, { ...options, noCreate: create === false }, settings)
+    },
+  )
 }
 
 function df(): Command {
   const command = withHumanSizes(
     new Command('df').description('Show capacity, used and free space per peer.'),
   ).option('-b, --bytes', 'sizes in bytes')
-  return on(command, ['shoal fs df'], async (_args, options, settings) => {
+  return withAction(command, ['shoal fs df'], async (_args, options, settings) => {
     const { showDisks } = await import('../../files/care.ts')
     await showDisks(options, settings)
   })

@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import { byteCount } from '../../settings.ts'
-import { needTarget, on, splitTarget } from './action.ts'
+import { requireTarget, withAction, splitTarget } from './action.ts'
 
 /** mkdir, mv, rm, concat, truncate. */
 export function changeCommands(): Command[] {
@@ -12,7 +12,7 @@ function mkdir(): Command {
     .description('Create directories.')
     .argument('<path...>', 'mesh paths')
     .option('-p, --parents', 'create missing parents; an existing directory is not an error')
-  return on(command, ['shoal fs mkdir -p /data/2026'], async (args, options, settings) => {
+  return withAction(command, ['shoal fs mkdir -p /data/2026'], async (args, options, settings) => {
     const { makeDirectories } = await import('../../files/change.ts')
     await makeDirectories(args, options['parents'] === true, settings)
   })
@@ -25,8 +25,8 @@ function mv(): Command {
     .argument('<from...>', 'source paths, then the target')
     .option('--overwrite', 'replace an existing file or empty directory atomically; it goes to the trash')
   const examples = ['shoal fs mv /data/draft.csv /data/final.csv', "shoal fs mv '/in/*.csv' /data"]
-  return on(command, examples, async (args, options, settings) => {
-    needTarget(args, '<to>')
+  return withAction(command, examples, async (args, options, settings) => {
+    requireTarget(args, '<to>')
     const { sources, target } = splitTarget(args)
     const { move } = await import('../../files/change.ts')
     await move(sources, target, options, settings)
@@ -40,7 +40,7 @@ function rm(): Command {
     .option('-r, --recursive', 'delete directories and their contents')
     .option('--skip-trash', 'delete permanently')
     .option('-f, --force', 'ignore paths that do not exist')
-  return on(
+  return withAction(
     command,
     ['shoal fs rm /data/old.csv', 'shoal fs rm -r /data/2025'],
     async (args, options, settings) => {
@@ -56,7 +56,7 @@ function concat(): Command {
     .argument('<target>', 'mesh file that grows')
     .argument('<source...>', 'mesh files, in order')
   const examples = ["shoal fs concat /logs/all.log '/logs/piece-*'"]
-  return on(command, examples, async ([target, ...sources], _options, settings) => {
+  return withAction(command, examples, async ([target, ...sources], _options, settings) => {
     const { concatFiles } = await import('../../files/splice.ts')
     await concatFiles(target!, sources, settings)
   })
@@ -68,9 +68,13 @@ function truncate(): Command {
     .argument('<length>', 'new length in bytes, such as 0 or 10m')
     .argument('<path...>', 'mesh files')
     .option('--skip-trash', 'delete the old versions permanently')
-  return on(command, ['shoal fs truncate 0 /logs/app.log'], async ([length, ...paths], options, settings) => {
-    const sizeBytes = byteCount('<length>', 0)(length!)
-    const { truncateFiles } = await import('../../files/splice.ts')
-    await truncateFiles(paths, { sizeBytes, skipTrash: options['skipTrash'] === true }, settings)
-  })
+  return withAction(
+    command,
+    ['shoal fs truncate 0 /logs/app.log'],
+    async ([length, ...paths], options, settings) => {
+      const sizeBytes = byteCount('<length>', 0)(length!)
+      const { truncateFiles } = await import('../../files/splice.ts')
+      await truncateFiles(paths, { sizeBytes, skipTrash: options['skipTrash'] === true }, settings)
+    },
+  )
 }

@@ -1,5 +1,5 @@
 import { Command } from 'commander'
-import { on } from './action.ts'
+import { withAction } from './action.ts'
 
 /** fsck, verify. */
 export function healthCommands(): Command[] {
@@ -15,7 +15,7 @@ function fsck(): Command {
     .option('--files', 'also list healthy files')
     .option('--blocks', 'list all partitions and blocks')
     .option('--locations', 'list the peers that hold each partition')
-  return on(
+  return withAction(
     command,
     ['shoal fs fsck', 'shoal fs fsck /data --files --blocks --locations'],
     async ([path = '/'], options, settings) => {
@@ -31,7 +31,7 @@ function verify(): Command {
       'Verify the checksums of all replicas. The peers read their replicas and repair bad ones. Exits with 0 only if every replica was read and is good.',
     )
     .argument('<path...>', 'files, or directories to verify recursively')
-  return on(
+  return withAction(
     command,
     ['shoal fs verify /books/moby-dick.txt', 'shoal fs verify /data'],
     async (paths, _options, settings) => {

@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import type { TestName } from '../../files/checks.ts'
-import { on, withHumanSizes } from './action.ts'
+import { withAction, withHumanSizes } from './action.ts'
 
 /** ls, find, stat, du, count, locate, test. */
 export function listingCommands(): Command[] {
@@ -18,7 +18,7 @@ function ls(): Command {
     .option('-b, --bytes', 'sizes in bytes')
     .option('-C, --paths-only', 'print only paths, one per line')
   const examples = ['shoal fs ls /books', 'shoal fs ls -R --json /', "shoal fs ls -t '/data/2026-*'"]
-  return on(command, examples, async (args, options, settings) => {
+  return withAction(command, examples, async (args, options, settings) => {
     const { list } = await import('../../files/listing.ts')
     await list(orRoot(args), options, settings)
   })
@@ -31,7 +31,7 @@ function find(): Command {
     .argument('[words...]', 'start paths (default: /), then tests')
     .allowUnknownOption()
   const examples = ["shoal fs find /data -name '*.csv' -size +10M", 'shoal fs find / -type d']
-  return on(command, examples, async (args, _options, settings) => {
+  return withAction(command, examples, async (args, _options, settings) => {
     const { find: search } = await import('../../files/listing.ts')
     await search(args, settings)
   })
@@ -46,7 +46,7 @@ function stat(): Command {
       'line format: %n name, %N path, %F type, %b bytes, %o partition size, %r replication factor, %y time, %Y in milliseconds, %a mode, %u owner, %g group',
     )
   const examples = ['shoal fs stat /books/moby-dick.txt', "shoal fs stat --format '%b %n' '/books/*'"]
-  return on(command, examples, async (args, options, settings) => {
+  return withAction(command, examples, async (args, options, settings) => {
     const { showEntries } = await import('../../files/listing.ts')
     await showEntries(args, options, settings)
   })
@@ -57,10 +57,14 @@ function du(): Command {
     .argument('[path...]', 'mesh paths (default: /)')
     .option('-s, --summary', 'print only the total of each path')
     .option('-b, --bytes', 'sizes in bytes')
-  return on(command, ['shoal fs du /books', "shoal fs du -s '/data/*'"], async (args, options, settings) => {
-    const { showUsage } = await import('../../files/listing.ts')
-    await showUsage(orRoot(args), options, settings)
-  })
+  return withAction(
+    command,
+    ['shoal fs du /books', "shoal fs du -s '/data/*'"],
+    async (args, options, settings) => {
+      const { showUsage } = await import('../../files/listing.ts')
+      await showUsage(orRoot(args), options, settings)
+    },
+  )
 }
 
 function count(): Command {
@@ -71,7 +75,7 @@ function count(): Command {
     .argument('<path...>', 'mesh paths')
     .option('-q, --quota', 'also show name and space quotas, and what remains of them')
     .option('-v, --header', 'print a header line')
-  return on(command, ['shoal fs count -v /data'], async (args, options, settings) => {
+  return withAction(command, ['shoal fs count -v /data'], async (args, options, settings) => {
     const { countEntries } = await import('../../files/listing.ts')
     await countEntries(args, options, settings)
   })
@@ -81,9 +85,9 @@ function locate(): Command {
   const command = new Command('locate')
     .description('Show the partitions of a file and their locations.')
     .argument('<path>', 'mesh path')
-  return on(command, ['shoal fs locate /books/moby-dick.txt'], async (args, _options, settings) => {
-    const { showPlaces } = await import('../../files/listing.ts')
-    await showPlaces(args[0]!, settings)
+  return withAction(command, ['shoal fs locate /books/moby-dick.txt'], async (args, _options, settings) => {
+    const { showLocations } = await import('../../files/listing.ts')
+    await showLocations(args[0]!, settings)
   })
 }
 
@@ -99,7 +103,7 @@ function test(): Command {
     .option('-s, --not-empty', 'the path is not empty')
     .option('-z, --empty', 'the path is an empty file')
   const examples = ['shoal fs test -f /data/flights.csv && echo there']
-  return on(command, examples, async (args, options, settings) => {
+  return withAction(command, examples, async (args, options, settings) => {
     const names: TestName[] = ['exists', 'directory', 'file', 'notEmpty', 'empty']
     const { testPath } = await import('../../files/checks.ts')
     await testPath(

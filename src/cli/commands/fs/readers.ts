@@ -1,6 +1,6 @@
 import { Command, InvalidArgumentError } from 'commander'
 import { wholeNumber } from '../../settings.ts'
-import { on } from './action.ts'
+import { withAction } from './action.ts'
 
 /** cat, text, head, tail, checksum. */
 export function readingCommands(): Command[] {
@@ -18,19 +18,23 @@ export function readingCommands(): Command[] {
     .argument('<path...>', 'mesh paths')
     .option('-q, --quiet', 'do not show progress')
   return [
-    on(cat, ['shoal fs cat /books/moby-dick.txt | grep -c whale'], async (args, _options, settings) => {
-      const { printFiles } = await import('../../files/reading.ts')
-      await printFiles(args, { unpack: false }, settings)
-    }),
-    on(
+    withAction(
+      cat,
+      ['shoal fs cat /books/moby-dick.txt | grep -c whale'],
+      async (args, _options, settings) => {
+        const { printFiles } = await import('../../files/reading.ts')
+        await printFiles(args, { decompress: false }, settings)
+      },
+    ),
+    withAction(
       text,
       ["shoal fs text '/logs/*.gz' | wc -l"],
       async (args, options: { encoding?: string }, settings) => {
         const { printFiles } = await import('../../files/reading.ts')
-        await printFiles(args, { unpack: true, ...options }, settings)
+        await printFiles(args, { decompress: true, ...options }, settings)
       },
     ),
-    on(
+    withAction(
       withAmount(new Command('head').description('Print the first lines (or bytes) of files.')),
       ['shoal fs head -n 5 /books/moby-dick.txt', 'shoal fs head -c 100 /books/moby-dick.txt'],
       async (args, options, settings) => {
@@ -38,7 +42,7 @@ export function readingCommands(): Command[] {
         await printEnds('head', args, options, settings)
       },
     ),
-    on(
+    withAction(
       withAmount(new Command('tail').description('Print the last lines (or bytes) of files.')).option(
         '-f, --follow',
         'print appended data until Ctrl-C',
@@ -49,7 +53,7 @@ export function readingCommands(): Command[] {
         await printEnds('tail', args, options, settings)
       },
     ),
-    on(
+    withAction(
       checksum,
       ['shoal fs checksum /data/flights.csv', "shoal fs checksum '/data/*.csv' > sums"],
       async (args, options, settings) => {

@@ -2,7 +2,7 @@ import { Command, InvalidArgumentError } from 'commander'
 import type { FileFormat } from '../../../dht/index.ts'
 import { tuneForStreams } from '../../../node/garbage-collection.ts'
 import { wholeNumber } from '../../settings.ts'
-import { needTarget, on, splitTarget } from './action.ts'
+import { requireTarget, withAction, splitTarget } from './action.ts'
 
 const FORMATS: readonly FileFormat[] = ['lines', 'csv', 'binary']
 
@@ -53,8 +53,8 @@ function put(): Command {
     'shoal fs put s3://crawl/2026 /data',
     'zcat log.gz | shoal fs put - /log',
   ]
-  return on(command, examples, async (args, options, settings) => {
-    needTarget(args, '<path>')
+  return withAction(command, examples, async (args, options, settings) => {
+    requireTarget(args, '<path>')
     const { sources, target } = splitTarget(args)
     const { putFiles } = await import('../../files/put.ts')
     await prepareStreams()
@@ -68,11 +68,11 @@ function append(): Command {
     .usage('[options] <local...> <path>')
     .argument('<local...>', 'files, or - for standard input; then a file in the mesh')
     .option('-q, --quiet', 'do not show progress')
-  return on(
+  return withAction(
     command,
     ['shoal fs append today.log /log', 'date | shoal fs append - /log'],
     async (args, options, settings) => {
-      needTarget(args, '<path>')
+      requireTarget(args, '<path>')
       const { sources, target } = splitTarget(args)
       const { appendFiles } = await import('../../files/append.ts')
       await prepareStreams()
@@ -99,7 +99,7 @@ function get(): Command {
     'shoal fs get /data copies/',
     'shoal fs get /data s3://backup/',
   ]
-  return on(command, examples, async (args, options, settings) => {
+  return withAction(command, examples, async (args, options, settings) => {
     const { getFiles } = await import('../../files/get.ts')
     await prepareStreams()
     // One is a path of the mesh, which comes here; of several the last says where to.
@@ -116,8 +116,8 @@ function getmerge(): Command {
     .option('--newline', 'end each file with a newline')
     .option('--overwrite', 'replace the local file')
     .option('-q, --quiet', 'do not show progress')
-  return on(command, ['shoal fs getmerge /results results.txt'], async (args, options, settings) => {
-    needTarget(args, '<local>')
+  return withAction(command, ['shoal fs getmerge /results results.txt'], async (args, options, settings) => {
+    requireTarget(args, '<local>')
     const { sources, target } = splitTarget(args)
     const { mergeFiles } = await import('../../files/merge.ts')
     await prepareStreams()
@@ -133,8 +133,8 @@ function cp(): Command {
     .option('--overwrite', 'replace existing files')
     .option('--parents', 'create missing directories')
     .option('-q, --quiet', 'do not show progress')
-  return on(command, ["shoal fs cp '/data/*.csv' /backup"], async (args, options, settings) => {
-    needTarget(args, '<to>')
+  return withAction(command, ["shoal fs cp '/data/*.csv' /backup"], async (args, options, settings) => {
+    requireTarget(args, '<to>')
     const { sources, target } = splitTarget(args)
     const { copyFiles } = await import('../../files/copy.ts')
     await prepareStreams()

@@ -99,7 +99,7 @@ function spawnSyncIn(cell: Cell, options: SyncOptions, toGuard: SendToGuard): un
     chunks: at > 0 && fd === undefined && type !== 'ignore' ? new Array<Uint8Array>() : undefined,
   }))
   // For Node, 0 means no limit.
-  let roomBytes = options.maxBuffer || Infinity
+  let remainingBytes = options.maxBuffer || Infinity
   const { wasInterrupted, error, ...end } = waitForChild(commandOf(options), toGuard, {
     signal: cell.signal,
     onIdle: () => cell.output.flush(),
@@ -107,7 +107,7 @@ function spawnSyncIn(cell: Cell, options: SyncOptions, toGuard: SendToGuard): un
       const { stream, decoder, chunks } = slots[fd]!
       if (stream !== undefined) cell.output.write(stream, decoder.write(chunk))
       chunks?.push(chunk)
-      return chunks === undefined || (roomBytes -= chunk.length) >= 0
+      return chunks === undefined || (remainingBytes -= chunk.length) >= 0
     },
   })
   if (wasInterrupted) {
@@ -116,7 +116,7 @@ function spawnSyncIn(cell: Cell, options: SyncOptions, toGuard: SendToGuard): un
   }
   const output = end.pid === 0 ? null : slots.map(({ chunks }) => (chunks ? Buffer.concat(chunks) : null))
   // The child may have ended before the guard heard that it has written too much.
-  const errno = error ?? (roomBytes < 0 ? errnoOf('ENOBUFS') : undefined)
+  const errno = error ?? (remainingBytes < 0 ? errnoOf('ENOBUFS') : undefined)
   return {
     ...(errno === undefined ? {} : { error: errno }),
     status: end.status,

@@ -23,7 +23,7 @@ function clear(): void {
 export const CELL_GLOBALS = { plot, display, html, clear }
 
 /** Puts them in scope, and sets up imports. */
-export function furnishCells(): void {
+export function installCellGlobals(): void {
   Object.assign(globalThis, CELL_GLOBALS)
   hookModules()
 }

@@ -13,9 +13,9 @@ const BURST = 20
 /** Sends what a cell shows, in order, and no more than a browser takes. */
 export class CellOutput {
   readonly #publish: Publish
-  readonly #gathered = new Map<Stream, string>()
+  readonly #buffered = new Map<Stream, string>()
   #timer: NodeJS.Timeout | undefined
-  /** When the text sent so far would be through at one message each `gatherMs`. */
+  /** When the text sent so far would be through at one message each `flushMs`. */
   #dueMs = 0
   #offered = { textBytes: 0, displays: 0, displayBytes: 0 }
   #displaysLeftOut = 0
@@ -25,13 +25,13 @@ export class CellOutput {
   }
 
   write(stream: Stream, text: string): void {
-    const roomBytes = NOTEBOOK.textBytesMax - this.#offered.textBytes
+    const remainingBytes = NOTEBOOK.textBytesMax - this.#offered.textBytes
     const bytes = Buffer.byteLength(text)
     this.#offered.textBytes += bytes
-    if (roomBytes < 0 || bytes === 0) return
-    if (bytes <= roomBytes) return this.#gather(stream, text)
-    const { read } = new TextEncoder().encodeInto(text, new Uint8Array(roomBytes))
-    this.#gather(stream, text.slice(0, read))
+    if (remainingBytes < 0 || bytes === 0) return
+    if (bytes <= remainingBytes) return this.#buffer(stream, text)
+    const { read } = new TextEncoder().encodeInto(text, new Uint8Array(remainingBytes))
+    this.#buffer(stream, text.slice(0, read))
     this.#note(`\n… a cell shows at most ${humanBytes(NOTEBOOK.textBytesMax)} of text`)
   }
 
@@ -80,20 +80,20 @@ export class CellOutput {
     this.publish('stream', { name: 'stderr', text: `${line}\n` })
   }
 
-  #gather(stream: Stream, text: string): void {
-    this.#gathered.set(stream, (this.#gathered.get(stream) ?? '') + text)
-    if (this.#dueMs - performance.now() < BURST * NOTEBOOK.gatherMs) this.flush()
-    else this.#timer ??= setTimeout(() => this.flush(), NOTEBOOK.gatherMs)
+  #buffer(stream: Stream, text: string): void {
+    this.#buffered.set(stream, (this.#buffered.get(stream) ?? '') + text)
+    if (this.#dueMs - performance.now() < BURST * NOTEBOOK.flushMs) this.flush()
+    else this.#timer ??= setTimeout(() => this.flush(), NOTEBOOK.flushMs)
   }
 
   /** Sends the gathered text now. */
   flush(): void {
     clearTimeout(this.#timer)
     this.#timer = undefined
-    if (this.#gathered.size === 0) return
-    for (const [name, text] of this.#gathered) this.#publish('stream', { name, text })
-    this.#gathered.clear()
-    this.#dueMs = Math.max(this.#dueMs, performance.now()) + NOTEBOOK.gatherMs
+    if (this.#buffered.size === 0) return
+    for (const [name, text] of this.#buffered) this.#publish('stream', { name, text })
+    this.#buffered.clear()
+    this.#dueMs = Math.max(this.#dueMs, performance.now()) + NOTEBOOK.flushMs
   }
 }
 

@@ -4,7 +4,7 @@ import type { SendToGuard } from '../children/blocking-child.ts'
 import { bundleOf } from '../display/bundle.ts'
 import type { Bundle } from '../display/showable.ts'
 import { adoptChildren } from './cell-children.ts'
-import { captureOutput, furnishCells } from './cell-globals.ts'
+import { captureOutput, installCellGlobals } from './cell-globals.ts'
 import { runShell } from './cell-shell.ts'
 import { sourceOf } from './cell-source.ts'
 import type { Cell } from './cell.ts'
@@ -17,7 +17,7 @@ export class CellRunner {
   #running: { cell: Cell; evaluator: Evaluator } | undefined
 
   start(toGuard: SendToGuard): void {
-    furnishCells()
+    installCellGlobals()
     captureOutput()
     adoptChildren(toGuard)
     this.mesh.start()

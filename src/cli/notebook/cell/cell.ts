@@ -12,7 +12,7 @@ export class Cell {
   readonly output: CellOutput
   readonly progress: CellProgress
   readonly #interrupted = new AbortController()
-  readonly #coming = new Set<Promise<void>>()
+  readonly #pendingDisplays = new Set<Promise<void>>()
 
   /** @param publish undefined for a silent cell, which a frontend runs for itself */
   constructor(publish: Publish | undefined) {
@@ -42,14 +42,14 @@ export class Cell {
   /** Displays a bundle that is there at once, so that it keeps its place among printed lines. */
   async display(bundle: Bundle | Promise<Bundle>): Promise<void> {
     if (!(bundle instanceof Promise)) return this.output.display(bundle)
-    const coming = bundle.then((data: Bundle) => this.output.display(data))
-    this.#coming.add(coming)
-    await coming.finally(() => this.#coming.delete(coming))
+    const pending = bundle.then((data: Bundle) => this.output.display(data))
+    this.#pendingDisplays.add(pending)
+    await pending.finally(() => this.#pendingDisplays.delete(pending))
   }
 
   /** Waits for what the code has displayed without awaiting it. */
   async displayed(): Promise<void> {
-    await Promise.allSettled(this.#coming)
+    await Promise.allSettled(this.#pendingDisplays)
   }
 
   end(): void {

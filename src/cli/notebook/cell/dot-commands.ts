@@ -13,7 +13,7 @@ interface DotCommand {
 
 const NO_TABLES = "no table has a name yet: CREATE TABLE or mesh.registerTable('sales', '/sales') gives one"
 
-const ALSO_THERE = [
+const OTHER_HELP = [
   ['!command', 'A line of the shell: !shoal fs ls /'],
   ['mesh', 'Datasets and files: mesh.range(100), mesh.textFile(path), mesh.fs.ls(path)'],
   ['plot', "A chart: plot(rows, { x: 'year', y: 'price' })"],
@@ -66,5 +66,5 @@ export function dotCommand(name: string): DotCommand {
 
 function helpText(): string {
   const commands = [...DOT_COMMANDS].map(([name, { help }]) => [`.${name}`, help] as const)
-  return [...commands, ...ALSO_THERE].map(([name, help]) => `${name.padEnd(10)}${help}`).join('\n')
+  return [...commands, ...OTHER_HELP].map(([name, help]) => `${name.padEnd(10)}${help}`).join('\n')
 }

@@ -2,22 +2,22 @@ import { hasCode } from '../../../base/errors.ts'
 import { connect, type JobEvent, type Mesh } from '../../../node/index.ts'
 import { formatTaskOutput, type TaskOutput } from '../../../rdd/client.ts'
 import { RunningJobs } from '../../job/running-jobs.ts'
-import { SkewNotes } from '../../job/skew-notes.ts'
+import { SkewWarnings } from '../../job/skew-notes.ts'
 import { Cell } from './cell.ts'
 
 /** How many jobs remember their cell. Lines of older ones go to the latest cell. */
 const JOBS_MAX = 1_000
 const REASON = 'interrupted in the notebook'
-const ATTACHED_ANEW = 'reattached to the mesh: run the cells that made your datasets again\n'
+const REATTACHED = 'reattached to the mesh: run the cells that made your datasets again\n'
 
 /** The global `mesh` of a notebook. A kernel lives without one, and attaches as soon as a cell needs it and one is there. */
 export class NotebookMesh {
   readonly #cells = new Map<string, Cell>()
-  readonly #skew = new SkewNotes(line => Cell.current()?.output.write('stderr', `${line}\n`))
+  readonly #skew = new SkewWarnings(line => Cell.current()?.output.write('stderr', `${line}\n`))
   #link: { mesh: Mesh; jobs: RunningJobs } | undefined
   #attaching: Promise<Mesh> | undefined
-  #whyNot: unknown
-  #isInDoubt = false
+  #attachError: unknown
+  #mayBeDisconnected = false
 
   get attached(): Mesh | undefined {
     return this.#link?.mesh
@@ -27,7 +27,7 @@ export class NotebookMesh {
     Object.defineProperty(globalThis, 'mesh', {
       configurable: true,
       get: () => {
-        if (this.#link === undefined) throw this.#whyNot
+        if (this.#link === undefined) throw this.#attachError
         return this.#link.mesh
       },
       // A cell may declare a mesh of its own.
@@ -46,7 +46,7 @@ export class NotebookMesh {
 
   /** After `shoal down` and `shoal up` all peers have other addresses, which the client cannot learn by itself. */
   onFailure(error: unknown): void {
-    this.#isInDoubt ||= hasCode(error, 'UNREACHABLE')
+    this.#mayBeDisconnected ||= hasCode(error, 'UNREACHABLE')
   }
 
   /** @returns false when none runs */
@@ -62,20 +62,20 @@ export class NotebookMesh {
 
   async #attach(): Promise<Mesh> {
     const old = this.#link?.mesh
-    if (old !== undefined && this.#isInDoubt) this.#isInDoubt = await isGone(old)
-    if (old !== undefined && !this.#isInDoubt) return old
+    if (old !== undefined && this.#mayBeDisconnected) this.#mayBeDisconnected = await isGone(old)
+    if (old !== undefined && !this.#mayBeDisconnected) return old
     try {
       const mesh = await connect({
         name: 'shoal notebook',
         onTaskOutput: output => this.#onTaskOutput(output),
       })
       this.#link = { mesh, jobs: new RunningJobs(mesh, event => this.#onEvent(mesh, event)) }
-      this.#isInDoubt = false
-      if (old !== undefined) Cell.current()?.output.write('stderr', ATTACHED_ANEW)
+      this.#mayBeDisconnected = false
+      if (old !== undefined) Cell.current()?.output.write('stderr', REATTACHED)
       old?.close().catch(() => {})
       return mesh
     } catch (error) {
-      this.#whyNot = error
+      this.#attachError = error
       throw error
     }
   }

@@ -32,7 +32,7 @@ export function failureOf(error: unknown, codeOf: CodeOf): Failure {
     const { peer, peerName = peer, stage, partition } = error.details
     traceback.push(dim(`  on peer ${peerName}, stage ${stage}, partition ${partition}`))
   }
-  if (error instanceof Error) traceback.push(...placesOf(error, codeOf))
+  if (error instanceof Error) traceback.push(...userFrames(error, codeOf))
   // Shoal's messages tell their causes themselves.
   if (error instanceof Error && !(error instanceof ShoalError) && error.cause !== undefined)
     traceback.push(`caused by: ${headOf(error.cause).evalue}`)
@@ -51,15 +51,15 @@ function headOf(error: unknown): Omit<Failure, 'traceback'> {
 }
 
 /** The frames in cells, and in the user's own modules. */
-function placesOf({ stack }: Error, codeOf: CodeOf): string[] {
-  const places = new Set<string>()
+function userFrames({ stack }: Error, codeOf: CodeOf): string[] {
+  const frames = new Set<string>()
   for (const [, file = '', count, line] of String(stack).matchAll(
     /^ +at .*?(In\[(\d+)\]|file:\S+?):(\d+)/gm,
   )) {
     const text = codeOf(Number(count))?.split('\n')[Number(line) - 1]?.trim() ?? ''
-    if (text !== '') places.add(`  ${file}, line ${line}:  ${shortened(text, LINE_CHARS_MAX)}`)
+    if (text !== '') frames.add(`  ${file}, line ${line}:  ${shortened(text, LINE_CHARS_MAX)}`)
     else if (count === undefined && !file.startsWith(OWN_SOURCES) && !file.includes('/node_modules/'))
-      places.add(`  ${file}, line ${line}`)
+      frames.add(`  ${file}, line ${line}`)
   }
-  return [...places].slice(0, FRAMES_MAX)
+  return [...frames].slice(0, FRAMES_MAX)
 }

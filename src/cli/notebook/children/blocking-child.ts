@@ -23,7 +23,7 @@ export interface BlockingRequest {
   command: Command
   port: MessagePort
   /** Counts the reports, to wake the main thread. */
-  bell: Int32Array
+  reportCount: Int32Array
 }
 
 export type SendToGuard = (request: BlockingRequest) => void
@@ -56,17 +56,17 @@ interface Waiter {
 /** Blocks the main thread until the child has ended. What its background processes write later still goes to `onChunk`. */
 export function waitForChild(command: Command, toGuard: SendToGuard, waiter: Waiter): End {
   const { port1, port2 } = new MessageChannel()
-  const bell = new Int32Array(new SharedArrayBuffer(4))
-  toGuard({ command, port: port2, bell })
+  const reportCount = new Int32Array(new SharedArrayBuffer(4))
+  toGuard({ command, port: port2, reportCount })
   // A SIGINT for the kernel unwinds this loop without running any `finally`.
   const close = (): void => port1.close()
   waiter.signal.addEventListener('abort', close)
   const take = ({ fd, chunk }: Output): void => port1.postMessage(waiter.onChunk(fd, chunk) ? fd : 'full')
   for (;;) {
-    const rung = Atomics.load(bell, 0)
+    const seen = Atomics.load(reportCount, 0)
     const report: Report | undefined = receiveMessageOnPort(port1)?.message
     if (report === undefined) {
-      if (Atomics.wait(bell, 0, rung, NOTEBOOK.gatherMs) === 'timed-out') waiter.onIdle()
+      if (Atomics.wait(reportCount, 0, seen, NOTEBOOK.flushMs) === 'timed-out') waiter.onIdle()
     } else if ('chunk' in report) {
       take(report)
     } else {
@@ -77,11 +77,14 @@ export function waitForChild(command: Command, toGuard: SendToGuard, waiter: Wai
 }
 
 /** The guard's side. A stream pauses until the main thread has taken its last chunk. */
-export function runForMainThread({ command, port, bell }: BlockingRequest, interrupt: AbortSignal): void {
-  const report = (news: Report): void => {
-    port.postMessage(news)
-    Atomics.add(bell, 0, 1)
-    Atomics.notify(bell, 0)
+export function runForMainThread(
+  { command, port, reportCount }: BlockingRequest,
+  interrupt: AbortSignal,
+): void {
+  const report = (message: Report): void => {
+    port.postMessage(message)
+    Atomics.add(reportCount, 0, 1)
+    Atomics.notify(reportCount, 0)
   }
   const end = (how: Partial<End>): void =>
     report({

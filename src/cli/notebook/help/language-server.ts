@@ -56,7 +56,7 @@ export class LanguageServer implements Disposable {
   }
 
   /** @throws when the server answers with an error or exits, or the signal's reason */
-  async ask(method: string, params: object, signal: AbortSignal): Promise<unknown> {
+  async request(method: string, params: object, signal: AbortSignal): Promise<unknown> {
     return raceAbort(this.#connection.sendRequest(method, params), signal)
   }
 

@@ -15,7 +15,7 @@ const IMPORT = /^[ \t]*import\s[^;'"()]*?from\s*(['"]).*?\1;?/gm
 const START_MS = 60_000
 
 /** Asks TypeScript about the cell that is being typed. The server starts with the first question, and stops when none come. */
-export class TypedHelp implements Disposable {
+export class TypeScriptService implements Disposable {
   readonly #uri = pathToFileURL(resolve('notebook-cells.mts')).href
   readonly #cells = new Set<string>()
   #session: { server: LanguageServer; ready: Promise<void> } | undefined
@@ -23,7 +23,7 @@ export class TypedHelp implements Disposable {
   #idle: NodeJS.Timeout | undefined
 
   /** Takes in a cell that has run. One that runs again moves to the end. */
-  learn(code: string): void {
+  addCell(code: string): void {
     this.#cells.delete(code)
     this.#cells.add(code)
     const [oldest = ''] = this.#cells
@@ -32,7 +32,7 @@ export class TypedHelp implements Disposable {
 
   /** The names that fit at the cursor, the best first. There are none when the server is missing or late. */
   async complete(before: string, after: string): Promise<string[]> {
-    const { items = [] } = completions.safeParse(await this.#ask('completion', before, after)).data ?? {}
+    const { items = [] } = completions.safeParse(await this.#request('completion', before, after)).data ?? {}
     return items
       .toSorted((a, b) => (a.sortText + a.label < b.sortText + b.label ? -1 : 1))
       .map(({ label }) => label.replace(/\?$/, ''))
@@ -40,7 +40,7 @@ export class TypedHelp implements Disposable {
 
   /** Type and documentation of the name at the cursor. */
   async describe(before: string, after: string): Promise<string | undefined> {
-    return hover.safeParse(await this.#ask('hover', before, after)).data?.contents.value
+    return hover.safeParse(await this.#request('hover', before, after)).data?.contents.value
   }
 
   [Symbol.dispose](): void {
@@ -48,7 +48,7 @@ export class TypedHelp implements Disposable {
     this.#session?.server[Symbol.dispose]()
   }
 
-  async #ask(question: string, before: string, after: string): Promise<unknown> {
+  async #request(method: string, before: string, after: string): Promise<unknown> {
     if (this.#session?.server.hasEnded !== false) {
       const server = LanguageServer.start()
       if (server === undefined) return undefined
@@ -68,14 +68,14 @@ export class TypedHelp implements Disposable {
         textDocument: { uri, version: ++this.#version },
         contentChanges: [{ text: text + after }],
       })
-      return await server.ask(`textDocument/${question}`, { textDocument: { uri }, position }, signal)
+      return await server.request(`textDocument/${method}`, { textDocument: { uri }, position }, signal)
     } catch {
       return undefined
     }
   }
 
   async #open(server: LanguageServer): Promise<void> {
-    await server.ask(
+    await server.request(
       'initialize',
       {
         processId: process.pid,

@@ -5,9 +5,9 @@ import { isCode } from '../cell/cell-source.ts'
 import { DOT_NAMES } from '../cell/dot-commands.ts'
 import { shortened } from '../display/showable.ts'
 import type { Content } from '../protocol/wire.ts'
-import { TypedHelp } from './typed-help.ts'
+import { TypeScriptService } from './typed-help.ts'
 
-interface Typing {
+interface CursorRequest {
   code: string
   /** Jupyter counts characters, where JavaScript counts units of UTF-16. */
   cursor_pos: number
@@ -18,19 +18,19 @@ const CHAIN_CHARS_MAX = 500
 const VALUE_CHARS_MAX = 2_000
 
 /** Answers Tab and Shift-Tab: by types where TypeScript is installed and answers in time, else by names as in the REPL. */
-export class TypingHelp implements Disposable {
-  readonly #types = new TypedHelp()
+export class CodeAssist implements Disposable {
+  readonly #types = new TypeScriptService()
   readonly #mesh: () => Mesh | undefined
 
   constructor(mesh: () => Mesh | undefined) {
     this.#mesh = mesh
   }
 
-  learn(code: string): void {
-    this.#types.learn(code)
+  addCell(code: string): void {
+    this.#types.addCell(code)
   }
 
-  async complete(typing: Typing): Promise<Content> {
+  async complete(typing: CursorRequest): Promise<Content> {
     const [matches, part] = await this.#matches(...splitAtCursor(typing))
     const end = typing.cursor_pos
     return {
@@ -41,7 +41,7 @@ export class TypingHelp implements Disposable {
     }
   }
 
-  async inspect(typing: Typing): Promise<Content> {
+  async inspect(typing: CursorRequest): Promise<Content> {
     const [before, after] = splitAtCursor(typing)
     // Right behind an opening parenthesis, people ask about the function.
     const upToName = (before + (/^[\w$]+/.exec(after)?.[0] ?? '')).replace(/\($/, '')
@@ -67,7 +67,7 @@ export class TypingHelp implements Disposable {
   }
 }
 
-function splitAtCursor({ code, cursor_pos }: Typing): [before: string, after: string] {
+function splitAtCursor({ code, cursor_pos }: CursorRequest): [before: string, after: string] {
   const before = Array.from(code).slice(0, cursor_pos).join('')
   return [before, code.slice(before.length)]
 }

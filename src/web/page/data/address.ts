@@ -26,13 +26,13 @@ export function linkTo(
 }
 
 /** Shows another address without loading the page again. */
-export function go(href: string, how: 'pushState' | 'replaceState' = 'pushState'): void {
+export function navigate(href: string, how: 'pushState' | 'replaceState' = 'pushState'): void {
   history[how](null, '', href)
   dispatchEvent(new PopStateEvent('popstate'))
 }
 
 /** Writes into the address what a view shows already. */
-export function noteInAddress(name: string, value: string | undefined): void {
+export function setQueryParam(name: string, value: string | undefined): void {
   const url = new URL(location.href)
   if (value === undefined) url.searchParams.delete(name)
   else url.searchParams.set(name, value)
@@ -46,5 +46,5 @@ export function followLink(event: MouseEvent): void {
   if (!href.startsWith('/') || link?.hasAttribute('download') === true) return
   if (event.metaKey || event.ctrlKey || event.shiftKey || event.altKey) return
   event.preventDefault()
-  go(href)
+  navigate(href)
 }

@@ -1,7 +1,7 @@
-import type { Answers } from '../../api/api-types.ts'
+import type { ApiResponses } from '../../api/api-types.ts'
 
 /** Longer than a peer tries the holders of a partition. */
-const ANSWER_MS = 40_000
+const TIMEOUT_MS = 40_000
 
 interface ErrorBody {
   message: string
@@ -12,7 +12,7 @@ interface ErrorBody {
 }
 
 /** What a peer answered instead. */
-export class Refusal extends Error {
+export class ApiError extends Error {
   readonly status: number
   /** An error code of the mesh, or the exception of WebHDFS. */
   readonly code: string | undefined
@@ -29,15 +29,15 @@ export class Refusal extends Error {
 }
 
 /** Asks the peer that served the page. @throws Refusal, and what `fetch` throws */
-export async function ask<Path extends keyof Answers>(
+export async function getJson<Path extends keyof ApiResponses>(
   path: Path,
   query: string,
   signal: AbortSignal,
-): Promise<Answers[Path]> {
+): Promise<ApiResponses[Path]> {
   const response = await fetch(`/api/v1/${path}?${query}`, {
-    signal: AbortSignal.any([signal, AbortSignal.timeout(ANSWER_MS)]),
+    signal: AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]),
   })
-  if (!response.ok) throw new Refusal(response.status, await response.text())
+  if (!response.ok) throw new ApiError(response.status, await response.text())
   return await response.json()
 }
 
@@ -59,19 +59,19 @@ export async function send(
     method,
     headers: { 'x-shoal': 'page', accept, ...(json !== undefined && { 'content-type': 'application/json' }) },
     body: json === undefined ? null : JSON.stringify(json),
-    signal: signal ?? AbortSignal.timeout(ANSWER_MS),
+    signal: signal ?? AbortSignal.timeout(TIMEOUT_MS),
   }).catch((cause: unknown) => {
     signal?.throwIfAborted()
     throw new Error('The peer did not answer. If this was a change, it may have taken effect.', { cause })
   })
-  if (!response.ok) throw new Refusal(response.status, await response.text())
+  if (!response.ok) throw new ApiError(response.status, await response.text())
   return response
 }
 
 function errorIn(body: string): ErrorBody {
   try {
-    const said: Partial<Record<'error' | 'RemoteException', ErrorBody>> = JSON.parse(body)
-    return said.error ?? said.RemoteException ?? { message: body }
+    const parsed: Partial<Record<'error' | 'RemoteException', ErrorBody>> = JSON.parse(body)
+    return parsed.error ?? parsed.RemoteException ?? { message: body }
   } catch {
     return { message: body.trim() }
   }

@@ -1,40 +1,40 @@
-import type { ListedJob, LiveEvents, MeshHistory, MeshNow, OtherDoors } from '../../api/api-types.ts'
+import type { ListedJob, LiveEvents, MeshHistory, MeshState, OtherServers } from '../../api/api-types.ts'
 import { JobRecorder } from '../model/job-recorder.ts'
-import { mergeHistory, PAST_MS } from '../model/moment.ts'
+import { mergeHistory, HISTORY_MS } from '../model/moment.ts'
 import { partitionsOf, type Partition } from '../model/partitions.ts'
-import { ask } from './ask.ts'
-import { KNOCK_MS, viewElsewhere } from './other-peers.ts'
+import { getJson } from './ask.ts'
+import { PROBE_TIMEOUT_MS, findFailoverUrl } from './other-peers.ts'
 
 /** Three signs of life in a row may fail to come before the peer is in doubt. */
 const SILENCE_MS = 6_000
-const AGAIN_MS = 1_000
+const RECONNECT_MS = 1_000
 /** Browsers open six connections to one address, so a tab that nobody looks at gives its own back. */
 const HIDDEN_MS = 30_000
 /** Changes come in bursts, and a burst is drawn once. */
 const DRAW_MS = 100
 
 /** All that the page knows of the mesh. */
-export interface Known {
+export interface LiveState {
   /** `searching`: the peer does not answer; `alone`: nor does any other; `refused`: the cookie opens the door no more. */
   link: 'open' | 'searching' | 'alone' | 'refused'
   /** By the peer's clock. It stands still while the peer does not answer. */
   nowMs: number
-  mesh?: MeshNow
+  mesh?: MeshState
   history?: MeshHistory
   /** Where the copies lay, each time that it changed while this page was open. */
   placements: { atMs: number; total: number; partitions: Partition[] }[]
   jobs?: ListedJob[]
-  others: OtherDoors
+  others: OtherServers
   /** The job that is looked at, or was last. It is a new object whenever the recorder has new events. */
   job?: { recorder: JobRecorder; end?: LiveEvents['job-end'] }
 }
 
 /** The live stream of one tab. It comes back after a break, and takes the tab to another peer when its own is gone. */
 export class Connection {
-  known: Known = { link: 'open', nowMs: Date.now(), placements: [], others: { doors: [] } }
+  live: LiveState = { link: 'open', nowMs: Date.now(), placements: [], others: { doors: [] } }
   readonly #onChange: () => void
   #current = new AbortController()
-  #aheadMs = 0
+  #clockOffsetMs = 0
   #watchdog: number | undefined
   #willDraw = false
 
@@ -52,47 +52,53 @@ export class Connection {
 
   /** Has the stream bring the events of this job, in place of those of any other. */
   follow(jobId: string): void {
-    const { job } = this.known
+    const { job } = this.live
     if (job?.recorder.jobId === jobId && job.end?.error === undefined) return
-    this.#learn({ job: { recorder: new JobRecorder(jobId) } })
+    this.#update({ job: { recorder: new JobRecorder(jobId) } })
     this.#open()
   }
 
   #open(): void {
-    const signal = this.#beginAnew()
-    const { recorder } = this.known.job ?? {}
+    const signal = this.#reset()
+    const { recorder } = this.live.job ?? {}
     const query = new URLSearchParams(
       recorder === undefined ? {} : { job: recorder.jobId, after: recorder.cursor },
     )
     const source = new EventSource(`/api/v1/live?${query.toString()}`)
-    const expect = (): void => this.#after(SILENCE_MS, () => void this.#search())
+    const expect = (): void => this.#after(SILENCE_MS, () => void this.#failOver())
     const on = <Name extends keyof LiveEvents>(
       name: Name,
-      take: (data: LiveEvents[Name]) => Partial<Known>,
+      take: (data: LiveEvents[Name]) => Partial<LiveState>,
     ): void => {
       source.addEventListener(name, (event: MessageEvent<string>) => {
         expect()
-        this.#learn({ ...take(JSON.parse(event.data)), link: 'open', nowMs: Date.now() + this.#aheadMs })
+        this.#update({
+          ...take(JSON.parse(event.data)),
+          link: 'open',
+          nowMs: Date.now() + this.#clockOffsetMs,
+        })
       })
     }
     signal.addEventListener('abort', () => source.close())
-    source.addEventListener('error', () => void this.#search())
+    source.addEventListener('error', () => void this.#failOver())
     expect()
     on('beat', ({ nowMs }) => {
-      this.#aheadMs = nowMs - Date.now()
+      this.#clockOffsetMs = nowMs - Date.now()
       return {}
     })
     on('mesh', mesh => ({ mesh }))
     on('jobs', jobs => ({ jobs }))
     on('doors', others => ({ others }))
     on('news', news =>
-      this.known.history === undefined ? {} : { history: mergeHistory(this.known.history, news) },
+      this.live.history === undefined ? {} : { history: mergeHistory(this.live.history, news) },
     )
     on('placement', placement => {
-      const atMs = Date.now() + this.#aheadMs
-      const kept = this.known.placements.filter((_, at, all) => (all[at + 1]?.atMs ?? atMs) > atMs - PAST_MS)
+      const atMs = Date.now() + this.#clockOffsetMs
+      const retained = this.live.placements.filter(
+        (_, at, all) => (all[at + 1]?.atMs ?? atMs) > atMs - HISTORY_MS,
+      )
       return {
-        placements: [...kept, { atMs, total: placement.partitions, partitions: partitionsOf(placement) }],
+        placements: [...retained, { atMs, total: placement.partitions, partitions: partitionsOf(placement) }],
       }
     })
     if (recorder !== undefined) {
@@ -102,37 +108,37 @@ export class Connection {
       })
       on('job-end', end => ({ job: { recorder, end } }))
     }
-    void this.#askForThePast(signal)
+    void this.#loadHistory(signal)
   }
 
-  async #askForThePast(signal: AbortSignal): Promise<void> {
+  async #loadHistory(signal: AbortSignal): Promise<void> {
     try {
-      const past = await ask('history', '', signal)
-      this.#learn({ history: mergeHistory(this.known.history, past) })
+      const past = await getJson('history', '', signal)
+      this.#update({ history: mergeHistory(this.live.history, past) })
     } catch {
-      if (!signal.aborted) await this.#search()
+      if (!signal.aborted) await this.#failOver()
     }
   }
 
   /** The own peer is asked first: the stream also breaks when a laptop sleeps, or a proxy tires. */
-  async #search(): Promise<void> {
-    const signal = this.#beginAnew()
-    const own = await fetch('/', { method: 'HEAD', signal: AbortSignal.timeout(KNOCK_MS) }).catch(
+  async #failOver(): Promise<void> {
+    const signal = this.#reset()
+    const own = await fetch('/', { method: 'HEAD', signal: AbortSignal.timeout(PROBE_TIMEOUT_MS) }).catch(
       () => undefined,
     )
     if (signal.aborted) return
-    if (own?.status === 401) this.#learn({ link: 'refused' })
+    if (own?.status === 401) this.#update({ link: 'refused' })
     else if (own?.ok !== true) {
-      if (this.known.link !== 'alone') this.#learn({ link: 'searching' })
-      const there = await viewElsewhere(this.known.others, this.known.mesh?.name ?? '')
+      if (this.live.link !== 'alone') this.#update({ link: 'searching' })
+      const there = await findFailoverUrl(this.live.others, this.live.mesh?.name ?? '')
       if (signal.aborted) return
       if (there !== undefined) return location.replace(there)
-      this.#learn({ link: 'alone' })
+      this.#update({ link: 'alone' })
     }
-    this.#after(this.known.link === 'open' ? AGAIN_MS : KNOCK_MS, () => this.#open())
+    this.#after(this.live.link === 'open' ? RECONNECT_MS : PROBE_TIMEOUT_MS, () => this.#open())
   }
 
-  #beginAnew(): AbortSignal {
+  #reset(): AbortSignal {
     this.#close()
     this.#current = new AbortController()
     return this.#current.signal
@@ -148,8 +154,8 @@ export class Connection {
     this.#watchdog = window.setTimeout(act, delayMs)
   }
 
-  #learn(news: Partial<Known>): void {
-    this.known = { ...this.known, ...news }
+  #update(news: Partial<LiveState>): void {
+    this.live = { ...this.live, ...news }
     if (this.#willDraw) return
     this.#willDraw = true
     setTimeout(() => {

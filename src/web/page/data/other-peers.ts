@@ -1,19 +1,25 @@
-import type { OtherDoors } from '../../api/api-types.ts'
-import { noteInAddress } from './address.ts'
-import { prefer, preference, PREFERENCES } from './preferences.ts'
+import type { OtherServers } from '../../api/api-types.ts'
+import { setQueryParam } from './address.ts'
+import { setPreference, preference, PREFERENCES } from './preferences.ts'
 
 /** How long a door may take to say that it is there. */
-export const KNOCK_MS = 3_000
+export const PROBE_TIMEOUT_MS = 3_000
 
 /** The address of this very view at the first other peer that answers; undefined when the browser reaches none. */
-export async function viewElsewhere({ doors, ticket }: OtherDoors, from: string): Promise<URL | undefined> {
-  const knocks = doors
-    .flatMap(({ url }) => asReached(url))
-    .map(async door => {
-      await fetch(new URL('/healthz', door), { mode: 'no-cors', signal: AbortSignal.timeout(KNOCK_MS) })
-      return door
+export async function findFailoverUrl(
+  { doors, ticket }: OtherServers,
+  from: string,
+): Promise<URL | undefined> {
+  const probes = doors
+    .flatMap(({ url }) => reachableUrls(url))
+    .map(async server => {
+      await fetch(new URL('/healthz', server), {
+        mode: 'no-cors',
+        signal: AbortSignal.timeout(PROBE_TIMEOUT_MS),
+      })
+      return server
     })
-  const there = await Promise.any(knocks).catch(() => undefined)
+  const there = await Promise.any(probes).catch(() => undefined)
   if (there === undefined) return undefined
   there.pathname = location.pathname
   there.search = location.search
@@ -27,21 +33,21 @@ export async function viewElsewhere({ doors, ticket }: OtherDoors, from: string)
 }
 
 /** Takes what the page of another peer sent along out of the address. @returns the name of that peer, if there was one */
-export function arrive(): string | undefined {
+export function restoreAfterFailover(): string | undefined {
   const brought = new URLSearchParams(location.hash.slice(1))
-  for (const name of PREFERENCES) prefer(name, brought.get(name) ?? preference(name))
+  for (const name of PREFERENCES) setPreference(name, brought.get(name) ?? preference(name))
   history.replaceState(null, '', location.href.replace(/#.*/, ''))
-  noteInAddress('token', undefined)
+  setQueryParam('token', undefined)
   return brought.get('from') ?? undefined
 }
 
 /** A door on loopback is of use only to a reader on that machine, who keeps the name by which the cookie goes. */
-function asReached(url: string | undefined): URL[] {
+function reachableUrls(url: string | undefined): URL[] {
   if (url === undefined || !URL.canParse(url)) return []
-  const door = new URL(url)
-  if (isLoopback(door) && !isLoopback(location)) return []
-  if (door.hostname === '127.0.0.1' && location.hostname === 'localhost') door.hostname = 'localhost'
-  return door.origin === location.origin ? [] : [door]
+  const server = new URL(url)
+  if (isLoopback(server) && !isLoopback(location)) return []
+  if (server.hostname === '127.0.0.1' && location.hostname === 'localhost') server.hostname = 'localhost'
+  return server.origin === location.origin ? [] : [server]
 }
 
 function isLoopback({ hostname }: { hostname: string }): boolean {

@@ -11,7 +11,7 @@ export function preference(name: Preference): string {
 }
 
 /** The styles read it from the root element. */
-export function prefer(name: Preference, value: string): void {
+export function setPreference(name: Preference, value: string): void {
   document.documentElement.dataset[name] = value
   try {
     localStorage.setItem(name, value)

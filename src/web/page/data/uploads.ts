@@ -1,5 +1,5 @@
 import { linkTo } from './address.ts'
-import { Refusal } from './ask.ts'
+import { ApiError } from './ask.ts'
 
 export interface Upload {
   readonly file: File
@@ -69,7 +69,7 @@ export class Uploads {
       upload.reason =
         status === 0
           ? 'the connection broke, or the file cannot be read; “shoal fs put” gives details'
-          : new Refusal(status, responseText).message
+          : new ApiError(status, responseText).message
       if (status === 201) this.stored++
     }
     this.#request = undefined

@@ -6,7 +6,7 @@ import { inputOf, partitionsOf } from '../model/partitions.ts'
 import { isAway, leaderAt, runningAt, type Attempt, type Replay } from '../model/replay.ts'
 import { plural, shortName } from '../model/words.ts'
 import { el, stageColor, type Child } from '../parts/el.ts'
-import { useAnswer } from '../parts/hooks.ts'
+import { useApi } from '../parts/hooks.ts'
 import type { RingPeer } from './ring-peers.ts'
 import { Ring, type Flow } from './ring.ts'
 
@@ -26,13 +26,13 @@ export function JobRing({
   idea?: Chapter['idea'] | undefined
 }): Child {
   // It is asked for once, so the copies of a peer that dies stay in the picture after they were replaced.
-  const { answer: placement } = useAnswer('placement', inputPaths(replay), undefined)
+  const { answer: placement } = useApi('placement', inputPaths(replay), undefined)
   const partitions = useMemo(() => partitionsOf(placement), [placement])
   const names = useMemo(
     () => [...new Set([...replay.peers, ...partitions.flatMap(({ holders }) => holders)])].sort(byName),
     [replay, partitions],
   )
-  const makers = useMemo(
+  const producers = useMemo(
     () => replay.stages.map(({ attempts }) => [...new Set(attempts.map(({ peer }) => peer))]),
     [replay],
   )
@@ -59,7 +59,7 @@ export function JobRing({
       return
     if (!flows.has(`${to} ${from}`)) flows.set(`${from} ${to}`, { from, to, kind })
   }
-  const next = replay.takeOvers.findLast(({ fromMs }) => fromMs <= atMs)?.next
+  const next = replay.failovers.findLast(({ fromMs }) => fromMs <= atMs)?.next
   if (next !== undefined && (idea === 'election' || idea === 'inventory'))
     for (const name of names) flow(idea === 'election' ? name : next, idea === 'election' ? next : name, idea)
   for (const { stage: id, partition, peer, source } of running) {
@@ -69,7 +69,7 @@ export function JobRing({
     if (flows.size >= FLOWS_MAX) continue
     if (source !== undefined) flow(source, peer, stageColor(id))
     for (const parent of stage.parents)
-      for (const maker of makers[parent] ?? []) flow(maker, peer, stageColor(id))
+      for (const producer of producers[parent] ?? []) flow(producer, peer, stageColor(id))
   }
   const note = isOver
     ? [replay.status]
@@ -87,7 +87,7 @@ function captionOf(running: readonly Attempt[]): Child {
   const text =
     running.length > 1
       ? plural(running.length, 'task')
-      : `task ${first.partition}${first.isAgain ? ' ↻' : ''}`
+      : `task ${first.partition}${first.isRetry ? ' ↻' : ''}`
   return [el('tspan', { class: stageColor(first.stage) }, '■ '), text]
 }
 

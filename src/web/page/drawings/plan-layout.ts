@@ -52,20 +52,20 @@ export function planLayout(stages: readonly Stage[], width: number): PlanLayout 
   return { boxes, edges, height: Math.ceil(Math.max(0, ...boxes.map(({ y, height }) => y + height))) + 2 }
 }
 
-function downwards(levels: readonly Stage[][], room: number): StageBox[] {
-  const abreast = Math.max(1, Math.floor(room / BOX_WIDTH_MIN))
+function downwards(levels: readonly Stage[][], availableWidth: number): StageBox[] {
+  const abreast = Math.max(1, Math.floor(availableWidth / BOX_WIDTH_MIN))
   const rows = levels.flatMap(level => [...Map.groupBy(level, (_, at) => Math.floor(at / abreast)).values()])
   let y = 2
   return rows.flatMap(row => {
-    const width = (room + 10) / row.length - 10
+    const width = (availableWidth + 10) / row.length - 10
     const boxes = row.map((stage, at) => boxOf(stage, 2 + at * (width + 10), y, width))
     y += Math.max(...boxes.map(({ height }) => height)) + 26
     return boxes
   })
 }
 
-function sideways(levels: readonly Stage[][], room: number): StageBox[] {
-  const width = (room + 44) / levels.length - 44
+function sideways(levels: readonly Stage[][], availableWidth: number): StageBox[] {
+  const width = (availableWidth + 44) / levels.length - 44
   const columns = levels.map((level, at) => level.map(stage => boxOf(stage, 2 + at * (width + 44), 0, width)))
   const heightOf = (column: readonly StageBox[]): number =>
     column.reduce((sum, { height }) => sum + height + 14, 0)

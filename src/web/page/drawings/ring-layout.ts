@@ -14,10 +14,10 @@ export interface CardSize {
   columns: number
 }
 
-export interface Place {
+export interface PeerPosition {
   at: Point
   turn: number
-  copies: Partition[]
+  replicas: Partition[]
 }
 
 export interface RingLayout {
@@ -27,26 +27,26 @@ export interface RingLayout {
   radius: number
   /** Undefined where peers are dots. */
   card: CardSize | undefined
-  places: Map<string, Place>
+  places: Map<string, PeerPosition>
 }
 
 export function ringLayout(
-  room: number,
+  availableWidth: number,
   names: readonly string[],
   partitions: readonly Partition[],
   hasCaptions: boolean,
 ): RingLayout {
-  const width = Math.min(room, WIDTH_MAX)
+  const width = Math.min(availableWidth, WIDTH_MAX)
   const isSmall = width < 440
   const held = new Map(names.map((name): [string, Partition[]] => [name, []]))
   for (const partition of partitions)
     for (const holder of partition.holders) held.get(holder)?.push(partition)
   const most = Math.max(0, ...[...held.values()].map(({ length }) => length))
-  const placesAround = (middle: Point, radiusX: number, radiusY: number): Map<string, Place> =>
+  const placesAround = (middle: Point, radiusX: number, radiusY: number): Map<string, PeerPosition> =>
     new Map(
-      [...held].map(([name, copies], at) => [
+      [...held].map(([name, replicas], at) => [
         name,
-        { copies, turn: at / held.size, at: around(middle, at / held.size, radiusX, radiusY) },
+        { replicas, turn: at / held.size, at: around(middle, at / held.size, radiusX, radiusY) },
       ]),
     )
 
@@ -92,7 +92,7 @@ export function ringLayout(
 
 /** The upper left corner of a square in a card. */
 export function squareAt(
-  { at: [x, y] }: Place,
+  { at: [x, y] }: PeerPosition,
   { width, height, square, columns }: CardSize,
   index: number,
 ): Point {

@@ -2,7 +2,7 @@ import type { Presence } from '../model/moment.ts'
 import type { Partition } from '../model/partitions.ts'
 import { shortName } from '../model/words.ts'
 import { classes, el, type Child } from '../parts/el.ts'
-import { squareAt, type CardSize, type Place, type RingLayout } from './ring-layout.ts'
+import { squareAt, type CardSize, type PeerPosition, type RingLayout } from './ring-layout.ts'
 import { around, xy } from './shapes.ts'
 
 /** Of more peers, only those are named that lead or are not well. */
@@ -21,16 +21,16 @@ export interface RingPeer {
 /** @param attributesOf says how the square of a copy looks and acts */
 export function peerCard(
   { name, state, leads, caption }: RingPeer,
-  place: Place,
+  place: PeerPosition,
   card: CardSize,
-  attributesOf: (copy: Partition) => { class: string },
+  attributesOf: (replica: Partition) => { class: string },
 ): Child {
   const { width, height, square } = card
   const left = place.at[0] - width / 2
   const top = place.at[1] - height / 2
-  const squares = place.copies.map((copy, at) => {
+  const squares = place.replicas.map((replica, at) => {
     const [x, y] = squareAt(place, card, at)
-    return el('rect.copy', { x, y, width: square, height: square, rx: square / 5, ...attributesOf(copy) })
+    return el('rect.copy', { x, y, width: square, height: square, rx: square / 5, ...attributesOf(replica) })
   })
   const letters = Math.max(3, Math.floor((width - (state === 'up' ? 32 : 58)) / 7.5))
   return el(
@@ -51,7 +51,7 @@ export function peerCard(
 
 export function peerDot(
   { name, state, leads, amount }: RingPeer,
-  { at, turn }: Place,
+  { at, turn }: PeerPosition,
   { radius, width, places }: RingLayout,
   most: number,
 ): Child {

@@ -47,12 +47,12 @@ export function Ring({
   reading,
   flows = [],
 }: RingProps): Child {
-  const [ref, room] = useWidth()
+  const [ref, availableWidth] = useWidth()
   const [pointed, point] = useState<string>()
   const names = peers.map(({ name }) => name)
   const layout = useMemo(
-    () => ringLayout(room, names, partitions, reading !== undefined),
-    [room, partitions, names.join()],
+    () => ringLayout(availableWidth, names, partitions, reading !== undefined),
+    [availableWidth, partitions, names.join()],
   )
   const { width, height, middle, radius, card, places } = layout
   const active = partitions.find(({ id }) => id === (pointed ?? chosen))
@@ -68,7 +68,7 @@ export function Ring({
     const [cx, cy] = around(middle, partition.turn, radius)
     return el('circle.bead', { cx, cy, r, class: kind, ...handlers(partition) })
   }
-  const still = useMemo(() => {
+  const background = useMemo(() => {
     const shown = partitions.filter(isShown)
     return el(
       'g',
@@ -83,17 +83,17 @@ export function Ring({
   const drawPeer = (peer: RingPeer): Child => {
     const place = places.get(peer.name)!
     if (card === undefined) return peerDot(peer, place, layout, most)
-    return peerCard(peer, place, card, copy => {
-      const key = `${copy.id}@${peer.name}`
+    return peerCard(peer, place, card, replica => {
+      const key = `${replica.id}@${peer.name}`
       const stage = reading?.get(key)
-      const look = copy === active ? 'active' : (active !== undefined || !isShown(copy)) && 'off'
+      const style = replica === active ? 'active' : (active !== undefined || !isShown(replica)) && 'off'
       return {
         class: classes(
-          look,
+          style,
           fresh?.has(key) === true && 'fresh',
           stage !== undefined && `busy ${stageColor(stage)}`,
         ),
-        ...handlers(copy),
+        ...handlers(replica),
       }
     })
   }
@@ -119,7 +119,7 @@ export function Ring({
     el(
       'svg',
       { width, height, role: 'img', 'aria-label': describe(peers, partitions) },
-      still,
+      background,
       active !== undefined && [
         el('path.threads.active', { d: threadsOf(active, layout) }),
         bead(active, 7, 'active'),
@@ -136,7 +136,7 @@ function threadsOf(partition: Partition, { middle, radius, card, places }: RingL
   const ends = partition.holders.flatMap((holder): Point[] => {
     const place = places.get(holder)
     if (place === undefined) return []
-    return [card === undefined ? place.at : squareAt(place, card, place.copies.indexOf(partition))]
+    return [card === undefined ? place.at : squareAt(place, card, place.replicas.indexOf(partition))]
   })
   return ends.map(end => bow(around(middle, partition.turn, radius), end, middle)).join('')
 }

@@ -9,14 +9,14 @@ const HEIGHT = 24
 /** Between samples that are further apart the peer did not run. */
 const PAUSE_MS = 6_000
 
-export interface Strips {
+export interface Sparklines {
   /** The area is its processor, a line on top says that it led, one in the middle that it was away. */
   ofPeer: (peerId: string) => Child
-  ofMissingCopies: Child
+  underReplicated: Child
 }
 
 /** The last minutes, all on one axis. Each strip is drawn once. */
-export function stripsOf({ events, peers, nowMs }: MeshHistory, startMs: number): Strips {
+export function sparklinesOf({ events, peers, nowMs }: MeshHistory, startMs: number): Sparklines {
   const x = (atMs: number): number => Math.max(0, (WIDTH * (atMs - startMs)) / (nowMs - startMs))
   const line = (kind: string, y: number, { fromMs, toMs }: { fromMs: number; toMs: number }): Child =>
     el('path', { class: kind, d: `M${xy([x(fromMs), y])}H${x(toMs).toFixed(1)}` })
@@ -60,7 +60,7 @@ export function stripsOf({ events, peers, nowMs }: MeshHistory, startMs: number)
   const drawn = new Map<string, Child>()
   return {
     ofPeer: peerId => drawn.get(peerId) ?? drawn.set(peerId, draw(peerId)).get(peerId),
-    ofMissingCopies: strip(el('path.missing', { d: missing.join('') })),
+    underReplicated: strip(el('path.missing', { d: missing.join('') })),
   }
 }
 

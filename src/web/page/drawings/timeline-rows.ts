@@ -1,4 +1,4 @@
-import { wentWrong, type Attempt, type Lane, type Replay } from '../model/replay.ts'
+import { isFailure, type Attempt, type Lane, type Replay } from '../model/replay.ts'
 import { shortName } from '../model/words.ts'
 import { el, stageColor, type Child } from '../parts/el.ts'
 import { box } from './shapes.ts'
@@ -63,7 +63,7 @@ export function timelineLayout(
 }
 
 /** All of the timeline that does not change with the moment. */
-export function timelineRows({ takeOvers, absences }: Replay, layout: TimelineLayout): Child {
+export function timelineRows({ failovers, absences }: Replay, layout: TimelineLayout): Child {
   const { rows, rowHeight, height, left, right, x } = layout
   const hatch = (id: string): Child =>
     el(
@@ -71,7 +71,7 @@ export function timelineRows({ takeOvers, absences }: Replay, layout: TimelineLa
       { id, width: 6, height: 6, patternUnits: 'userSpaceOnUse', patternTransform: 'rotate(45)' },
       el('rect', { width: 2, height: 6 }),
     )
-  const gaps = takeOvers.map(({ fromMs, toMs }) =>
+  const gaps = failovers.map(({ fromMs, toMs }) =>
     el('path.gap', { d: box([x(fromMs), HEAD - 4], x(toMs) - x(fromMs), height) }),
   )
   const drawn = rows.map(({ peer, attempts }, at) => {
@@ -120,7 +120,7 @@ function bars(
   const margin = rowHeight > 15 ? 5 : rowHeight > 8 ? 3 : 1
   const shown = attempts.filter(attempt => attempt.toMs >= fromMs && attempt.fromMs <= toMs)
   const numbers: Child[] = []
-  const paths = [...Map.groupBy(shown, lookOf)].map(([look, alike]) => {
+  const paths = [...Map.groupBy(shown, styleOf)].map(([style, alike]) => {
     const pieces: { from: number; to: number }[] = []
     for (const attempt of alike) {
       const from = x(attempt.fromMs)
@@ -129,19 +129,19 @@ function bars(
       if (before !== undefined && from - before.to < (to - from < 3 ? 1.5 : 0))
         before.to = Math.max(before.to, to)
       else pieces.push({ from, to })
-      const text = `${attempt.isAgain ? '↻ ' : ''}${attempt.partition}`
+      const text = `${attempt.isRetry ? '↻ ' : ''}${attempt.partition}`
       if (rowHeight > 15 && to - from > 6 + 7 * text.length)
-        numbers.push(el('text.task', { class: look, x: (from + to) / 2, y: y + rowHeight / 2 + 3.5 }, text))
+        numbers.push(el('text.task', { class: style, x: (from + to) / 2, y: y + rowHeight / 2 + 3.5 }, text))
     }
     return el('path.bar', {
-      class: look,
+      class: style,
       d: pieces.map(({ from, to }) => box([from, y + (margin >> 1)], to - from, rowHeight - margin)).join(''),
     })
   })
   return [paths, numbers]
 }
 
-function lookOf(attempt: Attempt): string {
-  if (wentWrong(attempt)) return 'wrong'
+function styleOf(attempt: Attempt): string {
+  if (isFailure(attempt)) return 'wrong'
   return `${attempt.wastedMs === undefined ? attempt.outcome : 'wasted'} ${stageColor(attempt.stage)}`
 }

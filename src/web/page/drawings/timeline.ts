@@ -1,6 +1,6 @@
 import { useMemo, useState } from 'preact/hooks'
 import type { Attempt, Replay } from '../model/replay.ts'
-import { doingAt, marksOf } from '../model/story.ts'
+import { activityAt, marksOf } from '../model/story.ts'
 import { bytes, plural, shorten, took } from '../model/words.ts'
 import { el, type Child } from '../parts/el.ts'
 import { sign } from '../parts/frames.ts'
@@ -52,7 +52,7 @@ export function Timeline({ replay, span, atMs, onTime }: TimelineProps): Child {
     el(
       'div',
       { style: { marginLeft: `${left - THUMB}px`, width: `${right - left + 2 * THUMB}px` } },
-      slider(span, atMs, `${took(atMs)}: ${doingAt(replay, atMs)}`, onTime),
+      slider(span, atMs, `${took(atMs)}: ${activityAt(replay, atMs)}`, onTime),
     ),
     el(
       'div.rows',
@@ -120,7 +120,7 @@ function tipAt(pointX: number, pointY: number, { rows, rowHeight, right, span, x
   return el(
     'div.tip',
     { style },
-    el('b', `Stage ${stage}, task ${partition}${attempt.isAgain ? ', retry' : ''}`),
+    el('b', `Stage ${stage}, task ${partition}${attempt.isRetry ? ', retry' : ''}`),
     lines.map(line => line !== false && el('span', line)),
   )
 }

@@ -1,14 +1,14 @@
 import { byName } from '../../../base/units.ts'
-import type { Answers, Listing, MeshNow, TableFormat } from '../../api/api-types.ts'
+import type { ApiResponses, Listing, MeshState, TableFormat } from '../../api/api-types.ts'
 import { codeOf } from '../model/file-code.ts'
 import { bytes, shortName, whole } from '../model/words.ts'
 import { classes, el, type Child } from '../parts/el.ts'
 import { panel } from '../parts/frames.ts'
-import { useAnswer, useInAddress } from '../parts/hooks.ts'
+import { useApi, useQueryParam } from '../parts/hooks.ts'
 import { scrolling, table, type Column } from '../parts/table.ts'
 import { namesOf } from '../views/view-props.ts'
 
-type Place = Answers['files/locate']['partitions'][number]
+type PartitionLocation = ApiResponses['files/locate']['partitions'][number]
 
 const ROWS_AT_ONCE = 200
 /** Of more peers, each row names its holders. */
@@ -21,25 +21,25 @@ interface FileProps {
   format: TableFormat | undefined
   /** As its preview found it. */
   delimiter: string | undefined
-  mesh: MeshNow
+  mesh: MeshState
 }
 
 /** One file: where its partitions are, how it begins, and the line of code that reads it. */
 export function FilePanels({ file, format, delimiter, mesh }: FileProps): Child {
   const { path, fileId, sizeBytes } = file
   const { underReplicated, missing, short, slotsMoving } = mesh.files
-  const located = useAnswer(
+  const located = useApi(
     'files/locate',
     [['path', path]],
     [fileId, sizeBytes, underReplicated, missing, short, slotsMoving, mesh.peers.length].join(),
   )
   const mayBeText = format !== 'parquet' && format !== 'xlsx'
-  const head = useAnswer(
+  const head = useApi(
     'files/head',
     mayBeText ? [['path', path]] : undefined,
     [fileId, sizeBytes, missing].join(),
   )
-  const [first = 0, setFirst] = useInAddress('partition')
+  const [first = 0, setFirst] = useQueryParam('partition')
   const places = located.answer?.partitions ?? []
   const turn = (word: string, to: number): Child =>
     el(
@@ -82,11 +82,11 @@ export function codePanel(code: string): Child {
   return panel({ title: 'Use it' }, el('pre', code))
 }
 
-function holderTable(places: readonly Place[], mesh: MeshNow): Child {
+function holderTable(places: readonly PartitionLocation[], mesh: MeshState): Child {
   const nameOf = namesOf(mesh)
   const members = mesh.members.filter(({ state }) => state !== 'left').sort((a, b) => byName(a.name, b.name))
   // Living holders come first.
-  const copy = ({ holders, live }: Place, peerId: string): Child => {
+  const replica = ({ holders, live }: PartitionLocation, peerId: string): Child => {
     const at = holders.findIndex(holder => holder === peerId)
     return (
       at >= 0 &&
@@ -97,18 +97,18 @@ function holderTable(places: readonly Place[], mesh: MeshNow): Child {
       })
     )
   }
-  const holders: Column<Place>[] =
+  const holders: Column<PartitionLocation>[] =
     members.length > PEER_COLUMNS_MAX
       ? [
           [
             'Held by',
             place =>
-              place.holders.map(holder => el('span.holder', copy(place, holder), ` ${nameOf(holder)}`)),
+              place.holders.map(holder => el('span.holder', replica(place, holder), ` ${nameOf(holder)}`)),
           ],
         ]
       : members.map(({ peerId, name }) => [
           el('span', { title: name }, shortName(name, 9)),
-          place => copy(place, peerId),
+          place => replica(place, peerId),
           'middle',
         ])
   return table(

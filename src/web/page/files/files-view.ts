@@ -2,7 +2,7 @@ import { h } from 'preact'
 import { useState } from 'preact/hooks'
 import type { Listing } from '../../api/api-types.ts'
 import { linkTo } from '../data/address.ts'
-import { Refusal } from '../data/ask.ts'
+import { ApiError } from '../data/ask.ts'
 import { codeOf, queryOf } from '../model/file-code.ts'
 import { bytes, clock, plural } from '../model/words.ts'
 import { classes, el, type Child } from '../parts/el.ts'
@@ -28,7 +28,7 @@ function PathView(props: ViewProps): Child {
   const previewed = usePreview(answer, props)
   const [isDragging, setDragging] = useState(false)
   if (error !== undefined) {
-    const head = error instanceof Refusal && error.status === 404 ? 'No such file.' : 'This cannot be shown.'
+    const head = error instanceof ApiError && error.status === 404 ? 'No such file.' : 'This cannot be shown.'
     return headline({
       level: 'bad',
       head,

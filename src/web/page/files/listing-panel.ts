@@ -1,5 +1,5 @@
 import type { Listing } from '../../api/api-types.ts'
-import { go, linkTo } from '../data/address.ts'
+import { navigate, linkTo } from '../data/address.ts'
 import { bytes, clock, whole } from '../model/words.ts'
 import { classes, el, type Child } from '../parts/el.ts'
 import { empty, panel, sign } from '../parts/frames.ts'
@@ -118,13 +118,13 @@ function rowActions(entry: Entry, { announce }: State): Child {
 /** Of the open file or folder. On phones, where rows have no buttons, these are the only ones. */
 export function entryActions(entry: Entry, choice: Choice): Child {
   const isFile = entry.type === 'file'
-  const kept = isFile ? choice : {}
+  const query = isFile ? choice : {}
   const onRename = async (): Promise<void> => {
     const to = await rename(entry)
-    if (to !== undefined) go(linkTo('files', to, kept), 'replaceState')
+    if (to !== undefined) navigate(linkTo('files', to, query), 'replaceState')
   }
   const onTrash = async (): Promise<void> => {
-    if (await moveToTrash(entry)) go(linkTo('files', parentOf(entry.path), kept), 'replaceState')
+    if (await moveToTrash(entry)) navigate(linkTo('files', parentOf(entry.path), query), 'replaceState')
   }
   return [
     el('button', { onClick: () => void onRename() }, isFile ? 'Rename' : 'Rename folder'),

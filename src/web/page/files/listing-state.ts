@@ -1,8 +1,8 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
-import type { Answers } from '../../api/api-types.ts'
-import { noteInAddress } from '../data/address.ts'
+import type { ApiResponses } from '../../api/api-types.ts'
+import { setQueryParam } from '../data/address.ts'
 import { el, type Child } from '../parts/el.ts'
-import { useAnswer } from '../parts/hooks.ts'
+import { useApi } from '../parts/hooks.ts'
 
 const TYPING_MS = 200
 
@@ -28,7 +28,7 @@ export function useListing<Path extends 'files' | 'trash'>(
   fixed: string[][],
   query: URLSearchParams,
   version: unknown,
-): ListingState<Answers[Path]> {
+): ListingState<ApiResponses[Path]> {
   const [choice, setChoice] = useState((): Choice => {
     const given = (name: string): string => query.get(name) ?? ''
     return { after: given('after'), filter: given('filter'), sort: given('sort'), order: given('order') }
@@ -36,17 +36,13 @@ export function useListing<Path extends 'files' | 'trash'>(
   const [typed, setTyped] = useState(choice.filter)
   const [report, setReport] = useState<{ count: number; text?: Child }>({ count: 0 })
   const field = useRef<HTMLInputElement>(null)
-  const last = useRef<Answers[Path] | undefined>(undefined)
-  const { answer, error } = useAnswer(
-    api,
-    [...fixed, ...Object.entries(choice)],
-    [version, report.count].join(),
-  )
+  const last = useRef<ApiResponses[Path] | undefined>(undefined)
+  const { answer, error } = useApi(api, [...fixed, ...Object.entries(choice)], [version, report.count].join())
   last.current = answer ?? last.current
 
   const choose = (changes: Partial<Choice>): void => {
     const changed = { after: '', ...changes }
-    for (const [name, value] of Object.entries(changed)) noteInAddress(name, value || undefined)
+    for (const [name, value] of Object.entries(changed)) setQueryParam(name, value || undefined)
     setChoice(before => ({ ...before, ...changed }))
   }
   useEffect(() => {

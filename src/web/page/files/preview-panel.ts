@@ -9,50 +9,50 @@ import { Grid } from '../parts/grid.ts'
 import { hasToken, type ViewProps } from '../views/view-props.ts'
 
 /** With neither a preview nor an excuse, it is loading. */
-export interface Previewed {
+export interface PreviewState {
   /** Changes with the content. */
   version: string
   preview?: Preview
-  excuse?: string
+  reason?: string
 }
 
 /** Undefined for what is no table. It is read again only when its content has changed. */
-export function usePreview(listing: Listing | undefined, known: ViewProps): Previewed | undefined {
-  const [got, setGot] = useState<Previewed>()
+export function usePreview(listing: Listing | undefined, props: ViewProps): PreviewState | undefined {
+  const [got, setGot] = useState<PreviewState>()
   const path = listing?.format === undefined ? undefined : listing.entry.path
   const version = listing === undefined ? '' : versionOf(listing)
-  const obstacle = !hasToken(known)
+  const obstacle = !hasToken(props)
     ? 'A preview needs the access token.'
-    : known.mesh.leader === undefined
+    : props.mesh.leader === undefined
       ? 'A preview needs a leader.'
       : undefined
   const isStale = got?.version !== version
   // As in `useAnswer`, a new version does not cancel the request: a table that is being written would never show.
   useEffect(() => {
     if (path === undefined || obstacle !== undefined || !isStale) return undefined
-    const asking = new AbortController()
-    const { signal } = asking
+    const request = new AbortController()
+    const { signal } = request
     send('POST', `/api/v1/files/preview?${new URLSearchParams({ path }).toString()}`, { signal })
       .then(response => response.json())
       .then(
         (preview: Preview) => setGot({ version, preview }),
-        (error: Error) => signal.aborted || setGot({ version, excuse: error.message }),
+        (error: Error) => signal.aborted || setGot({ version, reason: error.message }),
       )
-    return () => asking.abort()
+    return () => request.abort()
   }, [path, obstacle, isStale, got])
   if (path === undefined) return undefined
-  return got ?? { version, ...(obstacle !== undefined && { excuse: obstacle }) }
+  return got ?? { version, ...(obstacle !== undefined && { reason: obstacle }) }
 }
 
 function versionOf({ entry, usage }: Listing): string {
   return entry.type === 'file' ? `${entry.fileId} ${entry.sizeBytes}` : `${usage.files} ${usage.sizeBytes}`
 }
 
-export function previewPanel({ version, preview, excuse }: Previewed): Child {
+export function previewPanel({ version, preview, reason }: PreviewState): Child {
   if (preview === undefined)
     return panel(
-      { title: 'Preview', kind: excuse === undefined ? 'preview-loading' : '' },
-      el('p.quiet', excuse ?? 'Reading the first rows …'),
+      { title: 'Preview', kind: reason === undefined ? 'preview-loading' : '' },
+      el('p.quiet', reason ?? 'Reading the first rows …'),
     )
   const { columns, rows, warnings, moreRows, moreColumns } = preview
   const extent = (count: number, noun: string, isCut: boolean): string =>

@@ -1,4 +1,4 @@
-import type { Answers } from '../../api/api-types.ts'
+import type { ApiResponses } from '../../api/api-types.ts'
 import { linkTo } from '../data/address.ts'
 import { bytes, clock, whole } from '../model/words.ts'
 import { el, type Child } from '../parts/el.ts'
@@ -8,7 +8,7 @@ import { mayChange, type ViewProps } from '../views/view-props.ts'
 import { restore } from './file-changes.ts'
 import { useListing } from './listing-state.ts'
 
-type Removal = Answers['trash']['entries'][number]
+type Removal = ApiResponses['trash']['entries'][number]
 
 /** What was removed and can be restored, the latest first. */
 export function TrashView(props: ViewProps): Child {

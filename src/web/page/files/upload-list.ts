@@ -3,7 +3,7 @@ import { bytes, plural } from '../model/words.ts'
 import { el, type Child } from '../parts/el.ts'
 
 /** Of those that wait or are stored. All are shown that need the reader. */
-const CALM_SHOWN = 8
+const INACTIVE_SHOWN = 8
 
 export function uploadButton(uploads: Uploads, folder: string): Child {
   const onChange = ({ currentTarget }: { currentTarget: HTMLInputElement }): void => {
@@ -21,7 +21,9 @@ export function uploadButton(uploads: Uploads, folder: string): Child {
 
 export function uploadList(uploads: Uploads): Child {
   const { all } = uploads
-  const shown = all.filter(({ state }, at) => at < CALM_SHOWN || (state !== 'waiting' && state !== 'stored'))
+  const shown = all.filter(
+    ({ state }, at) => at < INACTIVE_SHOWN || (state !== 'waiting' && state !== 'stored'),
+  )
   const stored = all.filter(({ state }) => state === 'stored').length
   return el(
     'ul.uploads',

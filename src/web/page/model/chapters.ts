@@ -1,5 +1,5 @@
-import type { Absence, Replay, Stage, TakeOver } from './replay.ts'
-import { storyOf } from './story.ts'
+import type { Absence, Replay, Stage, Failover } from './replay.ts'
+import { jobSummary } from './story.ts'
 import { capital, listed, sentences, spelled, took } from './words.ts'
 
 /** A moment of a job at which one of the ideas shows, with what to say about it. */
@@ -15,13 +15,13 @@ const REPEATS_MAX = 3
 
 /** What this very job did, as a lesson. A job that runs gains chapters as it goes. */
 export function chaptersOf(replay: Replay): Chapter[] {
-  const { stages, absences, takeOvers, status, durationMs } = replay
+  const { stages, absences, failovers, status, durationMs } = replay
   const chapters = [
     ...opening(replay),
     ...stages.flatMap(shuffle).slice(0, REPEATS_MAX),
     ...absences.slice(0, REPEATS_MAX).map(death),
-    ...takeOvers.slice(0, REPEATS_MAX).flatMap(takeOver),
-    ...again(replay),
+    ...failovers.slice(0, REPEATS_MAX).flatMap(failover),
+    ...recomputation(replay),
   ].sort((a, b) => a.atMs - b.atMs)
   if (status === 'running') return chapters
   const title = { done: 'The job finishes', failed: 'The job fails', cancelled: 'The job is cancelled' }[
@@ -29,7 +29,7 @@ export function chaptersOf(replay: Replay): Chapter[] {
   ]
   const how =
     status === 'done' ? 'However often a task runs, its result counts once.' : replay.view.error?.message
-  return [...chapters, { atMs: durationMs, idea: 'end', title, text: sentences(storyOf(replay), how) }]
+  return [...chapters, { atMs: durationMs, idea: 'end', title, text: sentences(jobSummary(replay), how) }]
 }
 
 function opening({ stages, firstLeader, attempts }: Replay): Chapter[] {
@@ -82,7 +82,7 @@ function death({ peer, fromMs, led }: Absence): Chapter {
   return { atMs: fromMs, idea: 'death', title: led ? `The leader ${peer} dies` : `${peer} dies`, text }
 }
 
-function takeOver({ next, fromMs, toMs, found }: TakeOver): Chapter[] {
+function failover({ next, fromMs, toMs, found }: Failover): Chapter[] {
   const done = (found?.done ?? []).flat().reduce((sum, [first, last]) => sum + last - first + 1, 0)
   return [
     {
@@ -104,8 +104,8 @@ function takeOver({ next, fromMs, toMs, found }: TakeOver): Chapter[] {
   ]
 }
 
-function again({ attempts }: Replay): Chapter[] {
-  const repeated = attempts.filter(({ isAgain }) => isAgain)
+function recomputation({ attempts }: Replay): Chapter[] {
+  const repeated = attempts.filter(({ isRetry }) => isRetry)
   if (repeated.length === 0) return []
   const { stage, partition, peer, fromMs, toMs } = repeated.reduce((first, each) =>
     each.fromMs < first.fromMs ? each : first,

@@ -2,11 +2,11 @@ import { byName } from '../../../base/units.ts'
 import { JobViewer } from '../../../rdd/events/job-view.ts'
 import type { JobEvent, JobView, ListedJob, Span } from '../../api/api-types.ts'
 import { lanesOf } from './lanes.ts'
-import type { Absence, Attempt, JobEventOf, OutputLine, Replay, Stage, TakeOver } from './replay.ts'
+import type { Absence, Attempt, JobEventOf, OutputLine, Replay, Stage, Failover } from './replay.ts'
 import { plural } from './words.ts'
 
 /** What the events of a job do not say. */
-export interface Surroundings {
+export interface ReplayContext {
   nameOf: (peerId: string) => string
   /** By name. */
   workersOf: (peer: string) => number
@@ -16,7 +16,7 @@ export interface Surroundings {
 }
 
 /** Turns times and ids of events into those of a replay. */
-interface Terms {
+interface EventMapping {
   since: (timeMs: number) => number
   nameOf: (peerId: string) => string
 }
@@ -27,7 +27,7 @@ export class JobRecorder {
   readonly #viewer: JobViewer
   readonly #ends = new Map<Span, JobEventOf<'task-ended'> | undefined>()
   /** The events that are not about single tasks. */
-  readonly #turns: JobEvent[] = []
+  readonly #lifecycle: JobEvent[] = []
   readonly #printed: JobEventOf<'task-output'>[] = []
   #last: JobEvent | undefined
 
@@ -44,7 +44,7 @@ export class JobRecorder {
   add(events: readonly JobEvent[]): void {
     for (const event of events) {
       this.#viewer.add(event)
-      if (!('partition' in event)) this.#turns.push(event)
+      if (!('partition' in event)) this.#lifecycle.push(event)
       if (event.type === 'task-output' && event.printed !== undefined) this.#printed.push(event)
       this.#last = event
     }
@@ -55,8 +55,8 @@ export class JobRecorder {
   }
 
   /** Undefined until a leader has said that the job began. */
-  replay({ nameOf, workersOf, listed, nowMs }: Surroundings): Replay | undefined {
-    const first = this.#turns.find(event => event.type === 'job-started')
+  replay({ nameOf, workersOf, listed, nowMs }: ReplayContext): Replay | undefined {
+    const first = this.#lifecycle.find(event => event.type === 'job-started')
     if (first === undefined) return undefined
     const view = this.#viewer.view()
     const status = (view.endedMs === undefined ? listed?.status : view.status) ?? 'running'
@@ -67,22 +67,25 @@ export class JobRecorder {
     // The list of jobs has the last word, so that both show the same time.
     const listedMs = listed?.endedMs === undefined ? undefined : listed.endedMs - listed.startedMs
     const durationMs = Math.max(1, listedMs ?? endedMs - startedMs)
-    const terms: Terms = { nameOf, since: timeMs => Math.min(durationMs, Math.max(0, timeMs - startedMs)) }
-    const { absences, takeOvers } = changesOf(this.#turns, terms)
+    const mapping: EventMapping = {
+      nameOf,
+      since: timeMs => Math.min(durationMs, Math.max(0, timeMs - startedMs)),
+    }
+    const { absences, failovers } = changesOf(this.#lifecycle, mapping)
     const given = [...view.spans, ...view.running]
-      .map(span => attemptOf(span, this.#ends.get(span), status === 'running', terms))
-      .sort((a, b) => a.givenMs - b.givenMs)
+      .map(span => attemptOf(span, this.#ends.get(span), status === 'running', mapping))
+      .sort((a, b) => a.assignedMs - b.assignedMs)
     const lanes = lanesOf(given, workersOf)
     const begun = new Set(lanes.flatMap(lane => lane.attempts))
     const attempts = given.filter(attempt => begun.has(attempt))
-    markRepeats(given, begun, absences)
+    markRetries(given, begun, absences)
     const firstLeader = nameOf(first.former?.peer ?? first.leader)
     const peers = new Set([
       firstLeader,
-      ...takeOvers.map(({ next }) => next),
+      ...failovers.map(({ next }) => next),
       ...[...lanes, ...absences].map(({ peer }) => peer),
     ])
-    const stages = stagesOf(view, this.#turns, attempts, terms)
+    const stages = stagesOf(view, this.#lifecycle, attempts, mapping)
     const missing = missingOf(view, first.resumed ? firstLeader : undefined)
     return {
       view,
@@ -94,9 +97,9 @@ export class JobRecorder {
       peers: [...peers].sort(byName),
       firstLeader,
       absences,
-      takeOvers,
+      failovers,
       missing,
-      ...outputOf(this.#printed, view, terms),
+      ...outputOf(this.#printed, view, mapping),
     }
   }
 }
@@ -107,7 +110,7 @@ const COLORS = new RegExp(`${String.fromCodePoint(0x1b)}\\[[\\d;]*m`, 'g')
 function outputOf(
   events: readonly JobEventOf<'task-output'>[],
   { outputLines, outputSuppressed }: JobView,
-  { since, nameOf }: Terms,
+  { since, nameOf }: EventMapping,
 ): Pick<Replay, 'output' | 'unstoredLines'> {
   const output: OutputLine[] = []
   let suppressed = 0
@@ -124,10 +127,16 @@ function outputOf(
 function attemptOf(
   span: Span,
   ended: JobEventOf<'task-ended'> | undefined,
-  goesOn: boolean,
-  { since, nameOf }: Terms,
+  isJobRunning: boolean,
+  { since, nameOf }: EventMapping,
 ): Attempt {
-  const { stage, partition, startedMs, endedMs = Infinity, outcome = goesOn ? 'running' : 'cancelled' } = span
+  const {
+    stage,
+    partition,
+    startedMs,
+    endedMs = Infinity,
+    outcome = isJobRunning ? 'running' : 'cancelled',
+  } = span
   const figures = ended?.figures
   const beganMs = figures === undefined ? startedMs : (figures.startedMs ?? endedMs - figures.durationMs)
   const readFrom = figures?.readFrom ?? 'disk'
@@ -135,12 +144,12 @@ function attemptOf(
     stage,
     partition,
     peer: nameOf(span.peer),
-    givenMs: since(startedMs),
-    toldMs: since(endedMs),
+    assignedMs: since(startedMs),
+    reportedMs: since(endedMs),
     fromMs: since(beganMs),
     toMs: since(figures === undefined ? endedMs : beganMs + figures.durationMs),
     outcome,
-    isAgain: false,
+    isRetry: false,
     isSpeculative: span.speculative,
     wastedMs: undefined,
     source: readFrom === 'disk' || readFrom === 'cache' ? undefined : nameOf(readFrom),
@@ -149,7 +158,7 @@ function attemptOf(
 }
 
 /** Finds the attempts that did a task again, and the finished ones whose outputs they replaced. */
-function markRepeats(
+function markRetries(
   given: readonly Attempt[],
   begun: ReadonlySet<Attempt>,
   absences: readonly Absence[],
@@ -158,31 +167,31 @@ function markRepeats(
   for (const attempt of given) {
     const task = `${attempt.stage}.${attempt.partition}`
     const before = earlier.get(task) ?? []
-    attempt.isAgain = before.length > 0 && !attempt.isSpeculative
+    attempt.isRetry = before.length > 0 && !attempt.isSpeculative
     for (const done of before.filter(({ outcome }) => outcome === 'done'))
       done.wastedMs ??= absences.find(
-        ({ peer, fromMs }) => peer === done.peer && fromMs >= done.givenMs && fromMs <= attempt.givenMs,
+        ({ peer, fromMs }) => peer === done.peer && fromMs >= done.assignedMs && fromMs <= attempt.assignedMs,
       )?.fromMs
     if (begun.has(attempt)) earlier.set(task, [...before, attempt])
   }
 }
 
 function changesOf(
-  turns: readonly JobEvent[],
-  { since, nameOf }: Terms,
+  lifecycle: readonly JobEvent[],
+  { since, nameOf }: EventMapping,
 ): Pick<Replay, 'absences' | 'takeOvers'> {
   const absences: Absence[] = []
-  const takeOvers: TakeOver[] = []
+  const failovers: Failover[] = []
   const absenceOf = (peerId: string): Absence | undefined =>
     absences.find(({ peer, toMs }) => peer === nameOf(peerId) && toMs === Infinity)
   let leading: JobEventOf<'job-started'> | undefined
-  for (const event of turns) {
+  for (const event of lifecycle) {
     const atMs = since(event.timeMs)
     if (event.type === 'job-started') {
       const former = event.former?.peer ?? leading?.leader
       if (former !== undefined && event.term !== leading?.term) {
         const fromMs = Math.min(atMs, since(event.former?.heardMs ?? event.timeMs))
-        takeOvers.push({
+        failovers.push({
           former: nameOf(former),
           next: nameOf(event.leader),
           fromMs,
@@ -200,17 +209,17 @@ function changesOf(
       if (absence !== undefined) absence.toMs = atMs
     }
   }
-  return { absences, takeOvers }
+  return { absences, failovers }
 }
 
 function stagesOf(
   view: JobView,
-  turns: readonly JobEvent[],
+  lifecycle: readonly JobEvent[],
   attempts: readonly Attempt[],
-  { since }: Terms,
+  { since }: EventMapping,
 ): Stage[] {
   const ends = new Map<number, number>()
-  for (const event of turns) {
+  for (const event of lifecycle) {
     if (event.type === 'stage-started') ends.delete(event.stage)
     // The next leader tells of its end once more.
     if (event.type === 'stage-ended' && !ends.has(event.stage)) ends.set(event.stage, event.timeMs)

@@ -39,7 +39,7 @@ function inOrder(lane: Attempt[]): Attempt[] {
   for (const attempt of lane.sort((a, b) => a.toMs - b.toMs)) {
     // The report of an earlier leader's attempt may have waited for the election. The worker did not wait.
     const lateMs =
-      attempt.ended?.attemptTerm === undefined ? 0 : attempt.fromMs - Math.max(attempt.givenMs, endMs)
+      attempt.ended?.attemptTerm === undefined ? 0 : attempt.fromMs - Math.max(attempt.assignedMs, endMs)
     attempt.fromMs -= Math.max(0, lateMs)
     attempt.toMs -= Math.max(0, lateMs)
     attempt.fromMs = Math.max(attempt.fromMs, endMs)

@@ -1,5 +1,5 @@
 import { byName } from '../../../base/units.ts'
-import type { Connectivity, MeshNow, PeerVitals } from '../../api/api-types.ts'
+import type { Connectivity, MeshState, PeerVitals } from '../../api/api-types.ts'
 import { bytes, took } from './words.ts'
 
 /** Worst first. `unknown`: neither end reports its links. */
@@ -21,7 +21,7 @@ export interface Links {
 }
 
 interface Reported {
-  members: readonly Pick<MeshNow['members'][number], 'name' | 'liveness'>[]
+  members: readonly Pick<MeshState['members'][number], 'name' | 'liveness'>[]
   peers: readonly { name: string; vitals?: Pick<PeerVitals, 'links'> | undefined }[]
   connectivity: Pick<Connectivity, 'pairs'>
 }

@@ -4,7 +4,7 @@ import type { MeshEvent, MeshHistory } from '../../api/api-types.ts'
 export type MeshEventOf<Type extends MeshEvent['type']> = Extract<MeshEvent, { type: Type }>
 export type Presence = MeshEventOf<'peer'>['state']
 
-export interface PeerThen {
+export interface PeerSnapshot {
   peerId: string
   name: string
   state: Presence
@@ -13,24 +13,24 @@ export interface PeerThen {
 }
 
 /** The mesh at one moment. */
-export interface Moment {
+export interface MeshSnapshot {
   /** By name, without those that have left. */
-  peers: PeerThen[]
+  peers: PeerSnapshot[]
   copies: Omit<MeshEventOf<'copies'>, 'type' | 'timeMs'>
 }
 
 /** How far the page looks back: as far as peers keep samples. */
-export const PAST_MS = 600_000
+export const HISTORY_MS = 600_000
 /** Samples are two seconds apart. Their times are estimates, so two that are closer than this are the same one. */
 const SAME_SAMPLE_MS = 1_000
 /** Events that a page keeps beside the latest of each subject, however long it is open. */
 const EVENTS_MAX = 2_000
 
 /** A moment before the first event is taken for that of the first event. */
-export function momentAt(events: readonly MeshEvent[], timeMs: number): Moment {
+export function snapshotAt(events: readonly MeshEvent[], timeMs: number): MeshSnapshot {
   const untilMs = Math.max(timeMs, events[0]?.timeMs ?? 0)
   const peers = new Map<string, MeshEventOf<'peer'>>()
-  let copies: Moment['copies'] = {
+  let copies: MeshSnapshot['copies'] = {
     underReplicated: 0,
     missing: 0,
     lastCopies: 0,
@@ -78,7 +78,7 @@ export function mergeHistory(known: MeshHistory | undefined, more: MeshHistory):
     const fromMs = (peer.samples[0]?.timeMs ?? Infinity) - SAME_SAMPLE_MS
     const toMs = (peer.samples.at(-1)?.timeMs ?? Infinity) + SAME_SAMPLE_MS
     const had = peers.get(peer.peerId)?.samples ?? []
-    const earlier = had.filter(({ timeMs }) => timeMs < fromMs && timeMs > nowMs - PAST_MS)
+    const earlier = had.filter(({ timeMs }) => timeMs < fromMs && timeMs > nowMs - HISTORY_MS)
     peers.set(peer.peerId, {
       ...peer,
       samples: [...earlier, ...peer.samples, ...had.filter(({ timeMs }) => timeMs > toMs)],

@@ -4,7 +4,7 @@ import type { Level } from './verdict.ts'
 import { plural } from './words.ts'
 
 /** A line of "What happened". */
-export interface Happening {
+export interface LogLine {
   atMs: number
   level: Level
   text: string
@@ -21,7 +21,7 @@ const OF_PEER: Record<Presence, Line> = {
 }
 
 /** The events of a mesh as sentences, the oldest first. What the peer found at its start is no news. */
-export function newsOf(events: readonly MeshEvent[]): Happening[] {
+export function eventLogOf(events: readonly MeshEvent[]): LogLine[] {
   const names = new Map<string, string>()
   let copies: MeshEventOf<'copies'> | undefined
   return events.flatMap(event => {
@@ -39,7 +39,7 @@ export function newsOf(events: readonly MeshEvent[]): Happening[] {
           : ['ok', `${names.get(leader) ?? leader.slice(-6)} leads, in term ${term}.`],
       )
     } else if (event.type === 'copies') {
-      if (copies !== undefined) lines.push(...ofCopies(copies, event))
+      if (copies !== undefined) lines.push(...replicationLines(copies, event))
       copies = event
     }
     return event.timeMs === events[0]?.timeMs
@@ -48,7 +48,7 @@ export function newsOf(events: readonly MeshEvent[]): Happening[] {
   })
 }
 
-function* ofCopies(before: MeshEventOf<'copies'>, now: MeshEventOf<'copies'>): Generator<Line> {
+function* replicationLines(before: MeshEventOf<'copies'>, now: MeshEventOf<'copies'>): Generator<Line> {
   const lacks = ({ underReplicated, isShort }: typeof now): boolean => underReplicated > 0 || isShort
   if (now.underReplicated > before.underReplicated)
     yield ['warn', `${plural(now.underReplicated, 'partition lacks', 'partitions lack')} a replica.`]

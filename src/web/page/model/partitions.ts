@@ -26,11 +26,11 @@ export function partitionsOf(placement: Placement | undefined): Partition[] {
 }
 
 /** `ID@PEER` of the copies that are there now and were not before. */
-export function newCopies(before: readonly Partition[], now: readonly Partition[]): Set<string> {
-  const copies = (all: readonly Partition[]): string[] =>
+export function newReplicas(before: readonly Partition[], now: readonly Partition[]): Set<string> {
+  const replicas = (all: readonly Partition[]): string[] =>
     all.flatMap(({ id, holders }) => holders.map(holder => `${id}@${holder}`))
-  const old = new Set(copies(before))
-  return new Set(copies(now).filter(copy => !old.has(copy)))
+  const old = new Set(replicas(before))
+  return new Set(replicas(now).filter(replica => !old.has(replica)))
 }
 
 /**

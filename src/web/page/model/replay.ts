@@ -14,7 +14,7 @@ export interface Replay {
   peers: string[]
   firstLeader: string
   absences: Absence[]
-  takeOvers: TakeOver[]
+  failovers: Failover[]
   /** Sentences about events that are not there. */
   missing: string[]
   /** What tasks printed, as far as it was stored. */
@@ -46,14 +46,14 @@ export interface Attempt {
   partition: number
   peer: string
   /** When the leader handed it out, and heard of its end. */
-  givenMs: number
-  toldMs: number
+  assignedMs: number
+  reportedMs: number
   /** When a worker had it. It is an estimate unless the attempt has figures. */
   fromMs: number
   toMs: number
   outcome: NonNullable<Span['outcome']> | 'running'
   /** A worker had begun its task before. */
-  isAgain: boolean
+  isRetry: boolean
   isSpeculative: boolean
   /** When its output was lost with its peer, if that had to be made again. */
   wastedMs: number | undefined
@@ -77,7 +77,7 @@ export interface Absence {
 }
 
 /** From the last word of one leader until the next has the job. */
-export interface TakeOver {
+export interface Failover {
   former: string
   next: string
   fromMs: number
@@ -88,12 +88,12 @@ export interface TakeOver {
 export type TaskState = 'waiting' | 'running' | 'done' | 'lost'
 
 /** What each task of a stage is doing at one moment. */
-export function tasksAt({ takeOvers }: Replay, stage: Stage, atMs: number): TaskState[] {
+export function tasksAt({ failovers }: Replay, stage: Stage, atMs: number): TaskState[] {
   const isWhole = atMs >= (stage.toMs ?? Infinity) && (stage.state === 'done' || stage.state === 'skipped')
   const tasks = new Array<TaskState>(stage.tasks).fill(isWhole ? 'done' : 'waiting')
   if (isWhole) return tasks
   // The attempts that did these may be known only to a leader that is gone.
-  const found = takeOvers.findLast(({ toMs }) => toMs <= atMs)?.found
+  const found = failovers.findLast(({ toMs }) => toMs <= atMs)?.found
   for (const [first, last] of found?.done[stage.id] ?? []) tasks.fill('done', first, last + 1)
   for (const attempt of stage.attempts) {
     const { partition, fromMs, outcome, wastedMs = Infinity, isSpeculative } = attempt
@@ -114,8 +114,8 @@ export function runningAt({ attempts }: Replay, atMs: number): Attempt[] {
 }
 
 /** Undefined between two leaders. */
-export function leaderAt({ firstLeader, takeOvers }: Replay, atMs: number): string | undefined {
-  const last = takeOvers.findLast(({ fromMs }) => fromMs <= atMs)
+export function leaderAt({ firstLeader, failovers }: Replay, atMs: number): string | undefined {
+  const last = failovers.findLast(({ fromMs }) => fromMs <= atMs)
   if (last === undefined) return firstLeader
   return atMs < last.toMs ? undefined : last.next
 }
@@ -125,7 +125,7 @@ export function isAway({ absences }: Replay, name: string, atMs: number): boolea
 }
 
 /** It failed, or was lost before its end. */
-export function wentWrong({ outcome }: Attempt): boolean {
+export function isFailure({ outcome }: Attempt): boolean {
   return outcome !== 'done' && outcome !== 'running' && outcome !== 'cancelled'
 }
 

@@ -1,13 +1,13 @@
-import type { Happening } from './news.ts'
+import type { LogLine } from './news.ts'
 import { doneAt, leaderAt, runningAt, type Replay } from './replay.ts'
 import { capital, plural, sentences, spelled, took, whole } from './words.ts'
 
 /** Changes of peers and leaders that the story names. The marks have them all. */
-const TOLD_MAX = 4
+const CHANGES_MAX = 4
 
 /** A job in a few sentences. */
-export function storyOf(replay: Replay): string {
-  const { status, durationMs, stages, attempts, lanes, absences, takeOvers, missing } = replay
+export function jobSummary(replay: Replay): string {
+  const { status, durationMs, stages, attempts, lanes, absences, failovers, missing } = replay
   const skipped = stages.reduce((sum, { state, tasks }) => sum + (state === 'skipped' ? tasks : 0), 0)
   const tasks = plural(
     stages.reduce((sum, stage) => sum + stage.tasks, 0),
@@ -15,12 +15,12 @@ export function storyOf(replay: Replay): string {
   )
   const done = stages.reduce((sum, stage) => sum + doneAt(replay, stage, durationMs), 0)
   const peers = new Set(lanes.map(({ peer }) => peer)).size
-  const again = spelled(attempts.filter(({ isAgain }) => isAgain).length, 'task')
+  const again = spelled(attempts.filter(({ isRetry }) => isRetry).length, 'task')
   const changes = [
     ...absences
       .filter(({ led }) => !led)
       .map(({ peer, fromMs }) => ({ fromMs, text: `${peer} was lost at ${took(fromMs)}.` })),
-    ...takeOvers.map(({ former, next, fromMs, toMs }) => {
+    ...failovers.map(({ former, next, fromMs, toMs }) => {
       const how = absences.some(absence => absence.led && absence.fromMs === fromMs)
         ? 'was lost'
         : 'stepped down'
@@ -36,19 +36,19 @@ export function storyOf(replay: Replay): string {
       : `${whole(done)} of ${tasks} done${status === 'running' ? '' : ' when it stopped'}.`,
     skipped > 0 &&
       `${capital(spelled(skipped, 'task was', 'tasks were'))} skipped, as the output existed already.`,
-    ...changes.slice(0, TOLD_MAX).map(({ text }) => text),
+    ...changes.slice(0, CHANGES_MAX).map(({ text }) => text),
     status === 'done' &&
-      attempts.some(({ isAgain }) => isAgain) &&
+      attempts.some(({ isRetry }) => isRetry) &&
       `${missing.length > 0 ? `At least ${again}` : capital(again)} ran again, and the result is complete.`,
   )
 }
 
-export interface Mark extends Happening {
+export interface Mark extends LogLine {
   sign: string
 }
 
 /** Deaths, returns and take-overs, in order. */
-export function marksOf({ absences, takeOvers }: Replay): Mark[] {
+export function marksOf({ absences, failovers }: Replay): Mark[] {
   const marks: Mark[] = []
   for (const { peer, fromMs, toMs, led } of absences) {
     marks.push({
@@ -59,7 +59,7 @@ export function marksOf({ absences, takeOvers }: Replay): Mark[] {
     })
     if (toMs !== Infinity) marks.push({ atMs: toMs, level: 'ok', sign: '+', text: `${peer} is back.` })
   }
-  for (const { next, toMs } of takeOvers)
+  for (const { next, toMs } of failovers)
     marks.push({
       atMs: toMs,
       level: 'ok',
@@ -70,13 +70,13 @@ export function marksOf({ absences, takeOvers }: Replay): Mark[] {
 }
 
 /** `4 tasks running` */
-export function doingAt(replay: Replay, atMs: number): string {
+export function activityAt(replay: Replay, atMs: number): string {
   if (atMs >= replay.durationMs && replay.status !== 'running') return replay.status
   const running = `${plural(runningAt(replay, atMs).length, 'task')} running`
   return leaderAt(replay, atMs) === undefined ? `no leader, ${running}` : running
 }
 
-export interface Spent {
+export interface WorkerTime {
   usefulMs: number
   lostMs: number
   idleMs: number
@@ -85,7 +85,7 @@ export interface Spent {
 }
 
 /** Where the time of the workers that took part went. */
-export function spentOf({ lanes, attempts, absences, durationMs }: Replay): Spent {
+export function workerTimeOf({ lanes, attempts, absences, durationMs }: Replay): WorkerTime {
   const sum = { usefulMs: 0, lostMs: 0, cpuMs: 0, measuredMs: 0, presentMs: lanes.length * durationMs }
   for (const { fromMs, toMs, outcome, wastedMs, ended } of attempts) {
     const counts = (outcome === 'done' || outcome === 'running') && wastedMs === undefined

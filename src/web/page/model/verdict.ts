@@ -1,10 +1,10 @@
 import type { Connectivity } from '../../api/api-types.ts'
-import type { Moment, PeerThen, Presence } from './moment.ts'
+import type { MeshSnapshot, PeerSnapshot, Presence } from './moment.ts'
 import { capital, listed, plural, sentences, spelled } from './words.ts'
 
 export type Level = 'ok' | 'warn' | 'bad'
 
-export interface Verdict {
+export interface HealthSummary {
   level: Level
   head: string
   text: string
@@ -14,11 +14,11 @@ export interface Verdict {
  * One sentence about the worst that is true, and what follows from it.
  * @param connectivity undefined for a past moment: links are not recorded, so no margin is promised for it
  */
-export function verdictOf(
-  { peers, copies }: Moment,
+export function healthSummary(
+  { peers, copies }: MeshSnapshot,
   isEmpty: boolean,
   connectivity: Connectivity | undefined,
-): Verdict {
+): HealthSummary {
   const { missing, underReplicated, lastCopies, isShort, isMoving } = copies
   const leader = peers.find(({ leads }) => leads)
   const voters = peers.filter(({ votes }) => votes)
@@ -27,10 +27,10 @@ export function verdictOf(
   const away = awayOf(peers)
   const margin = marginOf(spare, voters.length, absent.length, connectivity)
   if (voters.length === 0)
-    return verdict('warn', 'This peer is joining.', 'It does not know the members of its mesh yet.')
+    return summary('warn', 'This peer is joining.', 'It does not know the members of its mesh yet.')
   if (spare < 0 && leader === undefined) {
     const some = -spare < absent.length ? `${spelled(-spare, 'of', 'of')} ` : ''
-    return verdict(
+    return summary(
       'bad',
       'There is no leader.',
       `Writes and jobs wait until ${some}${listed(absent)} ${spare === -1 ? 'is' : 'are'} back.`,
@@ -40,21 +40,21 @@ export function verdictOf(
     )
   }
   if (leader === undefined)
-    return verdict(
+    return summary(
       'warn',
       'A new leader is being elected.',
       away,
       'This takes a second or two when most voters answer.',
     )
   if (missing > 0)
-    return verdict(
+    return summary(
       'bad',
       `${plural(missing, 'partition')} cannot be read.`,
       away,
       'No live peer has a replica. “shoal fs fsck /” names the files.',
     )
   if (underReplicated > 0) {
-    return verdict(
+    return summary(
       'warn',
       `${plural(underReplicated, 'partition lacks', 'partitions lack')} a replica.`,
       away,
@@ -66,7 +66,7 @@ export function verdictOf(
     )
   }
   if (isShort) {
-    return verdict(
+    return summary(
       'warn',
       lastCopies > 0
         ? 'All data is readable, but some has only one replica.'
@@ -77,7 +77,7 @@ export function verdictOf(
     )
   }
   if (away !== '')
-    return verdict(
+    return summary(
       'warn',
       'Not all peers are up.',
       away,
@@ -85,12 +85,12 @@ export function verdictOf(
       margin,
     )
   if (isEmpty)
-    return verdict(
+    return summary(
       'ok',
       'Ready.',
       `${leader.name} leads a mesh of ${spelled(peers.length, 'peer')}. Nothing is stored yet.`,
     )
-  return verdict(
+  return summary(
     'ok',
     'The mesh is healthy.',
     `Every partition has all its replicas. ${leader.name} leads.`,
@@ -98,11 +98,11 @@ export function verdictOf(
   )
 }
 
-function verdict(level: Level, head: string, ...text: (string | false)[]): Verdict {
+function summary(level: Level, head: string, ...text: (string | false)[]): HealthSummary {
   return { level, head, text: sentences(...text) }
 }
 
-function awayOf(peers: readonly PeerThen[]): string {
+function awayOf(peers: readonly PeerSnapshot[]): string {
   const those = (state: Presence, one: string, many: string): string | false => {
     const names = peers.filter(peer => peer.state === state).map(({ name }) => name)
     return names.length > 0 && `${listed(names)} ${names.length === 1 ? one : many}.`

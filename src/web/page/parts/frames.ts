@@ -1,4 +1,4 @@
-import type { Happening } from '../model/news.ts'
+import type { LogLine } from '../model/news.ts'
 import type { Replay } from '../model/replay.ts'
 import type { Level } from '../model/verdict.ts'
 import { classes, el, stageColor, type Child } from './el.ts'
@@ -72,13 +72,13 @@ export function playButton(isPlaying: boolean, onClick: () => void, word = 'Repl
 }
 
 /** A click on a line goes to its moment. Those after `atMs` are pale. */
-export function happenings(
-  all: readonly Happening[],
+export function eventList(
+  all: readonly LogLine[],
   atMs: number,
   time: (ms: number) => string,
   onTime: (ms: number) => void,
 ): Child {
-  const line = (each: Happening): Child =>
+  const line = (each: LogLine): Child =>
     el(
       'li',
       { key: `${each.atMs} ${each.text}`, class: classes(each.atMs > atMs && 'later') },

@@ -1,11 +1,11 @@
 import type { RefObject } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
-import type { Answers } from '../../api/api-types.ts'
-import { currentAddress, noteInAddress } from '../data/address.ts'
-import { ask } from '../data/ask.ts'
+import type { ApiResponses } from '../../api/api-types.ts'
+import { currentAddress, setQueryParam } from '../data/address.ts'
+import { getJson } from '../data/ask.ts'
 
 /** Browsers refuse to change an address many times a second. */
-const ADDRESS_REST_MS = 300
+const URL_DEBOUNCE_MS = 300
 /** A frame counts no longer than this: a tab that was hidden goes on where it was. */
 const FRAME_MS_MAX = 250
 
@@ -14,17 +14,17 @@ export function useWidth(): [RefObject<HTMLDivElement | null>, number] {
   const ref = useRef<HTMLDivElement>(null)
   const [width, setWidth] = useState(240)
   useLayoutEffect(() => {
-    const look = (): void => setWidth(Math.max(240, ref.current?.clientWidth ?? 0))
-    const observer = new ResizeObserver(look)
+    const measure = (): void => setWidth(Math.max(240, ref.current?.clientWidth ?? 0))
+    const observer = new ResizeObserver(measure)
     if (ref.current !== null) observer.observe(ref.current)
-    look()
+    measure()
     return () => observer.disconnect()
   }, [])
   return [ref, width]
 }
 
 /** A number that stands in the address, there divided by `unit`. */
-export function useInAddress(
+export function useQueryParam(
   name: string,
   unit = 1,
 ): [number | undefined, (value: number | undefined) => void] {
@@ -34,8 +34,8 @@ export function useInAddress(
   })
   useEffect(() => {
     const timer = setTimeout(
-      () => noteInAddress(name, value === undefined ? undefined : `${Math.ceil(value) / unit}`),
-      ADDRESS_REST_MS,
+      () => setQueryParam(name, value === undefined ? undefined : `${Math.ceil(value) / unit}`),
+      URL_DEBOUNCE_MS,
     )
     return () => clearTimeout(timer)
   }, [value])
@@ -43,23 +43,28 @@ export function useInAddress(
 }
 
 /** What the API answers. It is asked again when `version` changes, and the old answer stays meanwhile. */
-export function useAnswer<Path extends keyof Answers>(
+export function useApi<Path extends keyof ApiResponses>(
   path: Path,
   parameters: string[][] | undefined,
   version: unknown,
-): { answer?: Answers[Path]; error?: Error } {
+): { answer?: ApiResponses[Path]; error?: Error } {
   const query = parameters === undefined ? undefined : new URLSearchParams(parameters).toString()
-  const [got, setGot] = useState<{ query: string; version: unknown; answer?: Answers[Path]; error?: Error }>()
+  const [got, setGot] = useState<{
+    query: string
+    version: unknown
+    answer?: ApiResponses[Path]
+    error?: Error
+  }>()
   const isStale = got?.query !== query || got?.version !== version
   // A new version does not call off the question on its way: a slow peer in a busy mesh would never be heard.
   useEffect(() => {
     if (query === undefined || !isStale) return undefined
-    const asking = new AbortController()
-    ask(path, query, asking.signal).then(
+    const request = new AbortController()
+    getJson(path, query, request.signal).then(
       answer => setGot({ query, version, answer }),
-      (error: Error) => asking.signal.aborted || setGot({ query, version, error }),
+      (error: Error) => request.signal.aborted || setGot({ query, version, error }),
     )
-    return () => asking.abort()
+    return () => request.abort()
   }, [query, isStale, got])
   return got !== undefined && got.query === query ? got : {}
 }
@@ -80,6 +85,6 @@ export function useFrames(isOn: boolean, onFrame: (passedMs: number) => void): v
   }, [isOn])
 }
 
-export function wantsStillness(): boolean {
+export function prefersReducedMotion(): boolean {
   return matchMedia('(prefers-reduced-motion: reduce)').matches
 }

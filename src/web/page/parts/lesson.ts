@@ -1,6 +1,6 @@
 import { useRef, useState } from 'preact/hooks'
 import type { Chapter } from '../model/chapters.ts'
-import { useFrames, useInAddress, wantsStillness } from './hooks.ts'
+import { useFrames, useQueryParam, prefersReducedMotion } from './hooks.ts'
 
 /** The pictures stand still while a chapter is read: so long for each letter. */
 const LETTER_MS = 40
@@ -19,8 +19,8 @@ export interface Lesson {
 
 /** Plays chapters at a reader's pace. It waits at the present of a job that runs. `step` in the address counts from 1. */
 export function useLesson(chapters: readonly Chapter[], durationMs: number): Lesson {
-  const [number, setNumber] = useInAddress('step')
-  const [isPlaying, setPlaying] = useState(number === undefined && !wantsStillness())
+  const [number, setNumber] = useQueryParam('step')
+  const [isPlaying, setPlaying] = useState(number === undefined && !prefersReducedMotion())
   /** Undefined while it stands at the chapter's own moment. */
   const [movedMs, move] = useState<number>()
   const readMs = useRef(0)
@@ -36,7 +36,7 @@ export function useLesson(chapters: readonly Chapter[], durationMs: number): Les
     if (chapter.idea === 'end') return setPlaying(false)
     readMs.current += passedMs
     if (movedMs === undefined && readMs.current < chapter.text.length * LETTER_MS) return
-    const nextMs = wantsStillness()
+    const nextMs = prefersReducedMotion()
       ? durationMs
       : Math.min(durationMs, atMs + (passedMs * durationMs) / MOVING_MS)
     if (nextMs >= (chapters[step + 1]?.atMs ?? Infinity)) open(step + 1)

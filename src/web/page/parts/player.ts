@@ -1,7 +1,7 @@
 import { useRef, useState } from 'preact/hooks'
 import type { Child } from './el.ts'
 import { playButton } from './frames.ts'
-import { useFrames, useInAddress, wantsStillness } from './hooks.ts'
+import { useFrames, useQueryParam, prefersReducedMotion } from './hooks.ts'
 
 /** A replay takes about as long as a person needs to follow, whatever the thing took. */
 const REPLAY_MS_MIN = 5_000
@@ -23,7 +23,7 @@ export function usePlayer(
   endMs: number,
   stops: readonly number[],
 ): Player {
-  const [chosenMs, choose] = useInAddress('t', 1_000)
+  const [chosenMs, choose] = useQueryParam('t', 1_000)
   const [isPlaying, setPlaying] = useState(false)
   const stoodMs = useRef(0)
   const atMs = Math.min(chosenMs ?? endMs, endMs)
@@ -35,7 +35,7 @@ export function usePlayer(
     const lengthMs = toMs - fromMs
     let nextMs =
       atMs + (passedMs * lengthMs) / Math.min(REPLAY_MS_MAX, Math.max(REPLAY_MS_MIN, lengthMs * 0.6))
-    if (wantsStillness()) {
+    if (prefersReducedMotion()) {
       stoodMs.current += passedMs
       if (stoodMs.current < STEP_MS) return
       stoodMs.current = 0

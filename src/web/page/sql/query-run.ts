@@ -1,4 +1,4 @@
-import { Refusal, send } from '../data/ask.ts'
+import { ApiError, send } from '../data/ask.ts'
 import { ResultReader, type QueryFailure } from '../model/result-rows.ts'
 import { lastStatement } from '../model/sql-text.ts'
 
@@ -49,7 +49,7 @@ export class SqlRequest {
       const json = { sql: this.sql, jobGroup: this.id, escapeFormulas: true }
       this.failure = await read(await send('POST', '/api/v1/sql', { json, accept, signal }))
     } catch (error) {
-      this.failure = error instanceof Refusal ? error : { message: BROKEN }
+      this.failure = error instanceof ApiError ? error : { message: BROKEN }
     }
     this.#endedMs = performance.now()
     if (this.failure === undefined) this.status = 'done'

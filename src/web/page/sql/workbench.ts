@@ -1,5 +1,5 @@
 import type { ListedTable } from '../../sql/stored-tables.ts'
-import { currentAddress, noteInAddress } from '../data/address.ts'
+import { currentAddress, setQueryParam } from '../data/address.ts'
 import { send } from '../data/ask.ts'
 import { mayWrite } from '../model/sql-text.ts'
 import { Editor } from './editor.ts'
@@ -7,20 +7,20 @@ import { Download, QueryRun, type SqlRequest } from './query-run.ts'
 
 /** A longer text stays out of the address: peers refuse more than 16 KiB of headers. */
 const ADDRESS_CHARS_MAX = 8_000
-const ADDRESS_REST_MS = 300
+const URL_DEBOUNCE_MS = 300
 
 /** The state of the SQL view. It outlives the view, so a query goes on while one looks at its job. */
 export class Workbench {
   readonly editor = new Editor({
     tables: () => this.tables.answer ?? [],
     onRun: () => void this.run(),
-    onChange: () => this.#noteText(),
+    onChange: () => this.#saveTextInUrl(),
   })
   tables: { answer?: ListedTable[]; error?: Error } = {}
   query: QueryRun | undefined
   download: Download | undefined
   onChange = (): void => {}
-  #noting: number | undefined
+  #saveTimer: number | undefined
   #tableLoads = 0
 
   get running(): SqlRequest | undefined {
@@ -29,7 +29,7 @@ export class Workbench {
 
   /** Takes the text of a link. It is never run, and undo restores what it replaced. */
   open(text: string | null): void {
-    if (text === null || text === this.editor.text) return this.#noteText()
+    if (text === null || text === this.editor.text) return this.#saveTextInUrl()
     this.editor.text = text
     if (this.running === undefined) this.query = this.download = undefined
   }
@@ -72,12 +72,12 @@ export class Workbench {
   }
 
   /** The address carries the text through a reload, and to another peer. */
-  #noteText(): void {
-    clearTimeout(this.#noting)
-    this.#noting = window.setTimeout(() => {
+  #saveTextInUrl(): void {
+    clearTimeout(this.#saveTimer)
+    this.#saveTimer = window.setTimeout(() => {
       const q = this.editor.text
       const fits = q !== '' && new URLSearchParams({ q }).toString().length <= ADDRESS_CHARS_MAX
-      if (currentAddress().view === 'sql') noteInAddress('q', fits ? q : undefined)
-    }, ADDRESS_REST_MS)
+      if (currentAddress().view === 'sql') setQueryParam('q', fits ? q : undefined)
+    }, URL_DEBOUNCE_MS)
   }
 }

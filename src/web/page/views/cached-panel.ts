@@ -1,8 +1,8 @@
-import type { CachedDataset, MeshNow } from '../../api/api-types.ts'
+import type { CachedDataset, MeshState } from '../../api/api-types.ts'
 import { bytes, plural, shorten, whole } from '../model/words.ts'
 import { el, type Child } from '../parts/el.ts'
 import { panel } from '../parts/frames.ts'
-import { useAnswer } from '../parts/hooks.ts'
+import { useApi } from '../parts/hooks.ts'
 import { scrolling, table, type Column } from '../parts/table.ts'
 import { namesOf } from './view-props.ts'
 
@@ -11,9 +11,9 @@ const EXPLAIN =
   'cache() and persist() keep the partitions of a dataset on the peers that computed them. Later jobs read them there instead of computing them again.'
 
 /** Which datasets are cached, how large are they, and where? */
-export function CachedPanel({ mesh, nowMs }: { mesh: MeshNow; nowMs: number }): Child {
+export function CachedPanel({ mesh, nowMs }: { mesh: MeshState; nowMs: number }): Child {
   const isLed = mesh.leader !== undefined
-  const { answer, error } = useAnswer('cached', isLed ? [] : undefined, Math.floor(nowMs / REFRESH_MS))
+  const { answer, error } = useApi('cached', isLed ? [] : undefined, Math.floor(nowMs / REFRESH_MS))
   const without = !isLed
     ? 'Only a leader knows what is cached, and the mesh has none.'
     : (error?.message ?? (answer === undefined ? 'Asking the leader …' : undefined))

@@ -1,13 +1,13 @@
-import { Refusal, send } from '../data/ask.ts'
-import type { Known } from '../data/connection.ts'
+import { ApiError, send } from '../data/ask.ts'
+import type { LiveState } from '../data/connection.ts'
 import { shorten } from '../model/words.ts'
 import { openDialog } from '../parts/dialog.ts'
 import { el, type Child } from '../parts/el.ts'
 import { mayChange } from './view-props.ts'
 
 /** Cancels a job or a query after a confirmation. Readers who may not change the mesh get no button. */
-export function cancelButton({ id, name }: { id: string; name: string }, known: Known): Child {
-  if (!mayChange(known)) return false
+export function cancelButton({ id, name }: { id: string; name: string }, live: LiveState): Child {
+  if (!mayChange(live)) return false
   const shown = shorten(name || id, 80)
   const onClick = (): void =>
     void openDialog({
@@ -26,6 +26,6 @@ async function cancel(id: string): Promise<void> {
     await send('POST', `/api/v1/jobs/${id.split('/').map(encodeURIComponent).join('/')}/cancel`)
   } catch (error) {
     // It has ended meanwhile, and the page shows how.
-    if (!(error instanceof Refusal && error.code === 'JOB_UNKNOWN')) throw error
+    if (!(error instanceof ApiError && error.code === 'JOB_UNKNOWN')) throw error
   }
 }

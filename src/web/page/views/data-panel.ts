@@ -1,8 +1,8 @@
 import { h } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
 import { Ring } from '../drawings/ring.ts'
-import type { Moment } from '../model/moment.ts'
-import { newCopies, type Partition } from '../model/partitions.ts'
+import type { MeshSnapshot } from '../model/moment.ts'
+import { newReplicas, type Partition } from '../model/partitions.ts'
 import { clock, listed, plural, whole } from '../model/words.ts'
 import { el, type Child } from '../parts/el.ts'
 import { empty, panel, sign } from '../parts/frames.ts'
@@ -21,13 +21,13 @@ export function DataPanel({
   moment,
   placements,
   atMs,
-}: Pick<ViewProps, 'mesh' | 'placements'> & { moment: Moment; atMs: number }): Child {
+}: Pick<ViewProps, 'mesh' | 'placements'> & { moment: MeshSnapshot; atMs: number }): Child {
   const [{ path, index }, choose] = useState<{ path?: string | undefined; index?: number }>({})
   const [placed, before] = [atMs, atMs - FRESH_MS].map(
     timeMs => placements.findLast(each => each.atMs <= timeMs) ?? placements[0],
   )
   const { partitions = NONE, total = 0 } = placed ?? {}
-  const fresh = useMemo(() => newCopies(before?.partitions ?? NONE, partitions), [before, partitions])
+  const fresh = useMemo(() => newReplicas(before?.partitions ?? NONE, partitions), [before, partitions])
   const options = useMemo(
     () =>
       [...new Set(partitions.map(each => each.path))].map(value =>

@@ -1,13 +1,13 @@
 import { h } from 'preact'
 import { useEffect, useMemo } from 'preact/hooks'
 import type { ListedJob } from '../../api/api-types.ts'
-import { go, linkTo } from '../data/address.ts'
+import { navigate, linkTo } from '../data/address.ts'
 import { JobRing } from '../drawings/job-ring.ts'
 import { Plan } from '../drawings/plan.ts'
 import { Timeline } from '../drawings/timeline.ts'
 import { chaptersOf } from '../model/chapters.ts'
 import type { Replay } from '../model/replay.ts'
-import { doingAt } from '../model/story.ts'
+import { activityAt } from '../model/story.ts'
 import { clock, shorten, took } from '../model/words.ts'
 import { classes, el, type Child } from '../parts/el.ts'
 import { headline, panel, playButton, sign, swatch } from '../parts/frames.ts'
@@ -22,7 +22,7 @@ export function HowChoice({ jobs }: ViewProps): Child {
     status === 'running' ? 4 : status === 'done' ? 1 + Number(retried > 0) + Number(tasks > 3) : 0
   const best = jobs.toSorted((a, b) => worth(a) - worth(b)).at(-1)?.jobId
   useEffect(() => {
-    if (best !== undefined) go(linkTo('how', best), 'replaceState')
+    if (best !== undefined) navigate(linkTo('how', best), 'replaceState')
   }, [best])
   const text =
     'This view explains a real job of this mesh step by step: where its data is stored, which stage waits for which, and what happens when a peer dies.'
@@ -54,7 +54,7 @@ export function HowView({ replay, jobs, nowMs }: ViewProps & { replay: Replay })
       {
         'aria-label': 'Job',
         value: jobId,
-        onChange: ({ currentTarget }) => go(linkTo('how', currentTarget.value)),
+        onChange: ({ currentTarget }) => navigate(linkTo('how', currentTarget.value)),
       },
       options,
     )
@@ -118,7 +118,7 @@ export function HowView({ replay, jobs, nowMs }: ViewProps & { replay: Replay })
     panel(
       {
         title: 'Task timeline',
-        beside: [el('span.moment', el('b', took(atMs)), ` ${doingAt(replay, atMs)}`), legend],
+        beside: [el('span.moment', el('b', took(atMs)), ` ${activityAt(replay, atMs)}`), legend],
       },
       h(Timeline, { replay, span: [0, durationMs], atMs, onTime: seek }),
     ),

@@ -1,6 +1,6 @@
 import { outcomeOf } from '../drawings/timeline.ts'
 import { doneAt, type Attempt, type Replay, type Stage } from '../model/replay.ts'
-import { spentOf } from '../model/story.ts'
+import { workerTimeOf } from '../model/story.ts'
 import { bytes, capital, sentences, spelled, took, whole } from '../model/words.ts'
 import { el, type Child } from '../parts/el.ts'
 import { swatch } from '../parts/frames.ts'
@@ -16,7 +16,7 @@ export function longestTasks({ attempts }: Replay): Child {
   const columns: Column<Attempt>[] = [
     [
       'Task',
-      ({ stage, partition, isAgain }) => [swatch(stage), `${stage}.${partition}${isAgain ? ' ↻' : ''}`],
+      ({ stage, partition, isRetry }) => [swatch(stage), `${stage}.${partition}${isRetry ? ' ↻' : ''}`],
     ],
     ['Peer', ({ peer }) => peer],
     ['Outcome', outcomeOf],
@@ -60,9 +60,9 @@ export function stageTable(replay: Replay, nameOf: (id: number) => Child): Child
 
 /** The first answer to "why is it slow?". */
 export function timeSpent(replay: Replay): Child {
-  const { lanes, stages, takeOvers, missing } = replay
+  const { lanes, stages, failovers, missing } = replay
   if (lanes.length === 0) return el('p.quiet', 'No task has run.')
-  const { usefulMs, lostMs, idleMs, processorShare } = spentOf(replay)
+  const { usefulMs, lostMs, idleMs, processorShare } = workerTimeOf(replay)
   const parts = [
     { kind: 'useful', ms: usefulMs, text: 'useful work' },
     { kind: 'wrong', ms: lostMs, text: 'lost, failed or done twice' },
@@ -71,8 +71,8 @@ export function timeSpent(replay: Replay): Child {
   const spilledBytes = stages.reduce((sum, { sums }) => sum + sums.spilledBytes, 0)
   const text = sentences(
     `${capital(spelled(lanes.length, 'worker'))} had ${took(usefulMs + lostMs + idleMs)} in all.`,
-    takeOvers.length > 0 &&
-      `There was no leader for ${took(takeOvers.reduce((sum, { fromMs, toMs }) => sum + toMs - fromMs, 0))}; running tasks continued.`,
+    failovers.length > 0 &&
+      `There was no leader for ${took(failovers.reduce((sum, { fromMs, toMs }) => sum + toMs - fromMs, 0))}; running tasks continued.`,
     processorShare < PROCESSOR_SHARE_LOW &&
       `Tasks used a CPU for ${Math.round(processorShare * 100)} % of their time: they waited for something, or there are more workers than free cores.`,
     spilledBytes > 0 && `${bytes(spilledBytes)} spilled to disk; more partitions make tasks smaller.`,

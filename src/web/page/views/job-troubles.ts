@@ -1,13 +1,13 @@
 import type { Skew } from '../../api/api-types.ts'
 import { linkTo } from '../data/address.ts'
-import { wentWrong, type Replay } from '../model/replay.ts'
+import { isFailure, type Replay } from '../model/replay.ts'
 import { bytes, listed, plural, shorten, took, whole } from '../model/words.ts'
 import { el, type Child } from '../parts/el.ts'
 
 const SKEWS_SHOWN = 2
 
 /** What the reader should know first: the error, skew with what helps, and events that are missing. */
-export function troublesOf(replay: Replay): Child {
+export function jobProblems(replay: Replay): Child {
   const skews = replay.stages
     .flatMap(({ id, skew }) => skew.slice(0, 1).map(worst => ({ id, worst })))
     .sort((a, b) => b.worst.times - a.worst.times)
@@ -22,8 +22,8 @@ function failure({ view: { error }, status, attempts, stages }: Replay): Child {
   if (error === undefined) return undefined
   if (status === 'cancelled') return el('p.note', error.message)
   const failed = attempts
-    .filter(attempt => wentWrong(attempt) && attempt.ended?.message !== undefined)
-    .sort((a, b) => a.toldMs - b.toldMs)
+    .filter(attempt => isFailure(attempt) && attempt.ended?.message !== undefined)
+    .sort((a, b) => a.reportedMs - b.reportedMs)
   const last = failed.at(-1)
   const peers = [
     ...new Set(

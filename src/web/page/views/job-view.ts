@@ -4,17 +4,17 @@ import { linkTo } from '../data/address.ts'
 import { JobRing } from '../drawings/job-ring.ts'
 import { Plan } from '../drawings/plan.ts'
 import { Timeline } from '../drawings/timeline.ts'
-import { doneAt, wentWrong, type Replay, type Stage } from '../model/replay.ts'
-import { doingAt, marksOf, storyOf } from '../model/story.ts'
+import { doneAt, isFailure, type Replay, type Stage } from '../model/replay.ts'
+import { activityAt, marksOf, jobSummary } from '../model/story.ts'
 import { shorten, took } from '../model/words.ts'
 import { el, percent, stageColor, type Child } from '../parts/el.ts'
-import { happenings, headline, panel, statusPill, swatch } from '../parts/frames.ts'
-import { useInAddress } from '../parts/hooks.ts'
+import { eventList, headline, panel, statusPill, swatch } from '../parts/frames.ts'
+import { useQueryParam } from '../parts/hooks.ts'
 import { usePlayer } from '../parts/player.ts'
 import { cancelButton } from './cancel-button.ts'
 import { longestTasks, stageTable, timeSpent } from './job-figures.ts'
 import { TaskOutput } from './job-output.ts'
-import { troublesOf } from './job-troubles.ts'
+import { jobProblems } from './job-troubles.ts'
 import type { ViewProps } from './view-props.ts'
 
 /** The table of stages has a button for each of the others. */
@@ -29,7 +29,7 @@ const EXPLAIN = {
 /** How far is it, why is it slow, what failed? */
 export function JobView({ replay, ...props }: ViewProps & { replay: Replay }): Child {
   const { stages, durationMs } = replay
-  const [zoomed, zoom] = useInAddress('stage')
+  const [zoomed, zoom] = useQueryParam('stage')
   const onChoose = (stage: number): void => zoom(stage === zoomed ? undefined : stage)
   const span = spanOf(
     stages.find(({ id }) => id === zoomed),
@@ -50,9 +50,9 @@ export function JobView({ replay, ...props }: ViewProps & { replay: Replay }): C
         `stage ${id}`,
       )
     return {
-      troubles: troublesOf(replay),
+      troubles: jobProblems(replay),
       output: h(TaskOutput, { replay, stage: zoomed }),
-      story: storyOf(replay),
+      story: jobSummary(replay),
       progress: replay.status === 'running' && progress(replay),
       legend: legendOf(replay, stageButton),
       longest: longestTasks(replay),
@@ -60,7 +60,11 @@ export function JobView({ replay, ...props }: ViewProps & { replay: Replay }): C
       spent: panel({ title: 'Where the time went' }, timeSpent(replay)),
     }
   }, [replay, zoomed])
-  const beside = [button, el('span.moment', el('b', took(atMs)), ` ${doingAt(replay, atMs)}`), still.legend]
+  const beside = [
+    button,
+    el('span.moment', el('b', took(atMs)), ` ${activityAt(replay, atMs)}`),
+    still.legend,
+  ]
   return [
     jobHeadline(replay, props, still),
     still.troubles,
@@ -83,7 +87,7 @@ export function JobView({ replay, ...props }: ViewProps & { replay: Replay }): C
       panel(
         { title: 'Where it ran', explain: EXPLAIN.ring, beside: el('span.quiet', `at ${took(atMs)}`) },
         h(JobRing, { replay, atMs }),
-        marks.length > 0 && happenings(marks, atMs, took, seek),
+        marks.length > 0 && eventList(marks, atMs, took, seek),
       ),
     ),
     still.output,
@@ -139,13 +143,13 @@ function progress(replay: Replay): Child {
 }
 
 /** It names only what the timeline has. */
-export function legendOf({ stages, attempts, takeOvers }: Replay, ofStage: (id: number) => Child): Child {
+export function legendOf({ stages, attempts, failovers }: Replay, ofStage: (id: number) => Child): Child {
   const entries = [
     ...stages.slice(0, LEGEND_STAGES_MAX).map(({ id }) => ofStage(id)),
     attempts.some(({ wastedMs }) => wastedMs !== undefined) && [swatch('wasted'), 'output lost later'],
-    attempts.some(wentWrong) && [swatch('wrong'), 'lost or failed'],
-    takeOvers.length > 0 && [swatch('leaderless'), 'no leader'],
-    attempts.some(({ isAgain }) => isAgain) && '↻ ran again',
+    attempts.some(isFailure) && [swatch('wrong'), 'lost or failed'],
+    failovers.length > 0 && [swatch('leaderless'), 'no leader'],
+    attempts.some(({ isRetry }) => isRetry) && '↻ ran again',
   ]
   return el(
     'ul.legend.far',

@@ -1,7 +1,7 @@
 import { h } from 'preact'
 import type { ListedJob } from '../../api/api-types.ts'
 import { linkTo } from '../data/address.ts'
-import type { Known } from '../data/connection.ts'
+import type { LiveState } from '../data/connection.ts'
 import { entriesOf, type ListedEntry } from '../model/queries.ts'
 import { capital, clock, plural, shorten, spelled, took, whole } from '../model/words.ts'
 import { el, percent, stageColor, type Child } from '../parts/el.ts'
@@ -40,13 +40,13 @@ export function jobTable(
   jobs: readonly ListedEntry[],
   nowMs: number,
   form: 'short' | 'whole',
-  known?: Known,
+  live?: LiveState,
 ): Child {
   if (jobs.length === 0) return noJobs()
   const lengthOf = ({ startedMs, endedMs = nowMs }: ListedJob): number => Math.max(1, endedMs - startedMs)
   const longestMs = Math.max(1, ...jobs.map(lengthOf))
   const columns: Column<ListedEntry>[] = [
-    ['Job', job => nameCell(job, known)],
+    ['Job', job => nameCell(job, live)],
     ['Stages', job => strip(job, lengthOf(job), longestMs), 'stages wide'],
     ['Took', job => took(lengthOf(job)), 'num'],
     ['Tasks', tasksCell, 'num'],
@@ -57,7 +57,7 @@ export function jobTable(
 
 function nameCell(
   { jobId, name, status, reason, outline, callSite, jobs }: ListedEntry,
-  known: Known | undefined,
+  live: LiveState | undefined,
 ): Child {
   const origin = [jobs !== undefined && `query of ${plural(jobs.length, 'job')}`, callSite]
     .filter(Boolean)
@@ -71,7 +71,7 @@ function nameCell(
     ),
     ' ',
     statusPill(status),
-    status === 'running' && known !== undefined && cancelButton({ id: jobId, name }, known),
+    status === 'running' && live !== undefined && cancelButton({ id: jobId, name }, live),
     origin !== '' && el('small.origin', origin),
     lost > 0 && el('small', `${spelled(lost, 'peer was', 'peers were')} lost meanwhile`),
     reason !== undefined && el('small', { class: status }, shorten(reason, 120)),

@@ -1,5 +1,5 @@
 import { useMemo } from 'preact/hooks'
-import type { MeshNow } from '../../api/api-types.ts'
+import type { MeshState } from '../../api/api-types.ts'
 import { LINK_STATES, linksOf, type Links, type LinkState, type PoorLink } from '../model/links.ts'
 import { plural, shortName } from '../model/words.ts'
 import { classes, el, type Child } from '../parts/el.ts'
@@ -16,7 +16,7 @@ const EXPLAIN =
   'A link is slow when it is much worse than the other links of its peer.'
 
 /** The sign of a state, and the class that colours it. */
-const LOOKS: Record<LinkState, [sign: string, tone: string]> = {
+const STYLES: Record<LinkState, [sign: string, tone: string]> = {
   cut: ['✕', 'bad'],
   relayed: ['↷', 'warn'],
   slow: ['◔', 'warn'],
@@ -25,7 +25,7 @@ const LOOKS: Record<LinkState, [sign: string, tone: string]> = {
 }
 
 /** Which peers reach each other, and how well. Past links are not recorded. */
-export function LinksPanel({ mesh, isPresent }: { mesh: MeshNow; isPresent: boolean }): Child {
+export function LinksPanel({ mesh, isPresent }: { mesh: MeshState; isPresent: boolean }): Child {
   const links = useMemo(() => linksOf(mesh), [mesh])
   const { names, poor } = links
   if (names.length < 2) return undefined
@@ -87,6 +87,6 @@ function line({ peers: [a, b], state, text }: PoorLink): Child {
 }
 
 function mark(state: LinkState): Child {
-  const [text, tone] = LOOKS[state]
+  const [text, tone] = STYLES[state]
   return el('span.link-state', { class: tone, title: state, 'aria-hidden': true }, text)
 }

@@ -1,13 +1,13 @@
 import { h } from 'preact'
 import { useMemo } from 'preact/hooks'
 import type { MeshHistory } from '../../api/api-types.ts'
-import { momentAt, PAST_MS } from '../model/moment.ts'
+import { snapshotAt, HISTORY_MS } from '../model/moment.ts'
 import { entriesOf } from '../model/queries.ts'
-import { newsOf } from '../model/news.ts'
-import { verdictOf } from '../model/verdict.ts'
+import { eventLogOf } from '../model/news.ts'
+import { healthSummary } from '../model/verdict.ts'
 import { clock } from '../model/words.ts'
 import { el, type Child } from '../parts/el.ts'
-import { happenings, headline, panel } from '../parts/frames.ts'
+import { eventList, headline, panel } from '../parts/frames.ts'
 import { usePlayer } from '../parts/player.ts'
 import { DataPanel } from './data-panel.ts'
 import { jobTable } from './jobs-view.ts'
@@ -16,8 +16,8 @@ import { PeersPanel } from './peers-panel.ts'
 import type { ViewProps } from './view-props.ts'
 
 const JOBS_SHOWN = 5
-const NEWS_SHOWN = 100
-const WORRIES_SHOWN = 6
+const EVENTS_SHOWN = 100
+const WARNINGS_SHOWN = 6
 
 /** Is all well, and how was it then? */
 export function MeshView({
@@ -28,24 +28,24 @@ export function MeshView({
   nowMs,
 }: ViewProps & { history: MeshHistory }): Child {
   const { events, nowMs: endMs } = history
-  const news = useMemo(() => newsOf(events).slice(-NEWS_SHOWN).reverse(), [history])
-  const startMs = Math.min(endMs - 10_000, Math.max(endMs - PAST_MS, events[0]?.timeMs ?? 0))
+  const eventLog = useMemo(() => eventLogOf(events).slice(-EVENTS_SHOWN).reverse(), [history])
+  const startMs = Math.min(endMs - 10_000, Math.max(endMs - HISTORY_MS, events[0]?.timeMs ?? 0))
   const player = usePlayer(
     [startMs, endMs],
     endMs,
-    news.map(({ atMs }) => atMs),
+    eventLog.map(({ atMs }) => atMs),
   )
   const { atMs, isAtEnd, seek } = player
-  const moment = momentAt(events, isAtEnd ? Infinity : atMs)
-  const worries = mesh.worries.toSorted((a, b) => a.level.localeCompare(b.level))
-  const verdict = verdictOf(moment, mesh.files.files === 0, isAtEnd ? mesh.connectivity : undefined)
-  const isWorried = isAtEnd && verdict.level === 'ok' && worries.length > 0
-  const worryLines = [
-    worries.slice(0, WORRIES_SHOWN).map(({ level, text }) => el('li', { class: level }, text)),
-    worries.length > WORRIES_SHOWN &&
-      el('li.warn', `and ${worries.length - WORRIES_SHOWN} more: “shoal status” lists them`),
+  const moment = snapshotAt(events, isAtEnd ? Infinity : atMs)
+  const warnings = mesh.worries.toSorted((a, b) => a.level.localeCompare(b.level))
+  const verdict = healthSummary(moment, mesh.files.files === 0, isAtEnd ? mesh.connectivity : undefined)
+  const hasWarnings = isAtEnd && verdict.level === 'ok' && warnings.length > 0
+  const warningLines = [
+    warnings.slice(0, WARNINGS_SHOWN).map(({ level, text }) => el('li', { class: level }, text)),
+    warnings.length > WARNINGS_SHOWN &&
+      el('li.warn', `and ${warnings.length - WARNINGS_SHOWN} more: “shoal status” lists them`),
   ]
-  const { level, head } = isWorried
+  const { level, head } = hasWarnings
     ? ({ level: 'warn', head: 'The mesh works, but needs attention.' } as const)
     : verdict
   const then = !isAtEnd && [' ', el('span.pill', `at ${clock(atMs, nowMs)}`)]
@@ -57,7 +57,7 @@ export function MeshView({
   return [
     headline(
       { level, head: [head, then], text: verdict.text },
-      worries.length > 0 && el('ul.worries', { class: isAtEnd ? '' : 'unseen' }, worryLines),
+      warnings.length > 0 && el('ul.worries', { class: isAtEnd ? '' : 'unseen' }, warningLines),
     ),
     el(
       'div.pair.overview',
@@ -79,9 +79,9 @@ export function MeshView({
         h(LinksPanel, { mesh, isPresent: isAtEnd }),
         panel(
           { title: 'What happened', kind: 'of-news' },
-          news.length === 0
+          eventLog.length === 0
             ? el('p.quiet', `Nothing since ${mesh.name} was started.`)
-            : happenings(news, atMs, timeMs => clock(timeMs, nowMs), seek),
+            : eventList(eventLog, atMs, timeMs => clock(timeMs, nowMs), seek),
         ),
       ),
     ),

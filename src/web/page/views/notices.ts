@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
-import type { Known } from '../data/connection.ts'
-import { newsOf } from '../model/news.ts'
+import type { LiveState } from '../data/connection.ts'
+import { eventLogOf } from '../model/news.ts'
 import { clock, listed } from '../model/words.ts'
 import { el, type Child } from '../parts/el.ts'
 
@@ -9,22 +9,22 @@ const SPEAK_EVERY_MS = 5_000
 
 /** What is the matter with the page itself. @param cameFrom the peer whose page sent the reader here */
 export function Banner({
-  known,
+  live,
   view,
   cameFrom,
 }: {
-  known: Known
+  live: LiveState
   view: string
   cameFrom: string | undefined
 }): Child {
   const [isRead, setRead] = useState(false)
-  const { mesh, link } = known
+  const { mesh, link } = live
   // Anybody can write a name into an address.
   const hasMoved = !isRead && link === 'open' && mesh?.members.some(({ name }) => name === cameFrom) === true
   return el(
     'div',
     { role: 'status' },
-    trouble(known),
+    connectionWarning(live),
     hasMoved &&
       el(
         'p.note.ok',
@@ -43,7 +43,7 @@ export function Banner({
   )
 }
 
-function trouble({ link, mesh, others: { doors }, nowMs }: Known): Child {
+function connectionWarning({ link, mesh, others: { doors }, nowMs }: LiveState): Child {
   const silent = el('b', `${mesh?.name ?? 'The peer'} does not answer.`)
   const names = doors.map(({ name }) => name)
   switch (link) {
@@ -77,15 +77,15 @@ function trouble({ link, mesh, others: { doors }, nowMs }: Known): Child {
 }
 
 /** Tells screen readers the latest of what happened. */
-export function Announcer({ known }: { known: Known }): Child {
+export function Announcer({ live }: { live: LiveState }): Child {
   const [text, setText] = useState('')
-  const latest = useRef(known)
-  latest.current = known
+  const latest = useRef(live)
+  latest.current = live
   useEffect(() => {
-    let toldMs = known.nowMs
+    let announcedMs = live.nowMs
     const timer = setInterval(() => {
-      const news = newsOf(latest.current.history?.events ?? []).filter(({ atMs }) => atMs > toldMs)
-      toldMs = news.at(-1)?.atMs ?? toldMs
+      const news = eventLogOf(latest.current.history?.events ?? []).filter(({ atMs }) => atMs > announcedMs)
+      announcedMs = news.at(-1)?.atMs ?? announcedMs
       setText(
         news
           .slice(-3)

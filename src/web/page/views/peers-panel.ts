@@ -1,7 +1,7 @@
 import { useMemo, useState } from 'preact/hooks'
-import type { MeshHistory, MeshNow, PeerSample, PeerVitals } from '../../api/api-types.ts'
-import { stripsOf } from '../drawings/strips.ts'
-import type { Moment, PeerThen } from '../model/moment.ts'
+import type { MeshHistory, MeshState, PeerSample, PeerVitals } from '../../api/api-types.ts'
+import { sparklinesOf } from '../drawings/strips.ts'
+import type { MeshSnapshot, PeerSnapshot } from '../model/moment.ts'
 import { bytes, clock, plural, shortName, took } from '../model/words.ts'
 import { classes, el, percent, type Child } from '../parts/el.ts'
 import { panel } from '../parts/frames.ts'
@@ -17,7 +17,7 @@ const EXPLAIN =
   'Each row is a process of the mesh. The strip shows its last minutes: the area is its CPU use, a line above it means that it was the leader, ' +
   'a dotted one that it was gone. Drag the slider to go back in time.'
 
-interface Row extends PeerThen {
+interface Row extends PeerSnapshot {
   /** Only of the present. */
   vitals: PeerVitals | undefined
   load: Omit<PeerSample, 'timeMs'> | undefined
@@ -25,9 +25,9 @@ interface Row extends PeerThen {
 }
 
 export interface PeersProps {
-  mesh: MeshNow
+  mesh: MeshState
   history: MeshHistory
-  moment: Moment
+  moment: MeshSnapshot
   player: Player
   startMs: number
 }
@@ -40,7 +40,7 @@ export function PeersPanel(props: PeersProps): Child {
     startMs,
   } = props
   const [wanted, setWanted] = useState('')
-  const strips = useMemo(() => stripsOf(history, startMs), [history])
+  const strips = useMemo(() => sparklinesOf(history, startMs), [history])
   const all = rowsOf(props)
   const left = percent(Math.max(0, atMs - startMs) / (history.nowMs - startMs))
   const strip = (picture: Child): Child =>
@@ -78,7 +78,7 @@ export function PeersPanel(props: PeersProps): Child {
     el(
       'tr',
       el('th', { scope: 'row' }, 'Under-replicated'),
-      el('td.strip', strip(strips.ofMissingCopies)),
+      el('td.strip', strip(strips.underReplicated)),
       el('td.num', { colspan: 4 }, lacking),
     ),
     el(

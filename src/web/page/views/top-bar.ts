@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
-import type { Known } from '../data/connection.ts'
-import { prefer, preference, type Preference } from '../data/preferences.ts'
+import type { LiveState } from '../data/connection.ts'
+import { setPreference, preference, type Preference } from '../data/preferences.ts'
 import { shortName } from '../model/words.ts'
 import { el, type Child } from '../parts/el.ts'
 import { sign } from '../parts/frames.ts'
@@ -23,8 +23,8 @@ const THEMES = [
   ['light', '☀\uFE0E'],
 ] as const
 
-export function TopBar({ view, known }: { view: string; known: Known }): Child {
-  const { link, mesh } = known
+export function TopBar({ view, live }: { view: string; live: LiveState }): Child {
+  const { link, mesh } = live
   const [theme, setTheme] = usePreference('theme')
   const [explain, setExplain] = usePreference('explain')
   const at = Math.max(
@@ -42,7 +42,7 @@ export function TopBar({ view, known }: { view: string; known: Known }): Child {
     el('nav', { 'aria-label': 'Views' }, links),
     el(
       'div.side.far',
-      mesh !== undefined && !hasToken(known) && el('span.pill.warn', { title: READ_ONLY }, 'read-only'),
+      mesh !== undefined && !hasToken(live) && el('span.pill.warn', { title: READ_ONLY }, 'read-only'),
       el(
         'button',
         { 'aria-pressed': explain !== '', onClick: () => setExplain(explain === '' ? 'on' : '') },
@@ -70,7 +70,7 @@ function usePreference(name: Preference): [string, (value: string) => void] {
   return [
     value,
     next => {
-      prefer(name, next)
+      setPreference(name, next)
       setValue(next)
     },
   ]

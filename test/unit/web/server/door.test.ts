@@ -2,8 +2,8 @@ import { request } from 'node:http'
 import { connect, type Socket } from 'node:net'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { silentLogger } from '../../../../src/base/index.ts'
-import { DOOR } from '../../../../src/web/config.ts'
-import { doorTicket, doorToken } from '../../../../src/web/door-token.ts'
+import { HTTP_SERVER } from '../../../../src/web/config.ts'
+import { loginTicket, doorToken } from '../../../../src/web/door-token.ts'
 import { openDoor, type Door, type DoorOptions } from '../../../../src/web/door.ts'
 import { allRoutes } from '../../../../src/web/routes.ts'
 import { QueryPool } from '../../../../src/web/sql/query-pool.ts'
@@ -16,16 +16,16 @@ const TOKEN = doorToken(KEY)
 const BEARER = { authorization: `Bearer ${TOKEN}` }
 const stop = new AbortController()
 let mesh: InProcessMesh
-let door: Door
+let server: Door
 
 beforeAll(async () => {
   mesh = await InProcessMesh.start(1)
-  door = await openAnother()
+  server = await openAnother()
 })
 
 afterAll(async () => {
   stop.abort()
-  await door[Symbol.asyncDispose]()
+  await server[Symbol.asyncDispose]()
   await mesh[Symbol.asyncDispose]()
 })
 
@@ -53,7 +53,7 @@ async function ask(
   path: string,
   headers: Record<string, string> = {},
   method = 'GET',
-  port = door.port,
+  port = server.port,
 ): Promise<Said> {
   const { promise, resolve, reject } = Promise.withResolvers<Said>()
   request({ host: '127.0.0.1', port, path, method, headers, agent: false }, response => {
@@ -102,11 +102,11 @@ test('a browser gets a cookie for the token, and an address without it; a ticket
   expect((await ask('/nowhere', own, 'POST')).status).toBe(403)
   expect((await ask('/nowhere', { ...own, 'x-shoal': '1' }, 'POST')).status).toBe(404)
 
-  const ticket = doorTicket(KEY, Date.now())
+  const ticket = loginTicket(KEY, Date.now())
   expect((await ask(`/?token=${ticket}`, html)).headers['set-cookie']).toEqual([cookie])
   expect((await ask(`/?token=${ticket}`, html)).status).toBe(401)
-  expect((await ask(`/?token=${doorTicket(KEY, Date.now() - DOOR.ticketMs)}`, html)).status).toBe(401)
-  expect((await ask(`/?token=${doorTicket(Buffer.alloc(32), Date.now())}`, html)).status).toBe(401)
+  expect((await ask(`/?token=${loginTicket(KEY, Date.now() - HTTP_SERVER.ticketMs)}`, html)).status).toBe(401)
+  expect((await ask(`/?token=${loginTicket(Buffer.alloc(32), Date.now())}`, html)).status).toBe(401)
 })
 
 test('a request that calls the peer by a foreign name is refused, also with the token', async () => {
@@ -155,15 +155,15 @@ test('the token follows a new key of the mesh', async () => {
 })
 
 test('a taken port is skipped, and the one of last time comes first', async () => {
-  const second = await openAnother({ likelyPort: door.port })
-  expect(second.port).not.toBe(door.port)
+  const second = await openAnother({ preferredPort: server.port })
+  expect(second.port).not.toBe(server.port)
   await second[Symbol.asyncDispose]()
-  await using again = await openAnother({ likelyPort: second.port })
+  await using again = await openAnother({ preferredPort: second.port })
   expect(again.port).toBe(second.port)
 })
 
 test('too large a header, what is no HTTP, and no path are refused at once', async () => {
-  expect((await ask('/healthz', { filler: 'x'.repeat(DOOR.headerBytes) })).status).toBe(431)
+  expect((await ask('/healthz', { filler: 'x'.repeat(HTTP_SERVER.headerBytes) })).status).toBe(431)
   expect(await raw('hello\r\n\r\n')).toMatch(/^HTTP\/1.1 400 /)
   expect(await raw('GET http://elsewhere.example/ HTTP/1.1\r\nHost: localhost\r\n\r\n')).toMatch(
     /^HTTP\/1.1 400 /,
@@ -173,24 +173,26 @@ test('too large a header, what is no HTTP, and no path are refused at once', asy
 test('a path that is not encoded, a read with a body, and too many requests in a row get their status', async () => {
   expect(await ask('/100%', BEARER)).toMatchObject({ status: 400 })
   expect(await ask('/healthz', { 'content-length': '1000000000' })).toMatchObject({ status: 413 })
-  const answers = await raw('GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n'.repeat(DOOR.requestsMax + 5))
-  expect(answers.match(/(?<=HTTP\/1.1 )\d+/g)!.join(' ')).toBe(`${'200 '.repeat(DOOR.requestsMax)}429`)
+  const answers = await raw(
+    'GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n'.repeat(HTTP_SERVER.requestsMax + 5),
+  )
+  expect(answers.match(/(?<=HTTP\/1.1 )\d+/g)!.join(' ')).toBe(`${'200 '.repeat(HTTP_SERVER.requestsMax)}429`)
 })
 
 test('a header that does not come in time gets 408', async () => {
-  lower(DOOR, { headerMs: 100 })
+  lower(HTTP_SERVER, { headerMs: 100 })
   await using hasty = await openAnother()
   expect(await raw('GET /healthz HTTP/1.1\r\n', hasty.port)).toMatch(/^HTTP\/1.1 408 /)
 })
 
 test('when all places are taken, guests get 503 and health is still told', async () => {
-  lower(DOOR, { guestsMax: 0 })
+  lower(HTTP_SERVER, { admittedConnectionsMax: 0 })
   await using full = await openAnother()
   expect((await ask('/nowhere', BEARER, 'GET', full.port)).status).toBe(503)
   expect((await ask('/healthz', {}, 'GET', full.port)).status).toBe(200)
 })
 
-async function raw(text: string, port = door.port): Promise<string> {
+async function raw(text: string, port = server.port): Promise<string> {
   const socket = connect(port, '127.0.0.1')
   socket.write(text)
   const chunks: Buffer[] = []
@@ -199,7 +201,7 @@ async function raw(text: string, port = door.port): Promise<string> {
 }
 
 test('connections that hang keep nobody out, and do not cost those that were admitted their places', async () => {
-  const guest = connect(door.port, '127.0.0.1')
+  const guest = connect(server.port, '127.0.0.1')
   let heard = ''
   guest.on('data', (chunk: Buffer) => (heard += chunk.toString()))
   const knock = `GET /nowhere HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer ${TOKEN}\r\n\r\n`
@@ -208,8 +210,8 @@ test('connections that hang keep nobody out, and do not cost those that were adm
 
   const hanging: Socket[] = []
   let closed = 0
-  for (let i = 0; i < DOOR.strangersMax + 20; i++) {
-    const socket = connect(door.port, '127.0.0.1').on('error', () => {})
+  for (let i = 0; i < HTTP_SERVER.pendingConnectionsMax + 20; i++) {
+    const socket = connect(server.port, '127.0.0.1').on('error', () => {})
     socket.on('close', () => closed++)
     socket.write('GET / HTTP/1.1\r\n')
     hanging.push(socket)
@@ -219,6 +221,6 @@ test('connections that hang keep nobody out, and do not cost those that were adm
   heard = ''
   guest.write(knock)
   await waitFor('another answer', () => heard.includes(' 404 '))
-  expect(closed).toBeLessThan(DOOR.strangersMax)
+  expect(closed).toBeLessThan(HTTP_SERVER.pendingConnectionsMax)
   for (const socket of [guest, ...hanging]) socket.destroy()
 })

@@ -4,13 +4,13 @@ import { text } from 'node:stream/consumers'
 import { expect, test } from 'vitest'
 import type { Mesh } from '../../../../src/node/index.ts'
 import { ownPath } from '../../../support/own-path.ts'
-import { useDoor } from '../../../support/use-door.ts'
+import { useHttpServer } from '../../../support/use-door.ts'
 
 const ROOT = new URL('../../../../', import.meta.url)
 let mesh: Mesh
 let door: { url: string; token: string }
 
-useDoor((opened, client) => {
+useHttpServer((opened, client) => {
   mesh = opened
   door = client
 })

@@ -6,10 +6,10 @@ import { buffer, text } from 'node:stream/consumers'
 import { beforeEach, expect, test, vi } from 'vitest'
 import { ShoalError } from '../../../../src/base/index.ts'
 import type { Mesh } from '../../../../src/node/index.ts'
-import { DOOR, WEBHDFS } from '../../../../src/web/config.ts'
+import { HTTP_SERVER, WEBHDFS } from '../../../../src/web/config.ts'
 import { hadoopTokenFile } from '../../../../src/web/hadoop-token.ts'
 import { ownPath } from '../../../support/own-path.ts'
-import { lower, useDoor } from '../../../support/use-door.ts'
+import { lower, useHttpServer } from '../../../support/use-door.ts'
 import { waitFor } from '../../../support/wait-for.ts'
 import { WebHdfsClient } from '../../../support/webhdfs-client.ts'
 
@@ -22,7 +22,7 @@ let hdfs: WebHdfsClient
 let dir: string
 let file: string
 
-useDoor((mesh, client) => {
+useHttpServer((mesh, client) => {
   fs = mesh.fs
   hdfs = client
 })
@@ -302,7 +302,7 @@ test('an upload that breaks off, is malformed or stands still leaves the old fil
   expect(await raw('PUT', file, query, 'Transfer-Encoding: chunked\r\n\r\n1\r\na\r\nnonsense\r\n')).toMatch(
     /^HTTP\/1.1 400/,
   )
-  lower(DOOR, { bodyIdleMs: 50 })
+  lower(HTTP_SERVER, { bodyIdleMs: 50 })
   expect(await raw('PUT', file, query, 'Content-Length: 5\r\n\r\nab')).toMatch(/^HTTP\/1.1 408/)
   await waitFor('the writes to be called off', async () => (await fs.openWrites(dir)).length === 0)
   expect(await text(fs.get(file))).toBe('0123456789')
