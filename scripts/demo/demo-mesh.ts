@@ -14,12 +14,12 @@ import { connect, type Mesh } from '../../src/index.ts'
 const PROGRAM = fileURLToPath(new URL('../../bin/shoal.js', import.meta.url))
 const POLL_MS = 10
 
-/** A mesh of processes on this machine, as `shoal up` makes it, in a temporary folder that goes with it. */
+/** A local mesh of processes, started by `shoal up` in a temporary directory that is removed on disposal. */
 export class DemoMesh implements AsyncDisposable {
   readonly folder: string
   readonly #directory: MeshDirectory
   readonly #attached = new Set<Mesh>()
-  /** Leave everything as it is at the end. */
+  /** Leaves the peers running and the directory in place on disposal. */
   keepRunning = false
 
   private constructor(folder: string) {
@@ -31,10 +31,10 @@ export class DemoMesh implements AsyncDisposable {
     return new DemoMesh(await mkdtemp(join(tmpdir(), 'shoal-demo-')))
   }
 
-  /** Runs `shoal up`, which ends when all peers agree. */
+  /** Runs `shoal up`, which exits once the mesh is ready. */
   async up(peers: number, signal: AbortSignal): Promise<void> {
     const options = ['--peers', `${peers}`, '--workers', '1', '--dir', this.folder]
-    // A group of its own: Ctrl-C reaches it through us, once.
+    // In its own process group, the child gets Ctrl-C only once, through us.
     const child = spawn(process.execPath, [PROGRAM, 'up', ...options], {
       detached: true,
       stdio: ['ignore', 'pipe', 'pipe'],
@@ -64,7 +64,7 @@ export class DemoMesh implements AsyncDisposable {
     return mesh
   }
 
-  /** SIGKILL: the process gets no chance to say or save anything. Resolves when it is gone. @returns its pid. */
+  /** Sends SIGKILL and waits for the process to exit. @returns its pid */
   async kill(name: string, signal: AbortSignal): Promise<number> {
     const run = (await runningPeers(this.#directory)).find(peer => peer.name === name)
     if (run === undefined) throw new Error(`${name} does not run`)

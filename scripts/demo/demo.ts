@@ -16,9 +16,9 @@ import { runFailoverScene } from './survival.ts'
 import { watchedJob } from './watched-job.ts'
 
 /**
- * The main job (`npm run demo`): five peers as processes, real files, real questions, two sudden deaths. Every answer is
- * compared with a plain loop's; exits with 1 when one differs. `--keep` leaves the mesh running. `--watch` shows one slow
- * job with the two deaths in the browser instead.
+ * `npm run demo`: starts five peer processes, stores real files, runs jobs, and kills two peers mid-job. Each result is
+ * compared with a plain loop's, and a mismatch exits with 1. `--keep` leaves the mesh running. `--watch` shows one slow
+ * job with the two failures in the browser instead.
  */
 
 const PEERS = 5
@@ -49,7 +49,7 @@ async function demo(screen: Screen, local: DemoMesh, keep: boolean, signal: Abor
     performance.now() - startMs,
   )
 
-  // Through a peer that does not lead: the leader is to be killed.
+  // Attach to a follower, because the leader will be killed.
   const attachedTo = status.members.find(({ role }) => role !== 'leader')!.name
   const mesh = await local.connect(signal, attachedTo)
 

@@ -14,10 +14,10 @@ export const AIRPORTS = '/flights/airports.csv'
 
 /** Small, so that even a book has several partitions; the default is 32 MiB. */
 const PARTITION_BYTES = 128 * 1024
-/** The network sends a file in pieces; so do we. */
+/** Uploads are streamed in chunks, as they would arrive from a network. */
 const CHUNK_BYTES = 64 * 1024
 
-/** Puts the input into the mesh, shows where it lies, and reads it back. */
+/** Stores the inputs, shows their replica locations, and reads them back. */
 export async function storeFiles(
   screen: Screen,
   mesh: Mesh,
@@ -61,7 +61,6 @@ export async function storeFiles(
   }
 }
 
-/** Which peers keep which partition. */
 async function showReplicas(screen: Screen, mesh: Mesh, path: string, signal: AbortSignal): Promise<void> {
   const { members } = await mesh.status({ signal })
   const { partitions } = await mesh.fs.locate(path, { signal })

@@ -1,8 +1,8 @@
 import { parse } from 'csv-parse/sync'
 
 /**
- * The answers once more, by one process and plain loops: nothing here is Shoal's, so that both can only agree by being
- * right.
+ * Expected results, computed by plain loops in one process. They share no code with Shoal, so they cannot share its
+ * bugs.
  */
 
 export function oddSquares(last: number): number[] {
@@ -49,7 +49,7 @@ export function countWords(text: string): Map<string, number> {
   return counts
 }
 
-/** Most frequent first; of equally frequent words the first of the alphabet. */
+/** Most frequent first; ties in alphabetical order. */
 export function mostFrequent(counts: ReadonlyMap<string, number>, count: number): [string, number][] {
   const sorted = [...counts].sort(([word, n], [other, m]) => m - n || (word < other ? -1 : 1))
   return sorted.slice(0, count)
@@ -60,7 +60,7 @@ interface Flight {
   delay: number
 }
 
-/** [code, [mean delay, "name, city"]] of the airports with at least so many departures, the latest first. */
+/** [code, [mean delay, "name, city"]] of the airports with at least `flightsMin` departures, longest delay first. */
 export function meanDelays(flightsJson: string, airportsCsv: string, flightsMin: number): DelayRow[] {
   const names = new Map<string, string>()
   const airports = parse<{ iata: string; name: string; city: string }>(airportsCsv, { columns: true })

@@ -12,14 +12,14 @@ export interface DemoContext {
   signal: AbortSignal
 }
 
-/** Everything about one question; the job is shown as its source stands here. */
+/** One job of the demo. The source text of `job` is printed. */
 interface ExampleJob<Answer> {
   title: string
   explanation: string
   job: (mesh: Mesh) => Promise<Answer>
   /** Shown instead of `job`. */
   source?: (mesh: Mesh) => unknown
-  /** The same by plain loops. */
+  /** The oracle's result. */
   expected: (inputs: Inputs) => Answer
   show: (answer: Answer) => string
 }
@@ -62,7 +62,7 @@ const sumAndCount = (numbers: Iterable<number>): [number, number][] => {
 const tenMillion = (mesh: Mesh): RDD<number> =>
   mesh.union([mesh.range(1, 9_000_001, 1, 4), mesh.range(9_000_001, TEN_MILLION + 1, 1, 4)])
 
-/** Lateness by airport, with the airports' names: two shuffles, a join and a sort. */
+/** Mean delay by airport, with airport names: two shuffles, a join and a sort. */
 export const delayByAirport = (mesh: Mesh): RDD<oracle.DelayRow> => {
   const means = mesh
     .textFile('/flights/flights-20k.json')
@@ -181,7 +181,7 @@ async function runExample<Answer>(
   screen.check('matches a plain loop in one process', answer, example.expected(inputs), tookMs)
 }
 
-/** Tasks done so far, on a terminal. */
+/** Shows the count of finished tasks, on a terminal. */
 export function showProgress(screen: Screen, mesh: Mesh): Disposable {
   return mesh.onJobEvent(event => {
     if (event.type !== 'progress') return
@@ -200,7 +200,7 @@ export function totalOf(stages: readonly { tasks: number; done: number }[]): { t
   return { tasks, done }
 }
 
-/** The body of a function as it is written, moved to the left margin. */
+/** The source text of a function's body, dedented. */
 function sourceOf(job: (mesh: Mesh) => unknown): string {
   const [first = '', ...others] = job
     .toString()

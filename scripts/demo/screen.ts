@@ -5,7 +5,7 @@ import { humanMs } from '../../src/cli/terminal/units.ts'
 
 const INDENT = '   '
 
-/** What the demo shows: calm lines on stdout, progress on stderr when somebody watches. Counts what did not agree. */
+/** The demo's output: text on stdout, and progress on stderr if that is a terminal. Counts failed checks. */
 export class Screen implements Disposable {
   readonly #progress = new StatusLine()
   #scenes = 0
@@ -16,7 +16,7 @@ export class Screen implements Disposable {
     print(colors.bold(text))
   }
 
-  /** A new part, with a line that says what is about to happen and why. */
+  /** Prints a numbered heading with its explanation. */
   scene(name: string, ...explanation: string[]): void {
     this.#progress[Symbol.dispose]()
     print(`\n${colors.bold(colors.cyan(`${++this.#scenes}  ${name}`))}`)
@@ -37,7 +37,7 @@ export class Screen implements Disposable {
     this.#progress.show(INDENT + text)
   }
 
-  /** Says whether both are deeply equal. */
+  /** Compares by deep equality and prints the outcome. */
   check(claim: string, actual: unknown, expected: unknown, tookMs?: number): void {
     const took = tookMs === undefined ? '' : colors.dim(`  ${humanMs(tookMs)}`)
     this.checks++
@@ -62,7 +62,7 @@ function brief(value: unknown): string {
   return text.length <= BRIEF_MAX ? text : `${text.slice(0, BRIEF_MAX)}… (${text.length} characters)`
 }
 
-/** `n` bars' worth of `max`, as blocks. */
+/** A bar that is `width` characters long when `value` equals `max`. */
 export function bar(value: number, max: number, width: number): string {
   return '▇'.repeat(Math.max(1, Math.round((value / max) * width)))
 }

@@ -9,13 +9,13 @@ import { countWords } from './oracle.ts'
 import { totalOf, showProgress } from './questions.ts'
 import { whole, type Screen } from './screen.ts'
 
-/** First as many copies of the book, undisturbed, to learn how fast this machine is … */
+/** A first run without failures measures this machine's speed on this many copies of the book. */
 const WARM_UP_COPIES = 25
-/** … then so many that the job lasts about so long. */
+/** The run with failures is sized to take about this long. */
 const TARGET_MS = 10_000
 const COPIES_MIN = 30
 const COPIES_MAX = 600
-/** Shares of the tasks that are done when the leader and then another peer are killed. */
+/** Fractions of finished tasks at which the leader, and then another peer, is killed. */
 const FIRST_KILL_AT = 0.3
 const SECOND_KILL_AT = 0.6
 const POLL_MS = 20
@@ -24,12 +24,12 @@ const FAILOVER_TIMEOUT_MS = 20_000
 interface KillParts {
   local: DemoMesh
   mesh: Mesh
-  /** The peer of `mesh`, which is spared. */
+  /** The peer that `mesh` is attached to. It is never killed. */
   attachedTo: string
   signal: AbortSignal
 }
 
-/** Kills the leader and then another peer in the middle of a job, and compares the answer. */
+/** Kills the leader and then another peer mid-job, and checks the result. */
 export async function runFailoverScene(screen: Screen, parts: KillParts & { inputs: Inputs }): Promise<void> {
   const { mesh, inputs, signal } = parts
   const once = countWords(inputs.book.toString())
@@ -56,7 +56,7 @@ export async function runFailoverScene(screen: Screen, parts: KillParts & { inpu
   )
 }
 
-/** Runs one job, and kills two peers under it. */
+/** Runs one job, and kills two peers while it runs. */
 export async function runWithKills(
   screen: Screen,
   parts: KillParts,
@@ -147,13 +147,13 @@ function nameOf(peerId: string | undefined, members: { peerId: string; name: str
 
 type Progress = Extract<JobEvent, { type: 'progress' }>['progress']
 
-/** One job under way: how far it is, over changes of the leader. */
+/** Tracks the progress of one job across leader changes. */
 class WatchedJob implements Disposable {
   readonly #screen: Screen
   readonly #subscription: Disposable
   readonly #startMs = performance.now()
   #progress: Progress | undefined
-  /** Attempts started by leaders of the past. */
+  /** Attempts started by previous leaders. */
   #startedEarlier = 0
   #waiting: { share: number; resolve: () => void; reject: (error: Error) => void } | undefined
 

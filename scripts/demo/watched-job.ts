@@ -7,15 +7,15 @@ import { countWords } from './oracle.ts'
 import { whole, type Screen } from './screen.ts'
 import { runWithKills } from './survival.ts'
 
-/** Two dozen partitions: few enough to tell apart, and enough for several rounds of tasks. */
+/** Gives two dozen partitions: few enough to distinguish, and enough for several waves of tasks. */
 const PARTITION_BYTES = 50 * 1024
-/** Each task rests about so long, so that the eye can follow. */
+/** Each task sleeps about this long, so that a viewer can follow. */
 const TASK_MS = 2_000
 const POLL_MS = 100
 
 /**
- * One slow job on five peers, of which two are killed and started again afterwards.
- * @param onDoor gets the address of a peer that stays, before the job begins
+ * Runs one slow job on five peers, two of which are killed and later restarted.
+ * @param onUrl called before the job starts, with the web UI's URL on a peer that survives
  */
 export async function watchedJob(
   screen: Screen,
@@ -63,7 +63,7 @@ function slowly<T>(rows: Iterable<T>): Iterable<T> {
   return rows
 }
 
-/** A door opens a moment after its peer serves. */
+/** Polls, because the HTTP server starts shortly after its peer. */
 async function webUiUrl(mesh: Mesh, peer: string, outer: AbortSignal): Promise<string> {
   const signal = AbortSignal.any([outer, AbortSignal.timeout(30_000)])
   for (;;) {

@@ -15,7 +15,7 @@ export async function attached<T>(
   return await withConnection(connectControl, 'shoal', settings, work)
 }
 
-/** The same with datasets, for commands that compute. Loading datasets takes as long as loading everything else. */
+/** Like `attached`, for commands that run jobs. It is separate because the RDD modules double the load time. */
 export async function attachedToCompute<T>(
   settings: Settings,
   work: (mesh: Mesh, signal: AbortSignal) => Promise<T>,

@@ -1,3 +1,7 @@
+/**
+ * The `shoal` command line, with the REPL and the Jupyter kernel. `commands/` declares each command and imports its
+ * implementation lazily, to keep start-up fast. Read `settings.ts`, `attached.ts` and `peer/peer-process.ts` first.
+ */
 import { createRequire } from 'node:module'
 import { Command, CommanderError } from 'commander'
 import { jobCommand } from './commands/job.ts'
@@ -28,10 +32,10 @@ import { EXIT_FAILED, EXIT_USAGE, reportError } from './terminal/error-report.ts
 import { settingsOf, type Settings } from './settings.ts'
 import { quietOnBrokenPipe, quietOnExperiments } from './terminal/terminal.ts'
 
-/** How long open connections may keep the process after the command is done. */
+/** How long open connections may keep the process alive after the command is done. */
 const LINGER_MS = 3_000
 
-/** The command line. Sets the exit code: 0 done, 1 failed, 2 used wrongly, 130 interrupted. */
+/** Runs the CLI. Exit codes: 0 success, 1 failure, 2 usage error, 130 interrupted. */
 export async function main(argv: readonly string[]): Promise<void> {
   quietOnBrokenPipe()
   quietOnExperiments()
@@ -51,11 +55,11 @@ export async function main(argv: readonly string[]): Promise<void> {
     process.exitCode =
       error instanceof CommanderError ? usageExit(error) : reportError(error, { ...settings, isJob })
   }
-  // A job's module may go on after its last line.
+  // A job's module may still have asynchronous work pending.
   if (!isJob) setTimeout(exitWhenRead, LINGER_MS).unref()
 }
 
-/** Exits when the reader of our output, such as a pager, has all of it. */
+/** Exits once stdout has drained, which a pager can delay. */
 function exitWhenRead(): void {
   if (process.stdout.writableLength === 0) process.exit()
   process.stdout.once('drain', () => process.exit())
@@ -112,10 +116,7 @@ export function program(): Command {
   return root
 }
 
-/**
- * Added commands do not take over their parent's settings by themselves. The parent's help lists the first sentence of
- * each description.
- */
+/** `addCommand` does not copy the parent's settings. The parent's help lists the first sentence of each description. */
 function inherit(command: Command, parent: Command): Command {
   command.copyInheritedSettings(parent).summary(command.description().replace(/\.(?: .*)?$/, ''))
   for (const child of command.commands) inherit(child, command)

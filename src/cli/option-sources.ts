@@ -7,14 +7,14 @@ import { several } from './settings.ts'
 /** Other variables that a settings file may set, as an environment does. */
 const OTHERS = ['SHOAL_LOG', 'SHOAL_PEER', 'SHOAL_KEY']
 
-/** The variable that has the value of an option: SHOAL_MESH_KEY for --mesh-key. SHOAL_LOG is the level of logs already. */
+/** An option's environment variable: SHOAL_MESH_KEY for --mesh-key. SHOAL_LOG is already the log level. */
 export function variableOf({ long }: Pick<Option, 'long'>): string {
   return long === '--log' ? 'SHOAL_LOG_FILE' : `SHOAL_${long!.slice(2).replaceAll('-', '_').toUpperCase()}`
 }
 
 /**
- * The values of a command's own options, from where they are given: the command line, else the environment, else a file of
- * `NAME=value` lines, which systemd and container engines read, too. Defaults are for people to read, and left out.
+ * Resolves a command's own options. Precedence: the command line, the environment, then a file of `NAME=value` lines,
+ * as systemd and container engines also read. Commander's defaults are only help text, and are omitted.
  * @throws LOCAL_FILE, CONFIG_INVALID that names the variable
  */
 export function givenOptions(
@@ -50,7 +50,7 @@ function readSettings(file: string, own: readonly Option[]): Record<string, stri
   throw invalid(`${unknown} in ${file}`, `there is no such setting; there are ${known.join(', ')}`)
 }
 
-/** As the option would have it on the command line. What may be given again is a list with commas or blanks here. */
+/** Parses a value as on the command line. A repeatable option takes a list separated by commas or spaces. */
 function valueOf(option: Option, text: string, place: string): unknown {
   if (option.isBoolean() || option.negate) {
     if (/^(1|true|yes|on)$/i.test(text)) return !option.negate

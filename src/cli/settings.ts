@@ -11,13 +11,13 @@ export interface Settings {
   json: boolean
   /** False for `--no-wait`: do not wait for a leader. */
   wait: boolean
-  /** Reads may answer what the attached peer knows, however old; without it, only with `--no-wait`. */
+  /** Allows stale reads from the attached peer. `--no-wait` implies it. */
   stale: boolean
   /** Show stacks. */
   debug: boolean
 }
 
-/** Declares the options that a command shares with all others, and shows how it is used. */
+/** Adds the options that all commands share, and usage examples. */
 export function shared(command: Command, ...examples: string[]): Command {
   return command
     .option('--peer <address>', 'peer to connect to: an address or a local peer name (env: SHOAL_PEER)')
@@ -32,7 +32,7 @@ export function shared(command: Command, ...examples: string[]): Command {
     .addHelpText('after', `\nExample:\n${examples.map(example => `  $ ${example}`).join('\n')}`)
 }
 
-/** Reads the shared options of a command. One behind the command's name overrides one before it. */
+/** Reads the shared options. One given after the command's name overrides one before it. */
 export function settingsOf(command: Command): Settings {
   const given: Record<string, unknown> = {}
   for (let at: Command | null = command; at !== null; at = at.parent) {
@@ -52,7 +52,7 @@ export function settingsOf(command: Command): Settings {
   }
 }
 
-/** A parser for options that count something. */
+/** A parser for integer options. */
 export function wholeNumber(option: string, min: number, max: number): (text: string) => number {
   return text => {
     const value = Number(text)
@@ -62,7 +62,7 @@ export function wholeNumber(option: string, min: number, max: number): (text: st
   }
 }
 
-/** A parser for options that measure something. */
+/** A parser for numeric options that may be fractional. */
 export function numberFrom(option: string, min: number, max: number): (text: string) => number {
   return text => {
     const value = Number(text)

@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { quoted } from './terminal/shell-quote.ts'
 
-/** What may follow the words of a command, such as '/fs/put'; of `shoal` alone ''. */
+/** The subcommands and options of one command. `at` is its path, such as '/fs/put', or '' for `shoal` itself. */
 interface CommandNode {
   at: string
   commands: { name: string; text: string }[]
@@ -10,10 +10,7 @@ interface CommandNode {
 
 type Shell = 'bash' | 'zsh' | 'fish'
 
-/**
- * A script for a shell that knows all commands and options as they are now, so that the Tab key starts no process. Where a
- * command takes other words, the shell completes names of files.
- */
+/** Generates a static completion script, so that Tab starts no process. Other arguments complete as file names. */
 export function completionFor(shell: Shell, root: Command): string {
   const nodes = nodesOf(root, '')
   return { bash, zsh, fish }[shell](nodes)
@@ -39,7 +36,7 @@ function nodesOf(command: Command, at: string): CommandNode[] {
   ]
 }
 
-/** Short enough to stand beside a word. */
+/** Shortens a description to fit a completion menu. */
 function firstSentence(text: string): string {
   return text.split(/(?<=[^.])[.:;](?: |$)| \(/)[0]!
 }

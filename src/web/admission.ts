@@ -10,18 +10,18 @@ export interface AccessControlOptions {
   meshId: string
   /** `read`: readers need no token. */
   open?: 'read'
-  /** Names and addresses by which clients may call this door, beside its own. */
+  /** Allowed Host header values, in addition to the machine's addresses. */
   hosts: readonly string[]
   isSecure: boolean
 }
 
-/** Who sends this with a request is a program, or a script of our own page: pages of others cannot. */
+/** CSRF protection: a cross-origin page cannot set a custom header. */
 const CSRF_HEADER = 'x-shoal'
 const LOOPBACK = ['localhost', '127.0.0.1', '[::1]']
 
 /**
- * Decides who may come in. Whoever may attach to a mesh can run code on it, so the door is as closed as the mesh is: for the
- * token, as which it comes, or for the cookie that a browser got for it.
+ * Authenticates and authorizes requests. Access to a mesh allows running code on it, so HTTP is closed by default too:
+ * a request needs the token, or the cookie that a browser got in exchange for it.
  */
 export class AccessControl {
   readonly #options: AccessControlOptions
@@ -30,7 +30,7 @@ export class AccessControl {
 
   constructor(options: AccessControlOptions) {
     this.#options = options
-    // Browsers send cookies to all ports of a host: two meshes on one machine must not take each other's.
+    // Cookies are shared by all ports of a host, so two meshes on one machine need different cookie names.
     this.#cookie = `shoal-${options.meshId.slice(0, 16)}`
   }
 
@@ -38,12 +38,12 @@ export class AccessControl {
     return doorToken(this.#options.meshKey())
   }
 
-  /** Whether a request shows the token, or the cookie for it. */
+  /** Whether a request carries the token or its cookie. */
   isAuthenticated(request: IncomingMessage, url: URL): boolean {
     return this.#hasToken(request, url) || this.#hasCookie(request)
   }
 
-  /** @returns what somebody hears who is not let in, or has to come again; undefined lets the request in */
+  /** @returns a denial or a login redirect, or undefined if the request is allowed */
   check(request: IncomingMessage, url: URL, route: Route | undefined): Reply | undefined {
     const { host = '' } = request.headers
     const refuse = route?.onDenied ?? text
@@ -71,13 +71,13 @@ export class AccessControl {
       'This needs the token of the mesh: `shoal open` opens the web UI with it, `shoal token` prints it.',
       401,
     )
-    // Basic would make browsers ask for a password, and send it for pages of others from then on.
+    // With Basic, browsers would prompt for a password and then attach it to cross-site requests.
     return { ...refusal, headers: { ...refusal.headers, 'www-authenticate': 'Bearer realm="shoal"' } }
   }
 
   /**
-   * A person who opens a page with `?token=` (a token or a ticket) gets the cookie for it, and the address without it: addresses are kept in histories and
-   * sent to others.
+   * Exchanges the token or ticket in a page's `?token=` for the cookie, and redirects to the URL without it, because
+   * URLs end up in histories and get shared.
    */
   #logIn(request: IncomingMessage, url: URL): Reply | undefined {
     const token = url.searchParams.get('token')
@@ -95,15 +95,17 @@ export class AccessControl {
     return {
       status: 303,
       headers: {
-        // With two slashes in front it would be an address of somebody else.
+        // Two leading slashes would make this an open redirect.
         location: `${url.pathname.replace(/^\/+/, '/')}${query}`,
-        // A browser that comes from the page of a peer on another host would not send a strict cookie.
+        // A Strict cookie would not be sent after a failover from a peer on another host.
         'set-cookie': `${this.#cookie}=${this.#token}; Path=/; HttpOnly; SameSite=Lax${secure}`,
       },
     }
   }
 
-  /** A page of somebody else may reach this peer through a name that it controls, but then it calls it by that name. */
+  /**
+   * Prevents DNS rebinding: a hostile page can point its own name at this peer, but the Host header then has that name.
+   */
   #isAllowedHost(host: string): boolean {
     const name = host.replace(/:\d+$/, '').toLowerCase()
     return LOOPBACK.includes(name) || this.#options.hosts.includes(name) || isOwnAddress(name)

@@ -1,48 +1,54 @@
-/** Limits and timers of the HTTP door: unit, reason, what happens at the bound. */
+/** Limits and timers of the HTTP server. */
 
 export const HTTP_SERVER = {
-  /** Where a peer serves HTTP unless told otherwise: on loopback… */
+  /** Default listen address. */
   host: '127.0.0.1',
-  /** …at the first free port from this one on… */
+  /** First default port to try. */
   port: 4040,
-  /** …of so many; after them at any free one. */
+  /** Consecutive default ports to try before falling back to an ephemeral one. */
   portTries: 100,
-  /** Pause before a port is tried again that was asked for and is taken: its last holder may be about to end. */
+  /** Delay before retrying an explicitly requested port that is in use, since its previous owner may be exiting. */
   portRetryMs: 2_000,
   /** Bytes of a request's line and headers; more get status 431. */
   headerBytes: 16 * 1024,
   /** How long a header may take to arrive; then the request gets status 408. */
   headerMs: 30_000,
-  /** How long an admitted upload may send nothing, as a Parquet writer does until a row group is full. Then it gets status 408. */
+  /**
+   * Idle timeout of an authorized upload; then it gets status 408. A Parquet writer sends nothing until a row group is
+   * full.
+   */
   bodyIdleMs: 3_600_000,
-  /** Silence after which TCP probes a connection, so that a vanished machine does not hold its uploads for an hour. */
+  /** TCP keep-alive delay, so that the uploads of a vanished machine do not stay open for an hour. */
   probeAfterMs: 120_000,
-  /** How long a reader may take nothing of an answer, as a program does that works on what it has. Then it is cut off. */
+  /** How long a client may stop reading a response, as while it processes what it has. Then it is disconnected. */
   readerIdleMs: 600_000,
   /** How long an unused connection stays open for the next request. */
   keepAliveMs: 75_000,
-  /** How long the rest of an admitted visitor's unwanted body is read and thrown away; then its connection is cut. */
+  /** How long the unread body of an authorized request is read and discarded; then its connection is closed. */
   discardMs: 30_000,
-  /** Requests of one connection that wait for their answers; more get status 429. */
+  /** Pipelined requests per connection; more get status 429. */
   requestsMax: 100,
-  /** Connections of which no request was admitted yet. Another one closes the oldest of them. */
+  /** Connections without an authorized request yet. A further one evicts the oldest. */
   pendingConnectionsMax: 200,
-  /** Connections of admitted visitors. Another one gets status 503. */
+  /** Connections with an authorized request. A further one gets status 503. */
   admittedConnectionsMax: 1_000,
-  /** How long open answers may go on when the peer stops. */
+  /** Grace period for in-flight responses at shutdown. */
   closeMs: 1_000,
-  /** How long a ticket opens a door: until a browser has started. */
+  /** Lifetime of a login ticket: long enough for a browser to start. */
   ticketMs: 120_000,
-  /** Answers to `/readyz` are this old at most, however often it is asked. */
+  /** How long the result of `/readyz` is cached. */
   readyAgeMs: 500,
 } as const
 
 export const WEBHDFS = {
-  /** Files that one peer sends at a time, each with up to 4 MiB under way. Another one gets a RetriableException. */
+  /** Concurrent reads per peer, each with up to 4 MiB in flight. A further one gets a RetriableException. */
   readsMax: 256,
-  /** The same for uploads. They count apart, so that paused ones do not keep readers out; these hold at most 64 KiB each. */
+  /**
+   * Concurrent uploads per peer. The limit is separate so that stalled ones, which hold at most 64 KiB each, do not
+   * block reads.
+   */
   uploadsMax: 256,
-  /** Entries in one batch of a listing, and in one piece of a whole one. */
+  /** Entries per batch of a listing, and per chunk of a streamed one. */
   listedMax: 1_000,
   /** Smallest `blocksize`, as in HDFS: each block costs all peers memory. */
   blockBytesMin: 2 ** 20,
@@ -82,7 +88,10 @@ export const SQL_API = {
   idleMs: 300_000,
   /** A query process with more resident memory after its query is not reused. */
   idleBytesMax: 400 * 2 ** 20,
-  /** The start of a result that is held back. A query that fails within it gets an error status. */
+  /**
+   * Bytes of a result that are buffered before the response starts. A query that fails within them gets an error
+   * status.
+   */
   heldBytes: 256 * 1024,
   /** Bytes of a result that a query process sends before it waits for the peer to take them. */
   pieceBytes: 256 * 1024,

@@ -2,25 +2,25 @@ import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypt
 import { HTTP_SERVER } from './config.ts'
 
 /**
- * What opens the HTTP doors of a mesh: 32 hexadecimal digits. Whoever has the mesh's key can compute them; they do not tell the
- * key.
+ * The HTTP access token of a mesh: 32 hex digits of an HMAC, so it does not reveal the mesh key. Changing the label
+ * would invalidate all issued tokens.
  */
 export function doorToken(meshKey: Uint8Array): string {
   return sign(meshKey, 'shoal http door')
 }
 
 /**
- * Opens one door once, and not for long: for addresses that others may see, as those in the list of processes. A browser gets the
- * cookie for it.
+ * A short-lived credential that a browser exchanges for the cookie, once per server. It is for URLs that others may
+ * see, as in the process list.
  */
 export function loginTicket(meshKey: Uint8Array, nowMs: number): string {
   const text = `${(nowMs + HTTP_SERVER.ticketMs).toString(36)}.${randomBytes(8).toString('hex')}`
   return `${text}.${sign(meshKey, `shoal http ticket ${text}`)}`
 }
 
-/** Takes each ticket once. */
+/** Checks a ticket's signature and expiry, and rejects replays. */
 export class TicketValidator {
-  /** Used ones with their ends. */
+  /** Redeemed ticket → its expiry time. */
   readonly #used = new Map<string, number>()
 
   redeem(ticket: string, meshKey: Uint8Array, nowMs: number): boolean {
@@ -28,14 +28,14 @@ export class TicketValidator {
     const endMs = Number.parseInt(end, 36)
     for (const [used, untilMs] of this.#used) if (untilMs < nowMs) this.#used.delete(used)
     if (!constantTimeEqual(signature, sign(meshKey, `shoal http ticket ${text}`))) return false
-    // A peer whose clock is behind takes it for longer, but not for ever.
+    // The upper bound limits how much longer a peer with a slow clock accepts a ticket.
     if (!(endMs > nowMs && endMs < nowMs + 10 * HTTP_SERVER.ticketMs) || this.#used.has(ticket)) return false
     this.#used.set(ticket, endMs)
     return true
   }
 }
 
-/** Takes the same time whatever is given. */
+/** Compares digests, so that the time does not depend on where the strings differ. */
 export function constantTimeEqual(given: string, wanted: string): boolean {
   return timingSafeEqual(digest(given), digest(wanted))
 }

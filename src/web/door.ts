@@ -1,3 +1,7 @@
+/**
+ * The HTTP server of a peer: web UI, JSON API, SQL, metrics and WebHDFS. `page/` runs in the browser. Read `route.ts`,
+ * `request-handler.ts` and `access-control.ts` first.
+ */
 import { createServer, type RequestListener, type Server } from 'node:http'
 import { createServer as createSecureServer } from 'node:https'
 import type { AddressInfo, Socket } from 'node:net'
@@ -16,19 +20,19 @@ import { RequestHandler } from './visitors.ts'
 export interface DoorOptions {
   mesh: Mesh
   meshId: string
-  /** The door asks at each use, so that the token follows a new key. */
+  /** Called at each use, so that the token follows a key rotation. */
   meshKey: () => Uint8Array
   /** Multiaddrs that the peer listens on. The processes that run SQL attach there. */
   addresses: () => string[]
   /** @default loopback, at the first free port from 4040 on */
   at?: Partial<HttpAddress>
-  /** The port to try first where none is given, as that of the last time. */
+  /** The port to try first if `at` has none, such as the last one used. */
   preferredPort?: number | undefined
-  /** `read`: readers need no token. @default nobody comes in without */
+  /** `read`: reads need no token. @default the token is required */
   open?: 'read'
   /**
-   * Names and addresses by which clients may call this door, beside its own. The first stands in its `url` where it listens on all
-   * addresses.
+   * Allowed Host header values, in addition to the machine's addresses. The first is used in `url` when the server
+   * listens on all interfaces.
    */
   hosts?: readonly string[]
   /** PEM. @default plain HTTP */
@@ -45,8 +49,8 @@ export interface Door extends AsyncDisposable {
 }
 
 /**
- * Serves HTTP beside a peer. A port that was asked for and is taken is tried again until it is free.
- * @throws PORT_TAKEN for an address that this machine does not have; what the signal says
+ * Starts a peer's HTTP server. An explicitly requested port is retried until it is free.
+ * @throws PORT_TAKEN for an address that this machine does not have, or the signal's reason
  */
 export async function openDoor(options: DoorOptions): Promise<Door> {
   const { tls, at = {}, signal, log } = options
@@ -56,7 +60,7 @@ export async function openDoor(options: DoorOptions): Promise<Door> {
   const settings = {
     maxHeaderSize: HTTP_SERVER.headerBytes,
     headersTimeout: HTTP_SERVER.headerMs,
-    // Files take as long as they take. `RequestBody` sees to those that stand still.
+    // Uploads may take any time. `RequestBody` enforces an idle timeout instead.
     requestTimeout: 0,
     keepAlive: true,
     keepAliveInitialDelay: HTTP_SERVER.probeAfterMs,
@@ -70,7 +74,7 @@ export async function openDoor(options: DoorOptions): Promise<Door> {
   const onRequest: RequestListener = (request, response) => void handler.handle(request, response)
   server.on('connection', (socket: Socket) => handler.connections.add(socket))
   server.on('request', onRequest)
-  // Else Node asks for the body before anybody has looked at the request.
+  // Otherwise Node sends 100 Continue before the request is authorized.
   server.on('checkContinue', onRequest)
   const unparsed = new ClientErrorHandler(onRequest)
   server.on('clientError', (error: Error, socket: Socket) =>
@@ -85,7 +89,7 @@ export async function openDoor(options: DoorOptions): Promise<Door> {
     await sleep(HTTP_SERVER.portRetryMs, { signal })
   }
   server.on('error', error => log.warn({ error: toWire(error) }, 'a connection could not be accepted'))
-  // It must not keep a process that has nothing else to do.
+  // The server alone must not keep the process alive.
   server.unref()
   const { port } = server.address() as AddressInfo
   const name = host === '0.0.0.0' || host === '::' ? (options.hosts?.[0] ?? HTTP_SERVER.host) : host
@@ -121,7 +125,7 @@ function createHandler(options: DoorOptions, queries: QueryPool): RequestHandler
   return new RequestHandler(access, router, log)
 }
 
-/** A port that was asked for comes again and again. */
+/** The ports to try, in order. A requested port repeats forever. */
 function* ports(requested: number | undefined, preferred: number | undefined): Generator<number> {
   if (requested !== undefined) for (;;) yield requested
   if (preferred !== undefined) yield preferred

@@ -1,6 +1,6 @@
 /**
- * Hadoop's client shows a token only when it finds one for the server in a file of credentials. Such a token has four fields, each
- * behind its length: identifier, password, kind and service. The door's token is the password.
+ * Hadoop's client sends a token only if its credentials file has one for the server. A delegation token has four
+ * length-prefixed fields: identifier, password, kind and service. The access token is the password.
  */
 
 /** `host:port` as Hadoop names a server, or `ha-webhdfs:NAME` for several. */
@@ -38,7 +38,7 @@ function field(value: string | Uint8Array): Buffer {
   return Buffer.concat([count(bytes.length), bytes])
 }
 
-/** Hadoop's number of variable length, up to 65,535: a small one is its own byte, else 0x8e says that two bytes follow. */
+/** Hadoop's VInt, up to 65,535: a small value is one byte, and otherwise 0x8e announces two bytes. */
 function count(value: number): Buffer {
   if (value < 128) return Buffer.of(value)
   const bytes = Buffer.of(0x8e, 0, 0)

@@ -2,7 +2,7 @@ import type { PeerStatus } from '../node/index.ts'
 import { HTTP_SERVER } from './config.ts'
 import { text, type Route, type RouteParts } from './route.ts'
 
-/** For load balancers and container engines, which have no token: they hear a word, and why not. */
+/** Liveness and readiness probes. They need no token, since load balancers and container engines have none. */
 export function healthRoutes({ mesh }: RouteParts): Route[] {
   let cached: { atMs: number; status: Promise<PeerStatus> } | undefined
   const recent = async (): Promise<PeerStatus> => {
@@ -12,7 +12,7 @@ export function healthRoutes({ mesh }: RouteParts): Route[] {
     return await cached.status
   }
   return [
-    // The page of another peer asks this, to find one that lives.
+    // The web UI of other peers probes this during failover.
     { method: 'GET', path: '/healthz', open: true, handle: () => allowCrossOrigin(text('ok')) },
     {
       method: 'GET',

@@ -10,7 +10,7 @@ export interface HttpAddress {
 /** Reads `10.0.0.1:4040`, `[::1]:4040`, `0.0.0.0` or `4040`. @throws CONFIG_INVALID */
 export function parseHttpAddress(text: string, option = '--http'): HttpAddress {
   const isPort = /^\d+$/.test(text)
-  // Of a scheme that it does not know, URL takes neither 80 for the default nor 4040 for an address.
+  // With a custom scheme, URL neither drops port 80 as the default nor parses 4040 as an IPv4 address.
   const url = URL.parse(`shoal://${isPort ? `${HTTP_SERVER.host}:${text}` : text}`)
   if (url !== null && url.hostname !== '' && url.href === `shoal://${url.host}`) {
     const host = url.hostname.replaceAll(/[[\]]/g, '')
@@ -20,7 +20,7 @@ export function parseHttpAddress(text: string, option = '--http'): HttpAddress {
   throw new ShoalError('CONFIG_INVALID', { option, reason }, `${option}: ${reason}`)
 }
 
-/** As it stands in a link: `10.0.0.1:4040`, `[::1]:4040`. */
+/** Formats a URL authority: `10.0.0.1:4040`, `[::1]:4040`. */
 export function hostAndPort(host: string, port: number): string {
   return `${host.includes(':') ? `[${host}]` : host}:${port}`
 }

@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net'
 
 /**
- * Who has a connection. Those of which no request was admitted yet share a few places, so that connections that hang keep nobody
- * out: a new one closes the oldest of them. Admitted ones have places of their own.
+ * Limits open connections. Those without an authorized request share a small pool in which a new one evicts the oldest,
+ * so stalled connections (Slowloris) cannot lock clients out. Admitted connections have a separate limit.
  */
 export class ConnectionLimits {
   readonly #pending = new Map<string, Socket>()
@@ -33,18 +33,18 @@ export class ConnectionLimits {
     })
   }
 
-  /** @returns false when all places of guests are taken */
+  /** @returns false if the limit on admitted connections is reached */
   admit(socket: Socket): boolean {
     const key = keyOf(socket)
     if (this.#admitted.has(key)) return true
     if (this.#admitted.size >= this.#admittedMax) return false
-    // Its connection may have ended while the request was looked at.
+    // The connection may have closed while the request was being checked.
     if (this.#pending.delete(key)) this.#admitted.add(key)
     return true
   }
 }
 
-/** With TLS, requests come from another object than the connection that was accepted, but from the same address. */
+/** Keyed by remote address, because with TLS a request's socket is not the object that was accepted. */
 function keyOf({ remoteAddress, remotePort }: Socket): string {
   return `${remoteAddress} ${remotePort}`
 }

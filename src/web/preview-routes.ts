@@ -36,7 +36,7 @@ async function handlePreview(
   }
 }
 
-/** Where finding the schema takes much more than the first part. */
+/** Refuses inputs whose schema inference would read much more than their first part. */
 async function refuseCostly(mesh: Mesh, entry: FileEntry, signal: AbortSignal): Promise<void> {
   const { path, type, sizeBytes } = entry
   const format = await formatOf(mesh.fs, entry, signal)

@@ -3,8 +3,8 @@ import { ShoalError, untilAborted } from '../base/index.ts'
 import { HTTP_SERVER } from './config.ts'
 
 /**
- * The body of a request. A client that asks before it sends (`Expect: 100-continue`) is told to go on when somebody begins to
- * read. Reading throws TIMEOUT when nothing comes for a while.
+ * A request body with an idle timeout, after which reading throws TIMEOUT. For `Expect: 100-continue`, the interim
+ * response is sent when reading starts.
  */
 export class RequestBody implements AsyncIterable<Uint8Array> {
   readonly #request: IncomingMessage
@@ -28,7 +28,7 @@ export class RequestBody implements AsyncIterable<Uint8Array> {
     const timer = setTimeout(() => {
       if (isWaiting) this.#idle.abort(timeout())
     }, HTTP_SERVER.bodyIdleMs)
-    // A reader that gives up must leave the connection open for the answer that says why.
+    // If the consumer stops early, the connection must stay open for the error response.
     const chunks = this.#request.iterator({ destroyOnReturn: false })
     try {
       for await (const chunk of untilAborted<Uint8Array>(
@@ -47,8 +47,8 @@ export class RequestBody implements AsyncIterable<Uint8Array> {
 }
 
 /**
- * Reads what is left of a body that nobody wanted, for a while: many clients look at the answer only when they have sent all, and
- * would report a broken connection instead of the cause.
+ * Drains an unread body for a limited time. Many clients read the response only after sending everything, and would
+ * otherwise report a broken connection instead of the error.
  */
 export function discardBody(request: IncomingMessage): void {
   if (request.destroyed) return

@@ -1,7 +1,7 @@
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http'
 import type { Mesh } from '../node/index.ts'
 
-/** A request that was let in, as a route sees it. */
+/** An authorized request, as passed to a route. */
 export interface RequestContext {
   readonly request: IncomingMessage
   /** As the client wrote it. Its path is still percent-encoded. */
@@ -9,15 +9,15 @@ export interface RequestContext {
   /** Decoded parts of the path that the route names: `:id`, `*`. */
   readonly params: Readonly<Record<string, string | undefined>>
   /**
-   * Whether the visitor shows the token or its cookie; false for a reader whom only `--http-open read` let in. It turns false when
-   * the mesh's key is replaced, so an answer without end asks again from time to time.
+   * Whether the request has a valid token or cookie; false for an anonymous reader under `--http-open read`. It turns
+   * false after a key rotation, so long-lived responses must recheck it.
    */
   readonly hasToken: () => boolean
-  /** Aborts when the answer is over, the client is gone, or the peer stops. */
+  /** Aborts when the response ends, the client disconnects, or the peer stops. */
   readonly signal: AbortSignal
   /**
-   * The body, once. Only reading it makes a client send it that asked first (`Expect: 100-continue`), so a route may answer
-   * without. @throws TIMEOUT when the body stands still
+   * Can be read once. With `Expect: 100-continue` the client sends it only when it is read, so a route can reply
+   * without receiving it. @throws TIMEOUT if the body stalls
    */
   readonly body: AsyncIterable<Uint8Array>
 }
@@ -26,31 +26,32 @@ export interface Reply {
   /** @default 200 */
   status?: number
   headers?: OutgoingHttpHeaders
-  /** A stream is sent as fast as the client takes it. When it fails, the client sees a broken connection. */
+  /** A stream is sent with backpressure. If it fails, the connection is destroyed. */
   body?: string | Uint8Array | AsyncIterable<string | Uint8Array>
 }
 
-/**
- * One thing that the door answers. GET needs the token, or a door that is open for readers; everything else needs the token.
- */
+/** One endpoint. Every method needs the token, except GET under `--http-open read`. */
 export interface Route {
   method: 'GET' | 'PUT' | 'POST' | 'DELETE'
   /** `/jobs/:id/events`, `/files/*` */
   path: string
-  /** Anybody may ask. @default false */
+  /** Needs no authentication. @default false */
   open?: true
-  /** What it throws becomes an answer with a fitting status and the error as `--json` prints it. */
+  /** A thrown error becomes a reply with a matching status, and the error as `--json` prints it. */
   handle(context: RequestContext): Reply | Promise<Reply>
-  /** Answers what was thrown, where a protocol has its own form for that. */
+  /** Formats a thrown error, for protocols with their own error format. */
   onError?: (error: unknown, request: IncomingMessage) => Reply
-  /** Answers a visitor who is not let in, likewise. @default a line of text */
+  /** Formats an access denial. @default plain text */
   onDenied?: (message: string, status: number) => Reply
 }
 
-/** What routes may use. */
+/** Dependencies of the routes. */
 export interface RouteParts {
   mesh: Mesh
-  /** Makes a ticket for `?token=` at any door of the mesh. It is worth the token, so only a visitor who `hasToken` may get one. */
+  /**
+   * Creates a login ticket for `?token=` on any peer. It can be exchanged for the token, so check `hasToken` before
+   * sending one.
+   */
   ticket: () => string
 }
 

@@ -1,7 +1,7 @@
 import findMyWay from 'find-my-way'
 import type { Route } from './route.ts'
 
-/** A route that fits a request, with the decoded parts of its path. */
+/** A matched route, with its decoded path parameters. */
 export interface RouteMatch {
   route: Route
   params: Record<string, string | undefined>

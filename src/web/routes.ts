@@ -7,7 +7,6 @@ import type { Route, RouteParts } from './route.ts'
 import { sqlRoutes, type SqlParts } from './sql/sql-routes.ts'
 import { webHdfsRoutes } from './webhdfs/webhdfs-routes.ts'
 
-/** All that the door answers. */
 export function allRoutes(parts: RouteParts & SqlParts): Route[] {
   return [
     ...healthRoutes(parts),

@@ -5,7 +5,7 @@ import { HTTP_SERVER } from './config.ts'
 import { discardBody } from './request-body.ts'
 import { json, type Reply } from './route.ts'
 
-/** For all answers, unless they say otherwise: what users stored must not run as part of our page. */
+/** Default security headers. Stored files must never execute in the web UI's origin. */
 const HEADERS = {
   'cache-control': 'no-store',
   'content-security-policy': "default-src 'none'; frame-ancestors 'none'",
@@ -14,7 +14,7 @@ const HEADERS = {
   'x-content-type-options': 'nosniff',
 } as const
 
-/** Sends an answer, a stream as fast as the client takes it. @throws what the stream does, and TIMEOUT when nobody reads */
+/** Sends a reply, with backpressure for streams. @throws the stream's error, and TIMEOUT if the client stops reading */
 export async function sendReply(
   request: IncomingMessage,
   response: ServerResponse,

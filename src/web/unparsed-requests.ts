@@ -3,7 +3,7 @@ import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { HTTP_SERVER } from './config.ts'
 
-/** What Node's parser says of a request that it does not take. */
+/** The error of a `clientError` event. */
 interface ParseError extends Error {
   code?: string
   /** The bytes that it has read last. */
@@ -17,23 +17,23 @@ const STATUS: Partial<Record<string, number>> = {
 }
 
 /**
- * Answers requests that Node's parser refuses. Most get a status. But Hadoop's client writes letters beyond ASCII into the path as
- * they are, and HDFS takes that: such a request is percent-encoded and parsed again, and is then admitted or not like any other.
+ * Handles requests that Node's parser rejects. Most get an error status. But Hadoop's client sends non-ASCII paths
+ * unescaped, which HDFS accepts: such a request is percent-encoded, parsed again, and authorized like any other.
  */
 export class ClientErrorHandler {
-  /** It listens nowhere. */
+  /** Used only for parsing; it never listens. */
   readonly #parser: Server
   readonly #handled = new WeakSet<Socket>()
 
   constructor(onRequest: RequestListener) {
     this.#parser = createServer({ maxHeaderSize: HTTP_SERVER.headerBytes }, (request, response) => {
-      // The connection's own parser cannot go on after its error.
+      // The connection's own parser is unusable after its error.
       response.shouldKeepAlive = false
       onRequest(request, response)
     })
   }
 
-  /** @param waiting the answers that the connection has not got whole yet */
+  /** @param waiting the connection's unfinished responses */
   handle(error: ParseError, socket: Socket, waiting: readonly { headersSent: boolean }[]): void {
     if (this.#handled.has(socket)) return
     this.#handled.add(socket)
@@ -43,14 +43,17 @@ export class ClientErrorHandler {
       return
     }
     const status = STATUS[error.code ?? ''] ?? 400
-    // In the middle of an answer it would be taken for bytes of a file.
+    // In the middle of a response, the status line would be read as file content.
     if (socket.writable && !waiting.some(response => response.headersSent))
       socket.write(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nConnection: close\r\n\r\n`)
     socket.destroy()
   }
 }
 
-/** Only for exactly one whole request without a body. Hadoop sends bodies to the addresses that the door gave it. */
+/**
+ * Handles only a single complete request without a body. Hadoop sends bodies to our redirect URLs, which are already
+ * encoded.
+ */
 function encodedHead({ code, rawPacket }: ParseError): Buffer | undefined {
   const head = rawPacket?.toString('latin1') ?? ''
   if (code !== 'HPE_INVALID_URL' || !/^[A-Z]+ \/.*\r\n(?:.+\r\n)+\r\n$/.test(head)) return undefined
@@ -61,7 +64,7 @@ function encodedHead({ code, rawPacket }: ParseError): Buffer | undefined {
   return Buffer.from(encoded, 'latin1')
 }
 
-/** A connection that has brought this head, and writes to the socket. */
+/** A fake connection that reads `head` and writes to the real socket. */
 function replayStream(socket: Socket, head: Buffer): Duplex {
   const stream = new Duplex({
     read() {},

@@ -9,14 +9,14 @@ import { text, type Reply } from './route.ts'
 import type { RouteMatch, Router } from './router.ts'
 import { errorReply, sendReply } from './send-answer.ts'
 
-/** Looks at each request, lets it in or not, and answers it. */
+/** Validates, authorizes and routes each request, and sends its reply. */
 export class RequestHandler {
   readonly connections = new ConnectionLimits(HTTP_SERVER)
   readonly #access: AccessControl
   readonly #router: Router
   readonly #log: Logger
   #stopped: ShoalError | undefined
-  /** The open answers of each connection, and what calls each off. */
+  /** The unfinished responses of each connection, with their abort controllers. */
   readonly #open = new Map<Socket, Map<ServerResponse, AbortController>>()
 
   constructor(access: AccessControl, router: Router, log: Logger) {
@@ -25,7 +25,6 @@ export class RequestHandler {
     this.#log = log
   }
 
-  /** The answers that a connection has not got whole yet. */
   pendingResponses(socket: Socket): ServerResponse[] {
     return [...(this.#open.get(socket)?.keys() ?? [])]
   }
@@ -41,7 +40,7 @@ export class RequestHandler {
     if (known !== undefined) return known
     const responses = new Map<ServerResponse, AbortController>()
     this.#open.set(socket, responses)
-    // An answer that waits behind another one hears nothing of the end of its connection.
+    // A pipelined response that is still queued gets no 'close' event of its own.
     socket.once('close', () => {
       this.#open.delete(socket)
       for (const reply of responses.values()) reply.abort(clientGone())
@@ -68,7 +67,7 @@ export class RequestHandler {
     } catch (error) {
       if (!signal.aborted)
         this.#log.debug({ url: pathOf(request), error: toWire(error) }, 'a response was aborted')
-      // What has begun cannot be taken back. The client must see that it is not whole.
+      // The status may already be sent, so only a broken connection shows the client that the response is incomplete.
       socket.destroy()
     }
   }
@@ -116,7 +115,6 @@ function clientGone(): ShoalError {
   return new ShoalError('CANCELLED', { what: 'the answer: its reader is gone' })
 }
 
-/** The connection ends with this answer. */
 function withConnectionClose(reply: Reply): Reply {
   return { ...reply, headers: { ...reply.headers, connection: 'close' } }
 }

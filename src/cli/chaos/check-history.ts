@@ -13,7 +13,7 @@ import { EXIT_FAILED } from '../terminal/error-report.ts'
 import type { Settings } from '../settings.ts'
 import { print, printJson } from '../terminal/terminal.ts'
 
-/** Sets the exit code: 0 only when the history is linearizable; undecided is not. */
+/** Exits with 0 only if the history is proven linearizable; an undecided check fails. */
 export async function checkHistory(file: string, model: ModelName, settings: Settings): Promise<void> {
   const result = checked(model, await readHistory(file))
   if (settings.json) printJson(result)

@@ -12,24 +12,24 @@ export interface FaultContext {
   directory: MeshDirectory
   random: Random
   recorder: HistoryRecorder
-  /** Directory of the mesh in which only harms write files. */
+  /** Mesh directory reserved for the files that faults write. */
   path: string
   round: number
   workers: number
-  /** True when peers that are started again should obey orders. */
+  /** Whether restarted peers get `--allow-chaos`. */
   allowChaos: boolean
   attach: (peer: RunningPeer | undefined, signal: AbortSignal) => Promise<Mesh>
   signal: AbortSignal
 }
 
-/** Bounds for the time that a peer stays dead, paused, cut off or without a disk. */
+/** Bounds on how long a peer stays killed, paused, partitioned or out of disk space. */
 const FAULT_MS_MIN = 1_000
 const FAULT_MS_MAX = 6_000
 const CORRUPT_FILE_BYTES = 200_000
 
 type Fault = (peers: readonly RunningPeer[], context: FaultContext) => Promise<string>
 
-/** Each harm begins, ends, and says what it was. */
+/** Each function injects a fault, heals it, and returns a description. */
 const FAULTS: Record<FaultName, Fault> = {
   kill,
   'kill-worker': killOneWorker,
@@ -39,7 +39,7 @@ const FAULTS: Record<FaultName, Fault> = {
   fill,
 }
 
-/** Does one harm. @returns what was done, for people @throws when the mesh did not recover from it */
+/** @returns a description of the fault. @throws if the mesh did not recover from it */
 export async function injectFault(name: FaultName, context: FaultContext): Promise<string> {
   const peers = shuffled(context.random, await runningPeers(context.directory))
   return await FAULTS[name](peers, context)
@@ -55,7 +55,7 @@ async function kill(peers: readonly RunningPeer[], context: FaultContext): Promi
   return `killed ${name}, started it again after ${ms} ms`
 }
 
-/** Costs a job some time, and nobody else anything. */
+/** A worker crash may only slow its job down; no peer may exit. */
 async function killOneWorker(peers: readonly RunningPeer[], context: FaultContext): Promise<string> {
   const mesh = await context.attach(undefined, context.signal)
   let done: string
@@ -71,7 +71,6 @@ async function killOneWorker(peers: readonly RunningPeer[], context: FaultContex
   throw new ShoalError('INTERNAL', { reason }, reason)
 }
 
-/** Starts a peer of the local mesh that does not run. */
 export async function restartPeer(
   { directory, workers, allowChaos }: Pick<FaultContext, 'directory' | 'workers' | 'allowChaos'>,
   name: string,
@@ -123,7 +122,7 @@ async function fill(peers: readonly RunningPeer[], context: FaultContext): Promi
   return `filled the disk of ${peer.name} for ${ms} ms`
 }
 
-/** Flips a byte in one copy of a new file, and reads the file through the peer that has this copy. */
+/** Flips a bit in one replica of a new file, and reads the file through that replica's holder. */
 async function corrupt(peers: readonly RunningPeer[], context: FaultContext): Promise<string> {
   const { random, recorder, directory, signal } = context
   const path = `${context.path}/${context.round}`
@@ -210,7 +209,6 @@ async function textOf(source: AsyncIterable<Uint8Array>): Promise<string> {
   return Buffer.concat(chunks).toString()
 }
 
-/** Draws one of the actions. */
 export function pickFault(random: Random, names: readonly FaultName[]): FaultName {
   return pick(random, names) ?? 'kill'
 }

@@ -4,21 +4,21 @@ import { ShoalError, sleep } from '../../base/index.ts'
 import type { Mesh } from '../../node/index.ts'
 import type { RunningPeer } from '../peer/local-peers.ts'
 
-/** Tasks of each job for each worker: enough for all to have one when a worker is chosen. */
+/** Enough that every worker is busy when the victim is chosen. */
 const TASKS_PER_WORKER = 4
-/** How long a task computes at least. Its worker is found within a few looks. */
+/** Minimum CPU time of a task, so that a few polls find its worker. */
 const TASK_MS = 250
 const POLL_MS = 10
-/** Long enough that no worker does the tasks of its neighbours, too. */
+/** Long enough that every worker gets one of the tasks that report its pid. */
 const PID_TASK_MS = 20
 const ROWS = 10_000
 const KEYS = 97
-/** What the process of a worker runs. */
+/** Matches a worker's command line. */
 const WORKER_PROGRAM = /task-worker/
 
 /**
- * Ends the process of one worker while it computes a task of a job. @returns what was done, for people
- * @throws when the answer of the job is wrong, and CONFIG_INVALID when no peer here has workers that are processes
+ * Kills one worker process while it runs a task. @returns a description of the fault
+ * @throws if the job's result is wrong, and CONFIG_INVALID if no local peer runs its workers as processes
  */
 export async function killWorker(
   mesh: Mesh,
@@ -26,7 +26,7 @@ export async function killWorker(
   { workers, signal }: { workers: number; signal: AbortSignal },
 ): Promise<string> {
   const tasks = TASKS_PER_WORKER * workers * peers.length
-  // Spare processes compute nothing, and look like workers from outside. So the workers themselves say who they are.
+  // Spare processes look like workers from outside but run no tasks, so the workers report their own pids.
   const known = await mesh
     .range(0, tasks, 1, tasks)
     .map(() => {
@@ -41,7 +41,7 @@ export async function killWorker(
 
   const over = new AbortController()
   const answer = sums(mesh, tasks, signal).finally(() => over.abort())
-  // Its failure is told below, after the search for a victim.
+  // A failure is rethrown below, after the search for a victim.
   answer.catch(() => {})
   let victim: (typeof candidates)[number] | undefined
   while (victim === undefined && !over.signal.aborted) {
@@ -57,7 +57,7 @@ export async function killWorker(
   return `killed worker ${victim.pid} of ${victim.peer.name} during a job, whose answer is right`
 }
 
-/** A job with a shuffle, each task of which keeps its worker's processor busy for a while. */
+/** A shuffle job whose tasks are CPU-bound. */
 async function sums(mesh: Mesh, tasks: number, signal: AbortSignal): Promise<(readonly [number, number])[]> {
   const pairs = await mesh
     .range(0, ROWS, 1, tasks)
@@ -71,7 +71,7 @@ async function sums(mesh: Mesh, tasks: number, signal: AbortSignal): Promise<(re
   return pairs.toSorted(([left], [right]) => left - right)
 }
 
-/** Keeps the processor busy: a worker that waits looks idle. */
+/** Spins, because a sleeping worker looks idle. */
 function compute(ms: number): void {
   const untilMs = performance.now() + ms
   while (performance.now() < untilMs);
@@ -83,7 +83,7 @@ function expectedSums(): [number, number][] {
   return found
 }
 
-/** Numbers that workers of other machines say may be those of anything here. */
+/** A pid reported by a worker on another machine may belong to any local process. */
 function isWorkerOf(peer: RunningPeer, pid: number): boolean {
   const stat = statOf(pid)
   return stat?.parent === peer.pid && WORKER_PROGRAM.test(stat.command)

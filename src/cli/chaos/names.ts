@@ -1,4 +1,4 @@
-/** What `--actions` may name. */
+/** Values of `--actions`. */
 export const FAULTS = ['kill', 'kill-worker', 'pause', 'cut', 'corrupt', 'fill'] as const
 export type FaultName = (typeof FAULTS)[number]
 

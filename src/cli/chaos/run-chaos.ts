@@ -32,18 +32,15 @@ export interface ChaosOptions {
   yes?: boolean
 }
 
-/** How long the mesh may take after a harm, until all peers are up, agree on a leader and have their voters. */
+/** Time allowed after a fault until all peers are up, a leader is elected and the voter set is complete. */
 const HEAL_TIMEOUT_MS = 60_000
 const POLL_MS = 100
 const ATTACH_TIMEOUT_MS = 4_000
-/** Time between harms, in which clients write what the next harm can hit. */
+/** Pause between faults, in which clients write data for the next fault to hit. */
 const WORK_MS = 1_000
 const SHOWN_MAX = 5
 
-/**
- * Harms the local mesh and gives the verdict. The exit code is 1 when a promise was broken. It touches local peers
- * only.
- */
+/** Injects faults into the local peers, and no others. Exits with 1 if a guarantee was violated. */
 export async function runChaos(options: ChaosOptions, settings: Settings): Promise<void> {
   const directory = options.dir === undefined ? MeshDirectory.find() : inside(options.dir)
   const peers = directory === undefined ? [] : await runningPeers(directory)
@@ -85,9 +82,9 @@ interface Verdict {
   lost: string[]
   wrongBytes: number
   linearizable: 'linearizable' | 'violated' | 'undecided'
-  /** Longest time from the end of a harm until the mesh agreed again. */
+  /** Longest time from the end of a fault until the mesh had recovered. */
   healMsMax: number
-  /** Problems, for people. */
+  /** Human-readable violations. `kept` is true if there are none. */
   problems: string[]
 }
 
@@ -138,7 +135,7 @@ async function runRounds({ directory, names, seed, options, signal }: ChaosRun):
     }
   } catch (error) {
     if (error instanceof ShoalError && error.code === 'CONFIG_INVALID') throw error
-    // Ctrl-C ends the run early. What was done until then is checked all the same.
+    // Ctrl-C ends the run early, but the history so far is still checked.
     if (!(error instanceof Interrupted)) problems.push(`round ${rounds + 1}: ${String(error)}`)
   } finally {
     await restoreAllPeers(directory, names, { workers, allowChaos })
@@ -196,7 +193,7 @@ function notLocal(): ShoalError {
   )
 }
 
-/** Asks whether to harm this mesh. @throws CANCELLED unless the answer is yes, CONFIG_INVALID without a terminal */
+/** Asks for confirmation. @throws CANCELLED unless the answer is yes, CONFIG_INVALID without a terminal */
 async function confirm(directory: MeshDirectory, peers: readonly RunningPeer[]): Promise<void> {
   if (process.stdin.isTTY !== true) {
     const reason = 'there is no terminal'
@@ -251,7 +248,7 @@ function roundRobinAttach(directory: MeshDirectory, client: number): (signal: Ab
   }
 }
 
-/** Finds out how the peers run, so that they are started again in the same way. */
+/** Detects the peers' options, so that restarts can repeat them. */
 async function detectPeerOptions(
   directory: MeshDirectory,
   names: readonly string[],
@@ -260,7 +257,7 @@ async function detectPeerOptions(
   await using mesh = await attachTo(directory, undefined, signal)
   const { workers } = await mesh.status({ signal })
   const shares = Math.max(1, Math.floor(availableParallelism() / names.length))
-  // Peers answer this order, which does nothing, only if they obey orders.
+  // This no-op request succeeds only on peers started with `--allow-chaos`.
   const allowChaos = await mesh.cutOff([], 0, { signal }).then(
     () => true,
     () => false,
@@ -302,7 +299,7 @@ function unmetCondition(status: PeerStatus, names: readonly string[]): string | 
   return away.length > 0 ? `${away.join(', ')} away` : undefined
 }
 
-/** Continues and starts all peers, however the run ended. */
+/** Resumes paused peers and restarts killed ones, however the run ended. */
 async function restoreAllPeers(
   directory: MeshDirectory,
   names: readonly string[],

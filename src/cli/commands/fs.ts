@@ -6,7 +6,7 @@ import { listingCommands } from './fs/listings.ts'
 import { readingCommands } from './fs/readers.ts'
 import { transferCommands } from './fs/transfers.ts'
 
-/** `shoal fs …`: the files of the mesh, by the names that HDFS gave its commands. */
+/** `shoal fs …`. The subcommands are named after those of `hdfs dfs`. */
 export function fsCommand(): CommandType {
   const fs = new Command('fs').description('Work with files, as with `hdfs dfs`.')
   const all = [

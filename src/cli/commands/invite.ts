@@ -64,7 +64,7 @@ export function joinCommand(): Command {
     async (words: string[], all: JoinOptions, self: Command) => {
       const options: JoinOptions = Object.fromEntries(Object.entries(all).filter(([name]) => own.has(name)))
       const { joinMesh } = await import('../mesh/mesh-join.ts')
-      // A code that was wrapped on its way arrives as several words.
+      // A code that was line-wrapped arrives as several words.
       await joinMesh(words.length === 0 ? undefined : words.join(''), options, settingsOf(self))
     },
   )

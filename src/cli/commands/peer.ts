@@ -5,7 +5,7 @@ import { byteCount, settingsOf, several, shared, wholeNumber, numberFrom } from 
 import { givenOptions } from '../option-sources.ts'
 import type { PeerProcessOptions } from '../peer/peer-process.ts'
 
-/** A smaller log would not hold what a peer says at its start. */
+/** A smaller log would not hold a peer's start-up messages. */
 const LOG_BYTES_MIN = 64 * 1024
 
 export function peerCommand(): CommandType {

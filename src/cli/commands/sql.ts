@@ -47,7 +47,7 @@ export function sqlCommand(): Command {
   })
 }
 
-/** A parser for options that gather `NAME=TEXT`. */
+/** A parser for repeatable `NAME=TEXT` options. */
 function named(option: string): (text: string, before?: Record<string, string>) => Record<string, string> {
   return (text, before = {}) => {
     const at = text.indexOf('=')

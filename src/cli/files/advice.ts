@@ -1,6 +1,6 @@
 import { ShoalError, type ErrorCode } from '../../base/errors.ts'
 
-/** Adds to the mesh's refusal which option of this very command would change it. */
+/** Appends a command-specific hint to errors with the given codes. */
 export async function withAdvice<T>(
   work: Promise<T>,
   advice: Partial<Record<ErrorCode, string>>,
@@ -15,7 +15,7 @@ export async function withAdvice<T>(
   }
 }
 
-/** For what writes files of the mesh. */
+/** Hints for commands that write mesh files. */
 export function writeAdvice({
   overwrite,
   parents,

@@ -7,7 +7,7 @@ import { humanBytes, humanMs } from '../terminal/units.ts'
 import { withAdvice } from './advice.ts'
 import { noteDegraded } from './moved.ts'
 
-/** `shoal fs append`: all given files as one addition. */
+/** `shoal fs append`: appends all sources in one atomic operation. */
 export async function appendFiles(
   locals: readonly string[],
   path: string,
@@ -33,7 +33,7 @@ export async function appendFiles(
       }
     }
     const adding = mesh.fs.append(path, all(), { signal }).catch((error: unknown) => {
-      // The mesh only learns that the bytes stopped; why is known here.
+      // The mesh only sees the stream end; the local error has the cause.
       throw failure.error ?? error
     })
     const unknown = '`shoal fs stat` shows whether the bytes arrived'

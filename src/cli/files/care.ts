@@ -90,7 +90,7 @@ export async function deleteSnapshot(directory: string, name: string, settings: 
   })
 }
 
-/** `shoal fs setrep`. With `wait` until all copies are there. */
+/** `shoal fs setrep`. It does not wait for re-replication. */
 export async function setReplication(
   replicas: number,
   patterns: readonly string[],
@@ -108,7 +108,7 @@ export async function setReplication(
   })
 }
 
-/** `shoal fs chmod` and `chown`: kept for people and other systems; nothing enforces it. */
+/** `shoal fs chmod` and `chown`. The attributes are recorded but not enforced. */
 export async function setAttributes(
   attributes: { mode?: number; owner?: string; group?: string },
   patterns: readonly string[],
@@ -159,7 +159,7 @@ export async function touch(
   })
 }
 
-/** `shoal fs df`: the disks of the peers, and what the files take of them. */
+/** `shoal fs df`. */
 export async function showDisks(options: { bytes?: boolean }, settings: Settings): Promise<void> {
   await attached(settings, async (mesh, signal) => {
     const [{ peers }, usage] = await Promise.all([

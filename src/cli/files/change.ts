@@ -101,7 +101,7 @@ export async function remove(
   })
 }
 
-/** One path has one answer, several have a list. */
+/** JSON output is a single value for one path, and an array for several. */
 export function oneOrAll<T>(answers: readonly T[]): T | readonly T[] {
   return answers.length === 1 ? answers[0]! : answers
 }

@@ -8,7 +8,7 @@ import type { Settings } from '../settings.ts'
 import { print, printJson } from '../terminal/terminal.ts'
 import { consistency, expandAll } from './paths.ts'
 
-/** `shoal fs test` could not find out: neither yes (0) nor no (1). */
+/** Exit code of `shoal fs test` when the result is unknown: neither true (0) nor false (1). */
 export const EXIT_UNKNOWN = 3
 
 export type TestName = 'exists' | 'directory' | 'file' | 'notEmpty' | 'empty'
@@ -21,7 +21,7 @@ const TESTS: Record<TestName, (entry: FileEntry) => boolean> = {
   empty: ({ type, sizeBytes }) => type === 'file' && sizeBytes === 0,
 }
 
-/** `shoal fs test`: says yes with exit code 0, no with 1. All tests must hold. */
+/** `shoal fs test`: exits with 0 if all tests hold, and otherwise with 1. */
 export async function testPath(path: string, tests: readonly TestName[], settings: Settings): Promise<void> {
   try {
     const holds = await attached(settings, async (mesh, signal) => {

@@ -16,13 +16,13 @@ const UNITS: Record<string, number> = {
 export interface FindExpression {
   paths: string[]
   tests: Test[]
-  /** `-newer`: a path whose time is not known yet. */
+  /** Operands of `-newer`. The caller looks up their modification times. */
   newerThan: string[]
 }
 
 /**
- * The words behind `find`: paths first, then tests that must all hold. As in HDFS and Unix: `-name` and `-iname` with a pattern, `-type f|d`, `-size
- * [+-]N[ckMGT]`, `-newer PATH`, `-print`; two dashes do as well as one.
+ * Parses the arguments of `find`: paths, then tests that must all hold. As in HDFS and Unix, these are `-name` and
+ * `-iname` with a pattern, `-type f|d`, `-size [+-]N[ckMGT]`, `-newer PATH` and `-print`, with one dash or two.
  * @throws CONFIG_INVALID
  */
 export function parseFind(words: readonly string[]): FindExpression {

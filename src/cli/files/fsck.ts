@@ -24,7 +24,10 @@ export interface FsckSums {
   bad: number
   partitions: number
   sizeBytes: number
-  /** Numbers of partitions by what is wrong with them. Bad copies are in `corrupt`, those of peers that do not answer in `inDoubt`. */
+  /**
+   * This and the next two count partitions. `corrupt` counts bad replicas, and `inDoubt` replicas on unresponsive
+   * peers.
+   */
   underReplicated: number
   missing: number
   short: number
@@ -33,8 +36,8 @@ export interface FsckSums {
 }
 
 /**
- * `healthy`: everything has as many good copies as wanted. `degraded`: something has too few, but all can be read.
- * `damaged`: something has no living copy.
+ * `healthy`: fully replicated. `degraded`: under-replicated, but all data is readable. `damaged`: some partition has no
+ * live replica.
  */
 export type Verdict = 'healthy' | 'degraded' | 'damaged'
 
@@ -44,8 +47,8 @@ const SHOW_EVERY_FILES = 500
 const EXPLAINED_MAX = 200
 
 /**
- * `shoal fs fsck`. It reads the namespace page by page, so it holds nobody up. The exit code is 0 only when all is
- * healthy.
+ * `shoal fs fsck`. It pages through the namespace, so it does not block other requests. Exits with 0 only if everything
+ * is healthy.
  */
 export async function fsck(path: string, options: FsckOptions, settings: Settings): Promise<void> {
   await attached(settings, async (mesh, signal) => {
@@ -53,7 +56,7 @@ export async function fsck(path: string, options: FsckOptions, settings: Setting
     const sums = noSums()
     const reported: CheckedFile[] = []
     const unheard = unresponsivePeers(mesh, signal)
-    // When the examination fails, that is the one error to tell.
+    // If the check fails too, only its error is reported.
     unheard.catch(() => {})
     const onChecked = (): void => {
       if (sums.files % SHOW_EVERY_FILES === 0) line.show(`${path}: ${counted(sums.files, 'file')} checked …`)
@@ -89,12 +92,12 @@ type ReadOptions = { signal: AbortSignal; consistency?: 'stale' }
 
 interface CheckOptions extends FsckOptions {
   read: ReadOptions
-  /** Sums that the walk fills. */
+  /** Updated during the walk. */
   sums: FsckSums
   onChecked?: () => void
 }
 
-/** Gives the files to list: all if asked for, else the unhealthy ones, the first of them with their partitions. */
+/** Yields the unhealthy files, or all on request. The first `EXPLAINED_MAX` unhealthy ones include their partitions. */
 async function* checkFiles(
   mesh: MeshOperations,
   path: string,
@@ -126,7 +129,7 @@ async function blocksOf(
   return undefined
 }
 
-/** Living peers that did not say which of their copies are bad. */
+/** Live peers that did not report their bad replicas. */
 async function unresponsivePeers(mesh: MeshOperations, signal: AbortSignal): Promise<string[]> {
   const { peers } = await mesh.fs.blockHealth({ signal })
   return peers.flatMap(({ name, health }) => (health === undefined ? [name] : []))
@@ -161,7 +164,7 @@ export function verdictOf(
   return found.underReplicated + found.short + found.corrupt > 0 ? 'degraded' : 'healthy'
 }
 
-/** A line for the file, and one for each partition that is not well, or for all partitions if asked for. */
+/** One line for the file, and one for each unhealthy partition, or for every partition on request. */
 export function describeChecked(file: CheckedFile, options: FsckOptions): string[] {
   const { path, sizeBytes, partitions, replication, blocks = [] } = file
   const size = `${humanBytes(sizeBytes)} in ${counted(partitions, 'partition')}, ×${replication}`
@@ -188,7 +191,7 @@ function describeBlock(block: CheckedBlock, options: FsckOptions): string {
   const { index, blockId, bytes, wanted, holders } = block
   const good = namesOf(block, 'good')
   const texts = [`partition ${index}: ${good.length} of ${counted(wanted, 'replica')}`]
-  // Only these peers can bring the partition back when no good copy is left.
+  // If no good replica is left, only these peers can restore the partition.
   const dead = namesOf(block, 'dead')
   if (dead.length > 0) {
     const isMissing = good.length === 0

@@ -14,7 +14,7 @@ import { consistency, expandAll } from './paths.ts'
 
 const FILES_AT_ONCE = 8
 
-/** `shoal fs get` with an `s3://` target. Each object appears whole or not at all. */
+/** `shoal fs get` with an `s3://` target. Each object appears atomically. */
 export async function getToS3(
   paths: readonly string[],
   to: string,
@@ -78,7 +78,7 @@ function under(prefix: string, name: string): string {
   return prefix === '' || prefix.endsWith('/') ? prefix + name : `${prefix}/${name}`
 }
 
-/** They are uploaded at the same time, so neither would find the other. */
+/** Uploads run concurrently, so the existence check would miss two files with the same key. */
 function refuseDuplicateKeys(files: readonly { file: FileEntry; key: string }[]): void {
   for (const [key, [first, ...others]] of Map.groupBy(files, ({ key }) => key)) {
     const other = others.find(({ file }) => file.path !== first?.file.path)

@@ -28,7 +28,7 @@ export interface GetOptions {
   quiet?: boolean
 }
 
-/** `shoal fs get`. Local files appear whole or not at all. */
+/** `shoal fs get`. Each local file appears atomically. */
 export async function getFiles(
   paths: readonly string[],
   local: string | undefined,
@@ -123,7 +123,7 @@ async function sizeOf(
   return { bytes: sizeBytes - leftOut.bytes, files: files - leftOut.files }
 }
 
-/** Several go into a folder that is there; one goes into it too, or takes the very name. */
+/** Several entries need a directory as the target. A single entry may also take the target as its name. */
 async function localTarget(
   local: string,
   entries: readonly FileEntry[],
@@ -131,7 +131,7 @@ async function localTarget(
 ): Promise<(index: number) => string> {
   const names = entries.map(({ name }) => name || 'root')
   if (entries.length === 1) {
-    // `get /data .` is to be ./data, and `get /data copy` the folder copy, as `cp -r` does it.
+    // As with `cp -r`, `get /data .` creates ./data, and `get /data copy` creates ./copy.
     const target = await targetIn(local, names[0]!)
     return () => target
   }

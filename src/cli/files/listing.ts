@@ -50,9 +50,7 @@ export async function list(
   })
 }
 
-/**
- * The path that the entry would have directly in this directory. It differs when the entry lies deeper or elsewhere.
- */
+/** The path that the entry would have as a direct child of `directory`. */
 function entryPath(path: string, directory: string): string {
   return `${directory.replace(/\/+$/, '')}/${path.slice(path.lastIndexOf('/') + 1)}`
 }
@@ -153,7 +151,10 @@ function octal(mode: number): string {
   return mode.toString(8).padStart(3, '0')
 }
 
-/** The letters of HDFS: `%n` name, `%N` path, `%F` type, `%b` bytes, `%o` partition size, `%r` copies, `%y` and `%Y` time (UTC, milliseconds), `%a` mode, `%u` owner, `%g` group. */
+/**
+ * HDFS's format specifiers: `%n` name, `%N` path, `%F` type, `%b` bytes, `%o` partition size, `%r` replication factor,
+ * `%y` and `%Y` time (UTC, milliseconds), `%a` mode, `%u` owner, `%g` group.
+ */
 export function formatted(entry: FileEntry, format: string): string {
   const values: Record<string, () => string> = {
     n: () => entry.name,
@@ -172,7 +173,7 @@ export function formatted(entry: FileEntry, format: string): string {
   return format.replaceAll(/%(.)/g, (whole, letter: string) => values[letter]?.() ?? whole)
 }
 
-/** `shoal fs du`: what is in a directory, entry by entry, and the sum. */
+/** `shoal fs du`: the usage of each entry of a directory, and the total. */
 export async function showUsage(
   patterns: readonly string[],
   options: { summary?: boolean; bytes?: boolean },
@@ -221,7 +222,7 @@ export async function countEntries(
     for (const { path, type } of await expandAll(mesh, patterns, signal, settings)) {
       const { files, directories, sizeBytes } = await mesh.fs.usage(path, reading)
       const counts = { path, directories: directories + (type === 'directory' ? 1 : 0), files, sizeBytes }
-      // Quotas are of directories.
+      // Only directories have quotas.
       const isLimited = options.quota === true && type === 'directory'
       const quota = isLimited ? { quota: await mesh.fs.quota(path, reading) } : {}
       all.push({ ...counts, ...quota })
@@ -232,7 +233,7 @@ export async function countEntries(
     }
     const size = options.human === true ? humanBytes : String
     const wide = (text: string | number): string => String(text).padStart(12)
-    // As HDFS orders them: limit and what is left of it, of names and of bytes.
+    // HDFS's column order.
     const limits = ['NAME LIMIT', 'LEFT', 'BYTE LIMIT', 'LEFT']
     const titles = [...(options.quota === true ? limits : []), 'DIRS', 'FILES', 'BYTES']
     if (options.header === true) print([...titles.map(wide), ' PATH'].join(''))

@@ -8,7 +8,7 @@ import { print, printBytes, printJson } from '../terminal/terminal.ts'
 import { counted, humanBytes, humanMs } from '../terminal/units.ts'
 import { consistency, expandAll } from './paths.ts'
 
-/** `shoal fs getmerge`: the files of directories, one behind the other, as one local file. */
+/** `shoal fs getmerge`: concatenates files into one local file. */
 export async function mergeFiles(
   paths: readonly string[],
   local: string,
@@ -23,7 +23,7 @@ export async function mergeFiles(
       if (entry.type === 'file') parts.push(entry)
       else {
         const below = await mesh.fs.ls(entry.path, reading)
-        // Hidden ones are no data, for datasets neither.
+        // Hidden files are skipped, as when an RDD reads the directory.
         parts.push(...below.filter(({ type, name }) => type === 'file' && !/^[._]/.test(name)))
       }
     }

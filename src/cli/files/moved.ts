@@ -5,10 +5,10 @@ import type { Settings } from '../settings.ts'
 import { note, print, printJson } from '../terminal/terminal.ts'
 import { counted, humanBytes, humanMs } from '../terminal/units.ts'
 
-/** What the mesh says of partitions with fewer copies than wanted. */
+/** The part of a reply that reports under-replicated partitions. */
 type Degraded = Pick<Partial<PutReply>, 'degraded' | 'fullDisks'>
 
-/** Collects what one command moved, and what it left out. */
+/** Totals of the files that one command transferred, skipped or failed on. */
 export class TransferSummary {
   #files = 0
   #bytes = 0
@@ -39,7 +39,7 @@ export class TransferSummary {
     this.#failed.push({ path, error })
   }
 
-  /** Prints the sum, and everything that was left out. Failures make the command fail. */
+  /** Prints the totals and each skipped or failed file. Any failure sets the exit code. */
   report(target: string, tookMs: number, settings: Settings): void {
     if (this.#failed.length > 0) process.exitCode = EXIT_FAILED
     if (settings.json) printJson({ path: target, ...this.#asJson() })

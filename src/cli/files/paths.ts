@@ -10,10 +10,7 @@ export function consistency({ stale }: Settings): { consistency?: 'stale' } {
   return stale ? { consistency: 'stale' } : {}
 }
 
-/**
- * Finds the entries that paths and patterns stand for, in the given order.
- * @throws NOT_FOUND for one without an entry
- */
+/** Expands paths and globs to entries, in order. @throws NOT_FOUND for one without a match */
 export async function expandAll(
   mesh: MeshOperations,
   patterns: readonly string[],
@@ -26,7 +23,7 @@ export async function expandAll(
   return entries
 }
 
-/** The same for commands that need only the paths. Plain paths are not looked up. */
+/** Like `expandAll`, but returns only paths, and does not look up those without a glob. */
 export async function expandPaths(
   mesh: MeshOperations,
   patterns: readonly string[],
@@ -41,7 +38,7 @@ export async function expandPaths(
   return paths
 }
 
-/** Into a directory that is there, under the local name, as `cp` and HDFS do. */
+/** If `path` is a directory, the target is `name` inside it, as with `cp` and HDFS. */
 export async function targetPath(
   mesh: MeshOperations,
   path: string,

@@ -150,7 +150,7 @@ function uploadOptions({
   }
 }
 
-/** Whoever interrupts a resumable upload is told what is left of it. */
+/** Prints how to resume when a resumable upload is interrupted. */
 async function withResumeHint<T>(work: Promise<T>, { resume }: PutOptions): Promise<T> {
   try {
     return await work

@@ -6,7 +6,7 @@ import type { Settings } from '../settings.ts'
 import { note, printBytes } from '../terminal/terminal.ts'
 import { consistency, expandAll } from './paths.ts'
 
-/** `shoal fs cat` and `text`: whole files, one behind the other; `-` is standard input. */
+/** `shoal fs cat` and `text`. `-` is standard input. */
 export async function printFiles(
   paths: readonly string[],
   options: { decompress: boolean; encoding?: string },
@@ -38,7 +38,7 @@ export interface EndOptions {
 
 const LINES_DEFAULT = 10
 
-/** `shoal fs head` and `tail`. Several files are told apart by their names, as the commands of Unix do. */
+/** `shoal fs head` and `tail`. With several files each gets a header, as in Unix. */
 export async function printEnds(
   end: 'head' | 'tail',
   paths: readonly string[],
@@ -90,7 +90,7 @@ async function followEnd(
 ): Promise<void> {
   try {
     const shown = bytes ?? (await mesh.fs.tail(path, lines, { signal })).length
-    // The version is pinned, so that what is appended between this look and the next is shown, too.
+    // The file version is pinned, so that data appended since the stat is shown too.
     const start = Math.max(0, sizeBytes - shown)
     const version = fileId === undefined ? {} : { fileId }
     for await (const event of mesh.fs.follow(path, { start, ...version, signal })) {

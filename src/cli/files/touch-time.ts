@@ -5,16 +5,13 @@ const MONTHS = ['jan', 'feb', 'mar', 'apr', 'may', 'jun', 'jul', 'aug', 'sep', '
 /** 2026-11-22, 2026-11-22 19:04, 2026-11-22T19:04:05.250+01:00 */
 const ISO =
   /^(?<year>\d{4})-(?<month>\d\d)-(?<day>\d\d)(?:[T ](?<time>\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(?<zone>Z|[+-]\d\d:?\d\d)?)?$/i
-/** 20261122:190405 as HDFS has it, 202611221904.05 as `touch` has it. */
+/** HDFS's 20261122:190405, or 202611221904.05 as for `touch`. */
 const DIGITS =
   /^(?<year>\d{4})(?<month>\d\d)(?<day>\d\d):?(?<hour>\d\d)(?<minute>\d\d)(?:\.?(?<second>\d\d))?$/
-/** Sun, 22 Nov 2026 19:04:05 +0100, as mails and `date -R` have it. */
+/** Sun, 22 Nov 2026 19:04:05 +0100, as in email and `date -R`. */
 const WORDS = /^(?:[a-z]{3,9},? )?(?<day>\d{1,2}) (?<month>[a-z]{3})[a-z]* (?<year>\d{4})\b/i
 
-/**
- * The time that a person means, in milliseconds since 1970: of this machine's zone unless the text names another one.
- * @throws CONFIG_INVALID
- */
+/** Parses `--time` to epoch milliseconds. The default time zone is the local one. @throws CONFIG_INVALID */
 export function touchTime(text: string): number {
   const ms = timeOf(text.trim())
   if (ms !== undefined && Number.isFinite(ms) && ms >= 0) return ms
@@ -28,7 +25,7 @@ function timeOf(text: string): number | undefined {
   const iso = ISO.exec(text)?.groups
   if (iso !== undefined) {
     const { year, month, day, time = '00:00', zone = '' } = iso
-    // Without a time Date.parse() would take midnight of Greenwich.
+    // Date.parse() would read a date without a time as midnight UTC.
     return isDay(year, month, day)
       ? Date.parse(`${year}-${month}-${day}T${time}${withColon(zone)}`)
       : undefined
@@ -46,7 +43,7 @@ function timeOf(text: string): number | undefined {
   return isDay(words['year'], month, words['day']) ? Date.parse(text) : undefined
 }
 
-/** 30 February is none; Date.parse() would make it 2 March. */
+/** Rejects 30 February, which Date.parse() would turn into 2 March. */
 function isDay(...[year, month, day]: (string | number | undefined)[]): boolean {
   const [y, m, d] = [Number(year), Number(month), Number(day)]
   return m >= 1 && m <= 12 && d >= 1 && d <= new Date(Date.UTC(y, m, 0)).getUTCDate()

@@ -4,7 +4,7 @@ import { table } from '../terminal/table.ts'
 import { print, printJson } from '../terminal/terminal.ts'
 import { counted, humanBytes, humanTime } from '../terminal/units.ts'
 
-/** `shoal fs trash`: what was removed and can come back. */
+/** `shoal fs trash`. */
 export async function showTrash(settings: Settings): Promise<void> {
   await attached(settings, async (mesh, signal) => {
     const entries = await mesh.fs.trash({ signal })
@@ -45,7 +45,7 @@ export async function undelete(path: string, options: { to?: string }, settings:
   })
 }
 
-/** `shoal fs expunge`: for good. */
+/** `shoal fs expunge`. */
 export async function expunge(options: { olderThan?: number }, settings: Settings): Promise<void> {
   await attached(settings, async (mesh, signal) => {
     const gone = await mesh.fs.expunge({ signal, ageMs: (options.olderThan ?? 0) * 60_000 })

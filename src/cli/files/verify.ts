@@ -11,7 +11,7 @@ import { consistency, expandAll } from './paths.ts'
 
 type Replica = VerifiedBlock['replicas'][number]
 
-/** A copy that was not found good. */
+/** A replica that failed verification or could not be verified. */
 export interface BadReplica extends Replica {
   path: string
   index: number
@@ -21,18 +21,18 @@ export interface BadReplica extends Replica {
 export interface VerifySums {
   files: number
   partitions: number
-  /** Numbers of copies, by what their holders found. */
+  /** Replica counts by verification result. */
   good: number
   corrupt: number
   missing: number
   unknown: number
-  /** Corrupt and missing copies that were mended. */
+  /** Corrupt and missing replicas that were repaired. The name is part of the JSON output. */
   mended: number
 }
 
 /**
- * `shoal fs verify`. The holders read their copies again and compare them with the hashes in the log, so no data
- * travels. The exit code is 0 only when every copy was read and good.
+ * `shoal fs verify`. The holders check their own replicas against the hashes in the log, so no data crosses the
+ * network. Exits with 0 only if every replica was read and is good.
  */
 export async function verify(patterns: readonly string[], settings: Settings): Promise<void> {
   await attached(settings, async (mesh, signal) => {
@@ -99,7 +99,7 @@ async function filesOf(
   return files
 }
 
-/** Adds a partition to the sums. @returns its copies that are not good */
+/** Adds a partition to the totals. @returns its bad replicas */
 export function count(
   sums: VerifySums,
   path: string,

@@ -8,8 +8,8 @@ import { importJob } from './job-file.ts'
 import { isDataset, isDetachedJob } from './job-value.ts'
 
 /**
- * `shoal run --detach`: what the module's default export gives for the mesh is handed over to it, and this process may go.
- * @throws what the module throws, SYNTAX_ERROR, LOCAL_FILE, PLAN_INVALID for a module that gives nothing to hand over
+ * `shoal run --detach`: submits what the module's default export returns as a detached job, without waiting for it.
+ * @throws the module's error, SYNTAX_ERROR, LOCAL_FILE, or PLAN_INVALID if it returns nothing to submit
  */
 export async function detachJob(
   file: string,

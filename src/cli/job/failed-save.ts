@@ -7,7 +7,7 @@ import {
   type MeshOperations,
 } from '../../node/control.ts'
 
-/** The last event of a job precedes the log entry of its end. The list of jobs is read again so often, with this pause. */
+/** A job's last event precedes the log entry for its end, so the job list is polled. */
 const POLLS_MAX = 10
 const PAUSE_MS = 100
 

@@ -26,7 +26,7 @@ export class JobBar implements Disposable {
   }
 }
 
-/** 'reduceByKey ━━━━╌╌╌╌ 4 of 8 tasks, stage 1 of 2, 2 run, on 5 peers, 1 again, 1.2 s'. */
+/** 'reduceByKey ━━━━╌╌╌╌ 4 of 8 tasks, stage 1 of 2, 2 running on 5 peers, 1 retried, 1.2 s'. */
 export function jobLine(name: string, progress: Progress | undefined, elapsedMs: number): string {
   const { part, words } = describeProgress(progress, elapsedMs)
   return `${name} ${drawBar(part)} ${progress === undefined ? colors.dim(words) : words}`

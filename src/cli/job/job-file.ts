@@ -10,8 +10,8 @@ import { hookUserModules } from './user-modules.ts'
 const LIBRARY = moduleBeside(import.meta.url, 'job-library')
 
 /**
- * Imports a job's module, wherever it is: `import … from 'shoal'` in it means this very program's library.
- * @throws LOCAL_FILE when it is missing, SYNTAX_ERROR naming file and line, else what the module itself throws.
+ * Imports a job's module. Wherever it is, `'shoal'` resolves to this installation's library.
+ * @throws LOCAL_FILE if it is missing, SYNTAX_ERROR with file and line, or the module's own error
  */
 export async function importJob(file: string): Promise<{ default?: unknown }> {
   const path = resolve(file)
@@ -30,12 +30,14 @@ export async function importJob(file: string): Promise<{ default?: unknown }> {
   }
 }
 
-/** Node puts the place before an error's own text: 'file:///home/me/job.ts:3', some lines, a mark below the last. */
+/**
+ * Node prefixes the stack of a parse error with its location ('file:///home/me/job.ts:3'), source lines and a caret.
+ */
 export function asSyntaxError(error: unknown): ShoalError | undefined {
   if (!(error instanceof SyntaxError)) return undefined
   const stack = error.stack ?? ''
   const place = /^(file:\/\/\S+|\/.+|[A-Za-z]:\\.+):(\d+)\n/.exec(stack)
-  // A SyntaxError thrown at run time, by JSON.parse for one, has no such place: it is the job's own.
+  // A SyntaxError thrown at run time, as by JSON.parse, has no such prefix and is the job's own error.
   if (place === null) return undefined
   const [, where = '', lineText = ''] = place
   const file = where.startsWith('file:') ? fileURLToPath(where) : where

@@ -1,6 +1,6 @@
 import { connect as connectAnywhere, type ConnectOptions, type Mesh } from '../../index.ts'
 
-/** What `import … from 'shoal'` gives a module run by `shoal run`: the library, whose meshes the command line watches. */
+/** What `'shoal'` resolves to under `shoal run`: the library, with a `connect` that reports each mesh to the CLI. */
 export * from '../../index.ts'
 
 let onMesh: (mesh: Mesh) => void = () => {}
@@ -11,7 +11,7 @@ export async function connect(options: ConnectOptions = {}): Promise<Mesh> {
   return mesh
 }
 
-/** Not for jobs: tells the command line of each mesh that a job opens. */
+/** Internal to the CLI: registers the listener for each mesh that a job opens. */
 export function watchMeshes(listener: (mesh: Mesh) => void): void {
   onMesh = listener
 }

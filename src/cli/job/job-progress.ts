@@ -7,14 +7,14 @@ interface TrackedJob {
   name: string
   startedMs: number
   progress?: Progress
-  /** What has happened to the mesh meanwhile, as the end of a line. */
+  /** Suffix of the progress line that reports a leader change or a reattach. */
   note: string
 }
 
 /** Shorter jobs get no bar, which would only flicker. */
 const QUIET_MS = 300
 
-/** Follows the running jobs of a program, for the one bar that a terminal or a notebook draws of them. */
+/** Tracks a program's running jobs for the single progress bar of a terminal or notebook. */
 export class JobProgress {
   readonly #running = new Map<string, TrackedJob>()
 
@@ -33,7 +33,7 @@ export class JobProgress {
     if (event.type === 'settled') this.#running.delete(event.jobId)
   }
 
-  /** The oldest job, once it deserves a bar. Its note counts the others. */
+  /** The oldest job, once it has run for `QUIET_MS`. Its note counts the other jobs. */
   shown(): (TrackedJob & { elapsedMs: number }) | undefined {
     const [job] = this.#running.values()
     if (job === undefined) return undefined
@@ -44,7 +44,7 @@ export class JobProgress {
   }
 }
 
-/** How much is done, from 0 to 1, and in words: '4 of 8 tasks, stage 1 of 2, 2 running on 5 peers, 1 again, 1.2 s'. */
+/** Progress as a fraction, and as text: '4 of 8 tasks, stage 1 of 2, 2 running on 5 peers, 1 retried, 1.2 s'. */
 export function describeProgress(
   progress: Progress | undefined,
   elapsedMs: number,

@@ -22,7 +22,7 @@ export function describeJob(view: JobView & { advice?: string }, options: Report
   const { nameOf } = options
   const advice = view.advice === undefined ? '' : `\n  ${view.advice}`
   const parts = [header(view, options) + advice]
-  // All events may be with a leader that is gone.
+  // There are no stages if all events were stored by a leader that is down.
   if (view.stages.length > 0) parts.push(stageTable(view, options))
   if (view.peers.length > 0) parts.push(peerTable(view, nameOf))
   if (view.slowest.length > 0) parts.push(slowestTable(view, nameOf))
@@ -198,7 +198,7 @@ function failureList(view: JobView, nameOf: (peer: string) => string): string {
   return titled('failed attempts', rows)
 }
 
-/** One event as a line for people. */
+/** Formats one event as a human-readable line. */
 export function noteLine(
   event: JobEvent,
   view: Pick<JobView, 'startedMs'>,

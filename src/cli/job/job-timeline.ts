@@ -1,14 +1,13 @@
 import { isOrdinary, type JobView, type Span } from '../../node/control.ts'
 import { humanMs } from '../terminal/units.ts'
 
-/** A narrower timeline says nothing, and a wider one cannot be taken in. */
+/** Bounds on the number of columns, outside which the timeline is unreadable. */
 const WIDTH_MIN = 20
 const WIDTH_MAX = 240
 
 /**
- * Draws which peer ran tasks when: a row for each peer, a column for each stretch of time. A digit is the highest
- * number of tasks that ran there at once (+ above nine), x means that one ended badly, and a dot that none ran. Above
- * them are the stages, each as long as its tasks ran.
+ * Draws a Gantt chart with a row per peer and a column per time interval. A digit is the peak number of concurrent
+ * tasks (+ above nine), x marks a failure, and a dot means idle. Rows for the stages come first.
  * @param width of the terminal, in characters
  */
 export function timeline(
@@ -67,7 +66,7 @@ function isFailure({ outcome }: Span): boolean {
   return outcome !== undefined && !isOrdinary(outcome)
 }
 
-/** The highest number of these tasks that ran at the same time, between the two moments. */
+/** The peak number of overlapping spans within the interval, by a sweep line. */
 function maxConcurrency(spans: readonly Span[], fromMs: number, toMs: number, nowMs: number): number {
   const changes: [atMs: number, by: number][] = []
   for (const { startedMs, endedMs } of spans) {
@@ -81,7 +80,7 @@ function maxConcurrency(spans: readonly Span[], fromMs: number, toMs: number, no
   return highest
 }
 
-// Spread over arguments, many spans would be too many.
+// Math.min(...values) would exceed the argument limit for large jobs.
 function least(values: readonly number[]): number {
   return values.reduce((a, b) => Math.min(a, b), Infinity)
 }

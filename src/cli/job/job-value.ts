@@ -2,7 +2,7 @@ import type { DetachedJob, RDD } from '../../index.ts'
 import type { Settings } from '../settings.ts'
 import { print, printJson, shown } from '../terminal/terminal.ts'
 
-/** What a job came to: of a list one element a line, texts without quotes. */
+/** Prints a job's result: one array element per line, and strings unquoted. */
 export function printValue(value: unknown, settings: Settings): void {
   if (settings.json) printJson({ result: plain(value) })
   else if (Array.isArray(value)) for (const row of value) print(typeof row === 'string' ? row : shown(row))
@@ -19,7 +19,7 @@ export function isDetachedJob(value: unknown): value is DetachedJob<unknown> {
   return typeof value === 'object' && value !== null && 'jobId' in value && 'result' in value
 }
 
-/** As JSON has it: what it has no word for becomes what is nearest. */
+/** Converts values that JSON cannot represent to their closest equivalent. */
 function plain(value: unknown): unknown {
   if (typeof value === 'bigint') return String(value)
   if (value instanceof Map) return [...value].map(plain)

@@ -10,13 +10,11 @@ import { isDataset, isDetachedJob, printValue } from './job-value.ts'
 import { RunningJobs } from './running-jobs.ts'
 import { SkewWarnings } from './skew-notes.ts'
 
-/**
- * A module that ends without closing its mesh keeps the process alive. After so long without a job the user is told.
- */
+/** An unclosed mesh keeps the process alive. The user is warned if no job runs this long after the module ends. */
 const UNCLOSED_WARNING_MS = 5_000
 
 export interface RunOptions {
-  /** Print what the job returns. @default only on a terminal: the output of the job may be what another program reads */
+  /** Print the job's return value. @default only on a terminal, because another program may be parsing the output */
   print?: boolean
 }
 
@@ -97,9 +95,7 @@ async function stopAll(meshes: ReadonlyMap<{ close(): Promise<void> }, RunningJo
   }
 }
 
-/**
- * A module may go on after its last line, so the process is not ended. But an open mesh would keep it alive for ever.
- */
+/** A module may have asynchronous work pending, so the process cannot simply exit. */
 function warnIfUnclosed(file: string, meshes: ReadonlyMap<unknown, RunningJobs>): void {
   setTimeout(() => {
     if (meshes.size === 0) return

@@ -1,10 +1,12 @@
 import { toWire } from '../../base/errors.ts'
 import type { JobEvent, Mesh } from '../../node/index.ts'
 
-/** Longest wait for the leader to take the cancellation. The end of the requester's lease cancels the jobs anyway. */
+/**
+ * Timeout for the leader to accept a cancellation. The jobs are cancelled anyway when the requester's lease expires.
+ */
 const CANCEL_TIMEOUT_MS = 3_000
 
-/** Follows the running jobs of a program: counts them, waits for the next end, and cancels them all. */
+/** Tracks a program's running jobs, so that they can be counted and cancelled. */
 export class RunningJobs implements Disposable {
   readonly #mesh: Mesh
   readonly #ids = new Set<string>()
@@ -25,7 +27,7 @@ export class RunningJobs implements Disposable {
 
   /**
    * Cancels all jobs. Their actions reject with JOB_CANCELLED.
-   * @returns an error message, if the leader could not be told
+   * @returns an error message if the leader could not be notified
    */
   async cancelAll(reason: string): Promise<string | undefined> {
     const signal = AbortSignal.timeout(CANCEL_TIMEOUT_MS)

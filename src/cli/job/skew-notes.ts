@@ -3,9 +3,9 @@ import { errorColors, isTerminal, note } from '../terminal/terminal.ts'
 import { counted } from '../terminal/units.ts'
 import { skewLine } from './skew-line.ts'
 
-/** Pause between two lines, so that a loop of skewed jobs does not fill the screen. */
+/** Minimum interval between warnings, so that a loop of skewed jobs does not fill the screen. */
 const EVERY_MS = 10_000
-/** How many jobs are followed. Older ones get no line. */
+/** Jobs tracked at once. Older ones get no warning. */
 const JOBS_MAX = 100
 
 interface JobSkew {
@@ -13,7 +13,7 @@ interface JobSkew {
   found: { stage: number; skew: Skew }[]
 }
 
-/** Tells people, when a job is over, which of its partitions was far larger or slower than the others. */
+/** Warns after a job if one of its partitions was far larger or slower than the others. */
 export class SkewWarnings {
   readonly #print: (line: string) => void
   readonly #nowMs: () => number

@@ -7,8 +7,8 @@ const COMMONJS_NAMES = ['exports', 'require', 'module', '__filename', '__dirname
 const OWN_SOURCES = new URL('../../', import.meta.url).href
 
 /**
- * Sets how this process loads the user's modules. `'shoal'` means the given library, wherever the importer lies. A `.ts` or
- * `.js` file with the syntax of an ES module is one, although `npm init -y` writes `"type": "commonjs"`.
+ * Installs loader hooks for user modules. `'shoal'` resolves to `library` from any importer. A `.ts` or `.js` file with
+ * ESM syntax loads as an ES module, even though `npm init -y` writes `"type": "commonjs"`.
  */
 export function hookUserModules(library: URL): void {
   registerHooks({
@@ -30,7 +30,7 @@ function isCommonJs(url: string, extension: string): boolean {
     compileFunction(extension === 'ts' ? stripTypeScriptTypes(source) : source, COMMONJS_NAMES)
     return true
   } catch (error) {
-    // Node reports any other mistake with its place, and must see the file in the format that was meant.
+    // Node reports any other syntax error with its location, provided that it loads the file in the intended format.
     return !/\b(?:import|export|await)\b/.test(source) && !/already been declared/.test(String(error))
   }
 }

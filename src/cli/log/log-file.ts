@@ -1,18 +1,18 @@
 import { closeSync, fstatSync, mkdirSync, openSync, renameSync, writeSync } from 'node:fs'
 import { dirname } from 'node:path'
 
-/** Logs that rotation keeps beside the present one. */
+/** Number of rotated log files that are retained. */
 export const OLD_LOGS = 3
 
 export interface LogFileOptions {
   path: string
-  /** From this size on the file is put aside as `PATH.1`, and a new one begins. @default it grows for ever */
+  /** Size at which the file is rotated to `PATH.1`. @default no rotation */
   bytesMax?: number | undefined
 }
 
 /**
- * The log of a peer in a file. It never stops the peer: lines that cannot be written, as on a full disk, are dropped and
- * counted, and the first one that can be written again says how many.
+ * A peer's log file. Write errors, as on a full disk, never stop the peer: lines are dropped and counted, and the next
+ * successful write reports the count.
  */
 export class LogFile {
   readonly #path: string
@@ -27,12 +27,12 @@ export class LogFile {
     this.reopen()
   }
 
-  /** Lines that were dropped since one could be written. */
+  /** Lines dropped since the last successful write. */
   get dropped(): number {
     return this.#dropped
   }
 
-  /** Goes on in a new file, after somebody has moved the old one away. */
+  /** Reopens the path, as needed after external rotation. */
   reopen(): void {
     this.#close()
     try {
@@ -44,7 +44,7 @@ export class LogFile {
     }
   }
 
-  /** One line with its end, as pino makes it. */
+  /** @param line includes its newline, as pino emits it */
   write(line: string): void {
     if (this.#bytes >= this.#bytesMax) {
       this.#close()
@@ -68,7 +68,7 @@ export class LogFile {
     }
   }
 
-  /** It begins with the end of a line that may have been cut. */
+  /** Starts with a newline, because the previous line may have been truncated. */
   #droppedLinesRecord(): string {
     const msg = `${this.#dropped} lines of this log could not be written`
     return `\n${JSON.stringify({ level: 40, time: Date.now(), dropped: this.#dropped, msg })}\n`
@@ -79,19 +79,19 @@ export class LogFile {
     try {
       closeSync(this.#fd)
     } catch {
-      // Some file systems tell only now that they could not write.
+      // Some file systems report write errors only on close.
     }
     this.#fd = undefined
   }
 }
 
-/** `PATH` becomes `PATH.1`, that `PATH.2`, and so on; the oldest goes. */
+/** Renames `PATH` to `PATH.1`, `PATH.1` to `PATH.2`, and so on, overwriting the oldest. */
 export function rotate(path: string): void {
   for (let age = OLD_LOGS - 1; age >= 0; age--) {
     try {
       renameSync(age === 0 ? path : `${path}.${age}`, `${path}.${age + 1}`)
     } catch {
-      // There is none of that age. When the present one cannot be moved, it goes on growing.
+      // That file may not exist. If the current file cannot be renamed, it keeps growing.
     }
   }
 }

@@ -1,6 +1,6 @@
 import { errorColors } from '../terminal/terminal.ts'
 
-/** What every line has, or what its text says already. */
+/** Fields that are not listed as `name=value`. */
 const STANDARD_FIELDS = new Set(['level', 'time', 'msg', 'peer', 'part', 'pid', 'hostname'])
 const WARN = 40
 const ERROR = 50
@@ -17,8 +17,8 @@ export function fieldsOf(line: string): Record<string, unknown> {
 }
 
 /**
- * A line of a peer's log for people: `17:04:05 p1 members: member dead  name=p3`. What is no line of pino stays as it is.
- * @param who whose line it is, where there are lines of several. (The field `peer` is that of another one in many lines.)
+ * Pretty-prints a pino line: `17:04:05 p1 members: member dead  name=p3`. Other text is returned unchanged.
+ * @param who the peer that logged it, for merged logs. The `peer` field often names a different peer.
  */
 export function readableLine(line: string, who?: string, colors = errorColors): string {
   const fields = fieldsOf(line)
@@ -30,7 +30,7 @@ export function readableLine(line: string, who?: string, colors = errorColors): 
     Number(level) >= ERROR ? colors.red('error: ') : Number(level) >= WARN ? colors.yellow('warning: ') : ''
   const rest = Object.entries(fields).flatMap(([name, value]) => {
     const text = typeof value === 'string' ? value : JSON.stringify(value)
-    // The text of many lines ends with the reason.
+    // Many messages already include the reason.
     return STANDARD_FIELDS.has(name) || msg.includes(text)
       ? []
       : [`${name}=${text.slice(0, VALUE_CHARS_MAX)}`]

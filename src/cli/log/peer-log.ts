@@ -10,9 +10,9 @@ export interface PeerLog {
   file: LogFile | undefined
 }
 
-/** Opens the log of a peer: lines of JSON in a file or on standard error, and text for people on a terminal. */
+/** Opens a peer's log: JSON lines in a file or on stderr, pretty-printed on a terminal. */
 export function openPeerLog(peer: string, file: string | undefined, bytesMax: number | undefined): PeerLog {
-  // What a peer prints may go to a file on a full disk, too, or to a reader that has gone. It serves all the same.
+  // A full disk or a closed pipe behind stdout or stderr must not crash the peer.
   for (const stream of [process.stdout, process.stderr])
     stream.removeAllListeners('error').on('error', () => {})
   const options = { level: process.env['SHOAL_LOG'] ?? 'info', base: { peer } }
@@ -30,6 +30,6 @@ function toStandardError(text: string): void {
   try {
     writeSync(2, text)
   } catch {
-    // Nobody reads it, or not fast enough.
+    // The reader is gone or too slow; drop the line.
   }
 }

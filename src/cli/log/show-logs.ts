@@ -18,10 +18,9 @@ export interface LogsOptions {
 const LINES_DEFAULT = 100
 /** How much of the end of a file is read for its last lines. */
 const TAIL_BYTES = 4 * 1024 * 1024
-/** Pause between two looks for new lines. */
 const POLL_MS = 250
 
-/** `shoal logs`: the last lines of local peers, in the order of time, and with `follow` those that come. */
+/** `shoal logs`: the last lines of local peers, merged by time. With `follow`, also new lines. */
 export async function showLogs(
   peer: string | undefined,
   { dir, follow, lines: count = LINES_DEFAULT }: LogsOptions,
@@ -55,7 +54,7 @@ export async function showLogs(
   }
 }
 
-/** Lines without a time, as of a stack, stay behind the one before. */
+/** Lines without a timestamp, such as stack frames, inherit that of the previous line. */
 function withTimes(name: string, lines: readonly string[]): { name: string; line: string; timeMs: number }[] {
   let timeMs = 0
   return lines.map(line => {
@@ -65,7 +64,7 @@ function withTimes(name: string, lines: readonly string[]): { name: string; line
   })
 }
 
-/** New lines of a file that another process writes, also after it was put aside and began anew. */
+/** Follows a file across rotations, like `tail -F`. */
 class LogTail implements AsyncDisposable {
   readonly #path: string
   #file: FileHandle | undefined

@@ -5,7 +5,7 @@ import { table } from '../terminal/table.ts'
 import { colors, print, printJson } from '../terminal/terminal.ts'
 import { counted, humanMs, humanTime } from '../terminal/units.ts'
 
-/** `shoal leader --why`: answers without a leader, too. */
+/** `shoal leader --why`. It also works without a leader. */
 export async function showElection(settings: Settings): Promise<void> {
   await attached(settings, async (mesh, signal) => {
     const why = await mesh.leaderWhy({ signal })

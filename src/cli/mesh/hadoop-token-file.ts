@@ -5,12 +5,12 @@ import { ShoalError } from '../../base/errors.ts'
 import { hadoopTokenFile, type HadoopService } from '../../web/hadoop-token.ts'
 import { parseHttpAddress } from '../../web/http-address.ts'
 
-/** The name under which Hadoop's configuration may list several peers, unless the user names another one. */
+/** Default HA name service, under which Hadoop's configuration can list several peers. */
 const NAME_SERVICE = 'shoal'
 
 /**
- * Writes the token as Hadoop's client wants it: once for each address by which it may call a peer.
- * @param addresses `HOST:PORT`, or the name of a name service
+ * Writes a Hadoop credentials file, with one token entry for each address by which the client may reach a peer.
+ * @param addresses `HOST:PORT`, or a name service
  * @throws CONFIG_INVALID, LOCAL_FILE
  */
 export async function writeHadoopToken(
@@ -19,7 +19,7 @@ export async function writeHadoopToken(
   addresses: readonly string[],
 ): Promise<void> {
   const services = await Promise.all([...new Set([NAME_SERVICE, ...addresses])].map(servicesOf))
-  // A file that is there may be readable by others, so a new one takes its place.
+  // An existing file may be readable by others, so it is replaced rather than overwritten.
   const draft = `${path}.${randomUUID()}`
   try {
     await writeFile(draft, hadoopTokenFile(token, services.flat()), { mode: 0o600, flag: 'wx' })

@@ -4,18 +4,18 @@ import { describeLeader, replicationProblems, health, slowLinks, healthWarningLi
 import type { Settings } from '../settings.ts'
 import { print, printJson } from '../terminal/terminal.ts'
 
-/** What `shoal status --check` ends with; 1 and 2 are those of all commands: it failed, it was used wrongly. */
+/** Exit codes of `shoal status --check`. As for all commands, 1 is a failure and 2 a usage error. */
 const EXITS = { well: 0, degraded: 3, critical: 4 } as const
 
 export interface Check {
   state: keyof typeof EXITS
-  /** What is not as it should be, the worst first. */
+  /** Problems, most severe first. */
   reasons: string[]
-  /** Worth knowing, and no fault: slow links. Absent when there are none. */
+  /** Slow links, which do not affect `state`. Absent when there are none. */
   notes?: string[]
 }
 
-/** `shoal status --check`: says only what is wrong. */
+/** `shoal status --check`: prints only problems. */
 export async function showCheck(settings: Settings): Promise<void> {
   await attached(settings, async (mesh, signal) => {
     const check = checkOf(await mesh.report({ signal }))
@@ -26,8 +26,8 @@ export async function showCheck(settings: Settings): Promise<void> {
 }
 
 /**
- * Judges a mesh for scripts and monitors. `critical`: nothing can be changed, or some files cannot be read. `degraded`: all
- * works, and something is to be repaired or to be looked at.
+ * Classifies a mesh for monitoring. `critical`: writes are unavailable, or some files are unreadable. `degraded`:
+ * everything works, but something needs repair or attention.
  */
 export function checkOf(report: MeshReport): Check {
   const { members, leader, voters, files } = report.status

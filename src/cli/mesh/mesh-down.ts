@@ -6,7 +6,7 @@ import { StatusLine } from '../terminal/status-line.ts'
 import { print, printJson } from '../terminal/terminal.ts'
 import { counted } from '../terminal/units.ts'
 
-/** Stops the peers of the local mesh. It is no failure when none runs. */
+/** `shoal down`. It also succeeds if no peer is running. */
 export async function down(options: { dir?: string }, settings: Settings): Promise<void> {
   const { dir } = options
   const directory = dir === undefined ? MeshDirectory.find() : new MeshDirectory(join(dir, MESH_DIRECTORY))

@@ -13,12 +13,11 @@ export interface DrainOptions {
   forGood?: boolean
 }
 
-/** Pause between two looks at the progress. */
 const POLL_MS = 500
-/** A replacement that was started a moment ago has joined by then. */
+/** Time for a replacement peer that was just started to join. */
 const JOIN_WAIT_MS = 15_000
 
-/** `shoal drain`: waits until the peer has left, unless told not to. @throws DRAIN_REFUSED, CONFIG_INVALID */
+/** `shoal drain`: waits until the peer has left, except with `--no-wait`. @throws DRAIN_REFUSED, CONFIG_INVALID */
 export async function drain(
   peer: string,
   { cancel, degraded, forGood }: DrainOptions,
@@ -71,7 +70,7 @@ export async function drain(
         return
       }
       if (progress.state === 'down') {
-        // It died on the way, and others have to make its copies.
+        // It died while draining, so other holders must re-replicate its blocks.
         await mesh.forget(progress.peerId, { signal })
         continue
       }
@@ -91,7 +90,10 @@ export async function drain(
   })
 }
 
-/** Repeats an order that is refused for want of peers: `systemctl start` returns before the new peer is a member. */
+/**
+ * Retries a drain that is refused because too few peers remain: `systemctl start` returns before the new peer is a
+ * member.
+ */
 async function awaitingReplacement(
   request: () => Promise<DrainProgress>,
   signal: AbortSignal,
@@ -110,7 +112,7 @@ async function awaitingReplacement(
   }
 }
 
-/** `shoal forget`. @throws DRAIN_REFUSED when it lives, or has the last copy of something */
+/** `shoal forget`. @throws DRAIN_REFUSED if the peer is alive, or holds the last replica of a block */
 export async function forget(peer: string, settings: Settings): Promise<void> {
   await attached(settings, async (mesh, signal) => {
     await withAdvice(mesh.forget(peer, { signal }), retryAdvice(`shoal forget ${peer}`))
@@ -133,7 +135,7 @@ export async function weigh(peer: string, text: string, settings: Settings): Pro
   })
 }
 
-/** What to do when the mesh could not say, for all its patience, whether an order was carried out. */
+/** The hint for an idempotent request whose outcome is still unknown after all retries. */
 function retryAdvice(command: string): Parameters<typeof withAdvice>[1] {
   const advice = `no leader confirmed it; it is safe to run \`${command}\` again`
   return { UNKNOWN_OUTCOME: advice, TIMEOUT: advice }

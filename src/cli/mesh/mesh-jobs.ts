@@ -23,13 +23,13 @@ export async function showJobs(settings: Settings): Promise<void> {
   })
 }
 
-/** The list of jobs that the mesh remembers, with the progress of those that run. */
+/** The job history as a table, with the progress of running jobs. */
 export async function jobsText(mesh: MeshOperations, signal: AbortSignal): Promise<string> {
   const jobs = await mesh.jobs({ signal })
   const running = jobs.filter(({ status }) => status === 'running').slice(-PROGRESS_JOBS_MAX)
   const views = await Promise.all(
     running.map(async ({ jobId }) => {
-      // The job may have ended and been forgotten meanwhile.
+      // The job may have ended and left the history meanwhile.
       const history = await mesh.jobHistory(jobId, { signal }).catch(() => undefined)
       return viewJob(jobId, history?.events ?? [])
     }),
@@ -84,7 +84,7 @@ export function jobTable(
     { title: 'TOOK', align: 'right' },
     { title: 'TASKS', align: 'right' },
     { title: 'RETRIED', align: 'right' },
-    // `shoal job ID` tells the whole reason.
+    // `shoal job ID` shows the full reason.
     { title: 'NAME', mayBeCut: true },
   ]
   const isUsed = columns.map((_, at) => at === 0 || rows.some(row => row[at] !== ''))
@@ -109,10 +109,10 @@ function progressOf({ stages }: Pick<JobView, 'stages'>): {
     : { tasks: `${finished}/${all}`, left: all - finished, retried: sum(({ retried }) => retried) }
 }
 
-/** How many running jobs are asked for their events. */
+/** Maximum number of running jobs whose events are fetched to show progress. */
 const PROGRESS_JOBS_MAX = 20
 
-/** Marks detached jobs, and says which of them have a result that waits. */
+/** Marks detached jobs, and those whose result is retained. */
 function detachedNote(
   { detached, keptUntilMs }: Pick<JobListing, 'detached' | 'keptUntilMs'>,
   nowMs: number,

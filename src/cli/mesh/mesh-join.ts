@@ -28,14 +28,14 @@ export interface JoinOptions extends JoinedPeerOptions {
   dir?: string
 }
 
-/** How long the mesh is looked for. A member then starts without it. */
+/** Timeout for reaching the mesh. An existing member then starts anyway. */
 const STATUS_TIMEOUT_MS = 10_000
-/** How many addresses of members are remembered. One that answers is enough. */
+/** Maximum number of member addresses saved as seeds. One reachable seed is enough. */
 const ADDRESSES_MAX = 16
 
 /**
- * `shoal join`. Every step looks at what is on disk and does what is missing, so the same line also continues after a failure,
- * and starts the peer after a reboot.
+ * `shoal join`. Every step is idempotent, so the same command also resumes after a failure and restarts the peer after
+ * a reboot.
  */
 export async function joinMesh(
   code: string | undefined,
@@ -88,7 +88,7 @@ async function joinedBefore(directory: MeshDirectory): Promise<JoinedMesh> {
   )
 }
 
-/** The mesh as one of the remembered peers sees it. @throws UNREACHABLE, NOT_ADMITTED */
+/** Fetches the status from any of the saved addresses. @throws UNREACHABLE, NOT_ADMITTED */
 async function fetchStatus(
   directory: MeshDirectory,
   { addresses }: JoinedMesh,

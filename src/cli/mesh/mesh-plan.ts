@@ -5,7 +5,7 @@ import { table } from '../terminal/table.ts'
 import { colors, print, printJson } from '../terminal/terminal.ts'
 import { counted, humanBytes, humanMs } from '../terminal/units.ts'
 
-/** Copies and paths shown; `--json` has more. */
+/** Maximum rows of transfers and paths; `--json` has more. */
 const SHOWN_MAX = 10
 
 /** `shoal plan --if-peer-dies`. @throws CONFIG_INVALID when there is no such member. */

@@ -17,7 +17,7 @@ import { counted, humanBytes, humanMs } from '../terminal/units.ts'
 
 type MemberStatus = PeerStatus['members'][number]
 
-/** `shoal report`: the mesh, then each peer, as `hdfs dfsadmin -report` does. Answers without a leader, too. */
+/** `shoal report`: the mesh, then each peer, like `hdfs dfsadmin -report`. It also works without a leader. */
 export async function showReport(settings: Settings): Promise<void> {
   await attached(settings, async (mesh, signal) => {
     const report = await mesh.report({ signal })

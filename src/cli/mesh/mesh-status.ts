@@ -25,13 +25,12 @@ export { byName }
 type MemberStatus = PeerStatus['members'][number]
 
 export interface StatusOptions {
-  /** Seconds between two looks; true: the default. */
+  /** Refresh interval in seconds, or true for the default. */
   watch?: number | true
 }
 
 /**
- * `shoal status`: the mesh as the attached peer knows it, and the report of each living peer. Works without a leader,
- * too.
+ * `shoal status`: the attached peer's view of the mesh, and each live peer's report. It also works without a leader.
  */
 export async function showStatus(options: StatusOptions, settings: Settings): Promise<void> {
   await attached(settings, async (mesh, signal) => {
@@ -95,7 +94,7 @@ export function describeReport(report: MeshReport): string {
   ].join('\n')
 }
 
-/** Who leads, and how many voters may still be lost. */
+/** The leader, and how many voter failures the quorum can still tolerate. */
 export function describeLeader(report: MeshReport): string[] {
   const { status } = report
   const { members, term, voters, votersTarget } = status
@@ -131,7 +130,7 @@ export function slowLinks(report: MeshReport): string[] {
   return pairLines(connectivityOf(report).pairs, 'slow')
 }
 
-/** What is stored, how safe it is, and how full the disks are. */
+/** Stored data, its replication state, and disk usage. */
 function describeFiles({ status, peers }: MeshReport): string[] {
   const { files, members } = status
   const { green } = colors
@@ -160,7 +159,6 @@ function describeFiles({ status, peers }: MeshReport): string[] {
   return lines
 }
 
-/** What is not as it should be with the replicas of files. */
 export function replicationProblems({ status: { files }, peers }: MeshReport): string[] {
   const { red, yellow } = colors
   const parts: string[] = []
@@ -177,7 +175,7 @@ export function replicationProblems({ status: { files }, peers }: MeshReport): s
   return [...parts, ...copyWorries(peers).map(colored)]
 }
 
-/** Process ids, for peers that are on the machine of the asked one: others cannot reach them. */
+/** Pids of the peers that listen only on loopback, and so must be on the attached peer's machine. */
 function localProcesses({ status: { members }, peers }: MeshReport): string[] {
   const isLocal = (peer: string): boolean =>
     members.some(
@@ -190,7 +188,6 @@ function localProcesses({ status: { members }, peers }: MeshReport): string[] {
   return processes.length === 0 ? [] : [`processes: ${processes.toSorted(byName).join(', ')}`]
 }
 
-/** What is wrong with peers, one line each. */
 export function healthWarningLines(report: MeshReport): string[] {
   const lines = peerWorries(report).map(colored)
   return lines.length === 0 ? [] : ['', ...lines]
@@ -241,7 +238,7 @@ export function resourcesOf(member: MemberStatus, vitals: PeerVitals | undefined
     .join(',')
 }
 
-/** `10.0.0.1:4001` of `/ip4/10.0.0.1/tcp/4001/p2p/…`: every option that takes an address takes it like this, too. */
+/** Shortens `/ip4/10.0.0.1/tcp/4001/p2p/…` to `10.0.0.1:4001`, which every address option also accepts. */
 export function shortAddress(address = ''): string {
   const [, kind, host, port] = /^\/(ip4|ip6|dns[46]?)\/([^/]+)\/tcp\/(\d+)/.exec(address) ?? []
   if (host === undefined) return address.replace(/\/p2p\/.*/, '')

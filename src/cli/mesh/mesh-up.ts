@@ -54,20 +54,17 @@ export interface UpOptions extends PeerFlags {
 }
 
 const PEERS_DEFAULT = 3
-/**
- * How long the peers may take to agree after the last one has started: an election, and one voter added after
- * another.
- */
+/** Time allowed after the last peer starts, for an election and for adding the voters one at a time. */
 const READY_TIMEOUT_MS = 60_000
-/** How long the address of the page is waited for; then it is left out. */
+/** How long to wait for the web UI's URL before omitting it. */
 const PAGE_WAIT_MS = 1_000
 const POLL_MS = 50
-/** Pause between two looks at whether all peers still run. */
+/** Interval for checking that all peers still run. */
 const WATCH_MS = 300
 
 /**
- * Starts the missing peers of the local mesh, and waits until all agree. Those that cannot start are named, and the others
- * serve. An interrupt stops those that this call has started.
+ * Starts the stopped peers of the local mesh and waits until it is ready. Peers that fail to start are reported, and
+ * the others keep running. An interrupt stops the peers that this call started.
  */
 export async function up(options: UpOptions, settings: Settings): Promise<void> {
   const startedMs = performance.now()
@@ -237,14 +234,14 @@ async function start(directory: MeshDirectory, parts: StartParts): Promise<Faile
   return failures
 }
 
-/** Peers of one machine cannot share a port, so each takes the one after that of the peer before. */
+/** Peers on one machine take consecutive ports. */
 function httpOf(http: string | false, index: number): string | false {
   if (http === false) return false
   const { host, port = 0 } = parseHttpAddress(http)
   return port === 0 ? http : hostAndPort(host, port + index)
 }
 
-/** The address of a page, if any peer serves one by now. A door opens a moment after its peer serves. */
+/** The web UI's URL on any peer. It polls, because an HTTP server starts shortly after its peer. */
 async function webUiUrl(
   directory: MeshDirectory,
   waitMs: number,
@@ -256,7 +253,7 @@ async function webUiUrl(
   }
 }
 
-/** Waits until there is a leader, all peers are up, and the mesh has the voters that its size asks for. */
+/** Waits until there is a leader, all peers are up, and the voter set has its target size. */
 async function waitUntilReady(
   directory: MeshDirectory,
   names: readonly string[],
@@ -270,7 +267,7 @@ async function waitUntilReady(
     peers,
     meshKey: await directory.meshKey(),
     name: 'shoal up',
-    // A peer that has just begun to serve still loads its door, which takes long on a busy machine.
+    // A peer that has just started is still loading its HTTP server, which is slow on a busy machine.
     timeoutMs,
     signal,
   })
@@ -326,8 +323,8 @@ async function assertRunning(directory: MeshDirectory, names: readonly string[])
 }
 
 /**
- * Stays until Ctrl-C, which stops the mesh. It reports peers that end before, those included that were started
- * elsewhere.
+ * Waits for Ctrl-C and then stops the mesh. Meanwhile it reports peers that exit, including those started by other
+ * commands.
  */
 async function superviseInForeground(directory: MeshDirectory, signal: AbortSignal): Promise<void> {
   note('\nCtrl-C stops them.')

@@ -17,7 +17,7 @@ import { print, printJson } from '../terminal/terminal.ts'
 import { describeQuery, listedQuery, queryDetails } from './query-report.ts'
 
 export interface ShowJobOptions {
-  /** Goes on until the job has ended. */
+  /** Streams events until the job ends. */
   follow: boolean
   timeline: boolean
   /** The events themselves, as JSON lines. */
@@ -26,7 +26,7 @@ export interface ShowJobOptions {
 
 /** Width of the output where there is no terminal. */
 const WIDTH = 100
-/** How often `--follow` looks for the next job of a query. */
+/** How often `--follow` polls for the next job of a query. */
 const NEXT_JOB_MS = 200
 
 /** `shoal job`. @param jobId The latest one, when it is not given. */
@@ -36,7 +36,7 @@ export async function showJob(
   settings: Settings,
 ): Promise<void> {
   await attached(settings, async (mesh, signal) => {
-    // Output for programs is that of a job, unless they name a query.
+    // Machine-readable output describes a job, unless a query id is given.
     const id = jobId ?? (await latestJob(mesh, signal, !settings.json && !options.events))
     if (isQueryId(id) && (options.follow || options.events))
       await showJobsOfQuery(mesh, id, options, settings, signal)
@@ -68,7 +68,7 @@ export async function jobText(
   return report(view, nameOf, history.silent, withTimeline)
 }
 
-/** The id of the latest job, or of its query. @throws JOB_UNKNOWN when the mesh remembers none */
+/** The id of the latest job, or of its query. @throws JOB_UNKNOWN if the job history is empty */
 export async function latestJob(mesh: MeshOperations, signal: AbortSignal, orQuery = true): Promise<string> {
   const last = (await mesh.jobs({ signal })).at(-1)
   if (last !== undefined) return (orQuery ? last.query?.id : undefined) ?? last.jobId

@@ -11,9 +11,8 @@ const REDRAW = '\x1b[H\x1b[J'
 const CLEAR = '\x1b[2J'
 
 /**
- * Shows something again and again until Ctrl-C, which is its normal end. On a terminal each look replaces the one
- * before. Elsewhere they follow each other, with JSON one line each. When a look after the first fails, the error is
- * shown, and the next one may succeed.
+ * Polls and prints until Ctrl-C, which is a normal exit. A terminal is redrawn; other output is appended, one line per
+ * poll with JSON. If a poll after the first fails, its error is printed and polling continues.
  * @param every seconds; true: WATCH_SECONDS_DEFAULT
  */
 export async function watch<Seen>(

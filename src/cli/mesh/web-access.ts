@@ -35,7 +35,7 @@ export async function browse(url: string, meshKey: Uint8Array, isPrinted = false
   if (isPrinted || !hasBrowser()) print(address(doorToken(meshKey)))
   else {
     const { default: open } = await import('open')
-    // Others can see what a program was started with, so it gets only a single-use ticket.
+    // Other users can read a process's arguments, so the browser gets only a single-use ticket.
     const browser = await open(address(loginTicket(meshKey, Date.now())))
     browser.on('error', () => note(`no browser could be started; open ${address(doorToken(meshKey))}`))
     print(`${url} opens in the browser`)
@@ -67,7 +67,7 @@ function connectOptions({ peer, key }: Settings): { peer?: string; keyFile?: str
   return { ...(peer === undefined ? {} : { peer }), ...(key === undefined ? {} : { keyFile: key }) }
 }
 
-/** A Linux without a display has none that a person could see; elsewhere the system knows one. */
+/** False over SSH, and on Linux without a display. */
 function hasBrowser(): boolean {
   const { env, platform } = process
   if (env['SSH_CONNECTION'] !== undefined) return false

@@ -3,7 +3,7 @@ import type { Request } from './channels.ts'
 import { NOTEBOOK } from './config.ts'
 import type { Content } from './protocol/wire.ts'
 
-/** "Run all" sends its cells one by one. Those that are on their way when one fails get this long to arrive. */
+/** "Run all" sends its cells one by one. After a failure, those in flight get this long to arrive and be aborted. */
 const ARRIVE_MS = 50
 
 /** Runs cells one after the other. A failure or an interrupt aborts those that wait. */

@@ -5,13 +5,13 @@ import type { SendToGuard } from './children/blocking-child.ts'
 import type { FromGuard, GuardData, ToGuard } from './guard-thread.ts'
 import { Wire, type Content } from './protocol/wire.ts'
 
-/** What a frontend has asked, with the two ways back. */
+/** A request from a frontend. */
 export interface Request {
   type: string
   content: Content
   /** Answers the sender, on the channel that it used. */
   reply: (content: Content) => void
-  /** Tells all frontends something that this request has caused. */
+  /** Broadcasts a message on IOPub, with this request as its parent. */
   publish: (type: string, content: Content) => void
 }
 
@@ -22,8 +22,8 @@ interface Listener {
 }
 
 /**
- * Starts the guard, which has the five sockets of a kernel, and passes its requests on.
- * @returns the way to have it run a child process. @throws when it cannot listen
+ * Starts the guard thread, which owns the kernel's five sockets, and forwards its requests to the listener.
+ * @returns a function that runs a child process on that thread. @throws if it cannot listen
  */
 export async function openChannels(workerData: GuardData, listener: Listener): Promise<SendToGuard> {
   const wire = new Wire(workerData.connection.signing)

@@ -1,24 +1,24 @@
 /** Timers and limits of the Jupyter kernel. */
 export const NOTEBOOK = {
-  /** Of a message from Jupyter. A longer one closes its connection. */
+  /** Maximum size of a message from Jupyter. A larger one closes its connection. */
   requestBytesMax: 16 * 2 ** 20,
-  /** What a reader may leave unread. Beyond it the reader loses messages, as at ZeroMQ's high-water mark. */
+  /** Maximum send buffer per connection. Further messages are dropped, as at ZeroMQ's high-water mark. */
   unreadBytesMax: 64 * 2 ** 20,
-  /** Cells that may wait for their turn. One more is aborted. */
+  /** Maximum queued cells. Further ones are aborted. */
   waitingCellsMax: 10_000,
-  /** Cells whose text is kept for history, tracebacks and types. The oldest are forgotten. */
+  /** Cells whose source is retained for history, tracebacks and types. The oldest are evicted. */
   pastCellsMax: 1_000,
-  /** How long a cell may keep the kernel from reacting to an interrupt, before each harder way is taken. */
+  /** How long a busy cell may ignore an interrupt before each escalation. */
   reactMs: 700,
   /** How long jobs and the mesh may take to close. Jupyter sends SIGTERM after 2.5 s. */
   shutdownMs: 2_000,
-  /** How long text is gathered. Jupyter's server drops output beyond 1,000 messages a second. */
+  /** How long printed text is buffered. Jupyter's server drops output beyond 1,000 messages a second. */
   flushMs: 50,
-  /** Text that a cell prints. The rest is counted. */
+  /** Maximum text that a cell prints. The rest is only counted. */
   textBytesMax: 2 ** 20,
-  /** Values that a cell displays. The rest is counted. */
+  /** Maximum values that a cell displays. The rest are only counted. */
   displaysMax: 500,
-  /** All that a cell displays, as it stands in the notebook's file. */
+  /** Maximum total size of a cell's displays, as stored in the notebook file. */
   displayBytesMax: 32 * 2 ** 20,
   /** Rows that a table shows. */
   tableRowsMax: 50,
@@ -28,12 +28,12 @@ export const NOTEBOOK = {
   tableCharsMax: 200,
   /** Rows of a chart. More are refused. */
   plotRowsMax: 5_000,
-  /** Colours of a chart. More are refused, for nobody could tell them apart. */
+  /** Series of a chart. More are refused, because their colours would be indistinguishable. */
   plotSeriesMax: 20,
   /** Boxes of a dataset's DAG. A larger one is not drawn. */
   dagBoxesMax: 150,
-  /** How long completion waits for types. Then names answer. */
+  /** How long completion waits for the language server before it falls back to run-time names. */
   typesMs: 1_500,
-  /** The language server is stopped after so long without a question, for it is larger than the kernel. */
+  /** Idle time after which the language server is stopped, because it uses more memory than the kernel. */
   typesIdleMs: 10 * 60_000,
 } as const

@@ -9,9 +9,9 @@ import type { Frames } from './protocol/zmtp-frames.ts'
 import { ZmtpSocket } from './protocol/zmtp-socket.ts'
 
 /**
- * The thread that stays awake while a cell keeps the main thread busy. It has all sockets, so output and heartbeats go on, and
- * a cell that is ended in the middle of printing leaves no half-written message.
- * When the main thread does not react to an interrupt, this one ends what runs there.
+ * A watchdog and I/O thread that stays responsive while a cell blocks the main thread. It owns all sockets, so output
+ * and heartbeats continue, and a cell terminated while printing leaves no partial message. If the main thread ignores
+ * an interrupt, this thread terminates the running code.
  */
 
 export interface GuardData {
@@ -44,7 +44,10 @@ const { connection, parentPid }: GuardData = workerData
 const wire = new Wire(connection.signing)
 /** Is aborted when the main thread has answered the probe. */
 let waking: AbortController | undefined
-/** Stops the child process that the main thread waits for. It stays aborted until the main thread has heard of the interrupt. */
+/**
+ * Stops the child process that the main thread waits for. It stays aborted until the main thread acknowledges the
+ * interrupt.
+ */
 let interrupt = new AbortController()
 
 const heartbeat: ZmtpSocket = new ZmtpSocket('REP', (frames, from) => heartbeat.send(frames, from))
@@ -70,11 +73,11 @@ await Promise.all([
   new ZmtpSocket('ROUTER').bind(connection.stdin),
   routers.control.bind(connection.control),
 ])
-// Cells come last, when the main thread is about to hear that all is ready.
+// The shell socket is bound last, so that no cell arrives before the main thread gets `listening`.
 await routers.shell.bind(connection.shell)
 post({ type: 'listening' })
 
-// A Jupyter that is killed cannot tell its kernels to end.
+// If Jupyter is killed, it sends no shutdown request.
 while (hasParent()) await wait(PARENT_EVERY_MS)
 void wake()
 post({ type: 'orphaned' })
@@ -84,7 +87,7 @@ process.kill(process.pid, 'SIGKILL')
 function receive(frames: Frames, from: Sender): void {
   const message = wire.decode(frames)
   if (message === undefined) return
-  // A cell that delays other answers must be left alone.
+  // Only these two requests may terminate a busy cell; all others wait.
   if (message.type === 'interrupt_request' || message.type === 'shutdown_request') void wake()
   post({ type: 'request', message, from })
 }
@@ -96,7 +99,7 @@ function welcome([frame]: Frames, subscriber: string): void {
   iopub.send([topic, ...wire.encode('iopub_welcome', { subscription: topic.toString() })], subscriber)
 }
 
-/** Takes ever harder ways until the main thread reads its messages. */
+/** Escalates until the main thread responds: a probe message, then SIGINT, then termination through the inspector. */
 async function wake(): Promise<void> {
   if (waking !== undefined) return
   interrupt.abort()
@@ -121,7 +124,9 @@ async function waitForCpuTime(signal: AbortSignal): Promise<void> {
   }
 }
 
-/** Ends whatever the main thread runs. The session is open for this moment only, as Node waits at its exit for open ones. */
+/**
+ * Terminates the main thread's running code. The session is closed at once, because Node waits for open ones at exit.
+ */
 async function terminate(): Promise<void> {
   const session = new Session()
   session.connectToMainThread()

@@ -14,7 +14,7 @@ const query = z.object({
 /** A kernel knows no earlier sessions. */
 const SESSION = 1
 
-/** The cells that have run, by the numbers that frontends show beside them. */
+/** Executed cells by execution count. */
 export class History {
   readonly #cells = new Map<number, string>()
   #count = 0

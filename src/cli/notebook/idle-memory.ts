@@ -6,8 +6,8 @@ const IDLE_MS = 5_000
 const HEAP_BYTES_MAX = 256 * 2 ** 20
 
 /**
- * Gives memory back to the system when nothing has run for a while. People leave many notebooks open, and V8 keeps what
- * loading and the last cell took.
+ * Returns memory to the OS when the kernel is idle. Users leave many notebooks open, and V8 retains the heap that
+ * start-up and the last cell needed.
  * @returns the timer, to be refreshed after each cell
  */
 export function shrinkWhenIdle(isIdle: () => boolean): NodeJS.Timeout {

@@ -4,7 +4,7 @@ import { readConnection } from './protocol/connection-file.ts'
 
 /** `shoal jupyter kernel`. It never returns: the kernel ends the process when Jupyter asks for that, or is gone. */
 export async function runKernel(connectionFile: string, version: string): Promise<never> {
-  // The parent may die while datasets are loaded, which takes most of the start.
+  // Read first: the parent may die while the RDD modules load, which is most of start-up.
   const parentPid = process.ppid
   const connection = await readConnection(connectionFile)
   const { Kernel } = await import('./kernel.ts')

@@ -21,10 +21,10 @@ const execution = z.object({
 })
 const typing = z.object({ code: z.string(), cursor_pos: z.int().min(0).default(0) })
 
-/** How long the last reply may take on its way through the guard. */
+/** Time for the guard thread to send the last reply before exit. */
 const LAST_REPLY_MS = 100
 
-/** Answers the requests of Jupyter's protocol. Cells wait for each other; everything else is answered while one awaits. */
+/** Implements the Jupyter messaging protocol. Cells run serially; other requests are served while a cell awaits. */
 export class Kernel {
   readonly #version: string
   readonly #queue = new CellQueue(
@@ -40,7 +40,7 @@ export class Kernel {
     this.#version = version
   }
 
-  /** Gives this process to the cells: its globals, its output, its children, and the errors that nobody catches. */
+  /** Takes over this process's globals, output, child processes and uncaught errors for the cells. */
   start(toGuard: SendToGuard): void {
     this.#runner.start(toGuard)
     const onUncaught = (error: unknown): void =>
@@ -110,7 +110,7 @@ export class Kernel {
       request.reply({ status: 'error', ...this.#failure(error) })
     }
     publishStatus(request, 'idle')
-    // Frontends show the last state that they have heard of, whoever asked.
+    // Frontends show the last published status, whichever request it belongs to.
     if (this.#queue.running !== undefined) publishStatus(this.#queue.running, 'busy')
   }
 

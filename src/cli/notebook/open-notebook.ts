@@ -60,9 +60,9 @@ export async function openNotebook(
   } else await runLab(words, env)
 }
 
-/** Keeps what a reader has changed in an earlier copy. @returns the first notebook */
+/** Does not overwrite an earlier copy, which may have edits. @returns the first notebook */
 async function copyLecture(): Promise<string> {
-  // In a checkout, somebody may have run a mesh beside the originals.
+  // In a checkout, a `.shoal` directory may exist beside the originals.
   await cp(LECTURE, LECTURE_MESH.dir, {
     recursive: true,
     force: false,
@@ -77,7 +77,7 @@ async function findJupyterLab(): Promise<CommandLine> {
       await promisify(execFile)(program, [...words, '--version'], { timeout: PROBE_MS })
       return [program, ...words]
     } catch {
-      // The next way may work.
+      // Try the next command.
     }
   }
   const reason = 'JupyterLab is not installed'
@@ -88,7 +88,7 @@ async function findJupyterLab(): Promise<CommandLine> {
   )
 }
 
-/** Makes a notebook that is not there yet. @throws LOCAL_FILE */
+/** Creates the notebook if it does not exist. @throws LOCAL_FILE */
 async function prepareFile(path: string): Promise<void> {
   const refusal = (reason: string): ShoalError =>
     new ShoalError('LOCAL_FILE', { path, reason }, `${path}: ${reason}`)
@@ -136,7 +136,7 @@ async function meshRuns(): Promise<boolean> {
   return directory !== undefined && (await runningPeers(directory)).length > 0
 }
 
-/** Whoever reaches the server can run code on all machines of the mesh, so it listens on this one only. */
+/** Access to the server allows running code on every peer, so it listens only on loopback. */
 function labArguments(path: string | undefined, { browser, port }: NotebookOptions): string[] {
   return [
     '--ip=127.0.0.1',

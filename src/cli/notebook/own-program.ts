@@ -1,4 +1,4 @@
 import { fileURLToPath } from 'node:url'
 
-/** The `shoal` command of this very installation, as a file for Node to run. */
+/** Path of this installation's `shoal` script. */
 export const PROGRAM = fileURLToPath(new URL('../../../bin/shoal.js', import.meta.url))

@@ -6,25 +6,25 @@ import type { Peer } from '../../node/index.ts'
 import type { Door, DoorOptions } from '../../web/door.ts'
 import { parseHttpAddress } from '../../web/http-address.ts'
 
-/** How a peer serves HTTP, as the command line says it. */
+/** The HTTP options of `shoal peer`. */
 export interface HttpSettings {
-  /** Address, port or both; false: it does not. @default loopback, at the first free port from 4040 on */
+  /** Host, port or both; false disables HTTP. @default loopback, at the first free port from 4040 */
   http?: string | false
   /** Readers need no token. */
   httpOpen?: 'read'
-  /** Names by which clients may call it, beside its own addresses. */
+  /** Allowed Host header values, in addition to the machine's addresses. */
   httpHost?: string[]
   /** PEM files. */
   httpCert?: string
   httpKey?: string
 }
 
-/** In the data directory: the port of the last time. Links and bookmarks lead to it. */
+/** File in the data directory with the last port used. Reusing the port keeps links and bookmarks valid. */
 const PORT_FILE = 'http-port'
 
 /**
- * Reads the HTTP settings before the peer starts, so that a mistake is reported at once.
- * @returns undefined when there is to be none. @throws CONFIG_INVALID, LOCAL_FILE
+ * Validates the HTTP settings before the peer starts, to fail fast.
+ * @returns undefined if HTTP is disabled. @throws CONFIG_INVALID, LOCAL_FILE
  */
 export async function prepareHttpServer(settings: HttpSettings): Promise<PeerHttpServer | undefined> {
   const { http, httpOpen: open, httpHost: hosts = [], httpCert, httpKey } = settings
@@ -44,7 +44,7 @@ export async function prepareHttpServer(settings: HttpSettings): Promise<PeerHtt
   })
 }
 
-/** The HTTP server beside a peer. */
+/** Starts and stops the HTTP server of a peer process. */
 class PeerHttpServer {
   readonly #options: Pick<DoorOptions, 'at' | 'open' | 'tls'> & { hosts: readonly string[] }
   readonly #closing = new AbortController()
@@ -67,7 +67,7 @@ class PeerHttpServer {
   }
 
   async #open(peer: Peer, data: string, log: Logger): Promise<Door> {
-    // Loaded now, so that the peer serves as early as it would without.
+    // Loaded lazily, so that it does not delay the peer's start.
     const { openDoor } = await import('../../web/door.ts')
     const file = join(data, PORT_FILE)
     const last = Number(await readFile(file, 'utf8').catch(() => ''))

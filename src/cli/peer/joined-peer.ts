@@ -28,7 +28,7 @@ export interface JoinedPeerOptions extends Partial<
 
 interface JoinedPeerParts {
   options: JoinedPeerOptions
-  /** Of members; the first one has been reached from here. */
+  /** Member addresses. The first is known to be reachable from here. */
   addresses: readonly string[]
   /** Undefined when no peer of the mesh has answered. */
   status: PeerStatus | undefined
@@ -39,7 +39,7 @@ interface JoinedPeerParts {
 const MEMBER_TIMEOUT_MS = 60_000
 const POLL_MS = 100
 
-/** Refuses wrong options before the code is spent. @throws CONFIG_INVALID */
+/** Validates the options before the single-use invitation is redeemed. @throws CONFIG_INVALID */
 export async function checkPeerOptions(
   directory: MeshDirectory,
   { name, data, listen }: JoinedPeerOptions,
@@ -58,7 +58,7 @@ export async function checkPeerOptions(
     throw invalid('--data', `${data} is the data directory of another peer`)
 }
 
-/** True when the peer of this machine has met its mesh before. */
+/** True if this machine's peer has joined its mesh before. */
 export async function isMember(directory: MeshDirectory): Promise<boolean> {
   return (await directory.names()).some(name => existsSync(join(directory.dataDirectory(name), 'mesh.json')))
 }

@@ -19,17 +19,16 @@ import {
 } from '../../node/control.ts'
 
 const PROGRAM = fileURLToPath(new URL('../../../bin/shoal.js', import.meta.url))
-/** Pause between two looks at another process. */
 const POLL_MS = 25
 /** How long a peer may take until it serves. It loads the program, opens its disk and joins. */
 const START_TIMEOUT_MS = 30_000
 /** How long a peer may take to stop after SIGTERM. It gives itself 8 s. */
 const STOP_TIMEOUT_MS = 12_000
-/** From this size on the log of a local peer is put aside: some weeks of a quiet one. */
+/** Size at which a local peer's log is rotated. A quiet peer reaches it in a few weeks. */
 const LOG_BYTES_MAX = 16 * 1024 * 1024
 /** Last lines of a failed peer's log that the user sees. */
 const LOG_TAIL_LINES = 8
-/** The deadlines are wide enough for so many peers on one core. */
+/** The timeouts above allow for this many peers per core. */
 const PEERS_PER_CORE = 2
 
 export interface RunningPeer extends ProcessRun {
@@ -39,7 +38,7 @@ export interface RunningPeer extends ProcessRun {
 export interface StartOptions {
   name: string
   workers: number
-  /** Host and port. This and the next three stay from one start to the next. @default loopback */
+  /** Host and port. This and the next three persist across restarts. @default loopback */
   listen?: string
   announce?: string[]
   /** @default the host name with `listen`, else the peer's name */
@@ -49,7 +48,7 @@ export interface StartOptions {
   resources?: Resources
   /** Where its tasks run. @default as PeerOptions */
   tasks?: TaskPlace
-  /** Bytes it may take. @default as the machine has */
+  /** Memory budget in bytes. @default based on system memory */
   memory?: number
   /** Bytes of cached partitions. @default as PeerOptions */
   cacheMemory?: number
@@ -59,7 +58,7 @@ export interface StartOptions {
   packagesDisk?: number
   /** Address to serve HTTP at; false: none. @default loopback, at the first free port from 4040 on */
   http?: string | false
-  /** It obeys `shoal chaos`. @default false */
+  /** Accepts fault injection by `shoal chaos`. @default false */
   allowChaos?: boolean
   /** How many peers will share the machine. @default those that have data here */
   peers?: number
@@ -67,15 +66,15 @@ export interface StartOptions {
   signal: AbortSignal
 }
 
-/** How many times longer peers may take when so many share this machine. */
+/** The factor by which timeouts are scaled when this many peers share the machine. */
 export function oversubscription(peers: number): number {
   return Math.max(1, Math.ceil(peers / (PEERS_PER_CORE * availableParallelism())))
 }
 
 /**
- * Starts a peer of the local mesh as a process of its own, and waits until it serves. It outlives this process. Unless
- * it is told where to listen, its host label is its name, so that copies are spread over local peers as they would be over machines.
- * @throws the peer's own error when it ends instead, with the end of its log.
+ * Spawns a local peer as a detached process and waits until it serves. Without `listen`, its host label is its name, so
+ * that replicas are spread across local peers as they would be across machines.
+ * @throws the peer's own error, with the tail of its log, if it exits instead
  */
 export async function startPeer(directory: MeshDirectory, options: StartOptions): Promise<LocalPeer> {
   const { name, workers, join, signal } = options
@@ -90,7 +89,7 @@ export async function startPeer(directory: MeshDirectory, options: StartOptions)
   const slowdown = oversubscription(options.peers ?? (await directory.names()).length)
   const logFile = directory.logFile(name)
   await mkdir(dirname(logFile), { recursive: true, mode: 0o700 })
-  // Now, as its first lines tell why a peer cannot start.
+  // Rotate before the start, so that start-up errors can be read from a known offset.
   const present = await stat(logFile).catch(() => undefined)
   if (present !== undefined && present.size > LOG_BYTES_MAX) rotate(logFile)
   const log = await open(logFile, 'a', 0o600)
@@ -193,7 +192,7 @@ function wireErrorIn(line: string): WireError | undefined {
   return known && !line.includes('"level"') ? (error as WireError) : undefined
 }
 
-/** Peers of the local mesh whose process lives, whether they serve yet or not. */
+/** Local peers whose process is running, whether or not they serve yet. */
 export async function runningPeers(directory: MeshDirectory): Promise<RunningPeer[]> {
   const found: RunningPeer[] = []
   for (const name of await directory.names()) {
@@ -204,8 +203,8 @@ export async function runningPeers(directory: MeshDirectory): Promise<RunningPee
 }
 
 /**
- * Asks peers to stop and waits for it; one that does not stop in time is killed, which costs it nothing but a
- * slower next start. @returns the names of those that had to be killed.
+ * Sends SIGTERM and waits. A peer that does not stop in time gets SIGKILL, which only makes its next start slower.
+ * @returns the names of the killed peers
  */
 export async function stopPeers(
   directory: MeshDirectory,

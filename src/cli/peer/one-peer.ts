@@ -14,7 +14,7 @@ import type { Settings } from '../settings.ts'
 import { readStartRecord } from './start-record.ts'
 import { print, printJson } from '../terminal/terminal.ts'
 
-/** The folder of a local mesh, and one of the peers that have data in it. @throws NOT_A_MESH, CONFIG_INVALID */
+/** Finds the local mesh, and checks that it has this peer. @throws NOT_A_MESH, CONFIG_INVALID */
 async function meshDirectoryOf(name: string, dir: string | undefined): Promise<MeshDirectory> {
   const directory = dir === undefined ? MeshDirectory.find() : new MeshDirectory(join(dir, MESH_DIRECTORY))
   if (directory === undefined || !existsSync(directory.path)) {
@@ -27,7 +27,7 @@ async function meshDirectoryOf(name: string, dir: string | undefined): Promise<M
   throw new ShoalError('CONFIG_INVALID', { option: 'peer', reason }, reason)
 }
 
-/** `shoal stop`: one local peer, as `down` does with all. It is no failure when it does not run. */
+/** `shoal stop`. It also succeeds if the peer is not running. */
 export async function stopOne(
   name: string,
   { dir, kill }: { dir?: string; kill?: boolean },
@@ -46,8 +46,7 @@ export async function stopOne(
 }
 
 /**
- * `shoal start`: one local peer, with the options that it had the last time. One that was drained takes part again, also when
- * it was drained for good.
+ * `shoal start`: restarts one local peer with its previous options. A drained peer rejoins, even after `--for-good`.
  */
 export async function startOne(name: string, { dir }: { dir?: string }, settings: Settings): Promise<void> {
   const directory = await meshDirectoryOf(name, dir)
@@ -73,7 +72,7 @@ export async function startOne(name: string, { dir }: { dir?: string }, settings
   })
 }
 
-/** Calls the drain of a peer off that has left. */
+/** Cancels the drain of a peer that has left. */
 async function readmit(
   directory: MeshDirectory,
   name: string,
@@ -92,7 +91,7 @@ async function readmit(
     const left = members.findLast(member => member.name === name && member.state === 'left')
     if (left !== undefined) await mesh.drain(left.peerId, { cancel: true, signal })
   } catch (error) {
-    // Without a leader the peer may be just what is missing.
+    // Start it anyway: it may be the voter that the quorum needs.
     if (!hasCode(error, 'NO_QUORUM') && !hasCode(error, 'UNREACHABLE')) throw error
   }
 }

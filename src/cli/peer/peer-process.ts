@@ -64,7 +64,7 @@ interface Home {
 const STOP_TIMEOUT_MS = 8_000
 const DEFAULT_NAME = 'p1'
 
-/** Runs a peer until SIGINT or SIGTERM, or until it cannot go on. @throws what createPeer throws, and what made it fail. */
+/** Runs a peer until SIGINT, SIGTERM or a fatal error. @throws that error, or the error of createPeer */
 export async function runPeer(options: PeerProcessOptions, settings: Settings): Promise<void> {
   const home = homeOf(options)
   const { logger: log, file } = openPeerLog(home.name, options.log, options.logSize)
@@ -76,7 +76,7 @@ export async function runPeer(options: PeerProcessOptions, settings: Settings): 
   }
   process.on('SIGINT', onSignal)
   process.on('SIGTERM', onSignal)
-  // For whoever rotates the file. Without one it means that the terminal was closed.
+  // SIGHUP reopens the log file, for logrotate. Without a log file it means that the terminal was closed.
   process.on('SIGHUP', signal => (file === undefined ? onSignal(signal) : file.reopen()))
 
   const server = await prepareHttpServer(options)
@@ -120,7 +120,7 @@ export async function runPeer(options: PeerProcessOptions, settings: Settings): 
       await register(peer, home, http)
       if (!settings.json) print(`web UI: ${http} (shoal open ${peer.name} opens it)`)
     })
-    // Else Node writes the compiled program when the process ends, which takes peers that stop together many seconds.
+    // Otherwise Node writes the compile cache at exit, which takes many seconds when peers stop together.
     flushCompileCache()
     await Promise.race([aborted(stop.signal), peer.drained, peer.failed.then(error => Promise.reject(error))])
   } finally {
@@ -144,7 +144,9 @@ function homeOf({ data, name = DEFAULT_NAME }: PeerProcessOptions): Home {
   return { name: basename(path), data: path, local: new MeshDirectory(folder) }
 }
 
-/** The running peers of the local mesh, or the peers of the joined one, so that nobody founds a second mesh beside it by mistake. */
+/**
+ * Defaults to the running local peers, or those of the joined mesh, so that a second mesh is not founded by mistake.
+ */
 async function seedsOf(
   { join: given = [] }: PeerProcessOptions,
   { data, local, name }: Home,
@@ -181,7 +183,7 @@ async function register(peer: Peer, { name, data, local }: Home, http?: string):
     await mkdir(local.path, { recursive: true, mode: 0o700 })
     await writeMeshKey(local.path, await readMeshKey(data))
   }
-  // Clients here may not reach what is announced to others, as from inside of a container.
+  // Announced addresses may be unreachable for local clients, as inside a container.
   const addresses = [...new Set([...peer.listening(), ...peer.addresses()])]
   await local.register({
     name,

@@ -20,7 +20,7 @@ export interface RecoverOptions {
   yes?: boolean
 }
 
-/** `shoal recover`: works on directories, for there is no mesh to ask. */
+/** `shoal recover`: works offline, on data directories. */
 export async function recover(
   directories: string[],
   { inspect, unsafe, rejoin, restored, yes }: RecoverOptions,
@@ -63,7 +63,9 @@ export async function recover(
   print(`  shoal recover --rejoin ${meshId} DIRECTORY`)
 }
 
-/** @param isMeant go on although the other voters that a copy knows are no majority: they may have changed since */
+/**
+ * @param isForced proceed even if the backup's other voters are not a majority, since the voter set may have changed
+ */
 async function restore(
   reports: readonly DirectoryReport[],
   isForced: boolean,

@@ -4,7 +4,7 @@ import { z } from 'zod'
 import { resourcesSchema } from '../../base/resources-schema.ts'
 import type { MeshDirectory } from '../../node/control.ts'
 
-/** How a local peer was started last. `shoal start` does it in the same way. */
+/** The options of a local peer's last start, which `shoal start` reuses. */
 const record = z.object({
   workers: z.number(),
   listen: z.string().exactOptional(),

@@ -8,7 +8,7 @@ export type Completions = [matches: string[], part: string]
 const PATHS_TIMEOUT_MS = 500
 /** A path in quotes that is not closed yet. */
 const OPEN_PATH = /["'`](\/[^"'`]*)$/
-/** Operators whose result is another RDD, and what makes one. */
+/** Methods that return an RDD. */
 const LAZY = new Set(
   (
     'map filter flatMap mapBatches withResources mapPartitions mapPartitionsWithIndex glom keyBy keys values mapValues flatMapValues union distinct ' +
@@ -17,7 +17,7 @@ const LAZY = new Set(
   ).split(' '),
 )
 
-/** What parts of the program call of each other; no page names it. */
+/** Internal, undocumented members. */
 const NOT_FOR_USERS: Readonly<Record<string, readonly string[]>> = {
   Mesh: ['start', 'closeJobs'],
   Broadcast: ['carried', 'ref', 'shipped', 'source'],
@@ -34,7 +34,10 @@ export async function complete(line: string, mesh: Mesh | undefined): Promise<Co
   return [names.filter(name => name.startsWith(part)).sort(), part]
 }
 
-/** `mesh.` or `words.filter(isLong).`; what calls hold in their parentheses may be anything. Empty without a last dot. */
+/**
+ * The trailing member chain, such as `mesh.` or `words.filter(isLong).`, with any call arguments. Empty without a final
+ * dot.
+ */
 function chainAtEnd(text: string): string {
   if (!text.endsWith('.')) return ''
   let start = text.length
@@ -79,7 +82,7 @@ const KEYWORDS = [
   'null',
 ]
 
-/** The value of a chain of members. Calls are not run: it is only known that operators of datasets give datasets. */
+/** Resolves a member chain without running calls. Only the result type of the `LAZY` methods is known. */
 export function valueOf(chain: string): unknown {
   const head = /^([\w$]+)(\(.*\))?/.exec(chain)
   if (head === null || head[2] !== undefined) return undefined
@@ -112,7 +115,7 @@ function ownOrInherited(value: unknown, name: string): unknown {
   return undefined
 }
 
-/** The text behind the closing parenthesis of a call. Parentheses in quotes are not told apart. */
+/** The text after a call's closing parenthesis. Parentheses in string literals are counted too. */
 function afterCall(text: string): string {
   let depth = 0
   for (let i = 0; i < text.length; i++) {

@@ -31,7 +31,10 @@ export class Edits {
     return result + this.#text.slice(at)
   }
 
-  /** The column in the old text of a place in the new one, all from 1. What was inserted has the column of its change. */
+  /**
+   * Maps a position in the edited text to its original column, all 1-based. Inserted text maps to the column of its
+   * edit.
+   */
   oldColumn(line: number, column: number): number {
     const lines = this.apply().split('\n')
     if (line > lines.length || column < 1) return column

@@ -47,7 +47,7 @@ export class Evaluator {
     return this.#interrupt !== undefined
   }
 
-  /** @returns the value, promises awaited; INTERRUPTED when nobody waits any longer. @throws what the code throws */
+  /** @returns the awaited value, or INTERRUPTED. @throws what the code throws */
   async run({ script, source, file, isAsync, hasLoop, shadowed, columnOf }: Prepared): Promise<unknown> {
     const interrupted = Promise.withResolvers<symbol>()
     let timer: NodeJS.Timeout | undefined
@@ -75,7 +75,7 @@ export class Evaluator {
       const value = (settled as { value?: unknown } | undefined)?.value
       return await Promise.race([Promise.resolve(value), interrupted.promise])
     } catch (error) {
-      // A mistake in an imported file is shown with its place.
+      // A syntax error in an imported file is shown with its location.
       throw asSyntaxError(error) ?? error
     } finally {
       clearTimeout(timer)
@@ -89,8 +89,8 @@ export class Evaluator {
   }
 
   /**
-   * Turns raw mode off while a script with a loop runs. In raw mode Ctrl-C makes no signal, which alone can end a
-   * loop. Without it the terminal shows what is typed ahead, so this is done for loops only.
+   * Disables raw mode while a script with a loop runs: only SIGINT can break a loop, and in raw mode Ctrl-C raises
+   * none. Cooked mode echoes type-ahead, so this is done only for loops.
    */
   #runInterruptibly(script: vm.Script): unknown {
     const raw = this.#terminal?.isTTY === true && this.#terminal.isRaw ? this.#terminal : undefined

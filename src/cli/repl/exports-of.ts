@@ -18,7 +18,7 @@ export function exportsOf(
   namespace: object,
   { specifier, names, types, file, line }: ImportRequest,
 ): unknown[] {
-  // Node finds only those exports of CommonJS that it can see in the text.
+  // Node detects only the CommonJS exports that static analysis finds.
   const commonJs: object = Object(Reflect.get(namespace, 'module.exports'))
   return names.map((name): unknown => {
     if (name === null) return namespace

@@ -23,21 +23,21 @@ interface LocalModule {
 }
 
 /**
- * Makes an import of an edited local module give the new code, and so too of every module that imports it. Node never
- * forgets an ES module, so each version gets a URL of its own. Packages and unchanged modules stay as they are.
+ * Hot reloading: an import of an edited local module, or of any of its importers, loads the new code. Node never evicts
+ * an ES module, so each version gets its own URL. Packages and unchanged modules are not reloaded.
  */
 export class ModuleReloader {
   /** The loaded local modules, by path. */
   readonly #modules = new Map<string, LocalModule>()
   readonly #versions = new Map<string, number>()
-  /** The URLs of modules of packages. Linked packages lie outside of node_modules. */
+  /** URLs of modules that belong to packages. Linked packages are outside node_modules. */
   readonly #packaged = new Set<string>()
 
   start(): void {
     registerHooks({ resolve: this.#resolve, load })
   }
 
-  /** Forgets the modules whose files have changed, and their importers. */
+  /** Invalidates the modules whose files have changed, and their importers. */
   refresh(): void {
     const stale = new Set<string>()
     for (const [path, { fingerprint, imports }] of this.#modules) {
@@ -65,7 +65,7 @@ export class ModuleReloader {
     const path = pathOf(found.url)
     if (!RELOADABLE.test(path) || isOwn(found.url) || found.url.includes('/node_modules/')) return found
 
-    // While a graph of modules is loaded, one look at the files is enough.
+    // Checking the files once per module graph is enough.
     if (parent === undefined || parent.isEvaluated || cache[parentPath]?.loaded === true) this.refresh()
     parent?.imports.add(path)
     if (!this.#modules.has(path))
@@ -88,7 +88,7 @@ export class ModuleReloader {
     return url.href
   }
 
-  /** Learns how a cell's import ends. Node would repeat a failure for ever, even when its cause is gone. */
+  /** Observes the outcome of a cell's import. Node caches a failure forever, even after its cause is fixed. */
   #follow(url: string, path: string, type: string | undefined): void {
     import(url, { with: type === undefined ? {} : { type } }).then(
       () => {
@@ -100,7 +100,7 @@ export class ModuleReloader {
     )
   }
 
-  /** A module and what it imports, as far as they are not known to have run to their end. */
+  /** The module and its transitive imports, except those known to have finished evaluating. */
   #unevaluated(root: string): Map<string, LocalModule> {
     const found = new Map<string, LocalModule>()
     const paths = new Set([root])

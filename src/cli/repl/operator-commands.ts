@@ -7,11 +7,11 @@ import { describeReport } from '../mesh/mesh-status.ts'
 
 export interface OperatorCommand {
   help: string
-  /** What is shown. @param argument what stands behind the name */
+  /** @param argument the text after the command's name. @returns the text to print */
   run: (mesh: MeshOperations, argument: string, signal: AbortSignal) => Promise<string>
 }
 
-/** Commands of the REPL that begin with a dot: what the command line shows, without leaving. */
+/** Dot commands that print the CLI's reports in the REPL and in notebooks. */
 export const OPERATOR_COMMANDS: Readonly<Record<string, OperatorCommand>> = {
   status: {
     help: 'Show the peers, the leader and the replication state',

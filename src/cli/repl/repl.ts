@@ -185,8 +185,8 @@ class Session {
   }
 
   /**
-   * Holds keys back while a line runs, as Node's own REPL does. Else pasted lines would run at the same time, and be
-   * drawn over the progress bar.
+   * Buffers keystrokes while a line runs, as Node's own REPL does. Otherwise pasted lines would run concurrently and
+   * overwrite the progress bar.
    */
   #bufferKeys(server: REPLServer): void {
     const usual: unknown = Reflect.get(server, '_ttyWrite')
@@ -292,7 +292,7 @@ class Session {
     process.on('SIGINT', onInterrupt)
   }
 
-  /** The first Ctrl-C cancels the running jobs, which may still report. After the second nobody waits for them. */
+  /** The first Ctrl-C cancels the running jobs and lets them report. The second stops waiting for them. */
   #interrupt(): void {
     if (this.#commandAbort !== undefined) return this.#commandAbort.abort(new Interrupted())
     const atOnce = this.#isCancelling || this.#jobs.count === 0
@@ -307,7 +307,7 @@ class Session {
     if (failure !== undefined) note(`the leader could not be notified: ${failure}`)
   }
 
-  /** Reports errors of promises that nobody awaits. They must not end the session. */
+  /** Reports uncaught exceptions and unhandled rejections, which must not end the session. */
   #catchUncaught(after: () => void): void {
     const report = (error: unknown): void => {
       note('')
@@ -332,7 +332,7 @@ function explainDots(server: REPLServer): void {
   Reflect.set(server, 'commands', commands)
 }
 
-/** Shows what an RDD would compute, and how to ask for it. */
+/** An RDD's lineage, with a hint to call an action. */
 async function describeRdd(rdd: RDD<unknown>): Promise<string> {
   const { dim, cyan } = colors
   const ask = `nothing has run: call an action, such as ${cyan('.take(5)')}, ${cyan('.count()')} or ${cyan('.collect()')}`

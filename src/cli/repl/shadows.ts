@@ -1,12 +1,12 @@
 import vm from 'node:vm'
 import type { VariableUse } from '../../rdd/index.ts'
 
-/** Packages test for these to learn where they run. */
+/** Packages test for these globals to detect their runtime. */
 const SNIFFED = 'window self document location module exports define require Deno Bun'.split(' ')
 
 /**
- * The user's variables whose names Node's globals have, too. On the global object they would replace what Shoal and Node use,
- * so they live here, and statements that may mean them run inside `with (variables)`. All other variables are global,
+ * User variables that shadow Node's globals. On the global object they would replace what Shoal and Node use, so they
+ * are stored here, and statements that may refer to them run inside `with (variables)`. All other variables are global,
  * because `with` makes every lookup about ten times slower.
  */
 export class Shadows {
@@ -25,7 +25,7 @@ export class Shadows {
     Object.defineProperty(this.variables, name, { value, writable: true, enumerable: true })
   }
 
-  /** What a name means in a cell. */
+  /** Resolves a name as a cell would. */
   read(name: string): unknown {
     return Reflect.get(name in this.variables ? this.variables : globalThis, name)
   }
@@ -43,5 +43,5 @@ export class Shadows {
   }
 }
 
-/** Those of this process. They are made before the REPL and the kernel add globals of their own. */
+/** Created before the REPL and the kernel add their own globals. */
 export const shadows = new Shadows()

@@ -14,7 +14,7 @@ class SnippetParser extends Parser {
 }
 
 /**
- * Parses TypeScript, and gives it without types and without `export`. Only re-exports stay. All else keeps its line.
+ * Parses TypeScript and strips types and `export`, except for re-exports. Line numbers are preserved.
  * @throws IncompleteSnippet, or SYNTAX_ERROR with the line
  */
 export function parseSnippet(source: string, file: string): { text: string; program: Program } {
@@ -48,7 +48,7 @@ function withoutExports(text: string, { body }: Program): string {
   return edits.apply()
 }
 
-/** Parses code that has no types, for the first use of Node's type stripper costs 15 MB and a fifth of a second. */
+/** Fast path for code without types: the first use of Node's type stripper costs 15 MB and 200 ms. */
 function asJavaScript(source: string, file: string): Program | undefined {
   // JavaScript would read `f<T>(x)` as two comparisons.
   if (source.includes('<') && /(?<!=)>/.test(source)) return undefined
@@ -64,7 +64,7 @@ function withoutTypes(source: string, file: string): string {
     return stripTypeScriptTypes(source)
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error
-    // ':3', some lines, a mark below the last: none when the culprit is the end.
+    // The stack starts with ':3', source lines and a caret. An unexpected end of input has no caret.
     const stack = error.stack ?? ''
     const [, text = '', mark = ''] = /\n(.*)\n( *\^+)/.exec(stack) ?? []
     const isAtEnd = /<?eof>?|Unterminated (?:template|block comment)/i.test(error.message) || mark === ''

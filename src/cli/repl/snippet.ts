@@ -6,12 +6,12 @@ import type { Shadows } from './shadows.ts'
 import { parseSnippet } from './snippet-parser.ts'
 import { RUNTIME } from './snippet-runtime.ts'
 
-/** Typed code, ready to run as a script in the global scope. */
+/** User input, rewritten to run as a script in the global scope. */
 export interface Snippet {
   code: string
-  /** How many characters stand before the user's first line. */
+  /** Length of the generated code before the user's first line. */
   prefixLength: number
-  /** Gives the column in the source for a place in the code behind the prefix. */
+  /** Maps a position in the code after the prefix to its source column. */
   columnOf: ColumnOf
   /** True when the code awaits at its top level. Then its value is a promise. */
   isAsync: boolean
@@ -36,7 +36,7 @@ const WITH_SHADOWS = 'with ($shoal.shadows) {'
  * @throws IncompleteSnippet, or SYNTAX_ERROR with the line
  */
 export function snippetOf(source: string, file: string, shadows: Shadows): Snippet {
-  // A brace at the start of a line opens a block in JavaScript. Whoever types one means an object.
+  // A leading brace opens a block in JavaScript, but at a prompt it usually means an object literal.
   if (/^\s*\{/.test(source) && !/;\s*$/.test(source)) {
     try {
       const script = scriptOf(`(${source.trimEnd()})`, file, shadows)
@@ -59,7 +59,7 @@ function scriptOf(source: string, file: string, shadows: Shadows): Snippet {
   const isScopedWhole = scoped.size > 0 && body.some(isUsing)
 
   const edits = new Edits(text)
-  // Gates close before all other edits and open after them, so that they lie innermost.
+  // The `awaited` wrappers are closed before all other edits and opened after them, so that they nest innermost.
   const gates = waits.flatMap(gateOf)
   for (const { around, close } of gates.toReversed()) edits.insert(around.end, close)
   let hoisted = ''
@@ -80,7 +80,7 @@ function scriptOf(source: string, file: string, shadows: Shadows): Snippet {
     else if (isAsync && statement === last && statement.type === 'ExpressionStatement') {
       // The value is wrapped in an object. Else a promise that is the value would be awaited, too.
       edits.insert(start, ';return { value: (')
-      // Parentheses around the expression lie in the statement, but not in its `expression`.
+      // Enclosing parentheses belong to the statement's range, but not to that of its `expression`.
       edits.replace(text.endsWith(';', end) ? end - 1 : end, end, ') }')
     } else assign(statement, edits)
     edits.insert(end, closers.join(''))
@@ -227,7 +227,7 @@ function namesIn(pattern: Pattern): string[] {
   }
 }
 
-/** The places outside of functions where the code awaits, outer ones first. */
+/** The top-level awaits, outermost first. */
 function waitsIn(node: AnyNode): AnyNode[] {
   if (node.type.includes('Function')) return []
   const inner = childrenOf(node).flatMap(waitsIn)
@@ -236,7 +236,7 @@ function waitsIn(node: AnyNode): AnyNode[] {
   return waits ? [node, ...inner] : inner
 }
 
-/** The call of `awaited` for a place that awaits. */
+/** Wraps an await in a call of `awaited`, where an interrupt can stop the snippet. */
 function gateOf(node: AnyNode): { around: AnyNode; open: string; close: string }[] {
   if (node.type === 'AwaitExpression') return [{ around: node, open: '$shoal.awaited(', close: ')' }]
   return node.type === 'ForOfStatement'

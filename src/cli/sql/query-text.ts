@@ -5,7 +5,7 @@ import { ShoalError } from '../../base/errors.ts'
 import { textBytes } from '../../base/content/text-bytes.ts'
 import { localFailure } from '../../node/files/local-file.ts'
 
-/** What is longer is data that was piped in by mistake. */
+/** Longer input is probably data that was piped in by mistake. */
 const QUERY_BYTES_MAX = 4 * 2 ** 20
 
 /** The query of `shoal sql`: its argument, its file, or stdin. @throws CONFIG_INVALID, LOCAL_FILE, BAD_CONTENT */
@@ -39,7 +39,7 @@ async function read(name: string, source: AsyncIterable<Uint8Array>): Promise<st
     throw error instanceof ShoalError ? error : localFailure(name, 'read', error)
   }
   const bytes = Buffer.concat(chunks)
-  // A garbled constant would match no rows, and nobody would notice.
+  // A garbled string literal would silently match no rows.
   if (!isUtf8(bytes)) throw badContent(name, 'the query is neither UTF-8 nor UTF-16; save it as UTF-8')
   return bytes.toString()
 }

@@ -4,7 +4,7 @@ import { counted, humanMs } from '../terminal/units.ts'
 import type { StatementResult, Table } from '../../sql/client.ts'
 
 const TERMINAL_ROWS = 100
-/** So many rows are held to align them. */
+/** Rows buffered to compute column widths. */
 const PAGE_ROWS = 1_000
 /** One long value must not make all later rows as long. */
 const PADDED_CHARS_MAX = 120
@@ -14,14 +14,14 @@ const ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\
 interface ShowOptions {
   /** @default 100 on a terminal, else all */
   maxRows?: number | undefined
-  /** Tells how to get the rows that are left out. */
+  /** A hint on how to get the omitted rows. */
   more: string
   /** Prints to stderr, because stdout is for other rows. Then the default of `maxRows` is 100. */
   isAside?: boolean
   signal: AbortSignal
 }
 
-/** Prints what a statement gives that was run with `asText`, for people. */
+/** Prints the result of a statement that ran with `asText`, in human-readable form. */
 export async function showResult(
   { command, table, message }: StatementResult,
   options: ShowOptions,
@@ -64,7 +64,10 @@ async function showRows(table: Table, options: ShowOptions): Promise<void> {
     note(errorColors.dim(`${counted(count, 'row')}, ${humanMs(performance.now() - startMs)}`))
 }
 
-/** Draws pages for a pipe, with the titles once. The tables of terminals measure each character, which is too slow for many rows. */
+/**
+ * Formats pages for a pipe, with one header. The terminal's table measures each character, which is too slow for many
+ * rows.
+ */
 function plainPages(columns: readonly Column[]): (rows: string[][]) => string {
   let widths: number[] = []
   const padded = (cell: string, at: number): string =>
@@ -83,7 +86,7 @@ function cellOf(value: unknown): string {
   return process.stdout.isTTY ? colors.dim('NULL') : 'NULL'
 }
 
-/** Control characters in data must neither break the lines of a table nor steer the terminal. */
+/** Escapes control characters, so that data can neither break table rows nor inject terminal escape sequences. */
 export function printable(text: string): string {
   return text.replace(
     /\p{Cc}/gu,

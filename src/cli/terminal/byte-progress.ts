@@ -12,10 +12,7 @@ export interface ByteProgressOptions {
   quiet?: boolean
 }
 
-/**
- * Shows how many bytes were moved, how fast, and how long the rest will take: one line on a terminal, nothing
- * elsewhere.
- */
+/** Shows bytes transferred, throughput and remaining time on one line, on a terminal only. */
 export class ByteProgress implements Disposable {
   readonly #options: ByteProgressOptions
   readonly #startedMs = performance.now()
@@ -30,8 +27,8 @@ export class ByteProgress implements Disposable {
   }
 
   /**
-   * Adds moved bytes. A negative number means that so many must be sent again.
-   * @param before true for bytes of an earlier attempt, which do not count for the speed
+   * Adds transferred bytes. A negative count rewinds for a retry.
+   * @param before true for bytes of an earlier attempt, which do not count towards the throughput
    */
   add(bytes: number, before = false): void {
     if (before) this.#skippedBytes += bytes

@@ -20,11 +20,11 @@ export function reportError(error: unknown, options: ReportOptions & { json?: bo
 
 interface ReportOptions {
   debug?: boolean
-  /** The error is that of a program of the user: its lines that led to it are shown. */
+  /** The error comes from the user's program, so its stack frames are shown. */
   isJob?: boolean
 }
 
-/** 'error CODE: message', then what helps to find the place. */
+/** 'error CODE: message', followed by where it occurred. */
 export function describeError(error: unknown, options: ReportOptions = {}): string {
   const { red, bold, dim } = errorColors
   const lines: string[] = []
@@ -81,10 +81,10 @@ function frames(stack: string): string[] {
     .map(line => `  ${line.trim()}`)
 }
 
-/** Shoal's own sources: frames in them say nothing to the user. */
+/** Stack frames in Shoal's own sources are hidden. */
 const OWN_SOURCES = ['../..', '../../../bin'].map(folder => fileURLToPath(new URL(folder, import.meta.url)))
 
-/** The user's frames of an error of the user's own program. */
+/** The stack frames in the user's own code. */
 function ownFrames(error: unknown): string[] {
   if (!(error instanceof Error)) return []
   const isTheirs = (line: string): boolean =>

@@ -6,15 +6,15 @@ const TICK_MS = 100
 type Output = NodeJS.WriteStream
 
 /**
- * Shows progress in the last line of a terminal, on stderr; nothing elsewhere. Whatever the process writes meanwhile
- * stands above it: the line is erased before each write, and comes back with the next tick.
+ * Shows progress on stderr, on the last line of a terminal only. Other output appears above it: the line is erased
+ * before each write, and redrawn at the next tick.
  */
 export class ProgressLine implements Disposable {
   readonly #text: () => string | undefined
   readonly #writes = new Map<Output, Output['write']>()
   #timer: NodeJS.Timeout | undefined
   #bar: SingleBar | undefined
-  /** True while somebody has written an unfinished line, so that there is no room for this one. */
+  /** True while other output has left a line unfinished, which drawing would overwrite. */
   #isMidLine = false
 
   /** @param text called at each tick; undefined shows no line */
@@ -34,7 +34,7 @@ export class ProgressLine implements Disposable {
   #start(): SingleBar {
     if (this.#writes.size === 0) for (const stream of [process.stdout, process.stderr]) this.#watch(stream)
     const bar = new SingleBar({
-      // The bar writes past the hook, which would erase it.
+      // The bar bypasses the write hook, which would erase it.
       stream: Object.create(process.stderr, { write: { value: this.#writes.get(process.stderr) } }),
       clearOnComplete: true,
       hideCursor: true,

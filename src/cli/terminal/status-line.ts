@@ -11,7 +11,7 @@ export class StatusLine implements Disposable {
     process.stderr.write(`\r\x1b[2K${text.length < width ? text : `${text.slice(0, width - 2)}…`}`)
   }
 
-  /** A line that stays. */
+  /** Prints a permanent line. */
   say(text: string): void {
     this[Symbol.dispose]()
     note(text)

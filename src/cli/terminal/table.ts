@@ -22,9 +22,9 @@ const NO_LINES = {
 
 export interface Column {
   title: string
-  /** Numbers stand right. @default 'left' */
+  /** @default 'left' */
   align?: 'left' | 'right'
-  /** Of the last column: what does not fit on a terminal is left out, as it can be had elsewhere. @default false */
+  /** For the last column: truncate text that exceeds the terminal's width. @default false */
   mayBeCut?: boolean
 }
 
@@ -32,9 +32,9 @@ export interface Column {
 const GAP = NO_LINES.middle.length
 
 /**
- * Rows under dim titles, without lines: easy to read, and to cut with awk. Columns that do not fit beside the others on a
- * terminal follow below, behind the first column again.
- * @param options.width Characters of a line. @default those of the terminal; without one there is no end
+ * A borderless table, which awk can parse. Columns that exceed the terminal's width wrap into a further table that
+ * repeats the first column.
+ * @param options.width in characters. @default the terminal's width, or unlimited without a terminal
  */
 export function table(
   columns: readonly Column[],
@@ -62,7 +62,7 @@ function cut(text: string, width: number): string {
   return plain.length <= width ? text : `${plain.slice(0, Math.max(0, width - 1))}…`
 }
 
-/** The columns of each part, by their numbers. */
+/** Groups column indexes into tables that fit the width. */
 function foldedInto(widths: readonly number[], width: number): number[][] {
   const parts = [[0]]
   let taken = widths[0] ?? 0

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { inspect } from 'node:util'
 import colors from 'picocolors'
 
-/** Exits quietly when the reader of our output has gone (`shoal fs cat … | head`), which is no failure. */
+/** Exits quietly on EPIPE, as in `shoal fs cat … | head`. */
 export function quietOnBrokenPipe(): void {
   for (const stream of [process.stdout, process.stderr]) {
     stream.on('error', (error: NodeJS.ErrnoException) => {
@@ -29,22 +29,22 @@ export function printJson(value: unknown): void {
   print(JSON.stringify(value, undefined, 2))
 }
 
-/** Prints a remark for people to stderr. */
+/** Prints a diagnostic line to stderr. */
 export function note(text: string): void {
   process.stderr.write(`${text}\n`)
 }
 
-/** Writes bytes to stdout, as fast as the reader takes them. */
+/** Writes bytes to stdout, with backpressure. */
 export async function printBytes(chunk: Uint8Array): Promise<void> {
   if (!process.stdout.write(chunk)) await once(process.stdout, 'drain')
 }
 
-/** True when stderr is a terminal, so that people see progress. */
+/** True if stderr is a terminal that can show progress. */
 export function isTerminal(): boolean {
   return process.stderr.isTTY === true && process.env['TERM'] !== 'dumb'
 }
 
-/** Colours of stderr; picocolors looks at stdout only. */
+/** Colours for stderr; picocolors checks only stdout. */
 export const errorColors = colors.createColors(
   process.stderr.isTTY === true && (process.env['NO_COLOR'] ?? '') === '' && process.env['TERM'] !== 'dumb',
 )

@@ -5,7 +5,7 @@ import { jobRoutes } from './job-routes.ts'
 import { liveStream } from './live-stream.ts'
 import { meshState, MeshPoller } from './mesh-watch.ts'
 
-/** What the page shows, as JSON. Most of it is what this peer knows, and is answered without a leader too. */
+/** The JSON API of the web UI. Most routes read this peer's local state, and so work without a leader. */
 export function apiRoutes({ mesh, ticket }: Pick<RouteParts, 'mesh' | 'ticket'>): Route[] {
   const poller = new MeshPoller(mesh)
   return [
@@ -21,7 +21,7 @@ export function apiRoutes({ mesh, ticket }: Pick<RouteParts, 'mesh' | 'ticket'>)
       method: 'GET',
       path: '/api/v1/live',
       handle: context => ({
-        // The second header keeps nginx from holding events back.
+        // The second header disables nginx's response buffering.
         headers: { 'content-type': 'text/event-stream; charset=utf-8', 'x-accel-buffering': 'no' },
         body: liveStream({ mesh, ticket, poller }, context),
       }),

@@ -2,7 +2,7 @@ import type { FileEntry, Located, TrashEntry, Usage } from '../../dht/client.ts'
 import type { Connectivity, JobEvent, JobListing, MeshReport, PeerStatus, Worry } from '../../node/control.ts'
 import type { CachedDataset, MeshHistory, Placement } from '../../node/index.ts'
 
-/** What `/api/v1` answers. The page imports these types, and nothing else of this room. */
+/** Response types of `/api/v1`. The browser code imports nothing else from this folder. */
 
 export type {
   Connectivity,
@@ -17,14 +17,14 @@ export type {
 } from '../../node/control.ts'
 export type { CachedDataset, MeshEvent, MeshHistory, PeerSample, Placement } from '../../node/index.ts'
 
-/** What `shoal status --json` prints, and the worries that it prints for people. */
+/** The output of `shoal status --json`, plus the health warnings (`worries`) of its text form. */
 export interface MeshState extends PeerStatus {
   peers: MeshReport['peers']
   connectivity: Connectivity
   worries: Worry[]
 }
 
-/** How far a job is, and when its stages ran, in ms since 1970. */
+/** A job's progress, and the times of its stages in epoch milliseconds. */
 export interface JobOutline {
   tasks: number
   done: number
@@ -42,17 +42,17 @@ export type { Preview } from '../../node/index.ts'
 export type TableFormat = 'csv' | 'jsonl' | 'json' | 'parquet' | 'xlsx' | 'delta' | 'parts'
 
 export interface ListingOrder {
-  /** A name; the page begins behind it. */
+  /** Pagination cursor: the page starts after this name. */
   after: string
-  /** Part of a name, in any case. */
+  /** A case-insensitive substring of the name. */
   filter: string
   sort: 'name' | 'size' | 'modified'
   isDescending: boolean
 }
 
-/** One page of a folder. The `sizeBytes` of folders in it is that of all below them. */
+/** One page of a directory listing. The `sizeBytes` of subdirectories is recursive. */
 export interface Listing {
-  /** What the path names. When it is a file, the rest is about the folder in which it lies. */
+  /** The requested path. If it is a file, the other fields describe its parent directory. */
   entry: FileEntry
   usage: Usage
   entries: FileEntry[]
@@ -63,15 +63,15 @@ export interface Listing {
   format?: TableFormat
 }
 
-/** Where a page can go on when its peer dies. */
+/** The HTTP servers to which the web UI can fail over. */
 export interface OtherServers {
-  /** A door has no `url` when it listens on the loopback of another machine. */
+  /** The servers. `url` is absent for one that listens on another machine's loopback. */
   doors: { name: string; url?: string }[]
-  /** Opens each of them once. Readers without the token get none. */
+  /** A login ticket, valid once at each server. Anonymous readers get none. */
   ticket?: string
 }
 
-/** Path below `/api/v1/` → its answer. */
+/** Path below `/api/v1/` → its response. */
 export interface ApiResponses {
   mesh: MeshState
   history: MeshHistory

@@ -1,33 +1,35 @@
-/** Limits and timers of what the page is sent: unit, reason, what happens at the bound. */
+/** Limits and timers of the web UI's API. */
 
 export const PAGE = {
-  /** How often a peer looks at the mesh while pages are open, however many. With none open it does not look. */
+  /** How often a peer polls the mesh state, once for all open pages. With none open it does not poll. */
   meshEveryMs: 2_000,
-  /** The same for the list of jobs. */
+  /** How often it polls the job list. */
   jobsEveryMs: 500,
-  /** In a mesh of more than so many files… */
+  /** Above this many files, placement is polled only every `placementEveryMs`. */
   manyFiles: 2_000,
-  /** …it looks only so often where the first partitions lie: a large folder that changes is sorted for each look. */
+  /**
+   * Placement poll interval in a mesh with many files, where each poll may have to sort a large directory that changed.
+   */
   placementEveryMs: 30_000,
-  /** How far back each look goes. Looks overlap, so a page that misses one misses nothing. */
+  /** Window of mesh history in each poll. Windows overlap, so a page that misses one loses no event. */
   historyWindowMs: 10_000,
-  /** How often a live stream sends what is new… */
+  /** How often a live stream sends updates. */
   liveEveryMs: 250,
-  /** …a sign of life… */
+  /** How often it sends a heartbeat. */
   heartbeatEveryMs: 2_000,
-  /** …and a new ticket for the other doors. */
+  /** How often it sends a fresh login ticket for failover. */
   ticketEveryMs: 30_000,
-  /** Events of a job that are handled in one go. No more are read until a slow reader has taken them. */
+  /** Batch size for job events. The next batch is read only when the client has taken this one. */
   eventsAtOnce: 500,
-  /** The list of jobs shows the stages of so many jobs, the running and the latest ones… */
+  /** Jobs whose stages the job list shows, running and latest ones first. */
   outlinesMax: 20,
-  /** …if they last so long: the events of short jobs are dear to find… */
+  /** Shorter jobs get no outline, because their events are expensive to find. */
   outlineMinMs: 1_000,
-  /** …and reads the events of so many at a time. */
+  /** Jobs whose events are read concurrently for outlines. */
   outlinesAtOnce: 5,
-  /** Entries of a folder in one answer. */
+  /** Directory entries per response. */
   entriesAtOnce: 200,
-  /** Names of a folder that one request sorts or filters. Later ones are left out, and the answer says so. */
+  /** Directory entries that one request sorts or filters. Later ones are omitted, and the response says so. */
   scannedMax: 100_000,
   /** Bytes of the beginning of a file that are shown. */
   headBytes: 4_096,

@@ -39,7 +39,7 @@ export async function listingOf(
   }
 }
 
-/** Those behind `after`. In the namespace's own order the scan stops at a full page; any other order needs all names. */
+/** The entries following `after`. In name order the scan stops at a full page; any other order needs a full scan. */
 async function entriesOf(
   fs: Files,
   folder: string,
@@ -75,7 +75,7 @@ async function addFolderSizes(fs: Files, entries: readonly FileEntry[], read: Re
     try {
       if (each.type === 'directory') each.sizeBytes = (await fs.usage(each.path, read)).sizeBytes
     } catch (error) {
-      // Somebody may have removed it since it was listed.
+      // It may have been deleted since it was listed.
       if (!hasCode(error, 'NOT_FOUND')) throw error
     }
   }
@@ -116,7 +116,7 @@ export async function fileHead(
     if (!hasCode(error, 'BAD_CONTENT')) throw error
     if (bytes === 0) return {}
   }
-  // As a stream, the decoder keeps back a character that the cut went through.
+  // In streaming mode the decoder omits a truncated last character.
   const text = new TextDecoder().decode(Buffer.concat(chunks).subarray(0, bytesMax), { stream: true })
   return text.includes('\0') ? {} : { text }
 }

@@ -4,24 +4,24 @@ import type { JobEvent, LiveEvents } from './api-types.ts'
 import { PAGE } from './config.ts'
 import { liveEvent } from './mesh-watch.ts'
 
-/** Follows one job for one live stream, no faster than the stream takes its events. */
+/** Follows one job's events for one live stream, with backpressure. */
 export class JobFeed implements Disposable {
   readonly #stop = new AbortController()
   #events: JobEvent[] = []
   #end: LiveEvents['job-end'] | undefined
   #taken = Promise.withResolvers<void>()
 
-  /** @param after `TERM.SEQ` of the last event that the reader has, from whichever peer */
+  /** @param after `TERM.SEQ` of the last event that the client received, from any peer */
   constructor(mesh: Pick<Mesh, 'jobEvents'>, jobId: string, after: string) {
     void this.#follow(mesh, jobId, after)
   }
 
-  /** More events wait behind these. */
+  /** True if reading is paused until the next `take`. */
   get isFull(): boolean {
     return this.#events.length >= PAGE.eventsAtOnce
   }
 
-  /** What has come since the last call, as server-sent events. */
+  /** Drains the buffer as server-sent events. */
   take(): string {
     const last = this.#events.at(-1)
     const events = last === undefined ? '' : liveEvent('job', this.#events, `${last.term}.${last.seq}`)

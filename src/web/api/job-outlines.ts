@@ -4,7 +4,7 @@ import type { Mesh } from '../../node/index.ts'
 import type { JobOutline, ListedJob } from './api-types.ts'
 import { PAGE } from './config.ts'
 
-/** Sums up the events of the latest jobs for the list. It reads those of each job once, and keeps only the outline. */
+/** Summarizes the latest jobs for the job list. It reads each job's events once, and caches only the outline. */
 export class JobOutlines {
   readonly #mesh: Mesh
   readonly #reading = new Map<string, JobViewer>()
@@ -14,7 +14,7 @@ export class JobOutlines {
     this.#mesh = mesh
   }
 
-  /** Adds the outlines that are known by now, and begins to read others until the signal aborts. */
+  /** Attaches the outlines available so far, and reads missing ones in the background until the signal aborts. */
   add(jobs: readonly JobListing[], signal: AbortSignal): ListedJob[] {
     const listed = new Set(jobs.map(({ jobId }) => jobId))
     for (const jobId of this.#read.keys()) if (!listed.has(jobId)) this.#read.delete(jobId)
@@ -26,7 +26,7 @@ export class JobOutlines {
       // It has been resumed.
       if (status === 'running') this.#read.delete(jobId)
       const isKnown = this.#read.has(jobId) || this.#reading.has(jobId)
-      // Jobs that run for hours must not take the last place.
+      // One slot is reserved for finished jobs, which long-running ones would otherwise starve.
       const limit = PAGE.outlinesAtOnce - (status === 'running' ? 1 : 0)
       if (!isKnown && this.#reading.size < limit) void this.#follow(jobId, status === 'running', signal)
     }
@@ -46,7 +46,7 @@ export class JobOutlines {
         if (event.seq % PAGE.eventsAtOnce === 0) await setImmediate()
       }
     } catch {
-      // The list does without. Whoever opens the job hears what is wrong.
+      // Outlines are optional. The job's own view reports the error.
     }
     this.#reading.delete(jobId)
     if (!signal.aborted) this.#read.set(jobId, outlineOf(viewer.view()))

@@ -6,7 +6,7 @@ import { json, type Route, type RequestContext } from '../route.ts'
 import type { JobEvent } from './api-types.ts'
 import { PAGE } from './config.ts'
 
-/** The id of a job has a slash in it, so these routes take the rest of the path apart themselves. */
+/** Job ids contain a slash, so these routes parse the rest of the path themselves. */
 const PATH = '/api/v1/jobs/*'
 
 export function jobRoutes(mesh: Mesh): Route[] {
@@ -43,7 +43,7 @@ function idIn({ url, params }: RequestContext, last: string, advice: string): st
   return rest.slice(0, -last.length - 1)
 }
 
-/** A mesh waits for a leader without a limit. */
+/** Adds a deadline, because a mesh otherwise waits for a leader indefinitely. */
 async function fromLeader<T>(
   { signal }: RequestContext,
   ask: (signal: AbortSignal) => Promise<T>,
@@ -52,7 +52,9 @@ async function fromLeader<T>(
   return await ask(deadline)
 }
 
-/** Only what runs: cancelling a save that has failed meanwhile would discard the parts from which it can resume. */
+/**
+ * Cancels only running jobs: cancelling a save that has just failed would discard the parts from which it can resume.
+ */
 async function cancel(mesh: Mesh, jobId: string, signal: AbortSignal): Promise<void> {
   const jobs = await mesh.jobs({ signal })
   const job = [...jobs, ...groupJobs(jobs, Date.now())].find(each => each.jobId === jobId)

@@ -5,8 +5,8 @@ import { JobFeed } from './job-feed.ts'
 import { liveEvent, type MeshPoller } from './mesh-watch.ts'
 
 /**
- * The server-sent events for one page. Nothing queues up for a slow reader: it gets the latest of the mesh when it is ready, and
- * the events of its job wait at their source.
+ * The server-sent events for one page. Nothing is queued for a slow client: it gets only the latest mesh state, and job
+ * events are subject to backpressure.
  */
 export async function* liveStream(
   { mesh, ticket, poller }: Pick<RouteParts, 'mesh' | 'ticket'> & { poller: MeshPoller },
@@ -23,9 +23,9 @@ export async function* liveStream(
     return before !== version
   }
   const hadToken = hasToken()
-  // The first looks are ready within a moment, and somebody is waiting for them.
+  // Start with short pauses, so that the first polls reach the page quickly.
   let pauseMs = PAGE.liveEveryMs / 16
-  // When the mesh's key is replaced, whoever came in by the old one has to leave.
+  // A key rotation ends the streams that were authenticated with the old token.
   while (hasToken() === hadToken) {
     const nowMs = Date.now()
     const { doors, latest } = poller

@@ -11,7 +11,7 @@ export async function meshState(mesh: Mesh, signal: AbortSignal): Promise<MeshSt
   return { ...status, peers, connectivity, worries: [...copyWorries(peers), ...peerWorries(report)] }
 }
 
-/** A server-sent event. JSON has no line ends in it, so its data is one line. */
+/** Formats a server-sent event. JSON contains no raw newlines, so the data is one line. */
 export function liveEvent<Name extends keyof LiveEvents>(
   name: Name,
   data: LiveEvents[Name],
@@ -20,16 +20,16 @@ export function liveEvent<Name extends keyof LiveEvents>(
   return `event: ${name}\n${id === undefined ? '' : `id: ${id}\n`}data: ${JSON.stringify(data)}\n\n`
 }
 
-/** Looks at the mesh for all open pages together, and only while there are some. */
+/** Polls the mesh once for all open pages, and only while there are any. */
 export class MeshPoller {
-  /** The latest event of each name, ready to be sent. A slow reader misses those before. */
+  /** The latest serialized event of each name. A slow client skips earlier ones. */
   readonly latest = new Map<keyof LiveEvents, string>()
   doors: OtherServers['doors'] = []
   readonly #mesh: Mesh
   readonly #outlines: JobOutlines
   #subscribers = 0
   #polling: AbortController | undefined
-  /** The log's index when the placement was read, and how long that one will do. */
+  /** The applied index at the last placement poll, and the earliest time for the next. */
   #placed: { index: number; untilMs: number } | undefined
 
   constructor(mesh: Mesh) {
@@ -55,7 +55,8 @@ export class MeshPoller {
 
   async #repeat(everyMs: number, signal: AbortSignal, poll: () => Promise<void>): Promise<void> {
     while (this.#subscribers > 0 && !signal.aborted) {
-      // This peer answers by itself, so a look fails only when the peer is overwhelmed or stops. Pages keep the look before.
+      // Polls are served locally, so they fail only if the peer is overloaded or stopping. Pages then keep the previous
+      // state.
       await Promise.allSettled([poll(), setTimeout(everyMs, undefined, { ref: false })])
     }
     if (signal.aborted) return

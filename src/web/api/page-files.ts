@@ -11,12 +11,12 @@ export interface PageFile {
   etag: string
 }
 
-/** All that a browser loads of the page. */
+/** The static assets of the web UI. */
 export interface PageFiles {
   html: string
   /** The content security policy for `html`. */
   policy: string
-  /** Address → file. Nothing else is served, whatever lies beside these on the disk. */
+  /** URL path → file. This is an allowlist: no other file on disk is served. */
   files: ReadonlyMap<string, PageFile>
 }
 
@@ -54,7 +54,7 @@ export async function readPageFiles(): Promise<PageFiles> {
     // Chromium sets style attributes itself when a selection in the editor is replaced.
     "style-src-attr 'unsafe-inline'",
     "img-src 'self'",
-    // Peers may join after the page was loaded, so their doors cannot be named here. Only their health may be asked for.
+    // Peers may join after the page loads, so their origins cannot be listed. Only their health check is allowed.
     "connect-src 'self' http://*:*/healthz https://*:*/healthz",
     "base-uri 'none'",
     "form-action 'none'",
@@ -79,7 +79,7 @@ async function pageFile(url: URL): Promise<PageFile> {
   return { type: `${TYPES[extension] ?? 'text/javascript'}; charset=utf-8`, text, etag: `"${hashOf(text)}"` }
 }
 
-/** It names the modules that every view needs, so that the browser need not find them one import after the other. */
+/** Preloads the modules that every view needs, to avoid a request waterfall. */
 function htmlOf(importMap: string, modules: readonly string[]): string {
   return `<!doctype html>
 <html lang="en">

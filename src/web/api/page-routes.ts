@@ -1,10 +1,10 @@
 import { text, type Reply, type Route, type RequestContext } from '../route.ts'
 import { readPageFiles, type PageFiles } from './page-files.ts'
 
-/** All have the same HTML: the page reads its address itself. */
+/** All views share one HTML document; routing is client-side. */
 const VIEWS = ['/', '/jobs', '/jobs/*', '/files', '/files/*', '/sql', '/how', '/how/*']
 
-/** The page and its modules. They are read when the first browser comes. */
+/** Serves the web UI's static assets, which are read on the first request. */
 export function pageRoutes(): Route[] {
   let reading: Promise<PageFiles> | undefined
   const read = (): Promise<PageFiles> =>

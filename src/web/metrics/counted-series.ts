@@ -2,11 +2,11 @@ import { Counter, Histogram, type Registry } from 'prom-client'
 import { toWire } from '../../base/index.ts'
 import type { JobEvent, RequestWatcher } from '../../node/index.ts'
 
-/** Series that count things as they happen. They begin at 0 where they can, so that `rate` sees the first one. */
+/** Metrics that are updated as events occur. Known label sets start at 0, so that `rate` sees the first increment. */
 
 const SECONDS = [0.002, 0.01, 0.05, 0.25, 1, 5, 30, 120, 600, 3_600]
 
-/** The messages that carry data, and the kind of it. */
+/** Message type → the `kind` label of the data that it carries. `kept` means cached partitions. */
 const KINDS: Readonly<Record<string, string>> = {
   'dht.file.put': 'file',
   'dht.file.append': 'file',

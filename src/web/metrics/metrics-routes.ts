@@ -4,7 +4,10 @@ import type { Route, RouteParts } from '../route.ts'
 import { countJobs, countRequests } from './counted-series.ts'
 import { COLLECTED_SERIES } from './read-series.ts'
 
-/** `/metrics`, for Prometheus. A peer tells what it knows itself, so it answers also while others hang or nobody leads. */
+/**
+ * `/metrics`, for Prometheus. It reports only local state, so it also works while other peers hang or there is no
+ * leader.
+ */
 export function metricsRoutes({ mesh }: RouteParts): Route[] {
   const meter = METERS.get(mesh)
   if (meter === undefined) return []
@@ -22,7 +25,7 @@ export function metricsRoutes({ mesh }: RouteParts): Route[] {
   ]
 }
 
-/** Each scrape has its own, so that two at a time do not mix their values. */
+/** Each scrape gets its own registry, so that concurrent scrapes do not mix their values. */
 function registryOf(reading: MeterReading): Registry {
   const registry = new Registry()
   const registers = [registry]

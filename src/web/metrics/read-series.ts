@@ -1,6 +1,6 @@
 import type { MeterReading, PeerStatus } from '../../node/index.ts'
 
-/** A series whose value is looked up at each scrape. One whose name ends in `_total` is a counter. */
+/** A metric that is collected at scrape time. It is a counter if its name ends in `_total`, and otherwise a gauge. */
 export type CollectedSeries = { help: string } & (
   | { read: (reading: MeterReading) => number | boolean }
   | { label: string; read: (reading: MeterReading) => Readonly<Record<string, number>> }
@@ -144,7 +144,7 @@ const EXECUTOR = {
 
 export const COLLECTED_SERIES: Readonly<Record<string, CollectedSeries>> = { ...PEER, ...MESH, ...EXECUTOR }
 
-/** Gossip knows of a death also while no leader can write it to the log. */
+/** Uses gossip's liveness too, which detects a failure even while no leader can commit it. */
 function membersByState({ members }: PeerStatus): Record<string, number> {
   const counts = { up: 0, draining: 0, suspect: 0, down: 0, left: 0 }
   for (const { state, liveness, draining } of members) {

@@ -19,12 +19,12 @@ import { TopBar, VIEW_NAMES } from './views/top-bar.ts'
 import type { ViewProps } from './views/view-props.ts'
 import { WithReplay } from './views/with-replay.ts'
 
-/** What the browser runs: it draws what is known, at the address, whenever one of them changes. */
+/** Browser entry point. Renders the view for the current URL whenever the URL or the live state changes. */
 
 const cameFrom = restoreAfterFailover()
 const connection = new Connection(draw)
 const uploads = new Uploads(draw)
-/** Counts changes of the address: a view begins anew with each. */
+/** Used as a key, so that each navigation remounts the view. */
 let navigations = 0
 
 addEventListener('click', followLink)

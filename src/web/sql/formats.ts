@@ -1,6 +1,6 @@
-/** The formats of a result, and which of them a client wants. */
+/** Result formats and content negotiation. */
 
-/** The media types of each format; responses use the first. Where a client likes several formats equally, the order decides. */
+/** The media types of each format; responses use the first. The order of formats breaks ties. */
 const MEDIA_TYPES = {
   json: ['application/json'],
   ndjson: ['application/x-ndjson'],

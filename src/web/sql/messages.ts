@@ -19,14 +19,14 @@ export interface Query {
 
 export type ToQueryProcess =
   | { type: 'query'; query: Query }
-  /** The last piece was taken, so the next one may come. */
+  /** Flow control: the last piece was consumed, so the next may be sent. */
   | { type: 'more' }
   | { type: 'cancel' }
 
 export type FromQueryProcess =
   | { type: 'piece'; bytes: Uint8Array }
   | { type: 'warning'; text: string }
-  /** The last message of a query. `isSpent`: the process should get no other. */
+  /** The last message of a query. `isSpent`: the process must not be reused. */
   | { type: 'end'; error: WireError | undefined; isSpent: boolean }
 
 /** The pipe of the watch thread. The peer holds it open, and the thread writes to it when the process has too much memory. */

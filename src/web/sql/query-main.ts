@@ -46,7 +46,7 @@ class QueryRun {
       error = shortened(toWire(thrown))
     }
     const isClosed = await this.#close()
-    // Node writes it at an exit, and this process is killed.
+    // Node writes the cache only on a normal exit, and this process is killed.
     flushCompileCache()
     // After a cancellation DuckDB may still be busy in a thread.
     const isSpent =

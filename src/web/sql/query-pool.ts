@@ -8,7 +8,7 @@ export class QueryPool implements AsyncDisposable {
   #running = 0
   readonly #waiting = new Set<() => void>()
   readonly #processes = new Set<QueryProcess>()
-  /** With the timer that ends each. The last one is used first, so that those that are not needed expire. */
+  /** Idle processes with their expiry timers. Reuse is LIFO, so that surplus ones expire. */
   readonly #idle = new Map<QueryProcess, NodeJS.Timeout>()
   #isClosed = false
 

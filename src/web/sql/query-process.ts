@@ -37,7 +37,7 @@ export class QueryProcess {
   #inbox: Inbox | undefined
   #isUsable = true
   #stderr = ''
-  /** What the process had when its watch thread killed it. */
+  /** The resident memory at which the watch thread killed the process. */
   #excessBytes: number | undefined
 
   constructor() {
@@ -77,7 +77,7 @@ export class QueryProcess {
     return this.#isUsable
   }
 
-  /** The signal cancels the query. A process that does not obey is killed. */
+  /** The signal cancels the query. A process that does not stop in time is killed. */
   run(query: Query, signal: AbortSignal): RunningQuery {
     const finished = Promise.withResolvers<void>()
     let killing: NodeJS.Timeout | undefined
@@ -105,7 +105,7 @@ export class QueryProcess {
 
   kill(): void {
     this.#isUsable = false
-    // Somebody may wait for `exited`.
+    // Keep the event loop alive for callers that await `exited`.
     this.#child.ref()
     if (this.#child.pid === undefined) return
     this.#child.channel?.ref()
@@ -117,7 +117,7 @@ export class QueryProcess {
     for (;;) {
       const piece = inbox.pieces.shift()
       if (piece !== undefined) {
-        // After the end the process may run somebody else's query.
+        // After the end, the process may already be running another query.
         if (inbox.end === undefined) this.#send({ type: 'more' })
         yield piece
       } else if (inbox.end === undefined) {

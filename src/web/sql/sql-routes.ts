@@ -89,7 +89,7 @@ async function bodyOf({ body, signal }: RequestContext): Promise<Uint8Array> {
   }
 }
 
-/** The start of a result is held back, so that a query that fails early gets a proper status. */
+/** Buffers the start of a result, so that a query that fails early gets an error status. */
 async function bufferHead({ pieces }: RunningQuery): Promise<{ bytes: Uint8Array; isWhole: boolean }> {
   const held: Uint8Array[] = []
   for (let heldBytes = 0; heldBytes <= SQL_API.heldBytes;) {

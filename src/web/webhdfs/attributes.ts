@@ -11,7 +11,7 @@ interface Attributes {
 
 const ABSENT = ['NOT_FOUND', 'NOT_A_DIRECTORY'] as const
 
-/** What a request says of what it creates. Defaults are not stored. @throws CONFIG_INVALID */
+/** The attributes requested for a new entry. Defaults are not stored. @throws CONFIG_INVALID */
 export function wantedAttributes({ query }: Call, type: FileEntry['type']): Attributes {
   const { mode = DEFAULT_MODE[type] } = query
   const owner = query.name('user.name')
@@ -36,12 +36,12 @@ export async function planAttributes(call: Call, type: FileEntry['type']): Promi
   const { group } = lowest
   const names = { ...(owner !== undefined && { owner }), ...(group !== undefined && { group }) }
   const set = async (each: string, attributes: Attributes): Promise<void> => {
-    // Somebody may have moved it since.
+    // It may have been moved meanwhile.
     if (Object.keys(attributes).length > 0)
       await unless(ABSENT, fs.setAttributes(each, attributes, { signal }))
   }
   const setParent = async (parent: string): Promise<void> => {
-    // Somebody else may have created it during a long upload.
+    // Another client may have created it during a long upload.
     const entry = await stat(parent)
     if (entry?.owner === undefined && entry?.group === undefined) await set(parent, names)
   }

@@ -5,7 +5,7 @@ import { json, type Reply } from '../route.ts'
 import type { Call } from './call.ts'
 import { numericId } from './file-status.ts'
 
-/** A peer, in the words of HDFS for a data node. */
+/** A peer as HDFS's DatanodeInfo. */
 interface DataNode {
   name: string
   ipAddr: string
@@ -19,7 +19,7 @@ interface DataNode {
 
 type Block = PartitionPlace & { nodes: DataNode[] }
 
-/** Schedulers ask for this, to run tasks on the hosts that have the bytes. */
+/** Schedulers use this for data locality. */
 export async function getFileBlockLocations(call: Call): Promise<Reply> {
   const { asked } = await blocksOf(call)
   const locations = asked.map(({ offset, bytes, nodes }) => ({
@@ -35,7 +35,7 @@ export async function getFileBlockLocations(call: Call): Promise<Reply> {
   return json({ BlockLocations: { BlockLocation: locations } })
 }
 
-/** The same in the form that older clients of Hadoop ask for. */
+/** The legacy form of `getFileBlockLocations`, for older Hadoop clients. */
 export async function getBlockLocations(call: Call): Promise<Reply> {
   const { asked, last } = await blocksOf(call)
   return json({

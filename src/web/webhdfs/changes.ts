@@ -6,7 +6,7 @@ import { unless, type Call } from './call.ts'
 import { DEFAULT_MODE } from './file-status.ts'
 import { invalidParameter } from './parameters.ts'
 
-/** Operations that change names and what is noted of them. Where HDFS answers false instead of an error, so do they. */
+/** Operations that change the namespace or attributes. Where HDFS returns false instead of an error, so do they. */
 
 const ABSENT = ['NOT_FOUND', 'NOT_A_DIRECTORY'] as const
 
@@ -63,7 +63,7 @@ export async function setOwner({ fs, path, query, signal }: Call): Promise<Reply
   return {}
 }
 
-/** The mesh keeps no times of access. A time of -1 changes nothing. */
+/** Access times are not stored. A time of -1 changes nothing. */
 export async function setTimes({ fs, path, query, signal }: Call): Promise<Reply> {
   const modifiedMs = query.integer('modificationtime', -1, DATE_MS_MAX) ?? -1
   if (modifiedMs === -1) await fs.stat(path, { signal })
@@ -74,7 +74,7 @@ export async function setTimes({ fs, path, query, signal }: Call): Promise<Reply
 /** No `Date` could show a later time. */
 const DATE_MS_MAX = 8.64e15
 
-/** A limit of -1 is lifted, and one of Java's largest number stays as it is. */
+/** -1 clears a quota, and Java's Long.MAX_VALUE leaves it unchanged. */
 export async function setQuota({ fs, path, query, signal }: Call): Promise<Reply> {
   const limits: { names?: number | null; bytes?: number | null } = {}
   for (const [what, name] of [

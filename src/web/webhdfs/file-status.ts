@@ -3,11 +3,11 @@ import { ShoalError, type FileId } from '../../base/index.ts'
 import { FILE_DEFAULTS, type FileEntry } from '../../dht/index.ts'
 import type { Call } from './call.ts'
 
-/** Clients need a mode, an owner and a group also where none was noted. */
+/** Clients require a mode, an owner and a group even if none is stored. */
 export const DEFAULT_MODE = { file: 0o644, directory: 0o755 } as const
 export const DEFAULT_OWNER = 'shoal'
 
-/** An entry as WebHDFS tells it. @param pathSuffix its name in a listing of its directory */
+/** An entry as a WebHDFS FileStatus. @param pathSuffix its name in a directory listing */
 export function fileStatus(entry: FileEntry, pathSuffix = ''): object {
   const isFile = entry.type === 'file'
   const modificationTime = Math.round(entry.modifiedMs)
@@ -32,7 +32,7 @@ export function blockBytesOf(file: FileEntry): number {
   return file.partitionBytes ?? FILE_DEFAULTS.partitionBytes
 }
 
-/** HDFS numbers its files and blocks. Every reader of JSON keeps 52 bits exactly. */
+/** HDFS's file and block ids are numbers. 52 bits are exact in every JSON parser. */
 export function numericId(id: string): number {
   return Number.parseInt(hash('sha256', id).slice(0, 13), 16)
 }

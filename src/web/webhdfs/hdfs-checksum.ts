@@ -7,7 +7,7 @@ export interface HdfsChecksum {
   length: number
 }
 
-/** HDFS has a CRC for so many bytes, unless it is configured otherwise. */
+/** HDFS's default `dfs.bytes-per-checksum`. */
 const CRC_SPAN_BYTES = 512
 
 /**
@@ -74,7 +74,7 @@ class BlockDigest {
 
 const CASTAGNOLI = 0x82f63b78
 
-/** Four tables of 256: the remainders of each byte with none to three bytes of zeros behind it. */
+/** Slicing-by-4 tables: the remainder of each byte followed by zero to three zero bytes. */
 const REMAINDERS = Int32Array.from({ length: 4 * 256 }, (_, index) => {
   let crc = index & 0xff
   for (let bits = 8 * ((index >> 8) + 1); bits > 0; bits--) crc = (crc >>> 1) ^ (-(crc & 1) & CASTAGNOLI)

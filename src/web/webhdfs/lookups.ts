@@ -5,7 +5,7 @@ import { unless, type Call } from './call.ts'
 import { fileStatus, DEFAULT_OWNER } from './file-status.ts'
 import { remoteException } from './remote-exception.ts'
 
-/** Operations that look at names and sizes, and change nothing. */
+/** Read-only metadata operations. */
 
 const NO_QUOTA = -1
 
@@ -60,7 +60,7 @@ async function summaryOf({
   signal,
 }: Call): Promise<Record<Summed, number> & { typeQuota: object }> {
   const [{ type }, usage] = await Promise.all([fs.stat(path, { signal }), fs.usage(path, { signal })])
-  // What lies in a snapshot has no quota.
+  // Paths inside a snapshot have no quota.
   const quota = type === 'directory' ? await unless(['NOT_FOUND'], fs.quota(path, { signal })) : undefined
   return {
     // HDFS counts the directory itself.
@@ -68,7 +68,7 @@ async function summaryOf({
     fileCount: usage.files,
     length: usage.sizeBytes,
     quota: quota?.names.limit ?? NO_QUOTA,
-    // Quotas count all copies that are wanted, and clients subtract this from them.
+    // Quotas count the full replication factor, and clients subtract this value from them.
     spaceConsumed: quota?.bytes.used ?? usage.storedBytes,
     spaceQuota: quota?.bytes.limit ?? NO_QUOTA,
     typeQuota: {},
@@ -90,7 +90,7 @@ export function getHomeDirectory(call: Call): Reply {
   return json({ Path: homeOf(call) })
 }
 
-/** A client that keeps a trash of its own moves files there, as into any directory. */
+/** For clients that implement their own trash. To the mesh it is an ordinary directory. */
 export function getTrashRoot(call: Call): Reply {
   return json({ Path: `${homeOf(call)}/.Trash` })
 }
@@ -99,7 +99,7 @@ function homeOf({ query }: Call): string {
   return `/user/${query.name('user.name') ?? DEFAULT_OWNER}`
 }
 
-/** Modes give and take no right. Only the token does. */
+/** Permission modes are not enforced; only the token grants access. */
 export async function checkAccess({ fs, path, query, signal, context }: Call): Promise<Reply> {
   const action = query.matching('fsaction', /^[r-][w-][x-]$/, 'an action such as r-x')
   await fs.stat(path, { signal })
@@ -125,7 +125,10 @@ export function getServerDefaults(): Reply {
   })
 }
 
-/** An HDFS without Kerberos gives out no tokens either. Jobs ask before they start, and go on with what they have. */
+/**
+ * HDFS without Kerberos issues no tokens either. Jobs request one at start-up, and continue with the credentials that
+ * they have.
+ */
 export function getDelegationToken(): Reply {
   return json({ Token: null })
 }

@@ -14,7 +14,7 @@ import { isDataRequest } from './second-step.ts'
 import { concat, truncate } from './splices.ts'
 import { append, create } from './writes.ts'
 
-/** Nothing that changes anything may stand under GET: an open door lets everybody ask for those. */
+/** No mutation may be listed under GET, which `--http-open read` allows without a token. */
 const OPERATIONS: Record<Route['method'], Partial<Record<string, Operation>>> = {
   GET: {
     OPEN: open,
@@ -51,10 +51,10 @@ const OPERATIONS: Record<Route['method'], Partial<Record<string, Operation>>> = 
   DELETE: { DELETE: changes.remove, DELETESNAPSHOT: changes.deleteSnapshot },
 }
 
-/** Operations of HDFS for which the mesh has nothing. */
+/** HDFS operations that have no equivalent in the mesh. */
 const UNSUPPORTED = /ACL|XATTR|LINK|STORAGE|ECPOLIC|ECCODECS|SNAPSHOT|DELEGATIONTOKEN|TRASHROOTS/
 
-/** Finds the operation that a request names, and carries it out. */
+/** Dispatches a request by its `op` parameter, and limits concurrent transfers. */
 export class Operations {
   readonly #mesh: Mesh
   readonly #transfers = { reads: 0, uploads: 0 }
@@ -69,7 +69,7 @@ export class Operations {
     const operation = OPERATIONS[method][op]
     if (operation === undefined) return unknown(method, op)
     if (isDataRequest(call)) this.#beginTransfer(method === 'GET' ? 'reads' : 'uploads', context.signal)
-    // No byte of an answer has been sent before its operation returns.
+    // A retry is safe, because nothing is sent before the operation returns.
     return await (method === 'GET' ? againIfReplaced(async () => operation(call)) : operation(call))
   }
 

@@ -1,11 +1,11 @@
 import { ShoalError } from '../../base/index.ts'
 
-/** Characters of an owner or a group, as the namespace takes them. */
+/** The namespace's limit on owner and group names. */
 const NAME_CHARS_MAX = 64
 
 /**
- * The query of a request. Names count in any letter case, and an empty value is none, as in Hadoop. All methods throw
- * CONFIG_INVALID for a value that does not fit.
+ * Query parameters. As in Hadoop, names are case-insensitive and an empty value counts as absent. All methods throw
+ * CONFIG_INVALID for an invalid value.
  */
 export class Parameters {
   readonly #values: ReadonlyMap<string, string>
@@ -52,7 +52,7 @@ export class Parameters {
     return value === undefined ? undefined : Number.parseInt(value, 8)
   }
 
-  /** With `stale=true` a file is read as this peer knows it, also while nobody leads. */
+  /** `stale=true` reads from this peer's local state, even without a leader. */
   get consistency(): 'stale' | 'linearizable' {
     return this.flag('stale') ? 'stale' : 'linearizable'
   }

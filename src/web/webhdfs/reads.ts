@@ -56,7 +56,7 @@ export async function getFileChecksum(call: Call): Promise<Reply> {
   return json({ FileChecksum: await hdfsChecksum(bytes, blockBytesOf(file)) })
 }
 
-/** The one range that plain HTTP clients ask for. Who asks for several, or for those of another version, gets all bytes. */
+/** Parses a single-range Range header. Multiple ranges, or an If-Range mismatch, get the whole content. */
 function rangeOf(headers: IncomingHttpHeaders, length: number, etag: string): Range | undefined {
   const [, first = '', last = ''] = /^bytes=(\d*)-(\d*)$/.exec(headers.range ?? '') ?? []
   if (first + last === '' || (headers['if-range'] ?? etag) !== etag) return undefined
@@ -64,7 +64,7 @@ function rangeOf(headers: IncomingHttpHeaders, length: number, etag: string): Ra
   return { start: Number(first), end: last === '' ? length : Math.min(Number(last) + 1, length) }
 }
 
-/** The mesh gives up on a reader that pauses sooner than the door does. The read then goes on where it was. */
+/** The mesh times out a paused reader sooner than the HTTP server does, so the read is resumed at its offset. */
 async function* bytesOf(
   { fs, path, query: { consistency }, signal }: Call,
   fileId: FileId,
@@ -84,7 +84,7 @@ async function* bytesOf(
   }
 }
 
-/** Waits for the first bytes, so that a file that cannot be read gets an error with its cause, and no broken connection. */
+/** Waits for the first chunk, so that an unreadable file gets an error response instead of a broken connection. */
 async function awaitFirstChunk(bytes: AsyncGenerator<Uint8Array, void>): Promise<AsyncIterable<Uint8Array>> {
   const first = await bytes.next()
   return (async function* () {

@@ -1,7 +1,7 @@
 import { toWire, type ErrorCode } from '../../base/index.ts'
 import { json, type Reply } from '../route.ts'
 
-/** The Java classes by which clients tell errors apart: their packages, and the status that comes with each. */
+/** The Java exception classes that clients distinguish, each with its package and HTTP status. */
 const EXCEPTIONS = {
   IllegalArgumentException: ['java.lang', 400],
   HadoopIllegalArgumentException: ['org.apache.hadoop', 400],
@@ -23,7 +23,7 @@ const EXCEPTIONS = {
 } as const
 type Exception = keyof typeof EXCEPTIONS
 
-/** All others are an IOException. Among them is UNKNOWN_OUTCOME, after which a client must not simply ask again. */
+/** Other codes become an IOException. That includes UNKNOWN_OUTCOME, which a client must not blindly retry. */
 const OF_CODE: Partial<Record<ErrorCode, Exception>> = {
   CONFIG_INVALID: 'IllegalArgumentException',
   INVALID_PATH: 'IllegalArgumentException',
@@ -36,7 +36,7 @@ const OF_CODE: Partial<Record<ErrorCode, Exception>> = {
   WRITE_CONFLICT: 'AlreadyBeingCreatedException',
   QUOTA_EXCEEDED: 'DSQuotaExceededException',
   BUSY: 'RetriableException',
-  // A client that knows several peers asks the next one.
+  // This makes an HA client fail over to the next peer.
   NO_QUORUM: 'StandbyException',
   NOT_LEADER: 'StandbyException',
   INTERNAL: 'RuntimeException',
@@ -50,11 +50,11 @@ export function remoteException(exception: Exception, message: string): Reply {
   )
 }
 
-/** What HDFS would answer for an error of the mesh. */
+/** Maps an error to the RemoteException that HDFS would return. */
 export function exceptionOf(error: unknown, method: string): Reply {
   const { code, message, details } = toWire(error)
   const path = String(details['path'])
-  // PyPI's hdfs tells a missing path by these words.
+  // PyPI's hdfs package detects a missing path by this wording.
   if (code === 'NOT_FOUND' && details['replaced'] !== true)
     return remoteException('FileNotFoundException', `File does not exist: ${path}`)
   if (code === 'NOT_A_DIRECTORY' && method === 'GET')
@@ -63,7 +63,7 @@ export function exceptionOf(error: unknown, method: string): Reply {
     return remoteException('FileNotFoundException', `Path is not a file: ${path}`)
   if (code === 'QUOTA_EXCEEDED' && details['what'] === 'names')
     return remoteException('NSQuotaExceededException', message)
-  // This peer stops. A change may have been made all the same, so only readers are sent to the next one.
+  // This peer is stopping. A write may still have taken effect, so only reads fail over.
   if (code === 'CANCELLED' && method === 'GET') return remoteException('StandbyException', message)
   return remoteException(OF_CODE[code] ?? 'IOException', message)
 }

@@ -2,14 +2,14 @@ import { json, type Reply } from '../route.ts'
 import { PREFIX, type Call } from './call.ts'
 
 /**
- * In HDFS a name node sends the client on to a data node for the bytes, and clients insist on these two steps. Here both are at
- * the same door, and `data=true` marks the second one.
+ * In HDFS the name node redirects the client to a data node, and clients require these two steps. Here one server
+ * handles both, and `data=true` marks the second.
  */
 export function isDataRequest({ query }: Call): boolean {
   return query.flag('data')
 }
 
-/** Sends the client to the address that it has used: behind a proxy or outside a container it can reach no other. */
+/** Redirects to the host that the client used: behind a proxy or outside a container it can reach no other. */
 export function redirectToData(call: Call, op: string): Reply {
   const given = [...call.context.url.searchParams].filter(([name]) => !/^(op|data|noredirect)$/i.test(name))
   const query = new URLSearchParams([['op', op], ['data', 'true'], ...given])
@@ -28,7 +28,7 @@ function encodedPath({ path }: Call): string {
   return path.split('/').map(encodeURIComponent).join('/')
 }
 
-/** Admission has checked it. */
+/** `AccessControl` has validated the Host header. */
 function hostOf({ context }: Call): string {
   return context.request.headers.host ?? ''
 }

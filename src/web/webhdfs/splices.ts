@@ -18,7 +18,7 @@ export async function truncate({ fs, path, query, signal }: Call): Promise<Reply
   return await replyAfter(cutting, 'CONFIG_INVALID', json({ boolean: true }))
 }
 
-/** @param broken the code for a broken rule of the operation, for which HDFS has an exception of its own */
+/** @param broken the code of a violated precondition, for which HDFS has its own exception */
 async function replyAfter(work: Promise<unknown>, broken: ErrorCode, reply: Reply): Promise<Reply> {
   try {
     await work

@@ -4,9 +4,9 @@ import { PREFIX } from './call.ts'
 import type { Operations } from './operations.ts'
 import { exceptionOf, remoteException } from './remote-exception.ts'
 
-/** The files of the mesh, for every tool that speaks to HDFS over HTTP. */
+/** The WebHDFS REST API. */
 export function webHdfsRoutes({ mesh }: RouteParts): Route[] {
-  // Most peers are never asked, and should not pay for the code.
+  // Loaded lazily, since most peers never get a WebHDFS request.
   let loading: Promise<Operations> | undefined
   const route = (method: Route['method'], path: string): Route => ({
     method,
@@ -26,8 +26,8 @@ export function webHdfsRoutes({ mesh }: RouteParts): Route[] {
 }
 
 /**
- * The Hadoop 3.5.0 in PySpark lacks the class with which it checks the type of an answer, and fails on every one that has a type.
- * Hadoop's clients read an answer without one as JSON. Java programs that need the type ask for it.
+ * The Hadoop 3.5.0 in PySpark lacks the class that parses Content-Type, and fails on any response with that header.
+ * Hadoop's clients read a response without it as JSON. Java programs that need the header ask for JSON in Accept.
  */
 function forClient(
   { headers: { accept = '', 'user-agent': agent = '' } }: IncomingMessage,

@@ -14,7 +14,7 @@ export async function create(call: Call): Promise<Reply> {
   const partitionBytes = query.integer('blocksize', WEBHDFS.blockBytesMin, WEBHDFS.blockBytesMax)
   const { replication } = query
   if (!isDataRequest(call)) {
-    // Most clients read no answer before they have sent all bytes, so they hear it now.
+    // Validate before the redirect, because most clients read no response until they have sent the whole body.
     wantedAttributes(call, 'file')
     if ((await unless(['NOT_FOUND'], fileOf(call))) !== undefined && !overwrite)
       throw new ShoalError('ALREADY_EXISTS', { path }, `${path} already exists; overwrite=true replaces it`)
@@ -32,7 +32,7 @@ export async function create(call: Call): Promise<Reply> {
   return { status: 201, headers: { location: fileUri(call) } }
 }
 
-/** The address of the second step may be used again and again, as fsspec does for each of its buffers. */
+/** The redirect URL may be reused, as fsspec does for each of its buffers. */
 export async function append(call: Call): Promise<Reply> {
   const { fs, path, signal, context } = call
   // An append of nothing needs no lease.

@@ -2,10 +2,10 @@ import type { Command } from 'commander'
 import { ShoalError } from '../../../base/errors.ts'
 import { settingsOf, shared, type Settings } from '../../settings.ts'
 
-/** Arguments in their order, those that may be several each on their own. */
+/** `args` are the positional arguments, with variadic ones flattened. */
 type Action = (args: string[], options: Record<string, unknown>, settings: Settings) => Promise<void>
 
-/** Gives a command its shared options, its examples and what it does. */
+/** Adds the shared options, the examples and the action to a command. */
 export function withAction(command: Command, examples: string[], action: Action): Command {
   return shared(command, ...examples).action(async (...given: unknown[]) => {
     const self = given.at(-1) as Command
@@ -25,7 +25,7 @@ export function splitTarget(args: readonly string[]): { sources: string[]; targe
   return { sources: args.slice(0, -1), target: args.at(-1)! }
 }
 
-/** `-h` is for sizes that people can read, as in HDFS. */
+/** `-h` means human-readable sizes, as in HDFS. */
 export function withHumanSizes(
   command: Command,
   text = 'human-readable sizes, such as 1.5 MiB (the default)',
@@ -33,7 +33,7 @@ export function withHumanSizes(
   return command.helpOption('--help', 'display help for command').option('-h, --human', text)
 }
 
-/** The last argument says where to: one alone is not enough. @throws CONFIG_INVALID */
+/** Requires a target after the sources. @throws CONFIG_INVALID */
 export function requireTarget(args: readonly string[], name: string): void {
   if (args.length >= 2) return
   const reason = `it is missing: give ${name} last, after the sources`

@@ -11,7 +11,7 @@ export function transferCommands(): Command[] {
   return [put(), append(), get(), getmerge(), cp()]
 }
 
-/** The collector is tuned when all that a command needs has been loaded. */
+/** Tunes the garbage collector, which must wait until the command's modules are loaded. */
 async function prepareStreams(): Promise<void> {
   await import('../../../node/control.ts')
   tuneForStreams()
@@ -102,7 +102,7 @@ function get(): Command {
   return withAction(command, examples, async (args, options, settings) => {
     const { getFiles } = await import('../../files/get.ts')
     await prepareStreams()
-    // One is a path of the mesh, which comes here; of several the last says where to.
+    // A single argument is downloaded to the working directory. Of several, the last is the target.
     const { sources, target } = args.length === 1 ? { sources: args, target: undefined } : splitTarget(args)
     await getFiles(sources, target, options, settings)
   })

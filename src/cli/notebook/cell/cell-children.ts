@@ -91,7 +91,7 @@ function spawnIn(
   return result
 }
 
-/** @throws the cell's interrupt, or else the lines behind a `spawnSync` would run */
+/** @throws the cell's interrupt, so that the code after a `spawnSync` does not run */
 function spawnSyncIn(cell: Cell, options: SyncOptions, toGuard: SendToGuard): unknown {
   const slots = options.stdio.map(({ type, fd }, at) => ({
     stream: streamOf(at, fd),
@@ -115,7 +115,7 @@ function spawnSyncIn(cell: Cell, options: SyncOptions, toGuard: SendToGuard): un
     throw cell.signal.reason
   }
   const output = end.pid === 0 ? null : slots.map(({ chunks }) => (chunks ? Buffer.concat(chunks) : null))
-  // The child may have ended before the guard heard that it has written too much.
+  // The child may have exited before the guard thread learned that it exceeded `maxBuffer`.
   const errno = error ?? (remainingBytes < 0 ? errnoOf('ENOBUFS') : undefined)
   return {
     ...(errno === undefined ? {} : { error: errno }),
@@ -157,7 +157,7 @@ function commandOf(options: SyncOptions): Command {
   }
 }
 
-/** The stream of the cell that stands for one of this process's descriptors, in a child's slot. */
+/** The cell stream that replaces a descriptor which the child would inherit in this stdio slot. */
 function streamOf(slot: number, fd: unknown): Stream | undefined {
   if (slot === 0) return undefined
   return fd === 1 ? 'stdout' : fd === 2 ? 'stderr' : undefined

@@ -22,17 +22,17 @@ function clear(): void {
 /** What cells have in scope beside `mesh`. */
 export const CELL_GLOBALS = { plot, display, html, clear }
 
-/** Puts them in scope, and sets up imports. */
+/** Defines `CELL_GLOBALS` and installs the module hooks. */
 export function installCellGlobals(): void {
   Object.assign(globalThis, CELL_GLOBALS)
   hookModules()
 }
 
-/** Leads all that this process prints into the cells. Its real streams are Jupyter's terminal. */
+/** Redirects stdout and stderr to the cells. The real streams go to Jupyter's terminal. */
 export function captureOutput(): void {
   for (const name of ['stdout', 'stderr'] as const) {
     const decoder = new StringDecoder()
-    // The console would colour values for a terminal, and the codes would stand in the saved notebook.
+    // Otherwise the console would emit ANSI colour codes, which end up in the saved notebook.
     process[name].isTTY = false
     process[name].write = (chunk: string | Uint8Array, ...rest: unknown[]): boolean => {
       Cell.current()?.output.write(name, decoder.write(chunk))

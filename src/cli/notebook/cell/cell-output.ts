@@ -7,10 +7,13 @@ import type { Content } from '../protocol/wire.ts'
 export type Publish = (type: string, content: Content) => void
 type Stream = 'stdout' | 'stderr'
 
-/** So many writes in a row are sent at once, for a long computation may follow them, during which no timer runs. */
+/**
+ * Burst size of the rate limit. These writes are sent unbuffered, because a long computation may follow and block the
+ * flush timer.
+ */
 const BURST = 20
 
-/** Sends what a cell shows, in order, and no more than a browser takes. */
+/** Publishes a cell's output in order, with rate and size limits that protect the browser. */
 export class CellOutput {
   readonly #publish: Publish
   readonly #buffered = new Map<Stream, string>()
@@ -86,7 +89,6 @@ export class CellOutput {
     else this.#timer ??= setTimeout(() => this.flush(), NOTEBOOK.flushMs)
   }
 
-  /** Sends the gathered text now. */
   flush(): void {
     clearTimeout(this.#timer)
     this.#timer = undefined

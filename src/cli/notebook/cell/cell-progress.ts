@@ -6,7 +6,7 @@ import type { CellOutput } from './cell-output.ts'
 
 const DRAW_EVERY_MS = 200
 
-/** One bar for all jobs of a cell. No message takes an output away, so at the end it becomes empty. */
+/** One progress bar for all jobs of a cell. Jupyter cannot remove a single output, so the bar is blanked at the end. */
 export class CellProgress {
   readonly #output: CellOutput
   readonly #jobs = new JobProgress()
@@ -25,7 +25,7 @@ export class CellProgress {
     this.#timer ??= setInterval(() => this.#draw(this.#bar()), DRAW_EVERY_MS)
   }
 
-  /** The cell's output is about to be cleared, so the bar will need a new place. */
+  /** The cell's output is about to be cleared, so the bar needs a new display id. */
   onClear(): void {
     this.#draw('')
     this.#displayId = undefined

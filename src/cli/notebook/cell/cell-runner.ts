@@ -42,7 +42,10 @@ export class CellRunner {
     }
   }
 
-  /** Jobs are cancelled, and get a moment to fail with the line that waits for them. A second interrupt does not wait. */
+  /**
+   * Cancels jobs and waits briefly, so that the traceback points at the awaiting line. A second interrupt does not
+   * wait.
+   */
   interrupt(): void {
     const hadJobs = this.mesh.cancelJobs()
     if (this.#running === undefined) return
@@ -64,7 +67,7 @@ export class CellRunner {
           signal,
         )
       case 'code':
-        // Without a mesh the code runs all the same, and fails where it reads `mesh`.
+        // Without a mesh the code still runs, and fails where it reads `mesh`.
         if (/\bmesh\b/.test(text)) await raceAbort(Promise.allSettled([this.mesh.attach()]), signal)
         return await evaluate(cell, evaluator, source.prepared)
     }
@@ -72,8 +75,8 @@ export class CellRunner {
 }
 
 /**
- * Runs the code in a turn of its own. When the guard ends it, its callers and all pending promise callbacks end with it, so none
- * of them may be the kernel's.
+ * Runs the code in its own event loop turn. Termination by the guard thread discards the whole stack and all pending
+ * microtasks, so none of them may belong to the kernel.
  */
 async function evaluate(cell: Cell, evaluator: Evaluator, prepared: Prepared): Promise<unknown> {
   const outcome = Promise.withResolvers<unknown>()

@@ -3,7 +3,7 @@ import { prepare, type Prepared } from '../../repl/evaluator.ts'
 import { IncompleteSnippet } from '../../repl/snippet-parser.ts'
 import type { Content } from '../protocol/wire.ts'
 
-/** A cell is TypeScript, lines for the shell, or one command with a dot. */
+/** A cell holds TypeScript, shell commands, or one dot command. */
 export type CellSource =
   | { type: 'code'; prepared: Prepared }
   | { type: 'shell'; commands: string[] }
@@ -35,7 +35,7 @@ export function sourceOf(text: string, file: string): CellSource {
   return { type: 'shell', commands: lines.map(line => line.slice(1).trim()) }
 }
 
-/** Tells a console whether Enter runs the text, or opens another line. */
+/** The reply to `is_complete_request`, by which a console decides whether Enter runs the text. */
 export function completenessOf(text: string): Content {
   try {
     if (isCode(text)) prepare(`${text}\n`, 'typed')

@@ -39,7 +39,7 @@ export class Cell {
     this.#interrupted.abort(new ShoalError('CANCELLED', { what: 'the cell' }, 'the cell was interrupted'))
   }
 
-  /** Displays a bundle that is there at once, so that it keeps its place among printed lines. */
+  /** A bundle that is not a promise is displayed synchronously, to keep its order among printed lines. */
   async display(bundle: Bundle | Promise<Bundle>): Promise<void> {
     if (!(bundle instanceof Promise)) return this.output.display(bundle)
     const pending = bundle.then((data: Bundle) => this.output.display(data))

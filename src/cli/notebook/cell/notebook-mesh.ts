@@ -5,12 +5,14 @@ import { RunningJobs } from '../../job/running-jobs.ts'
 import { SkewWarnings } from '../../job/skew-notes.ts'
 import { Cell } from './cell.ts'
 
-/** How many jobs remember their cell. Lines of older ones go to the latest cell. */
+/** Maximum entries in the job-to-cell map. Output of older jobs goes to the latest cell. */
 const JOBS_MAX = 1_000
 const REASON = 'interrupted in the notebook'
 const REATTACHED = 'reattached to the mesh: run the cells that made your datasets again\n'
 
-/** The global `mesh` of a notebook. A kernel lives without one, and attaches as soon as a cell needs it and one is there. */
+/**
+ * The global `mesh` of a notebook. The kernel runs without one, and attaches when a cell needs it and one is reachable.
+ */
 export class NotebookMesh {
   readonly #cells = new Map<string, Cell>()
   readonly #skew = new SkewWarnings(line => Cell.current()?.output.write('stderr', `${line}\n`))

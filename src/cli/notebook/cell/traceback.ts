@@ -3,7 +3,7 @@ import { hasCode, ShoalError } from '../../../base/errors.ts'
 import { colors } from '../../terminal/terminal.ts'
 import { shortened } from '../display/showable.ts'
 
-/** An error as Jupyter's messages have it. */
+/** An error in Jupyter's message format. */
 export interface Failure {
   ename: string
   evalue: string
@@ -19,12 +19,12 @@ const OWN_SOURCES = new URL('../../../', import.meta.url).href
 /** All frontends draw the colours of errors. */
 const { red, dim } = colors.createColors(true)
 
-/** The name under which a cell stands in stacks and plans. */
+/** A cell's file name in stack traces and plans. */
 export function cellName(count: number): string {
   return `In[${count}]`
 }
 
-/** Name and message, where a task failed, and then the lines of cells that led there, each with its text. */
+/** Builds a traceback: name and message, the failed task if any, then the cell lines on the stack with their source. */
 export function failureOf(error: unknown, codeOf: CodeOf): Failure {
   const { ename, evalue } = headOf(error)
   const traceback = [`${red(ename)}: ${evalue}`]
@@ -33,7 +33,7 @@ export function failureOf(error: unknown, codeOf: CodeOf): Failure {
     traceback.push(dim(`  on peer ${peerName}, stage ${stage}, partition ${partition}`))
   }
   if (error instanceof Error) traceback.push(...userFrames(error, codeOf))
-  // Shoal's messages tell their causes themselves.
+  // A ShoalError's message already includes its cause.
   if (error instanceof Error && !(error instanceof ShoalError) && error.cause !== undefined)
     traceback.push(`caused by: ${headOf(error.cause).evalue}`)
   const missing = /^Cannot find package '([\w@/.-]+)'/.exec(evalue)?.[1]

@@ -22,7 +22,7 @@ export interface Command {
 export interface BlockingRequest {
   command: Command
   port: MessagePort
-  /** Counts the reports, to wake the main thread. */
+  /** A futex on which the main thread waits for reports. */
   reportCount: Int32Array
 }
 
@@ -33,7 +33,7 @@ export interface End {
   pid: number
   status: number | null
   signal: string | null
-  /** As libuv numbers it. */
+  /** A libuv error number. */
   error: number | undefined
   wasInterrupted: boolean
 }
@@ -143,7 +143,7 @@ export function runForMainThread(
     taken === 'full' ? fail('ENOBUFS') : resume(child.stdio[taken]),
   )
   port.on('close', () => {
-    // Nobody takes chunks any more, and a paused stream would never close.
+    // Nothing consumes chunks any more, and a paused stream would never close.
     for (const stream of child.stdio) stream?.destroy()
     stop()
   })

@@ -11,13 +11,13 @@ import { isRow, isRows, rowsBundle } from './rows-table.ts'
 import { isShowable, shortened, SHOW, type Bundle } from './showable.ts'
 import { Table } from '../../../sql/client.ts'
 
-/** The first bytes of each kind of picture. */
+/** Magic bytes by image type. */
 const PICTURES = {
   'image/png': Buffer.from('89504e470d0a1a0a', 'hex'),
   'image/jpeg': Buffer.from('ffd8ff', 'hex'),
 }
 
-/** How a cell shows a value. It is a promise only where somebody has to be asked. */
+/** The MIME bundle for a value. It is synchronous wherever possible. */
 export function bundleOf(value: unknown, signal: AbortSignal): Bundle | Promise<Bundle> {
   if (value instanceof Promise) return value.then(settled => bundleOf(settled, signal))
   if (isShowable(value)) {
@@ -45,7 +45,7 @@ function pictureOf(value: unknown): Bundle | undefined {
   }
 }
 
-/** Jupyter calls a notebook invalid that has any other bundle in it. */
+/** Any other bundle would make the notebook fail Jupyter's validation. */
 function checked(bundle: unknown): Bundle {
   if (
     isRow(bundle) &&

@@ -2,7 +2,7 @@ import type { Axis } from './chart.ts'
 
 type Value = number | string
 
-/** Where values lie along an axis, from 0 to 1. */
+/** Maps values to positions on an axis, from 0 to 1. */
 export interface Scale {
   at: (value: Value) => number
   ticks: { value: Value; label: string }[]

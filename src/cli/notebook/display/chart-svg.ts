@@ -12,7 +12,7 @@ interface Frame {
   y: Scale['at']
 }
 
-/** The chart as a picture, for where no script runs: GitHub, exported HTML, print. */
+/** A static rendering for viewers without scripts: GitHub, exported HTML, print. */
 export function chartSvg(chart: Chart): string {
   const { width, height, points, series, title = '' } = chart
   const xs = scaleOf(

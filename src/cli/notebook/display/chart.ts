@@ -2,7 +2,7 @@
 export interface Chart {
   mark: Mark
   title: string | undefined
-  /** Of the area between the axes, in pixels. */
+  /** Size of the plot area, in pixels. */
   width: number
   height: number
   x: Axis
@@ -17,7 +17,7 @@ export type Mark = (typeof MARKS)[number]
 
 export interface Axis {
   title: string
-  /** On `time`, values are milliseconds since 1970. On `labels` they are texts, in the order in which they come. */
+  /** `time` values are epoch milliseconds. `labels` values are strings, in order of appearance. */
   scale: 'linear' | 'log' | 'time' | 'labels'
 }
 

@@ -8,12 +8,12 @@ import { shortened } from './showable.ts'
 const LINE_CHARS_MAX = 60
 /** Arrows enter a stage in its middle, and must miss its title. */
 const BOX_PIXELS_MIN = 190
-/** A frame grows upwards by this much, since dagre leaves no room for a title. */
+/** Extra height of a frame, since dagre reserves no space for a title. */
 const TITLE_PIXELS = 8
 const LINE_PIXELS = 14
 const INK = { narrow: '#555', shuffle: '#b4500a' } as const
 
-/** By its centre. */
+/** `x` and `y` are the centre. */
 interface Place {
   x: number
   y: number
@@ -21,7 +21,7 @@ interface Place {
   height: number
 }
 
-/** Of an arrow. `x` and `y` are the centre of its label. */
+/** The path of an arrow. `x` and `y` are the centre of its label. */
 interface Route {
   points: { x: number; y: number }[]
   x?: number

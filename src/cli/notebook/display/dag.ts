@@ -17,12 +17,12 @@ export interface Box {
   isCached: boolean
 }
 
-/** So many equal operators in a row become one box. */
+/** A run of at least this many equal operators is folded into one box. */
 const FOLDED_MIN = 3
-/** Such paths have random ids, and tell the reader nothing. */
+/** These paths contain random ids, which mean nothing to the user. */
 const INTERNAL_PATH = /^\/\.(?:checkpoints|sessions)\//
 
-/** A node stands in the first stage that computes it, so that branches show. Each stage also shows its last node. */
+/** A node is drawn in the first stage that computes it, so that branches show. Each stage also shows its last node. */
 export function dagOf(plan: Plan): Dag {
   const stages = planStages(plan)
   const stagesOf = Map.groupBy(
@@ -98,7 +98,7 @@ function alwaysComputed({ nodes }: Plan, root: number): Set<number> {
   return computed
 }
 
-/** A join is several nodes with one label. This tells them apart. */
+/** A suffix that distinguishes the nodes of a join, which share one label. */
 function partOf({ nodes }: Plan, node: PlanNode): string {
   if (node.op === 'cogroup') return node.label === 'cogroup' ? '' : ': group by key'
   const feeds = (other: PlanNode): boolean =>

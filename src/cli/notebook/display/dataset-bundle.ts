@@ -31,7 +31,10 @@ export async function rddBundle(rdd: RDD<unknown>, signal: AbortSignal): Promise
   }
 }
 
-/** Whoever writes a query wants to see its answer, so a table runs, and shows its first rows above its DAG. */
+/**
+ * Unlike an RDD, a table runs when displayed, because users expect a query's result. Its first rows appear above its
+ * DAG.
+ */
 export async function tableBundle(table: Table, signal: AbortSignal): Promise<Bundle> {
   const columns = await table.columns({ signal })
   const rows = rowsBundle(await table.take(NOTEBOOK.tableRowsMax + 1, { signal }), {

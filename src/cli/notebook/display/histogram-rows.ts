@@ -1,7 +1,7 @@
 import { textOf } from './rows-table.ts'
 
 const DIGITS_MIN = 3
-/** So many digits tell any two doubles apart. */
+/** Enough digits to distinguish any two doubles. */
 const DIGITS_MAX = 17
 
 /** A row for each bucket, if the value is what `rdd.histogram()` returns. Two rows of a table never match: their lengths are equal. */

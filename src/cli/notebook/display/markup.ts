@@ -1,6 +1,6 @@
 import { SHOW, type Bundle, type Showable } from './showable.ts'
 
-/** HTML or SVG. Whatever else goes into it is escaped, so that the text of rows stays text. */
+/** Trusted HTML or SVG. All other interpolated values are escaped, so row data cannot inject markup. */
 export class Markup implements Showable {
   readonly text: string
 
@@ -13,7 +13,7 @@ export class Markup implements Showable {
   }
 }
 
-/** Without these classes Jupyter sets what stands between two dollar signs as a formula. */
+/** Without these classes, MathJax renders text between two dollar signs as a formula. */
 export const NO_FORMULAS = 'tex2jax_ignore mathjax_ignore'
 
 /**

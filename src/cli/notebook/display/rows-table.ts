@@ -9,9 +9,9 @@ type Row = Record<string, unknown>
 interface TableOptions {
   /** @default the keys of the rows that are shown */
   columns?: readonly string[] | undefined
-  /** Columns of numbers that come as texts, to keep all their digits. */
+  /** Numeric columns that arrive as strings to preserve their precision. */
   numeric?: readonly string[]
-  /** What to say when rows are left out. @default how many they are */
+  /** The note for omitted rows. @default their count */
   moreRows?: string
 }
 
@@ -81,7 +81,7 @@ function columnOf(
   return { texts, side: isNumeric ? 'right' : 'left', width: Math.max(...texts.map(text => text.length)) }
 }
 
-/** A value as a table or a label has it. */
+/** Formats a value for a table cell or a label. */
 export function textOf(value: unknown): string {
   if (value === undefined) return ''
   if (typeof value === 'string' || typeof value === 'bigint') return String(value)

@@ -1,7 +1,7 @@
 /** One value by MIME type. A frontend shows the richest type that it knows. */
 export type Bundle = Record<string, unknown>
 
-/** An object with this method says itself how it is shown. Deno's kernel has the same one, so packages know it. */
+/** The method by which an object renders itself. Deno's kernel uses the same symbol, so packages already support it. */
 export const SHOW: unique symbol = Symbol.for('Jupyter.display')
 
 export interface Showable {

@@ -14,7 +14,9 @@ const hover = z.object({ contents: z.object({ value: z.string() }) })
 const IMPORT = /^[ \t]*import\s[^;'"()]*?from\s*(['"]).*?\1;?/gm
 const START_MS = 60_000
 
-/** Asks TypeScript about the cell that is being typed. The server starts with the first question, and stops when none come. */
+/**
+ * Queries TypeScript's language server about the cell being edited. The server starts on demand and stops when idle.
+ */
 export class TypeScriptService implements Disposable {
   readonly #uri = pathToFileURL(resolve('notebook-cells.mts')).href
   readonly #cells = new Set<string>()
@@ -22,7 +24,7 @@ export class TypeScriptService implements Disposable {
   #version = 0
   #idle: NodeJS.Timeout | undefined
 
-  /** Takes in a cell that has run. One that runs again moves to the end. */
+  /** Adds an executed cell to the document. A cell that runs again moves to the end. */
   addCell(code: string): void {
     this.#cells.delete(code)
     this.#cells.add(code)
@@ -30,7 +32,7 @@ export class TypeScriptService implements Disposable {
     if (this.#cells.size > NOTEBOOK.pastCellsMax) this.#cells.delete(oldest)
   }
 
-  /** The names that fit at the cursor, the best first. There are none when the server is missing or late. */
+  /** Completions at the cursor, best first. Empty if the server is missing or times out. */
   async complete(before: string, after: string): Promise<string[]> {
     const { items = [] } = completions.safeParse(await this.#request('completion', before, after)).data ?? {}
     return items

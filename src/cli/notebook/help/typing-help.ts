@@ -9,7 +9,7 @@ import { TypeScriptService } from './typed-help.ts'
 
 interface CursorRequest {
   code: string
-  /** Jupyter counts characters, where JavaScript counts units of UTF-16. */
+  /** In code points, whereas JavaScript indexes UTF-16 code units. */
   cursor_pos: number
 }
 
@@ -17,7 +17,10 @@ interface CursorRequest {
 const CHAIN_CHARS_MAX = 500
 const VALUE_CHARS_MAX = 2_000
 
-/** Answers Tab and Shift-Tab: by types where TypeScript is installed and answers in time, else by names as in the REPL. */
+/**
+ * Completion (Tab) and inspection (Shift-Tab). Uses types if TypeScript is installed and replies in time, else run-time
+ * names as in the REPL.
+ */
 export class CodeAssist implements Disposable {
   readonly #types = new TypeScriptService()
   readonly #mesh: () => Mesh | undefined
@@ -43,7 +46,7 @@ export class CodeAssist implements Disposable {
 
   async inspect(typing: CursorRequest): Promise<Content> {
     const [before, after] = splitAtCursor(typing)
-    // Right behind an opening parenthesis, people ask about the function.
+    // Just after an opening parenthesis, inspect the function being called.
     const upToName = (before + (/^[\w$]+/.exec(after)?.[0] ?? '')).replace(/\($/, '')
     const type = await this.#types.describe(upToName, typing.code.slice(upToName.length))
     const text = [type, valueText(upToName)].filter(Boolean).join('\n\n')

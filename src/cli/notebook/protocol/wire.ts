@@ -11,12 +11,12 @@ export interface Message {
   /** The header of the request that caused it. */
   parent: Content
   content: Content
-  /** Frames that proxies have put before it. Its answer has to begin with them. */
+  /** ZeroMQ routing prefix, which the reply must repeat. */
   route: Frames
 }
 
 export interface Signing {
-  /** With an empty one nothing is signed. */
+  /** An empty key disables signing. */
   key: string
   hash: string
 }
@@ -45,7 +45,7 @@ export class Wire {
     return [DELIMITER, this.#sign(parts), ...parts]
   }
 
-  /** Undefined for what is no message, or is not signed with our key. */
+  /** Undefined if the message is malformed or its signature is wrong. */
   decode(frames: Frames): Message | undefined {
     const at = frames.findIndex(frame => DELIMITER.equals(frame))
     const [signature, ...parts] = frames.slice(at + 1, at + 6)

@@ -1,7 +1,7 @@
 import { ShoalError } from '../../../base/errors.ts'
 import { NOTEBOOK } from '../config.ts'
 
-/** The bytes of ZMTP 3.0 (rfc.zeromq.org/spec/23), which is what ZeroMQ speaks, with the NULL mechanism. */
+/** Framing of ZMTP 3.0, ZeroMQ's wire protocol (rfc.zeromq.org/spec/23), with the NULL mechanism. */
 
 /** The parts of one message. */
 export type Frames = readonly Uint8Array[]
@@ -38,7 +38,7 @@ export function ready(socketType: string): Buffer {
   return encodeCommand('READY', Buffer.concat([shortText('Socket-Type'), length, Buffer.from(socketType)]))
 }
 
-/** The name that the other side gives itself in its READY; empty without one. @throws when the properties are cut short */
+/** The Identity property of a READY command, or ''. @throws if the properties are truncated */
 export function identityIn(properties: Buffer): string {
   for (let at = 0; at < properties.length;) {
     const nameEnd = at + 1 + properties.readUInt8(at)
@@ -61,7 +61,7 @@ function framed(flags: number, body: Uint8Array): Uint8Array[] {
   return [head, body]
 }
 
-/** Reads the bytes of one connection, however they are cut. */
+/** Incremental parser for one connection. Chunks may end anywhere. */
 export class ZmtpReader {
   readonly #parser: Generator<number, never, Buffer>
   #wantedBytes: number
@@ -73,7 +73,7 @@ export class ZmtpReader {
     this.#wantedBytes = this.#parser.next().value
   }
 
-  /** @throws BAD_MESSAGE, TOO_LARGE; the connection is of no use then */
+  /** @throws BAD_MESSAGE, TOO_LARGE; the connection must then be closed */
   push(chunk: Buffer): void {
     this.#chunks.push(chunk)
     this.#heldBytes += chunk.length

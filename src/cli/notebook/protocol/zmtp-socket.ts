@@ -15,7 +15,7 @@ import {
 
 export type Endpoint = { host: string; port: number } | { path: string }
 
-/** Whoever connects speaks DEALER to a ROUTER, SUB to a PUB, and REQ to a REP. */
+/** The connecting side is a DEALER, a SUB or a REQ, respectively. */
 type SocketType = 'ROUTER' | 'PUB' | 'REP'
 
 /** Jupyter has a connection for each tab that shows the notebook. More than these are refused. */
@@ -28,7 +28,7 @@ export class ZmtpSocket {
   readonly #connections = new Map<string, Socket>()
   #unnamed = 0
 
-  /** @param onMessage of a PUB it gets the subscriptions: one frame, the byte 1 and a topic */
+  /** @param onMessage on a PUB socket, receives subscriptions: one frame with the byte 1 and a topic */
   constructor(type: SocketType, onMessage: (frames: Frames, from: string) => void = () => {}) {
     this.#type = type
     this.#onMessage = onMessage
@@ -60,7 +60,7 @@ export class ZmtpSocket {
       if (received.type === 'message') {
         if (identity !== undefined) this.#onMessage(received.frames, identity)
       } else if (received.name === 'READY' && identity === undefined) {
-        // A client that connects again under its name gets the answers that are still to come.
+        // A client that reconnects with the same identity gets its pending replies.
         identity = (this.#type === 'ROUTER' && identityIn(received.body)) || `\0${++this.#unnamed}`
         this.#connections.set(identity, socket)
         socket.write(ready(this.#type))

@@ -1,4 +1,4 @@
-/** The address holds all that one looks at, and is the same at every peer. */
+/** The parsed URL. It holds all view state, and is valid on every peer. */
 export interface Address {
   /** `jobs`, `files`, `sql`, `how`; empty for the mesh. */
   view: string
@@ -25,13 +25,13 @@ export function linkTo(
   )
 }
 
-/** Shows another address without loading the page again. */
+/** Navigates without reloading the page. */
 export function navigate(href: string, how: 'pushState' | 'replaceState' = 'pushState'): void {
   history[how](null, '', href)
   dispatchEvent(new PopStateEvent('popstate'))
 }
 
-/** Writes into the address what a view shows already. */
+/** Records view state in the URL without navigating. */
 export function setQueryParam(name: string, value: string | undefined): void {
   const url = new URL(location.href)
   if (value === undefined) url.searchParams.delete(name)

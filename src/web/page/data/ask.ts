@@ -1,6 +1,6 @@
 import type { ApiResponses } from '../../api/api-types.ts'
 
-/** Longer than a peer tries the holders of a partition. */
+/** Longer than a peer spends trying the holders of a partition. */
 const TIMEOUT_MS = 40_000
 
 interface ErrorBody {
@@ -11,7 +11,7 @@ interface ErrorBody {
   exception?: string
 }
 
-/** What a peer answered instead. */
+/** An error response from a peer. */
 export class ApiError extends Error {
   readonly status: number
   /** An error code of the mesh, or the exception of WebHDFS. */
@@ -28,7 +28,7 @@ export class ApiError extends Error {
   }
 }
 
-/** Asks the peer that served the page. @throws Refusal, and what `fetch` throws */
+/** Calls the API of the peer that served the page. @throws ApiError, and what `fetch` throws */
 export async function getJson<Path extends keyof ApiResponses>(
   path: Path,
   query: string,
@@ -49,7 +49,7 @@ export interface SendOptions {
   signal?: AbortSignal
 }
 
-/** Sends a change or a query. The peer accepts its cookie for these only with the header `x-shoal`. @throws Refusal */
+/** Sends a change or a query, with the CSRF header that cookie authentication requires for these. @throws ApiError */
 export async function send(
   method: 'POST' | 'PUT' | 'DELETE',
   href: string,

@@ -5,31 +5,31 @@ import { partitionsOf, type Partition } from '../model/partitions.ts'
 import { getJson } from './ask.ts'
 import { PROBE_TIMEOUT_MS, findFailoverUrl } from './other-peers.ts'
 
-/** Three signs of life in a row may fail to come before the peer is in doubt. */
+/** The peer is suspected after three missed heartbeats. */
 const SILENCE_MS = 6_000
 const RECONNECT_MS = 1_000
-/** Browsers open six connections to one address, so a tab that nobody looks at gives its own back. */
+/** Browsers allow six connections per origin, so a tab closes its stream after being hidden this long. */
 const HIDDEN_MS = 30_000
-/** Changes come in bursts, and a burst is drawn once. */
+/** Coalesces a burst of updates into one render. */
 const DRAW_MS = 100
 
-/** All that the page knows of the mesh. */
+/** The page's copy of the mesh state. */
 export interface LiveState {
-  /** `searching`: the peer does not answer; `alone`: nor does any other; `refused`: the cookie opens the door no more. */
+  /** `searching`: the peer is unreachable; `alone`: so are all others; `refused`: the cookie is no longer valid. */
   link: 'open' | 'searching' | 'alone' | 'refused'
-  /** By the peer's clock. It stands still while the peer does not answer. */
+  /** By the peer's clock. Frozen while the peer is unreachable. */
   nowMs: number
   mesh?: MeshState
   history?: MeshHistory
-  /** Where the copies lay, each time that it changed while this page was open. */
+  /** Replica placement after each change since the page was opened. */
   placements: { atMs: number; total: number; partitions: Partition[] }[]
   jobs?: ListedJob[]
   others: OtherServers
-  /** The job that is looked at, or was last. It is a new object whenever the recorder has new events. */
+  /** The job being followed. It is a new object whenever the recorder has new events. */
   job?: { recorder: JobRecorder; end?: LiveEvents['job-end'] }
 }
 
-/** The live stream of one tab. It comes back after a break, and takes the tab to another peer when its own is gone. */
+/** The event stream of one tab. It reconnects, and fails over to another peer when its own is down. */
 export class Connection {
   live: LiveState = { link: 'open', nowMs: Date.now(), placements: [], others: { doors: [] } }
   readonly #onChange: () => void
@@ -50,7 +50,7 @@ export class Connection {
     this.#open()
   }
 
-  /** Has the stream bring the events of this job, in place of those of any other. */
+  /** Subscribes to this job's events, replacing any previous subscription. */
   follow(jobId: string): void {
     const { job } = this.live
     if (job?.recorder.jobId === jobId && job.end?.error === undefined) return
@@ -120,7 +120,7 @@ export class Connection {
     }
   }
 
-  /** The own peer is asked first: the stream also breaks when a laptop sleeps, or a proxy tires. */
+  /** Probes the current peer first, because the stream also breaks when a laptop sleeps or a proxy times out. */
   async #failOver(): Promise<void> {
     const signal = this.#reset()
     const own = await fetch('/', { method: 'HEAD', signal: AbortSignal.timeout(PROBE_TIMEOUT_MS) }).catch(

@@ -2,10 +2,9 @@ import type { OtherServers } from '../../api/api-types.ts'
 import { setQueryParam } from './address.ts'
 import { setPreference, preference, PREFERENCES } from './preferences.ts'
 
-/** How long a door may take to say that it is there. */
 export const PROBE_TIMEOUT_MS = 3_000
 
-/** The address of this very view at the first other peer that answers; undefined when the browser reaches none. */
+/** The current view's URL on the first other peer that responds, or undefined if none is reachable. */
 export async function findFailoverUrl(
   { doors, ticket }: OtherServers,
   from: string,
@@ -32,7 +31,10 @@ export async function findFailoverUrl(
   return there
 }
 
-/** Takes what the page of another peer sent along out of the address. @returns the name of that peer, if there was one */
+/**
+ * Applies the preferences that a failover passed in the URL, and cleans the URL. @returns the previous peer's name, if
+ * any
+ */
 export function restoreAfterFailover(): string | undefined {
   const brought = new URLSearchParams(location.hash.slice(1))
   for (const name of PREFERENCES) setPreference(name, brought.get(name) ?? preference(name))
@@ -41,7 +43,10 @@ export function restoreAfterFailover(): string | undefined {
   return brought.get('from') ?? undefined
 }
 
-/** A door on loopback is of use only to a reader on that machine, who keeps the name by which the cookie goes. */
+/**
+ * A loopback URL is usable only on that machine. `localhost` is preserved, because the cookie is scoped to the host
+ * name.
+ */
 function reachableUrls(url: string | undefined): URL[] {
   if (url === undefined || !URL.canParse(url)) return []
   const server = new URL(url)

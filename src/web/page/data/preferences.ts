@@ -1,7 +1,7 @@
 export const PREFERENCES = ['theme', 'explain'] as const
 export type Preference = (typeof PREFERENCES)[number]
 
-/** What the reader chose; empty until then. */
+/** The stored value, or '' if unset. */
 export function preference(name: Preference): string {
   try {
     return localStorage.getItem(name) ?? ''
@@ -16,6 +16,6 @@ export function setPreference(name: Preference, value: string): void {
   try {
     localStorage.setItem(name, value)
   } catch {
-    // A browser that refuses storage keeps the choice until the page is left.
+    // Without storage, the choice lasts until the page is closed.
   }
 }

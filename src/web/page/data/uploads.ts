@@ -4,14 +4,14 @@ import { ApiError } from './ask.ts'
 export interface Upload {
   readonly file: File
   readonly path: string
-  /** `taken`: the name is, and the reader is asked. */
+  /** `taken`: the name exists, and the user must choose whether to replace it. */
   state: 'waiting' | 'sending' | 'stored' | 'taken' | 'failed'
   overwrite: boolean
   sentBytes: number
   reason: string
 }
 
-/** Sends files through WebHDFS, one after the other. They go on while the reader looks at other views. */
+/** Uploads files through WebHDFS, one at a time. Uploads continue across navigation. */
 export class Uploads {
   all: Upload[] = []
   /** How many were stored so far. */
@@ -41,7 +41,7 @@ export class Uploads {
     this.#next()
   }
 
-  /** Of a file that was not sent whole, nothing becomes visible. */
+  /** Cancels an upload. A partial file never becomes visible. */
   drop(upload: Upload): void {
     this.all = this.all.filter(each => each !== upload)
     if (upload.state === 'sending') this.#request?.abort()
@@ -57,7 +57,8 @@ export class Uploads {
   async #store(upload: Upload): Promise<void> {
     const { path, overwrite } = upload
     upload.state = 'sending'
-    // Browsers do not read a refusal while they send, so a large file would end in a broken connection.
+    // Check first: browsers do not read an error response while sending, so a large upload would end in a broken
+    // connection.
     const isTaken =
       !overwrite &&
       (await this.#send('GET', linkTo('webhdfs/v1', path, { op: 'GETFILESTATUS' }))).status === 200
@@ -76,7 +77,10 @@ export class Uploads {
     this.#next()
   }
 
-  /** `fetch` does not tell how far it is. The reader can cancel, and the door ends a request that stands still. */
+  /**
+   * Uses XHR because `fetch` reports no upload progress. There is no timeout: the user can cancel, and the server ends
+   * idle requests.
+   */
   async #send(method: string, link: string, upload?: Upload): Promise<XMLHttpRequest> {
     const request = (this.#request = new XMLHttpRequest())
     request.open(method, link)

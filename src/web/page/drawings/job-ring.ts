@@ -12,10 +12,10 @@ import { Ring, type Flow } from './ring.ts'
 
 /** More lines between peers would be a grey disc. */
 const FLOWS_MAX = 60
-/** The paths of the input stand in an address, which doors and proxies limit. */
+/** The input paths go into a URL, whose length servers and proxies limit. */
 const QUERY_MAX = 6_000
 
-/** The ring at one moment of a job: its input, who reads what, and what travels. */
+/** The ring at one moment of a job: its input replicas, running tasks and data transfers. */
 export function JobRing({
   replay,
   atMs,
@@ -25,7 +25,7 @@ export function JobRing({
   atMs: number
   idea?: Chapter['idea'] | undefined
 }): Child {
-  // It is asked for once, so the copies of a peer that dies stay in the picture after they were replaced.
+  // Fetched only once, so that a failed peer's replicas stay visible after re-replication.
   const { answer: placement } = useApi('placement', inputPaths(replay), undefined)
   const partitions = useMemo(() => partitionsOf(placement), [placement])
   const names = useMemo(

@@ -2,7 +2,7 @@ import type { Stage } from '../model/replay.ts'
 import { shorten } from '../model/words.ts'
 import { xy } from './shapes.ts'
 
-/** Up to so many tasks → the side of their squares. A stage with more has a bar. */
+/** [maximum task count, square size]. A larger stage gets a progress bar. */
 const SQUARES = [
   [24, 12],
   [60, 9],
@@ -19,7 +19,7 @@ export interface StageBox {
   height: number
   /** Its operators. */
   lines: string[]
-  /** 0: it has a bar. */
+  /** Side of a task's square, or 0 for a progress bar. */
   square: number
   /** From one square to the next. */
   pitch: number

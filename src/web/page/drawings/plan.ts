@@ -15,7 +15,10 @@ export interface PlanProps {
   onChoose?: (stage: number) => void
 }
 
-/** The stages with a square for each task. A line is thicker where more was shuffled, and dashed while it is waited for. */
+/**
+ * The stage DAG, with a square per task. An edge's width shows its shuffle size; it is dashed until the parent
+ * finishes.
+ */
 export function Plan({ replay, atMs, chosen, onChoose }: PlanProps): Child {
   const [ref, width] = useWidth()
   const { height, boxes, edges } = useMemo(() => planLayout(replay.stages, width), [replay, width])

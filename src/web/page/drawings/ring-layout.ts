@@ -1,7 +1,7 @@
 import type { Partition } from '../model/partitions.ts'
 import { around, type Point } from './shapes.ts'
 
-/** Peers are cards with a square for each copy up to so many peers and copies; beyond that they are dots with bars. */
+/** Up to these counts, peers are cards with a square per replica. Beyond them they are dots with bars. */
 const CARDS_MAX = 9
 const SQUARES_MAX = 64
 const WIDTH_MAX = 680
@@ -9,7 +9,7 @@ const WIDTH_MAX = 680
 export interface CardSize {
   width: number
   height: number
-  /** Side of a square, and how many stand in a row. */
+  /** Side of a square; `columns` is the number of squares per row. */
   square: number
   columns: number
 }

@@ -5,7 +5,7 @@ import { classes, el, type Child } from '../parts/el.ts'
 import { squareAt, type CardSize, type PeerPosition, type RingLayout } from './ring-layout.ts'
 import { around, xy } from './shapes.ts'
 
-/** Of more peers, only those are named that lead or are not well. */
+/** Above this many peers, only the leader and unhealthy peers are labelled. */
 const NAMES_MAX = 60
 
 export interface RingPeer {
@@ -14,11 +14,11 @@ export interface RingPeer {
   leads: boolean
   /** A line at the foot of its card. */
   caption?: Child
-  /** The length of its bar where it is a dot, against that of the others. */
+  /** Relative length of its bar, when drawn as a dot. */
   amount: number
 }
 
-/** @param attributesOf says how the square of a copy looks and acts */
+/** @param attributesOf the class and event handlers of a replica's square */
 export function peerCard(
   { name, state, leads, caption }: RingPeer,
   place: PeerPosition,

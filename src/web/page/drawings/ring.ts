@@ -7,10 +7,10 @@ import { ringLayout, squareAt, type RingLayout } from './ring-layout.ts'
 import { peerCard, peerDot, type RingPeer } from './ring-peers.ts'
 import { around, bow, type Point } from './shapes.ts'
 
-/** Of more partitions, only the chosen one has threads. */
+/** Above this many partitions, only the selected one has lines to its replicas. */
 const THREADS_MAX = 200
 
-/** Something that goes from one peer to another. */
+/** A transfer or message between two peers. */
 export interface Flow {
   from: string
   to: string
@@ -26,16 +26,16 @@ export interface RingProps {
   /** The id of a partition. */
   chosen?: string | undefined
   onChoose?: (partition: Partition) => void
-  /** Partitions of other files are pale. */
+  /** Partitions of other files are dimmed. */
   path?: string | undefined
-  /** `ID@PEER` of copies that were just made. */
+  /** `ID@PEER` of newly created replicas. */
   fresh?: ReadonlySet<string>
-  /** `ID@PEER` of copies that are being read, with the stage that reads them. */
+  /** `ID@PEER` of replicas being read → the reading stage. */
   reading?: ReadonlyMap<string, number>
   flows?: readonly Flow[]
 }
 
-/** Partitions at their slots, peers around them, and threads from each partition to its copies. */
+/** The hash ring: partitions at their slots, peers around them, and lines from each partition to its replicas. */
 export function Ring({
   peers,
   partitions,
@@ -131,7 +131,7 @@ export function Ring({
   )
 }
 
-/** Each ends at the copy's square. The card covers that end. */
+/** The lines from a partition to the squares of its replicas. The cards cover their ends. */
 function threadsOf(partition: Partition, { middle, radius, card, places }: RingLayout): string {
   const ends = partition.holders.flatMap((holder): Point[] => {
     const place = places.get(holder)

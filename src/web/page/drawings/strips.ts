@@ -3,19 +3,19 @@ import { periodsOf } from '../model/moment.ts'
 import { el, type Child } from '../parts/el.ts'
 import { box, xy } from './shapes.ts'
 
-/** Strips are stretched to their cell, so these are no pixels. */
+/** In viewBox units: a sparkline is stretched to fill its cell. */
 const WIDTH = 1_000
 const HEIGHT = 24
-/** Between samples that are further apart the peer did not run. */
+/** A longer gap between samples means that the peer was down. */
 const PAUSE_MS = 6_000
 
 export interface Sparklines {
-  /** The area is its processor, a line on top says that it led, one in the middle that it was away. */
+  /** The area shows CPU use. A line on top marks leadership, and one in the middle downtime. */
   ofPeer: (peerId: string) => Child
   underReplicated: Child
 }
 
-/** The last minutes, all on one axis. Each strip is drawn once. */
+/** Sparklines of recent history on a shared time axis. Each is memoized. */
 export function sparklinesOf({ events, peers, nowMs }: MeshHistory, startMs: number): Sparklines {
   const x = (atMs: number): number => Math.max(0, (WIDTH * (atMs - startMs)) / (nowMs - startMs))
   const line = (kind: string, y: number, { fromMs, toMs }: { fromMs: number; toMs: number }): Child =>

@@ -3,9 +3,9 @@ import { shortName } from '../model/words.ts'
 import { el, stageColor, type Child } from '../parts/el.ts'
 import { box } from './shapes.ts'
 
-/** Above the rows, for the times. */
+/** Height of the time axis. */
 export const HEAD = 26
-/** More workers share rows with others of their peer. */
+/** Above this many workers, those of one peer share rows. */
 const ROWS_MAX = 128
 const SECOND = 1_000
 const TICKS_MS = [
@@ -50,7 +50,7 @@ export function timelineLayout(
   const { length } = groups.flat()
   const rowHeight =
     length <= 10 ? 26 : length <= 24 ? 15 : Math.max(4, Math.ceil((15 * byPeer.size) / length))
-  // A peer with few thin rows gets empty ones, so that its name has room.
+  // Pad with empty rows until the peer's name fits.
   for (const group of groups)
     while (group.length > 0 && group.length * rowHeight < 14)
       group.push({ peer: group[0]!.peer, attempts: [] })
@@ -62,7 +62,7 @@ export function timelineLayout(
   return { rows, rowHeight, height: HEAD + rows.length * rowHeight + 4, left, right, span, x }
 }
 
-/** All of the timeline that does not change with the moment. */
+/** The static layer of the timeline, which does not depend on the playhead. */
 export function timelineRows({ failovers, absences }: Replay, layout: TimelineLayout): Child {
   const { rows, rowHeight, height, left, right, x } = layout
   const hatch = (id: string): Child =>
@@ -111,7 +111,7 @@ function ticks({ span: [fromMs, toMs], left, right, height, x }: TimelineLayout)
   return all
 }
 
-/** One path for each look. Bars that are too thin to tell apart grow together, so their number is bound by the width. */
+/** One path per style. Very thin adjacent bars are merged, so their number is bounded by the width. */
 function bars(
   attempts: readonly Attempt[],
   y: number,

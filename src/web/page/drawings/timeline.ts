@@ -8,7 +8,7 @@ import { useWidth } from '../parts/hooks.ts'
 import { slider } from '../parts/slider.ts'
 import { HEAD, timelineLayout, timelineRows, type TimelineLayout } from './timeline-rows.ts'
 
-/** Half of the slider's thumb, whose middle stands above the moment. */
+/** Half the width of the slider's thumb, which is centred on the playhead. */
 const THUMB = 9
 const MARK = 26
 const TIP_WIDTH = 240
@@ -31,7 +31,7 @@ export interface TimelineProps {
   onTime: (atMs: number) => void
 }
 
-/** Who ran what when: a row for each worker, a bar for each attempt. */
+/** A Gantt chart with a row per worker and a bar per attempt. */
 export function Timeline({ replay, span, atMs, onTime }: TimelineProps): Child {
   const [ref, width] = useWidth()
   const [tip, setTip] = useState<Child>()
@@ -68,7 +68,7 @@ export function outcomeOf({ outcome, wastedMs }: Attempt): string {
   return wastedMs === undefined ? OUTCOMES[outcome] : 'done, but its output was lost'
 }
 
-/** Marks that would cover each other move to the right, as long as there is room. */
+/** Overlapping marks are shifted right, and dropped at the edge. */
 function marks(replay: Replay, { span, right, x }: TimelineLayout, onTime: (atMs: number) => void): Child {
   let at = -MARK
   const buttons = marksOf(replay)

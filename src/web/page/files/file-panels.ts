@@ -11,7 +11,7 @@ import { namesOf } from '../views/view-props.ts'
 type PartitionLocation = ApiResponses['files/locate']['partitions'][number]
 
 const ROWS_AT_ONCE = 200
-/** Of more peers, each row names its holders. */
+/** Above this many peers, each row lists its holders instead of having a column per peer. */
 const PEER_COLUMNS_MAX = 9
 const LINES_SHOWN = 12
 const EXPLAIN = 'Each row is a partition. The file can be read as long as every row has a full square.'
@@ -19,12 +19,12 @@ const EXPLAIN = 'Each row is a partition. The file can be read as long as every 
 interface FileProps {
   file: Listing['entry']
   format: TableFormat | undefined
-  /** As its preview found it. */
+  /** As detected by the preview. */
   delimiter: string | undefined
   mesh: MeshState
 }
 
-/** One file: where its partitions are, how it begins, and the line of code that reads it. */
+/** One file's replica locations, its first lines, and a code snippet that reads it. */
 export function FilePanels({ file, format, delimiter, mesh }: FileProps): Child {
   const { path, fileId, sizeBytes } = file
   const { underReplicated, missing, short, slotsMoving } = mesh.files
@@ -85,7 +85,7 @@ export function codePanel(code: string): Child {
 function holderTable(places: readonly PartitionLocation[], mesh: MeshState): Child {
   const nameOf = namesOf(mesh)
   const members = mesh.members.filter(({ state }) => state !== 'left').sort((a, b) => byName(a.name, b.name))
-  // Living holders come first.
+  // Live holders come first.
   const replica = ({ holders, live }: PartitionLocation, peerId: string): Child => {
     const at = holders.findIndex(holder => holder === peerId)
     return (

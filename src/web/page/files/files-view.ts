@@ -19,7 +19,7 @@ export function FilesView(props: ViewProps): Child {
   return h(`/${props.address.rest}` === TRASH ? TrashView : PathView, props)
 }
 
-/** What is there, and who has it? A folder is shown a page at a time, however large it is. */
+/** The file browser for one path. Directories are paginated. */
 function PathView(props: ViewProps): Child {
   const { address, mesh, uploads, nowMs } = props
   const version = `${mesh.appliedIndex} ${uploads.stored}`

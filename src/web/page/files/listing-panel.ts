@@ -19,7 +19,7 @@ export function folderOf({ type, path }: Entry): string {
   return type === 'file' ? parentOf(path) : path
 }
 
-/** One page of a folder. With an open file beside it, there is room for fewer columns. */
+/** One page of a directory. It has fewer columns beside an open file. */
 export function listingPanel(
   listing: Listing,
   state: State,
@@ -115,7 +115,7 @@ function rowActions(entry: Entry, { announce }: State): Child {
   )
 }
 
-/** Of the open file or folder. On phones, where rows have no buttons, these are the only ones. */
+/** Buttons for the open file or directory. On phones, where rows have none, these are the only ones. */
 export function entryActions(entry: Entry, choice: Choice): Child {
   const isFile = entry.type === 'file'
   const query = isFile ? choice : {}
@@ -145,7 +145,7 @@ function pager(folder: string, choice: Choice, { entries, more }: Listing): Chil
   )
 }
 
-/** Commands stand there to be pasted, so a name must stay one word whatever is in it. */
+/** Shell-quotes a name, because users paste the displayed command. */
 function shellWord(text: string): string {
   return /^[\w/.-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`
 }

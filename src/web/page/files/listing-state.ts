@@ -22,7 +22,7 @@ export interface ListingState<Answer> {
   announce: (text: Child, hasLostFocus?: boolean) => void
 }
 
-/** What a folder's listing and the trash share. The choice stands in the address. */
+/** State shared by the directory listing and the trash. The choice is stored in the URL. */
 export function useListing<Path extends 'files' | 'trash'>(
   api: Path,
   fixed: string[][],

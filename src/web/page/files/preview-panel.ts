@@ -8,7 +8,7 @@ import { panel } from '../parts/frames.ts'
 import { Grid } from '../parts/grid.ts'
 import { hasToken, type ViewProps } from '../views/view-props.ts'
 
-/** With neither a preview nor an excuse, it is loading. */
+/** It is loading while it has neither a preview nor a reason for lacking one. */
 export interface PreviewState {
   /** Changes with the content. */
   version: string
@@ -16,7 +16,7 @@ export interface PreviewState {
   reason?: string
 }
 
-/** Undefined for what is no table. It is read again only when its content has changed. */
+/** Undefined if the entry is not a table. The preview is refetched only when the content changes. */
 export function usePreview(listing: Listing | undefined, props: ViewProps): PreviewState | undefined {
   const [got, setGot] = useState<PreviewState>()
   const path = listing?.format === undefined ? undefined : listing.entry.path
@@ -27,7 +27,7 @@ export function usePreview(listing: Listing | undefined, props: ViewProps): Prev
       ? 'A preview needs a leader.'
       : undefined
   const isStale = got?.version !== version
-  // As in `useAnswer`, a new version does not cancel the request: a table that is being written would never show.
+  // As in `useApi`, a new version does not cancel the request, or a table that is being written would never show.
   useEffect(() => {
     if (path === undefined || obstacle !== undefined || !isStale) return undefined
     const request = new AbortController()

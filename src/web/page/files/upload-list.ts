@@ -2,13 +2,13 @@ import type { Upload, Uploads } from '../data/uploads.ts'
 import { bytes, plural } from '../model/words.ts'
 import { el, type Child } from '../parts/el.ts'
 
-/** Of those that wait or are stored. All are shown that need the reader. */
+/** Limit on queued and finished uploads in the list. Those that need attention are always shown. */
 const INACTIVE_SHOWN = 8
 
 export function uploadButton(uploads: Uploads, folder: string): Child {
   const onChange = ({ currentTarget }: { currentTarget: HTMLInputElement }): void => {
     uploads.add(folder, currentTarget.files ?? [])
-    // Else choosing the same file again would be no change.
+    // Otherwise choosing the same file again would fire no change event.
     currentTarget.value = ''
   }
   return el(

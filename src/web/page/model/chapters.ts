@@ -2,7 +2,7 @@ import type { Absence, Replay, Stage, Failover } from './replay.ts'
 import { jobSummary } from './story.ts'
 import { capital, listed, sentences, spelled, took } from './words.ts'
 
-/** A moment of a job at which one of the ideas shows, with what to say about it. */
+/** One step of the "How it works" walkthrough: a moment of a job, and the concept that it illustrates. */
 export interface Chapter {
   atMs: number
   idea: 'data' | 'plan' | 'tasks' | 'shuffle' | 'death' | 'election' | 'inventory' | 'again' | 'end'
@@ -10,10 +10,10 @@ export interface Chapter {
   text: string
 }
 
-/** An idea is explained so often at most. After that the pictures show it without words. */
+/** Maximum chapters per concept. */
 const REPEATS_MAX = 3
 
-/** What this very job did, as a lesson. A job that runs gains chapters as it goes. */
+/** Derives the walkthrough from a real job. A running job gains chapters as it progresses. */
 export function chaptersOf(replay: Replay): Chapter[] {
   const { stages, absences, failovers, status, durationMs } = replay
   const chapters = [

@@ -11,7 +11,7 @@ export function queryOf(path: string): string {
  * @param delimiter Of CSV that its preview has shown to be plain. Any other is left to SQL, which detects its dialect.
  */
 export function codeOf(path: string, kind: TableFormat | 'text' | 'binary', delimiter?: string): string {
-  // Sources take a comma for the end of a path; SQL does not.
+  // RDD sources treat a comma as a path separator; SQL does not.
   const quoted = JSON.stringify(literalPath(path).replaceAll(',', String.raw`\,`))
   const bySql = `await mesh.sql(${JSON.stringify(queryOf(path))}).take(5)`
   // SQL, and so the preview, has a column for each folder such as `year=2025`.

@@ -5,12 +5,12 @@ import { lanesOf } from './lanes.ts'
 import type { Absence, Attempt, JobEventOf, OutputLine, Replay, Stage, Failover } from './replay.ts'
 import { plural } from './words.ts'
 
-/** What the events of a job do not say. */
+/** Inputs to a replay that are not in the job's events. */
 export interface ReplayContext {
   nameOf: (peerId: string) => string
   /** By name. */
   workersOf: (peer: string) => number
-  /** The job in the list of the mesh, which knows its start and end when their events are lost. */
+  /** The job's entry in the job list, which has its start and end even if those events are lost. */
   listed: ListedJob | undefined
   nowMs: number
 }
@@ -21,7 +21,10 @@ interface EventMapping {
   nameOf: (peerId: string) => string
 }
 
-/** Takes the events of one job as they come. `JobViewer` counts them as for `shoal job`; this adds when and where. */
+/**
+ * Builds a replay from one job's events. `JobViewer` aggregates them as for `shoal job`; this adds timing and
+ * placement.
+ */
 export class JobRecorder {
   readonly jobId: string
   readonly #viewer: JobViewer
@@ -36,7 +39,7 @@ export class JobRecorder {
     this.#viewer = new JobViewer(jobId, (span, ended) => this.#ends.set(span, ended))
   }
 
-  /** Names the last event, for a stream that is to go on behind it. */
+  /** The id of the last event, from which a stream can resume. */
   get cursor(): string {
     return this.#last === undefined ? '' : `${this.#last.term}.${this.#last.seq}`
   }
@@ -54,7 +57,7 @@ export class JobRecorder {
     return this.#viewer.view()
   }
 
-  /** Undefined until a leader has said that the job began. */
+  /** Undefined until a `job-started` event has arrived. */
   replay({ nameOf, workersOf, listed, nowMs }: ReplayContext): Replay | undefined {
     const first = this.#lifecycle.find(event => event.type === 'job-started')
     if (first === undefined) return undefined
@@ -64,7 +67,7 @@ export class JobRecorder {
       ? Math.min(first.former?.heardMs ?? first.timeMs, listed?.startedMs ?? Infinity)
       : first.timeMs
     const endedMs = view.endedMs ?? Math.max(listed?.endedMs ?? nowMs, this.#last?.timeMs ?? 0)
-    // The list of jobs has the last word, so that both show the same time.
+    // The job list takes precedence, so that both views show the same duration.
     const listedMs = listed?.endedMs === undefined ? undefined : listed.endedMs - listed.startedMs
     const durationMs = Math.max(1, listedMs ?? endedMs - startedMs)
     const mapping: EventMapping = {
@@ -157,7 +160,7 @@ function attemptOf(
   }
 }
 
-/** Finds the attempts that did a task again, and the finished ones whose outputs they replaced. */
+/** Marks retries, and the finished attempts whose lost outputs they recomputed. */
 function markRetries(
   given: readonly Attempt[],
   begun: ReadonlySet<Attempt>,
@@ -221,7 +224,7 @@ function stagesOf(
   const ends = new Map<number, number>()
   for (const event of lifecycle) {
     if (event.type === 'stage-started') ends.delete(event.stage)
-    // The next leader tells of its end once more.
+    // A new leader reports the stage's end again; the first report counts.
     if (event.type === 'stage-ended' && !ends.has(event.stage)) ends.set(event.stage, event.timeMs)
   }
   const byStage = Map.groupBy(attempts, ({ stage }) => stage)

@@ -1,13 +1,13 @@
 import { byName } from '../../../base/units.ts'
 import type { Attempt, Lane } from './replay.ts'
 
-/** An attempt for which a worker was free no longer than this was waiting: the gap is the time that reports take. */
+/** A gap this short on a worker is only reporting latency, so no attempt ran in it. */
 const GAP_MS = 1
 
 /**
- * Puts attempts on the workers that ran them, and sets their `fromMs` and `toMs`. Those that ended well say where and when they ran.
- * The others take the worker that had been free the longest. Where none was free they were still waiting, and are left out.
- * @param attempts in the order in which they were handed out
+ * Assigns attempts to worker lanes, and sets their `fromMs` and `toMs`. Successful attempts report their worker and
+ * times. Others go to the worker that was idle longest; if none was idle, they were still queued and are omitted.
+ * @param attempts in order of assignment
  */
 export function lanesOf(attempts: readonly Attempt[], workersOf: (peer: string) => number): Lane[] {
   return [...Map.groupBy(attempts, ({ peer }) => peer)]
@@ -24,7 +24,8 @@ function workersWith(attempts: readonly Attempt[], workers: number): Attempt[][]
   while (lanes.length < Math.max(1, workers)) lanes.push([])
   let begunMs = 0
   for (const attempt of attempts) {
-    // Workers start one by one, so a free lane proves little: one that failed had waited for those before it.
+    // Workers start one by one, so an empty lane may not have existed yet. Assume that a failed attempt queued behind
+    // earlier ones.
     if (attempt.outcome === 'failed' && begunMs < attempt.toMs)
       attempt.fromMs = Math.max(attempt.fromMs, begunMs)
     if (attempt.ended?.figures?.worker === undefined) fitIn(attempt, lanes)
@@ -33,7 +34,7 @@ function workersWith(attempts: readonly Attempt[], workers: number): Attempt[][]
   return lanes.filter(lane => lane.length > 0)
 }
 
-/** The leader knows times by way of reports, so neighbours may seem to overlap by what those took. */
+/** Removes the apparent overlaps between consecutive attempts that reporting latency causes. */
 function inOrder(lane: Attempt[]): Attempt[] {
   let endMs = 0
   for (const attempt of lane.sort((a, b) => a.toMs - b.toMs)) {
@@ -49,7 +50,7 @@ function inOrder(lane: Attempt[]): Attempt[] {
 }
 
 function fitIn(attempt: Attempt, lanes: readonly Attempt[][]): void {
-  // Those that a worker ended were told of a moment later, when it may have begun the next already.
+  // An attempt's end is reported with a delay, by which time its worker may have started the next.
   const hasRun =
     attempt.outcome !== 'running' && attempt.outcome !== 'lost' && attempt.outcome !== 'cancelled'
   const gaps = lanes.flatMap(lane => {

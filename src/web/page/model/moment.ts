@@ -14,19 +14,19 @@ export interface PeerSnapshot {
 
 /** The mesh at one moment. */
 export interface MeshSnapshot {
-  /** By name, without those that have left. */
+  /** Sorted by name, without those that have left. */
   peers: PeerSnapshot[]
   copies: Omit<MeshEventOf<'copies'>, 'type' | 'timeMs'>
 }
 
-/** How far the page looks back: as far as peers keep samples. */
+/** Length of the history shown, which equals the peers' sample retention. */
 export const HISTORY_MS = 600_000
 /** Samples are two seconds apart. Their times are estimates, so two that are closer than this are the same one. */
 const SAME_SAMPLE_MS = 1_000
-/** Events that a page keeps beside the latest of each subject, however long it is open. */
+/** Maximum events retained, in addition to the latest one of each subject. */
 const EVENTS_MAX = 2_000
 
-/** A moment before the first event is taken for that of the first event. */
+/** Replays the events up to a time, which is clamped to that of the first event. */
 export function snapshotAt(events: readonly MeshEvent[], timeMs: number): MeshSnapshot {
   const untilMs = Math.max(timeMs, events[0]?.timeMs ?? 0)
   const peers = new Map<string, MeshEventOf<'peer'>>()
@@ -61,7 +61,7 @@ export function snapshotAt(events: readonly MeshEvent[], timeMs: number): MeshSn
   }
 }
 
-/** Puts two looks together, which may overlap and come in any order. Peers that answer no more keep their samples. */
+/** Merges two history windows, which may overlap and arrive in any order. Unresponsive peers keep their samples. */
 export function mergeHistory(known: MeshHistory | undefined, more: MeshHistory): MeshHistory {
   if (known === undefined) return more
   const nowMs = Math.max(known.nowMs, more.nowMs)
@@ -87,7 +87,7 @@ export function mergeHistory(known: MeshHistory | undefined, more: MeshHistory):
   return { nowMs, events, peers: [...peers.values()] }
 }
 
-/** Each event with the time for which it held, as far as that lies between the two moments. */
+/** The interval during which each event was the latest, clipped to the given range. */
 export function periodsOf<Event extends MeshEvent>(
   events: readonly Event[],
   fromMs: number,

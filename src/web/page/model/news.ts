@@ -3,7 +3,7 @@ import type { MeshEventOf, Presence } from './moment.ts'
 import type { Level } from './verdict.ts'
 import { plural } from './words.ts'
 
-/** A line of "What happened". */
+/** A line of the "What happened" panel. */
 export interface LogLine {
   atMs: number
   level: Level
@@ -20,7 +20,7 @@ const OF_PEER: Record<Presence, Line> = {
   left: ['ok', 'has left the mesh'],
 }
 
-/** The events of a mesh as sentences, the oldest first. What the peer found at its start is no news. */
+/** Formats mesh events as sentences, oldest first. Events that only record the initial state are skipped. */
 export function eventLogOf(events: readonly MeshEvent[]): LogLine[] {
   const names = new Map<string, string>()
   let copies: MeshEventOf<'copies'> | undefined

@@ -6,7 +6,7 @@ export interface Partition {
   path: string
   index: number
   slot: number
-  /** How far round the ring it lies, from 0 to 1. */
+  /** Position on the ring, from 0 to 1. */
   turn: number
   holders: string[]
 }
@@ -25,7 +25,7 @@ export function partitionsOf(placement: Placement | undefined): Partition[] {
   )
 }
 
-/** `ID@PEER` of the copies that are there now and were not before. */
+/** `ID@PEER` of the replicas in `now` but not in `before`. */
 export function newReplicas(before: readonly Partition[], now: readonly Partition[]): Set<string> {
   const replicas = (all: readonly Partition[]): string[] =>
     all.flatMap(({ id, holders }) => holders.map(holder => `${id}@${holder}`))

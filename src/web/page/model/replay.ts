@@ -1,21 +1,21 @@
 import type { JobEvent, JobView, Span, StageView } from '../../api/api-types.ts'
 
-/** A job, laid out in time. Times count from its start, and peers go by their names. */
+/** A job's timeline. Times are relative to its start, and peers are identified by name. */
 export interface Replay {
   view: JobView
   status: NonNullable<JobView['status']>
   /** Up to its end, or to now. */
   durationMs: number
   stages: Stage[]
-  /** Those that a worker began, in the order in which they were handed out. */
+  /** The attempts that a worker started, in order of assignment. */
   attempts: Attempt[]
   lanes: Lane[]
-  /** Who ran tasks of it, led it, or was lost. */
+  /** Peers that ran its tasks, led it, or failed during it. */
   peers: string[]
   firstLeader: string
   absences: Absence[]
   failovers: Failover[]
-  /** Sentences about events that are not there. */
+  /** Notes about missing events. */
   missing: string[]
   /** What tasks printed, as far as it was stored. */
   output: OutputLine[]
@@ -45,17 +45,17 @@ export interface Attempt {
   stage: number
   partition: number
   peer: string
-  /** When the leader handed it out, and heard of its end. */
+  /** When the leader assigned it, and when it received the final report. */
   assignedMs: number
   reportedMs: number
-  /** When a worker had it. It is an estimate unless the attempt has figures. */
+  /** When it ran on a worker. Estimated unless the attempt reported metrics. */
   fromMs: number
   toMs: number
   outcome: NonNullable<Span['outcome']> | 'running'
-  /** A worker had begun its task before. */
+  /** An earlier attempt of the task had started on a worker. */
   isRetry: boolean
   isSpeculative: boolean
-  /** When its output was lost with its peer, if that had to be made again. */
+  /** When its output was lost with its peer, if it had to be recomputed. */
   wastedMs: number | undefined
   /** The peer that sent its input. */
   source: string | undefined
@@ -76,7 +76,7 @@ export interface Absence {
   led: boolean
 }
 
-/** From the last word of one leader until the next has the job. */
+/** The interval from one leader's last message until the next has recovered the job. */
 export interface Failover {
   former: string
   next: string
@@ -92,7 +92,7 @@ export function tasksAt({ failovers }: Replay, stage: Stage, atMs: number): Task
   const isWhole = atMs >= (stage.toMs ?? Infinity) && (stage.state === 'done' || stage.state === 'skipped')
   const tasks = new Array<TaskState>(stage.tasks).fill(isWhole ? 'done' : 'waiting')
   if (isWhole) return tasks
-  // The attempts that did these may be known only to a leader that is gone.
+  // The attempts that finished these tasks may be known only to a failed leader.
   const found = failovers.findLast(({ toMs }) => toMs <= atMs)?.found
   for (const [first, last] of found?.done[stage.id] ?? []) tasks.fill('done', first, last + 1)
   for (const attempt of stage.attempts) {

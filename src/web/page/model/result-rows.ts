@@ -43,7 +43,7 @@ function cellOf(json: string): Cell {
   return json.startsWith('"') ? JSON.parse(json) : json
 }
 
-/** Takes a JSON result in pieces that may end anywhere. */
+/** Incremental parser for a JSON result. Chunks may end anywhere. */
 export class ResultReader {
   head: { command: string; columns: ResultColumn[] } | undefined
   /** One for each row, for `cellsOf`. */

@@ -2,7 +2,7 @@ import type { LogLine } from './news.ts'
 import { doneAt, leaderAt, runningAt, type Replay } from './replay.ts'
 import { capital, plural, sentences, spelled, took, whole } from './words.ts'
 
-/** Changes of peers and leaders that the story names. The marks have them all. */
+/** Maximum peer failures and failovers in the summary. The timeline marks show all of them. */
 const CHANGES_MAX = 4
 
 /** A job in a few sentences. */
@@ -47,7 +47,7 @@ export interface Mark extends LogLine {
   sign: string
 }
 
-/** Deaths, returns and take-overs, in order. */
+/** Peer failures, recoveries and failovers, in time order. */
 export function marksOf({ absences, failovers }: Replay): Mark[] {
   const marks: Mark[] = []
   for (const { peer, fromMs, toMs, led } of absences) {
@@ -80,11 +80,11 @@ export interface WorkerTime {
   usefulMs: number
   lostMs: number
   idleMs: number
-  /** For how much of their time the finished tasks had a processor, from 0 to 1. */
+  /** CPU time divided by wall time of the finished tasks. */
   processorShare: number
 }
 
-/** Where the time of the workers that took part went. */
+/** Breaks down the time of the workers that ran the job. */
 export function workerTimeOf({ lanes, attempts, absences, durationMs }: Replay): WorkerTime {
   const sum = { usefulMs: 0, lostMs: 0, cpuMs: 0, measuredMs: 0, presentMs: lanes.length * durationMs }
   for (const { fromMs, toMs, outcome, wastedMs, ended } of attempts) {

@@ -11,8 +11,8 @@ export interface HealthSummary {
 }
 
 /**
- * One sentence about the worst that is true, and what follows from it.
- * @param connectivity undefined for a past moment: links are not recorded, so no margin is promised for it
+ * Summarizes the most severe condition of the mesh, and its consequences.
+ * @param connectivity undefined for a past time: links have no history, so no fault tolerance is claimed for it
  */
 export function healthSummary(
   { peers, copies }: MeshSnapshot,
@@ -124,7 +124,7 @@ function marginOf(
   if (spare <= 0) return `If ${voters === 1 ? 'the leader' : `one ${more}voter`} dies, writes and jobs wait.`
   if (connectivity === undefined) return ''
   const { pairs, mayBeLost, indispensable } = connectivity
-  // The report and the history are polled apart, so they may disagree for a moment on who is alive.
+  // The report and the history are polled separately, so they may briefly disagree on liveness.
   const losses = pairs.some(({ state }) => state !== 'slow') ? Math.min(spare, mayBeLost) : spare
   if (losses > 0) return `${capital(spelled(losses, `${more}peer`))} may fail without loss of quorum.`
   return indispensable.length > 0

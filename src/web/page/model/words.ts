@@ -1,6 +1,6 @@
 import { humanBytes, humanMs, humanTime } from '../../../base/units.ts'
 
-/** How the page says numbers and names. */
+/** Formatting of numbers, times and names. */
 
 const NUMBERS = new Intl.NumberFormat('en', { maximumFractionDigits: 0 })
 const SMALL = ['no', 'one', 'two', 'three', 'four', 'five', 'six', 'seven', 'eight', 'nine']
@@ -29,7 +29,7 @@ export function listed(names: readonly string[]): string {
   return shown.length < 2 ? shown.join('') : `${shown.slice(0, -1).join(', ')} and ${shown.at(-1)}`
 }
 
-/** Joins the sentences that are there. */
+/** Joins sentences, skipping falsy ones. */
 export function sentences(...all: (string | false | undefined)[]): string {
   return all.filter(Boolean).join(' ')
 }
@@ -42,7 +42,7 @@ export function took(ms: number | undefined): string {
   return ms === undefined ? '–' : humanMs(Math.max(0, ms))
 }
 
-/** In the reader's time zone; with the date if it is another day than that of `nowMs`. */
+/** Local time, with the date if it differs from that of `nowMs`. */
 export function clock(timeMs: number, nowMs = timeMs): string {
   const text = humanTime(timeMs)
   return text.startsWith(humanTime(nowMs).slice(0, 10)) ? text.slice(11) : text.slice(0, 16)

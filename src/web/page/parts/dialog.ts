@@ -15,7 +15,7 @@ export interface DialogOptions {
 }
 
 /**
- * Asks before a change. The dialog lies outside the view, so it outlives the row that opened it.
+ * Opens a confirmation dialog. It is mounted outside the view, so it outlives the row that opened it.
  * @returns whether the change was made; by then the dialog is closed, and the focus may be moved
  */
 export async function openDialog(options: DialogOptions): Promise<boolean> {
@@ -44,7 +44,7 @@ export async function openDialog(options: DialogOptions): Promise<boolean> {
       dialog.close()
     } catch (error) {
       state.failure = error instanceof Error ? error.message : String(error)
-      // The reader may have closed it meanwhile, and must still learn of the failure.
+      // The user may have closed it meanwhile, but must still see the failure.
       if (!dialog.open) dialog.showModal()
     }
     state.isRunning = false
@@ -85,7 +85,7 @@ function form(
     failure !== '' && el('p.note.bad', { role: 'alert' }, failure),
     el(
       'div.actions',
-      // A change that has been sent cannot be called off.
+      // A request that has been sent cannot be cancelled.
       el('button.far', { type: 'button', onClick: close }, isRunning ? 'Close' : dismiss),
       el('button', { class: isDestructive ? 'danger' : 'primary', 'aria-disabled': isRunning }, action),
     ),

@@ -3,7 +3,7 @@ import type { Replay } from '../model/replay.ts'
 import type { Level } from '../model/verdict.ts'
 import { classes, el, stageColor, type Child } from './el.ts'
 
-/** The small things of which all views are made. */
+/** Layout primitives shared by all views. */
 
 export function headline(
   { head, text, level, crumbs }: { head: Child; text: Child; level?: Level; crumbs?: Child },
@@ -21,7 +21,7 @@ export function headline(
 
 export interface PanelHead {
   title: string
-  /** Stands in the line of the title. */
+  /** Shown next to the title. */
   beside?: Child
   /** For learners; shown when Explain is on. */
   explain?: string
@@ -38,7 +38,7 @@ export function panel({ title, beside, explain, kind }: PanelHead, ...content: C
   )
 }
 
-/** What is not there, and the command that changes it. */
+/** An empty state, with a command to get started. */
 export function empty(text: string, command: string): Child {
   return el('div.empty', el('p', text), el('pre', command))
 }
@@ -58,7 +58,7 @@ export function statusPill(status: Replay['status'], more = ''): Child {
   return el('span.pill', { class: status }, sign(SIGNS[status]), `${status}${more}`)
 }
 
-/** It repeats what a word beside it says, so screen readers skip it. */
+/** A decorative icon, hidden from screen readers. */
 export function sign(text: string): Child {
   return el('i.sign', { 'aria-hidden': true }, text)
 }
@@ -71,7 +71,7 @@ export function playButton(isPlaying: boolean, onClick: () => void, word = 'Repl
   return el('button.play', { onClick }, sign(isPlaying ? '❚❚' : '▶\uFE0E'), isPlaying ? 'Pause' : word)
 }
 
-/** A click on a line goes to its moment. Those after `atMs` are pale. */
+/** Clicking a line seeks to its time. Lines after `atMs` are dimmed. */
 export function eventList(
   all: readonly LogLine[],
   atMs: number,

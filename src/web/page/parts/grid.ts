@@ -22,7 +22,7 @@ export interface GridProps {
 
 type Place = readonly [row: number, column: number]
 
-/** Rows of any number, of which only the visible ones are elements. The selected cell is shown in full below them. */
+/** A virtualized grid: only the visible rows are in the DOM. The selected cell is shown in full below. */
 export function Grid({ label, columns, count, rowAt }: GridProps): Child {
   const activeId = useId()
   const scroller = useRef<HTMLDivElement>(null)
@@ -129,7 +129,7 @@ function detail(column: ResultColumn | undefined, row: number, value: Cell | und
   )
 }
 
-/** Where a key leads, which may be beyond the edges. */
+/** The cell to which a key moves the selection, before clamping. */
 function moved({ key, ctrlKey, metaKey, altKey }: KeyboardEvent, [row, column]: Place): Place | undefined {
   const isFar = ctrlKey || metaKey
   const places: Partial<Record<string, Place>> = {

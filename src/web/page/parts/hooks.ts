@@ -4,9 +4,9 @@ import type { ApiResponses } from '../../api/api-types.ts'
 import { currentAddress, setQueryParam } from '../data/address.ts'
 import { getJson } from '../data/ask.ts'
 
-/** Browsers refuse to change an address many times a second. */
+/** Browsers rate-limit `history.replaceState`. */
 const URL_DEBOUNCE_MS = 300
-/** A frame counts no longer than this: a tab that was hidden goes on where it was. */
+/** Cap on a frame's duration, so that a hidden tab resumes where it was. */
 const FRAME_MS_MAX = 250
 
 /** The width of an element as it changes. Drawings are laid out in real pixels, so that their text keeps its size. */
@@ -23,7 +23,7 @@ export function useWidth(): [RefObject<HTMLDivElement | null>, number] {
   return [ref, width]
 }
 
-/** A number that stands in the address, there divided by `unit`. */
+/** Numeric state stored in a query parameter, where it is divided by `unit`. */
 export function useQueryParam(
   name: string,
   unit = 1,
@@ -42,7 +42,7 @@ export function useQueryParam(
   return [value, setValue]
 }
 
-/** What the API answers. It is asked again when `version` changes, and the old answer stays meanwhile. */
+/** Fetches from the API, and again when `version` changes (stale-while-revalidate). */
 export function useApi<Path extends keyof ApiResponses>(
   path: Path,
   parameters: string[][] | undefined,
@@ -56,7 +56,7 @@ export function useApi<Path extends keyof ApiResponses>(
     error?: Error
   }>()
   const isStale = got?.query !== query || got?.version !== version
-  // A new version does not call off the question on its way: a slow peer in a busy mesh would never be heard.
+  // A new version does not abort the request in flight, or a slow peer in a busy mesh would never complete one.
   useEffect(() => {
     if (query === undefined || !isStale) return undefined
     const request = new AbortController()

@@ -2,13 +2,13 @@ import { useRef, useState } from 'preact/hooks'
 import type { Chapter } from '../model/chapters.ts'
 import { useFrames, useQueryParam, prefersReducedMotion } from './hooks.ts'
 
-/** The pictures stand still while a chapter is read: so long for each letter. */
+/** Reading time per character, during which the animation pauses. */
 const LETTER_MS = 40
-/** Between the chapters, the whole job passes in this time. */
+/** Playback time of the whole job, excluding those pauses. */
 const MOVING_MS = 25_000
 
 export interface Lesson {
-  /** The index of the chapter that is told. */
+  /** Index of the current chapter. */
   step: number
   atMs: number
   isPlaying: boolean
@@ -17,11 +17,11 @@ export interface Lesson {
   seek: (atMs: number) => void
 }
 
-/** Plays chapters at a reader's pace. It waits at the present of a job that runs. `step` in the address counts from 1. */
+/** Plays chapters at reading speed, and waits when it catches up with a running job. `step` in the URL is 1-based. */
 export function useLesson(chapters: readonly Chapter[], durationMs: number): Lesson {
   const [number, setNumber] = useQueryParam('step')
   const [isPlaying, setPlaying] = useState(number === undefined && !prefersReducedMotion())
-  /** Undefined while it stands at the chapter's own moment. */
+  /** Undefined while the playhead is at the chapter's own time. */
   const [movedMs, move] = useState<number>()
   const readMs = useRef(0)
   const step = Math.max(1, Math.min(number ?? 1, chapters.length)) - 1

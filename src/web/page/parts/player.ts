@@ -3,21 +3,21 @@ import type { Child } from './el.ts'
 import { playButton } from './frames.ts'
 import { useFrames, useQueryParam, prefersReducedMotion } from './hooks.ts'
 
-/** A replay takes about as long as a person needs to follow, whatever the thing took. */
+/** Bounds on the playback time, whatever the real duration. */
 const REPLAY_MS_MIN = 5_000
 const REPLAY_MS_MAX = 20_000
-/** For those who want no motion it steps from one happening to the next. */
+/** With reduced motion, playback jumps between stops at this interval. */
 const STEP_MS = 1_500
 
 export interface Player {
-  /** The moment that the view shows. At the end it moves along with the end. */
+  /** The playhead. At the end it follows the live edge. */
   atMs: number
   isAtEnd: boolean
   seek: (atMs: number) => void
   button: Child
 }
 
-/** The moment of a view: `t` in the address, in seconds. Replay moves it through `span`. */
+/** Playback over a time span. The playhead is stored in the URL as `t`, in seconds. */
 export function usePlayer(
   [fromMs, toMs]: readonly [number, number],
   endMs: number,

@@ -2,7 +2,7 @@ import { el, type Child } from './el.ts'
 
 const STEPS = 500
 
-/** Moves a moment through a span. It counts in steps, so that End is the very end, however the span grows. */
+/** A time slider. Its value is a step index, so that End always selects the end of a growing span. */
 export function slider(
   [fromMs, toMs]: readonly [number, number],
   atMs: number,

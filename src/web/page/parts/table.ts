@@ -1,6 +1,6 @@
 import { el, type Child } from './el.ts'
 
-/** Its title, the cell of a row, and classes: `num` stands to the right, `wide` is left out on phones. */
+/** Title, cell renderer and classes: `num` aligns right, and `wide` is hidden on phones. */
 export type Column<Row> = [title: Child, cell: (row: Row) => Child, kind?: string]
 
 export interface TableOptions<Row> {
@@ -38,7 +38,7 @@ export function table<Row>(
   )
 }
 
-/** For what may be larger than its panel. Keyboards can scroll it. */
+/** A scroll container that is keyboard-accessible. */
 export function scrolling(label: string, content: Child): Child {
   return el('div.scroll', { tabindex: 0, role: 'group', 'aria-label': label }, content)
 }

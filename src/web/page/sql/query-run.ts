@@ -38,7 +38,7 @@ export class SqlRequest {
     this.#aborter.abort()
   }
 
-  /** Never rejects: `status` tells how it ended. */
+  /** Never rejects: `status` has the outcome. */
   protected async perform(
     accept: string,
     read: (response: Response) => Promise<QueryFailure | undefined>,

@@ -5,11 +5,11 @@ import { mayWrite } from '../model/sql-text.ts'
 import { Editor } from './editor.ts'
 import { Download, QueryRun, type SqlRequest } from './query-run.ts'
 
-/** A longer text stays out of the address: peers refuse more than 16 KiB of headers. */
+/** Longer text is not stored in the URL, because peers refuse more than 16 KiB of headers. */
 const ADDRESS_CHARS_MAX = 8_000
 const URL_DEBOUNCE_MS = 300
 
-/** The state of the SQL view. It outlives the view, so a query goes on while one looks at its job. */
+/** The state of the SQL view. It outlives the view, so a query keeps running while the user views its job. */
 export class Workbench {
   readonly editor = new Editor({
     tables: () => this.tables.answer ?? [],
@@ -71,7 +71,7 @@ export class Workbench {
     this.onChange()
   }
 
-  /** The address carries the text through a reload, and to another peer. */
+  /** In the URL, the text survives a reload and a failover. */
   #saveTextInUrl(): void {
     clearTimeout(this.#saveTimer)
     this.#saveTimer = window.setTimeout(() => {

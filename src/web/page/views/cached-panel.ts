@@ -10,7 +10,7 @@ const REFRESH_MS = 2_000
 const EXPLAIN =
   'cache() and persist() keep the partitions of a dataset on the peers that computed them. Later jobs read them there instead of computing them again.'
 
-/** Which datasets are cached, how large are they, and where? */
+/** Lists cached datasets with their sizes and locations. */
 export function CachedPanel({ mesh, nowMs }: { mesh: MeshState; nowMs: number }): Child {
   const isLed = mesh.leader !== undefined
   const { answer, error } = useApi('cached', isLed ? [] : undefined, Math.floor(nowMs / REFRESH_MS))

@@ -8,14 +8,14 @@ import { el, type Child } from '../parts/el.ts'
 import { empty, panel, sign } from '../parts/frames.ts'
 import type { ViewProps } from './view-props.ts'
 
-/** A new copy is green for so long. */
+/** How long a new replica is highlighted. */
 const FRESH_MS = 5_000
 const NONE: Partition[] = []
 const EXPLAIN =
   'A file is split into partitions. Each is hashed to a slot on the ring, and the peers that own the slot store its replicas. ' +
   'Point at a dot or a square to see them. Hollow squares are on peers that are gone; green ones were just made.'
 
-/** The ring with the copies of all files, and a way through it for keyboards and screen readers. */
+/** The ring with the replicas of all files, and controls for keyboards and screen readers. */
 export function DataPanel({
   mesh,
   moment,

@@ -16,7 +16,7 @@ import { legendOf } from './job-view.ts'
 import { noJobs } from './jobs-view.ts'
 import type { ViewProps } from './view-props.ts'
 
-/** Goes to the job from which there is most to learn, as soon as there is one. */
+/** Redirects to the most instructive job, once there is one. */
 export function HowChoice({ jobs }: ViewProps): Child {
   const worth = ({ status, retried = 0, tasks = 0 }: ListedJob): number =>
     status === 'running' ? 4 : status === 'done' ? 1 + Number(retried > 0) + Number(tasks > 3) : 0
@@ -29,7 +29,7 @@ export function HowChoice({ jobs }: ViewProps): Child {
   return best === undefined && [headline({ head: 'How it works', text }), el('div.panel', noJobs())]
 }
 
-/** A job as a lesson: the pictures of the job's view, moving slowly, and halting where an idea shows. */
+/** A guided replay of a job, which pauses to explain each concept. */
 export function HowView({ replay, jobs, nowMs }: ViewProps & { replay: Replay }): Child {
   const {
     view: { jobId },

@@ -7,10 +7,10 @@ import { swatch } from '../parts/frames.ts'
 import { scrolling, table, type Column } from '../parts/table.ts'
 
 const LONGEST_SHOWN = 50
-/** Tasks that had a processor for less of their time are worth a remark. */
+/** CPU utilization below this gets a hint. */
 const PROCESSOR_SHARE_LOW = 0.6
 
-/** The timeline in words. */
+/** The text alternative to the timeline. */
 export function longestTasks({ attempts }: Replay): Child {
   const longest = attempts.toSorted((a, b) => b.toMs - b.fromMs - (a.toMs - a.fromMs)).slice(0, LONGEST_SHOWN)
   const columns: Column<Attempt>[] = [
@@ -58,7 +58,7 @@ export function stageTable(replay: Replay, nameOf: (id: number) => Child): Child
   return scrolling('Stages', table(stages, columns, { kind: 'of-stages' }))
 }
 
-/** The first answer to "why is it slow?". */
+/** Splits worker time into useful, lost and idle. */
 export function timeSpent(replay: Replay): Child {
   const { lanes, stages, failovers, missing } = replay
   if (lanes.length === 0) return el('p.quiet', 'No task has run.')

@@ -6,7 +6,7 @@ import { el, type Child } from '../parts/el.ts'
 
 const SKEWS_SHOWN = 2
 
-/** What the reader should know first: the error, skew with what helps, and events that are missing. */
+/** The job's error, skew hints, and notes about missing events. */
 export function jobProblems(replay: Replay): Child {
   const skews = replay.stages
     .flatMap(({ id, skew }) => skew.slice(0, 1).map(worst => ({ id, worst })))

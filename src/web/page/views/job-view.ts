@@ -17,7 +17,7 @@ import { TaskOutput } from './job-output.ts'
 import { jobProblems } from './job-troubles.ts'
 import type { ViewProps } from './view-props.ts'
 
-/** The table of stages has a button for each of the others. */
+/** Further stages have buttons only in the stage table. */
 const LEGEND_STAGES_MAX = 8
 const EXPLAIN = {
   timeline:
@@ -26,7 +26,7 @@ const EXPLAIN = {
   ring: 'Squares are replicas of the input. A coloured one is being read, mostly by the peer that holds it: tasks go to the data. A dashed line is a transfer between peers.',
 }
 
-/** How far is it, why is it slow, what failed? */
+/** One job's progress, timeline, plan and failures. */
 export function JobView({ replay, ...props }: ViewProps & { replay: Replay }): Child {
   const { stages, durationMs } = replay
   const [zoomed, zoom] = useQueryParam('stage')
@@ -40,7 +40,7 @@ export function JobView({ replay, ...props }: ViewProps & { replay: Replay }): C
     ...marks.map(mark => mark.atMs),
     ...stages.map(({ toMs = 0 }) => toMs),
   ])
-  // What does not change with the moment is made once, not for each frame of a replay.
+  // Memoize what does not depend on the playhead, so that it is not rebuilt for each frame.
   const still = useMemo(() => {
     const stageButton = (id: number): Child =>
       el(
@@ -119,7 +119,7 @@ function jobHeadline(replay: Replay, props: ViewProps, still: { story: string; p
   )
 }
 
-/** A part for each stage, as wide as it has tasks. */
+/** One segment per stage, with a width proportional to its task count. */
 function progress(replay: Replay): Child {
   const stages = replay.stages.map(stage => ({ ...stage, done: doneAt(replay, stage, replay.durationMs) }))
   const sum = (of: 'tasks' | 'done'): number => stages.reduce((total, stage) => total + stage[of], 0)
@@ -142,7 +142,7 @@ function progress(replay: Replay): Child {
   )
 }
 
-/** It names only what the timeline has. */
+/** Lists only the styles that occur in the timeline. */
 export function legendOf({ stages, attempts, failovers }: Replay, ofStage: (id: number) => Child): Child {
   const entries = [
     ...stages.slice(0, LEGEND_STAGES_MAX).map(({ id }) => ofStage(id)),

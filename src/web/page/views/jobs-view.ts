@@ -11,10 +11,10 @@ import { CachedPanel } from './cached-panel.ts'
 import { cancelButton } from './cancel-button.ts'
 import type { ViewProps } from './view-props.ts'
 
-/** The stages of a strip stand in so many rows, and then begin at the top again. */
+/** Stage bars wrap around after this many rows. */
 const STRIP_ROWS = 4
 
-/** What runs, and what ran? */
+/** Running and recent jobs. */
 export function JobsView(props: ViewProps): Child {
   const { mesh, nowMs } = props
   const jobs = entriesOf(props.jobs, nowMs)
@@ -22,7 +22,7 @@ export function JobsView(props: ViewProps): Child {
   const text = `${capital(spelled(running, 'job is', 'jobs are'))} running. The history has ${spelled(jobs.length - running, 'completed job')}.`
   return [
     headline({ head: 'Jobs', text }),
-    // Below 200 jobs nobody would find it.
+    // It comes first, because it would be overlooked below 200 jobs.
     h(CachedPanel, { mesh, nowMs }),
     el('div.panel', jobTable(jobs.toReversed(), nowMs, 'whole', props)),
   ]
@@ -35,7 +35,7 @@ export function noJobs(): Child {
   )
 }
 
-/** The strips of all jobs have one scale. @param known with it, running jobs can be cancelled */
+/** All stage bars share one time scale. @param live if given, running jobs can be cancelled */
 export function jobTable(
   jobs: readonly ListedEntry[],
   nowMs: number,

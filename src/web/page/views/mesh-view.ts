@@ -19,7 +19,7 @@ const JOBS_SHOWN = 5
 const EVENTS_SHOWN = 100
 const WARNINGS_SHOWN = 6
 
-/** Is all well, and how was it then? */
+/** The overview of mesh health, now or at a past time. */
 export function MeshView({
   mesh,
   history,

@@ -4,10 +4,12 @@ import { eventLogOf } from '../model/news.ts'
 import { clock, listed } from '../model/words.ts'
 import { el, type Child } from '../parts/el.ts'
 
-/** Screen readers hear of the mesh no more often than this. */
+/** Minimum interval between screen reader announcements. */
 const SPEAK_EVERY_MS = 5_000
 
-/** What is the matter with the page itself. @param cameFrom the peer whose page sent the reader here */
+/**
+ * Reports connection problems, a failover, or a missing leader. @param cameFrom the peer that the page failed over from
+ */
 export function Banner({
   live,
   view,
@@ -19,7 +21,7 @@ export function Banner({
 }): Child {
   const [isRead, setRead] = useState(false)
   const { mesh, link } = live
-  // Anybody can write a name into an address.
+  // `cameFrom` comes from the URL, so it is untrusted.
   const hasMoved = !isRead && link === 'open' && mesh?.members.some(({ name }) => name === cameFrom) === true
   return el(
     'div',
@@ -76,7 +78,7 @@ function connectionWarning({ link, mesh, others: { doors }, nowMs }: LiveState):
   }
 }
 
-/** Tells screen readers the latest of what happened. */
+/** Announces recent mesh events to screen readers. */
 export function Announcer({ live }: { live: LiveState }): Child {
   const [text, setText] = useState('')
   const latest = useRef(live)

@@ -9,16 +9,18 @@ import type { Player } from '../parts/player.ts'
 import { slider } from '../parts/slider.ts'
 import { table, type Column } from '../parts/table.ts'
 
-/** Of more peers, those are shown that are not well, lead, or are busiest. A field finds the others. */
+/**
+ * Above this many peers, only the leader, unhealthy peers and the busiest are listed. A search field finds the others.
+ */
 const ROWS_MAX = 100
-/** A sample says nothing about a moment that is further away. */
+/** Maximum distance between the playhead and the sample shown for it. */
 const NEAR_MS = 3_000
 const EXPLAIN =
   'Each row is a process of the mesh. The strip shows its last minutes: the area is its CPU use, a line above it means that it was the leader, ' +
   'a dotted one that it was gone. Drag the slider to go back in time.'
 
 interface Row extends PeerSnapshot {
-  /** Only of the present. */
+  /** Undefined for a past time. */
   vitals: PeerVitals | undefined
   load: Omit<PeerSample, 'timeMs'> | undefined
   isDraining: boolean

@@ -12,7 +12,7 @@ export interface ViewProps extends LiveState {
   follow: (jobId: string) => void
 }
 
-/** Of a peer that the mesh has forgotten, the end of its id. */
+/** Falls back to the end of the id for a peer that is no longer a member. */
 export function namesOf({ members }: MeshState): (peerId: string) => string {
   const names = new Map(members.map(({ peerId, name }) => [peerId, name]))
   return peerId => names.get(peerId) ?? peerId.slice(-6)
@@ -23,7 +23,7 @@ export function hasToken({ others }: LiveState): boolean {
   return others.ticket !== undefined
 }
 
-/** Whether to offer controls that change the mesh. The peer checks each request all the same. */
+/** Whether to offer controls that change the mesh. The peer still authorizes each request. */
 export function mayChange(live: LiveState): boolean {
   return hasToken(live) && live.link === 'open' && live.mesh?.leader !== undefined
 }

@@ -6,7 +6,7 @@ import { el, type Child } from '../parts/el.ts'
 import { headline, loading, statusPill } from '../parts/frames.ts'
 import { namesOf, type ViewProps } from './view-props.ts'
 
-/** Follows the job that the address names, and shows a view of it once its events are there. */
+/** Follows the job named in the URL, and renders `view` once its events have arrived. */
 export function WithReplay({
   view,
   ...props
@@ -21,10 +21,10 @@ export function WithReplay({
   useEffect(() => follow(jobId), [jobId])
   const job = props.job?.recorder.jobId === jobId ? props.job : undefined
   const listed = jobs.find(each => each.jobId === jobId)
-  // A peer that dies says no more how many workers it had.
+  // Worker counts are cached, because a failed peer no longer reports its own.
   const [workers] = useState(new Map<string, number>())
   for (const { name, vitals } of mesh.peers) if (vitals !== undefined) workers.set(name, vitals.workers)
-  // The events of a job that has ended come in many pieces, and it is drawn once.
+  // A finished job's events arrive in many batches; render only after the last.
   const wasRunning = useRef(false)
   wasRunning.current ||= listed?.status === 'running'
   const isComing = !wasRunning.current && job?.end === undefined
