@@ -3,8 +3,8 @@ import { isIP } from 'node:net'
 const HOST_AND_PORT = /^(?:\[([^\]/]+)\]|([^\s:/[\]]+)):(\d{1,5})$/
 
 /**
- * Makes a multiaddr of an address as people write it: `10.0.0.1:4001`, `[::1]:4001`, `name.example:4001`. Everything else is
- * left as it is, for whoever parses it to judge.
+ * Converts `10.0.0.1:4001`, `[::1]:4001` or `name.example:4001` to a multiaddr. Other text is returned unchanged for
+ * the parser to validate.
  */
 export function asMultiaddr(text: string): string {
   const [, bracketed, plain, port] = HOST_AND_PORT.exec(text) ?? []
@@ -14,19 +14,18 @@ export function asMultiaddr(text: string): string {
   return `/${kind === 4 ? 'ip4' : kind === 6 ? 'ip6' : 'dns'}/${host}/tcp/${port}`
 }
 
-/** True for what can be no name of a peer: a multiaddr, or host and port. */
+/** True for a multiaddr or `host:port`, as opposed to a peer name. */
 export function isAddress(text: string): boolean {
   return text.startsWith('/') || HOST_AND_PORT.test(text)
 }
 
 const LOOPBACK = /^\/(?:ip4\/127\.|ip6\/::1(?:\/|$)|dns[46]?\/localhost(?:\/|$))/
 
-/** True for a multiaddr that leads to the machine of whoever dials it. */
 export function isLoopback(address: string): boolean {
   return LOOPBACK.test(address)
 }
 
-/** Those of a peer's multiaddrs to tell others and to show. Loopback addresses count only where it has no others. */
+/** The multiaddrs to advertise and display. Loopback addresses are used only if there are no others. */
 export function advertisable(addresses: readonly string[]): string[] {
   const routable = addresses.filter(address => !isLoopback(address))
   return routable.length > 0 ? routable : [...addresses]

@@ -1,4 +1,4 @@
-/** What clients need of this folder: no libp2p. */
+/** The entry point for clients, which does not load libp2p. */
 export { advertisable, asMultiaddr, isAddress, isLoopback } from './address-text.ts'
 export { dialFirst } from './dial-first.ts'
 export { ClientTransport } from './client/client-transport.ts'

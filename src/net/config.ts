@@ -5,9 +5,11 @@ const MIB = 1024 * KIB
 
 /** Inbound bodies of one class, over all connections of the process. */
 export interface BodyBudgetLimits {
-  /** Bodies read at once; more wait, without credit, in order. Whoever reads several at once stays below it. */
+  /**
+   * Bodies read concurrently. Further ones queue without credit, so a reader of several bodies must stay below this.
+   */
   bodiesMax: number
-  /** Bytes that all of them together may be sent ahead of their readers. */
+  /** The total credit of all these bodies. */
   bytesMax: number
 }
 
@@ -15,35 +17,38 @@ export interface BodyBudgetLimits {
 export interface ChannelLimits {
   /** Head of one request, reply or one-way message; larger things are bodies. TOO_LARGE where it is sent. @default 1 MiB */
   headBytesMax: number
-  /** A body known whole up to here rides in the frame of its head: a stream costs a round trip more. @default 64 KiB */
+  /** An in-memory body up to this size is inlined in its head's frame, which saves a round trip. @default 64 KiB */
   inlineBodyBytesMax: number
   /** Payload of one DATA frame: small enough that control frames get in between. @default 256 KiB */
   dataBytesMax: number
-  /** Requests of one remote under way; more are refused with BUSY. Also our own unanswered calls. @default 1024 */
+  /** Requests in flight in each direction; more are refused with BUSY. @default 1024 */
   requestsMax: number
   /** One-way messages being handled, and waiting to be written; more are dropped. @default 1024 */
   notesMax: number
-  /** Bytes queued for a remote that does not read; past it the channel is given up. @default 16 MiB */
+  /** Bytes queued for a remote that does not read. Above this the channel is aborted. @default 16 MiB */
   outboundBytesMax: number
-  /** Until the remote has said who it is. @default 5000 */
+  /** The timeout for the remote's hello. @default 5000 */
   helloTimeoutMs: number
-  /** How long a channel may take to give a sign of life when its remote is said to be dead, or a second process has its identity. @default 1000 */
+  /** The ping timeout when the remote is reported dead, or a second process claims its identity. @default 1000 */
   twinTimeoutMs: number
   /** A body that neither moves nor waits behind others for this long fails with TIMEOUT and frees its credit. @default 60_000 */
   bodyIdleTimeoutMs: number
-  /** How often the other end is told that an exchange makes progress, which restarts its timeouts. @default 250 */
+  /** The interval of progress reports, which restart the other end's timeouts. @default 250 */
   progressIntervalMs: number
-  /** How often a silent remote is asked for a sign of life while something is under way. @default 1000 */
+  /** How often a silent remote is pinged while requests are in flight. @default 1000 */
   pingIntervalMs: number
-  /** Silence after which it counts as gone. Below 3 s a loaded mesh tears itself apart (measured). @default 5000 */
+  /**
+   * Silence after which a remote with requests in flight is considered dead. Below 3 s a loaded mesh falls apart
+   * (measured). @default 5000
+   */
   idleLimitMs: number
   /** Silence after which a new connection to a peer is dialled beside the old one. @default 3000 */
   suspectMs: number
-  /** Silence after which a peer counts as gone when no request is under way: it may only lack processor time. @default 30_000 */
+  /** The silence limit for a peer with no request in flight. It may only be starved of CPU. @default 30_000 */
   peerRestLimitMs: number
   /** The same for a client, whose program may compute or wait in a debugger. @default 120_000 */
   clientRestLimitMs: number
-  /** How often a connection is pinged when nothing is under way. @default 30_000 */
+  /** How often an idle connection is pinged. @default 30_000 */
   keepAliveMs: number
   /** Bytes of large bodies after which a pair opens its bulk connection: fewer do not pay for the handshake. @default 512 KiB */
   bulkAfterBytes: number
@@ -78,9 +83,9 @@ export const CHANNEL_LIMITS: ChannelLimits = {
   bulkSilenceLimitMs: 15_000,
 }
 
-/** Credit of a body when there is room: enough to keep one TLS stream busy (measured: 1 MiB is a third slower without TLS). */
+/** The full window of a body: enough to saturate one TLS stream (measured: 1 MiB is a third slower without TLS). */
 export const BODY_WINDOW_BYTES = 2 * MIB
-/** Least credit of an admitted body, whatever the others hold. */
+/** The guaranteed window of an admitted body. */
 export const BODY_WINDOW_BYTES_MIN = 64 * KIB
 
 /** Together they bound what remotes can make this process hold: 100 MiB. */
@@ -90,7 +95,7 @@ export const BODY_BUDGETS: Record<BodyClass, BodyBudgetLimits> = {
   'pipeline-head': { bodiesMax: 32, bytesMax: 10 * MIB },
   'pipeline-middle': { bodiesMax: 32, bytesMax: 10 * MIB },
   replica: { bodiesMax: 64, bytesMax: 16 * MIB },
-  // A shuffle merge reads many buckets at once, and stalls when one of them is kept waiting.
+  // A shuffle merge reads many buckets at once, and stalls if one of them is queued.
   fetch: { bodiesMax: 256, bytesMax: 32 * MIB },
   result: { bodiesMax: 64, bytesMax: 16 * MIB },
 }
@@ -100,15 +105,15 @@ export const INVITATIONS = {
   validMs: 3_600_000,
   /** Addresses of the inviter that a code holds, unless they are given. Each IPv4 address adds ten characters. */
   addressesMax: 8,
-  /** Failed attempts of one IP address at one peer… */
+  /** Failed attempts that a peer allows one IP address within `windowMs`. */
   attemptsMax: 10,
-  /** …in this time. */
+  /** The window of that rate limit. */
   windowMs: 60_000,
-  /** IP addresses that are counted each by itself. Further ones share one count. */
+  /** IP addresses that are counted separately. Further ones share one count. */
   sourcesMax: 256,
-  /** How long the log may take to decide on a code. Then the joiner is told to try again. */
+  /** How long the log may take to validate a code before the joiner is asked to retry. */
   checkMs: 6_000,
-  /** The whole life of a connection to the entrance for invitations. libp2p allows no more. */
+  /** The maximum lifetime of an invitation connection. libp2p allows no more. */
   connectionMs: 10_000,
   /** How long a joiner waits at one address, from the dial to the answer. */
   dialMs: 12_000,
@@ -117,13 +122,13 @@ export const INVITATIONS = {
 export interface TransportLimits {
   /** One dial with TLS and admission (measured: p95 33 ms). @default 5000 */
   dialTimeoutMs: number
-  /** The dial of a bulk connection. Nobody waits for it, and its link is full. @default 10_000 */
+  /** The dial of a bulk connection, which runs in the background on a saturated link. @default 10_000 */
   bulkDialTimeoutMs: number
-  /** A silent address holds up the next one of the same peer for so long (RFC 8305). @default 250 */
+  /** The delay before the next address of a peer is dialled in parallel (RFC 8305). @default 250 */
   nextAddressMs: number
-  /** How often missing peers are dialled again: without it restarted peers stay an island. @default 1000 */
+  /** How often disconnected peers are redialled, so that restarted peers do not stay isolated. @default 1000 */
   redialIntervalMs: number
-  /** A direct dial that is silent for so long gets the search for a relay beside it. @default 2000 */
+  /** The delay before a relay is sought in parallel with a direct dial. @default 2000 */
   relayAfterMs: number
   /** How long a member may take to say whether it reaches a peer. @default 3000 */
   relayAskMs: number
@@ -141,7 +146,7 @@ export interface TransportLimits {
   clientsMax: number
   /** Addresses remembered per peer; the oldest are dropped. @default 16 */
   addressesPerPeerMax: number
-  /** One gossip message, sent or taken. @default 64 KiB */
+  /** The largest gossip message, sent or received. @default 64 KiB */
   gossipBytesMax: number
 }
 
@@ -163,13 +168,13 @@ export const TRANSPORT_LIMITS: TransportLimits = {
 }
 
 export const MDNS = {
-  /** How often a peer looks whether it has moved or is out of touch with its mesh. */
+  /** How often a peer checks whether its address has changed or it has lost its mesh. */
   checkMs: 1_000,
-  /** While it is out of touch, it asks again after this. The pause doubles… */
+  /** The first interval between the queries of a peer that has lost its mesh. It doubles. */
   askAgainMs: 2_000,
-  /** The longest backoff after a failed spawn. */
+  /** The longest interval between such queries. */
   askAgainMaxMs: 30_000,
-  /** A peer that is in touch asks this rarely, as all members answer. */
+  /** The query interval of a connected peer. It is long because all members reply. */
   askAlwaysMs: 3_600_000,
   /** Interfaces on which a peer asks and answers, and addresses taken from one answer. */
   addressesMax: 4,

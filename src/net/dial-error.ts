@@ -3,7 +3,7 @@ import { ADMISSION_FAILED } from './security/admission-proof.ts'
 import { MESH_KEY_FILE } from './security/mesh-key.ts'
 import { textOf } from './security/secret-file.ts'
 
-/** Refusals that say more than UNREACHABLE would. */
+/** Error codes that are more specific than UNREACHABLE. */
 const PASSED_ON: ReadonlySet<string> = new Set([
   'MESH_MISMATCH',
   'NOT_ADMITTED',

@@ -7,10 +7,10 @@ export interface DialFirstOptions {
 }
 
 /**
- * Dials several addresses of one peer, in this order, each beside those before it that have not answered yet. The first
- * connection is taken, and the other dials are given up ("happy eyeballs", RFC 8305). libp2p alone would dial one address
- * after the other, with 6 s for each that is silent.
- * @param dial must end by its signal. @throws AggregateError with the reason of each address
+ * Happy eyeballs (RFC 8305): dials a peer's addresses in order with staggered starts, takes the first connection, and
+ * aborts the other dials. libp2p would dial in sequence, waiting 6 s at each silent address.
+ * @param dial Must honour its signal.
+ * @throws AggregateError with the error of each address
  */
 export async function dialFirst<Connection>(
   addresses: readonly string[],

@@ -4,32 +4,30 @@ import { asMeshId, pack, ShoalError, unpack } from '../base/index.ts'
 import type { MeshId } from '../base/index.ts'
 import type { Run } from './twins.ts'
 
-/** Opens a stream to the frame channel of a peer; the number rises when frames change. */
+/** The protocol of a frame channel. Its version changes with the frame format. */
 export const FRAME_PROTOCOL = '/shoal/frame/1'
-/** The way in for clients: the handshakes of peers, and then nothing but the frame channel. */
+/** The protocol of clients: the handshakes of peers, then a frame channel without a muxer. */
 export const CLIENT_PROTOCOL = '/shoal/client/1'
 /** In place of a muxer: the connection carries the large bodies of a frame channel. */
 export const BULK_PROTOCOL = '/shoal/bulk/1'
 
-/** A peer keeps data and can be a member; a client only asks. */
+/** A peer stores data and can be a member. A client only uses the mesh. */
 export type Role = 'peer' | 'client'
 
-/**
- * The first message of both ends of a channel. Its content is not proved: whoever has the mesh's secret is trusted.
- */
+/** The first message from each end of a channel. Its content is not verified: any holder of the mesh key is trusted. */
 export interface Hello {
   /** Version of the message types. It is logged, and nothing is refused because of it. */
   version: number
   role: Role
-  /** For people. */
+  /** The display name. */
   name: string
   /** Undefined for a client, and for a peer that is about to join. */
   meshId?: MeshId | undefined
   /** Where a peer listens. */
   addresses: string[]
-  /** Of a peer; older versions do not tell it. */
+  /** Identifies a peer's process. Clients omit it. */
   run?: Run | undefined
-  /** Names this channel to a bulk connection. Without it the sender takes none. */
+  /** The token by which a bulk connection joins this channel. Absent if the sender accepts none. */
   bulk?: string | undefined
   /** True when the sender relays for members, and lets itself be reached through them. */
   relays?: boolean | undefined

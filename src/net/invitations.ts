@@ -1,4 +1,4 @@
-/** What `shoal invite` and `shoal join` need of this folder: no libp2p. */
+/** The entry point for `shoal invite` and `shoal join`, which does not load libp2p. */
 export { parseTarget } from './client/client-dial.ts'
 export { endpointText, redeemInvitation, type Redeemed } from './client/invitation-dial.ts'
 export {

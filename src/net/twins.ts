@@ -1,7 +1,7 @@
 import { ShoalError } from '../base/index.ts'
 import type { PeerId } from '../base/index.ts'
 
-/** One life of a peer's process, as it says in its hello. Two at the same time have one identity: a copied machine image. */
+/** Identifies one process of a peer in its hello. Two live ones with one peer id indicate a copied machine image. */
 export interface Run {
   /** Random. */
   id: string
@@ -9,12 +9,12 @@ export interface Run {
   startedMs: number
 }
 
-/** The one of two living processes that has to go: the one that began later, which is the copy as a rule. */
+/** The younger of two live processes loses, since it is usually the copy. */
 export function isYounger(run: Run, other: Run): boolean {
   return run.startedMs === other.startedMs ? run.id > other.id : run.startedMs > other.startedMs
 }
 
-/** What the process that has to go is told. */
+/** The error sent to the losing process. */
 export function identityTaken(peer: PeerId, address: string): ShoalError<'IDENTITY_TAKEN'> {
   return new ShoalError(
     'IDENTITY_TAKEN',

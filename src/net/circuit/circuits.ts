@@ -15,7 +15,7 @@ export interface CircuitsInit {
   isMember(peer: PeerId): boolean
 }
 
-/** Circuits over one connection, in each direction. Its muxer needs room for other streams, too. */
+/** The limit of circuits over one connection in each direction. It leaves muxer streams for other protocols. */
 const CIRCUITS_MAX = 48
 /** A circuit ends with its reservation, so these last about as long as a timer can: 20 days. */
 const RESERVATION_MS = 20 * 86_400_000
@@ -23,8 +23,8 @@ const RESERVATION_MS = 20 * 86_400_000
 const RESERVATIONS_MAX = 10_000
 
 /**
- * libp2p's circuit relay, as relay and as either end. It is loaded and started when a pair first needs it, and so is no
- * service of the host. What it carries is a connection like any other, with the mesh's TLS and admission from end to end.
+ * Wraps libp2p's circuit relay, as relay and as endpoint. It is loaded on first use, and so is not a host service. A
+ * relayed connection has end-to-end TLS and admission like any other.
  */
 export class Circuits {
   readonly #server: unknown
@@ -48,7 +48,7 @@ export class Circuits {
     this.#transport = circuitRelayTransport({
       maxInboundStopStreams: CIRCUITS_MAX,
       reservationConcurrency: CIRCUITS_MAX,
-      // It is told its relays, and looks for none.
+      // Disable relay discovery: `RelayFinder` chooses the relays.
       discoveryFilter: { has: () => true, add: () => {}, remove: () => {} },
     })(components)
     this.#listener = this.#transport.createListener({ upgrader: this.#upgrader })
@@ -73,7 +73,7 @@ export class Circuits {
   }
 }
 
-/** The host as the relay may see it: it serves members only, dials nobody, and announces no address. */
+/** A restricted view of the host, in which the relay serves only members, never dials, and announces no address. */
 function confined(init: CircuitsInit): CircuitComponents {
   const { registrar, peerStore, peerId, privateKey, logger, events, upgrader, transportManager, randomWalk } =
     init.components
@@ -114,7 +114,7 @@ function confined(init: CircuitsInit): CircuitComponents {
   }
 }
 
-/** Of libp2p's peer id, or of a multiaddr that ends in one. */
+/** Accepts a libp2p peer id, or a multiaddr that ends in one. */
 function peerOf(target: { toString(): string }): PeerId {
   return asPeerId(target.toString().replace(/^.*\//, ''))
 }

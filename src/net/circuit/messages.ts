@@ -2,10 +2,10 @@ import { z } from 'zod'
 import { asPeerId, message } from '../../base/index.ts'
 
 const peerId = z.string().max(128).transform(asPeerId)
-/** False only asks whether it would work, which loads and reserves nothing. */
+/** False is a dry run, which loads and reserves nothing. */
 const open = z.boolean()
 
-/** Asks a member to be the relay to another. It answers with its own link to that one. */
+/** Asks a member to relay to another. The reply describes its link to the target. */
 export const askRelay = message({
   name: 'node.circuit.ask',
   request: z.object({ to: peerId, open }),
@@ -18,7 +18,7 @@ export const askRelay = message({
   from: 'peers',
 })
 
-/** A relay tells a member who wants to reach it. The member makes its reservation. */
+/** A relay announces a caller to the target, which then makes its reservation. */
 export const expectCircuit = message({
   name: 'node.circuit.expect',
   request: z.object({ from: peerId, open }),

@@ -31,7 +31,7 @@ export function relayOf({ remoteAddr }: Connection): PeerId | undefined {
 /** Finds a member that reaches a peer which this one cannot, and answers the searches of others. */
 export class RelayFinder {
   readonly #init: RelayFinderInit
-  /** After failed searches. Most are for dead peers, which are dialled every second. */
+  /** Backoff after failed searches. Most are for dead peers, which are dialled every second. */
   readonly #pauses = new Map<PeerId, { pauseMs: number; untilMs: number }>()
   #circuits: Promise<Circuits> | undefined
   #isClosed = false
@@ -54,13 +54,13 @@ export class RelayFinder {
     })
   }
 
-  /** False when a search makes no sense now. */
+  /** False during backoff, or unless both ends are members. */
   isDue(peer: PeerId): boolean {
     const isPaused = performance.now() < (this.#pauses.get(peer)?.untilMs ?? 0)
     return !isPaused && this.#init.isMember(peer) && this.#init.isMember(this.#init.transport.self)
   }
 
-  /** The peer is connected. When it is lost again, the search begins at once. */
+  /** Resets the backoff when the peer connects. */
   onOpen(peer: PeerId): void {
     this.#pauses.delete(peer)
   }

@@ -11,7 +11,7 @@ import { CLIENT_PROTOCOL } from '../hello.ts'
 import type { Identity } from '../security/identity.ts'
 import { TLS_OPTIONS } from '../security/tls-options.ts'
 
-/** What both ends of a libp2p connection say first. */
+/** The header with which both ends start a libp2p connection. */
 const MULTISTREAM = '/multistream/1.0.0'
 
 export interface ClientDial {
@@ -22,9 +22,9 @@ export interface ClientDial {
 }
 
 /**
- * Connects to a peer by its "client entrance": the handshakes of libp2p, and then one stream of bytes. To load libp2p for it would
- * take longer than most of what clients ask.
- * @throws CONFIG_INVALID for an address of another form; else whatever went wrong.
+ * Connects with the client protocol: libp2p's handshakes, followed by one byte stream. They are implemented here
+ * because loading libp2p would take longer than most client commands.
+ * @throws CONFIG_INVALID for a malformed address, or else the underlying error
  */
 export async function dialAsClient(
   address: string,
@@ -37,8 +37,8 @@ export async function dialAsClient(
 }
 
 /**
- * Connects to an entrance of a peer, verifies the peer by TLS if the address names one, and only then calls `talk`. Closes the
- * connection when anything fails.
+ * Negotiates a protocol with a peer, verifies its id by TLS if the address names one, and only then calls `talk`.
+ * Closes the connection on any failure.
  */
 export async function dialEntrance<Result>(
   address: string,
@@ -107,7 +107,7 @@ async function beAdmitted(
   checkListener(await take(socket, PROOF_BYTES, signal), proofs.listener, listener)
 }
 
-/** Exactly so many bytes; what came behind them is put back. */
+/** Reads exactly `bytes` bytes, and puts back any excess. */
 export async function take(socket: Socket, bytes: number, signal: AbortSignal): Promise<Buffer> {
   let taken = Buffer.alloc(0)
   while (taken.length < bytes) {

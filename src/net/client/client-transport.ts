@@ -27,9 +27,9 @@ import { cutOff, readRecords, writeTogether } from '../rpc/tls-records.ts'
 export interface ClientTransportOptions {
   /** The mesh's secret. */
   secret: Uint8Array
-  /** Has the secret after a rotation. It is read when the client attaches again. */
+  /** Read again at each reattach, to pick up a rotated secret. */
   keyFile?: string | undefined
-  /** Shown to people; cut after 64 characters. */
+  /** The display name, truncated to 64 characters. */
   name: string
   logger: Logger
 }
@@ -68,7 +68,7 @@ export class ClientTransport implements AsyncDisposable {
     return this.#channels.get(peer)?.link
   }
 
-  /** Closes the connection with a peer, after everything that was written has left. */
+  /** Flushes and closes the connections with a peer. */
   disconnect(peer: PeerId): void {
     for (const each of this.#sockets.values()) if (each.peer === peer) each.channel.close()
   }
@@ -124,7 +124,7 @@ export class ClientTransport implements AsyncDisposable {
     this.#watchers.push(listener)
   }
 
-  /** Closes the connection after everything that was written has left. */
+  /** Flushes and closes all connections. */
   async close(): Promise<void> {
     this.#closing.abort(new ShoalError('CANCELLED', { what: 'transport' }, 'the transport is closed'))
     const closed = [...this.#sockets.keys()].map(socket => once(socket, 'close'))
@@ -163,7 +163,7 @@ export class ClientTransport implements AsyncDisposable {
         checkRelease(hello)
         this.#meshId ??= hello.meshId
         this.#channels.set(peer, opened)
-        // It measures the round trip.
+        // The ping measures the round-trip time.
         opened.check()
         this.#tell(peer, 'open')
       },
@@ -189,7 +189,7 @@ export class ClientTransport implements AsyncDisposable {
   }
 }
 
-/** How long writing the rest may take when a port closes. Then it is cut. */
+/** How long a closing port may take to flush before it is aborted. */
 const CLOSE_TIMEOUT_MS = 1_000
 
 /** Makes a socket the port of a channel. The socket is never paused, as the channel's credit bounds what arrives. */

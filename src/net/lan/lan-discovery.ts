@@ -94,7 +94,7 @@ export class LanDiscovery implements AsyncDisposable {
       socket.on('error', error => this.#warn(error))
     }
     subscribe('udp.socket', pin)
-    // Only what it does at once is watched: another socket of this process must not be caught.
+    // Intercept only the synchronous part, so that no other socket of this process is affected.
     const started = isStartable(responder) ? responder.start() : undefined
     unsubscribe('udp.socket', pin)
     await started

@@ -14,12 +14,12 @@ export function privateIpv4(address: string): string | undefined {
 }
 
 /**
- * Passes what mDNS finds to the address book. Anybody on the LAN can send an answer, so a find is only a place to dial,
- * where TLS and admission decide. It adds no peer, and takes little room from addresses that members have told.
+ * Adds mDNS results to the address book. Any host on the LAN can reply, so they are only hints that TLS and admission
+ * verify. They add no peers, and are limited so as not to evict the addresses that members announce.
  */
 export class LanFinds {
   readonly #book: AddressBook
-  /** Addresses that the book has from the last find of each peer alone. */
+  /** The addresses that are known only from each peer's last mDNS reply. */
   readonly #added = new Map<PeerId, string[]>()
 
   constructor(book: AddressBook) {

@@ -12,7 +12,7 @@ export function abortConnection(connection: Pick<Connection, 'abort'>, error: Er
   }
 }
 
-/** Ends a connection after what was written has left, or at once when that fails. */
+/** Closes a connection gracefully, and aborts it if that fails. */
 export function closeConnection(connection: Connection): void {
   connection.close().catch((error: unknown) => abortConnection(connection, asError(error)))
 }

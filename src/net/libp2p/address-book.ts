@@ -15,7 +15,7 @@ interface Entry {
   isLocal?: boolean
 }
 
-/** The known addresses of peers. Of each peer the newest few are kept. */
+/** The most recent addresses of each peer. */
 export class AddressBook {
   readonly #entries = new Map<PeerId, Entry>()
   readonly #perPeerMax: number
@@ -26,7 +26,7 @@ export class AddressBook {
     this.#perPeerMax = perPeerMax
   }
 
-  /** Adds what others say. It may be out of date, so known addresses keep their place. */
+  /** Adds second-hand addresses. They may be stale, so known addresses keep their rank. */
   add(peer: PeerId, addresses: readonly string[]): void {
     if (addresses.length === 0) return
     const known = this.#entry(peer).addresses
@@ -36,7 +36,7 @@ export class AddressBook {
     }
   }
 
-  /** Adds what the peer itself says, over a connection from this host, from another, or (undefined) through a relay. */
+  /** Adds the addresses of a peer's hello. `isLocal` is undefined for a relayed connection. */
   announced(peer: PeerId, addresses: readonly string[], isLocal: boolean | undefined): void {
     if (isLocal !== undefined) this.#entry(peer).isLocal = isLocal
     this.#prefer(peer, isLocal === true ? addresses : addresses.filter(address => !isLoopback(address)))
@@ -48,7 +48,7 @@ export class AddressBook {
     this.#prefer(peer, [address])
   }
 
-  /** Notes where this peer listened earlier: peers that were there, too, are on this host. */
+  /** Records this peer's former addresses. Peers that shared them are on this host. */
   addOwn(addresses: readonly string[]): void {
     for (const address of addresses)
       if (this.#formerIps.size < this.#perPeerMax) this.#formerIps.add(ipOf(address))
@@ -105,7 +105,7 @@ export function parseAddress(address: string): Multiaddr {
   }
 }
 
-/** Names the peer in the address, so that dialling fails when somebody else answers there. */
+/** Appends the peer id, so that a dial fails if another peer answers. */
 export function withPeer(address: Multiaddr, peer: PeerId): Multiaddr {
   const present = address.getComponents().some(({ name }) => name === 'p2p')
   return present ? address : address.encapsulate(`/p2p/${peer}`)

@@ -101,7 +101,7 @@ async function prove(secured: SecuredConnection, context: ProofContext): Promise
     return secured
   } catch (error) {
     const failure = asError(error)
-    // libp2p tells the remote hardly anything, so the reason is logged here.
+    // libp2p reports few details, so the reason is logged here.
     logger.warn(
       { peer: remote, dialler, reason: failure.message },
       `connection with ${shortPeer(remote)} not admitted`,
@@ -111,7 +111,7 @@ async function prove(secured: SecuredConnection, context: ProofContext): Promise
   }
 }
 
-/** Small messages, and the muxer's header with each: copied into one record rather than written as several. */
+/** Coalesces a small message and its muxer header into one TLS record. */
 function inOneRecord(stream: MessageStream): void {
   const send = stream.send.bind(stream)
   stream.send = data => {

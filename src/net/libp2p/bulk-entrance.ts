@@ -7,7 +7,7 @@ import { soleStream } from './sole-stream.ts'
 /** A bulk connection has the handshakes of peers, and then agrees on this in place of yamux and its window. */
 export const bulkMuxer = soleStream(BULK_PROTOCOL)
 
-/** libp2p takes the muxer that a dial names without telling the remote. This tells it. */
+/** libp2p skips negotiation for a muxer that the dial specifies. This wrapper negotiates it with the remote. */
 export function namingBulk<Components>(
   inner: (components: Components) => ConnectionEncrypter,
 ): (components: Components) => ConnectionEncrypter {

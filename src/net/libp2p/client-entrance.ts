@@ -3,8 +3,8 @@ import { CLIENT_PROTOCOL } from '../hello.ts'
 import { soleStream } from './sole-stream.ts'
 
 /**
- * The way in for clients. The handshakes are those of peers, but then the connection is one frame channel without a
- * muxer. A client needs nothing else, and so does not have to load libp2p (client-dial.ts).
+ * Accepts clients. The handshakes are those of peers, but the connection then carries one frame channel without a
+ * muxer, so that a client need not load libp2p (client-dial.ts).
  */
 export function clientEntrance<Components>(
   inner: (components: Components) => ConnectionEncrypter,

@@ -8,8 +8,8 @@ import { tooLarge } from '../rpc/refusals.ts'
 type Listener = (from: PeerId, data: Uint8Array) => void
 
 /**
- * Starts gossip with a peer anew on this connection, after another one with it has closed. Gossipsub has one stream for each
- * peer, and neither replaces it nor tells its topics again while libp2p calls the peer connected.
+ * Restarts gossip on this connection after another one to the same peer has closed. Gossipsub has one stream for each
+ * peer, and neither replaces it nor resends its subscriptions while libp2p considers the peer connected.
  */
 export function restartGossip(host: Host, connection: Connection): void {
   const { pubsub, identify } = host.services
@@ -17,7 +17,7 @@ export function restartGossip(host: Host, connection: Connection): void {
     for (const stream of streams.filter(({ protocol }) => pubsub.protocols.includes(protocol)))
       stream.abort(new Error('gossip starts anew'))
   }
-  // It tells gossipsub of the connection. When it fails, the connection is gone, too.
+  // Identify notifies gossipsub of the connection. It fails only if the connection is gone.
   identify.identify(connection).catch(() => undefined)
 }
 

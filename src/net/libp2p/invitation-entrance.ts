@@ -5,8 +5,8 @@ import { encodeAnswer, INVITATION_PROTOCOL, INVITATION_SECRET_BYTES } from '../s
 import type { KeyRing } from '../security/key-ring.ts'
 
 /**
- * The only entrance that needs no mesh key. It takes a secret, sends one answer, and always fails libp2p's upgrade, so that
- * the connection gets no muxer and no protocol.
+ * The only protocol that needs no mesh key. It reads a secret, sends one reply, and always fails libp2p's upgrade, so
+ * that the connection gets no muxer and no other protocol.
  */
 export function invitationEntrance(tls: () => ConnectionEncrypter, keys: KeyRing): () => ConnectionEncrypter {
   return () => {
@@ -27,7 +27,7 @@ export function invitationEntrance(tls: () => ConnectionEncrypter, keys: KeyRing
   }
 }
 
-/** Cuts the connection when more than a secret arrives, also later. */
+/** Reads the secret. Any further bytes, even later, abort the connection. */
 function secretFrom(connection: MessageStream): Promise<Uint8Array> {
   const { promise, resolve, reject } = Promise.withResolvers<Uint8Array>()
   let received = Buffer.alloc(0)

@@ -32,7 +32,7 @@ export interface HostOptions {
   dialFrom?: string
   /** Connections with these peers are refused in both directions. @default none */
   refuses?: (peer: string) => boolean
-  /** The mesh's secret: one for ever, or a ring whose keys may change. */
+  /** The mesh key: fixed, or a ring that supports rotation. */
   secret: Uint8Array | KeyRing
   logger: Logger
 }
@@ -44,7 +44,10 @@ export type HostServices = {
   listeners: Listeners
   /** What mDNS needs of libp2p. It starts later, when the mesh is known. */
   discovery: MulticastDNSComponents
-  /** Parts of libp2p that its node does not show. A function, as libp2p would start and stop them as a service. */
+  /**
+   * Components that the libp2p node does not expose. Wrapped in a function, or libp2p would start and stop them as a
+   * service.
+   */
   internals: () => CircuitComponents
 }
 
@@ -63,7 +66,7 @@ export type Host = Libp2p<HostServices>
 
 /** With a larger window a stream's read buffer (4 MiB) can overflow, which resets the stream. */
 const STREAM_WINDOW_BYTES_MAX = 1 << 20
-/** Per connection: one frame channel, gossip, identify, and room for what is closing. */
+/** Per connection: one frame channel, gossip, identify, and headroom for streams that are closing. */
 const STREAMS_MAX = 64
 
 /** As many as a mesh may have members, and more. */
@@ -86,7 +89,7 @@ export async function createHost(options: HostOptions): Promise<Host> {
       start: false,
       // Given with its public half, which libp2p would derive in slow JavaScript.
       privateKey: privateKeyFromRaw(rawKey(options.key)),
-      // What identify tells. Peers learn where to dial from hellos, gossip and the log.
+      // This filter affects only identify. Peers learn addresses from hellos, gossip and the log.
       addresses: { listen, announceFilter: all => all.filter(address => !isLoopback(address.toString())) },
       transports: [tcp({ listenOpts: { noDelay: true }, dialOpts })],
       connectionEncrypters: [namingBulk(secured), clientEntrance(secured), invitationEntrance(tls, keys)],
@@ -110,7 +113,7 @@ export async function createHost(options: HostOptions): Promise<Host> {
       connectionGater: {
         denyDialPeer: peer => refuses(peer.toString()),
         denyInboundEncryptedConnection: peer => refuses(peer.toString()),
-        // Dials by an address alone tell only now whom they reach.
+        // A dial without a peer id learns the remote's identity only here.
         denyOutboundEncryptedConnection: peer => refuses(peer.toString()),
       },
       // Membership detects failures. libp2p's monitor closes connections of a busy mesh.

@@ -17,7 +17,7 @@ import { TLS_OPTIONS } from '../security/tls-options.ts'
 
 /** As in the libp2p TLS specification: both ends speak what @libp2p/tls speaks. */
 const PROTOCOL = '/tls/1.0.0'
-/** Generous, as a process on a busy machine may stand still in the middle of a handshake. */
+/** Generous, because a process on a busy machine may stall during a handshake. */
 const HANDSHAKE_TIMEOUT_MS = 10_000
 
 /**

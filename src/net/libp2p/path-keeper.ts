@@ -16,11 +16,11 @@ export interface PathKeeperInit {
   logger: Logger
 }
 
-/** Keeps the wanted peers connected by the best way: it dials missing ones, and replaces silent and relayed paths. */
+/** Maintains the connections to wanted peers: redials missing ones, and replaces silent and relayed paths. */
 export class PathKeeper {
   readonly #init: PathKeeperInit
   readonly #timer: NodeJS.Timeout
-  /** When a direct way was last tried beside a relayed path. */
+  /** When a direct dial was last tried for each relayed path. */
   readonly #triedMs = new WeakMap<Path, number>()
   /** The peers to keep connected; undefined: all whose addresses are known. */
   wanted: (() => Iterable<PeerId>) | undefined
@@ -74,7 +74,7 @@ export class PathKeeper {
     }
   }
 
-  /** Looks for a direct way now and then. Once there is one, the relayed path is closed when its transfers are over. */
+  /** Periodically tries a direct connection. Once one exists, the relayed path is closed after its transfers end. */
   #leaveRelay(path: Path): void {
     const { paths, dialler, limits, channelLimits } = this.#init
     const nowMs = performance.now()

@@ -49,7 +49,7 @@ export interface PeerChannelsInit {
   self: PeerId
   name: string
   meshId: MeshId | undefined
-  /** What others are told instead of where this peer listens. */
+  /** Addresses to advertise instead of the listen addresses. */
   announce: readonly string[] | undefined
   limits: TransportLimits
   channelLimits: ChannelLimits
@@ -61,21 +61,21 @@ export interface PeerChannelsInit {
   closing: AbortSignal
   onNote: (from: PeerId, role: Role, type: string, head: Uint8Array) => Promise<void>
   onChange: (peer: PeerId, state: 'open' | 'closed') => void
-  /** Another process has this peer's identity, and this one has to go. */
+  /** Called when another process has this peer's identity, and this one must stop. */
   onTaken: (error: ShoalError) => void
 }
 
 /** How many streams this peer may have open on one connection: the live channel, and those that are closing. */
 export const CHANNEL_STREAMS_MAX = 8
 
-/** The channels to other peers and to clients: it makes them of connections, admits them, and ends them. */
+/** Opens, admits and closes the channels to peers and clients. */
 export class PeerChannels {
   readonly #init: PeerChannelsInit
   readonly #name: string
   readonly #run: Run = { id: randomBytes(8).toString('hex'), startedMs: Date.now() }
   readonly #budgets = newBudgets()
   readonly paths = new PeerPaths()
-  /** All channels with their connections, also those that have not said hello. */
+  /** All channels with their connections, including those still in the handshake. */
   readonly #channels = new Map<FrameChannel, Connection>()
   #meshId: MeshId | undefined
   readonly addresses: AddressBook
@@ -106,7 +106,7 @@ export class PeerChannels {
     return this.#meshId
   }
 
-  /** What others are told: where this peer listens, unless it was given other addresses. */
+  /** The advertised addresses: `announce`, or else the listen addresses. */
   ownAddresses(): string[] {
     const { announce, self } = this.#init
     return announce?.map(address => withPeer(parseAddress(address), self).toString()) ?? this.listening()
@@ -172,7 +172,7 @@ export class PeerChannels {
     return channel
   }
 
-  /** Serves a stream that a remote opened, unless a client is one too many. */
+  /** Accepts an inbound stream, unless it exceeds the client limit. */
   take(stream: Stream, connection: Connection): void {
     if (connection.multiplexer === BULK_PROTOCOL) {
       // The dialler has taken its end already.
@@ -185,7 +185,7 @@ export class PeerChannels {
       this.#adopt(stream, connection)
       return
     }
-    // In place of a hello, after which the client would take itself for attached.
+    // Refuse before the hello, after which the client would consider itself attached.
     const port = streamPort(stream)
     port.send(encodeFrame(FRAME.refuse, 0, encodeError(refusal)))
     port.close()
@@ -199,7 +199,7 @@ export class PeerChannels {
     const token = randomBytes(8).toString('hex')
     const relay = relayOf(connection)
     const isLocal = relay === undefined ? isOfThisHost(connection.remoteAddr.toString()) : undefined
-    /** Until then it is not known which of two processes is this peer. */
+    /** Pending while an identity conflict between two processes is being resolved. */
     let judged: Promise<void> | undefined
     const { dispatcher, onNote } = this.#init
     const channel = new FrameChannel({
@@ -286,7 +286,7 @@ export class PeerChannels {
     })
   }
 
-  /** Undefined when there is room for one more client. */
+  /** Undefined while the number of clients is below the limit. */
   #tooManyClients(): ShoalError | undefined {
     const { clientsMax } = this.#init.limits
     const clients = this.paths.newest().filter(({ hello }) => hello.role === 'client').length
@@ -298,7 +298,7 @@ export class PeerChannels {
     )
   }
 
-  /** Makes a path usable. @returns a promise when it first has to be compared with those of another process */
+  /** Makes a path usable. @returns a promise if an identity conflict must be resolved first */
   #admit(path: Path, isLocal: boolean | undefined): Promise<void> | undefined {
     const rivals = rivalsOf(path, this.paths.of(path.peer))
     if (rivals.length === 0) {
@@ -315,7 +315,7 @@ export class PeerChannels {
     const { peer, hello, channel, relay } = path
     if (relay !== undefined) this.#init.logger.info({ peer, relay }, `reaches ${hello.name} through a relay`)
     const isFirst = this.paths.add(path)
-    // It measures the new path. And the remote may have dialled because an older one is dead.
+    // Pinging measures the new path, and detects a dead older one, which may be why the remote dialled.
     this.keeper.check(peer)
     if (hello.role === 'peer') this.addresses.announced(peer, hello.addresses, isLocal)
     if (hello.bulk !== undefined)
@@ -329,7 +329,7 @@ export class PeerChannels {
   #onClosed(peer: PeerId, channel: FrameChannel, connection: Connection, reason: Error | undefined): void {
     this.#channels.delete(channel)
     if (hasCode(reason, 'IDENTITY_TAKEN')) {
-      // Said by the remote of this peer, or by this peer of the remote.
+      // Either end may be the one that was refused.
       const abort = (): void => abortConnection(connection, reason)
       if (reason.details.peer === this.#init.self) {
         this.#init.onTaken(reason)

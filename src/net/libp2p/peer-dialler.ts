@@ -25,19 +25,22 @@ export interface PeerDiallerInit {
   open(connection: Connection, signal: AbortSignal): Promise<FrameChannel>
 }
 
-/** The search for one peer. It fails when its last attempt has failed. */
+/** All attempts to connect to one peer. It fails when the last attempt does. */
 interface Dial {
   result: PromiseWithResolvers<FrameChannel>
   cancel: AbortController
   tried: Set<string>
   attempts: number
-  /** Of the direct attempts. */
+  /** The errors of the direct attempts. */
   errors: unknown[]
   /** Begins the search for a relay; undefined once that has happened. */
   relayTimer: NodeJS.Timeout | undefined
 }
 
-/** Dials peers, each once at a time: directly, and through a relay when that fails or hangs. It remembers which could not be reached. */
+/**
+ * Dials peers directly, and through a relay if that fails or hangs. It deduplicates concurrent dials and records
+ * failures.
+ */
 export class PeerDialler {
   readonly #init: PeerDiallerInit
   readonly #dials = new Map<PeerId, Dial>()
@@ -94,7 +97,7 @@ export class PeerDialler {
     return dial.result.promise
   }
 
-  /** The peer may have new addresses. They do not wait for a dial that hangs at the old ones. */
+  /** Dials new addresses at once, without waiting for attempts at the old ones. */
   onAddresses(peer: PeerId): void {
     const dial = this.#dials.get(peer)
     if (dial !== undefined && this.#untried(peer, dial).length > 0) this.#attempt(peer, dial, undefined)
@@ -106,14 +109,14 @@ export class PeerDialler {
     this.#dial(peer, addresses, undefined, this.#init.closing).catch(() => undefined)
   }
 
-  /** A channel has opened, whoever dialled. */
+  /** Called when a channel opens in either direction. */
   onOpen(peer: PeerId, channel: FrameChannel, isRelayed: boolean): void {
     if (isRelayed) this.#relayed.add(peer)
     else this.#relayed.delete(peer)
     this.#onConnected(peer, channel)
   }
 
-  /** A channel that was silent is heard again, and needs no replacement. */
+  /** Cancels the replacement of a suspect channel that has recovered. */
   onRecovered(peer: PeerId, channel: FrameChannel): void {
     this.#dials.get(peer)?.cancel.abort(new Error('the old connection answers again'))
     this.#onConnected(peer, channel)
@@ -199,7 +202,7 @@ export class PeerDialler {
   }
 
   async #dialAt(peer: PeerId, address: string, signal: AbortSignal): Promise<Connection> {
-    // Without the peer's id: libp2p makes one dial, address after address, of all that name the same peer.
+    // Omit the peer id, or libp2p would merge all dials to this peer into one sequential dial.
     const target = withoutPeer(parseAddress(address))
     const connection = await raceAbort(this.#init.host.dial(target, { signal }), signal)
     const answering = connection.remotePeer.toString()

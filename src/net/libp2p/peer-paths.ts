@@ -3,7 +3,7 @@ import type { PeerId } from '../../base/index.ts'
 import type { Hello } from '../hello.ts'
 import type { FrameChannel } from '../rpc/frame-channel.ts'
 
-/** One way to a remote: an open channel, and the connection that carries it. */
+/** One route to a remote: an open channel, and the connection that carries it. */
 export interface Path {
   peer: PeerId
   hello: Hello

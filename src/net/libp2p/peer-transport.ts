@@ -34,15 +34,15 @@ import type { RequestWatcher } from '../rpc/request-watch.ts'
 export interface PeerTransportOptions {
   /** The key that is this peer's identity. */
   key: KeyObject
-  /** The mesh's secret: one for ever, or a ring whose keys may change. */
+  /** The mesh key: fixed, or a ring that supports rotation. */
   secret: Uint8Array | KeyRing
   /** Undefined for a new peer: it learns the mesh from the first remote that knows it. */
   meshId?: MeshId | undefined
-  /** Shown to people. At most 64 characters. */
+  /** The display name, at most 64 characters. */
   name: string
   /** Multiaddrs. @default ['/ip4/127.0.0.1/tcp/0'] */
   listen?: readonly string[]
-  /** Multiaddrs that other peers are told instead of `listen`. @default those it listens on */
+  /** Multiaddrs to advertise. @default the listen addresses */
   announce?: readonly string[]
   /** Local IP address from which this peer dials. @default the system's choice */
   dialFrom?: string
@@ -150,12 +150,12 @@ export class PeerTransport implements Transport, AsyncDisposable {
     return this.#channels.meshId
   }
 
-  /** Resolves when another living process has the identity of this peer, and the others go on with that one. */
+  /** Resolves when this process has lost an identity conflict with another live one. */
   get taken(): Promise<ShoalError> {
     return this.#taken.promise
   }
 
-  /** What others dial, with this peer's id: where it listens, or what it was told to announce. */
+  /** The advertised addresses, with this peer's id. */
   addresses(): string[] {
     return this.#channels.ownAddresses()
   }
@@ -174,7 +174,6 @@ export class PeerTransport implements Transport, AsyncDisposable {
     return this.#channels.addresses.of(peer)
   }
 
-  /** The peer has these addresses no more. */
   forgetAddresses(peer: PeerId, addresses: readonly string[]): void {
     this.#channels.addresses.drop(peer, addresses)
   }
@@ -188,7 +187,7 @@ export class PeerTransport implements Transport, AsyncDisposable {
     return this.#channels.isUnreachable(peer)
   }
 
-  /** The peer is said to be dead. Drops its connections, unless they answer a ping at once. */
+  /** Drops the connections of a peer that is reported dead, unless they answer a ping promptly. */
   disconnect(peer: PeerId): void {
     this.#channels.keeper.disconnect(peer)
   }
@@ -203,12 +202,12 @@ export class PeerTransport implements Transport, AsyncDisposable {
     this.#channels.keeper.wanted = wanted
   }
 
-  /** Says who may relay and be relayed. Until then nobody may. */
+  /** Sets the peers that may relay and be relayed. Initially there are none. */
   setMembers(isMember: (peer: PeerId) => boolean): void {
     this.#isMember = isMember
   }
 
-  // ---- asking ----
+  // ---- outbound ----
 
   async call<Request, ReplyHead>(
     to: PeerId,
@@ -256,7 +255,7 @@ export class PeerTransport implements Transport, AsyncDisposable {
   send<Request>(to: PeerId, type: MessageType<Request, void>, head: Request): void {
     const packed = pack(head)
     const { headBytesMax } = this.#channelLimits
-    // Thrown here, so that the caller hears of it with and without a connection.
+    // Check here, so that the caller gets the error even without a connection.
     if (packed.byteLength > headBytesMax)
       throw tooLarge(`head of ${type.name}`, packed.byteLength, headBytesMax)
     if (to === this.self) {
@@ -295,7 +294,7 @@ export class PeerTransport implements Transport, AsyncDisposable {
     return this.#channels.dialler.dialAddress(address, options.signal)
   }
 
-  // ---- answering ----
+  // ---- inbound ----
 
   handle<Request, ReplyHead>(
     type: MessageType<Request, ReplyHead>,
@@ -304,7 +303,7 @@ export class PeerTransport implements Transport, AsyncDisposable {
     this.#dispatcher.handle(type, handler)
   }
 
-  /** Tells of each request that this peer answers, its own included. */
+  /** Observes each request that this peer serves, including its own. */
   watchRequests(watcher: RequestWatcher): void {
     this.#dispatcher.watcher = watcher
   }
@@ -382,7 +381,7 @@ export class PeerTransport implements Transport, AsyncDisposable {
   async #onNote(from: PeerId, role: Role, type: string, head: Uint8Array): Promise<void> {
     try {
       const fromClient = role === 'client'
-      // A late note is worth nothing, so it does not wait for a handler.
+      // A late one-way message is useless, so it does not wait for its handler to be registered.
       if (this.#dispatcher.typeOf(type) === undefined) return
       await this.#dispatcher.dispatch({
         type,

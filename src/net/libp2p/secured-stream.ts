@@ -30,7 +30,7 @@ export class SecuredStream extends AbstractMessageStream {
     })
   }
 
-  /** Closes the stream after everything that was written has left. */
+  /** Flushes and closes the stream. */
   async close({ signal }: AbortOptions = {}): Promise<void> {
     this.#socket.destroySoon()
     await (signal === undefined ? this.#ended.promise : raceAbort(this.#ended.promise, signal))

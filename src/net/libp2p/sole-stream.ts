@@ -7,7 +7,7 @@ export function soleStream(protocol: string): StreamMuxerFactory {
   return { protocol, createStreamMuxer: connection => new SoleStreamMuxer(connection, protocol) }
 }
 
-/** What libp2p takes for a muxer: its one stream, which both ends take for the remote's, is the connection itself. */
+/** A trivial muxer whose only stream is the connection itself. Both ends treat that stream as inbound. */
 class SoleStreamMuxer extends AbstractStreamMuxer<SoleStream> {
   readonly #stream: SoleStream
 
@@ -17,7 +17,7 @@ class SoleStreamMuxer extends AbstractStreamMuxer<SoleStream> {
     this.onRemoteStream(this.#stream)
   }
 
-  /** libp2p's identify asks every connection for a stream. This one has none to give. */
+  /** libp2p's identify tries to open a stream on every connection. */
   onCreateStream(): never {
     throw new Error('this connection takes no streams')
   }

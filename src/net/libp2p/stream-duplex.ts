@@ -3,8 +3,8 @@ import type { MessageStream } from '@libp2p/interface'
 import { asError } from './abort-connection.ts'
 
 /**
- * A relayed connection as a stream of Node, for TLS. It is never paused: the muxer inside bounds what arrives. Whoever closes
- * TLS closes the connection.
+ * Adapts a relayed connection to a Node stream for TLS. It is never paused, because the inner muxer bounds what
+ * arrives. The owner of the TLS socket closes the connection.
  */
 export function streamDuplex(connection: MessageStream): Duplex {
   const duplex = new Duplex({

@@ -1,7 +1,7 @@
 import type { Stream } from '@libp2p/interface'
 import type { DuplexPort } from '../rpc/frame-writer.ts'
 
-/** How long writing the rest may take when a port closes. Then it is cut. */
+/** How long a closing port may take to flush before it is aborted. */
 const CLOSE_TIMEOUT_MS = 1_000
 
 /**

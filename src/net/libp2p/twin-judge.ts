@@ -11,9 +11,9 @@ export function rivalsOf(newcomer: Path, present: readonly Path[]): Path[] {
 }
 
 /**
- * A second process says that it is this peer. As a rule the first one has just died, and its connection does not know it
- * yet. When it lives, somebody has copied a data directory: then the younger process has to go, or each would undo what
- * the other one promised. Closes the channels of the one that goes.
+ * Resolves a conflict between two processes with one peer id, and closes the loser's channels. Usually the first has
+ * just died, and its connection is half open. If it is alive, a data directory was copied: the younger process is
+ * refused, or each could break the other's promises.
  */
 export async function judgeTwins(
   newcomer: Path,

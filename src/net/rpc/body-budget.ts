@@ -3,7 +3,7 @@ import type { BodyClass } from '../../base/index.ts'
 import { BODY_BUDGETS, BODY_WINDOW_BYTES, BODY_WINDOW_BYTES_MIN } from '../config.ts'
 import type { BodyBudgetLimits } from '../config.ts'
 
-/** Of one body, by the monotonic clock. Its receiver keeps it up to date. */
+/** Monotonic timestamps of one body, updated by its receiver. */
 export interface BodyActivity {
   readonly openedMs: number
   /** When it was last read, or moved up in the queue of its connection. */
@@ -26,7 +26,7 @@ export class BodyBudget {
   readonly #admitted = new Set<Ticket>()
   readonly #waiting = new Set<Ticket>()
   #grantedBytes = 0
-  /** Of the body that ended last. Short bodies come and go between two looks. */
+  /** The last body to finish. Short bodies may start and end between two checks. */
   #released: BodyActivity | undefined
 
   /** @throws when the minimum windows of `bodiesMax` bodies do not fit in `bytesMax`. */
@@ -85,7 +85,7 @@ export class BodyBudget {
   }
 }
 
-/** Those of a process, one for each class. */
+/** Creates a process's budgets, one for each class. */
 export function newBudgets(): Record<BodyClass, BodyBudget> {
   return {
     ingress: new BodyBudget(BODY_BUDGETS.ingress),

@@ -11,7 +11,7 @@ export type BodyBudgets = Record<BodyClass, BodyBudget>
 
 export interface BodyStreamsOptions {
   writer: FrameWriter
-  /** The way of one outbound body. */
+  /** Creates the carrier of one outbound body. */
   carrier: (id: number, onDone: () => void) => BodyCarrier
   budgets: BodyBudgets
   limits: ChannelLimits
@@ -29,7 +29,7 @@ export class BodyStreams {
     this.#incoming = new IncomingBodies(options)
   }
 
-  /** The chunks of a body that is at hand and small enough to ride with its head. */
+  /** Returns the chunks of an in-memory body that is small enough to inline with its head. */
   inlineOf(body: AsyncIterable<Uint8Array> | undefined): readonly Uint8Array[] | undefined {
     if (!(body instanceof WholeBody)) return undefined
     return body.sizeBytes <= this.#options.limits.inlineBodyBytesMax ? body.chunks : undefined
@@ -59,7 +59,7 @@ export function inlineBody(bytes: Uint8Array): WholeBody {
   return bytes.byteLength === 0 ? NO_BODY : bodyOf(bytes)
 }
 
-/** Closes the source of a body that nobody will read. */
+/** Closes the source of a body that will not be read. */
 export function discard(body: AsyncIterable<Uint8Array> | undefined): void {
   if (body === undefined || body instanceof WholeBody) return
   Promise.resolve(body[Symbol.asyncIterator]().return?.()).catch(() => undefined)

@@ -26,13 +26,13 @@ export interface BulkConnectionOptions {
   port: DuplexPort
   remote: string
   limits: ChannelLimits
-  /** Of the end that dialled: the token from the listener's hello on the control connection. */
+  /** Set by the dialler: the token from the listener's hello on the control connection. */
   token?: string | undefined
   /** The channel of a token; undefined when it has closed. */
   ownerOf(token: string): BulkOwner | undefined
 }
 
-/** In a body's id, the goodbye: no further body will move here. Exchanges begin at 1. */
+/** An END frame with this id starts a graceful shutdown, like HTTP/2's GOAWAY. Exchange ids start at 1. */
 const GOODBYE = 0
 
 /**
@@ -41,7 +41,7 @@ const GOODBYE = 0
  */
 export class BulkConnection {
   readonly #options: BulkConnectionOptions
-  /** The hello's deadline; then, at the dialler, the look for idleness. */
+  /** First the hello timeout, and then the dialler's idle check. */
   #timer: NodeJS.Timeout
   #open: { owner: BulkOwner; watch: SilenceWatch } | undefined
   readonly writer: FrameWriter
@@ -147,7 +147,7 @@ export class BulkConnection {
     })
     this.#open = { owner, watch }
     this.writer.meter.rate = owner.rate
-    // It measures the round trip before bodies fill the connection.
+    // Measure the round-trip time before bodies fill the connection.
     watch.check()
     owner.attach(this)
   }
@@ -180,7 +180,7 @@ export class BulkConnection {
     this.#state = 'closed'
     clearTimeout(this.#timer)
     this.#open?.watch.stop()
-    // First, so that no body takes the writer's silence for success.
+    // Notify the owner first, so that no body mistakes a dropped write for success.
     this.#open?.owner.onClosed(this, isLoss ? error : undefined)
     this.writer.close()
   }

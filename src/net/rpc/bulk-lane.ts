@@ -26,15 +26,15 @@ interface Held {
   frames: { kind: FrameKind; payload: Uint8Array }[]
 }
 
-/** More than all credit that a process gives. */
+/** More than the total credit that a process grants. */
 const HELD_BYTES_MAX = 128 << 20
-/** What a held frame costs beside its payload, about. */
+/** The approximate overhead of a buffered frame. */
 const HELD_FRAME_BYTES = 256
 
 /**
- * Keeps large bodies off a channel's control connection. Every body begins there, and none waits for a dial. One that
- * grows large moves to the bulk connection as soon as that is open. A MOVED frame on both connections marks the place, so
- * that the reader gets the bytes in order.
+ * Avoids head-of-line blocking on a channel's control connection. Every body starts there, so none waits for a dial.
+ * One that grows large moves to the bulk connection once that is open. A MOVED frame on both connections marks the
+ * switch, so that the reader gets the bytes in order.
  */
 export class BulkLane implements BulkOwner {
   readonly #options: BulkLaneOptions
@@ -46,7 +46,7 @@ export class BulkLane implements BulkOwner {
   /** Bytes of large bodies that had to use the control connection. */
   #strayBytes = 0
   #movedOut = 0
-  /** The remote's moves that the control connection has told of. */
+  /** The number of the remote's moves seen on the control connection. */
   #movedIn = 0
   readonly #held = new Map<number, Held>()
   #heldBytes = 0
@@ -61,8 +61,9 @@ export class BulkLane implements BulkOwner {
   }
 
   /**
-   * Both ends take a bulk connection.
-   * @param dial of the end that dialled the control connection, which is known to get through. The other end asks for it
+   * Called when both ends support a bulk connection.
+   * @param dial Set for the dialler of the control connection, which is known to get through. The other end sends it a
+   * request.
    */
   enable(dial: (() => void) | undefined): void {
     this.#ask = dial ?? (() => this.#options.writer.control(encodeFrame(FRAME.wantBulk, 0)))
@@ -77,7 +78,7 @@ export class BulkLane implements BulkOwner {
     this.#ask()
   }
 
-  /** The way of one outbound body. */
+  /** Creates the carrier of one outbound body. */
   carrier(id: number, onDone: () => void): BodyCarrier {
     let { writer } = this.#options
     let bulk: BulkConnection | undefined
@@ -101,7 +102,7 @@ export class BulkLane implements BulkOwner {
     }
   }
 
-  /** The control connection has brought all that the remote sent there of the bodies up to its `count`-th move. */
+  /** Releases buffered frames once the control connection has caught up to the remote's `count`-th move. */
   onMoved(count: number): void {
     this.#movedIn = count
     for (const [id, held] of this.#held) {
@@ -171,7 +172,7 @@ export class BulkLane implements BulkOwner {
     return bulk
   }
 
-  /** Counts are u32, and begin anew after four billion. */
+  /** Counts are u32, and wrap around. */
   #isTold(count: number): boolean {
     return ((count - this.#movedIn) | 0) <= 0
   }

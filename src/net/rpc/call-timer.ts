@@ -3,7 +3,7 @@ export const ECHO = 'rpc.echo'
 
 /** What a call's timer needs of its channel. */
 export interface TimedLink {
-  /** Grows while the remote is heard. */
+  /** Increases whenever the remote sends anything. */
   receivedBytes(): number
   /** Calls back when the remote has read all heads written so far, and the replies that it had by then are here. */
   echo(onEcho: () => void): void
@@ -12,7 +12,7 @@ export interface TimedLink {
 export interface CallTimerOptions {
   timeoutMs: number
   link: TimedLink
-  /** Called now and then while the call is queued behind bytes that move. */
+  /** Called periodically while the call is queued behind traffic that makes progress. */
   onQueued(): void
   onTimeout(): void
 }
@@ -21,11 +21,11 @@ export interface CallTimerOptions {
 const CHECK_MS_MAX = 500
 
 /**
- * Times a call until its reply, without the time that request and reply spend in queues.
+ * A call timeout that excludes the time that request and reply spend in queues.
  *
- * Nobody can see into the buffers of kernels and routers, so an echo is sent through them: one early, which shows that the
- * request has arrived, and one at the end, which shows that no reply is on its way. The clock stops while an echo is out.
- * A remote that is silent for the whole timeout is not waited for.
+ * Kernel and router buffers are not observable, so echoes are sent through them: an early one shows that the request
+ * has arrived, and a final one that no reply is in transit. The clock stops while an echo is outstanding, unless the
+ * remote is silent for the whole timeout.
  */
 export class CallTimer {
   readonly #options: CallTimerOptions
@@ -33,7 +33,7 @@ export class CallTimer {
   readonly #checksMax: number
   #receivedBytes: number
   #silentChecks = 0
-  /** Since the last progress. A new object disowns the echo of the old one. */
+  /** The state since the last progress. Replacing the object invalidates its pending echo. */
   #stall = { checks: 0, isEchoing: false }
 
   constructor(options: CallTimerOptions) {

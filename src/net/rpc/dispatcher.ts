@@ -41,7 +41,7 @@ const STARTING: StartingLimits = { waitMs: 5_000, waitingMax: 256 }
 /** Longest explanation of a schema failure that is sent back. */
 const REASON_CHARS_MAX = 500
 
-/** Finds the handler of each request. Before that it checks the type, the sender's right to ask, and the head. */
+/** Routes each request to its handler, after checking its type, the sender's role, and its head. */
 export class Dispatcher {
   readonly #entries = new Map<string, Entry>()
   /** Resolves when all handlers are set. */
@@ -63,7 +63,7 @@ export class Dispatcher {
     this.#complete.resolve()
   }
 
-  /** Sets the one handler of a type; a later one replaces it, but two types of one name are a mistake of ours. */
+  /** Sets or replaces the handler of a type. Two types with one name are a programming error. */
   handle<Request, ReplyHead>(
     type: MessageType<Request, ReplyHead>,
     handler: Handler<Request, ReplyHead>,
@@ -83,7 +83,7 @@ export class Dispatcher {
           head,
           body: request.body,
           onProgress: request.onProgress ?? ignore,
-          // A getter, because the channel makes a signal only for handlers that look at it.
+          // A getter, because the channel creates the signal lazily.
           get signal() {
             return request.signal
           },
@@ -196,7 +196,7 @@ export function parseHead<Head>(name: string, schema: z.ZodType<Head>, bytes: Ui
   throw badMessage(name, z.prettifyError(parsed.error).slice(0, REASON_CHARS_MAX), undefined)
 }
 
-/** A reply as it came, with its head checked. */
+/** Decodes and validates the head of a reply. */
 export function parseReply<Request, Head>(
   type: MessageType<Request, Head>,
   reply: ChannelReply,

@@ -46,23 +46,23 @@ export interface ChannelOptions {
   paced?: boolean
   /** True when the remote is a client, which may be silent for longer. @default false */
   toClient?: boolean
-  /** Called every second while the remote is suspect, and with false when it is heard again. */
+  /** Called every second while the remote is suspect, and with false when it recovers. */
   onSuspect?(isSuspect: boolean, channel: FrameChannel): void
   /** Called once. `reason` is undefined after `close()`. */
   onClose(reason: Error | undefined, channel: FrameChannel): void
 }
 
 /**
- * Requests, replies, one-way messages and streamed bodies over one byte stream, both ends alike.
+ * A symmetric RPC channel that multiplexes requests, replies, one-way messages ("notes") and streamed bodies over one
+ * byte stream. `OutboundRequests` and `InboundRequests` hold the state of each exchange.
  *
- * - Either end asks; a reply's head resolves the call, its body streams after it under credit.
- * - The answerer's exchange is over when its reply is out whole; what is left of the request's body is then cancelled.
- * - A body not read for `bodyIdleTimeoutMs` fails and frees its credit; leaving a `for await` early cancels it at once.
- * - The end of the stream, or a remote that stays silent (`SilenceWatch`), fails everything with
- *   CONNECTION_LOST: a body ends cleanly only with its END frame.
- * - Large bodies move to a second connection, where there is one (`BulkLane`). All else stays here, in order.
- * - This file: the hello, the frames, one-way messages, the end. Exchanges: `OutboundRequests`, `InboundRequests`.
- * - Inbound bytes need no back-pressure below: requests, notes and credit bound what can come.
+ * - A reply's head resolves the call. Its body follows under credit-based flow control.
+ * - Once the whole reply is sent, the rest of the request's body is cancelled.
+ * - A body unread for `bodyIdleTimeoutMs` fails and frees its credit. Leaving a `for await` cancels it at once.
+ * - A closed stream or a silent remote (`LivenessMonitor`) fails everything with CONNECTION_LOST. Only an END frame
+ *   ends a body cleanly.
+ * - Large bodies move to a second connection if there is one (`BulkLane`). All else stays here, in order.
+ * - The stream needs no inbound backpressure: credit and the limits on requests and notes bound what arrives.
  */
 export class FrameChannel {
   readonly bulk: BulkLane
@@ -163,7 +163,7 @@ export class FrameChannel {
     this.#writer.write(encodeFrame(FRAME.hello, 0, options.hello))
   }
 
-  /** Resolves when the remote has said an acceptable hello; rejects with the reason when either end refused. */
+  /** Resolves on a valid hello from the remote. Rejects if either end refuses. */
   get opened(): Promise<void> {
     return this.#opened.promise
   }
@@ -177,7 +177,7 @@ export class FrameChannel {
     return this.#closed !== undefined
   }
 
-  /** True while the remote has owed a sign of life for `suspectMs`. */
+  /** True once a response has been outstanding for `suspectMs`. */
   get isSuspect(): boolean {
     return this.#watch.isSuspect
   }
@@ -187,7 +187,7 @@ export class FrameChannel {
     return performance.now() - this.#watch.heardMs
   }
 
-  /** On both connections. */
+  /** The total of the control and bulk connections. */
   get receivedBytes(): number {
     return this.#receivedBytes
   }
@@ -196,7 +196,7 @@ export class FrameChannel {
     return this.#writer.meter.link(performance.now())
   }
 
-  /** Number of requests under way, in both directions. */
+  /** The number of requests in flight, in both directions. */
   get exchanges(): number {
     return this.#outbound.size + this.#inbound.size
   }
@@ -225,16 +225,16 @@ export class FrameChannel {
     return true
   }
 
-  /** Asks the remote for a sign of life. Without one it becomes suspect. */
+  /** Pings the remote, which becomes suspect if it stays silent. */
   check(): void {
     this.#watch.check()
   }
 
-  /** Asks the remote for a sign of life. @returns false when none comes in time, or the channel closes. */
+  /** Pings the remote. @returns false on a timeout, or if the channel closes */
   async isAlive(timeoutMs: number): Promise<boolean> {
     const heard = Promise.withResolvers<boolean>()
     const tell = (): void => heard.resolve(true)
-    // After this process stood still, the answer may be there unread.
+    // After a pause of this process, the reply may have arrived but be unread.
     const timer = setTimeout(() => setImmediate(() => heard.resolve(false)), timeoutMs)
     this.#onHeard.add(tell)
     if (this.#closed === undefined) this.check()
@@ -247,7 +247,7 @@ export class FrameChannel {
     }
   }
 
-  /** Closes the channel. Everything under way fails with CONNECTION_LOST. */
+  /** Closes the channel. Everything in flight fails with CONNECTION_LOST. */
   close(): void {
     this.#shut(connectionLost(this.#options.remote))
     this.#port.close()
@@ -272,12 +272,12 @@ export class FrameChannel {
     return (id % 2 === 1) === this.#options.dialler
   }
 
-  /** Finds out from its number which end began an exchange. */
+  /** The parity of an id shows which end started the exchange. */
   #exchanges(id: number): OutboundRequests | InboundRequests {
     return this.#isOurs(id) ? this.#outbound : this.#inbound
   }
 
-  /** Frames of a finished exchange are no error: they were on their way when it ended. */
+  /** Frames of a finished exchange are ignored, since they may have been in transit when it ended. */
   #onFrame(kind: FrameKind, id: number, payload: Uint8Array): void {
     if (!this.#greeted && kind !== FRAME.hello && kind !== FRAME.refuse)
       throw violation('the first frame is no hello')
@@ -352,9 +352,9 @@ export class FrameChannel {
       })
   }
 
-  // ---- the end ----
+  // ---- closing ----
 
-  /** Tells the remote why this end wants nothing to do with it, and closes the channel. */
+  /** Sends a REFUSE frame with the reason, and closes the channel. */
   refuse(error: unknown): void {
     if (this.#closed !== undefined) return
     this.#writer.write(encodeFrame(FRAME.refuse, 0, encodeError(error)))
@@ -363,7 +363,7 @@ export class FrameChannel {
     this.#port.close()
   }
 
-  /** Closes the channel because the remote has been silent for so long. */
+  /** Aborts the channel because the remote has been silent for `timeoutMs`. */
   giveUpSilent(timeoutMs: number): void {
     if (this.#closed !== undefined) return
     this.#giveUp(new ShoalError('TIMEOUT', { what: `a sign of ${this.#options.remote}`, timeoutMs }))

@@ -7,21 +7,21 @@ import { keepable } from './tls-records.ts'
  * request with its reply and bodies; its id is odd when the dialler asked, even when the listener did.
  */
 export const FRAME = {
-  /** First frame of both ends. It says who they are. */
+  /** The first frame from each end, which identifies it. */
   hello: 1,
-  /** Last frame of an end that refuses the other one. It says why. */
+  /** Rejects the other end with a reason. No frame follows. */
   refuse: 2,
   request: 3,
   reply: 4,
-  /** Bytes of a body: the request's from the asker, the reply's from the answerer. */
+  /** Bytes of a request's or reply's body. */
   data: 5,
-  /** The body is whole. */
+  /** The body is complete. */
   end: 6,
-  /** Before the reply: the call failed. From the asker, or after the reply: the body failed. */
+  /** In place of a reply: the call failed. From the caller, or after the reply: the body failed. */
   error: 7,
-  /** The reader of a body allows so many further bytes (u32). */
+  /** A window update: the number of further bytes that the reader accepts (u32). */
   credit: 8,
-  /** From the asker: drop the whole exchange. From the answerer: send no more of the request's body. */
+  /** From the caller: abort the exchange. From the callee: stop sending the request's body. */
   cancel: 9,
   /** Answered by a pong, in order. Its id is the rate that its sender has measured, in KiB/s, or 0. */
   ping: 10,
@@ -39,9 +39,8 @@ export type FrameKind = (typeof FRAME)[keyof typeof FRAME]
 export const FRAME_HEADER_BYTES = 9
 /** Longest name of a message type. */
 export const NAME_BYTES_MAX = 255
-/** Greatest hello payload. */
 export const HELLO_BYTES_MAX = 4096
-/** Greatest error payload; the sender shortens what is longer. */
+/** The sender truncates larger errors. */
 export const ERROR_BYTES_MAX = 64 * 1024
 
 /** What precedes head and body in a request: flags, name length, head length. */
@@ -80,9 +79,8 @@ function payloadBounds(limits: PayloadLimits): (readonly [number, number] | unde
 }
 
 /**
- * Cuts a stream of chunks into frames. It passes on bytes of bodies as they arrive, and puts all other frames
- * together, one at a time. It throws BAD_MESSAGE or TOO_LARGE on anything that is no frame, and must not be used
- * after that.
+ * Parses frames from a byte stream. DATA payloads are forwarded as they arrive, and other frames are reassembled.
+ * Invalid input throws BAD_MESSAGE or TOO_LARGE, after which the parser must not be used.
  */
 export class FrameParser {
   readonly #sink: FrameSink
@@ -206,7 +204,7 @@ export function decodeCredit(payload: Uint8Array): number {
   return viewOf(payload).getUint32(0)
 }
 
-/** A message as it stands in a request, note or reply frame. */
+/** The payload of a request, note or reply frame. */
 export interface FrameMessage {
   /** Empty in a reply. */
   type: string

@@ -26,13 +26,13 @@ export interface FrameWriterOptions {
   remote: string
   /** Bytes queued for a remote that does not read. Above it the channel is closed. */
   outboundBytesMax: number
-  /** Keeps the queues below the port short by a send window, as no note can overtake what is in them. @default false */
+  /** Limits the queues below the port with a send window, since notes cannot overtake bytes in them. @default false */
   paced?: boolean
   /** Called when the port cannot be written to, or the remote does not read. */
   onFailure(error: Error): void
 }
 
-/** Payloads below this are copied behind their header: one write is cheaper than two (above it two are: measured). */
+/** Smaller payloads are copied to share a write with their header. Above this, two writes are cheaper (measured). */
 const COPY_BYTES_MAX = 16 * 1024
 
 /** A paced writer cuts bodies into frames of at least this size. */
@@ -41,10 +41,9 @@ const SLICE_BYTES_MIN = 32 * 1024
 const clock = (): number => performance.now()
 
 /**
- * The writing half of a channel. Heads and bodies wait in turn while the port or the send window is full. One-way messages
- * wait before them, and control frames go at once.
- * Small frames of one turn of the event loop are sent together, because each write costs a TLS record, a system call,
- * and a wake-up of the remote.
+ * The write side of a channel. Heads and bodies queue while the port or the send window is full. One-way messages have
+ * priority, and control frames never wait. Small frames of one event-loop turn are coalesced, because each write costs
+ * a TLS record, a system call, and a wake-up of the remote.
  */
 export class FrameWriter {
   readonly meter = new LinkMeter()
@@ -144,7 +143,7 @@ export class FrameWriter {
     this.#wrote(bytes.byteLength)
   }
 
-  /** When there is none, a drain or a pong will follow. */
+  /** If this returns false, a drain or a pong will follow. */
   #hasRoom(): boolean {
     if (this.#blocked) return false
     if (this.#options.paced !== true || !this.meter.isWindowFull(clock)) return true
@@ -186,7 +185,7 @@ export class FrameWriter {
     try {
       if (!this.#port.send(bytes)) this.#blocked = true
     } catch (error) {
-      // After `close` nobody needs to know that the last write failed.
+      // A failed write after `close` is irrelevant.
       if (!this.#closed) this.#options.onFailure(error instanceof Error ? error : new Error(String(error)))
     }
   }

@@ -22,11 +22,11 @@ const SMALL_BYTES = 64 * 1024
 const DONE: IteratorResult<Uint8Array> = { value: undefined, done: true }
 
 /**
- * The reading end of a streamed body: one reader, in order. It holds at most the credit that the sender was given; it
- * ends only when the sender said so, and a failure drops what is still queued, for half a body is of no use.
+ * The receiving end of a streamed body, for one reader. It buffers at most the sender's credit, and ends only on the
+ * sender's signal. A failure discards the buffer, since a partial body is useless.
  *
- * Small pieces may come several in one turn of the event loop. What a reader does for
- * each piece costs more than to copy it, so one that waits is woken when the turn is over, with all of them as one.
+ * Small chunks of one event-loop turn are coalesced, because a reader's overhead for each exceeds the cost of copying
+ * it.
  */
 export class InboundBody implements AsyncIterable<Uint8Array>, AsyncIterator<Uint8Array, undefined> {
   readonly #options: InboundBodyOptions
@@ -87,7 +87,7 @@ export class InboundBody implements AsyncIterable<Uint8Array>, AsyncIterator<Uin
     this.#waiting = undefined
   }
 
-  /** Stops reading. The sender is told, and later chunks are dropped. Does nothing after the end. */
+  /** Stops reading, notifies the sender, and drops later chunks. Does nothing after the end. */
   cancel(): void {
     if (this.#state === 'failed' || this.#state === 'cancelled' || this.#settled) return
     const toldNobodyYet = this.#state === 'open'

@@ -25,11 +25,11 @@ export interface InboundRequestsOptions {
   bodies: BodyStreams
   /** The remote's id, for errors. */
   remote: string
-  /** Requests under way, and handlers running; more are answered with BUSY. */
+  /** The limit of requests in flight and of running handlers. Further requests get BUSY. */
   requestsMax: number
   /** Bytes of an answer's head. For a longer one the caller gets an error. */
   headBytesMax: number
-  /** The caller hears of a handler's progress at most this often. */
+  /** The minimum interval between a handler's progress reports. */
   progressIntervalMs: number
   /** The class of a request's body. */
   classOf(type: string, head: Uint8Array): BodyClass
@@ -43,7 +43,7 @@ interface Served {
   controller: AbortController | undefined
   /** The reason for which the request was aborted, also when no handler has asked for a signal. */
   aborted: ShoalError | undefined
-  /** When the caller was last told of the handler's progress. */
+  /** When the handler's progress was last reported. */
   toldMs: number
   requestBody?: IncomingBody
   replyBody?: OutboundBody
@@ -189,7 +189,7 @@ export class InboundRequests {
     })
   }
 
-  /** The answer is out. The rest of the request's body is not needed. */
+  /** Ends the exchange after the reply is sent, and cancels the rest of the request's body. */
   #finish(id: number, served: Served): void {
     if (this.#served.get(id) !== served) return
     this.#served.delete(id)

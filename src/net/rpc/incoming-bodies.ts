@@ -19,12 +19,12 @@ export interface IncomingBodyOptions {
   bodyClass: BodyClass
   /** True for replies: a caller may open several and read them in turn, as a shuffle's merge does. */
   isReadInTurn: boolean
-  /** Tells the remote that its bytes are not wanted any further. */
+  /** Asks the remote to stop sending. */
   onCancel(): void
   onProgress?: (() => void) | undefined
 }
 
-/** A body that the remote sends, and how much of it the remote may still send. */
+/** An inbound body with its flow-control state. */
 export interface IncomingBody {
   readonly body: InboundBody
   /** @throws BAD_MESSAGE when the remote sends more than it may. */
@@ -32,15 +32,15 @@ export interface IncomingBody {
 }
 
 /**
- * The bodies that a channel receives. Each tells its sender every `progressIntervalMs` that it is being read, or waits behind
- * bodies that are, by a credit frame, which may be of 0 bytes. That restarts the timeouts of both ends. What a body can wait
- * behind is finite, so a stalled one times out on a busy channel too.
+ * Flow control for the bodies that a channel receives. A body that is being read, or is queued behind ones that are,
+ * sends a credit frame (possibly of 0 bytes) every `progressIntervalMs`. That restarts the timeouts at both ends. The
+ * queue ahead of a body is finite, so a stalled one times out even on a busy channel.
  */
 export class IncomingBodies {
   readonly #options: IncomingBodiesOptions
-  /** Of all bodies together. */
+  /** The total of all bodies. */
   #receivedBytes = 0
-  /** What the remote may still send of them: no more than this can be queued on the way. */
+  /** The total outstanding credit, which bounds the bytes in transit. */
   #creditBytes = 0
 
   constructor(options: IncomingBodiesOptions) {
@@ -56,7 +56,7 @@ export class IncomingBodies {
     let windowBytes = 0
     let creditBytes = 0
     let takenBytes = 0
-    /** When the channel has received so many bytes, those that were queued before this body's next ones are through. */
+    /** The value of `#receivedBytes` at which everything queued ahead of this body has arrived. */
     let queueEnd: number | undefined
     let checked = { atMs: openedMs, receivedBytes: this.#receivedBytes }
 

@@ -1,22 +1,22 @@
 import type { Link } from '../../base/index.ts'
 
-/** Bytes that a ping confirms at least. Smaller frames say nothing about the rate. */
+/** The fewest bytes worth confirming with a ping. Smaller frames do not reveal the rate. */
 const CONFIRM_BYTES = 16 * 1024
-/** The rate is unknown before so many bytes were timed: a short burst passes a rate limit unhindered. */
+/** The minimum sample for a rate estimate, since a short burst passes a rate limiter unhindered. */
 const KNOWN_BYTES = 128 * 1024
-/** Time of transfer after which a sample counts about a third. */
+/** The time constant of the rate's exponential moving average, in transfer time. */
 const RATE_MEMORY_MS = 2_000
-/** A rate that no transfer has confirmed for so long is unknown again. */
+/** A rate expires after this long without a sample. */
 const RATE_EXPIRY_MS = 600_000
 /** A longer pause between two frames ends a burst. */
 const BURST_GAP_MS = 10
-/** While much is sent, a ping follows about so much time's worth of bytes. */
+/** The approximate ping interval during a transfer. */
 const CONFIRM_MS = 25
 /** `#recentBytes` is what was confirmed in about this time. */
 const RECENT_MS = 100
 /** The send window when nothing is known. */
 const WINDOW_BYTES_MIN = 64 * 1024
-/** The window begins as if the link had this rate, 20 Mbit/s: on a long link it would else take many round trips to grow. */
+/** The initial window assumes 20 Mbit/s. Otherwise it would take many round trips to grow on a high-latency link. */
 const ASSUMED_BYTES_PER_MS = 2_500
 /** Unanswered pings; more are not sent. */
 const PINGS_MAX = 1024
@@ -36,23 +36,23 @@ export class LinkRate {
   /** The rate towards this end, as the remote has measured it. */
   #inbound: number | undefined
 
-  /** Of the slower direction. */
+  /** The rate of the slower direction. */
   bytesPerSecond(nowMs: number): number | undefined {
     const rate = Math.min(this.#outbound(nowMs) ?? Infinity, this.#inbound ?? Infinity)
     return rate === Infinity ? undefined : Math.round(rate)
   }
 
-  /** The id of a ping tells the remote the rate, in KiB/s. */
+  /** A ping's id carries the outbound rate in KiB/s. */
   pingId(nowMs: number): number {
     return Math.min(Math.ceil((this.#outbound(nowMs) ?? 0) / 1024), 0xffff_ffff)
   }
 
-  /** The remote's ping has arrived. That of version 0.2.0 has the id 0. */
+  /** Reads the rate from a ping. 0 means unknown, which clients of 0.2.0 always send. */
   onPing(id: number): void {
     this.#inbound = id === 0 ? undefined : id * 1024
   }
 
-  /** So many bytes took so long. */
+  /** Adds a sample. */
   add(bytes: number, ms: number, nowMs: number): void {
     const timed = this.#timed
     const kept = nowMs - timed.atMs > RATE_EXPIRY_MS ? 0 : Math.exp(-ms / RATE_MEMORY_MS)
@@ -72,8 +72,8 @@ export class LinkRate {
 }
 
 /**
- * Measures a connection by its real traffic. A ping follows each burst of large frames. Pongs come in the order of their
- * pings, so each tells when the remote had read so far.
+ * Estimates a connection's rate and round-trip time from real traffic. A ping follows each burst of large frames. Pongs
+ * arrive in order, so each acknowledges all bytes before its ping.
  */
 export class LinkMeter {
   readonly #pings: Ping[] = []
@@ -84,7 +84,7 @@ export class LinkMeter {
   #pongMs = 0
   #burst = { bytes: 0, startMs: 0, lastMs: 0 }
   #rttMs: number | undefined
-  /** A bulk connection is given that of its control connection. */
+  /** A bulk connection shares the rate of its control connection. */
   rate = new LinkRate()
 
   get writtenBytes(): number {
@@ -109,7 +109,7 @@ export class LinkMeter {
     }
   }
 
-  /** Unconfirmed bytes that keep the link busy, and hold up a message behind them for about `RECENT_MS`. */
+  /** The send window: enough to saturate the link, while delaying a message by only about `RECENT_MS`. */
   windowBytes(nowMs: number): number {
     return WINDOW_BYTES_MIN + Math.max(this.#recent(nowMs), (this.#rttMs ?? 0) * ASSUMED_BYTES_PER_MS)
   }
@@ -151,7 +151,7 @@ export class LinkMeter {
     const ping = this.#pings.shift()
     if (ping === undefined) return false
     this.#rttMs = Math.min(this.#rttMs ?? Infinity, nowMs - ping.sentMs)
-    // Neither the way there and back nor the time of earlier bytes counts.
+    // Exclude the round trip and the transfer time of earlier bytes.
     if (ping.burstBytes > 0)
       this.rate.add(ping.burstBytes, nowMs - Math.max(this.#pongMs, ping.burstMs + this.#rttMs), nowMs)
     const bytes = ping.offset - this.#confirmedBytes

@@ -39,7 +39,7 @@ export async function localCall(call: LocalCall): Promise<ChannelReply> {
     replyBody?.restartTimeout()
     options.onProgress?.()
   }
-  // As on the wire, a small body that is at hand arrives whole.
+  // As on the wire, a small in-memory body is passed inline.
   const isInline =
     options.body instanceof WholeBody && options.body.sizeBytes <= CHANNEL_LIMITS.inlineBodyBytesMax
   const request =
@@ -99,7 +99,7 @@ export async function localCall(call: LocalCall): Promise<ChannelReply> {
       onCancel: () => handler.abort(cancelled()),
       onSettled: settle,
     })
-    // The caller is gone, and nobody will read the body.
+    // The caller has left, so the body has no reader.
     if (settled) replyBody.cancel()
     answer.resolve({ head: raw.head, body: replyBody })
   }

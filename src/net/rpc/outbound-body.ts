@@ -2,7 +2,7 @@ import { ShoalError } from '../../base/index.ts'
 
 /** What a body needs of the channel that carries it. */
 export interface BodyCarrier {
-  /** Runs `write` now or, when the remote takes no more, as soon as it does; false = later. */
+  /** Runs `write` now, or returns false and runs it when the channel is writable. */
   whenWritable(write: () => void): boolean
   data(bytes: Uint8Array): void
   end(): void
@@ -15,7 +15,7 @@ export interface OutboundBodyOptions {
   what: string
   source: AsyncIterable<Uint8Array>
   carrier: BodyCarrier
-  /** Greatest piece of one frame. */
+  /** The largest payload of one frame. */
   dataBytesMax: number
   /** How long the remote may give no credit. Then its reader is stuck, and the source is closed. */
   idleTimeoutMs: number
@@ -43,7 +43,7 @@ export class OutboundBody {
     this.#run().catch((error: unknown) => this.#give(error))
   }
 
-  /** Also 0 bytes restart the timeout: the remote makes progress. */
+  /** Even a grant of 0 bytes signals progress and restarts the timeout. */
   grant(bytes: number): void {
     this.#creditBytes += bytes
     this.#onCredit?.()
@@ -52,7 +52,7 @@ export class OutboundBody {
   /** Stops sending and closes the source. May be called twice. */
   stop(): void {
     if (!this.#finish()) return
-    // A busy source ends when its work is done. Nobody waits for it.
+    // Not awaited, because a busy source closes only after its current step.
     Promise.resolve(this.#iterator.return?.()).catch(() => undefined)
   }
 

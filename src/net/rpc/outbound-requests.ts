@@ -29,9 +29,9 @@ export interface OutboundRequestsOptions {
   bodies: BodyStreams
   /** The remote's id, for errors. */
   remote: string
-  /** 1 at the end that dialled, 2 at the other: so both number their requests without asking. */
+  /** 1 for the dialler and 2 for the listener, so that their ids never collide. */
   firstId: 1 | 2
-  /** Calls under way; more reject with BUSY. */
+  /** The limit of calls in flight. Further ones reject with BUSY. */
   requestsMax: number
   /** All bytes that have come from the remote. */
   receivedBytes: () => number
@@ -64,7 +64,7 @@ export class OutboundRequests {
   readonly #asked = new Map<number, Asked>()
   readonly #link: TimedLink
   #nextId: number
-  /** The echo that is out, who waits for it, and who waits for the next one. */
+  /** The outstanding echo, its waiters, and the waiters for the next one. */
   #echo: { id: number; waiting: (() => void)[]; next: (() => void)[] } | undefined
 
   constructor(options: OutboundRequestsOptions) {
@@ -163,7 +163,7 @@ export class OutboundRequests {
 
   onError(id: number, error: ShoalError): void {
     const asked = this.#asked.get(id)
-    // A peer of 0.2.0 answers an echo with UNKNOWN_MESSAGE, which serves as well.
+    // An error completes an echo too: BUSY, or UNKNOWN_MESSAGE from a client of 0.2.0.
     if (asked === undefined) this.#onEcho(id)
     else this.#fail(id, asked, error)
   }
@@ -205,7 +205,7 @@ export class OutboundRequests {
   // ---- one request ----
 
   #takeId(): number {
-    // Ids begin anew after four billion calls. Those that are still in use are skipped.
+    // Ids wrap around, skipping those still in use.
     do {
       if (this.#nextId > ID_MAX) this.#nextId = this.#options.firstId
       this.#nextId += 2
@@ -228,7 +228,7 @@ export class OutboundRequests {
     asked.requestBody = bodies.send(id, `the body of ${asked.what}`, body, () => delete asked.requestBody)
   }
 
-  /** The caller has given up, and the remote is told. */
+  /** Fails the call and sends CANCEL to the remote. */
   #giveUp(id: number, error: Error): void {
     const asked = this.#asked.get(id)
     if (asked === undefined) return

@@ -35,7 +35,7 @@ export function pipedBody(options: PipedBodyOptions): InboundBody {
     onCancel: () => options.onCancel?.(),
     onSettled: () => {
       wake?.()
-      // A busy source ends when its work is done. Nobody waits for it.
+      // Not awaited, because a busy source closes only after its current step.
       if (!finished) Promise.resolve(iterator.return?.()).catch(() => undefined)
       options.onSettled?.()
     },

@@ -1,6 +1,8 @@
 import { ShoalError } from '../../base/index.ts'
 
-/** Why a signal is aborted, with a code: a deadline's own, CANCELLED for everything else; undefined when it is not. */
+/**
+ * Converts an abort reason to an error: a deadline's own, or else CANCELLED. Undefined if the signal is not aborted.
+ */
 export function abortReason(signal: AbortSignal | undefined, what: string): ShoalError | undefined {
   if (signal?.aborted !== true) return undefined
   if (signal.reason instanceof ShoalError && signal.reason.code !== 'CANCELLED') return signal.reason

@@ -1,6 +1,6 @@
 import { WholeBody } from '../../base/index.ts'
 
-/** Hears of one request that a peer answers. */
+/** Observes one request that a peer serves. */
 export interface RequestWatch {
   /** `in` is the request's body, `out` the reply's. */
   onBytes(direction: 'in' | 'out', bytes: number): void
@@ -8,7 +8,7 @@ export interface RequestWatch {
   onEnd(error?: unknown): void
 }
 
-/** Called for each request with the name of its message. It returns undefined for those that it does not care about. */
+/** Called with the message name of each request. Returns undefined to ignore it. */
 export type RequestWatcher = (type: string) => RequestWatch | undefined
 
 /** The same body, counted as it is read. A reader that leaves early ends it without an error. */
@@ -17,7 +17,7 @@ export function watchedBody(
   onBytes: (bytes: number) => void,
   onEnd?: (error?: unknown) => void,
 ): AsyncIterable<Uint8Array> {
-  // It must stay whole to travel in the frame of its head.
+  // It must remain a `WholeBody` to be inlined with its head.
   if (body instanceof WholeBody) {
     onBytes(body.sizeBytes)
     onEnd?.()

@@ -2,12 +2,12 @@ import type { ChannelLimits } from '../config.ts'
 
 export interface SilenceWatchOptions {
   limits: Pick<ChannelLimits, 'pingIntervalMs' | 'keepAliveMs' | 'suspectMs' | 'idleLimitMs'>
-  /** Silence after which the remote counts as gone although no request is under way. */
+  /** The silence limit while no request is in flight. */
   restLimitMs: number
-  /** True while requests are under way. */
+  /** True while requests are in flight. */
   isBusy(): boolean
   ping(): void
-  /** Called at each look while the remote is suspect, and with false when it is heard again. */
+  /** Called at each check while the remote is suspect, and with false when it recovers. */
   onSuspect?(isSuspect: boolean): void
   onSilent(limitMs: number): void
 }
@@ -16,8 +16,8 @@ export interface SilenceWatchOptions {
 const TRANSFER_BYTES = 4096
 
 /**
- * Notices when a remote falls silent. It looks every second while requests are under way or a message is unanswered.
- * Otherwise it costs one ping every `keepAliveMs`.
+ * Detects a silent remote. It checks every second while requests are in flight or a message is unanswered, and
+ * otherwise sends one ping every `keepAliveMs`.
  */
 export class SilenceWatch {
   readonly #options: SilenceWatchOptions
@@ -28,9 +28,9 @@ export class SilenceWatch {
   #heardMs = 0
   #pingedMs = 0
   #lookedMs = 0
-  /** Since when a sign of life is awaited; undefined when one has come. */
+  /** When the wait for a response began. Cleared by any inbound bytes. */
   #awaitedMs: number | undefined
-  /** Since when requests are under way. */
+  /** When the current period with requests in flight began. */
   #busyMs: number | undefined
 
   constructor(options: SilenceWatchOptions) {
@@ -38,7 +38,7 @@ export class SilenceWatch {
     this.#keepAliveAfter(options.limits.pingIntervalMs)
   }
 
-  /** True when the remote has owed a sign of life for `suspectMs`. */
+  /** True once a response has been outstanding for `suspectMs`. */
   get isSuspect(): boolean {
     return this.#isSuspect
   }
@@ -48,7 +48,6 @@ export class SilenceWatch {
     return this.#heardMs
   }
 
-  /** Bytes of the remote have arrived. */
   heard(bytes: number): void {
     this.#heardMs = performance.now()
     this.#awaitedMs = undefined
@@ -59,19 +58,19 @@ export class SilenceWatch {
     this.#options.onSuspect?.(false)
   }
 
-  /** A request is under way: watches the remote until none is. */
+  /** Starts monitoring, until no request is in flight. */
   begin(): void {
     this.#busyMs ??= performance.now()
     this.#startLooking()
   }
 
-  /** A one-way message has left. Most are answers or get one, and then nothing more is sent. */
+  /** Called for each one-way message. Most are replies or get one, so they cause no ping. */
   noted(): void {
     if (this.#looking !== undefined) return
     if (performance.now() - this.#heardMs > this.#options.limits.pingIntervalMs) this.#await()
   }
 
-  /** Asks for a sign of life now. */
+  /** Pings the remote and expects a response. */
   check(): void {
     this.#await()
     this.#ping()
@@ -119,7 +118,7 @@ export class SilenceWatch {
     if (!this.#options.isBusy()) this.#busyMs = undefined
     if (this.#busyMs !== undefined) this.#awaitedMs ??= Math.max(this.#heardMs, this.#busyMs)
     if (this.#awaitedMs === undefined) return this.#stopLooking()
-    // When this process stood still, the remote's bytes may be unread. The remote is not to blame for that time.
+    // Discount a pause of this process, during which the remote's bytes may have gone unread.
     const lateMs = nowMs - this.#lookedMs - pingIntervalMs
     this.#lookedMs = nowMs
     if (lateMs > pingIntervalMs / 2) this.#awaitedMs = Math.min(nowMs, this.#awaitedMs + lateMs)

@@ -7,9 +7,9 @@ const RECORD_BYTES = 16 * 1024
 const GATHERED_BYTES = 512 * 1024
 
 /**
- * Reads an encrypted socket in large pieces. Each piece passes the muxer, two event targets and the parser of frames, which costs
- * more than to copy a record. A short record ends a write of the remote and is passed on at once, so messages do not wait.
- * Nobody else may read the socket: the memory of joined records is given back without the garbage collector.
+ * Coalesces the records of a TLS socket. Each chunk passes the muxer, two event targets and the frame parser, which
+ * costs more than copying a record. A short record ends a remote write and flushes at once, so messages are not
+ * delayed. This must be the socket's only reader, because it frees the records' buffers.
  */
 export function readRecords(socket: Readable, onBytes: (bytes: Uint8Array) => void): void {
   let records: Uint8Array[] = []
@@ -42,8 +42,8 @@ function joined(records: readonly Uint8Array[], bytes: number): Uint8Array {
 }
 
 /**
- * Writes bytes together with those that follow at once. A header would else have a record and a system call of its own, and wake
- * the remote for nothing.
+ * Corks the socket until the next microtask, so that a header does not cost its own record, system call and remote
+ * wake-up.
  * @returns false when the socket is full
  */
 export function writeTogether(socket: Writable, bytes: Uint8Array): boolean {
@@ -54,13 +54,13 @@ export function writeTogether(socket: Writable, bytes: Uint8Array): boolean {
   return writeAndFree(socket, bytes)
 }
 
-/** Destroys a socket, but first sends what `writeTogether` holds back: the last frame may tell the remote why. */
+/** Uncorks and destroys a socket. The last frame may carry the reason. */
 export function cutOff(socket: Writable, error?: Error): void {
   socket.uncork()
   socket.destroy(error)
 }
 
-/** The bytes, or a copy where they are a small part of a large piece, all of which they would keep in memory. */
+/** Copies the bytes if they are a small view that would pin a large buffer. */
 export function keepable(bytes: Uint8Array): Uint8Array {
   return bytes.buffer.byteLength > Math.max(RECORD_BYTES, 4 * bytes.byteLength) ? Buffer.from(bytes) : bytes
 }

@@ -5,7 +5,7 @@ export const ADMISSION_FAILED = 'mesh admission failed'
 
 export const NONCE_BYTES = 32
 export const PROOF_BYTES = 32
-/** What a listener answers to a wrong proof, so that the dialler can say why it was turned away. */
+/** The listener's reply to a wrong proof, so that the dialler can report why it was refused. */
 export const REFUSAL = Buffer.alloc(PROOF_BYTES)
 /** How long an admission may take. A silent remote holds a slot for that long. */
 export const ADMISSION_TIMEOUT_MS = 5_000
@@ -17,7 +17,7 @@ export interface ProvingEnd {
   nonce: Uint8Array
 }
 
-/** The proofs that the two ends of a connection owe each other. */
+/** Computes the proofs that the two ends exchange. */
 export function proofsOf(
   secret: Uint8Array,
   dialler: ProvingEnd,

@@ -21,7 +21,7 @@ const ECDSA_WITH_SHA256 = '1.2.840.10045.4.3.2'
 const VERSION_3 = 2
 const SERIAL_BYTES = 8
 
-/** As Node's TLS takes them: PEM. */
+/** In PEM format. */
 export interface Certificate {
   cert: string
   key: string
@@ -48,7 +48,7 @@ export function makeCertificate(peerKey: KeyObject): Certificate {
   const signed = new Sequence({
     value: [
       tagged(0, new Integer({ value: VERSION_3 })),
-      // Its first byte keeps it positive, and as short as it must be.
+      // The leading 1 makes the serial number positive and minimally encoded.
       new Integer({ valueHex: bufferOf(Buffer.concat([Uint8Array.of(1), randomBytes(SERIAL_BYTES)])) }),
       algorithm,
       nobody,

@@ -15,8 +15,8 @@ export interface Identity {
 }
 
 /**
- * The peer's key, kept as its seed in `identity.key`; made when there is none. Whoever loses it is another peer.
- * @throws DATA_DIR_INVALID when the file is no key or cannot be written.
+ * Loads the peer's key from its seed in `identity.key`, creating it if needed. Losing the file changes the peer id.
+ * @throws DATA_DIR_INVALID if the file is invalid or cannot be written
  */
 export async function loadIdentity(directory: string): Promise<Identity> {
   const path = join(directory, IDENTITY_FILE)
@@ -76,7 +76,7 @@ export function peerIdOfPublicKey(bytes: Uint8Array): PeerId {
   return peerIdOf(Buffer.concat([ED25519_PROTOBUF, bytes]))
 }
 
-/** RFC 8410: what stands before the seed, and before the public key. */
+/** The DER prefixes of the seed and the public key (RFC 8410). */
 const ED25519_PKCS8 = Buffer.from('302e020100300506032b657004220420', 'hex')
 const ED25519_SPKI = Buffer.from('302a300506032b6570032100', 'hex')
 /** libp2p's PublicKey message: field 1 says ed25519, field 2 has 32 bytes. */

@@ -26,7 +26,7 @@ const CHECKSUM_BYTES = 4
 /** Far above any real code. Decoding base58 takes quadratic time. */
 const CHARS_MAX = 4_096
 
-/** The beginning of a mesh's id. By it a joiner sees, before it spends the code, that it is in another mesh. */
+/** A prefix of the mesh id, by which a joiner detects that it belongs to another mesh before it spends the code. */
 export function meshTagOf(meshId: string): string {
   return meshId.slice(0, 2 * TAG_BYTES)
 }

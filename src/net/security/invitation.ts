@@ -2,8 +2,8 @@ import type { PeerId } from '../../base/index.ts'
 import { SECRET_BYTES } from './secret-file.ts'
 
 /**
- * The entrance for invited machines. After the TLS handshake the joiner sends the secret of its invitation, the peer sends
- * one answer, and the connection ends.
+ * The protocol for invited machines. After the TLS handshake the joiner sends its invitation's secret, the peer sends
+ * one reply, and the connection ends.
  */
 export const INVITATION_PROTOCOL = '/shoal/invite/1'
 

@@ -31,7 +31,7 @@ export class KeyRing {
     connection.addEventListener('close', () => this.#admitted.delete(connection))
   }
 
-  /** Ends the connections whose key is accepted no more, except those with the spared remotes. */
+  /** Aborts the connections whose key is no longer accepted, except those to the `spared` remotes. */
   expel(spared: ReadonlySet<string>): void {
     for (const [connection, { remote, key }] of this.#admitted) {
       if (!spared.has(remote) && !this.accepts(key)) connection.abort(new Error('the mesh key was replaced'))

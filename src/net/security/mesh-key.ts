@@ -5,7 +5,7 @@ import { createSecretFile, readSecretFile, replaceSecretFile, SECRET_BYTES } fro
 
 export const MESH_KEY_FILE = 'mesh.key'
 
-/** A new mesh's secret: random, for a listener learns a proof of it that could be guessed against. */
+/** Generates a mesh key. It must be random, because a listener could brute-force a weak one from a dialler's proof. */
 export function newMeshKey(): Uint8Array {
   return randomBytes(SECRET_BYTES)
 }
@@ -51,7 +51,7 @@ export async function readMeshKey(directory: string): Promise<Uint8Array> {
   )
 }
 
-/** The secret in a key file of any name. @throws LOCAL_FILE when there is none, DATA_DIR_INVALID when it is none. */
+/** Reads a key file of any name. @throws LOCAL_FILE if it is missing, DATA_DIR_INVALID if it is malformed */
 export async function readMeshKeyFile(path: string): Promise<Uint8Array> {
   const secret = await readSecretFile(path)
   if (secret !== undefined) return secret

@@ -18,13 +18,13 @@ import { ShoalError } from '../../base/index.ts'
 /** Bytes of a key or seed; the file holds them in hexadecimal. */
 export const SECRET_BYTES = 32
 
-/** What file systems say that have no hard links: FAT, some network drives, some folders shared with a virtual machine. */
+/** Errors of file systems without hard links: FAT, some network drives, some folders shared with a virtual machine. */
 const NO_LINKS = ['EPERM', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS', 'EMLINK']
 
 /**
- * Creates a file that only its owner may read, durable and whole or not at all, in a directory that is there.
- * @returns false when there is one already: it is left as it is.
- * @throws DATA_DIR_INVALID when it cannot be written.
+ * Atomically and durably creates a file that only its owner may read. The directory must exist.
+ * @returns false if the file exists, leaving it unchanged
+ * @throws DATA_DIR_INVALID if it cannot be written
  */
 export async function createSecretFile(
   path: string,
@@ -42,7 +42,7 @@ export async function createSecretFile(
       await file.close()
     }
     try {
-      // Unlike a rename, a link never replaces a key that somebody else made meanwhile.
+      // Unlike a rename, a link never replaces a key that another process has just created.
       await linkFile(draft, path)
     } catch (error) {
       if (isErrno(error, 'EEXIST')) return false
@@ -60,7 +60,7 @@ export async function createSecretFile(
 }
 
 /**
- * Replaces a file by one line, durable and whole or not at all. Its mode, its owner and symbolic links to it stay.
+ * Atomically and durably replaces a file with one line, preserving its mode, its owner and symbolic links to it.
  * @throws LOCAL_FILE
  */
 export async function replaceSecretFile(path: string, line: string): Promise<void> {

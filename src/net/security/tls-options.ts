@@ -1,6 +1,6 @@
 import type { ConnectionOptions } from 'node:tls'
 
-/** Plain bytes that wait in the socket before a writer has to: a few frames of a body. */
+/** The plaintext that a socket buffers before backpressure starts: a few DATA frames. */
 const HIGH_WATER_MARK_BYTES = 512 * 1024
 
 /** TLS as both ends of a connection speak it: 1.3, as in the libp2p TLS specification. */
