@@ -2,7 +2,6 @@ import { randomBytes } from 'node:crypto'
 import { z } from 'zod'
 import { asMeshId, pack, ShoalError, unpack } from '../base/index.ts'
 import type { MeshId } from '../base/index.ts'
-import type { Run } from './twins.ts'
 
 /** The protocol of a frame channel. Its version changes with the frame format. */
 export const FRAME_PROTOCOL = '/shoal/frame/1'
@@ -31,6 +30,14 @@ export interface Hello {
   bulk?: string | undefined
   /** True when the sender relays for members, and lets itself be reached through them. */
   relays?: boolean | undefined
+}
+
+/** Identifies one process of a peer in its hello. Two live ones with one peer id indicate a copied machine image. */
+export interface Run {
+  /** Random. */
+  id: string
+  /** When the process began, by its wall clock: ms since 1970. */
+  startedMs: number
 }
 
 export const HELLO_VERSION = 1

@@ -20,6 +20,7 @@ import {
 } from '../security/admission-proof.ts'
 import type { KeyRing } from '../security/key-ring.ts'
 import { lenientWrites } from './lenient-writes.ts'
+import { asError } from './abort-connection.ts'
 
 /** How long writing the refusal may take before the connection is torn down. */
 const REFUSAL_TIMEOUT_MS = 500
@@ -118,8 +119,4 @@ function inOneRecord(stream: MessageStream): void {
     const small = !(data instanceof Uint8Array) && data.byteLength <= TLS_RECORD_BYTES_MAX
     return send(small ? data.subarray() : data)
   }
-}
-
-function asError(error: unknown): Error {
-  return error instanceof Error ? error : new Error(String(error))
 }

@@ -1,3 +1,4 @@
+import type { ConnectionEncrypter } from '@libp2p/interface'
 import type { KeyObject } from 'node:crypto'
 import { gossipsub } from '@chainsafe/libp2p-gossipsub'
 import type { GossipSub } from '@chainsafe/libp2p-gossipsub'
@@ -18,11 +19,12 @@ import { admitted } from './admission.ts'
 import { bulkMuxer, namingBulk } from './bulk-entrance.ts'
 import { makeCertificate } from '../security/certificate.ts'
 import type { CircuitComponents } from '../circuit/circuits.ts'
-import { clientEntrance } from './client-entrance.ts'
 import { invitationEntrance } from './invitation-entrance.ts'
 import { rawKey } from '../security/identity.ts'
 import { KeyRing } from '../security/key-ring.ts'
 import { meshTls } from './mesh-tls.ts'
+import { CLIENT_PROTOCOL } from '../hello.ts'
+import { soleStream } from './sole-stream.ts'
 
 export interface HostOptions {
   key: KeyObject
@@ -156,4 +158,24 @@ function gossip() {
     // The default counts peers that share an address as an attack: from 16 local peers on, nothing is delivered.
     scoreParams: { IPColocationFactorWeight: 0 },
   })
+}
+
+/**
+ * Accepts clients. The handshakes are those of peers, but the connection then carries one frame channel without a
+ * muxer, so that a client need not load libp2p (client-dial.ts).
+ */
+function clientEntrance<Components>(
+  inner: (components: Components) => ConnectionEncrypter,
+): (components: Components) => ConnectionEncrypter {
+  return components => {
+    const encrypter = inner(components)
+    return {
+      protocol: CLIENT_PROTOCOL,
+      secureInbound: async (connection, options) => ({
+        ...(await encrypter.secureInbound(connection, options)),
+        streamMuxer: soleStream(CLIENT_PROTOCOL),
+      }),
+      secureOutbound: () => Promise.reject(new Error('peers do not come in as clients')),
+    }
+  }
 }

@@ -1,5 +1,5 @@
 import { Socket } from 'node:net'
-import type { Duplex } from 'node:stream'
+import { Duplex } from 'node:stream'
 import { connect, TLSSocket } from 'node:tls'
 import type {
   ConnectionEncrypter,
@@ -12,8 +12,8 @@ import type {
 import { peerIdFromString } from '@libp2p/peer-id'
 import { certifiedPeer, type Certificate } from '../security/certificate.ts'
 import { SecuredStream } from './secured-stream.ts'
-import { streamDuplex } from './stream-duplex.ts'
 import { TLS_OPTIONS } from '../security/tls-options.ts'
+import { asError } from './abort-connection.ts'
 
 /** As in the libp2p TLS specification: both ends speak what @libp2p/tls speaks. */
 const PROTOCOL = '/tls/1.0.0'
@@ -48,7 +48,7 @@ export function meshTls(certificate: Certificate): () => ConnectionEncrypter {
         const remotePeer = await handshake(socket, options.remotePeer, signal)
         return { remotePeer, connection: new SecuredStream(connection, socket) }
       } catch (error) {
-        const failure = error instanceof Error ? error : new Error(String(error))
+        const failure = asError(error)
         socket.destroy()
         connection.abort(failure)
         throw failure
@@ -103,4 +103,25 @@ async function takeSocket(connection: MessageStream): Promise<Duplex> {
   connection.removeEventListener('message', take)
   if (early.length > 0) socket.unshift(Buffer.concat(early))
   return socket
+}
+
+/**
+ * Adapts a relayed connection to a Node stream for TLS. It is never paused, because the inner muxer bounds what
+ * arrives. The owner of the TLS socket closes the connection.
+ */
+function streamDuplex(connection: MessageStream): Duplex {
+  const duplex = new Duplex({
+    read() {},
+    write(bytes: Uint8Array, _, done) {
+      try {
+        if (connection.send(bytes)) done()
+        else connection.addEventListener('drain', () => done(), { once: true })
+      } catch (error) {
+        done(asError(error))
+      }
+    },
+  })
+  connection.addEventListener('message', ({ data }) => void duplex.push(data.subarray()))
+  connection.addEventListener('close', () => void duplex.destroy())
+  return duplex
 }

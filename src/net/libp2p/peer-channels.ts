@@ -24,6 +24,7 @@ import {
   HELLO_VERSION,
   NAME_CHARS_MAX,
   checkRelease,
+  type Run,
 } from '../hello.ts'
 import { restartGossip } from './gossip-topics.ts'
 import type { Role } from '../hello.ts'
@@ -34,7 +35,6 @@ import { PeerPaths } from './peer-paths.ts'
 import type { Path } from './peer-paths.ts'
 import { streamPort } from './stream-port.ts'
 import { judgeTwins, rivalsOf } from './twin-judge.ts'
-import type { Run } from '../twins.ts'
 import { encodeError } from '../rpc/wire-error.ts'
 
 /** A remote with an open channel. */

@@ -1,6 +1,6 @@
-import type { Logger } from '../../base/index.ts'
-import { identityTaken, isYounger } from '../twins.ts'
+import { type Logger, ShoalError, type PeerId } from '../../base/index.ts'
 import type { Path } from './peer-paths.ts'
+import type { Run } from '../hello.ts'
 
 /** The paths that belong to another process with the newcomer's identity. */
 export function rivalsOf(newcomer: Path, present: readonly Path[]): Path[] {
@@ -36,4 +36,19 @@ export async function judgeTwins(
     `two processes have the same identity, that of ${hello.name}: the one at ${going} is turned away. Is its data directory a copy?`,
   )
   for (const { channel } of isNewcomer ? [newcomer] : rivals) channel.refuse(identityTaken(peer, staying))
+}
+
+/** The younger of two live processes loses, since it is usually the copy. */
+function isYounger(run: Run, other: Run): boolean {
+  return run.startedMs === other.startedMs ? run.id > other.id : run.startedMs > other.startedMs
+}
+
+/** The error sent to the losing process. */
+function identityTaken(peer: PeerId, address: string): ShoalError<'IDENTITY_TAKEN'> {
+  return new ShoalError(
+    'IDENTITY_TAKEN',
+    { peer, address },
+    `the identity of this peer is already in use, by a process at ${address}: the data directory is a copy, as in a machine image. ` +
+      'Start with an empty data directory to join as a new peer, or stop the other process to move the peer here.',
+  )
 }

@@ -12,6 +12,7 @@ import {
   rowDecoder,
   type BlockSource,
   type PulledRows,
+  joiningDecoder,
 } from '../task/blocks/block-source.ts'
 import { rangeBlock, type SourceShape } from '../task/blocks/block.ts'
 import {
@@ -28,7 +29,6 @@ import { reduceSideSink } from './sinks/combine-sinks.ts'
 import { ENGINE } from '../task/config.ts'
 import type { FileReader } from '../io/formats/file-input.ts'
 import { cogrouping, foldingOf, type Folding } from './tables/folding.ts'
-import { joiningDecoder } from './tables/joining-decoder.ts'
 import { fileRows } from './sources/file-source.ts'
 import type { SinkCode } from './loop-spec.ts'
 import { PartitionWriter } from './cache/partition-writer.ts'

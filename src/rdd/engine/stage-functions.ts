@@ -6,7 +6,6 @@ import { invalid } from './branch.ts'
 import { resolveFunction } from './builtins.ts'
 import { partitionFunction, type PartitionOf } from './builtins/partition-function.ts'
 import type { UserFunction } from './loop-spec.ts'
-import type { StageCode } from './codegen/stage-code.ts'
 
 /** A worker's compiled code and closure state for one job. */
 export interface JobCode {
@@ -96,4 +95,27 @@ function recipeName({ closures }: Plan, recipe: unknown): string | undefined {
   const isStateless = ({ id, links }: ClosureRef): boolean =>
     links === undefined && statelessFunction(closures[id] ?? new Uint8Array()) !== undefined
   return closureRefs(recipe).every(isStateless) ? serialize(recipe).toString('latin1') : undefined
+}
+
+/**
+ * Caches compiled code by stage and branch, or by signature. Compiling for each task would cost more than a small task.
+ */
+export class StageCode {
+  readonly #made = new Map<string, unknown>()
+  readonly #countMax: number
+
+  /** @param countMax The cache is cleared when it reaches this size. */
+  constructor(countMax: number) {
+    this.#countMax = countMax
+  }
+
+  /** Returns the cached value, calling `make` on a miss. */
+  once<T>(key: string, make: () => T): T {
+    const known = this.#made.get(key)
+    if (known !== undefined) return known as T
+    if (this.#made.size >= this.#countMax) this.#made.clear()
+    const made = make()
+    this.#made.set(key, made)
+    return made
+  }
 }

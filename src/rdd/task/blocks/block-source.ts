@@ -1,4 +1,9 @@
-import { decodeBatches, decodePairBatches, estimateBytes } from '../../../rows/codec/index.ts'
+import {
+  decodeBatches,
+  decodePairBatches,
+  estimateBytes,
+  decodeJoinedPairs,
+} from '../../../rows/codec/index.ts'
 import { pairsBlock, pulledBlock, rowsBlock, textBlock, type Block, type Pulled } from './block.ts'
 import { isIterable } from './iterables.ts'
 import type { MemoryHolding } from '../task-memory.ts'
@@ -7,6 +12,7 @@ import type { TextLines } from './text-lines.ts'
 import type { LineText } from './line-text.ts'
 import type { TextOrigin } from './text-place.ts'
 import { ChunkBuffer } from '../chunk-buffer.ts'
+import { ENGINE } from '../config.ts'
 
 /** The input of a loop: blocks that are ready, or chunks of bytes that the task may have to await. */
 export type BlockSource =
@@ -198,4 +204,16 @@ export function* returnedBlocks(
   } finally {
     if (!pulled.isDone) pulled.iterator.return?.()
   }
+}
+
+/**
+ * Like `pairDecoder`, but coalesces the tiny batches of a wide shuffle. Its block boundaries depend on how the bytes
+ * arrived, so only tables may consume it.
+ */
+export const joiningDecoder: ChunkDecoder = {
+  *push(chunk): Generator<Block, void, undefined> {
+    for (const { keys, values, count } of decodeJoinedPairs(chunk, ENGINE.sliceElements))
+      yield pairsBlock(keys, values, count)
+  },
+  end: () => [],
 }
