@@ -8,7 +8,7 @@ type EndFields = Pick<JobEventOf<'task-ended'>, 'outcome' | 'figures' | 'code' |
 
 /** By the leader's wall clock. */
 interface AttemptTimes {
-  /** Undefined when an earlier leader handed the attempt out. */
+  /** Undefined when an earlier leader launched the attempt. */
   handedMs: number | undefined
   heardMs: number
 }

@@ -3,7 +3,7 @@ import type { SchedulerEvent } from '../scheduler/scheduler-types.ts'
 
 type Report = Extract<SchedulerEvent, { type: 'task-ended' }>
 
-/** Ends of attempts that a new leader hears of before it has the plans of their jobs. Beyond the bound their figures are lost. */
+/** Buffers task reports that reach a new leader before their job's plan. Beyond the bound their metrics are lost. */
 export class EarlyReports {
   /** Oldest first. */
   #kept: { report: Report; untilMs: number }[] = []

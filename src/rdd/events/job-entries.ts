@@ -86,12 +86,12 @@ function outcomeOf(jobs: readonly GroupedJob[], nowMs: number): Outcome {
   const last = jobs.at(-1)!
   const endedMs = Math.max(...jobs.map(job => job.endedMs ?? 0))
   const end = jobs.find(({ query }) => query?.end !== undefined)?.query?.end
-  // A cancellation may come too late. A failure is reported by the requester, which knows.
+  // A cancellation may arrive after success. A failure comes from the requester, which is authoritative.
   if (last.status === 'done' && last.query?.hasNext !== true && end?.status !== 'failed')
     return { status: 'done', endedMs, reason: undefined }
   if (end !== undefined)
     return { status: end.status, reason: end.reason, endedMs: Math.max(endedMs, end.atMs) }
-  // When one step fails, those beside it are cancelled.
+  // When one step fails, the concurrent ones are cancelled.
   const bad = jobs.findLast(({ status }) => status === 'failed') ?? last
   if (last.status !== 'done') return { status: bad.status, reason: bad.reason, endedMs }
   if (nowMs - endedMs < STEP_GAP_MS) return running

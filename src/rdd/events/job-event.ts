@@ -3,43 +3,42 @@ import { queryPlan } from '../plan/query-trace.ts'
 import { printedLine } from '../output/task-output.ts'
 
 /**
- * What happens to a job, as one stream: one JSON object a line. The leader writes it (`job-tracer.machine.ts`), keeps it on
- * its disk, and whoever wants to see a job reads it: the progress bar, `shoal jobs`, `shoal job`, programs, tests. Fields are
- * described in docs/job-events.md. Readers ignore types and fields that they do not know; a change of what a field means
- * raises `v`.
+ * The event log of a job, as JSON lines. The leader derives the events (`job-tracer.machine.ts`) and stores them on its
+ * disk. The progress bar, `shoal jobs`, `shoal job` and programs read them. docs/job-events.md describes the fields.
+ * Readers ignore unknown types and fields; changing the meaning of a field raises `v`.
  */
 export const JOB_EVENT_VERSION = 1
 
 const count = z.number().int().nonnegative()
 const amount = z.number().nonnegative()
 
-/** Of every event. */
+/** Fields of every event. */
 const base = {
   v: z.literal(JOB_EVENT_VERSION),
   jobId: z.string(),
-  /** Of the leader that says it: events are ordered by term, then `seq`. Of the requester's own, the last it heard of. */
+  /** The emitting leader's term, or the last one that the requester saw. Events are ordered by term, then `seq`. */
   term: count,
-  /** From 0 for each job and term, without gaps; events that are not kept have that of the last one that is. */
+  /** Counts from 0 per job and term, without gaps. A transient event repeats the number of the last stored one. */
   seq: count,
-  /** Wall clock of who says it, in ms since 1970. */
+  /** The emitter's wall clock, in ms since 1970. */
   timeMs: z.number(),
 }
 
 const attempt = {
   stage: count,
   partition: count,
-  /** From 0, for each term anew. */
+  /** Counts from 0 in each term. */
   attempt: count,
-  /** The term of the leader that began it, where that was an earlier one. */
+  /** Set when the leader of an earlier term launched the attempt. */
   attemptTerm: count.exactOptional(),
   /** The executor. */
   peer: z.string(),
 }
 
-/** What an attempt that came to a good end did. Bytes and rows as the task counts them, time in ms. */
+/** The metrics of a successful attempt. */
 const taskFigures = z.object({
   durationMs: amount,
-  /** Of the thread, while the attempt had it. */
+  /** CPU time of the worker's thread. */
   cpuMs: amount,
   /** Bytes from files. */
   inBytes: amount,
@@ -50,20 +49,23 @@ const taskFigures = z.object({
   outRecords: amount,
   shuffleReadBytes: amount,
   shuffleWriteBytes: amount,
-  /** What was written to disk for want of memory; twice written counts twice. */
+  /** Data that is spilled twice counts twice. */
   spilledBytes: amount,
   spilledRecords: amount,
-  /** The most that tables and buffers held at once. */
+  /** Peak memory of hash tables and buffers. */
   peakBytes: amount,
   cacheHits: amount,
-  /** Values of the largest group, and its key as text where it is known. */
+  /** The number of values in the largest group, and its key as text if known. */
   largestGroup: amount,
   largestKey: z.string().exactOptional(),
   /** When the worker began it, by the leader's wall clock. The attempt waited at its executor until then. */
   startedMs: z.number().exactOptional(),
   /** The executor's worker, from 0. A worker that replaces another takes its number. */
   worker: count.exactOptional(),
-  /** `disk`, `cache`, or the id of the peer that sent bytes of a file. Absent when it read neither files nor kept partitions. */
+  /**
+   * `disk`, `cache`, or the id of the peer that served file data. Absent if it read neither files nor cached
+   * partitions.
+   */
   readFrom: z.string().exactOptional(),
 })
 export type TaskFigures = z.infer<typeof taskFigures>
@@ -83,7 +85,7 @@ const stageTotals = taskFigures
     cpuMs: true,
   })
   .extend({
-    /** Of the task with the most. */
+    /** The maximum over all tasks. */
     peakBytes: amount,
     taskMsMedian: amount,
     taskMsMax: amount,
@@ -93,18 +95,18 @@ export type StageTotals = z.infer<typeof stageTotals>
 /** A partition that is far above the median of its stage. */
 const skew = z.object({
   partition: count,
-  /** What there is too much of. */
+  /** The skewed measure. */
   of: z.enum(['records', 'bytes', 'time']),
   value: amount,
   median: amount,
-  /** value / median, the median taken as 1 at least. */
+  /** value / max(1, median). */
   times: amount,
   largestGroup: amount,
   largestKey: z.string().exactOptional(),
 })
 export type Skew = z.infer<typeof skew>
 
-/** An error for people who look on; the whole of it goes to who called the action. */
+/** A summary for observers. The requester gets the full error. */
 const failure = z.object({ code: z.string(), message: z.string() })
 
 const progress = z.object({
@@ -122,14 +124,14 @@ const plannedStage = z.object({
   /** Stages whose map outputs it reads. */
   parents: z.array(count),
   sink: z.enum(['shuffle', 'result']),
-  /** Tasks whose input is kept in memory somewhere, as far as the leader knows. */
+  /** The number of tasks whose input is cached, as far as the leader knows. */
   kept: count,
   /** The first files that it reads, in the order of its tasks, with the number of tasks that read each. */
   reads: z.array(z.object({ path: z.string(), partitions: count })).exactOptional(),
 })
 export type PlannedStage = z.infer<typeof plannedStage>
 
-/** The leader before the one that took a job over. */
+/** The previous leader, after a failover. */
 const formerLeader = z.object({
   peer: z.string(),
   /** When the new leader last heard of it, by the new leader's wall clock. */
@@ -139,16 +141,16 @@ const formerLeader = z.object({
 })
 export type FormerLeader = z.infer<typeof formerLeader>
 
-/** What a new leader found of a job. An earlier attempt that is not listed here, and whose task is not done, is lost. */
+/** The work that a new leader recovered. An unlisted earlier attempt whose task is not done is lost. */
 const foundWork = z.object({
-  /** For each stage, the partitions whose outputs are there, as ranges [first, last]. */
+  /** For each stage, the partitions whose outputs exist, as ranges [first, last]. */
   done: z.array(z.array(z.tuple([count, count]))),
-  /** Attempts of earlier leaders whose ends this leader will tell. */
+  /** Attempts adopted from earlier leaders. This leader will emit their `task-ended`. */
   running: z.array(z.object(attempt)),
 })
 
 export const jobEventSchema = z.discriminatedUnion('type', [
-  // Said by the requester to those who listen in its process, and kept nowhere.
+  // Transient: the requester emits these to listeners in its own process.
   z.object({ ...base, type: z.literal('submitted'), name: z.string() }),
   z.object({
     ...base,
@@ -157,15 +159,15 @@ export const jobEventSchema = z.discriminatedUnion('type', [
     error: failure.exactOptional(),
     progress: progress.exactOptional(),
   }),
-  /** Another leader took over; the job was told to it. */
+  /** The job was resubmitted to a new leader. */
   z.object({ ...base, type: z.literal('leader-changed'), name: z.string() }),
-  /** The peer that one was attached to is gone; another one passes on the results. */
+  /** The client lost its peer, and another one now relays the results. */
   z.object({ ...base, type: z.literal('reattached'), name: z.string() }),
 
-  // Said by the leader to the requester every now and then, and kept nowhere.
+  // Transient: the leader sends this to the requester periodically.
   z.object({ ...base, type: z.literal('progress'), name: z.string(), progress }),
 
-  // Said and kept by the leader.
+  // The leader emits and stores the rest.
   z.object({
     ...base,
     type: z.literal('job-started'),
@@ -173,10 +175,10 @@ export const jobEventSchema = z.discriminatedUnion('type', [
     leader: z.string(),
     requester: z.string(),
     action: z.string(),
-    /** It began under an earlier leader, or this one was told of it again. */
+    /** The job started under an earlier leader, or was resubmitted to this one. */
     resumed: z.boolean(),
     stages: z.array(plannedStage),
-    /** Of a job that runs a step of a query. */
+    /** Set if the job runs a step of a query. */
     query: queryPlan.exactOptional(),
     former: formerLeader.exactOptional(),
     found: foundWork.exactOptional(),
@@ -186,7 +188,7 @@ export const jobEventSchema = z.discriminatedUnion('type', [
     type: z.literal('job-ended'),
     status: z.enum(['done', 'failed', 'cancelled']),
     durationMs: amount,
-    /** Attempts begun under this leader, and those beyond the first of their task. */
+    /** Attempts launched by this leader, and how many of them were retries. */
     started: count,
     retried: count,
     error: failure.exactOptional(),
@@ -196,7 +198,7 @@ export const jobEventSchema = z.discriminatedUnion('type', [
     type: z.literal('stage-started'),
     stage: count,
     tasks: count,
-    /** It was complete once: outputs of it were lost or came out different. */
+    /** The stage reruns because some of its outputs were lost or changed. */
     again: z.boolean(),
   }),
   z.object({
@@ -204,8 +206,8 @@ export const jobEventSchema = z.discriminatedUnion('type', [
     type: z.literal('stage-ended'),
     stage: count,
     /**
-     * `done`: all its tasks are. `skipped`: nothing ran, since its map outputs were there or nobody needed them. `enough`: the
-     * job was done before its last tasks. `stopped`: the job failed or was cancelled.
+     * `done`: all tasks finished. `skipped`: its map outputs already existed or were not needed. `enough`: the job
+     * finished without the remaining tasks. `stopped`: the job failed or was cancelled.
      */
     outcome: z.enum(['done', 'skipped', 'enough', 'stopped']),
     durationMs: amount,
@@ -219,11 +221,11 @@ export const jobEventSchema = z.discriminatedUnion('type', [
     ...attempt,
     type: z.literal('task-ended'),
     /**
-     * `cancelled`: another attempt was first, or the job was over. `lost`: its executor is. `fetch-failed`: an input was lost, and
-     * is made again. `worker-died`: it took its thread with it. `returned`: it had not begun there, and went elsewhere.
+     * `cancelled`: another attempt won, or the job ended. `lost`: its executor was lost. `fetch-failed`: an input was
+     * lost and is recomputed. `worker-died`: it killed its worker. `returned`: it was recalled before it started.
      */
     outcome: z.enum(['done', 'failed', 'fetch-failed', 'worker-died', 'cancelled', 'lost', 'returned']),
-    /** From handing it out to hearing of its end: includes waiting at the executor. Zero of what an earlier leader began. */
+    /** From launch to report, including queueing at the executor. Zero for attempts of earlier leaders. */
     leaderMs: amount,
     figures: taskFigures.exactOptional(),
     code: z.string().exactOptional(),
@@ -233,28 +235,28 @@ export const jobEventSchema = z.discriminatedUnion('type', [
     /** What a failed attempt was reading: a file, and where known a place in it, such as `line 17`. */
     at: z.object({ path: z.string(), line: z.string().exactOptional() }).exactOptional(),
   }),
-  /** A second attempt beside one that takes long. */
+  /** A speculative attempt was launched for a straggler that runs on the peer `besides`. */
   z.object({ ...base, ...attempt, type: z.literal('speculated'), besides: z.string(), ranMs: amount }),
   z.object({
     ...base,
     ...attempt,
     type: z.literal('fetch-failed'),
-    /** The map output that could not be had: of which shuffle node, which partition, from whom. */
+    /** The unavailable map output: its shuffle node, map partition and holder. */
     node: count,
     map: count,
     from: z.string(),
     code: z.string(),
   }),
-  /** The requester could not fetch a result where it was sealed: it is made again. */
+  /** The requester could not fetch a sealed result, so it is recomputed. */
   z.object({ ...base, type: z.literal('result-lost'), partition: count, peer: z.string() }),
   /** The attempts of this job that ran there are lost. */
   z.object({ ...base, type: z.literal('executor-lost'), peer: z.string(), attempts: count }),
   z.object({ ...base, type: z.literal('executor-joined'), peer: z.string(), workers: count }),
-  /** A map output came out different when it was made again: this stage, which reads it, starts again whole. */
+  /** A recomputed map output differs from the original, so this stage, which reads it, restarts. */
   z.object({ ...base, type: z.literal('nondeterministic'), stage: count, shuffle: z.string() }),
   /**
-   * What an attempt wrote with console.log and the like: the text while it runs (`printed`, with counts of 0), and at its
-   * end the number of lines, and of those that were not shown.
+   * Console output of an attempt. While it runs, events have the text in `printed` and counts of 0. A final event
+   * counts the forwarded and the suppressed lines.
    */
   z.object({
     ...base,
@@ -264,20 +266,20 @@ export const jobEventSchema = z.discriminatedUnion('type', [
     suppressed: count,
     printed: z.array(printedLine).exactOptional(),
   }),
-  /** So many events of tasks were not kept from here on: the job has more than its log takes. */
+  /** The number of task events dropped because the job's event log is full. */
   z.object({ ...base, type: z.literal('events-dropped'), events: count }),
 ])
 
 export type JobEvent = z.infer<typeof jobEventSchema>
 export type JobEventOf<Type extends JobEvent['type']> = Extract<JobEvent, { type: Type }>
 
-/** The event, when it is one that this version knows. */
+/** Returns undefined unless the value is an event that this version knows. */
 export function asJobEvent(value: unknown): JobEvent | undefined {
   const parsed = jobEventSchema.safeParse(value)
   return parsed.success ? parsed.data : undefined
 }
 
-/** Events of JSON lines; what is no event, such as a line cut short by a crash, is left out. */
+/** Parses JSON lines. Skips invalid ones, such as a line truncated by a crash. */
 export function parseJobEvents(text: string): JobEvent[] {
   const events: JobEvent[] = []
   for (const line of text.split('\n')) {
@@ -294,7 +296,6 @@ export function parseJobEvents(text: string): JobEvent[] {
   return events
 }
 
-/** In the order of what happened: leaders' terms, and within each the order in which it said them. */
 export function compareJobEvents(left: JobEvent, right: JobEvent): number {
   return left.term - right.term || left.seq - right.seq
 }

@@ -17,7 +17,7 @@ import type { InheritedWork, SchedulerEffect, SchedulerEvent } from '../schedule
 import { StageFigures } from './stage-figures.ts'
 import { attemptKey, type TaskId } from '../plan/task.ts'
 
-/** What the scheduler does not know of a job, but whoever looks on wants to. */
+/** Job metadata that events need and the scheduler does not. */
 export interface AnnouncedJob {
   jobId: string
   name: string
@@ -29,14 +29,14 @@ export interface AnnouncedJob {
   stages: PlannedStage[]
   query?: QueryPlan
   former?: FormerLeader
-  /** Of a resumed job: asked once, when the scheduler has taken it. */
+  /** Set for a resumed job. Called once, after the scheduler has accepted it. */
   inherited?: () => InheritedWork
 }
 
 export interface TraceTime {
-  /** The clock of the scheduler: for durations. */
+  /** The scheduler's clock, for durations. */
   nowMs: number
-  /** The wall clock: for people. */
+  /** The wall clock, for timestamps. */
   epochMs: number
 }
 
@@ -44,9 +44,8 @@ interface Attempt {
   id: TaskId
   peer: string
   startedMs: number
-  /** By the wall clock, as in its `task-started`. Absent if an earlier leader handed it out. */
+  /** Wall-clock time of its `task-started`. Absent if an earlier leader launched it. */
   handedMs?: number
-  /** Its task has had another one before. */
   isRetry: boolean
 }
 
@@ -54,7 +53,7 @@ interface TracedStage {
   readonly plan: PlannedStage
   state: 'waiting' | 'running' | 'ended'
   startedMs: number
-  /** Attempts under way. */
+  /** The number of running attempts. */
   running: number
   figures: StageFigures
   /** Tasks that were done when this leader took the job over. */
@@ -66,32 +65,32 @@ interface TracedJob {
   readonly announced: AnnouncedJob
   readonly startedMs: number
   readonly stages: readonly TracedStage[]
-  /** Task → its attempts under way, mostly one. */
+  /** Running attempts by `taskKey`, usually one. */
   readonly running: Map<number, Attempt[]>
-  /** Peers that were given something. */
+  /** Executors that were assigned tasks. */
   readonly peers: Set<string>
-  /** Attempts of earlier leaders whose end was told, so that it is told once. */
+  /** Deduplicates `task-ended` for attempts of earlier leaders. */
   readonly told: Set<string>
   /** Tasks that have had an attempt under this leader. */
   readonly begun: Set<number>
-  /** Since when it is done: what its last attempts did may be reported a moment later. */
+  /** When the job finished. Its last task reports may arrive slightly later. */
   doneMs: number | undefined
-  /** Its requester has all it wants of it. */
+  /** The requester closed the job, possibly before all tasks ran. */
   isClosed: boolean
   isForgotten: boolean
   ended: boolean
   started: number
   retried: number
   seq: number
-  /** Events of tasks that are kept, and those left out since that was last said. */
+  /** Task events emitted, and those dropped since the last `events-dropped`. */
   taskEvents: number
   dropped: number
-  /** Made when a task prints. */
+  /** Created when a task first prints. */
   output?: OutputBudget
 }
 
 type Ended = JobEventOf<'task-ended'>
-/** An event as a job's own code makes it. */
+/** An event without the fields that `#emit` adds. */
 type Unstamped = JobEvent extends infer Event
   ? Event extends JobEvent
     ? Omit<Event, 'v' | 'jobId' | 'term' | 'seq' | 'timeMs'>
@@ -99,15 +98,15 @@ type Unstamped = JobEvent extends infer Event
   : never
 
 /**
- * Tells what happens to jobs, from what the scheduler was told and what it wanted done. Pure, and beside the scheduler, which
- * goes on the same whether or not anybody looks. One for each term, like the scheduler: what an earlier leader's events
- * said is in that one's log.
+ * Derives job events from the scheduler's inputs and effects. It is pure, and never influences the scheduler. Each term
+ * has its own tracer; the events of an earlier term are in that leader's event log.
  *
- * Reviewer's checklist:
- * - `#announced`: removed by the job-submitted event that follows in the same step.
- * - `#jobs`: removed by the forget-job effect, which ends every job; of one that is done, once its last attempts were heard of.
- * - `#early`: removed by job-submitted, or when nobody has sent the plan in time.
- * - in a job, `told` and `begun` are bounded by its tasks, `running` by what runs.
+ * What bounds each collection:
+ * - `#announced`: removed by the job-submitted event of the same step.
+ * - `#jobs`: removed by the forget-job effect, which ends every job. A finished job first waits for its last task
+ *   reports.
+ * - `#early`: removed by job-submitted, or when the plan does not arrive in time.
+ * - In a job, `reportedEnds` and `begun` are bounded by its tasks, `running` by its running attempts.
  */
 export class JobTracer {
   readonly #term: number
@@ -115,7 +114,7 @@ export class JobTracer {
   readonly #jobs = new Map<string, TracedJob>()
   readonly #early = new EarlyReports()
   #events: JobEvent[] = []
-  /** Stages of which the last task may have ended in this step. */
+  /** Stages whose last task may have ended in this step. */
   #maybeFinished: { job: TracedJob; stage: TracedStage }[] = []
   #nowMs = 0
   #epochMs = 0
@@ -124,12 +123,12 @@ export class JobTracer {
     this.#term = options.term
   }
 
-  /** The job that the next `job-submitted` is about. */
+  /** Registers the metadata for the next `job-submitted`. */
   announce(job: AnnouncedJob): void {
     this.#announced.set(job.jobId, job)
   }
 
-  /** What this step of the scheduler means, in order. */
+  /** Returns the job events for one scheduler step, in order. */
   trace(
     events: readonly SchedulerEvent[],
     effects: readonly SchedulerEffect[],
@@ -148,7 +147,7 @@ export class JobTracer {
       }
     }
     this.#endFinishedStages()
-    // After the tasks that end with it, whatever the order of the effects.
+    // A job ends after its tasks, whatever the order of the effects.
     for (const effect of effects) {
       if (effect.type === 'job-failed') this.#onFailed(effect.jobId, effect.error)
       if (effect.type === 'forget-job') this.#onForgotten(effect.jobId)
@@ -181,7 +180,7 @@ export class JobTracer {
     return this.#events
   }
 
-  /** The last that this leader has to say: of jobs that are done nothing more is awaited. */
+  /** Call when the term ends. Ends finished jobs without waiting for late task reports. */
   finish({ nowMs, epochMs }: TraceTime): JobEvent[] {
     this.#events = []
     this.#nowMs = nowMs
@@ -202,13 +201,13 @@ export class JobTracer {
     return { ...stamp, type: 'job-ended', status, durationMs: 0, started: 0, retried: 0 }
   }
 
-  /** It is done, and what its last attempts did is still awaited. */
+  /** Whether the job is done but still waits for its last task reports. */
   isEnding(jobId: string): boolean {
     const job = this.#jobs.get(jobId)
     return job?.doneMs !== undefined && !job.ended
   }
 
-  /** Nothing but its progress, which is said and not kept. */
+  /** Builds a transient progress event, which uses up no sequence number. */
   progress(effect: Extract<SchedulerEffect, { type: 'progress' }>, epochMs: number): JobEvent | undefined {
     const job = this.#jobs.get(effect.jobId)
     if (job === undefined) return undefined
@@ -253,7 +252,7 @@ export class JobTracer {
     const announced = this.#announced.get(jobId)
     this.#announced.delete(jobId)
     if (announced === undefined || this.#jobs.has(jobId)) return
-    // It has ended, and the plan came once more.
+    // A late resubmission of a job that has ended.
     if (effects.some(effect => effect.type === 'forget-job' && effect.jobId === jobId)) return
     const stages = announced.stages.map(plan => ({
       plan,
@@ -288,7 +287,7 @@ export class JobTracer {
     else this.#takeOver(job, { type: 'job-started', ...said }, inherited())
   }
 
-  /** Tells what is left of the work under earlier leaders, and what ended while nobody led. */
+  /** Emits the work recovered from earlier leaders, and the attempts that ended during the failover. */
   #takeOver(job: TracedJob, started: Extract<Unstamped, { type: 'job-started' }>, work: InheritedWork): void {
     const reports = this.#early.take(job.jobId).filter(({ id }) => id.stage < job.stages.length)
     const byKey = new Map([...work.running, ...reports].map(each => [attemptKey(each.id), each]))
@@ -349,7 +348,7 @@ export class JobTracer {
   }
 
   #beginStage(job: TracedJob, stage: TracedStage): void {
-    // What it reads is all there, so whatever makes that is over, or has never had to begin.
+    // All its inputs exist, so each ancestor has finished or was skipped.
     for (const parent of ancestors(job, stage)) {
       if (parent.state === 'waiting') this.#endStage(job, parent, 'skipped')
       else if (parent.state === 'running' && parent.running === 0) this.#endStage(job, parent, 'done')
@@ -368,7 +367,7 @@ export class JobTracer {
     if (job === undefined || job.ended || job.stages[id.stage] === undefined) return
     const attempt = this.#take(job, id)
     if (attempt === undefined) {
-      // Told before, or cancelled; of an earlier leader's attempts only that can be known.
+      // In this term it is a duplicate, or was cancelled. For earlier terms only duplicates can be detected.
       const key = attemptKey(id)
       if (id.term === this.#term || job.told.has(key)) return
       job.told.add(key)
@@ -403,7 +402,7 @@ export class JobTracer {
     else job.begun.delete(taskKey(id))
   }
 
-  /** Second attempts are cancelled by then. Of a stage that runs again each round ends when nothing of it runs. */
+  /** Call after speculative attempts are cancelled. Each rerun of a stage ends when it has no running attempt. */
   #endFinishedStages(): void {
     for (const { job, stage } of this.#maybeFinished) {
       const isFinished = stage.figures.finished === stage.plan.tasks && stage.running === 0
@@ -438,7 +437,7 @@ export class JobTracer {
     this.#sayEnd(job, { type: 'task-ended', ...this.#named(id, attempt.peer), leaderMs, outcome })
   }
 
-  /** The attempt, which is over now; undefined when it was before, or this leader never knew that it ran. */
+  /** Removes and returns a running attempt. Returns undefined if it is unknown or has already ended. */
   #take(job: TracedJob, id: TaskId): Attempt | undefined {
     const key = taskKey(id)
     const attempts = job.running.get(key)
@@ -459,7 +458,7 @@ export class JobTracer {
     job.isClosed = events.some(event => event.type === 'job-closed' && event.jobId === jobId)
   }
 
-  /** Jobs that are done, once all their attempts are heard of, or when that takes too long. */
+  /** Ends finished jobs once all their attempts are reported, or after `lateMs`. */
   #endDone(lateMs: number): void {
     for (const job of this.#jobs.values()) {
       if (job.doneMs === undefined || job.ended) continue
@@ -525,7 +524,7 @@ export class JobTracer {
   }
 
   #sayEnd(job: TracedJob, ended: Omit<Ended, 'v' | 'jobId' | 'term' | 'seq' | 'timeMs'>): void {
-    // Those that went wrong are few, and what people look for: a job fails when there are many.
+    // Failures are never dropped: users look for them, and a job fails before there are many.
     if (isOrdinary(ended.outcome)) this.#sayOfTask(job, ended)
     else this.#say(job, ended)
   }
@@ -581,7 +580,7 @@ export class JobTracer {
     }
   }
 
-  /** Nothing is left when every job was forgotten. */
+  /** Checks for leaks after every job was forgotten. */
   assertEmpty(): void {
     invariant(this.#jobs.size === 0, 'jobs are left in the tracer')
     invariant(this.#announced.size === 0, 'announced jobs are left')
@@ -612,7 +611,7 @@ function asRanges(numbers: readonly number[]): [number, number][] {
   return ranges
 }
 
-/** More than a plan may have partitions. */
+/** Exceeds the partition limit of a plan. */
 const PARTITIONS = 2 ** 24
 
 function taskKey({ stage, partition }: TaskId): number {

@@ -2,19 +2,19 @@ import type { QueryPlan } from '../plan/query-trace.ts'
 import type { JobEvent, JobEventOf, PlannedStage, Skew, TaskFigures } from './job-event.ts'
 import { isOrdinary } from './task-outcome.ts'
 
-/** A job as its events show it, from the first to the last that is known. */
+/** The state of a job, folded from its events. */
 export interface JobView {
   jobId: string
   name: string
   action: string
   requester: string
-  /** Undefined while nobody has said that it began. */
+  /** Undefined until an event says that the job started or ended. */
   status: 'running' | 'done' | 'failed' | 'cancelled' | undefined
   error: { code: string; message: string } | undefined
-  /** Wall clock of the leader that saw it begin, and end. */
+  /** By the wall clock of the leader at the time. */
   startedMs: number | undefined
   endedMs: number | undefined
-  /** Who led it, the first first. */
+  /** Oldest first. */
   leaders: { peer: string; term: number; sinceMs: number }[]
   /** The query whose step it runs. */
   query?: QueryPlan
@@ -22,18 +22,18 @@ export interface JobView {
   peers: PeerView[]
   /** Finished attempts that took longest, the slowest first. */
   slowest: FinishedTask[]
-  /** Attempts that went wrong, the latest last; `failed` counts them all. */
+  /** The most recent failed attempts, oldest first. `failed` counts all of them. */
   failures: JobEventOf<'task-ended'>[]
   failed: number
-  /** Attempts under way by the last event. */
+  /** Attempts still running as of the last event. */
   running: Span[]
-  /** Every attempt of which begin and end are known, in order of their ends: for a timeline. */
+  /** The timeline: every attempt with a known start and end, ordered by end. */
   spans: Span[]
-  /** What happened beside: executors that came and went, lost inputs and results, second attempts. */
+  /** Other notable events: executors that joined or were lost, lost inputs and results, speculation. */
   notes: JobEvent[]
   outputLines: number
   outputSuppressed: number
-  /** Events that were not kept, said; and numbers missing between those that are there. */
+  /** The number of events that the leader dropped, and gaps in the sequence numbers. */
   dropped: number
   gaps: { term: number; after: number; before: number }[]
 }
@@ -56,7 +56,7 @@ export interface StageSums {
 
 export interface StageView extends PlannedStage {
   state: StageState
-  /** Attempts: begun, under way, come to a good end (tasks, not attempts), begun again, gone wrong. */
+  /** `done` counts tasks. The other four count attempts. */
   started: number
   running: number
   done: number
@@ -77,7 +77,7 @@ export interface PeerView {
   done: number
   failed: number
   lost: number
-  /** Time of its finished attempts, together. */
+  /** Total duration of its finished attempts. */
   taskMs: number
   inBytes: number
   inRecords: number
@@ -100,14 +100,14 @@ export interface Span {
   attempt: number
   peer: string
   speculative: boolean
-  /** Its task had had another attempt before. */
+  /** Its task had an earlier attempt. */
   isRetry: boolean
   startedMs: number
   endedMs: number | undefined
   outcome: JobEventOf<'task-ended'>['outcome'] | undefined
 }
 
-/** Hears of each attempt that has ended, with the event that says so, if there is one. */
+/** Called for each ended attempt, with its `task-ended` event if there is one. */
 export type SpanListener = (span: Span, ended?: JobEventOf<'task-ended'>) => void
 
 const SLOWEST_MAX = 10
@@ -115,19 +115,19 @@ const FAILURES_MAX = 20
 const NOTES_MAX = 50
 
 /**
- * Reads the events of one job, in order, and can be asked for what they come to at any time.
- * The page runs it in the browser, so this file imports no schemas.
+ * Folds the ordered events of one job into a `JobView`. The web UI runs it in the browser, so this file imports no
+ * schemas.
  */
 export class JobViewer {
   readonly #view: JobView
   readonly #running = new Map<string, Span>()
   readonly #peers = new Map<string, PeerView>()
-  /** Stage → what its tasks did, by the leader that heard of it. */
+  /** Task metrics, keyed by stage and term. */
   readonly #sums = new Map<string, { sums: StageSums; isWhole: boolean }>()
   readonly #times = new Map<number, number[]>()
   readonly #doneTasks = new Set<string>()
   readonly #begunTasks = new Set<string>()
-  /** Stage → when it began under the present leader, while it runs. */
+  /** For each running stage, when it started under the current leader. */
   readonly #since = new Map<number, number>()
   readonly #onSpan: SpanListener | undefined
   #last: JobEvent | undefined
@@ -241,15 +241,15 @@ export class JobViewer {
     if (event.query !== undefined) view.query = event.query
     view.startedMs ??= timeMs
     view.leaders.push({ peer: leader, term, sinceMs: timeMs })
-    // Planning is deterministic: the stages are those of the leader before. Its attempts are adopted or begun again.
+    // Planning is deterministic, so the stages equal the previous leader's. Its attempts are adopted or rerun.
     for (const planned of event.stages) Object.assign(this.#stage(planned.id), planned)
-    // A leader tells only how long a stage ran under itself.
+    // A leader reports only the time that a stage ran in its own term.
     for (const [id, sinceMs] of this.#since) this.#stage(id).durationMs += Math.max(0, timeMs - sinceMs)
     this.#since.clear()
     this.#onFound(event)
   }
 
-  /** Nobody tells the ends of attempts that died with a leader, or of those whose reports did. */
+  /** Ends the attempts that will get no `task-ended`, because they or their reports died with a leader. */
   #onFound({ found, former, term, timeMs }: JobEventOf<'job-started'>): void {
     if (found === undefined) return
     const there = new Set<string>()
@@ -267,7 +267,7 @@ export class JobViewer {
       const isDone = there.has(`${span.stage}.${span.partition}`)
       this.#endUntold(key, span, isDone ? 'done' : 'lost', former?.heardMs ?? timeMs)
     }
-    // The events of their beginnings are with the former leader, or it had not written them yet.
+    // Their `task-started` events are on the former leader's disk, or were never written.
     for (const attempt of goingOn.values())
       this.#onTaskStarted({ ...attempt, term, timeMs: former?.heardMs ?? timeMs, speculative: false })
   }
@@ -306,7 +306,7 @@ export class JobViewer {
 
   #onStageEnded({ stage: id, term, outcome, durationMs, totals, skew }: JobEventOf<'stage-ended'>): void {
     const stage = this.#stage(id)
-    // One that ran under the leader before is not skipped because the next finds it done.
+    // A new leader reports a stage that finished under its predecessor as skipped.
     if (outcome !== 'skipped' || stage.started + stage.done === 0) stage.state = outcome
     else stage.state = 'done'
     stage.durationMs += durationMs
@@ -377,7 +377,7 @@ export class JobViewer {
 
   #addSums(key: string, figures: TaskFigures): void {
     const known = this.#sums.get(key)
-    // The stage runs again: it will be summed up anew at its end.
+    // If the stage is rerunning, its next `stage-ended` replaces these sums.
     const sums = known?.sums ?? noSums()
     for (const name of SUMMED) sums[name] += figures[name]
     sums.peakBytes = Math.max(sums.peakBytes, figures.peakBytes)
@@ -403,7 +403,7 @@ export class JobViewer {
   }
 
   #stage(id: number): StageView {
-    // Also when the beginning of the job is not there.
+    // The `job-started` event may be missing.
     for (let next = this.#view.stages.length; next <= id; next++) this.#view.stages.push(emptyStage(next))
     return this.#view.stages[id]!
   }
@@ -420,7 +420,7 @@ export class JobViewer {
   }
 }
 
-/** What the events of one job, in order, come to. */
+/** Folds the ordered events of one job into a view. */
 export function viewJob(jobId: string, events: Iterable<JobEvent>): JobView {
   const viewer = new JobViewer(jobId)
   for (const event of events) viewer.add(event)

@@ -13,9 +13,9 @@ interface Finished {
 
 const MEASURES = ['records', 'bytes', 'time'] as const
 
-/** What the finished tasks of one stage did, all together and one beside the other. */
+/** Aggregates the metrics of a stage's finished tasks, and detects skew. */
 export class StageFigures {
-  /** One for each partition: the latest, where it was computed again. */
+  /** The latest attempt of each partition. */
   readonly #finished = new Map<number, Finished>()
   readonly #sums = noSums()
 
@@ -27,7 +27,7 @@ export class StageFigures {
     return this.#finished.has(partition)
   }
 
-  /** What was computed again is work done again: sums count both. */
+  /** A recomputed partition counts twice in the sums. */
   add(partition: number, figures: TaskFigures): void {
     const { inRecords: records, durationMs: time, largestGroup, largestKey } = figures
     const bytes = figures.inBytes + figures.shuffleReadBytes
@@ -51,7 +51,7 @@ export class StageFigures {
     return { ...this.#sums, taskMsMedian: medianOf(times), taskMsMax: times.at(-1) ?? 0 }
   }
 
-  /** Partitions far above the median, the worst first, each for what it has most too much of. */
+  /** Partitions far above the median, worst first, each with its most skewed measure. */
   skew(): Skew[] {
     if (this.#finished.size < JOB_EVENTS.skewTasksMin) return []
     const all = [...this.#finished.values()]
@@ -62,7 +62,7 @@ export class StageFigures {
         const times = value / Math.max(1, median)
         if (times < JOB_EVENTS.skewTimes || value < LEAST[of]) continue
         const known = worst.get(partition)
-        // Time follows from the others: it is the reason only where nothing else is.
+        // Time follows from records and bytes, so it is reported only if neither is skewed.
         if (known !== undefined && (of === 'time' || known.times >= times)) continue
         const key = largestKey === undefined ? {} : { largestKey }
         worst.set(partition, { partition, of, value, median, times: round(times), largestGroup, ...key })

@@ -5,10 +5,10 @@ import type { PlannedStage } from './job-event.ts'
 import type { Plan, PlanNode } from '../plan/plan.ts'
 import type { JobSpec } from '../scheduler/scheduler-types.ts'
 
-/** More operators are left out in the middle. */
+/** Longer labels are elided in the middle. */
 const OPERATORS_MAX = 6
 
-/** The stages of a job for those who look on: what each runs through, source first. */
+/** Describes the stages of a job for its `job-started` event. */
 export function plannedStages(plan: Plan, spec: Pick<JobSpec, 'stages' | 'keptAt'>): PlannedStage[] {
   let readsLeft: number = JOB_EVENTS.readsMax
   return spec.stages.map(stage => {
@@ -39,7 +39,7 @@ function filesRead(nodes: readonly PlanNode[], filesMax: number): NonNullable<Pl
   return Array.from(counts, ([path, partitions]) => ({ path, partitions }))
 }
 
-/** Gives a path once for each partition that reads of it. */
+/** Yields a path once for each partition that reads it. */
 function* pathsRead(node: PlanNode): Generator<string, undefined> {
   if (node.op === 'textFile')
     for (const split of node.splits)

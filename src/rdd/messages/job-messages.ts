@@ -37,7 +37,7 @@ export const submitJob = message({
     over: z.array(z.string()).max(JOBS.overMax).exactOptional(),
     /** The last progress that the requester was told: tasks that ran again, and for each stage those that had begun. */
     earlier: z.object({ retried: count, begun: z.array(count) }).exactOptional(),
-    /** Of a job that runs a step of a query. */
+    /** Set if the job runs a step of a query. */
     query: jobQuery.exactOptional(),
     queryPlan: queryPlan.exactOptional(),
   }),

@@ -27,7 +27,7 @@ export interface Stage {
 export interface TaskId {
   stage: number
   partition: number
-  /** From 0, for each term anew. */
+  /** Counts from 0 in each term. */
   attempt: number
   term: number
 }

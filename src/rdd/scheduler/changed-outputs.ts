@@ -4,8 +4,9 @@ import type { SchedulerBooks } from './state/scheduler-books.ts'
 import type { TaskId } from '../plan/task.ts'
 
 /**
- * A map output that was lost may come out different when it is made again: user code that uses time, chance or outside state.
- * Whatever was computed from the old one is computed again, so that a result never mixes both.
+ * Handles indeterminate stages. A recomputed map output may differ from the lost one if user code depends on time,
+ * randomness or external state. Everything derived from the old output is then rolled back, so that no result mixes
+ * both.
  */
 export class ChangedOutputs {
   readonly #books: SchedulerBooks
@@ -17,15 +18,15 @@ export class ChangedOutputs {
   }
 
   /**
-   * The attempt read map outputs that have changed since. Its report may come all the same, late or a second time, or its
-   * output be found at a peer that comes back.
+   * Whether the attempt read map outputs that have since changed. Its output may still turn up, in a late or duplicate
+   * report or in the inventory of a returning peer.
    */
   isStale(jobId: string, id: TaskId): boolean {
     const staleBelow = this.#books.jobs.get(jobId)?.task(id)?.staleBelow
     return staleBelow !== undefined && (id.term !== this.#books.term || id.attempt < staleBelow)
   }
 
-  /** Stages that read the shuffle begin again, and those that read theirs. */
+  /** Restarts the stages that read the shuffle, transitively. */
   restartReaders(shuffle: string, seen = new Set<string>()): void {
     if (seen.has(shuffle)) return
     seen.add(shuffle)

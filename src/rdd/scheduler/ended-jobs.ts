@@ -7,11 +7,11 @@ interface Ended {
   error: WireError | undefined
 }
 
-/** Jobs that do not begin again under this leader, though their plans may come once more, from a slow retry. */
+/** Tombstones, so that a late resubmission does not restart a job that ended under this leader. */
 export class EndedJobs {
   readonly #jobs = new Map<string, Ended>()
 
-  /** Its first end counts. Beyond `endedMax` the oldest is forgotten. */
+  /** The first end wins. Beyond `endedMax` the oldest entry is evicted. */
   add(jobId: string, ended: Ended): void {
     if (this.#jobs.has(jobId)) return
     this.#jobs.set(jobId, ended)

@@ -5,7 +5,10 @@ import type { Task } from './state/task-state.ts'
 import { DUCKDB_PACKAGE } from '../plan/fragment.ts'
 import type { TaskId } from '../plan/task.ts'
 
-/** What a task meets while leaders change or peers die, as when it stores a part file: neither its own fault nor its peer's. */
+/**
+ * Errors caused by failovers and dying peers, for example while storing a part file. Neither task nor executor is
+ * blamed.
+ */
 const MESH_TROUBLE: ReadonlySet<ErrorCode> = new Set([
   'NO_QUORUM',
   'NOT_LEADER',
@@ -16,7 +19,7 @@ const MESH_TROUBLE: ReadonlySet<ErrorCode> = new Set([
   'UNREACHABLE',
   'CONNECTION_LOST',
   'TIMEOUT',
-  // That copy is gone with the attempt; the next one reads another, or computes it.
+  // The damaged cache entry is dropped. The next attempt reads another replica or recomputes it.
   'KEPT_DAMAGED',
 ])
 
@@ -27,7 +30,9 @@ export interface TaskFailure {
   outcome: Extract<EndedOutcome, { type: 'failed' | 'worker-died' }>
 }
 
-/** Notes at the task how an attempt failed. What its job ends with; undefined when the task is tried again. */
+/**
+ * The retry policy. Records the failure on the task, and returns the error that fails the job, or undefined to retry.
+ */
 export function fatalError(task: Task, failure: TaskFailure, executors: number): WireError | undefined {
   const { id, peer, outcome } = failure
   const { error } = outcome
@@ -58,7 +63,7 @@ function afterWorkerDeath(
   error: WireError,
 ): WireError | undefined {
   task.workersKilled.push(peer)
-  // Its peer has tried it again where nothing else was in the way, and with the memory of all workers.
+  // For these two, the executor has already retried the task in isolation, with the memory of all workers.
   if (error.code === 'TASK_POISON') return error
   if (error.code === 'TASK_OOM')
     return { ...error, message: `partition ${partition} of stage ${stage}: ${error.message}` }
@@ -73,7 +78,7 @@ function afterWorkerDeath(
   }
 }
 
-/** The same failure, as the user sees it, wherever it happened. */
+/** Compares the user-visible errors, ignoring where they occurred. */
 function isSame(a: WireError, b: WireError): boolean {
   return a.code === b.code && textOf(a) === textOf(b)
 }

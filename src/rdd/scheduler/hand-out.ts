@@ -9,9 +9,9 @@ import { TaskBatches } from './task-batches.ts'
 
 interface Queue {
   job: JobState
-  /** Looked at once: rooms only fill up meanwhile, so what had no place near will not get one. */
+  /** One pass suffices: capacity only shrinks during a round, so a task without a local executor will not get one. */
   waiting?: Iterator<Waiting>
-  /** Those looked at that have no place near their input. */
+  /** Visited tasks whose preferred executors are full. */
   elsewhere: Waiting[]
   running: number
 }
@@ -19,9 +19,9 @@ interface Queue {
 interface Round {
   peers: readonly string[]
   roomOf: RoomOf
-  /** For tasks whose kept input is there: no less. */
+  /** For tasks whose input the executor caches. At least `capacityOf`. */
   keptRoomOf: RoomOf
-  /** For tasks that were called back, where their input is: no more. */
+  /** For recalled tasks at their preferred executor. At most `capacityOf`. */
   returnedRoomOf: RoomOf
   nowMs: number
 }
@@ -29,11 +29,14 @@ interface Round {
 type RoomOf = (executor: ExecutorRoom) => number
 
 interface HandOutPorts extends SchedulerBooks {
-  /** The task has no room where its kept input is, and is not to begin elsewhere yet. */
+  /** Delay scheduling: whether the task should keep waiting for the busy executor that caches its input. */
   waitsForKept: (job: JobState, waiting: Waiting, nowMs: number) => boolean
 }
 
-/** Gives waiting tasks of needed stages to executors with room, the job with the fewest running tasks first. */
+/**
+ * Assigns pending tasks to executors with free capacity. Scheduling is fair: the job with the fewest running tasks goes
+ * first.
+ */
 export class HandOut {
   readonly #ports: HandOutPorts
   #resourceTurns = 0
@@ -60,13 +63,12 @@ export class HandOut {
     }
     const effects: SchedulerEffect[] = []
     if (near.length > 0) {
-      // Nowhere else than at the leader.
       const peers = executors.peers.filter(peer => peer === self)
       const roomOf = roomAt(SCHEDULER.unknownDepthMax)
       effects.push(...this.#empty(near, { peers, roomOf, keptRoomOf: roomOf, returnedRoomOf: roomOf, nowMs }))
     }
     if (waitingTotal > 0) {
-      // With one GPU, no job that waits for it runs a task. They take turns.
+      // Jobs that wait for a single GPU all run zero tasks, so the tie is broken round-robin.
       queues.sort((a, b) => a.job.resourceTurn - b.job.resourceTurn)
       const depth = this.#queueDepth(queues, waitingTotal)
       const farDepth = Math.max(depth, this.#farDepth(queues, waitingTotal, depth))
@@ -89,7 +91,7 @@ export class HandOut {
     return room
   }
 
-  /** Until all are, or nobody has room. */
+  /** Assigns tasks until the queues are empty or all executors are full. */
   #empty(queues: Queue[], round: Round): SchedulerEffect[] {
     const batches = new TaskBatches(this.#ports)
     let room = this.#roomFor(round.peers, round.keptRoomOf)
@@ -110,9 +112,9 @@ export class HandOut {
   }
 
   /**
-   * Tasks an executor holds per worker. One keeps long tasks balanced; many short ones want a queue at the executor, so
-   * that a worker never waits for the leader: about a quarter of the remaining work each, at most `queueDepthMax`. Where
-   * the sessions that wait had only tiny tasks of late, all of it at once, as long as that is done in `queueMs`.
+   * Tasks assigned per worker. A depth of one balances long tasks. Short tasks queue at the executor, so that no worker
+   * waits for the leader: about a quarter of its share of the pending tasks, at most `queueDepthMax`. If recent tasks
+   * of these sessions were tiny, a worker gets as much of its share as it can finish in `queueMs`.
    */
   #queueDepth(queues: readonly Queue[], waiting: number): number {
     const { workers } = this.#ports.executors
@@ -123,7 +125,7 @@ export class HandOut {
     return Math.max(1, Math.min(depthMax, share), Math.min(queueDepthMax, quick))
   }
 
-  /** Between far peers a worker needs further tasks, for the time until the leader can send more; an even share at most. */
+  /** With high latency, a worker needs extra tasks to cover the round trips to the leader, up to an even share. */
   #farDepth(queues: readonly Queue[], waiting: number, depth: number): number {
     const { executors } = this.#ports
     const paceMs = this.#paceMs(queues)
@@ -133,23 +135,23 @@ export class HandOut {
     return Math.min(depth + ahead, evenShare, SCHEDULER.queueDepthMax)
   }
 
-  /** Tasks whose input an executor keeps would wait for it in any case: they may as well wait there. */
+  /** Tasks wait for the executor that caches their input anyway, so they may queue there. */
   #keptDepth(queues: readonly Queue[]): number {
     if (!queues.some(({ job }) => job.readsKept)) return 0
     return Math.min(SCHEDULER.queueDepthMax, this.#doneIn(SCHEDULER.keptQueueMs, queues))
   }
 
-  /** Tasks that a worker does in that time. */
+  /** How many tasks a worker finishes in `ms`. */
   #doneIn(ms: number, queues: readonly Queue[]): number {
     return Math.floor(ms / this.#paceMs(queues))
   }
 
-  /** How long a task of the slowest of the sessions takes. */
+  /** The estimated task duration of the slowest session. */
   #paceMs(queues: readonly Queue[]): number {
     return Math.max(...queues.map(({ job }) => this.#ports.sessions.paceMs(job.spec.session)))
   }
 
-  /** A task with a place near its input if there is one, else any task with any place; those without wait. */
+  /** Picks a task and its executor, preferring data-local placements. */
   #nextOf(
     queue: Queue,
     { peers, roomOf, keptRoomOf, returnedRoomOf, nowMs }: Round,
@@ -158,7 +160,7 @@ export class HandOut {
     const { job, elsewhere } = queue
     const suited = (some: readonly string[], stage: Stage): readonly string[] =>
       withoutSlowPeers(this.#ports, some, { job, stage, nowMs })
-    // Otherwise all tasks of a stage would be looked through for the room of a slow peer that none may take.
+    // Avoids scanning a whole stage when only slow peers, which it may not use, have capacity.
     const isOpen = (stage: Stage): boolean =>
       executors.hasFree(stage.resources, roomOf) &&
       (this.#ports.rates.slowCount === 0 ||
@@ -179,7 +181,7 @@ export class HandOut {
       const fastHolders = suited(holders, each.stage)
       // An input that only a slow peer has would cross its link, too.
       const near = kept.length > 0 ? kept : fastHolders.length > 0 ? fastHolders : holders
-      // One that was called back from there is not to wait there again.
+      // A recalled task must not queue at the same executor again.
       const nearRoomOf = each.task.returned > 0 ? returnedRoomOf : kept.length > 0 ? keptRoomOf : roomOf
       const peer = executors.roomiest(near, each.task, nearRoomOf)
       if (peer === undefined) {
@@ -206,7 +208,7 @@ export class HandOut {
   }
 }
 
-/** Room for tasks when each worker may have so many, the one that it runs among them. */
+/** The free capacity when each worker may have `depth` tasks, including the running one. */
 function roomAt(depth: number): RoomOf {
   return ({ workers, running }) => workers * depth - running.size
 }

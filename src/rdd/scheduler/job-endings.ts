@@ -5,7 +5,7 @@ import type { JobState } from './state/job-state.ts'
 import type { SchedulerBooks } from './state/scheduler-books.ts'
 import type { SchedulerEvent } from './scheduler-types.ts'
 
-/** Ends jobs: all results accepted, closed or cancelled by their requesters, failed, or left by a session that is gone. */
+/** Ends jobs on success, failure, close, cancellation, or expiry of their session. */
 export class JobEndings {
   readonly #books: SchedulerBooks
   readonly #ended = new EndedJobs()
@@ -18,7 +18,7 @@ export class JobEndings {
     return this.#ended.has(jobId)
   }
 
-  /** The plan of a job that has ended came once more. False of one that may begin. */
+  /** Rejects the resubmission of an ended job. Returns false if the job may start. */
   refuse(jobId: string): boolean {
     const ended = this.#ended.get(jobId)
     if (ended === undefined) return false
@@ -38,7 +38,7 @@ export class JobEndings {
     this.#cancelAll(job)
   }
 
-  /** The requester has all it wants, whether or not this leader was told of each result. */
+  /** The requester needs no more results, even if this leader has not seen all of them accepted. */
   close(jobId: string): void {
     const job = this.#books.jobs.get(jobId)
     if (job !== undefined && !job.finished) this.#finish(job)
@@ -61,12 +61,12 @@ export class JobEndings {
     this.#stop(job, error)
   }
 
-  /** A job that the requester had begun and does not list is over: its end was told to a leader that was none any more. */
+  /** Stops jobs that the requester started and no longer lists. Their end was sent to a deposed leader. */
   renewed({ session, jobs, begun }: Extract<SchedulerEvent, { type: 'lease-renewed' }>): void {
     const listed = new Set(jobs)
     for (const job of this.#books.jobs.values()) {
       const { jobId } = job.spec
-      // A renewal may come late, after the plans of jobs that it could not know of.
+      // A delayed renewal cannot list the jobs that were submitted after it.
       if (job.spec.session !== session || listed.has(jobId) || !(jobNumber(jobId) <= begun)) continue
       this.#stop(job, cancellation(jobId, 'its requester is done with it'))
     }
@@ -78,7 +78,7 @@ export class JobEndings {
     for (const job of jobs.values()) {
       if (job.spec.session !== session) continue
       const reason = `its requester was not heard of for ${SCHEDULER.leaseMs} ms`
-      // Not remembered as ended: a requester that was only cut off may go on where it was.
+      // No tombstone: a requester that was only partitioned away may resubmit the job.
       this.#stop(job, cancellation(job.spec.jobId, reason))
     }
     this.#ended.dropSession(session)
@@ -86,7 +86,7 @@ export class JobEndings {
     want({ type: 'forget-session', session, peers: executors.peers })
   }
 
-  /** The job does not begin again under this leader. */
+  /** Prevents the job from restarting under this leader. */
   #remember(jobId: string, error: WireError | undefined): void {
     const session = this.#books.jobs.get(jobId)?.spec.session ?? jobId.slice(0, jobId.lastIndexOf('/'))
     this.#ended.add(jobId, { session, error })
@@ -112,7 +112,7 @@ export class JobEndings {
   }
 }
 
-/** A job's place among its session's, from 1: job ids are `<session>/<number>`. NaN of anything else. */
+/** Job ids are `<session>/<number>`, counting from 1. Returns NaN for any other id. */
 function jobNumber(jobId: string): number {
   return Number(jobId.slice(jobId.lastIndexOf('/') + 1))
 }

@@ -6,8 +6,8 @@ import type { JobQuery } from '../plan/query-trace.ts'
 import { judgeReads, type ShuffleReads, type ShuffleRecord } from './shuffle-record.ts'
 
 /**
- * The part of the replicated state that knows of jobs. Attached ones are listed so that every peer can list them, not so that
- * they may run. A detached one lives by its record: whoever leads takes it from here, and goes on.
+ * The replicated job table. Attached jobs are recorded only so that every peer can list them. For a detached job the
+ * record is authoritative: each new leader resumes the job from it.
  */
 
 export type JobStatus = 'running' | 'done' | 'failed' | 'cancelled'
@@ -17,7 +17,7 @@ export interface JobRecord {
   name: string
   /** Where the program called the action, as "job.ts:12". */
   callSite?: string
-  /** Client that asked, and the peer it was attached to when the job began. */
+  /** The submitting client, and the peer it was attached to when the job started. */
   requester: string
   relay: string
   planHash: string
@@ -32,20 +32,20 @@ export interface JobRecord {
   retried?: number
   /** The query whose step it runs. */
   query?: JobQuery
-  /** It needs no client. */
+  /** Set if the job runs without a client. */
   detached?: DetachedTerms
   /** Decrypts the environment variables in its stored plan. Never listed. */
   variablesKey?: string
-  /** Until then, in log time, a result waits to be taken, or a failed save to be resumed. `age-results` postpones it. */
+  /** The log time until which a result, or the parts of a failed save, are retained. `age-results` postpones it. */
   keptUntilMs?: number
-  /** Of a detached job: rises when it is resumed, or has to compute its shuffles anew. @default 0 */
+  /** Incremented when a detached job is resumed, or must recompute its shuffles. @default 0 */
   run?: number
   /** The last run that started over, in a directory of its own. */
   partsRun?: number
   resumedMs?: number
   /** A map output changed while tasks wrote parts from it, so these may not fit each other. Only starting over helps. */
   hasMixedParts?: true
-  /** While it runs or can be resumed. */
+  /** Present while the job runs or is resumable. */
   shuffles?: ShuffleRecord
 }
 
@@ -133,12 +133,12 @@ export type JobsResult = { ok: true } | { ok: false; error: WireError }
 const MIXED =
   'a shuffle changed while its parts were written, so they may not fit each other; run the job again'
 
-/** Names a directory of the mesh, so it has no odd characters in it. */
+/** The id becomes a directory name, so its characters are restricted. */
 const DETACHED_ID = /^[0-9a-z]{1,64}\/1$/
 
 /**
- * Reviewer's checklist: `#jobs` holds what runs, whose result or parts are kept, and the last ended ones. Attached ones that run are bounded
- * by their leases, detached ones that run or are kept by `DETACHED.jobsMax`, ended ones by `JOBS.historyMax`.
+ * What bounds `#jobs`: leases for running attached jobs, `DETACHED.jobsMax` for detached jobs that run or retain
+ * output, and `JOBS.historyMax` for ended jobs.
  */
 export class Jobs implements SubMachine<JobsCommand, JobsResult> {
   readonly #jobs = new Map<string, JobRecord>()
@@ -219,7 +219,7 @@ export class Jobs implements SubMachine<JobsCommand, JobsResult> {
   #change(command: JobChange, context: ApplyContext): void {
     switch (command.type) {
       case 'job-start': {
-        // The same job from a new leader goes on; an ended one stays ended.
+        // A new leader may propose the same start again. It must not revive an ended job.
         if (this.#jobs.has(command.jobId)) break
         const { type: _, agoMs, ...fields } = command
         const startedMs = context.timeMs - agoMs
@@ -254,7 +254,7 @@ export class Jobs implements SubMachine<JobsCommand, JobsResult> {
     }
   }
 
-  /** Notes the end at the query's latest job. The first end counts. */
+  /** Records the end on the query's latest job. The first end wins. */
   #endQuery(
     { jobId, status, reason = '', agoMs = 0 }: JobChange & { type: 'job-end' },
     { timeMs }: ApplyContext,
@@ -322,7 +322,8 @@ export class Jobs implements SubMachine<JobsCommand, JobsResult> {
   #forgetOldest(): void {
     const ended = this.list().filter(job => !isHeld(job))
     while (ended.length > JOBS.historyMax) {
-      // A save may end days after it began, and whoever waits for it must still find it. Others go as on peers of 0.2.0.
+      // A save may end days after it began, and waiters must still find it. Others are evicted in start order, as old
+      // logs expect.
       const output = ended[0]?.detached?.output
       const ends =
         output?.kind === 'files' && output.ttlMs !== undefined ? ended.map(job => job.endedMs ?? 0) : [0]
@@ -331,24 +332,24 @@ export class Jobs implements SubMachine<JobsCommand, JobsResult> {
   }
 }
 
-/** Somebody still needs its record. */
+/** Whether the record is exempt from eviction. */
 function isHeld({ status, keptUntilMs }: JobRecord): boolean {
   return status === 'running' || keptUntilMs !== undefined
 }
 
-/** How long a job that has ended like this keeps its directory. */
+/** How long an ended job retains its directory. */
 function keptFor({ status, detached }: JobRecord): number | undefined {
   return status === (detached?.output.kind === 'result' ? 'done' : 'failed')
     ? detached?.output.ttlMs
     : undefined
 }
 
-/** It is a failed save whose parts are still there. */
+/** Whether the job is a failed save whose parts are retained. */
 export function isResumable({ status, keptUntilMs }: Pick<JobRecord, 'status' | 'keptUntilMs'>): boolean {
   return status === 'failed' && keptUntilMs !== undefined
 }
 
-/** Of a job that has ended. */
+/** The job must have ended. */
 export function whyNotResumable(
   job: Pick<JobRecord, 'jobId' | 'status' | 'keptUntilMs' | 'detached'>,
 ): ShoalError | undefined {

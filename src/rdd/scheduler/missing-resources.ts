@@ -23,7 +23,7 @@ export class MissingResources {
     this.#endings = endings
   }
 
-  /** Call before tasks are handed out. */
+  /** Call before assigning tasks. */
   check(nowMs: number): void {
     for (const job of this.#books.jobs.values())
       if (job.needsResources && !job.finished) this.#checkJob(job, nowMs)

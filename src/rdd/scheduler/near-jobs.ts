@@ -3,7 +3,10 @@ import type { JobState, Near } from './state/job-state.ts'
 import type { SchedulerBooks } from './state/scheduler-books.ts'
 import type { SchedulerEffect } from './scheduler-types.ts'
 
-/** Small jobs run where they are led, alone, until it shows that they are none. */
+/**
+ * Runs a new job on the leader's own executor, which saves small jobs all round trips. A job that proves large is
+ * spread.
+ */
 export class NearJobs {
   readonly #books: SchedulerBooks
 
@@ -11,7 +14,7 @@ export class NearJobs {
     this.#books = books
   }
 
-  /** The job runs here alone for a moment, unless what runs here already takes longer than that. */
+  /** Makes an eligible job leader-local, unless the leader's workers are busy with long tasks. */
   begin(job: JobState, nowMs: number): SchedulerEffect[] {
     const { self, executors } = this.#books
     const here = self === undefined ? undefined : executors.get(self)
@@ -22,13 +25,13 @@ export class NearJobs {
     return [{ type: 'wake', afterMs: SCHEDULER.nearMs }]
   }
 
-  /** It turned out to be no small job: what has not begun here is for whoever has room. */
+  /** Opens the job to all executors, and recalls its queued tasks. */
   spread(job: JobState): SchedulerEffect[] {
     const { self, executors } = this.#books
     const { jobId } = job.spec
     job.near = undefined
     const spread: SchedulerEffect = { type: 'spread', jobId }
-    // Where there is no other executor, too: other jobs would wait behind them.
+    // Recall even if this is the only executor, or other jobs would queue behind these tasks.
     const here = self === undefined ? undefined : executors.get(self)
     const ids = Array.from(here?.running.values() ?? []).flatMap(each =>
       each.jobId === jobId ? [each.id] : [],
@@ -38,7 +41,7 @@ export class NearJobs {
       : [spread, { type: 'recall-tasks', peer: self, jobId, ids }]
   }
 
-  /** Looks at how they get on, and asks to be woken for the next look. */
+  /** Spreads jobs that progress too slowly, and schedules the next check. */
   look(nowMs: number): SchedulerEffect[] {
     const effects: SchedulerEffect[] = []
     let lookMs = Infinity
@@ -63,7 +66,7 @@ export class NearJobs {
   #isNearlyOver(job: JobState, { sinceMs, lookMs, ended, seen }: Near, nowMs: number): boolean {
     const ranMs = nowMs - sinceMs
     if (ranMs >= SCHEDULER.nearMaxMs) return false
-    // Who looks that late had no processor, and its workers had none either: that is no sign of long tasks.
+    // A check this late means that the host was starved of CPU, not that tasks are long.
     if (nowMs - lookMs > SCHEDULER.nearMs / 2) return true
     if (ended === seen) return false
     const left = job.waitingAbout(this.#books.outputs) + job.running

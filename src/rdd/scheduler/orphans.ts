@@ -20,14 +20,14 @@ interface Sealed {
 }
 
 /**
- * What a new leader hears of before it can make anything of it: tasks and results of jobs whose requesters have yet to send
- * the plans again, and reports of executors that have yet to say what they have.
+ * Buffers what a new leader cannot process yet: attempts and results of jobs that are not resubmitted, and task reports
+ * of executors whose inventory has not arrived.
  */
 export class Orphans {
-  /** These two: removed when their job is submitted, their peer goes or their time is over. */
+  /** Entries of both maps are removed when their job is submitted, their peer is lost, or they expire. */
   readonly #running = new Map<string, Running>()
   readonly #sealed = new Map<string, Sealed>()
-  /** A report may overtake the inventory that still calls its attempt running: it is looked at after that. */
+  /** A report may overtake the inventory that lists its attempt as running, so it is applied afterwards. */
   readonly #early = new Map<string, { reports: TaskEnded[]; untilMs: number }>()
 
   keepRunning(jobId: string, id: TaskId, peer: string, nowMs: number): void {
@@ -46,7 +46,6 @@ export class Orphans {
     } else if (early.reports.length < SCHEDULER.earlyReportsMax) early.reports.push(event)
   }
 
-  /** The attempt runs no more. */
   end(jobId: string, id: TaskId): void {
     this.#running.delete(`${jobId} ${attemptKey(id)}`)
   }
@@ -70,7 +69,7 @@ export class Orphans {
     take(this.#sealed, sealed => sealed.peer === peer)
   }
 
-  /** Nobody has sent the plans of these. */
+  /** Removes and returns the orphans whose jobs were not resubmitted in time. */
   takeExpired(nowMs: number): { jobId: string; peer: string }[] {
     const isOver = ({ untilMs }: { untilMs: number }): boolean => untilMs <= nowMs
     take(this.#early, isOver)

@@ -3,15 +3,15 @@ import type { Resources } from '../../base/resources.ts'
 import type { NodeId } from '../plan/plan.ts'
 import type { ShuffleLocations, Stage, TaskId, TaskMetrics } from '../plan/task.ts'
 
-/** Who gets the results of a job: a client behind the peer that relays for it, or a peer that is its own relay. */
+/** The recipient of a job's results: a client behind a relay peer, or a peer that is its own relay. */
 export interface Requester {
   client: string
   relay: string
-  /** Rises each time the client attaches to another peer; older deliveries are refused. */
+  /** Incremented when the client attaches to another peer. Deliveries for older epochs are refused. */
   epoch: number
 }
 
-/** What the scheduler must know of a job. Derived from the plan alone, but for `preferred`, `keptAt` (hints) and `accepted`. */
+/** The scheduler's view of a job. Derived from the plan, except for the locality hints and `accepted`. */
 export interface JobSpec {
   jobId: string
   name: string
@@ -23,13 +23,13 @@ export interface JobSpec {
   shuffles: Record<NodeId, { key: string; maps: number }>
   /** Stage id → partition → peers that hold its input or its cached partition, best first. */
   preferred: Record<number, Record<number, string[]>>
-  /** Stage id → partition → peers that keep the cached partition it reads; tasks wait a moment for them. */
+  /** Stage id → partition → peers that cache its input. Tasks wait briefly for them. */
   keptAt: Record<number, Record<number, string[]>>
-  /** Likewise, the peers that the SQL planner has chosen. A task waits for them as for one that keeps its input. */
+  /** Likewise, the peers that the SQL planner chose. Tasks wait for them in the same way. */
   plannedAt?: Record<number, Record<number, string[]>>
-  /** Stage id → partition → blockId → holders, handed through to the task. */
+  /** Stage id → partition → blockId → holders, passed on to the task. */
   holders: Record<number, Record<number, Record<string, string[]>>>
-  /** Tasks keep partitions that later jobs read: they are spread from the first, however short they are. */
+  /** The job caches partitions for later jobs, so it never runs leader-local. */
   fillsCache: boolean
   /** Ids of the stages whose tasks get no speculative attempts. */
   runsOnce: number[]
@@ -78,11 +78,11 @@ export type SchedulerEvent =
       name?: string | undefined
       resources?: Resources | undefined
     }
-  /** The names of the members that may be running but are no executors now. Their resources are unknown. */
+  /** Names of members that may be running but are not executors now. Their resources are unknown. */
   | { type: 'executors-awaited'; names: readonly string[] }
   /** Its connection is closed and re-dialling refused, or membership says dead. */
   | { type: 'executor-gone'; peer: string }
-  /** What a surviving executor has, asked for by a new leader. */
+  /** An executor's running attempts and outputs, as requested by a new leader. */
   | {
       type: 'inventory-received'
       peer: string
@@ -99,33 +99,33 @@ export type SchedulerEvent =
   | { type: 'result-accepted'; jobId: string; partitions: number[] }
   /** The requester could not fetch a result that is sealed at the peer. */
   | { type: 'result-lost'; jobId: string; partition: number; peer: string }
-  /** Executors let these map outputs go, which no running job reads. */
+  /** Executors are deleting these map outputs, which no running job reads. */
   | { type: 'shuffles-dropped'; shuffles: string[] }
   /** The requester is done with the job. */
   | { type: 'job-closed'; jobId: string }
   | { type: 'job-cancelled'; jobId: string; reason: string }
   /** The log says that this run of a detached job is over. */
   | { type: 'job-aborted'; jobId: string; error: WireError }
-  /** As the requester saw it when it spoke: its open jobs, and how many it had begun. */
+  /** The requester's open jobs at the time of sending, and how many it had started in total. */
   | { type: 'lease-renewed'; session: string; jobs: string[]; begun: number }
-  /** An executor keeps outputs of a session that this leader has not heard from: its lease starts afresh, in full. */
+  /** An executor holds outputs of an unknown session, which gets a full lease. */
   | { type: 'session-found'; session: string }
   | { type: 'tick' }
-  /** Time has passed, as a `wake` asked for. */
+  /** The timer of a `wake` effect fired. */
   | { type: 'woken' }
 
 export interface JobProgress {
   stages: { id: number; tasks: number; done: number; running: number }[]
-  /** Attempts that this leader has started; what earlier leaders started is not in it. */
+  /** Attempts launched by this leader only. */
   started: number
   /** Attempts started beyond the first of their task. */
   retried: number
   executors: number
 }
 
-/** What is left of the work that was done for a job under earlier leaders. */
+/** The work that survives from earlier leaders. */
 export interface InheritedWork {
-  /** For each stage, the partitions whose outputs are there. */
+  /** For each stage, the partitions whose outputs exist. */
   done: number[][]
   running: { id: TaskId; peer: string }[]
 }
@@ -137,24 +137,24 @@ export type SchedulerEffect =
       jobId: string
       stage: Stage
       shuffles: ShuffleLocations[]
-      /** `returned`: earlier attempts that never began, of which people are not told. */
+      /** `returned` counts earlier attempts that were recalled unstarted. Users do not see those. */
       tasks: { id: TaskId; holders: Record<string, string[]>; returned?: number }[]
       /** The executor is to fetch the buckets of these tasks while they wait for a worker. */
       prefetches?: true
     }
   | { type: 'cancel-tasks'; peer: string; jobId: string; ids: TaskId[] }
-  /** Those that have not begun there are wanted back: others have nothing to do. */
+  /** Work stealing: asks the executor to return those of the tasks that have not started. */
   | { type: 'recall-tasks'; peer: string; jobId: string; ids: TaskId[] }
-  /** The job is no small one, or cannot stay where it was begun: others take part from now on. */
+  /** The job is no longer leader-local. */
   | { type: 'spread'; jobId: string }
-  /** The scheduler is to be `woken` after so long; sooner does no harm, and who is woken for nothing neither. */
+  /** Requests a `woken` event after `afterMs`. Early and spurious wake-ups are harmless. */
   | { type: 'wake'; afterMs: number }
   | { type: 'progress'; jobId: string; progress: JobProgress }
   /** Every result partition is accepted. */
   | { type: 'job-done'; jobId: string; progress: JobProgress }
   | { type: 'job-failed'; jobId: string; error: WireError }
-  /** Executors drop what they keep for the job, but for its map outputs, which belong to the session. */
+  /** Executors drop the job's state, except its map outputs, which belong to the session. */
   | { type: 'forget-job'; jobId: string; peers: string[] }
   | { type: 'forget-session'; session: string; peers: string[] }
-  /** Nothing to do, something to say: a map output came out different, so this stage of the job, which reads it, starts again. */
+  /** Informational: a recomputed map output differs, so this stage, which reads it, restarts. */
   | { type: 'nondeterministic'; jobId: string; stage: number; shuffle: string }

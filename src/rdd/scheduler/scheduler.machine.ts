@@ -20,23 +20,22 @@ import { WaitingElsewhere } from './waiting-elsewhere.ts'
 import { attemptKey, type TaskId } from '../plan/task.ts'
 
 /**
- * The job scheduler of the leader (Spark's DAGScheduler and TaskScheduler in one). Pure: plain events in, effects out.
+ * The leader's job scheduler (Spark's DAGScheduler and TaskScheduler in one). It is pure: events in, effects out.
  *
- * Glossary: a *stage* is needed when the action or a needed stage reads it and its outputs are not all there. Where a *task*
- * may stand is said in `task-state.ts`.
+ * A stage is *needed* if the action or a needed stage reads it and some of its outputs are missing.
+ * `state/task-state.ts` defines the states of a task.
  *
- * How it survives its own death: nothing here is stored. The next leader builds a fresh machine, feeds it the executors'
- * inventories and the plans that the requesters send again, and goes on with what is sealed and running. Planning is
- * deterministic, so stage and partition numbers mean the same to both.
+ * Nothing here is persisted. After a failover the new leader rebuilds the state from the executors' inventories and the
+ * resubmitted plans, and adopts sealed outputs and running attempts. Planning is deterministic, so stage and partition
+ * numbers mean the same to both leaders.
  *
- * Reviewer's checklist: when adding a collection, say below what removes from it, and look at `assertInvariants`.
- * - `executors`: removed by executor-gone.
+ * What bounds each collection (list new ones here, and check `assertInvariants`):
+ * - `executors`, `rates`: removed by executor-gone.
  * - `jobs`: removed by job-closed, job-cancelled, failure, lease expiry.
  * - `outputs`: removed by executor-gone (per peer), forget-session.
- * - `rates`: removed by executor-gone.
  * - `sessions`: removed by lease expiry.
  * - `#orphans`: removed by job-submitted, inventory-received, executor-gone, expiry.
- * - `#endings` (jobs that must not begin again): removed by lease expiry, oldest first beyond `endedMax`.
+ * - `#terminator` (tombstones of jobs): removed by lease expiry, oldest first beyond `endedMax`.
  */
 export class Scheduler {
   readonly #books: SchedulerBooks
@@ -76,7 +75,7 @@ export class Scheduler {
     return this.stepAll([event], nowMs)
   }
 
-  /** What came together is looked at together, and followed by one round of handing out. */
+  /** Applies a batch of events, then runs one round of task assignment. */
   stepAll(events: readonly SchedulerEvent[], nowMs: number): SchedulerEffect[] {
     this.#effects = []
     for (const event of events) this.#on(event, nowMs)
@@ -85,7 +84,7 @@ export class Scheduler {
     this.#effects.push(...this.#handOut.handOut(nowMs))
     this.#effects.push(...this.#elsewhere.recall(nowMs))
     this.#reportProgress(nowMs)
-    // What is idle now has nothing better to do.
+    // Speculation comes last, so that it uses only workers that are still idle.
     if (events.some(({ type }) => type === 'tick')) this.#effects.push(...speculate(this.#books, nowMs))
     return this.#effects
   }
@@ -125,7 +124,6 @@ export class Scheduler {
         this.#onAccepted(event.jobId, event.partitions)
         break
       case 'result-lost':
-        // The requester could not fetch it where it is sealed: whatever became of it there, it is made again.
         this.#books.jobs.get(event.jobId)?.loseResult(event.partition)
         break
       case 'shuffles-dropped':
@@ -151,7 +149,7 @@ export class Scheduler {
         this.#onTick(nowMs)
         break
       case 'woken':
-        // Once all events are known.
+        // Handled in `stepAll`, after the whole batch.
         break
     }
   }
@@ -166,7 +164,7 @@ export class Scheduler {
     }))
   }
 
-  /** Of a job that was submitted in the last step. */
+  /** Call right after the step that submitted the job. */
   inherited(jobId: string): InheritedWork {
     const { jobs, outputs, term } = this.#books
     const job = jobs.get(jobId)
@@ -179,7 +177,7 @@ export class Scheduler {
     return work
   }
 
-  /** Somebody renews its lease, or did not long ago. */
+  /** Whether the session holds a lease. */
   hasSession(session: string): boolean {
     return this.#books.sessions.has(session)
   }
@@ -188,7 +186,6 @@ export class Scheduler {
     return this.#books.jobs.has(jobId)
   }
 
-  /** It runs at this leader alone, as long as it looks like a small one. */
   isNear(jobId: string): boolean {
     return this.#books.jobs.get(jobId)?.near !== undefined
   }
@@ -202,7 +199,7 @@ export class Scheduler {
     for (const job of jobs.values()) job.losePeer(peer)
   }
 
-  /** What was sealed there cannot be read any more. */
+  /** The protected methods exist for the simulator's mutants to override. */
   protected dropOutputs(outputs: OutputRegistry, peer: string): void {
     outputs.dropPeer(peer)
   }
@@ -233,12 +230,12 @@ export class Scheduler {
       job.dropDone(outputs)
       this.#cancelNeedless(job)
     }
-    // It was away when they ended.
+    // The executor was disconnected when these jobs ended.
     for (const jobId of over) this.#books.want({ type: 'forget-job', jobId, peers: [event.peer] })
     for (const report of this.#orphans.takeEarly(event.peer)) this.#onTaskEnded(report, nowMs)
   }
 
-  /** An attempt that began under an earlier leader. */
+  /** Takes over an attempt that an earlier leader launched. */
   #adopt(job: JobState, id: TaskId, peer: string, nowMs: number): void {
     const { executors, outputs } = this.#books
     const task = job.task(id)
@@ -284,7 +281,7 @@ export class Scheduler {
     const executor = executors.get(peer)
     if (executor === undefined) {
       this.#orphans.keepEarly(event, nowMs)
-      // What the requester has it has, whoever says so.
+      // An acceptance holds even if an unregistered executor reports it.
       if (outcome.type === 'result' && outcome.accepted) this.#onAccepted(jobId, [id.partition])
       return
     }
@@ -300,7 +297,7 @@ export class Scheduler {
     }
     const job = jobs.get(jobId)
     if (job === undefined) {
-      // Begun under an earlier leader; the requester has yet to send the plan to this one.
+      // An earlier leader launched it, and the job is not resubmitted yet.
       if (outcome.type === 'result' && !this.#endings.has(jobId))
         this.#orphans.keepSealed(jobId, id, peer, nowMs)
       return
@@ -324,8 +321,8 @@ export class Scheduler {
         this.#cancelNeedless(job)
         this.#endings.finishIfDone(job)
         break
-      // A failure is looked at once: reports are sent again when their answer is lost, and the end of a cancelled
-      // attempt means nothing.
+      // Only failures of running attempts count. Reports are resent when their reply is lost, and cancelled attempts
+      // may fail.
       case 'failed':
       case 'worker-died':
         if (attempt !== undefined) this.#onFailed(job, task, { id, peer, outcome })
@@ -333,19 +330,19 @@ export class Scheduler {
       case 'returned':
         if (attempt === undefined) break
         executor.pauseMs = 0
-        // Attempts of earlier leaders are not among those that this one counts.
+        // This leader's counters exclude attempts of earlier terms.
         if (id.term === term) job.countReturn(task, peer)
         job.again(task)
         break
     }
   }
 
-  /** A map output that differs from what was there before: what was computed from that one is computed again, whole. */
+  /** Registers a map output. If it differs from an earlier version, its readers restart. */
   #addOutput(shuffle: string, map: number, output: MapOutput): void {
     if (this.#books.outputs.add(shuffle, map, output)) this.restartReaders(shuffle)
   }
 
-  /** Where a later attempt has put its output already, the stale one may have come on top of it. */
+  /** The stale output may have overwritten that of a later attempt on the same peer. */
   #onStaleOutput(shuffle: string, map: number, peer: string): void {
     const { outputs } = this.#books
     if (!outputs.isAt(shuffle, map, peer)) return
@@ -399,9 +396,12 @@ export class Scheduler {
       this.#books.want({ type: 'forget-job', jobId, peers: [peer] })
   }
 
-  /** Computing a kept partition again costs more than a moment's wait, as long as its peers get on with their work. */
+  /**
+   * Delay scheduling: a short wait is cheaper than recomputing a cached partition, as long as its holders make
+   * progress.
+   */
   protected waitsForKept(job: JobState, { task }: Waiting, nowMs: number): boolean {
-    // One that was called back has waited there.
+    // A recalled task has already waited there.
     if (task.returned > 0 || nowMs - job.nearMs >= SCHEDULER.localityWaitMs) return false
     const { executors } = this.#books
     const failedOn = executors.failedOn(task)
@@ -445,7 +445,7 @@ export class Scheduler {
     this.#books.rates.assertInvariants(new Set(executors.peers))
   }
 
-  /** Nothing is left when every job has ended and every session is gone. */
+  /** Checks for leaks after all jobs and sessions have ended. */
   assertEmpty(): void {
     const { executors, jobs } = this.#books
     invariant(jobs.size === 0, 'jobs are left')

@@ -10,8 +10,9 @@ export type GateEvent = TaskCommand | { type: 'admitted' } | { type: 'executor-g
 export type GateEffect = TaskCommand | { type: 'ask-log'; reads: ShuffleReads }
 
 /**
- * Holds back the tasks of one run of a detached job until the log has the versions of the shuffles that they read. Later commands
- * wait behind them, so that no cancellation overtakes its task. The scheduler bounds them by the room of its executors.
+ * Holds back the tasks of one run of a detached job until the log has the versions of the shuffles that they read.
+ * Later commands queue behind them, so that no cancellation overtakes its task. The executors' capacity bounds the
+ * queue.
  */
 export class ShuffleGate {
   /** Stage → the versions that its tasks may read. */

@@ -6,9 +6,9 @@ import type { SchedulerBooks } from './state/scheduler-books.ts'
 type Books = Pick<SchedulerBooks, 'executors' | 'outputs' | 'rates'>
 
 /**
- * Of these peers, those that may be given another task of the stage. What a task writes to a shuffle or reads from one
- * crosses its peer's link, and the job waits for the slowest link. So a slow peer gets the part of the stage's bytes
- * that its rate has of all rates, and more as time passes: where tasks compute much and move little it works like any other.
+ * Filters out slow peers that have had their share of the stage. Shuffle data crosses the executor's link, and the job
+ * waits for the slowest link. So a slow peer's share of the bytes is proportional to its bandwidth. The share grows
+ * with time, so that CPU-bound stages use the peer like any other.
  */
 export function withoutSlowPeers(
   books: Books,
@@ -30,7 +30,7 @@ export function withoutSlowPeers(
     const rate = rates.ofSlow(peer, nowMs)
     if (rate === undefined) return true
     const given = tasks.given.get(peer) ?? 0
-    // The first task that ends tells how much they write. If that takes long, no worker is left idle for it.
+    // The output size is unknown until the first task ends. If that takes long, the peer gets one task per worker.
     if (
       writtenBytes === undefined &&
       (runsMs < SCHEDULER.firstOutputWaitMs || given >= executors.get(peer)!.workers)
@@ -40,7 +40,7 @@ export function withoutSlowPeers(
   })
 }
 
-/** On average. `writtenBytes` is undefined until a map output of the stage is there. */
+/** Averages. `writtenBytes` is undefined until the stage has a map output. */
 function shuffleBytesPerTask(
   { outputs }: Books,
   { spec }: JobState,

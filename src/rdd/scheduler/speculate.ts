@@ -3,7 +3,7 @@ import type { SchedulerEffect } from './scheduler-types.ts'
 import { withoutSlowPeers } from './slow-peers.ts'
 import { TaskBatches } from './task-batches.ts'
 
-/** Slow tasks get a second attempt where a worker has nothing else to do. */
+/** Speculative execution: launches a second attempt of each straggler on an idle worker of another executor. */
 export function speculate(books: SchedulerBooks, nowMs: number): SchedulerEffect[] {
   const { executors, jobs, outputs } = books
   const batches = new TaskBatches(books)

@@ -6,7 +6,7 @@ import type { TaskId } from '../plan/task.ts'
 
 type Batch = Extract<SchedulerEffect, { type: 'run-tasks' }>
 
-/** Attempts that begin together: one message for those of one stage at one executor. */
+/** Launches attempts, batched into one `run-tasks` effect per executor and stage. */
 export class TaskBatches {
   readonly #books: SchedulerBooks
   readonly #batches = new Map<string, Batch>()

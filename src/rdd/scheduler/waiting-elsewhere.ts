@@ -6,7 +6,7 @@ import type { SchedulerEffect } from './scheduler-types.ts'
 import { withoutSlowPeers } from './slow-peers.ts'
 import type { TaskId } from '../plan/task.ts'
 
-/** Who could use a worker: those that have nothing to do, and jobs of which nothing runs. */
+/** Reasons to steal work: idle workers, and jobs without a running task. */
 interface Wanting {
   idlePeers: readonly string[]
   idleWorkers: number
@@ -14,20 +14,20 @@ interface Wanting {
 }
 
 /**
- * Tasks that wait at an executor for a worker there are called back when a worker elsewhere has nothing to do, or when a job of
- * which nothing runs would wait behind them. The leader cannot know which of an executor's tasks have begun, so it asks for
- * all of them; the executor returns those that have not.
+ * Work stealing. Recalls tasks queued at an executor when a worker elsewhere is idle, or when a job without running
+ * tasks would wait behind them. The leader does not know which tasks have started, so it recalls all of them, and the
+ * executor returns the unstarted ones.
  */
 export class WaitingElsewhere {
   readonly #books: SchedulerBooks
-  /** Since when somebody wants a worker while tasks wait at executors. */
+  /** Since when there has been demand while tasks are queued at executors. */
   #sinceMs: number | undefined
 
   constructor(books: SchedulerBooks) {
     this.#books = books
   }
 
-  /** To be called once nothing that waits at the leader has a place. */
+  /** Call after task assignment. */
   recall(nowMs: number): SchedulerEffect[] {
     const full = this.#full()
     const wanting = full.length === 0 ? undefined : this.#wanting()
@@ -35,7 +35,7 @@ export class WaitingElsewhere {
       this.#sinceMs = undefined
       return []
     }
-    // Short tasks are over before they could be anywhere else.
+    // Wait first, since short tasks finish sooner than they can be moved.
     this.#sinceMs ??= nowMs
     const movingMs = SCHEDULER.recallRoundTrips * this.#books.executors.roundTripMs
     const waitMs = this.#sinceMs + SCHEDULER.idleMs + movingMs - nowMs
@@ -48,7 +48,7 @@ export class WaitingElsewhere {
       if (left <= 0) break
       if (room.askMs <= nowMs) {
         const idsOf = this.#movable(peer, room, wanting, nowMs)
-        // What it does not return has begun, or waits for its requester: asking again soon would be of no use.
+        // Back off: tasks that it does not return have started, or are blocked on their requester.
         room.pauseMs = Math.min(Math.max(SCHEDULER.idleMs, 2 * room.pauseMs), SCHEDULER.recallAgainMs)
         room.askMs = nowMs + room.pauseMs
         if (idsOf.size > 0) left -= surplusOf(room)
@@ -59,7 +59,7 @@ export class WaitingElsewhere {
     return [...effects, { type: 'wake', afterMs: againMs - nowMs }]
   }
 
-  /** Executors where tasks wait for a worker, those with the most first. A job that is near has its own patience. */
+  /** Executors with queued tasks, longest queue first. Tasks of leader-local jobs are left to `LeaderLocalJobs`. */
   #full(): [string, ExecutorRoom][] {
     const { executors, jobs, self } = this.#books
     const full = Array.from(executors).filter(([, room]) => surplusOf(room) > 0)
@@ -90,7 +90,7 @@ export class WaitingElsewhere {
     return idleWorkers + starvedJobs.length === 0 ? undefined : { idlePeers, idleWorkers, starvedJobs }
   }
 
-  /** By job: what the executor has been given that could run elsewhere. */
+  /** The executor's attempts that could run elsewhere, by job. */
   #movable(
     peer: string,
     room: ExecutorRoom,
@@ -124,7 +124,7 @@ export class WaitingElsewhere {
   }
 }
 
-/** How many of its tasks wait for a worker, if all others have begun. */
+/** The number of queued tasks, assuming that every worker is busy. */
 function surplusOf({ workers, running }: ExecutorRoom): number {
   return running.size - workers
 }

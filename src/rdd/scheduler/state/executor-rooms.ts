@@ -10,30 +10,32 @@ export interface Given {
   jobId: string
   id: TaskId
   resources?: Resources | undefined
-  /** It was found running, so it may exceed the resources. The executor then has it wait. */
+  /** Adopted from an earlier leader, so it may exceed the resources. The executor then queues it. */
   isAdopted?: boolean
 }
 
 export interface ExecutorRoom {
-  /** For errors that people read. */
+  /** For error messages. */
   name: string
   workers: number
   resources: Resources
-  /** What the attempts in `running` need together. */
+  /** The sum of the resources of the attempts in `running`. */
   claimed: Resources
-  /** What it was given and has not reported as ended, in the order in which it was given. */
+  /** Assigned attempts that are not reported as ended, in order of assignment. Includes queued ones. */
   running: Map<string, Given>
-  /** When it last had nothing to do, or had done something. */
+  /** When it joined, or last finished a task. */
   movedMs: number
-  /** It is not asked for tasks that wait there before this… */
+  /** The earliest time for the next recall of its queued tasks. */
   askMs: number
-  /** …which is so long after the last time that it was asked; the longer, the more often it had none. */
+  /** Doubles with each recall that returns no task. */
   pauseMs: number
 }
 
-/** The executors that are there, and how much each of them has to do. */
+/** Tracks the live executors, their assigned attempts and their free resources. */
 export class ExecutorRooms {
-  /** The longest from the leader to one of them; 0 within a host. It counts for all, since all fetch from each other. */
+  /**
+   * The maximum from the leader to an executor; 0 within a host. It applies to all, since all fetch from each other.
+   */
   roundTripMs = 0
   readonly #rooms = new Map<string, ExecutorRoom>()
 
@@ -44,7 +46,6 @@ export class ExecutorRooms {
       this.#rooms.set(peer, { ...has, claimed: {}, running: new Map(), movedMs: nowMs, askMs: 0, pauseMs: 0 })
   }
 
-  /** The attempt is at the executor from now on. */
   give(peer: string, given: Given): void {
     const room = this.#rooms.get(peer)
     if (room === undefined) return
@@ -56,12 +57,12 @@ export class ExecutorRooms {
     room.pauseMs = 0
   }
 
-  /** It was given the attempt, and has not reported its end. */
+  /** Whether the attempt is assigned to the peer and has not ended. */
   holds(peer: string, given: Given): boolean {
     return this.#rooms.get(peer)?.running.has(keyOf(given)) === true
   }
 
-  /** The attempt is over, or is to be. */
+  /** Frees the capacity of an attempt that ended or is being cancelled. */
   take(peer: string, given: Given): void {
     const room = this.#rooms.get(peer)
     if (room === undefined) return
@@ -71,7 +72,7 @@ export class ExecutorRooms {
     room.running.delete(key)
   }
 
-  /** False when it was not there. */
+  /** Returns false if the peer was not an executor. */
   leave(peer: string): boolean {
     return this.#rooms.delete(peer)
   }
@@ -98,7 +99,7 @@ export class ExecutorRooms {
     return workers
   }
 
-  /** Attempts that they were given and have not reported. */
+  /** The number of assigned attempts, including queued ones. */
   get running(): number {
     let running = 0
     for (const room of this.#rooms.values()) running += room.running.size
@@ -114,7 +115,7 @@ export class ExecutorRooms {
     return this.#rooms.entries()
   }
 
-  /** Whether one of the executors has these resources free now, and room for a task. */
+  /** Whether some executor has these resources free, and capacity for a task. */
   hasFree(resources: Resources | undefined, roomOf: (room: ExecutorRoom) => number = () => 1): boolean {
     return (
       resources === undefined ||
@@ -128,13 +129,13 @@ export class ExecutorRooms {
     return [...this.#rooms.keys()].filter(peer => this.suits(peer, resources)).length
   }
 
-  /** It is an executor, and has these resources, free or not. */
+  /** Whether the peer is an executor with these resources, free or not. */
   suits(peer: string, resources: Resources | undefined): boolean {
     const room = this.#rooms.get(peer)
     return room !== undefined && (resources === undefined || resourcesFit(resources, room.resources))
   }
 
-  /** Of the peers that may try the task now, the one with the most room for each of its workers; undefined when none has any. */
+  /** The eligible peer with the most free capacity per worker, or undefined if all are full. */
   roomiest(peers: Iterable<string>, task: Task, roomOf: (room: ExecutorRoom) => number): string | undefined {
     const failedOn = this.failedOn(task)
     let best: string | undefined
@@ -150,7 +151,7 @@ export class ExecutorRooms {
     return best
   }
 
-  /** Executors on which the task is not tried again; none when it has failed on all that have its resources. */
+  /** The executors excluded for retries of the task. Empty once it has failed on all that have its resources. */
   failedOn(task: Task): ReadonlySet<string> {
     if (task.errors.length === 0 && task.workersKilled.length === 0) return NOBODY
     const failed = [...task.errors.map(({ peer }) => peer), ...task.workersKilled]

@@ -17,28 +17,27 @@ type IsOpen = (stage: Stage) => boolean
 
 const ALL_OPEN: IsOpen = () => true
 
-/** A job that runs where it is led. */
+/** The progress of a job that runs only on the leader's executor. */
 export interface Near {
   sinceMs: number
-  /** When it is looked at how it gets on. */
+  /** The time of the next progress check. */
   lookMs: number
-  /** Tasks that have come to an end, and how many of them had at the last look. */
   ended: number
   seen: number
 }
 
-/** One job as the scheduler sees it: its stages' tasks and how far they are. */
+/** The scheduler's state of one job: its stages, tasks and counters. */
 export class JobState {
   spec: JobSpec
   /** Every result partition is accepted; only `job-closed` is awaited. */
   finished = false
-  /** Something a progress bar shows has changed. */
+  /** The progress has changed since it was last reported. */
   changed = true
-  /** When a task last began where its kept input is; at first, when the job came. */
+  /** When a task was last launched on a holder of its cached input. Initially the submission time. */
   nearMs = 0
-  /** When the last progress was said, and when the job came. */
+  /** When progress was last reported. Initially the submission time. */
   reportedMs = 0
-  /** While it runs at its leader alone; undefined once its tasks are spread. */
+  /** Set while the job runs only on the leader's executor. */
   near: Near | undefined
   /** Some of its stages need resources. */
   readonly needsResources: boolean
@@ -57,7 +56,7 @@ export class JobState {
   #unaccepted: number
   /** Results that are neither accepted nor sealed. */
   #missing: number
-  /** Attempts whose tasks got their results meanwhile. */
+  /** Attempts to cancel, because their tasks finished elsewhere. */
   #needless: Attempt[] = []
 
   constructor(spec: JobSpec) {
@@ -75,34 +74,33 @@ export class JobState {
     this.accept(spec.accepted)
   }
 
-  /** The same job again, from a requester that attached elsewhere or that found a new leader. */
+  /** Called when the requester has reattached or found a new leader. */
   resubmit(spec: JobSpec): void {
     this.spec = { ...spec, stages: this.spec.stages }
     this.#places = placesOf(spec)
     this.accept(spec.accepted)
   }
 
-  /** Peers that keep what the task would compute first. */
+  /** Peers that cache the task's input, or else those that the SQL planner chose. */
   keptAt({ stage, partition }: Task): readonly string[] {
     return this.spec.keptAt[stage]?.[partition] ?? this.spec.plannedAt?.[stage]?.[partition] ?? []
   }
 
-  /** The peer keeps what the task would compute first, and gets on with such tasks: others leave them to it. */
+  /** Whether the peer caches the task's input and the locality wait has not expired. Such a task is not stolen. */
   waitsAt(peer: string, task: Task, nowMs: number): boolean {
     return nowMs - this.nearMs < SCHEDULER.localityWaitMs && this.keptAt(task).includes(peer)
   }
 
-  /** Some of its tasks would compute first what a peer keeps. */
+  /** Whether `cachedAt` is non-empty for some task. */
   get readsKept(): boolean {
     return this.#places.readsKept
   }
 
-  /** None of the stage's tasks has a place that is better than others. */
+  /** Whether no task of the stage has a preferred location. */
   runsAnywhere(stage: Stage): boolean {
     return !this.#places.stages.has(stage.id)
   }
 
-  /** Nor those of any other. */
   get hasNoPlace(): boolean {
     return this.spec.stages.every(stage => this.runsAnywhere(stage))
   }
@@ -119,7 +117,7 @@ export class JobState {
     for (const { tasks } of this.#stages) yield* tasks.values()
   }
 
-  /** Attempts under way. */
+  /** The number of running attempts. */
   get running(): number {
     return this.#running
   }
@@ -129,7 +127,7 @@ export class JobState {
     this.changed = true
   }
 
-  /** The task has one more attempt, which this leader hands out. */
+  /** Counts an attempt that this leader launches. */
   countStart(task: Task, peer: string): void {
     this.#countGiven(task, peer, 1)
     this.#started += 1
@@ -137,7 +135,7 @@ export class JobState {
     task.started += 1
   }
 
-  /** It came back before it began. */
+  /** Undoes `countStart` for an attempt that was recalled before it started. */
   countReturn(task: Task, peer: string): void {
     this.#countGiven(task, peer, -1)
     task.returned += 1
@@ -150,7 +148,7 @@ export class JobState {
     given.set(peer, (given.get(peer) ?? 0) + attempts)
   }
 
-  /** An attempt is over, however. The attempt, if it was under way. */
+  /** Ends an attempt with any outcome. Returns it if it was running. */
   end(task: Task, key: string): Attempt | undefined {
     const attempt = task.end(key)
     if (attempt === undefined) return undefined
@@ -159,17 +157,17 @@ export class JobState {
     return attempt
   }
 
-  /** All attempts at the task are over. Those that were under way. */
+  /** Ends and returns the task's running attempts. */
   endAll(task: Task): Attempt[] {
     return Array.from(task.attempts.keys(), key => this.end(task, key)!)
   }
 
-  /** How long an attempt took that came to a good end. */
+  /** For successful attempts only. */
   took(stage: number, durationMs: number): void {
     this.#stages[stage]!.took(durationMs)
   }
 
-  /** A result that is sealed already stays where it is: the first complete attempt counts. */
+  /** The first complete attempt wins. */
   sealResult(partition: number, peer: string): void {
     const task = this.#result.tasks.get(partition)
     if (task === undefined || task.hasResult) return
@@ -193,14 +191,16 @@ export class JobState {
     this.changed = true
   }
 
-  /** Attempts that are over because their tasks got their results otherwise: the executors have yet to be told. */
+  /**
+   * Removes and returns the attempts whose tasks finished elsewhere. The caller must cancel them at their executors.
+   */
   takeNeedless(): readonly Attempt[] {
     const needless = this.#needless
     if (needless.length > 0) this.#needless = []
     return needless
   }
 
-  /** The sealed result cannot be had. */
+  /** Requeues a task whose sealed result cannot be fetched. */
   loseResult(partition: number): void {
     const task = this.#result.tasks.get(partition)
     if (task?.state.is !== 'sealed') return
@@ -215,7 +215,7 @@ export class JobState {
     return this.#unaccepted === 0
   }
 
-  /** Attempts at map tasks whose outputs turned up elsewhere are needless. */
+  /** Marks attempts as redundant if their map outputs were found elsewhere. */
   dropDone(outputs: OutputRegistry): void {
     for (const { makesResults, tasks } of this.#stages) {
       if (makesResults) continue
@@ -224,7 +224,7 @@ export class JobState {
     }
   }
 
-  /** A result that was begun may be with the requester by now, and cannot be taken back. */
+  /** Once a result task has started, its rows may have reached the requester and cannot be rolled back. */
   get hasBegunResults(): boolean {
     for (const task of this.#result.tasks.values())
       if (task.started > task.returned || task.state.is !== 'idle') return true
@@ -242,7 +242,7 @@ export class JobState {
     return this.#stages[task.stage]!.isDone(task, outputs)
   }
 
-  /** Attempts on the peer are over, results that waited there are lost. */
+  /** Requeues the tasks that ran on the peer, or whose results were sealed there. */
   losePeer(peer: string): void {
     for (const task of this.tasks()) {
       for (const [key, attempt] of task.attempts) {
@@ -266,8 +266,8 @@ export class JobState {
   }
 
   /**
-   * Stages that the action needs, transitively. A stage whose outputs are all there is skipped with everything above it.
-   * @param withLater Also those whose inputs are not all there.
+   * Stages that the action needs, transitively. A stage with complete outputs is skipped, with its ancestors.
+   * @param withLater Includes stages whose inputs are incomplete.
    */
   #needed(outputs: OutputRegistry, withLater: boolean): StageTasks[] {
     const due: StageTasks[] = []
@@ -291,7 +291,7 @@ export class JobState {
     return tasks.makesResults ? this.#missing === 0 : tasks.hasAllOutputs(outputs)
   }
 
-  /** About how many tasks wait: no fewer than there are. */
+  /** An upper bound on the number of pending tasks. */
   waitingAbout(outputs: OutputRegistry, isOpen = ALL_OPEN): number {
     return this.#due(outputs).reduce(
       (sum, tasks) => sum + (isOpen(tasks.stage) ? tasks.waitingAbout(outputs) : 0),
@@ -299,7 +299,7 @@ export class JobState {
     )
   }
 
-  /** Tasks to start now, in order. Those that are not begun meanwhile are met again the next time. */
+  /** Yields the tasks that can start now, in order. A task stays pending until it is launched. */
   *waiting(outputs: OutputRegistry, isOpen = ALL_OPEN): Generator<Waiting> {
     for (const tasks of this.#due(outputs)) {
       for (const task of tasks.waiting(outputs)) {
@@ -309,12 +309,11 @@ export class JobState {
     }
   }
 
-  /** The task's turn has passed, and has come to nothing: it waits once more. */
   again(task: Task): void {
     this.#stages[task.stage]!.again(task)
   }
 
-  /** Tasks that are far slower than others. Nothing of a stage whose tasks must not run twice at once. */
+  /** Candidates for speculation. Skips stages whose tasks must not run twice at once. */
   *stragglers(outputs: OutputRegistry, nowMs: number): Generator<Waiting> {
     for (const tasks of this.#due(outputs)) {
       if (this.spec.runsOnce.includes(tasks.stage.id)) continue
@@ -322,7 +321,7 @@ export class JobState {
     }
   }
 
-  /** Each task stands where it may, and what is counted and queued is what there is. */
+  /** Checks that counters and queues agree with the task states. */
   assertInvariants(outputs: OutputRegistry): void {
     const { jobId } = this.spec
     invariant(this.#needless.length === 0, `${jobId} has attempts at tasks that have their results`)
@@ -369,9 +368,9 @@ export class JobState {
   }
 }
 
-/** Found once, because asking whether a record is empty lists all its keys. */
+/** Computed once, because testing a record for emptiness lists all its keys. */
 interface Places {
-  /** Those with tasks that have a preferred place. */
+  /** Stages in which some task has a preferred location. */
   stages: Set<number>
   readsKept: boolean
 }

@@ -8,13 +8,13 @@ interface Sample {
 }
 
 interface SlowLink extends Sample {
-  /** Since when all samples have said that it is slow. */
+  /** The start of the current run of slow samples. */
   sinceMs: number
 }
 
 /**
- * The rates that executors have observed between each other, and who is slow by them. A pair is as slow as its slower
- * end, so a peer's rate is the median of its pairs: one slow partner does not count against it.
+ * Detects slow peers from the transfer rates that executors observe. A pair is as slow as its slower end, so a peer's
+ * rate is the median of its pairs: one slow partner does not count against it.
  */
 export class LinkRates {
   /** The latest sample of each pair, under both of its ends. Removed by `drop`. */
@@ -42,7 +42,7 @@ export class LinkRates {
     this.#update([peer, ...rates.map(other => other.peer)])
   }
 
-  /** It may come back on another network. */
+  /** Forgets a lost peer, which may return on another network. */
   drop(peer: string): void {
     const others = [...this.#pairsOf(peer).keys()]
     for (const other of others) this.#pairsOf(other).delete(peer)
@@ -51,8 +51,9 @@ export class LinkRates {
   }
 
   /**
-   * The rate to expect of a slow peer; undefined for any other. Only real transfers show that a link is fast again, so
-   * the estimate rises until the peer gets work and is observed anew: the more slowly, the longer it has been slow.
+   * The expected rate of a slow peer, or undefined for any other. Only real transfers show that a link has recovered,
+   * so the estimate rises until the peer gets work and is sampled again. The longer it has been slow, the slower the
+   * rise.
    */
   ofSlow(peer: string, nowMs: number): number | undefined {
     const slow = this.#slow.get(peer)
@@ -91,7 +92,7 @@ export class LinkRates {
   }
 }
 
-/** The faster one of two in the middle. */
+/** The upper median. */
 function median(samples: Iterable<Sample>): Sample | undefined {
   const sorted = [...samples].sort((a, b) => a.bytesPerSecond - b.bytesPerSecond)
   return sorted[sorted.length >> 1]

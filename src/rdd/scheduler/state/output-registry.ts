@@ -9,27 +9,30 @@ export interface MapOutput {
 
 interface Shuffle {
   outputs: Map<number, MapOutput>
-  /** Of all `outputs`. */
+  /** The sum over `outputs`. */
   sizeBytes: number
-  /** Checksum of each map output that was ever there: what is made again must be the same. */
+  /** The last checksum of each map output. It survives a loss, to detect a recomputation that differs. */
   first: Map<number, number>
-  /** `locationsOf`, until an output comes or goes: a stage's readers are begun in many batches. */
+  /** Memoizes `locationsOf` until an output changes, since readers are launched in many batches. */
   locations: Pick<ShuffleLocations, 'peers' | 'version'> | undefined
 }
 
-/** Which executor holds which map output. A name is `<session>/<fingerprint>`, so a later action on the same RDD finds old outputs. */
+/**
+ * Tracks which executor holds each map output. Shuffles are keyed `<session>/<fingerprint>`, so later actions reuse
+ * them.
+ */
 export class OutputRegistry {
   readonly #shuffles = new Map<string, Shuffle>()
   #losses = 0
 
-  /** Counts what has ever gone: who has looked for missing outputs need not look again until it rises. */
+  /** Incremented on each loss. Callers rescan for missing outputs only when it changes. */
   get losses(): number {
     return this.#losses
   }
 
   /**
-   * The first complete attempt counts: another one's output stays unread as long as that is there. True when it differs
-   * from what was there before, so that what was computed from that is not consistent with it.
+   * The first complete attempt wins: an output on another peer is ignored while that one exists. Returns true if the
+   * checksum differs from an earlier version, whose readers are then inconsistent.
    */
   add(shuffle: string, map: number, output: MapOutput): boolean {
     const { peer, checksum, sizeBytes } = output
@@ -62,13 +65,13 @@ export class OutputRegistry {
     return (this.#shuffles.get(shuffle)?.outputs.size ?? 0) >= maps
   }
 
-  /** The average size of the map outputs that are there; undefined when there is none. */
+  /** The mean size of the registered map outputs, or undefined if there are none. */
   meanBytes(shuffle: string): number | undefined {
     const known = this.#shuffles.get(shuffle)
     return known === undefined || known.outputs.size === 0 ? undefined : known.sizeBytes / known.outputs.size
   }
 
-  /** Holder of each map partition, and what names the contents of all; only of a complete shuffle. */
+  /** The holder of each map output, and a hash of all their checksums. The shuffle must be complete. */
   locationsOf(shuffle: string, maps: number): Pick<ShuffleLocations, 'peers' | 'version'> {
     const known = this.#shuffles.get(shuffle)
     if (known?.locations !== undefined) return known.locations
@@ -86,7 +89,7 @@ export class OutputRegistry {
     return locations
   }
 
-  /** Only when it is still the output of that peer: a newer one elsewhere stays. */
+  /** Has no effect if another peer holds the output by now. */
   drop(shuffle: string, map: number, peer: string): void {
     const known = this.#shuffles.get(shuffle)
     if (known?.outputs.get(map)?.peer === peer) this.#lose(known, map)
@@ -98,7 +101,7 @@ export class OutputRegistry {
     }
   }
 
-  /** All of it: it was computed from what has changed since. */
+  /** Also forgets the checksums, so that the outputs may differ when recomputed. */
   dropShuffle(shuffle: string): void {
     if (this.#shuffles.delete(shuffle)) this.#losses += 1
   }

@@ -6,10 +6,10 @@ import type { SchedulerEffect } from '../scheduler-types.ts'
 import type { SessionLeases } from './session-leases.ts'
 import type { Attempt } from './task-state.ts'
 
-/** What the parts of the scheduler read and write together. */
+/** The mutable state that the scheduler's components share. */
 export interface SchedulerBooks {
   readonly term: number
-  /** The leader's own executor, which hears of tasks without the network. */
+  /** The leader's own executor, which is reached without the network. */
   readonly self: string | undefined
   /** Jobs that are not closed. */
   readonly jobs: Map<string, JobState>
@@ -19,6 +19,6 @@ export interface SchedulerBooks {
   readonly sessions: SessionLeases
   /** Adds to the effects of this step. */
   readonly want: (effect: SchedulerEffect) => void
-  /** Has the executors stop attempts that are over for the scheduler. */
+  /** Releases the attempts' capacity and emits `cancel-tasks`. */
   readonly cancelAttempts: (job: JobState, attempts: readonly Attempt[]) => void
 }

@@ -1,17 +1,17 @@
 import { SCHEDULER } from '../../config.ts'
 
-/** What the latest task counts in the pace of its session when it was quicker than those before. */
+/** The weight of a faster task in the moving average of task durations. */
 const PACE_WEIGHT = 0.25
-/** Less is the cost of handing it over. */
+/** The cost of dispatching a task, which bounds the estimate from below. */
 const PACE_MIN_MS = 0.15
 
 interface Lease {
   untilMs: number
-  /** How long its tasks took of late. */
+  /** A moving estimate of the session's task duration. */
   paceMs: number | undefined
 }
 
-/** The sessions whose requesters were heard of not long ago, and how long their tasks take. */
+/** The leases of live sessions, with an estimate of each session's task duration. */
 export class SessionLeases {
   readonly #leases = new Map<string, Lease>()
 
@@ -26,7 +26,7 @@ export class SessionLeases {
     else known.untilMs = untilMs
   }
 
-  /** Something is kept for it, whose end somebody has to say: a task may go on after its session was forgotten. */
+  /** Starts a lease if there is none, so that its expiry deletes the outputs. A task may outlive its session. */
   found(session: string, nowMs: number): void {
     if (!this.#leases.has(session)) this.renew(session, nowMs)
   }
@@ -39,7 +39,7 @@ export class SessionLeases {
     return [...this.#leases].flatMap(([session, { untilMs }]) => (untilMs <= nowMs ? [session] : []))
   }
 
-  /** A slow task counts at once, quick ones little by little: a long one must not get others queued behind it. */
+  /** The estimate rises at once and decays slowly, so that tasks do not queue behind long ones. */
   took(session: string, durationMs: number): void {
     const lease = this.#leases.get(session)
     if (lease === undefined) return
@@ -48,7 +48,7 @@ export class SessionLeases {
     lease.paceMs = Math.max(PACE_MIN_MS, paceMs)
   }
 
-  /** Infinite of a session that has had no task yet: it may be a long one. */
+  /** Infinity until the session has finished a task, since the first may be long. */
   paceMs(session: string): number {
     return this.#leases.get(session)?.paceMs ?? Infinity
   }

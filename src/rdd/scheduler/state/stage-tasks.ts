@@ -4,26 +4,26 @@ import { Task } from './task-state.ts'
 import type { TaskStory } from './task-story.ts'
 import type { Stage } from '../../plan/task.ts'
 
-/** Durations kept of a stage: enough for a median. */
+/** Enough samples for a median. */
 const DURATIONS_MAX = 101
 
-/** The tasks of a stage, and the queue of those that may have to begin. */
+/** The tasks of a stage and its pending queue, like Spark's TaskSetManager. */
 export class StageTasks {
   readonly stage: Stage
   /** By partition. */
   readonly tasks: ReadonlyMap<number, Task>
-  /** How many attempts each peer was given and did not return. */
+  /** Attempts assigned to each peer, less those it returned. */
   readonly given = new Map<string, number>()
-  /** When its tasks were first to be handed out while a peer was slow. */
+  /** When assignment first considered this stage while some peer was slow. */
   dueMs: number | undefined
-  /** Name and size of the map outputs that it makes; undefined of the stage that makes the results. */
+  /** The shuffle that the stage writes. Undefined for the result stage. */
   readonly #shuffle: { key: string; maps: number } | undefined
-  /** What may have to begin, in order; looked through from `#next`. Who is done or runs by then is passed over. */
+  /** Possibly pending tasks, from `#next` on. Running and finished ones are skipped lazily. */
   #queue: Task[]
   #next = 0
-  /** Losses of outputs that the queue knows of: after more, finished tasks may have to begin again. */
+  /** The tracker's `losses` when the queue was last refreshed. */
   #losses = 0
-  /** How long its finished attempts took, in ms: a sample. */
+  /** A sample of the durations of finished attempts. */
   readonly #durationsMs: number[] = []
   #finished = 0
 
@@ -39,7 +39,6 @@ export class StageTasks {
     this.tasks = new Map(this.#queue.map(task => [task.partition, task]))
   }
 
-  /** It computes what the action asked for. */
   get makesResults(): boolean {
     return this.#shuffle === undefined
   }
@@ -51,23 +50,22 @@ export class StageTasks {
     return isThere
   }
 
-  /** All map outputs of the stage are there. */
   hasAllOutputs(outputs: OutputRegistry): boolean {
     return this.#shuffle !== undefined && outputs.complete(this.#shuffle.key, this.#shuffle.maps)
   }
 
-  /** About how many tasks wait: no fewer than there are. */
+  /** An upper bound on the number of pending tasks. */
   waitingAbout(outputs: OutputRegistry): number {
     this.#refresh(outputs)
     return this.#queue.length - this.#next
   }
 
-  /** Tasks to start now, in order; only of a stage whose inputs are all there. */
+  /** Yields the tasks that can start now, in order. The stage's inputs must be complete. */
   *waiting(outputs: OutputRegistry): Generator<Task> {
     this.#refresh(outputs)
     const queue = this.#queue
     const isWaiting = (task: Task): boolean => !task.isRunning && !this.isDone(task, outputs)
-    // What has been begun in the order of the queue is never looked at again.
+    // The launched prefix of the queue is never scanned again.
     while (this.#next < queue.length && !isWaiting(queue[this.#next]!)) this.#next += 1
     for (let at = this.#next; at < queue.length; at++) {
       const task = queue[at]!
@@ -75,14 +73,13 @@ export class StageTasks {
     }
   }
 
-  /** After a loss any finished map task may have to begin again. */
+  /** After a loss, any finished map task may have to rerun. */
   #refresh(outputs: OutputRegistry): void {
     if (this.#losses === outputs.losses) return
     this.#losses = outputs.losses
     if (!this.makesResults) this.#queueAll()
   }
 
-  /** The task's turn has passed, and has come to nothing: it waits once more. */
   again(task: Task): void {
     if (this.#queue.length > 2 * this.tasks.size) this.#queueAll()
     else this.#queue.push(task)
@@ -93,14 +90,14 @@ export class StageTasks {
     this.#next = 0
   }
 
-  /** How long an attempt took that came to a good end. */
+  /** For successful attempts only. */
   took(durationMs: number): void {
-    // A ring: the latest say most about those that run.
+    // A ring buffer, since recent durations best predict those of running tasks.
     this.#durationsMs[this.#finished % DURATIONS_MAX] = durationMs
     this.#finished += 1
   }
 
-  /** Tasks whose only attempt takes far longer than most of the stage did; none before the stage is nearly done. */
+  /** Tasks whose only attempt runs far longer than the median. Yields none until the stage is nearly done. */
   *stragglers(outputs: OutputRegistry, nowMs: number): Generator<Task> {
     if (this.#durationsMs.length === 0) return
     let done = 0

@@ -6,31 +6,31 @@ import { attemptKey, type TaskId } from '../../plan/task.ts'
 export interface Attempt {
   id: TaskId
   peer: string
-  /** When the leader handed it out, or found it. */
+  /** When the leader launched or adopted it. */
   startedMs: number
 }
 
 /**
- * Where a task stands. `docs/states.md` draws how it goes from one to the next; the methods of `Task` are the arrows.
+ * The states of a task. `docs/states.md` has the diagram; the methods of `Task` are its transitions.
  *
- * A map task is never `sealed` or `accepted`: the output registry knows whether its output is there. Other jobs of the session
- * make the same output, and any of them may be the first to miss it.
+ * A map task is never `sealed` or `accepted`. `MapOutputTracker` records its output, because other jobs of the session
+ * may produce the same output or discover its loss.
  */
 export type TaskState =
-  /** No attempt is under way: the task waits for its turn, or its map output is there. */
+  /** No attempt is running: the task is pending, or its map output exists. */
   | { readonly is: 'idle' }
-  /** One attempt is under way, or a second one beside a slow first; by `attemptKey`. */
+  /** Keyed by `attemptKey`. There are two attempts during speculation. */
   | { readonly is: 'running'; readonly attempts: Map<string, Attempt> }
   /** The result waits at this executor until the requester takes it. */
   | { readonly is: 'sealed'; readonly at: string }
-  /** The requester has the result. This is the end. */
+  /** The requester has the result. This state is final. */
   | { readonly is: 'accepted' }
 
 const IDLE: TaskState = { is: 'idle' }
 const ACCEPTED: TaskState = { is: 'accepted' }
 const NO_ATTEMPTS: ReadonlyMap<string, Attempt> = new Map()
 
-/** A task of a job, with what the scheduler must remember of its attempts. */
+/** A task, with its state and its record of attempts and failures. */
 export class Task {
   readonly stage: number
   readonly partition: number
@@ -38,16 +38,18 @@ export class Task {
   readonly resources: Resources | undefined
   readonly #story: TaskStory
   #state: TaskState = IDLE
-  /** Its output was there once. */
+  /** Its output has existed at some time. */
   wasDone = false
-  /** Attempts that this leader started… */
+  /** Attempts that this leader launched. */
   started = 0
-  /** …and those of them that came back before they began. */
+  /** Attempts that were recalled before they started. At most `started`. */
   returned = 0
   readonly errors: { peer: string; error: WireError }[] = []
   readonly workersKilled: string[] = []
   fetchFailures = 0
-  /** Map tasks whose input has changed: attempts with lower numbers, and those of earlier leaders, read what was there before. */
+  /**
+   * Set when a map task's input changes. Attempts with lower numbers, and those of earlier terms, read the old input.
+   */
   staleBelow: number | undefined
 
   constructor({
@@ -71,7 +73,7 @@ export class Task {
     return this.#state
   }
 
-  /** Those under way. */
+  /** The running attempts. */
   get attempts(): ReadonlyMap<string, Attempt> {
     return this.#state.is === 'running' ? this.#state.attempts : NO_ATTEMPTS
   }
@@ -80,17 +82,17 @@ export class Task {
     return this.#state.is === 'running'
   }
 
-  /** Its result is sealed or accepted; of a map task the output registry knows. */
+  /** Always false for a map task. */
   get hasResult(): boolean {
     return this.#state.is === 'sealed' || this.#state.is === 'accepted'
   }
 
-  /** An attempt of this leader began, perhaps to no end. */
+  /** Whether another attempt would count as a retry. */
   get hasBegun(): boolean {
     return this.started > this.returned || this.wasDone
   }
 
-  /** idle, running → running. False when that attempt was under way before. */
+  /** idle, running → running. Returns false if the attempt is already running. */
   begin(attempt: Attempt): boolean {
     const key = attemptKey(attempt.id)
     this.check(!this.hasResult, `has its result, and attempt ${key} begins`)
@@ -102,7 +104,7 @@ export class Task {
     return true
   }
 
-  /** running → running, idle: the attempt is over, however. The attempt, if it was under way. */
+  /** running → running, idle. Returns the attempt if it was running. */
   end(key: string): Attempt | undefined {
     if (this.#state.is !== 'running') return undefined
     const { attempts } = this.#state
@@ -114,7 +116,7 @@ export class Task {
     return attempt
   }
 
-  /** idle, running → sealed. A sealed result stays where it is: the first complete attempt counts. The attempts that are needless now. */
+  /** idle, running → sealed. Returns the attempts that are now redundant. */
   seal(at: string): Attempt[] {
     this.check(!this.hasResult, `has its result, and another one is sealed at ${at}`)
     const needless = [...this.attempts.values()]
@@ -122,7 +124,7 @@ export class Task {
     return needless
   }
 
-  /** idle, running, sealed → accepted. The attempts that are needless now. */
+  /** idle, running, sealed → accepted. Returns the attempts that are now redundant. */
   accept(): Attempt[] {
     this.check(this.#state.is !== 'accepted', 'is accepted twice')
     const needless = [...this.attempts.values()]
@@ -130,14 +132,14 @@ export class Task {
     return needless
   }
 
-  /** sealed → idle: the result cannot be had where it was sealed. */
+  /** sealed → idle: the result cannot be fetched. */
   lose(): void {
     this.check(this.#state.is === 'sealed', 'loses a result that is sealed nowhere')
     this.wasDone = true
     this.#become(IDLE, 'the result was lost')
   }
 
-  /** A broken claim is told with what became of the task before. */
+  /** Asserts an invariant. The error includes the task's recent transitions. */
   check(claim: boolean, breach: string): void {
     if (!claim)
       invariant(false, `task ${this.stage}.${this.partition} ${breach}. Its story: ${this.#story.of(this)}`)

@@ -4,14 +4,14 @@ interface Entry {
   what: string
 }
 
-/** Transitions of a job's tasks that are remembered; the oldest go first. */
+/** Transitions retained per job. The oldest are overwritten. */
 const ENTRIES_MAX = 500
-/** Those of them that an error tells of its task. */
+/** Transitions shown in an error. */
 const TOLD_MAX = 10
 
-/** What became of a job's tasks of late. An error about one of them tells its part of it. */
+/** The recent state transitions of a job's tasks, for debugging invariant violations. */
 export class TaskStory {
-  /** A ring. */
+  /** A ring buffer. */
   readonly #entries: Entry[] = []
   #next = 0
 
@@ -20,7 +20,7 @@ export class TaskStory {
     this.#next = (this.#next + 1) % ENTRIES_MAX
   }
 
-  /** The latest last. */
+  /** Formats the task's transitions, oldest first. */
   of({ stage, partition }: { stage: number; partition: number }): string {
     const all = [...this.#entries.slice(this.#next), ...this.#entries.slice(0, this.#next)]
     const own = all.filter(entry => entry.stage === stage && entry.partition === partition)
