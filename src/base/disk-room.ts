@@ -14,6 +14,6 @@ export function countedBytes({ bsize, frsize = 0 }: Pick<DiskRoom, 'bsize' | 'fr
 }
 
 /** Bytes that may still be written. */
-export function freeBytesOf(room: DiskRoom): number {
-  return room.bavail * countedBytes(room)
+export function freeBytesOf(stats: DiskRoom): number {
+  return stats.bavail * countedBytes(stats)
 }

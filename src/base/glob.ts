@@ -1,7 +1,7 @@
 import { invalidPath } from './errors.ts'
 
 /** How many paths `{a,b}{c,d}…` may stand for. More is a mistake. */
-const SPELLINGS_MAX = 1_000
+const EXPANSIONS_MAX = 1_000
 /** Characters that expanding the braces of one pattern may copy. A peer does that, and must not miss its heartbeats. */
 const EXPANDED_CHARS_MAX = 2 ** 22
 
@@ -57,8 +57,8 @@ export function spellings(pattern: string): string[] {
       const { start, end, choices } = brace
       for (const choice of choices.reverse()) pending.push(next.slice(0, start) + choice + next.slice(end))
     }
-    if (pending.length + found.length > SPELLINGS_MAX)
-      throw invalidPath(pattern, `its braces stand for more than ${SPELLINGS_MAX} paths`)
+    if (pending.length + found.length > EXPANSIONS_MAX)
+      throw invalidPath(pattern, `its braces stand for more than ${EXPANSIONS_MAX} paths`)
   }
   return found
 }

@@ -91,7 +91,7 @@ export const LEADER_CALL = {
   tryTimeoutMs: 10_000,
 } as const
 
-export const QUORUM_PATIENCE = {
+export const LEADER_RETRY = {
   /** A client asks again for so long while no leader answers: an election takes a second or two, a busy machine longer. */
   waitMs: 10_000,
   /** Pause between two tries. */
@@ -102,7 +102,7 @@ export const JOB_CLIENT = {
   /** How long a program that ends tries to tell the leader which of its jobs are over. */
   closeTimeoutMs: 1_000,
   /** The end of a small job is told with the next submission, or after so long by itself. */
-  overWaitMs: 20,
+  closeLingerMs: 20,
   /** A larger partition of `toLocalIterator` or `table.bytes()` is buffered in a temporary file, not in memory. */
   spoolBytes: 32 * 1024 * 1024,
 } as const
@@ -122,7 +122,7 @@ export const JOB_LEADER = {
   /** Bytes of one inventory; an output takes some hundred. */
   inventoryBytesMax: 64 * 1024 * 1024,
   /** How long starts and ends of jobs, and orders to forget jobs, are gathered before they leave together. */
-  gatherMs: 250,
+  lingerMs: 250,
   /**
    * How long an executor may take to say whether it has a job's packages. One that does not answer is asked again
    * with its first tasks.
@@ -153,7 +153,7 @@ export const SESSION_FILES = {
   /** A local file up to this size is stored together with others: each file of the mesh costs several writes to disks… */
   smallBytesMax: 256 * 1024,
   /** …so many bytes at once, which are one block. */
-  togetherBytesMax: 4 * 2 ** 20,
+  batchBytesMax: 4 * 2 ** 20,
   /** Of the files that are stored together, so many are read at the same time: opening one takes longer than reading it. */
   readsAtOnce: 16,
   /** How long the end of a session waits for its files to be removed. Else the leader removes them. */
@@ -182,7 +182,7 @@ export const EVENT_LOG = {
   /** …and so many of these files are kept. Whoever asks for a job may have to read them all. */
   sharedFilesMax: 16,
   /** From this size on the events of a job are packed with zstd when it ends. */
-  packBytesMin: 64 * 1024,
+  compressBytesMin: 64 * 1024,
   /** Most files of events. The oldest are removed. */
   filesMax: 500,
   /** Most bytes of all files together. The oldest are removed. */
@@ -258,7 +258,7 @@ export const HISTORY = {
   /** Events of the mesh that a peer keeps beside those that still hold. The oldest go first. */
   eventsMax: 1_000,
   /** Changes of members and leader that come within this time are noted together. */
-  gatherMs: 50,
+  debounceMs: 50,
 } as const
 
 export const PLACEMENT = {
@@ -272,7 +272,7 @@ export const PLACEMENT = {
   pathBytesMax: 256 * 1024,
 } as const
 
-export const MEMBERS_KEEPER = {
+export const MEMBER_RECONCILER = {
   /** How often the leader compares gossip's view with the log's. */
   intervalMs: 250,
   /** First pause between tries of a joining peer to be admitted. It doubles, up to the next value. */
@@ -349,20 +349,20 @@ export const PEER = {
   /** How long it then waits for the log to say that it has left. */
   leaveLogMs: 5_000,
   /** Pause between two looks of a draining peer at what still keeps it… */
-  drainLookMs: 500,
+  drainPollMs: 500,
   /** …and how long one look may take. */
-  drainViewMs: 30_000,
+  drainCheckTimeoutMs: 30_000,
 } as const
 
 export const DETACHED_DRIVER = {
   /** How often the leader renews the sessions of detached jobs, which have no client. */
   renewEveryMs: 5_000,
   /** How long one duty for a detached job may take, or the reading of its plan may stall. */
-  dutyTimeoutMs: 60_000,
+  effectTimeoutMs: 60_000,
   /** Pause before a failed duty is tried again… */
-  againMs: 500,
+  retryMs: 500,
   /** …and the pause for a result whose time is over by the wall clock, but perhaps not in log time. */
-  expireAgainMs: 60_000,
+  expireRetryMs: 60_000,
   /** How often in the `ttlMs` of a waiting result the leader logs that the mesh runs. A new leader counts from the last time… */
   agingsPerTtl: 100,
   /** …and the shortest interval between two such entries. */
@@ -371,13 +371,13 @@ export const DETACHED_DRIVER = {
   orphanMs: 600_000,
 } as const
 
-export const PEER_LOST = {
+export const FAILOVER = {
   /** A question whose peer was lost is put to another one, so often in all… */
   triesMax: 6,
   /** …after a pause that doubles, up to the next value: half a minute in all. */
-  againMs: 50,
+  retryMs: 50,
   /** The longest of these pauses. */
-  againMaxMs: 5_000,
+  retryMaxMs: 5_000,
 } as const
 
 export const DETACHED_CLIENT = {

@@ -3,9 +3,9 @@
  * datasets nor libp2p.
  */
 import { openAccess, type ClientOptions } from './client/client-access.ts'
-import { findMesh, type MeshPlace } from './client/find-mesh.ts'
+import { findMesh, type MeshLocation } from './client/find-mesh.ts'
 import { MeshControl, type ControlOptions } from './client/mesh-control.ts'
-import { patient } from './client/patient-access.ts'
+import { withLeaderRetry } from './client/patient-access.ts'
 
 export { findMesh } from './client/find-mesh.ts'
 export { rotateKey } from './client/rotate-key.ts'
@@ -49,11 +49,11 @@ export interface ControlAttachOptions extends ControlOptions, ClientOptions {}
 /** As `attach`, for files, peers and jobs only. */
 export async function attachControl(options: ControlAttachOptions): Promise<MeshControl> {
   const { access, close } = await openAccess(options)
-  return new MeshControl(patient(access, options), { ...options, onClose: close })
+  return new MeshControl(withLeaderRetry(access, options), { ...options, onClose: close })
 }
 
 export interface ControlConnectOptions
-  extends MeshPlace, Omit<ControlAttachOptions, 'peers' | 'meshKey' | 'timeoutMs'> {}
+  extends MeshLocation, Omit<ControlAttachOptions, 'peers' | 'meshKey' | 'timeoutMs'> {}
 
 /** As `connect`, for files, peers and jobs only. */
 export async function connectControl(options: ControlConnectOptions): Promise<MeshControl> {

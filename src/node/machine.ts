@@ -29,15 +29,15 @@ export function defaultWorkers(
 ): number {
   const { peers = 1, index = 0 } = peer
   const share = Math.floor((cores + peers - 1 - (index % peers)) / peers)
-  const room = (peer.memoryBytes ?? memoryBytes / (peers * PEER.machineForHeaps)) / PEER.workerBytes
-  return Math.max(1, Math.min(share, Math.floor(room)))
+  const memoryLimit = (peer.memoryBytes ?? memoryBytes / (peers * PEER.machineForHeaps)) / PEER.workerBytes
+  return Math.max(1, Math.min(share, Math.floor(memoryLimit)))
 }
 
 /**
  * Where a peer's tasks run when nobody says: in processes of their own, where that was measured and Node may start itself. A
  * program that is one file, or an Electron, is no Node that runs other modules.
  */
-export function defaultTaskPlace(): TaskPlace {
+export function defaultTaskIsolation(): TaskPlace {
   const mayStart = process.permission?.has('child') !== false
   const isNode = /^node(js)?$/.test(basename(process.execPath))
   return process.platform === 'linux' && mayStart && isNode ? 'processes' : 'threads'

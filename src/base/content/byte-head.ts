@@ -1,4 +1,4 @@
-export interface HeadedBytes {
+export interface PeekedStream {
   /** At least as many bytes as were asked for, or all there are. */
   head: Uint8Array
   /** All bytes, those of the head first. Whoever begins to read them closes the source by ending. */
@@ -8,7 +8,7 @@ export interface HeadedBytes {
 }
 
 /** Looks at the first bytes of a stream. */
-export async function withHead(source: AsyncIterable<Uint8Array>, bytes: number): Promise<HeadedBytes> {
+export async function withHead(source: AsyncIterable<Uint8Array>, bytes: number): Promise<PeekedStream> {
   const iterator = source[Symbol.asyncIterator]()
   let head: Uint8Array = new Uint8Array(0)
   while (head.length < bytes) {

@@ -4,7 +4,7 @@ const NEWLINE = 0x0a
 const RETURN = 0x0d
 const QUOTE = 0x22
 /** Comma, semicolon, tab and bar, for files whose delimiter nobody has told. */
-const USUAL_DELIMITERS: readonly number[] = [0x2c, 0x3b, 0x09, 0x7c]
+const COMMON_DELIMITERS: readonly number[] = [0x2c, 0x3b, 0x09, 0x7c]
 
 export interface QuotingBytes {
   /** Undefined: quotes mean nothing. */
@@ -15,7 +15,7 @@ export interface QuotingBytes {
   delimiters: readonly number[]
 }
 
-const USUAL: QuotingBytes = { quote: QUOTE, escape: QUOTE, delimiters: USUAL_DELIMITERS }
+const DEFAULT_QUOTING: QuotingBytes = { quote: QUOTE, escape: QUOTE, delimiters: COMMON_DELIMITERS }
 
 /**
  * Follows which bytes of a CSV file are in quoted values, chunk after chunk. A quote inside a value that is not quoted
@@ -24,12 +24,12 @@ const USUAL: QuotingBytes = { quote: QUOTE, escape: QUOTE, delimiters: USUAL_DEL
 export class CsvQuotes {
   readonly #bytes: QuotingBytes
   /** The last byte of the chunk before; undefined at the beginning of the file. */
-  #before: number | undefined
+  #previousByte: number | undefined
   /** The chunk before ended with a byte whose meaning depends on the next one: an escape, or else a closing quote. */
-  #isHalf = false
+  #needsLookahead = false
   #isQuoted = false
 
-  constructor(bytes: QuotingBytes = USUAL) {
+  constructor(bytes: QuotingBytes = DEFAULT_QUOTING) {
     this.#bytes = bytes
   }
 
@@ -40,7 +40,7 @@ export class CsvQuotes {
 
   /** A quoted value would be left open if nothing more came. */
   get isOpen(): boolean {
-    return this.#isQuoted && !(this.#isHalf && this.#bytes.escape === this.#bytes.quote)
+    return this.#isQuoted && !(this.#needsLookahead && this.#bytes.escape === this.#bytes.quote)
   }
 
   /**
@@ -48,12 +48,12 @@ export class CsvQuotes {
    * the stretch ends before the chunk does. Each chunk is to be followed to its end.
    */
   stretchEnd(chunk: Uint8Array, from: number): number {
-    const end = this.#isQuoted ? this.#behindClosing(chunk, from) : this.#behindOpening(chunk, from)
-    if (end === chunk.length) this.#before = chunk.at(-1)
+    const end = this.#isQuoted ? this.#afterClosingQuote(chunk, from) : this.#afterOpeningQuote(chunk, from)
+    if (end === chunk.length) this.#previousByte = chunk.at(-1)
     return end
   }
 
-  #behindOpening(chunk: Uint8Array, from: number): number {
+  #afterOpeningQuote(chunk: Uint8Array, from: number): number {
     const { quote } = this.#bytes
     if (quote === undefined) return chunk.length
     for (let at = chunk.indexOf(quote, from); at >= 0; at = chunk.indexOf(quote, at + 1)) {
@@ -65,18 +65,18 @@ export class CsvQuotes {
   }
 
   #mayOpen(chunk: Uint8Array, at: number): boolean {
-    const before = at === 0 ? this.#before : chunk[at - 1]
+    const before = at === 0 ? this.#previousByte : chunk[at - 1]
     if (before === undefined || before === NEWLINE || before === RETURN) return true
     if (this.#bytes.delimiters.includes(before)) return true
-    return this.#before === undefined && at === utf8MarkBytes(chunk)
+    return this.#previousByte === undefined && at === utf8MarkBytes(chunk)
   }
 
-  #behindClosing(chunk: Uint8Array, from: number): number {
+  #afterClosingQuote(chunk: Uint8Array, from: number): number {
     const { quote, escape } = this.#bytes
     const isDoubled = escape === quote
     let start = from
-    if (this.#isHalf) {
-      this.#isHalf = false
+    if (this.#needsLookahead) {
+      this.#needsLookahead = false
       if (isDoubled && chunk[start] !== quote) {
         this.#isQuoted = false
         return start
@@ -87,14 +87,14 @@ export class CsvQuotes {
       const at = chunk.indexOf(quote!, start)
       const end = at < 0 ? chunk.length : at
       if (!isDoubled && escapesBefore(chunk, escape, start, end) % 2 === 1) {
-        this.#isHalf = at < 0
+        this.#needsLookahead = at < 0
         if (at < 0) return end
         start = at + 1
         continue
       }
       if (at < 0) return end
       if (isDoubled && at + 1 === chunk.length) {
-        this.#isHalf = true
+        this.#needsLookahead = true
         return chunk.length
       }
       if (isDoubled && chunk[at + 1] === quote) {

@@ -5,14 +5,14 @@ const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|NaN|-?Infinity/g
 
 /** DuckDB's JSON lines, in pieces of whole lines, with NaN and infinities as strings: else no strict parser reads them. */
 export async function* strictJsonLines(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<string, void> {
-  let begun: Uint8Array[] = []
+  let partialLine: Uint8Array[] = []
   for await (const chunk of chunks) {
     const end = chunk.lastIndexOf(0x0a) + 1
     if (end > 0) {
-      yield strict(Buffer.concat([...begun, chunk.subarray(0, end)]).toString())
-      begun = []
+      yield strict(Buffer.concat([...partialLine, chunk.subarray(0, end)]).toString())
+      partialLine = []
     }
-    begun.push(chunk.subarray(end))
+    partialLine.push(chunk.subarray(end))
   }
 }
 

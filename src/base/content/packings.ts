@@ -1,10 +1,10 @@
 /** A way of packing files, known by their first bytes: names of files say little. */
-export interface Packing {
+export interface CompressionFormat {
   name: 'gzip' | 'zstd' | 'lz4' | 'xz' | 'bzip2' | 'zip'
   magic: readonly number[]
 }
 
-const PACKINGS: readonly Packing[] = [
+const FORMATS: readonly CompressionFormat[] = [
   { name: 'gzip', magic: [0x1f, 0x8b, 0x08] },
   { name: 'zstd', magic: [0x28, 0xb5, 0x2f, 0xfd] },
   // A frame that decoders pass over may come first: pzstd writes such files.
@@ -23,6 +23,6 @@ const PACKINGS: readonly Packing[] = [
 export const PACKING_HEAD_BYTES = 10
 
 /** Undefined for what is not packed in a way that is known here. */
-export function packingOf(head: Uint8Array): Packing['name'] | undefined {
-  return PACKINGS.find(({ magic }) => magic.every((byte, at) => head[at] === byte))?.name
+export function packingOf(head: Uint8Array): CompressionFormat['name'] | undefined {
+  return FORMATS.find(({ magic }) => magic.every((byte, at) => head[at] === byte))?.name
 }

@@ -12,7 +12,7 @@ export interface TextReading {
 }
 
 /** Marks that tell the encoding, the longer ones first: that of UTF-32 begins as one of UTF-16 does. */
-const MARKS = [
+const BOMS = [
   { encoding: 'utf-32', bytes: [0xff, 0xfe, 0x00, 0x00] },
   { encoding: 'utf-32', bytes: [0x00, 0x00, 0xfe, 0xff] },
   { encoding: 'utf-8', bytes: [0xef, 0xbb, 0xbf] },
@@ -20,21 +20,21 @@ const MARKS = [
   { encoding: 'utf-16be', bytes: [0xfe, 0xff] },
 ] as const
 
-const MARK_BYTES_MAX = 4
+const BOM_BYTES_MAX = 4
 
 /** The byte-order mark that a text begins with. */
-function markOf(head: Uint8Array): (typeof MARKS)[number] | undefined {
-  return MARKS.find(({ bytes }) => bytes.every((byte, at) => head[at] === byte))
+function bomOf(head: Uint8Array): (typeof BOMS)[number] | undefined {
+  return BOMS.find(({ bytes }) => bytes.every((byte, at) => head[at] === byte))
 }
 
 /** How many bytes of a text in UTF-8 are its byte-order mark, which is no part of it. */
 export function utf8MarkBytes(head: Uint8Array): number {
-  return markOf(head)?.encoding === 'utf-8' ? 3 : 0
+  return bomOf(head)?.encoding === 'utf-8' ? 3 : 0
 }
 
 /** True for files that nobody can begin to read in the middle, by their first PACKING_HEAD_BYTES: packed ones, and text in UTF-16. */
 export function isReadWhole(head: Uint8Array): boolean {
-  const encoding = markOf(head)?.encoding
+  const encoding = bomOf(head)?.encoding
   return packingOf(head) !== undefined || (encoding !== undefined && encoding !== 'utf-8')
 }
 
@@ -48,29 +48,29 @@ export async function* textBytes(
   source: AsyncIterable<Uint8Array>,
   { encoding = 'utf-8', strict = false }: TextReading = {},
 ): AsyncGenerator<Uint8Array, void> {
-  const { head, whole, close } = await withHead(unpacked(path, source), MARK_BYTES_MAX)
-  const mark = markOf(head)
-  const written = mark?.encoding ?? encoding
-  if (written === 'utf-32') {
+  const { head, whole, close } = await withHead(unpacked(path, source), BOM_BYTES_MAX)
+  const bom = bomOf(head)
+  const actualEncoding = bom?.encoding ?? encoding
+  if (actualEncoding === 'utf-32') {
     await close()
     throw badContent(path, 'it is text in UTF-32, which Shoal does not read; save it as UTF-8')
   }
-  if (isUtf8Label(written)) {
-    let marked = mark?.bytes.length ?? 0
+  if (isUtf8Label(actualEncoding)) {
+    let skipBytes = bom?.bytes.length ?? 0
     for await (const chunk of whole) {
-      yield marked === 0 ? chunk : chunk.subarray(marked)
-      marked = 0
+      yield skipBytes === 0 ? chunk : chunk.subarray(skipBytes)
+      skipBytes = 0
     }
     return
   }
   // Leaves the mark out, too.
-  const text = new TextDecoder(written, { fatal: strict })
+  const text = new TextDecoder(actualEncoding, { fatal: strict })
   try {
     for await (const chunk of whole) yield Buffer.from(text.decode(chunk, { stream: true }))
     yield Buffer.from(text.decode())
   } catch (error) {
     if (!(error instanceof TypeError)) throw error
-    throw badContent(path, `it is not all in ${written}`, error)
+    throw badContent(path, `it is not all in ${actualEncoding}`, error)
   }
 }
 

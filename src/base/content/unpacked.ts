@@ -5,11 +5,11 @@ import { badContent } from './bad-content.ts'
 import { corruptFile } from './corrupt-file.ts'
 import type { ShoalError } from '../errors.ts'
 import { OFFICE_HEAD_BYTES, SPREADSHEET_ADVICE, spreadsheetOf } from './office-files.ts'
-import { PACKING_HEAD_BYTES, packingOf, type Packing } from './packings.ts'
+import { PACKING_HEAD_BYTES, packingOf, type CompressionFormat } from './packings.ts'
 import { ZstdFrameError, ZstdFrames } from './zstd-frames.ts'
 
 /** How people unpack what Shoal does not. */
-const UNPACK_WITH = { lz4: 'lz4 -dc', xz: 'xz -dc', bzip2: 'bzip2 -dc', zip: 'unzip -p' }
+const DECOMPRESS_COMMANDS = { lz4: 'lz4 -dc', xz: 'xz -dc', bzip2: 'bzip2 -dc', zip: 'unzip -p' }
 
 /**
  * The bytes of a file without its packing (gzip, zstd), which the first bytes tell, not the name. What is not packed comes as it is.
@@ -22,28 +22,28 @@ export async function* unpacked(
   { isTruncated = false } = {},
 ): AsyncGenerator<Uint8Array, void> {
   const { head, whole, close } = await withHead(source, PACKING_HEAD_BYTES)
-  const packing = packingOf(head)
-  if (packing === 'zip' || spreadsheetOf(head) !== undefined) {
+  const compression = packingOf(head)
+  if (compression === 'zip' || spreadsheetOf(head) !== undefined) {
     const longer = await withHead(whole, OFFICE_HEAD_BYTES)
     await longer.close()
     const spreadsheet = spreadsheetOf(longer.head)
     throw spreadsheet === undefined
-      ? notUnpacked(path, 'zip')
+      ? unsupportedCompression(path, 'zip')
       : badContent(path, SPREADSHEET_ADVICE[spreadsheet])
   }
-  if (packing === undefined) {
+  if (compression === undefined) {
     yield* whole
     return
   }
-  if (packing !== 'gzip' && packing !== 'zstd') {
+  if (compression !== 'gzip' && compression !== 'zstd') {
     await close()
-    throw notUnpacked(path, packing)
+    throw unsupportedCompression(path, compression)
   }
   const decoder =
-    packing === 'gzip'
+    compression === 'gzip'
       ? createGunzip(isTruncated ? { finishFlush: constants.Z_SYNC_FLUSH } : {})
       : createZstdDecompress(isTruncated ? { finishFlush: constants.ZSTD_e_flush } : {})
-  const input = Readable.from(packing === 'gzip' ? whole : frameByFrame(whole, isTruncated), {
+  const input = Readable.from(compression === 'gzip' ? whole : frameByFrame(whole, isTruncated), {
     objectMode: false,
   })
   // What fails at the source is the reader's error as it is, not one of the packing.
@@ -59,7 +59,7 @@ export async function* unpacked(
     const reason = error instanceof Error ? error.message : String(error)
     throw corruptFile(
       path,
-      `it begins as ${packing} but cannot be decompressed (${reason}); read its bytes with cat`,
+      `it begins as ${compression} but cannot be decompressed (${reason}); read its bytes with cat`,
       error,
     )
   } finally {
@@ -74,17 +74,17 @@ async function* frameByFrame(
   isTruncated: boolean,
 ): AsyncGenerator<Uint8Array, void> {
   const frames = new ZstdFrames()
-  for await (const chunk of source) yield* frames.cut(chunk)
-  if (!frames.isBetween && !isTruncated) throw new ZstdFrameError('it ends within a frame')
+  for await (const chunk of source) yield* frames.split(chunk)
+  if (!frames.isAtBoundary && !isTruncated) throw new ZstdFrameError('it ends within a frame')
 }
 
-function notUnpacked(
+function unsupportedCompression(
   path: string,
-  packing: Exclude<Packing['name'], 'gzip' | 'zstd'>,
+  compression: Exclude<CompressionFormat['name'], 'gzip' | 'zstd'>,
 ): ShoalError<'BAD_CONTENT'> {
   return badContent(
     path,
-    `it is compressed with ${packing}, which Shoal does not decompress: store what "${UNPACK_WITH[packing]} FILE" gives, as it is or ` +
+    `it is compressed with ${compression}, which Shoal does not decompress: store what "${DECOMPRESS_COMMANDS[compression]} FILE" gives, as it is or ` +
       `compressed with zstd or gzip`,
   )
 }

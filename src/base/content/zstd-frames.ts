@@ -16,32 +16,32 @@ const HEAD_BYTES: Record<Part, number> = { magic: 4, 'skippable size': 4, descri
 export class ZstdFrames {
   #part: Part = 'magic'
   #head = Buffer.alloc(4)
-  #gathered = 0
+  #headBytes = 0
   /** Bytes to pass over before the next part of the frame begins. */
-  #passing = 0
+  #skipBytes = 0
   #hasChecksum = false
 
   /** True where the stream may end. */
-  get isBetween(): boolean {
-    return this.#part === 'magic' && this.#gathered === 0 && this.#passing === 0
+  get isAtBoundary(): boolean {
+    return this.#part === 'magic' && this.#headBytes === 0 && this.#skipBytes === 0
   }
 
   /** The same bytes, uncopied, in pieces of which none has bytes of two frames. @throws ZstdFrameError for what is no frame */
-  cut(chunk: Uint8Array): Uint8Array[] {
+  split(chunk: Uint8Array): Uint8Array[] {
     const pieces: Uint8Array[] = []
     let start = 0
     for (let at = 0; at < chunk.length;) {
-      if (this.#passing > 0) {
-        const passed = Math.min(this.#passing, chunk.length - at)
-        this.#passing -= passed
-        at += passed
+      if (this.#skipBytes > 0) {
+        const skipped = Math.min(this.#skipBytes, chunk.length - at)
+        this.#skipBytes -= skipped
+        at += skipped
       } else {
-        this.#head[this.#gathered++] = chunk[at++]!
-        if (this.#gathered < HEAD_BYTES[this.#part]) continue
-        this.#gathered = 0
+        this.#head[this.#headBytes++] = chunk[at++]!
+        if (this.#headBytes < HEAD_BYTES[this.#part]) continue
+        this.#headBytes = 0
         this.#readHead()
       }
-      if (!this.isBetween) continue
+      if (!this.isAtBoundary) continue
       pieces.push(chunk.subarray(start, at))
       start = at
     }
@@ -60,7 +60,7 @@ export class ZstdFrames {
         break
       }
       case 'skippable size':
-        this.#passing = this.#head.readUInt32LE()
+        this.#skipBytes = this.#head.readUInt32LE()
         this.#part = 'magic'
         break
       case 'descriptor': {
@@ -69,16 +69,16 @@ export class ZstdFrames {
         const dictionaryBytes = [0, 1, 2, 4][descriptor & 3]!
         const sizeBytes = [isSingle ? 1 : 0, 2, 4, 8][descriptor >> 6]!
         this.#hasChecksum = (descriptor & 4) !== 0
-        this.#passing = (isSingle ? 0 : 1) + dictionaryBytes + sizeBytes
+        this.#skipBytes = (isSingle ? 0 : 1) + dictionaryBytes + sizeBytes
         this.#part = 'block'
         break
       }
       case 'block': {
         const block = this.#head.readUIntLE(0, 3)
         const isRepeated = ((block >> 1) & 3) === 1
-        this.#passing = isRepeated ? 1 : block >> 3
+        this.#skipBytes = isRepeated ? 1 : block >> 3
         if ((block & 1) === 0) break
-        if (this.#hasChecksum) this.#passing += 4
+        if (this.#hasChecksum) this.#skipBytes += 4
         this.#part = 'magic'
         break
       }

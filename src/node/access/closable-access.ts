@@ -2,7 +2,7 @@ import { hasCode, ShoalError } from '../../base/index.ts'
 import type { MeshAccess } from './mesh-access.ts'
 
 /** What a call is told when there is no connection any more. */
-const CUT_OFF = ['UNREACHABLE', 'CONNECTION_LOST', 'CANCELLED'] as const
+const DISCONNECT_CODES = ['UNREACHABLE', 'CONNECTION_LOST', 'CANCELLED'] as const
 
 /**
  * A mesh that is closed before its answers have come is a common slip: an `await` is missing, and the block of
@@ -18,7 +18,7 @@ export class ClosableAccess {
       try {
         return await call()
       } catch (error) {
-        throw this.#isClosed && CUT_OFF.some(code => hasCode(error, code)) ? closedTooEarly() : error
+        throw this.#isClosed && DISCONNECT_CODES.some(code => hasCode(error, code)) ? closedTooEarly() : error
       }
     }
     this.access = {

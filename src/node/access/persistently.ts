@@ -1,30 +1,31 @@
 import { hasCode, sleep, type AbortOptions, type ErrorCode } from '../../base/index.ts'
-import { PEER_LOST } from '../config.ts'
+import { FAILOVER } from '../config.ts'
 
 /** The peer that was asked is gone, not the question refused. Who says CANCELLED without having been told to is stopping. */
 const PEER_GONE: readonly ErrorCode[] = ['CONNECTION_LOST', 'UNREACHABLE', 'CANCELLED']
 
-export interface Persistence extends AbortOptions {
+export interface FailoverOptions extends AbortOptions {
   /** @default PEER_LOST.triesMax */
   triesMax?: number
   /** Another error after which the same question is put again. */
-  orAfter?: ErrorCode
+  alsoRetryOn?: ErrorCode
 }
 
 /** Puts a question again, to whichever peer stands in by then, while peers are lost with it. Only for what may arrive twice. */
-export async function persistently<T>(
-  ask: () => Promise<T>,
-  { signal, triesMax = PEER_LOST.triesMax, orAfter }: Persistence,
+export async function withFailover<T>(
+  request: () => Promise<T>,
+  { signal, triesMax = FAILOVER.triesMax, alsoRetryOn }: FailoverOptions,
 ): Promise<T> {
   for (let tries = 1; ; tries++) {
     try {
-      return await ask()
+      return await request()
     } catch (error) {
       signal?.throwIfAborted()
-      const isWorthIt =
-        PEER_GONE.some(code => hasCode(error, code)) || (orAfter !== undefined && hasCode(error, orAfter))
-      if (tries >= triesMax || !isWorthIt) throw error
-      await sleep(Math.min(PEER_LOST.againMs * 2 ** tries, PEER_LOST.againMaxMs), { signal })
+      const isRetryable =
+        PEER_GONE.some(code => hasCode(error, code)) ||
+        (alsoRetryOn !== undefined && hasCode(error, alsoRetryOn))
+      if (tries >= triesMax || !isRetryable) throw error
+      await sleep(Math.min(FAILOVER.retryMs * 2 ** tries, FAILOVER.retryMaxMs), { signal })
     }
   }
 }

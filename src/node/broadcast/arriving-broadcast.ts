@@ -3,7 +3,7 @@ import { isPieceGood, pieceCount, pieceRange, type BroadcastRef } from '../../rd
 import { unshared, type StoredBroadcast } from './broadcast-store.ts'
 
 /** A broadcast while this peer receives it. Its verified pieces can be read at once. */
-export class ArrivingBroadcast implements StoredBroadcast {
+export class IncomingBroadcast implements StoredBroadcast {
   readonly ref: BroadcastRef
   readonly session: string
   readonly bytes: Uint8Array
@@ -50,7 +50,7 @@ export class ArrivingBroadcast implements StoredBroadcast {
     let parts: Uint8Array[] = []
     for await (let rest of body) {
       while (rest.byteLength > 0) {
-        if (at === end) throw this.#wrong('more bytes than it has')
+        if (at === end) throw this.#badMessage('more bytes than it has')
         const part = rest.subarray(0, end - at)
         rest = rest.subarray(part.byteLength)
         parts.push(part)
@@ -62,7 +62,7 @@ export class ArrivingBroadcast implements StoredBroadcast {
         ;[at, end] = pieceRange(this.ref, ++piece)
       }
     }
-    if (!this.isComplete) throw this.#wrong(`only ${at} of ${this.ref.sizeBytes} bytes`)
+    if (!this.isComplete) throw this.#badMessage(`only ${at} of ${this.ref.sizeBytes} bytes`)
   }
 
   /** Waits for a piece. @returns undefined when the broadcast is given up first */
@@ -82,7 +82,7 @@ export class ArrivingBroadcast implements StoredBroadcast {
   #add(parts: readonly Uint8Array[]): void {
     const piece = this.#verified
     if (!isPieceGood(this.ref, piece, parts))
-      throw this.#wrong(`bytes that differ from the checksum of piece ${piece}`)
+      throw this.#badMessage(`bytes that differ from the checksum of piece ${piece}`)
     let [at] = pieceRange(this.ref, piece)
     for (const part of parts) {
       this.bytes.set(part, at)
@@ -94,7 +94,7 @@ export class ArrivingBroadcast implements StoredBroadcast {
     if (this.isComplete) this.end(COMPLETE)
   }
 
-  #wrong(what: string): ShoalError<'BAD_MESSAGE'> {
+  #badMessage(what: string): ShoalError<'BAD_MESSAGE'> {
     const reason = `${what} of broadcast ${this.ref.id}`
     return new ShoalError('BAD_MESSAGE', { type: 'broadcast', reason }, `received ${reason}`)
   }

@@ -12,7 +12,7 @@ import {
 } from '../../base/index.ts'
 import { BROADCAST, destroyed, type Requester } from '../../rdd/index.ts'
 import type { Deliver } from '../access/mesh-access.ts'
-import type { ArrivingBroadcast } from './arriving-broadcast.ts'
+import type { IncomingBroadcast } from './arriving-broadcast.ts'
 import { fetchBroadcast, readBroadcast, reportBroadcast, wantBroadcast } from './messages.ts'
 
 export interface BroadcastFetchPorts {
@@ -36,7 +36,7 @@ interface Transfer {
  * a tracker, a running transfer goes on, or a peer that has the whole value is looked for.
  */
 export class BroadcastFetch {
-  readonly arriving: ArrivingBroadcast
+  readonly incoming: IncomingBroadcast
   readonly #ports: BroadcastFetchPorts
   #requesters: (() => Requester)[] = []
   #transfer: Transfer | undefined
@@ -47,9 +47,9 @@ export class BroadcastFetch {
   readonly #failed = new Set<PeerId>()
   readonly #tried = new Set<PeerId>()
 
-  constructor(ports: BroadcastFetchPorts, arriving: ArrivingBroadcast, requester: () => Requester) {
+  constructor(ports: BroadcastFetchPorts, incoming: IncomingBroadcast, requester: () => Requester) {
     this.#ports = ports
-    this.arriving = arriving
+    this.incoming = incoming
     this.follow(requester)
   }
 
@@ -60,27 +60,27 @@ export class BroadcastFetch {
 
   /** Resolves when the broadcast is complete. @throws BROADCAST_DESTROYED, BROADCAST_LOST, CANCELLED */
   async run(): Promise<void> {
-    const { arriving } = this
+    const { incoming } = this
     try {
-      await raceAbort(this.#steer(), arriving.ended)
+      await raceAbort(this.#supervise(), incoming.ended)
     } catch (error) {
-      arriving.end(error)
-      if (!arriving.isComplete) {
+      incoming.end(error)
+      if (!incoming.isComplete) {
         this.#transfer?.stop.abort(error)
         throw error
       }
     }
     // So that the tracker does not take the silence for a death.
-    if (arriving.ref.sizeBytes > BROADCAST.pieceBytesMin) void this.#report()
+    if (incoming.ref.sizeBytes > BROADCAST.pieceBytesMin) void this.#report()
   }
 
   get #requester(): Requester {
     return this.#requesters.map(each => each()).reduce((a, b) => (b.epoch > a.epoch ? b : a))
   }
 
-  async #steer(): Promise<void> {
-    const { arriving } = this
-    const { ended: signal } = arriving
+  async #supervise(): Promise<void> {
+    const { incoming } = this
+    const { ended: signal } = incoming
     let progress = { bytes: 0, atMs: systemClock.nowMs() }
     for (;;) {
       const source = await this.#chooseSource()
@@ -90,7 +90,7 @@ export class BroadcastFetch {
       if (transfer === undefined) await sleep(BROADCAST.againMs, { signal })
       else await Promise.race([transfer.done, sleep(BROADCAST.reportMs, { signal })])
       signal.throwIfAborted()
-      const bytes = arriving.receivedBytes + this.#movedBytes
+      const bytes = incoming.receivedBytes + this.#movedBytes
       if (bytes !== progress.bytes) progress = { bytes, atMs: systemClock.nowMs() }
       if (systemClock.nowMs() - progress.atMs > BROADCAST.patienceMs) throw this.#lost()
     }
@@ -104,14 +104,14 @@ export class BroadcastFetch {
     const holder = await this.#findHolder()
     if (holder !== undefined) return holder
     this.#failed.clear()
-    if (this.arriving.ref.pieceBytes === undefined) await this.#askForPut()
+    if (this.incoming.ref.pieceBytes === undefined) await this.#askForPut()
     return undefined
   }
 
   /** Never rejects. @returns the source that the tracker names; undefined when it does not answer */
   async #report(): Promise<PeerId | undefined> {
     const { transport, log } = this.#ports
-    const { ref, session, receivedBytes, isComplete } = this.arriving
+    const { ref, session, receivedBytes, isComplete } = this.incoming
     const { client, relay, epoch } = this.#requester
     const tracker = asPeerId(relay)
     const isKnown = this.#tracker === tracker
@@ -130,7 +130,7 @@ export class BroadcastFetch {
         timeoutMs: ANSWER_TIMEOUT_MS,
       })
       this.#tracker = head.state === 'tracked' ? tracker : undefined
-      if (head.state === 'destroyed') this.arriving.end(destroyed(ref.id))
+      if (head.state === 'destroyed') this.incoming.end(destroyed(ref.id))
       if (head.state !== 'tracked') return undefined
       this.#movedBytes = head.movedBytes
       return asPeerId(head.source)
@@ -142,19 +142,19 @@ export class BroadcastFetch {
 
   #readFrom(source: PeerId): void {
     const { transport, log } = this.#ports
-    const { arriving } = this
+    const { incoming } = this
     this.#transfer?.stop.abort(new ShoalError('CANCELLED', { what: 'a replaced source of a broadcast' }))
     this.#tried.add(source)
     const stop = new AbortController()
     const reading =
       source === transport.self ? this.#readRequester(stop.signal) : this.#readPeer(source, stop.signal)
     const done = reading.catch((error: unknown) => {
-      if (stop.signal.aborted || arriving.ended.aborted) return
-      if (hasCode(error, 'BROADCAST_DESTROYED')) return arriving.end(error)
+      if (stop.signal.aborted || incoming.ended.aborted) return
+      if (hasCode(error, 'BROADCAST_DESTROYED')) return incoming.end(error)
       this.#failed.add(source)
       this.#transfer = undefined
       log.debug(
-        { broadcast: arriving.ref.id, source, error: toWire(error) },
+        { broadcast: incoming.ref.id, source, error: toWire(error) },
         'a source of a broadcast failed',
       )
     })
@@ -162,41 +162,41 @@ export class BroadcastFetch {
   }
 
   async #readPeer(peer: PeerId, signal: AbortSignal): Promise<void> {
-    const { arriving } = this
-    const { id, pieceBytes } = arriving.ref
+    const { incoming } = this
+    const { id, pieceBytes } = incoming.ref
     const waitMs = pieceBytes === undefined && peer === this.#requester.relay ? BROADCAST.arrivalWaitMs : 0
-    const request = { id, chunk: arriving.nextPiece, waitMs, isQuestion: false }
+    const request = { id, chunk: incoming.nextPiece, waitMs, isQuestion: false }
     const options = { signal, timeoutMs: waitMs + ANSWER_TIMEOUT_MS }
     const { head, body } = await this.#ports.transport.call(peer, fetchBroadcast, request, options)
     if (head.state === 'destroyed') throw destroyed(id)
     if (head.state === 'unknown') throw this.#lost()
-    arriving.generation = Math.max(arriving.generation, head.generation)
-    await arriving.fill(body, request.chunk)
+    incoming.generation = Math.max(incoming.generation, head.generation)
+    await incoming.fill(body, request.chunk)
   }
 
   async #readRequester(signal: AbortSignal): Promise<void> {
-    const { arriving } = this
-    const { id, pieceBytes } = arriving.ref
+    const { incoming } = this
+    const { id, pieceBytes } = incoming.ref
     if (pieceBytes === undefined) return await this.#watchPut()
-    const piece = arriving.nextPiece
+    const piece = incoming.nextPiece
     const client = asPeerId(this.#requester.client)
     const { head, body } = await this.#ports.transport.call(client, readBroadcast, { id, piece }, { signal })
-    arriving.generation = head.generation
-    await arriving.fill(body, piece)
+    incoming.generation = head.generation
+    await incoming.fill(body, piece)
   }
 
   /** A client of 0.2.0 uploads unasked. @throws when it does not */
   async #watchPut(): Promise<never> {
-    const { arriving } = this
-    for (let before = -1; before < arriving.receivedBytes;) {
-      before = arriving.receivedBytes
-      await sleep(BROADCAST.arrivalWaitMs, { signal: arriving.ended })
+    const { incoming } = this
+    for (let before = -1; before < incoming.receivedBytes;) {
+      before = incoming.receivedBytes
+      await sleep(BROADCAST.arrivalWaitMs, { signal: incoming.ended })
     }
     throw this.#lost()
   }
 
   async #askForPut(): Promise<void> {
-    const { id } = this.arriving.ref
+    const { id } = this.incoming.ref
     const reply = await this.#ports.deliver(this.#requester, wantBroadcast, { id }).catch(() => undefined)
     if (reply?.state === 'destroyed') throw destroyed(id)
     if (reply?.state === 'unknown') throw this.#lost()
@@ -205,8 +205,8 @@ export class BroadcastFetch {
   /** The first of some living peers that says that it has the whole value. */
   async #findHolder(): Promise<PeerId | undefined> {
     const { transport } = this.#ports
-    const request = { id: this.arriving.ref.id, chunk: 0, waitMs: 0, isQuestion: true }
-    const options = { signal: this.arriving.ended, timeoutMs: QUESTION_TIMEOUT_MS }
+    const request = { id: this.incoming.ref.id, chunk: 0, waitMs: 0, isQuestion: true }
+    const options = { signal: this.incoming.ended, timeoutMs: QUESTION_TIMEOUT_MS }
     const asked = this.#ports
       .peers()
       .filter(peer => peer !== transport.self && !this.#failed.has(peer))
@@ -222,7 +222,7 @@ export class BroadcastFetch {
   }
 
   #lost(): ShoalError<'BROADCAST_LOST'> {
-    const { id, sizeBytes } = this.arriving.ref
+    const { id, sizeBytes } = this.incoming.ref
     return new ShoalError(
       'BROADCAST_LOST',
       { broadcast: id, tried: [...this.#tried] },

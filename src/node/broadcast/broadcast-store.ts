@@ -55,7 +55,7 @@ export class BroadcastStore {
   }
 
   /** Stores a verified broadcast, unless the store has a newer generation of it. @throws DISK_FULL, DISK_FAILED */
-  async keep(stored: StoredBroadcast, bytes: Uint8Array): Promise<void> {
+  async put(stored: StoredBroadcast, bytes: Uint8Array): Promise<void> {
     const { id } = stored.ref
     const known = this.#entries.get(id)
     if (this.#destroyed.has(id) || (known !== undefined && known.generation >= stored.generation)) return
@@ -63,7 +63,7 @@ export class BroadcastStore {
     this.#entries.set(id, { ...stored, bytes, file: undefined })
     this.#memoryBytes += bytes.byteLength
     this.#wake(id)
-    await this.#makeRoom()
+    await this.#enforceBudget()
   }
 
   /** The bytes of a broadcast, read from disk if need be; undefined when it is not here, or its file has rotted. */
@@ -81,7 +81,7 @@ export class BroadcastStore {
     if (entry.bytes === undefined && this.#entries.get(id) === entry) {
       entry.bytes = bytes
       this.#memoryBytes += bytes.byteLength
-      await this.#makeRoom()
+      await this.#enforceBudget()
     }
     return bytes
   }
@@ -160,7 +160,7 @@ export class BroadcastStore {
     if (entry.file !== undefined) await rm(entry.file, { force: true })
   }
 
-  async #makeRoom(): Promise<void> {
+  async #enforceBudget(): Promise<void> {
     if (this.#memoryBytes <= this.#memoryBytesMax) return
     const spilled = this.#spilling.then(() => this.#spill())
     this.#spilling = spilled.catch(() => {})

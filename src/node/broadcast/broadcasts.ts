@@ -1,7 +1,7 @@
 import type { z } from 'zod'
 import { hasCode, ShoalError, systemClock, toWire, type PeerId } from '../../base/index.ts'
 import { destroyed, isProgramBlock, pieceCount, type BroadcastRef, type Requester } from '../../rdd/index.ts'
-import { ArrivingBroadcast } from './arriving-broadcast.ts'
+import { IncomingBroadcast } from './arriving-broadcast.ts'
 import { BroadcastFetch, type BroadcastFetchPorts } from './broadcast-fetch.ts'
 import { BroadcastStore } from './broadcast-store.ts'
 import { BroadcastChain } from './chain.machine.ts'
@@ -55,7 +55,7 @@ export class Broadcasts {
       const { id, chunk, waitMs, isQuestion } = head
       if (waitMs > 0 && !this.#fetching.has(id))
         await this.store.arrival(id, waitMs, AbortSignal.any([signal, gone]))
-      const known = this.store.stored(id) ?? (isQuestion ? undefined : this.#arriving(id))
+      const known = this.store.stored(id) ?? (isQuestion ? undefined : this.#incoming(id))
       const { session = '', generation = 0 } = known ?? {}
       const state = this.store.state(id) ?? (known === undefined ? ('unknown' as const) : ('here' as const))
       const reply = { state, session, generation, sources: [] }
@@ -67,8 +67,8 @@ export class Broadcasts {
         relay: transport.self,
         epoch: 0,
       }))
-      fetch.arriving.generation = generation
-      await fetch.arriving.fill(body, 0)
+      fetch.incoming.generation = generation
+      await fetch.incoming.fill(body, 0)
       await done
       return {}
     })
@@ -101,13 +101,13 @@ export class Broadcasts {
   async forget(id: string, generation: number, isDestroyed: boolean): Promise<void> {
     if (isProgramBlock(id)) return void (await this.store.drop(({ ref }) => ref.id.startsWith(`${id}/`)))
     this.#chains.delete(id)
-    if (isDestroyed) this.#arriving(id)?.end(destroyed(id))
+    if (isDestroyed) this.#incoming(id)?.end(destroyed(id))
     await this.store.forget(id, generation, isDestroyed)
   }
 
   /** Drops the broadcasts of a session. @returns their ids */
   async dropSession(session: string): Promise<string[]> {
-    this.#giveUp(arriving => arriving.session === session)
+    this.#abortFetches(incoming => incoming.session === session)
     this.rows.stop(session)
     const dropped = await this.store.drop(stored => stored.session === session)
     for (const id of dropped) this.#chains.delete(id)
@@ -115,19 +115,19 @@ export class Broadcasts {
   }
 
   async close(): Promise<void> {
-    this.#giveUp(() => true)
+    this.#abortFetches(() => true)
     this.rows.stop()
     await this.store.close()
   }
 
-  #giveUp(matches: (arriving: ArrivingBroadcast) => boolean): void {
+  #abortFetches(matches: (incoming: IncomingBroadcast) => boolean): void {
     for (const [id, { fetch }] of this.#fetching)
-      if (matches(fetch.arriving))
-        fetch.arriving.end(new ShoalError('CANCELLED', { what: `broadcast ${id}` }))
+      if (matches(fetch.incoming))
+        fetch.incoming.end(new ShoalError('CANCELLED', { what: `broadcast ${id}` }))
   }
 
-  #arriving(id: string): ArrivingBroadcast | undefined {
-    return this.#fetching.get(id)?.fetch.arriving
+  #incoming(id: string): IncomingBroadcast | undefined {
+    return this.#fetching.get(id)?.fetch.incoming
   }
 
   /** Starts a fetch, or joins the one under way. */
@@ -136,8 +136,8 @@ export class Broadcasts {
     const known = this.#fetching.get(id)
     known?.fetch.follow(requester)
     if (known !== undefined) return known
-    const fetch = new BroadcastFetch(this.#options, new ArrivingBroadcast(ref, session), requester)
-    const done = this.#keep(fetch).finally(() => this.#fetching.delete(id))
+    const fetch = new BroadcastFetch(this.#options, new IncomingBroadcast(ref, session), requester)
+    const done = this.#fetchAndStore(fetch).finally(() => this.#fetching.delete(id))
     // A tracker may have no task that waits for it.
     done.catch((error: unknown) => {
       this.#options.log.debug({ broadcast: id, error: toWire(error) }, 'a broadcast could not be fetched')
@@ -146,8 +146,8 @@ export class Broadcasts {
     return { fetch, done }
   }
 
-  async #keep(fetch: BroadcastFetch): Promise<void> {
-    const { ref, session, bytes } = fetch.arriving
+  async #fetchAndStore(fetch: BroadcastFetch): Promise<void> {
+    const { ref, session, bytes } = fetch.incoming
     try {
       await fetch.run()
     } catch (error) {
@@ -155,7 +155,7 @@ export class Broadcasts {
       if (hasCode(error, 'BROADCAST_DESTROYED')) this.store.destroyed(ref.id)
       throw error
     }
-    await this.store.keep({ ref, session, generation: fetch.arriving.generation }, bytes)
+    await this.store.put({ ref, session, generation: fetch.incoming.generation }, bytes)
   }
 
   #track(
@@ -169,12 +169,12 @@ export class Broadcasts {
       const { ref, session, client, epoch } = origin
       this.#fetch(ref, session, () => ({ client, relay: self, epoch }))
     }
-    const arriving = this.#arriving(id)
-    const sizeBytes = (this.store.stored(id) ?? arriving)?.ref.sizeBytes
+    const incoming = this.#incoming(id)
+    const sizeBytes = (this.store.stored(id) ?? incoming)?.ref.sizeBytes
     if (sizeBytes === undefined) return { state: 'unknown' }
     const nowMs = systemClock.nowMs()
     const chain =
-      this.#chains.get(id) ?? new BroadcastChain(self, sizeBytes, arriving?.receivedBytes ?? sizeBytes, nowMs)
+      this.#chains.get(id) ?? new BroadcastChain(self, sizeBytes, incoming?.receivedBytes ?? sizeBytes, nowMs)
     this.#chains.set(id, chain)
     const source = chain.step({ peer, receivedBytes, failed }, nowMs)
     return { state: 'tracked', source, movedBytes: chain.movedBytes }
@@ -183,7 +183,7 @@ export class Broadcasts {
   /** Ends early when this peer gives the broadcast up or drops it. */
   async *#serve(ref: BroadcastRef, first: number): AsyncGenerator<Uint8Array, void, undefined> {
     for (let piece = first; piece < pieceCount(ref); piece++) {
-      const bytes = await (this.#arriving(ref.id)?.piece(piece) ?? this.store.piece(ref.id, piece))
+      const bytes = await (this.#incoming(ref.id)?.piece(piece) ?? this.store.piece(ref.id, piece))
       if (bytes === undefined) return
       yield bytes
     }

@@ -11,7 +11,7 @@ export interface ChainReport {
 interface Member {
   readonly peer: string
   readonly joined: { atMs: number; receivedBytes: number }
-  heardMs: number
+  reportedMs: number
   receivedBytes: number
   /** What it was told last. */
   source: Member | undefined
@@ -50,12 +50,12 @@ export class BroadcastChain {
     this.#dropSilent(peer, nowMs)
     const member = this.#members.get(peer) ?? this.#join(peer, receivedBytes, nowMs)
     const gainedBytes = Math.max(0, receivedBytes - member.receivedBytes)
-    const elapsedMs = nowMs - member.heardMs
+    const elapsedMs = nowMs - member.reportedMs
     this.#movedBytes += gainedBytes
     member.receivedBytes = receivedBytes
-    member.heardMs = nowMs
+    member.reportedMs = nowMs
     if (peer === this.#tracker || this.#sizeBytes <= BROADCAST.pieceBytesMin) return this.#tracker
-    if (elapsedMs >= BROADCAST.reportMs / 2) this.#judge(member, gainedBytes / elapsedMs)
+    if (elapsedMs >= BROADCAST.reportMs / 2) this.#checkSpeed(member, gainedBytes / elapsedMs)
     const source = this.#sourceOf(member, failed)
     if (source !== member.source) member.slowReports = 0
     member.source = source
@@ -75,7 +75,7 @@ export class BroadcastChain {
     const member: Member = {
       peer,
       joined: { atMs: nowMs, receivedBytes },
-      heardMs: nowMs,
+      reportedMs: nowMs,
       receivedBytes,
       source: undefined,
       slowReports: 0,
@@ -88,16 +88,16 @@ export class BroadcastChain {
 
   #dropSilent(reporter: string, nowMs: number): void {
     for (const member of this.#members.values()) {
-      const { peer, receivedBytes, heardMs } = member
+      const { peer, receivedBytes, reportedMs } = member
       if (peer === this.#tracker || peer === reporter || receivedBytes >= this.#sizeBytes) continue
-      if (nowMs - heardMs <= BROADCAST.silentMs) continue
+      if (nowMs - reportedMs <= BROADCAST.silentMs) continue
       this.#members.delete(peer)
-      this.#takeOut(member)
+      this.#unlink(member)
     }
   }
 
   /** A slow hop is blamed on its receiver. When the next receiver does no better, it is the sender's uplink. */
-  #judge(member: Member, rate: number): void {
+  #checkSpeed(member: Member, rate: number): void {
     const { source } = member
     if (source === undefined || !this.#chain.includes(member)) return
     const isBehind = source.receivedBytes - member.receivedBytes > rate * BROADCAST.silentMs
@@ -107,11 +107,11 @@ export class BroadcastChain {
     const before = source.slowFollower
     if (before === undefined || rate > 2 * before || before > 2 * rate) {
       source.slowFollower = rate
-      this.#takeOut(member)
-    } else if (source.peer !== this.#tracker) this.#takeOut(source)
+      this.#unlink(member)
+    } else if (source.peer !== this.#tracker) this.#unlink(source)
   }
 
-  #takeOut(member: Member): void {
+  #unlink(member: Member): void {
     this.#chain = this.#chain.filter(other => other !== member)
     member.source = undefined
   }
@@ -128,6 +128,6 @@ export class BroadcastChain {
 }
 
 /** In bytes per ms. */
-function averageRate({ joined, heardMs, receivedBytes }: Member): number {
-  return (receivedBytes - joined.receivedBytes) / Math.max(1, heardMs - joined.atMs)
+function averageRate({ joined, reportedMs, receivedBytes }: Member): number {
+  return (receivedBytes - joined.receivedBytes) / Math.max(1, reportedMs - joined.atMs)
 }

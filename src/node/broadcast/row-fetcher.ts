@@ -44,7 +44,7 @@ export class RowFetcher {
   readonly #ports: RowFetcherPorts
   readonly #store: BroadcastStore
   /** By the id of the piece. */
-  readonly #arriving = new Map<string, Promise<Uint8Array>>()
+  readonly #inFlight = new Map<string, Promise<Uint8Array>>()
   readonly #requests = new Set<Request>()
 
   constructor(ports: RowFetcherPorts, store: BroadcastStore) {
@@ -74,7 +74,7 @@ export class RowFetcher {
   /** The verified bytes of a block. @throws UNREACHABLE when nobody sends them, the signal's reason */
   async *read(blockId: string, holders: readonly string[], signal: AbortSignal): AsyncGenerator<Uint8Array> {
     const count = Math.ceil(parseProgramBlock(blockId).sizeBytes / ROWS.pieceBytes)
-    const untried = new Set(this.#holder(holders))
+    const untried = new Set(this.#liveHolders(holders))
     const ahead: Promise<Uint8Array>[] = []
     for (let next = 0; next < count || ahead.length > 0;) {
       while (next < count && ahead.length < ROWS.piecesAtOnce) {
@@ -98,10 +98,10 @@ export class RowFetcher {
       for (const blockId of blockIds.filter(isProgramBlock)) {
         const piece = { blockId, piece: 0 }
         const id = idOf(piece)
-        if (wanted.has(id) || this.#arriving.has(id) || this.#store.state(id) === 'here') continue
+        if (wanted.has(id) || this.#inFlight.has(id) || this.#store.state(id) === 'here') continue
         leftBytes -= parseProgramBlock(blockId).sizeBytes
         if (leftBytes >= 0 && wanted.size < ROWS.requestPiecesMax)
-          wanted.set(id, { piece, holder: this.#holder(holders[blockId] ?? [])[0] })
+          wanted.set(id, { piece, holder: this.#liveHolders(holders[blockId] ?? [])[0] })
       }
     }
     for (const [holder, group] of Map.groupBy(wanted.values(), each => each.holder))
@@ -119,7 +119,7 @@ export class RowFetcher {
   }
 
   /** The first other peer that lives, if there is one. */
-  #holder(holders: readonly string[]): PeerId[] {
+  #liveHolders(holders: readonly string[]): PeerId[] {
     const { transport } = this.#ports
     if (holders.length === 0) return []
     return this.#ports.peers().filter(peer => peer !== transport.self && holders.includes(peer))
@@ -132,13 +132,13 @@ export class RowFetcher {
       if (stored !== undefined) return stored
       signal.throwIfAborted()
       const [holder] = holders
-      if (!this.#arriving.has(id)) {
+      if (!this.#inFlight.has(id)) {
         // It may have arrived just now.
         if (this.#store.state(id) === 'here') continue
         this.#request([piece], holder)
       }
       try {
-        return await raceAbort(this.#arriving.get(id)!, signal)
+        return await raceAbort(this.#inFlight.get(id)!, signal)
       } catch (error) {
         failedMs ??= systemClock.nowMs()
         if (systemClock.nowMs() - failedMs > BROADCAST.patienceMs) throw unreachable(error)
@@ -157,7 +157,7 @@ export class RowFetcher {
     for (const [i, piece] of pieces.entries()) {
       const arriving = received.then(all => all[i]!)
       arriving.catch(() => {})
-      this.#arriving.set(idOf(piece), arriving)
+      this.#inFlight.set(idOf(piece), arriving)
     }
   }
 
@@ -174,11 +174,11 @@ export class RowFetcher {
       for (const [i, bytes] of all.entries()) {
         const chunks = new Uint8Array(head.hashes[i] ?? [])
         const ref = { id: idOf(pieces[i]!), sizeBytes: bytes.byteLength, chunks, pieceBytes: ROWS.pieceBytes }
-        if (!isPieceGood(ref, 0, [bytes])) throw wrong('rows that differ from their checksum')
+        if (!isPieceGood(ref, 0, [bytes])) throw badMessage('rows that differ from their checksum')
         signal.throwIfAborted()
         // With a full disk the task still gets the piece, and a later one fetches it again.
         await this.#store
-          .keep({ ref, session, generation: 0 }, bytes)
+          .put({ ref, session, generation: 0 }, bytes)
           .catch(() => this.#store.forget(ref.id, 0, false))
       }
       return all
@@ -190,7 +190,7 @@ export class RowFetcher {
       throw error
     } finally {
       this.#requests.delete(request)
-      for (const piece of pieces) this.#arriving.delete(idOf(piece))
+      for (const piece of pieces) this.#inFlight.delete(idOf(piece))
     }
   }
 
@@ -233,7 +233,7 @@ async function cut(body: AsyncIterable<Uint8Array>, sizes: readonly number[]): P
   for await (let rest of body) {
     while (rest.byteLength > 0) {
       const bytes = all[index]
-      if (bytes === undefined) throw wrong('more rows than were asked for')
+      if (bytes === undefined) throw badMessage('more rows than were asked for')
       const part = rest.subarray(0, bytes.byteLength - at)
       bytes.set(part, at)
       rest = rest.subarray(part.byteLength)
@@ -244,7 +244,7 @@ async function cut(body: AsyncIterable<Uint8Array>, sizes: readonly number[]): P
   return all
 }
 
-function wrong(reason: string): ShoalError<'BAD_MESSAGE'> {
+function badMessage(reason: string): ShoalError<'BAD_MESSAGE'> {
   return new ShoalError('BAD_MESSAGE', { type: fetchRows.name, reason }, `received ${reason}`)
 }
 

@@ -5,18 +5,18 @@ import { dialFirst, type ClientTransport } from '../../net/client.ts'
 import { CHANNEL_LIMITS } from '../../net/config.ts'
 
 /** A program that has run for so long is likely to go on, and asks for other peers. */
-const LEARN_AFTER_MS = 1_000
+const DISCOVER_AFTER_MS = 1_000
 /** How long another peer may take to answer a dial. */
 const DIAL_TIMEOUT_MS = 5_000
 /** How long a peer may take to list the other peers. */
-const LEARN_TIMEOUT_MS = 10_000
+const DISCOVER_TIMEOUT_MS = 10_000
 /** How often the list is asked for again. */
-const LEARN_AGAIN_MS = 60_000
+const DISCOVER_INTERVAL_MS = 60_000
 /**
  * First pause before the list is asked for again while no other peer is known; it doubles each time. Until then the
  * client cannot outlive its peer.
  */
-const LEARN_RETRY_MS = 250
+const DISCOVER_RETRY_MS = 250
 /** How long a peer may take to give a sign of life, after it has left a question open. Then it counts as gone. */
 const PROBE_TIMEOUT_MS = 3_000
 /** A silent peer holds up the next one for so long. A living one on a busy machine may take some of it. */
@@ -45,21 +45,21 @@ export interface AttachmentOptions {
  */
 export class Attachment implements Disposable {
   readonly #transport: AttachmentOptions['transport']
-  readonly #given: readonly string[]
+  readonly #seeds: readonly string[]
   readonly #staysWithoutLeader: boolean
   /** Who answered at given addresses, which need not name their peers. */
   readonly #answered = new Map<string, PeerId>()
-  #learnt: readonly (readonly string[])[] = []
+  #discovered: readonly (readonly string[])[] = []
   #peer: PeerId
   #isLost = false
-  #moving: Promise<PeerId> | undefined
+  #failover: Promise<PeerId> | undefined
   #searching: Promise<void> | undefined
   #timer: NodeJS.Timeout | undefined
   #epoch = 0
-  #hasLearnt = false
+  #hasDiscovered = false
   /** By the wall clock, which goes on while the machine sleeps. */
   #checked = { atMs: Date.now(), done: Promise.resolve() }
-  #learnRetryMs = LEARN_RETRY_MS
+  #discoverRetryMs = DISCOVER_RETRY_MS
   readonly #disposed = new AbortController()
   readonly #onMoved: (() => void)[] = []
 
@@ -68,14 +68,14 @@ export class Attachment implements Disposable {
     this.#answered.set(address, peer)
     this.#transport = transport
     this.#peer = peer
-    this.#given = addresses
+    this.#seeds = addresses
     transport.onConnection((closed, state) => {
       if (closed !== this.#peer) return
       this.#isLost = state === 'closed'
       // Moves at once: a client that waits for results sends nothing that would notice the loss.
-      if (this.#isLost) this.#moveNow()
+      if (this.#isLost) this.#failOverNow()
     })
-    this.#learnLater(LEARN_AFTER_MS)
+    this.#scheduleDiscovery(DISCOVER_AFTER_MS)
   }
 
   /** The attached peer, and how many peers came before it. */
@@ -94,10 +94,10 @@ export class Attachment implements Disposable {
    */
   async peer(): Promise<PeerId> {
     if (!this.#isLost || this.#disposed.signal.aborted) return this.#peer
-    this.#moving ??= this.#move().finally(() => {
-      this.#moving = undefined
+    this.#failover ??= this.#failOver().finally(() => {
+      this.#failover = undefined
     })
-    return await this.#moving
+    return await this.#failover
   }
 
   /**
@@ -113,10 +113,10 @@ export class Attachment implements Disposable {
 
   /** A job begins. It must outlive the attached peer, so other peers are looked up now. */
   prepare(): void {
-    if (this.#hasLearnt) return
-    this.#hasLearnt = true
+    if (this.#hasDiscovered) return
+    this.#hasDiscovered = true
     clearTimeout(this.#timer)
-    void this.#learn()
+    void this.#discover()
   }
 
   /** A call failed. @returns true when the attached peer is gone, so that the next call goes to another one */
@@ -138,7 +138,7 @@ export class Attachment implements Disposable {
     } catch (error) {
       if (peer === this.#peer && !this.#isLost) {
         this.#isLost = true
-        this.#moveNow()
+        this.#failOverNow()
       }
       throw new ShoalError('CONNECTION_LOST', { peer }, 'the peer that one was attached to does not answer', {
         cause: error,
@@ -167,12 +167,12 @@ export class Attachment implements Disposable {
     return this.#transport.connections().some(({ peer }) => peer === this.#peer)
   }
 
-  #moveNow(): void {
+  #failOverNow(): void {
     // When none answers now, the next call looks again.
     this.peer().catch(() => {})
   }
 
-  async #move(): Promise<PeerId> {
+  async #failOver(): Promise<PeerId> {
     const dial = (address: string, ends: AbortSignal): Promise<PeerId> =>
       this.#transport.dialAddress(address, {
         signal: AbortSignal.any([AbortSignal.timeout(DIAL_TIMEOUT_MS), ends]),
@@ -201,8 +201,8 @@ export class Attachment implements Disposable {
     this.#peer = peer
     this.#isLost = false
     this.#epoch += 1
-    this.#learnRetryMs = LEARN_RETRY_MS
-    this.#learnLater(LEARN_AFTER_MS)
+    this.#discoverRetryMs = DISCOVER_RETRY_MS
+    this.#scheduleDiscovery(DISCOVER_AFTER_MS)
     for (const listener of this.#onMoved) listener()
   }
 
@@ -221,7 +221,7 @@ export class Attachment implements Disposable {
       const connected = this.#transport.connections().find(({ peer }) => this.#leadsTo(address, peer))
       if (connected !== undefined) return connected.peer
       const peer = await this.#transport.dialAddress(address, { signal })
-      if (this.#given.includes(address)) this.#answered.set(address, peer)
+      if (this.#seeds.includes(address)) this.#answered.set(address, peer)
       if (over.signal.aborted && peer !== this.#peer) this.#transport.disconnect(peer)
       else dialled.add(peer)
       return peer
@@ -244,9 +244,9 @@ export class Attachment implements Disposable {
 
   /** The addresses of some other peers, drawn at random: those that the attached one takes for dead may have the leader. */
   #others(): (readonly string[])[] {
-    const learnt = new Set(this.#learnt.flat())
-    const given = this.#given.filter(address => !learnt.has(address)).map(address => [address])
-    const others = [...this.#learnt, ...given].filter(
+    const discovered = new Set(this.#discovered.flat())
+    const given = this.#seeds.filter(address => !discovered.has(address)).map(address => [address])
+    const others = [...this.#discovered, ...given].filter(
       addresses => !addresses.some(address => this.#leadsTo(address, this.#peer)),
     )
     return shuffled(systemRandom, others).slice(0, SEARCH_PEERS)
@@ -258,26 +258,31 @@ export class Attachment implements Disposable {
 
   /** Addresses to try. Those of the lost peer are last, as it may come back. */
   #addresses(): string[] {
-    const all = new Set([...this.#learnt.flat(), ...this.#given])
+    const all = new Set([...this.#discovered.flat(), ...this.#seeds])
     const isLost = (address: string): boolean => address.includes(this.#peer)
     return [...[...all].filter(address => !isLost(address)), ...[...all].filter(isLost)]
   }
 
-  #learnLater(afterMs: number): void {
+  #scheduleDiscovery(afterMs: number): void {
     clearTimeout(this.#timer)
-    this.#timer = setTimeout(() => void this.#learn(), afterMs)
+    this.#timer = setTimeout(() => void this.#discover(), afterMs)
     this.#timer.unref()
   }
 
-  async #learn(): Promise<void> {
-    this.#hasLearnt = true
+  async #discover(): Promise<void> {
+    this.#hasDiscovered = true
     try {
-      const { head } = await this.#transport.call(this.#peer, peerStatus, {}, { timeoutMs: LEARN_TIMEOUT_MS })
+      const { head } = await this.#transport.call(
+        this.#peer,
+        peerStatus,
+        {},
+        { timeoutMs: DISCOVER_TIMEOUT_MS },
+      )
       this.#remember(head)
     } catch {
       // The known addresses stay.
     }
-    if (!this.#disposed.signal.aborted) this.#learnLater(this.#learnPauseMs())
+    if (!this.#disposed.signal.aborted) this.#scheduleDiscovery(this.#discoveryDelayMs())
   }
 
   /** Living members come first. The others count too, as a peer that is cut off takes everybody for dead. */
@@ -285,17 +290,17 @@ export class Attachment implements Disposable {
     const up = members.filter(({ state }) => state === 'up')
     // A peer that has just started knows no members until it has a leader.
     if (up.length === 0) return
-    this.#learnt = up
+    this.#discovered = up
       .sort((a, b) => Number(b.liveness === 'alive') - Number(a.liveness === 'alive'))
       .slice(0, PEERS_MAX)
       .map(({ addresses }) => addresses)
   }
 
-  #learnPauseMs(): number {
+  #discoveryDelayMs(): number {
     const isOther = (address: string): boolean => !address.includes(this.#peer)
-    if (this.#learnt.some(addresses => addresses.some(isOther))) return LEARN_AGAIN_MS
-    const pauseMs = this.#learnRetryMs
-    this.#learnRetryMs = Math.min(pauseMs * 2, LEARN_AGAIN_MS)
+    if (this.#discovered.some(addresses => addresses.some(isOther))) return DISCOVER_INTERVAL_MS
+    const pauseMs = this.#discoverRetryMs
+    this.#discoverRetryMs = Math.min(pauseMs * 2, DISCOVER_INTERVAL_MS)
     return pauseMs
   }
 }

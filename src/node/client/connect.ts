@@ -8,10 +8,10 @@ import {
   type RuntimeEnvOptions,
 } from '../../rdd/client.ts'
 import { attach, type AttachOptions } from './attach.ts'
-import { findMesh, type MeshPlace } from './find-mesh.ts'
+import { findMesh, type MeshLocation } from './find-mesh.ts'
 import type { Mesh } from './mesh.ts'
 
-export interface ConnectOptions extends MeshPlace, Omit<AttachOptions, 'peers' | 'meshKey'> {}
+export interface ConnectOptions extends MeshLocation, Omit<AttachOptions, 'peers' | 'meshKey'> {}
 
 const CONNECT_OPTIONS = {
   peer: true,

@@ -3,9 +3,9 @@ import { collect, ShoalError, type AbortOptions } from '../../base/index.ts'
 import { FileClient, SMALL_BLOCK_BYTES } from '../../dht/client.ts'
 import { sizeOf, type SmallReadOptions, type StoredFile } from '../../rdd/client.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
-import { persistently } from '../access/persistently.ts'
+import { withFailover } from '../access/persistently.ts'
 import { findFiles, foundList } from '../messages/find-messages.ts'
-import { type Findings, type MeshFile, type Sample, type Search } from './file-search.ts'
+import { type SearchResult, type MeshFile, type Sample, type Search } from './file-search.ts'
 
 const MIB = 2 ** 20
 /** About a million files. A string cannot be much longer. */
@@ -40,7 +40,7 @@ export class FileFinder {
     const key = JSON.stringify(wanted)
     const earlier = this.#earlier.get(key)
     const request = { ...wanted, ...(earlier && { known: earlier.version }) }
-    const { version, files, samples } = await persistently(() => this.#ask(request, options), options)
+    const { version, files, samples } = await withFailover(() => this.#ask(request, options), options)
     if (version === earlier?.version)
       return files.map((file, index) => ({ ...file, packed: earlier.packed[index] === true }))
     this.#earlier.set(key, { version, packed: files.map(({ packed }) => packed) })
@@ -86,7 +86,7 @@ export class FileFinder {
     }
   }
 
-  async #ask(given: Search, { signal }: AbortOptions): Promise<Findings> {
+  async #ask(given: Search, { signal }: AbortOptions): Promise<SearchResult> {
     const undividedBlocks = Math.min(given.undividedBlocks, Number.MAX_SAFE_INTEGER)
     const request = { ...given, undividedBlocks }
     const reply = await this.#access.callAttached(findFiles, request, { signal, timeoutMs: TIMEOUT_MS })
@@ -95,7 +95,7 @@ export class FileFinder {
     let at = listBytes
     // Copied, so that one sample in the cache does not hold the whole reply.
     const next = (bytes: number): Uint8Array => new Uint8Array(body.subarray(at, (at += bytes)))
-    const findings: Findings = { version, files: [], samples: [] }
+    const findings: SearchResult = { version, files: [], samples: [] }
     for (const { headBytes, tailBytes, ...file } of listOf(body.subarray(0, listBytes))) {
       findings.files.push(file)
       findings.samples.push(headBytes === 0 ? undefined : { head: next(headBytes), tail: next(tailBytes) })

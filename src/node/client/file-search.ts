@@ -20,7 +20,7 @@ import { findFiles } from '../messages/find-messages.ts'
 /** The many small requests that find the files of a path. A peer makes them of itself, where they cost no round trips. */
 
 /** Files looked up at the same time: a directory of thousands takes a second, not a minute. */
-export const FIND_AT_ONCE = 16
+export const FIND_CONCURRENCY = 16
 
 const KIB = 1024
 /**
@@ -54,7 +54,7 @@ export interface Search {
   known?: string
 }
 
-export interface Findings {
+export interface SearchResult {
   /** Changes with the names and the content of the files, and not with their holders. */
   version: string
   files: MeshFile[]
@@ -64,7 +64,7 @@ export interface Findings {
 
 type SearchOptions = ReadOptions & { onProgress?: () => void }
 
-export function answerFindFiles(
+export function serveFindFiles(
   transport: Transport,
   readBarrier: (options: AbortOptions) => Promise<void>,
 ): void {
@@ -93,7 +93,11 @@ export function answerFindFiles(
  * A directory stands for the files below it in the order of their names, without hidden ones (`_…`, `.…`). A pattern stands for
  * what it matches, each file once.
  */
-export async function search(client: FileClient, given: Search, options: SearchOptions): Promise<Findings> {
+export async function search(
+  client: FileClient,
+  given: Search,
+  options: SearchOptions,
+): Promise<SearchResult> {
   const { onProgress, ...read } = options
   const { path } = given
   const entries = new Map<string, FileEntry>()
@@ -114,13 +118,13 @@ export async function describe(
   entries: readonly Pick<FileEntry, 'path' | 'format'>[],
   { undividedBlocks, isSampled, known }: Omit<Search, 'path'>,
   { onProgress, ...read }: SearchOptions,
-): Promise<Findings> {
+): Promise<SearchResult> {
   const paths = entries.map(({ path }) => path)
   const small = paths.length > 1 ? await FileClient.locateSmall(client, paths, read) : undefined
   const files: MeshFile[] = []
   await inParallel(
     entries.entries(),
-    FIND_AT_ONCE,
+    FIND_CONCURRENCY,
     read.signal,
     async ([index, { path, format: listed }]) => {
       const located = small?.get(path) ?? (await client.locate(path, read))
@@ -146,15 +150,15 @@ export async function describe(
     'sha256',
     JSON.stringify(files.map(({ path, fileId, blocks }) => [path, fileId, blocks])),
   )
-  const samples: Findings['samples'] = []
+  const samples: SearchResult['samples'] = []
   if (version === known) return { version, files, samples }
-  let roomBytes = isSampled ? SAMPLE.allBytes : 0
+  let budgetBytes = isSampled ? SAMPLE.allBytes : 0
   const sampled: number[] = []
   const probed: number[] = []
   for (const [index, { blocks }] of files.entries()) {
     const sizeBytes = sizeOf(blocks)
-    if (sizeBytes > 0 && roomBytes > 0) {
-      roomBytes -= Math.min(sizeBytes, SAMPLE.footerBytes)
+    if (sizeBytes > 0 && budgetBytes > 0) {
+      budgetBytes -= Math.min(sizeBytes, SAMPLE.footerBytes)
       sampled.push(index)
     } else if (sizeBytes > 0 && blocks.length > undividedBlocks) probed.push(index)
   }
@@ -195,7 +199,7 @@ async function readEach(
     if (read?.fileId !== files[index]!.fileId) alone.push(index)
     else await inspect(index, (start, end) => Promise.resolve(Buffer.from(read.bytes.subarray(start, end))))
   }
-  await inParallel(alone, FIND_AT_ONCE, options.signal, async index => {
+  await inParallel(alone, FIND_CONCURRENCY, options.signal, async index => {
     const { path, fileId } = files[index]!
     await inspect(index, (start, end) =>
       buffer(client.get(path, { ...options, fileId: fileId as FileId, start, end })),

@@ -3,7 +3,7 @@ import { ShoalError } from '../../base/index.ts'
 import { MeshDirectory } from '../disk/mesh-directory.ts'
 import { isAddress, readMeshKeyFile } from '../../net/client.ts'
 
-export interface MeshPlace {
+export interface MeshLocation {
   /** A multiaddr, host and port, or the name of a local peer. @default SHOAL_PEER, else the first peer of the nearest `.shoal`, or of the mesh that this machine has joined */
   peer?: string
   /** A `mesh.key` file. @default SHOAL_KEY, else that of the nearest `.shoal` */
@@ -21,7 +21,7 @@ interface FoundKey {
  * Where peers of a mesh listen, and its secret.
  * @throws NOT_A_MESH when none is found, UNREACHABLE when no local peer has that name
  */
-export async function findMesh(place: MeshPlace): Promise<FoundKey & { peers: string[] }> {
+export async function findMesh(place: MeshLocation): Promise<FoundKey & { peers: string[] }> {
   const { peer = process.env['SHOAL_PEER'], keyFile = process.env['SHOAL_KEY'], from } = place
   const directory = MeshDirectory.find(from)
   const key = await keyOf(directory, keyFile)

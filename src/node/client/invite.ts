@@ -11,9 +11,9 @@ import {
   type Endpoint,
 } from '../../net/invitations.ts'
 import { openAccess } from './client-access.ts'
-import { findMesh, type MeshPlace } from './find-mesh.ts'
+import { findMesh, type MeshLocation } from './find-mesh.ts'
 
-export interface InviteOptions extends MeshPlace, AbortOptions {
+export interface InviteOptions extends MeshLocation, AbortOptions {
   /** Where the new machine reaches the inviting peer. @default the addresses that it advertises */
   addresses?: readonly string[]
 }

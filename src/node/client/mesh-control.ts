@@ -30,7 +30,7 @@ import { placedPartitions, type MeshHistory, type Placement } from '../messages/
 import { meshHistory, type HistoryOptions } from './mesh-history.ts'
 import type { LeaderWaitOptions } from './patient-access.ts'
 import { markBehind } from './peers-behind.ts'
-import { persistently } from '../access/persistently.ts'
+import { withFailover } from '../access/persistently.ts'
 import {
   drainPeer,
   drainStatus,
@@ -67,7 +67,7 @@ export class MeshControl implements AsyncDisposable {
     this.fs = new FileSystem({
       call: async (type, head, callOptions = {}) => {
         const reply = await access.callAttached(type, head, callOptions)
-        if (onStale !== undefined) tellAge(reply.head, onStale)
+        if (onStale !== undefined) reportStaleness(reply.head, onStale)
         return reply
       },
     })
@@ -100,7 +100,7 @@ export class MeshControl implements AsyncDisposable {
 
   /** The last ten minutes of each living peer, and what the attached one saw happen to the mesh. Works without a leader. */
   async history(options: HistoryOptions = {}): Promise<MeshHistory> {
-    return await persistently(() => meshHistory(this.#access, options), options)
+    return await withFailover(() => meshHistory(this.#access, options), options)
   }
 
   /** Slots and holders of the first 800 partitions below some paths, as the attached peer knows them. Works without a leader. */
@@ -213,7 +213,7 @@ export class MeshControl implements AsyncDisposable {
     options: AbortOptions,
   ): Promise<Head> {
     const call = { ...options, timeoutMs: CONTROL_TIMEOUT_MS }
-    return await persistently(async () => (await this.#access.callAttached(type, head, call)).head, options)
+    return await withFailover(async () => (await this.#access.callAttached(type, head, call)).head, options)
   }
 
   async close(): Promise<void> {
@@ -228,7 +228,7 @@ export class MeshControl implements AsyncDisposable {
 /** The same operations, for classes that pass them on. */
 export type MeshOperations = Pick<MeshControl, keyof MeshControl>
 
-function tellAge(reply: unknown, onStale: (asOf: AsOf) => void): void {
+function reportStaleness(reply: unknown, onStale: (asOf: AsOf) => void): void {
   if (typeof reply !== 'object' || reply === null || !('asOf' in reply)) return
   const asOf = asOfSchema.safeParse(reply.asOf)
   if (asOf.success) onStale(asOf.data)

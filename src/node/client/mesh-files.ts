@@ -24,13 +24,13 @@ import { unescaped } from '../../base/glob.ts'
 import { isLocalPath, localNames } from '../files/local-paths.ts'
 import type { SessionFiles } from '../files/session-files.ts'
 import { commitOutput, HELD_PARTS_MAX, holdOutput, mergeOutput } from '../messages/log-messages.ts'
-import { persistently } from '../access/persistently.ts'
+import { withFailover } from '../access/persistently.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { FileFinder } from './file-finder.ts'
-import { describe, FIND_AT_ONCE, visibleBelow, type Findings, type MeshFile } from './file-search.ts'
+import { describe, FIND_CONCURRENCY, visibleBelow, type SearchResult, type MeshFile } from './file-search.ts'
 import { MeshStore } from './mesh-store.ts'
 
-type OfSession = Pick<SessionFiles, 'local' | 'keep' | 'newResultPath' | 'discard'>
+type SessionStore = Pick<SessionFiles, 'local' | 'keep' | 'newResultPath' | 'discard'>
 
 /** Looks up files of the mesh for datasets, and keeps parts of unfinished datasets. */
 export class MeshFiles implements FileResolver {
@@ -38,7 +38,7 @@ export class MeshFiles implements FileResolver {
   readonly #files: FileClient
   readonly #access: MeshAccess
   readonly #session: string
-  readonly #ofSession: OfSession
+  readonly #sessionStore: SessionStore
   readonly #holdEveryMs: number
   /** Where the mesh has local files, which are known by their own names. */
   readonly #storedAt = new Map<string, string>()
@@ -53,7 +53,7 @@ export class MeshFiles implements FileResolver {
     files: FileClient,
     access: MeshAccess,
     session: string,
-    ofSession: OfSession,
+    sessionStore: SessionStore,
     holdEveryMs: number = PEER.partLeaseMs / 3,
   ) {
     this.#holdEveryMs = holdEveryMs
@@ -62,7 +62,7 @@ export class MeshFiles implements FileResolver {
     this.#access = access
     this.#finder = new FileFinder(files, access)
     this.#session = session
-    this.#ofSession = ofSession
+    this.#sessionStore = sessionStore
   }
 
   /**
@@ -75,7 +75,7 @@ export class MeshFiles implements FileResolver {
     { isWhole = false, ...options }: AbortOptions & { isWhole?: boolean } = {},
   ): Promise<TextSplit[]> {
     const blocks: TextBlock[] = []
-    for (const { path, fileId, blocks: stored, packed, cut, midLine } of await this.#found(paths, {
+    for (const { path, fileId, blocks: stored, packed, cut, midLine } of await this.#find(paths, {
       ...options,
       cut: 'lines',
       undividedBlocks: isWhole ? Infinity : 0,
@@ -97,7 +97,7 @@ export class MeshFiles implements FileResolver {
   }
 
   async resolveFiles(paths: readonly string[], options: ResolveOptions = {}): Promise<FoundFile[]> {
-    return await this.#found(paths, options)
+    return await this.#find(paths, options)
   }
 
   async namesIn(directory: string, limit: number, options: ListOptions = {}): Promise<string[]> {
@@ -136,8 +136,8 @@ export class MeshFiles implements FileResolver {
   }
 
   async keep(content: Uint8Array, options: AbortOptions = {}): Promise<FoundFile> {
-    const path = await this.#ofSession.keep(content, options)
-    const [found] = await this.#found([path], options)
+    const path = await this.#sessionStore.keep(content, options)
+    const [found] = await this.#find([path], options)
     if (found === undefined) throw new ShoalError('NOT_FOUND', { path }, `${path} is gone`)
     // The caller may show it under another path.
     this.#storedAt.set(found.fileId, path)
@@ -145,43 +145,45 @@ export class MeshFiles implements FileResolver {
   }
 
   newResultPath(): string {
-    return this.#ofSession.newResultPath()
+    return this.#sessionStore.newResultPath()
   }
 
   discard(path: string): void {
-    this.#ofSession.discard(path)
+    this.#sessionStore.discard(path)
   }
 
-  async #found(paths: readonly string[], given: ResolveOptions): Promise<MeshFile[]> {
+  async #find(paths: readonly string[], given: ResolveOptions): Promise<MeshFile[]> {
     const { cut = 'binary', undividedBlocks = 0, isSampled = false, signal } = given
     if (given.areFiles === true && !paths.some(isLocalPath)) {
       const entries = paths.map(path => ({ path: unescaped(path) }))
-      const lookUp = (): Promise<Findings> =>
+      const lookUp = (): Promise<SearchResult> =>
         describe(this.#files, entries, { undividedBlocks, isSampled }, { signal })
-      return (await persistently(lookUp, { signal })).files
+      return (await withFailover(lookUp, { signal })).files
     }
     const found: MeshFile[][] = []
     const inMesh = [...paths.entries()].filter(([, path]) => !isLocalPath(path))
-    await inParallel(inMesh, FIND_AT_ONCE, signal, async ([index, path]) => {
+    await inParallel(inMesh, FIND_CONCURRENCY, signal, async ([index, path]) => {
       found[index] = await this.#finder
         .find({ path, undividedBlocks, isSampled }, { signal })
         .catch((error: unknown) => {
-          throw hasCode(error, 'NOT_FOUND') && existsSync(unescaped(path)) ? isHere(path, error) : error
+          throw hasCode(error, 'NOT_FOUND') && existsSync(unescaped(path))
+            ? existsOnlyLocally(path, error)
+            : error
         })
     })
     for (const [index, path] of paths.entries())
-      found[index] ??= await this.#foundLocal(path, cut, undividedBlocks, { signal })
+      found[index] ??= await this.#findLocal(path, cut, undividedBlocks, { signal })
     return found.flat()
   }
 
   /** Files of this machine, which the session stores in the mesh. Small ones lie together in one block. */
-  async #foundLocal(
+  async #findLocal(
     given: string,
     cut: FoundFile['cut'],
     undividedBlocks: number,
     options: AbortOptions,
   ): Promise<MeshFile[]> {
-    const entries = await this.#ofSession.local(given, cut, options)
+    const entries = await this.#sessionStore.local(given, cut, options)
     const { alone = [], sharing = [] } = Object.groupBy(entries, ({ within }) =>
       within ? 'sharing' : 'alone',
     )
@@ -223,21 +225,21 @@ export class MeshFiles implements FileResolver {
 
   /** The directory belongs to the session, so the leader removes it if this process crashes. */
   async stageOutput({ signal }: AbortOptions = {}): Promise<StagedOutput> {
-    const own = this.#ofSession.newResultPath()
+    const own = this.#sessionStore.newResultPath()
     const directory = `${own}/out`
     await this.#files.mkdir(directory, { parents: true, signal })
     return {
       directory,
       merge: async (path, parts, merge, options = {}) => {
-        const head = { path, winner: this.#newWinner(), directory, parts, merge }
-        await persistently(() => this.#access.callAttached(mergeOutput, head, options), options)
+        const head = { path, winner: this.#newCommitId(), directory, parts, merge }
+        await withFailover(() => this.#access.callAttached(mergeOutput, head, options), options)
       },
-      [Symbol.dispose]: () => this.#ofSession.discard(own),
+      [Symbol.dispose]: () => this.#sessionStore.discard(own),
     }
   }
 
   /** Names a commit, which can then be repeated through another peer. */
-  #newWinner(): string {
+  #newCommitId(): string {
     return `${this.#session}/${++this.#commits}`
   }
 
@@ -277,13 +279,13 @@ export class MeshFiles implements FileResolver {
       const [fileId = '', blockCount = '0'] = file.split(' ')
       return { fileId, blockCount: Number(blockCount) }
     })
-    const head = { path, winner: this.#newWinner(), suffix, overwrite, parts: written }
-    await persistently(() => this.#access.callAttached(commitOutput, head, options), options)
+    const head = { path, winner: this.#newCommitId(), suffix, overwrite, parts: written }
+    await withFailover(() => this.#access.callAttached(commitOutput, head, options), options)
   }
 }
 
 /** The error for a path that is on this machine, but not in the mesh. Spark in local mode would read it. */
-function isHere(path: string, cause: ShoalError): ShoalError {
+function existsOnlyLocally(path: string, cause: ShoalError): ShoalError {
   const local = isAbsolute(path) ? `file://${path}` : `file:${path}`
   return new ShoalError(
     'NOT_FOUND',

@@ -4,19 +4,19 @@ import type { MeshOperations } from './mesh-control.ts'
 import type { WorkersOf } from '../../sql/client.ts'
 
 /** The answer only decides how finely queries are cut, so an old one will do. */
-const KNOWN_MS = 10_000
+const CACHE_TTL_MS = 10_000
 const ANSWER_TIMEOUT_MS = 2_000
 
 /** Makes the function that tells how many workers each living peer has, and how much memory their tasks get. */
 export function meshWorkers(control: Pick<MeshOperations, 'status' | 'statusOf'>): WorkersOf {
   let known: { workers: Awaited<ReturnType<WorkersOf>>; atMs: number } | undefined
   return async ({ signal }) => {
-    if (known !== undefined && performance.now() - known.atMs < KNOWN_MS) return known.workers
+    if (known !== undefined && performance.now() - known.atMs < CACHE_TTL_MS) return known.workers
     const own = await control.status({ signal })
-    const living = own.members.filter(({ state, liveness }) => state === 'up' && liveness === 'alive')
+    const live = own.members.filter(({ state, liveness }) => state === 'up' && liveness === 'alive')
     using deadline = withDeadline('asking peers for their workers', ANSWER_TIMEOUT_MS, signal)
     const entries = await Promise.all(
-      living.map(async ({ peerId, host, addresses }) => {
+      live.map(async ({ peerId, host, addresses }) => {
         // A peer that is slow to answer is taken to be like the attached one.
         const { workers, tasksBytes = Infinity } =
           peerId === own.peerId ? own : await control.statusOf(peerId, { signal: deadline }).catch(() => own)

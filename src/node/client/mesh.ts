@@ -22,7 +22,7 @@ import { MeshControl, type ControlOptions, type MeshOperations } from './mesh-co
 import { MeshFiles } from './mesh-files.ts'
 import { meshWorkers } from './mesh-workers.ts'
 import { checkFileOptions, CONTROL_OPTIONS } from './option-names.ts'
-import { patient } from './patient-access.ts'
+import { withLeaderRetry } from './patient-access.ts'
 import { SqlContext } from '../../sql/client.ts'
 import { isLoopback } from '../../net/client.ts'
 
@@ -61,7 +61,7 @@ export class Mesh extends SqlContext implements MeshOperations, AsyncDisposable 
   readonly #onClose: () => Promise<void>
 
   constructor(given: MeshAccess, log: Logger, options: MeshOptions & { onClose?: () => Promise<void> } = {}) {
-    const closable = new ClosableAccess(patient(given, options))
+    const closable = new ClosableAccess(withLeaderRetry(given, options))
     const { access } = closable
     const { onStale, onTaskOutput } = options
     const control = new MeshControl(access, onStale === undefined ? {} : { onStale })

@@ -1,5 +1,5 @@
 import { hasCode, sleep, type AbortOptions } from '../../base/index.ts'
-import { QUORUM_PATIENCE } from '../config.ts'
+import { LEADER_RETRY } from '../config.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 
 export interface LeaderWaitOptions {
@@ -18,9 +18,9 @@ export interface LeaderWaitOptions {
  * then puts the same call again, quietly, until a leader answers it. That is safe: a change names itself, or is the same
  * when it is made twice. Calls with a stream are not put again, because their beginning may be gone.
  */
-export function patient(access: MeshAccess, patience: LeaderWaitOptions = {}): MeshAccess {
-  const { waitMs = QUORUM_PATIENCE.waitMs, onWaiting } = patience
-  const again = async <T>(call: () => Promise<T>, { signal }: AbortOptions): Promise<T> => {
+export function withLeaderRetry(access: MeshAccess, waitOptions: LeaderWaitOptions = {}): MeshAccess {
+  const { waitMs = LEADER_RETRY.waitMs, onWaiting } = waitOptions
+  const retry = async <T>(call: () => Promise<T>, { signal }: AbortOptions): Promise<T> => {
     const untilMs = performance.now() + waitMs
     /** Of the last try that may have had an effect: after it, "nothing was changed" is no answer. */
     let unknown: unknown
@@ -32,17 +32,17 @@ export function patient(access: MeshAccess, patience: LeaderWaitOptions = {}): M
         else if (!hasCode(error, 'NO_QUORUM')) throw error
         if (performance.now() >= untilMs) throw unknown ?? error
         if (tries === 0) onWaiting?.()
-        await sleep(QUORUM_PATIENCE.pauseMs, { signal })
+        await sleep(LEADER_RETRY.pauseMs, { signal })
       }
     }
   }
   return {
     requester: () => access.requester(),
-    callLeader: (type, head, options = {}) => again(() => access.callLeader(type, head, options), options),
+    callLeader: (type, head, options = {}) => retry(() => access.callLeader(type, head, options), options),
     callPeer: (peer, type, head, options) => access.callPeer(peer, type, head, options),
     callAttached: (type, head, options = {}) =>
       options.body === undefined
-        ? again(() => access.callAttached(type, head, options), options)
+        ? retry(() => access.callAttached(type, head, options), options)
         : access.callAttached(type, head, options),
     handle: (type, handler) => access.handle(type, handler),
     onLeaderChange: listener => access.onLeaderChange(listener),

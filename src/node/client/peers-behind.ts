@@ -11,25 +11,25 @@ const FIRST_PAUSE_MS = 50
  */
 export async function markBehind(
   { status, peers }: MeshReport,
-  askAgain: () => Promise<ReportedPeer[]>,
+  poll: () => Promise<ReportedPeer[]>,
   { signal, catchUpMs = REPORT.catchUpMs }: AbortOptions & { catchUpMs?: number } = {},
 ): Promise<MeshReport['peers']> {
   const leaderAt = (all: readonly ReportedPeer[]): number =>
     all.find(({ peerId }) => peerId === status.leader)?.vitals?.appliedIndex ?? 0
   const goal = leaderAt(peers)
-  const isShort = ({ vitals }: ReportedPeer): boolean => vitals !== undefined && vitals.appliedIndex < goal
-  const isInDoubt = (peer: ReportedPeer): boolean =>
-    isShort(peer) || (status.leader !== undefined && missesLeader(peer.vitals))
+  const isLagging = ({ vitals }: ReportedPeer): boolean => vitals !== undefined && vitals.appliedIndex < goal
+  const needsRecheck = (peer: ReportedPeer): boolean =>
+    isLagging(peer) || (status.leader !== undefined && missesLeader(peer.vitals))
   const endMs = systemClock.nowMs() + catchUpMs
   let latest: ReportedPeer[] = peers
   let askedMs = systemClock.nowMs()
-  for (let pauseMs = FIRST_PAUSE_MS; latest.some(isInDoubt) && askedMs < endMs; pauseMs *= 2) {
+  for (let pauseMs = FIRST_PAUSE_MS; latest.some(needsRecheck) && askedMs < endMs; pauseMs *= 2) {
     await sleep(Math.max(0, Math.min(pauseMs, endMs - systemClock.nowMs())), { signal })
     askedMs = systemClock.nowMs()
-    latest = await askAgain()
+    latest = await poll()
   }
   const end = Math.max(goal, leaderAt(latest))
   return latest.map(peer =>
-    isShort(peer) ? { ...peer, behind: end - (peer.vitals?.appliedIndex ?? 0) } : peer,
+    isLagging(peer) ? { ...peer, behind: end - (peer.vitals?.appliedIndex ?? 0) } : peer,
   )
 }

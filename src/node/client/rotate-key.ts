@@ -10,9 +10,9 @@ import { newMeshKey, replaceMeshKeyFile, type KeyStep } from '../../net/client.t
 import { loadIdentity } from '../../net/security/identity.ts'
 import { textOf } from '../../net/security/secret-file.ts'
 import { openAccess } from './client-access.ts'
-import { findMesh, type MeshPlace } from './find-mesh.ts'
+import { findMesh, type MeshLocation } from './find-mesh.ts'
 
-export interface RotateOptions extends MeshPlace, AbortOptions {
+export interface RotateOptions extends MeshLocation, AbortOptions {
   /** Names or ids of members that do not get the new key. */
   without?: readonly string[]
   /** Called when all peers have taken a step. */

@@ -150,13 +150,13 @@ export async function readMeshRecord(directory: string): Promise<MeshRecord | un
 
 /** Not `mkdir` with `recursive`: that never returns where the parent is there but takes no folders, as in /proc. */
 async function makeFolder(path: string): Promise<void> {
-  if (await madeOrThere(path)) return
+  if (await tryMkdir(path)) return
   await makeFolder(dirname(path))
-  if (!(await madeOrThere(path))) throw new Error(`cannot make ${path}`)
+  if (!(await tryMkdir(path))) throw new Error(`cannot make ${path}`)
 }
 
 /** @returns false when the parent is missing */
-async function madeOrThere(path: string): Promise<boolean> {
+async function tryMkdir(path: string): Promise<boolean> {
   try {
     await mkdir(path, { mode: 0o700 })
     return true

@@ -18,7 +18,7 @@ export class DirectoryGuard implements Disposable {
   readonly #known: ReadonlyMap<string, string>
   readonly #timer: NodeJS.Timeout
   readonly lost: Promise<ShoalError<'DATA_DIR_LOST'>>
-  #looking = false
+  #checking = false
 
   /** Remembers the directory as it is now, and looks again every `everyMs`. */
   static async start(
@@ -37,10 +37,10 @@ export class DirectoryGuard implements Disposable {
     const lost = Promise.withResolvers<ShoalError<'DATA_DIR_LOST'>>()
     this.lost = lost.promise
     this.#timer = setInterval(() => {
-      if (this.#looking) return
-      this.#looking = true
-      void this.look().then(error => {
-        this.#looking = false
+      if (this.#checking) return
+      this.#checking = true
+      void this.check().then(error => {
+        this.#checking = false
         if (error !== undefined) lost.resolve(error)
       })
     }, everyMs)
@@ -51,7 +51,7 @@ export class DirectoryGuard implements Disposable {
    * Resolves with the error when the directory is not the same any more. A disk that does not answer is no such
    * error. Never rejects.
    */
-  async look(): Promise<ShoalError<'DATA_DIR_LOST'> | undefined> {
+  async check(): Promise<ShoalError<'DATA_DIR_LOST'> | undefined> {
     for (const [name, known] of this.#known) {
       const file = join(this.#path, name)
       try {

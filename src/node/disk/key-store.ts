@@ -64,7 +64,7 @@ export class KeyStore {
       throw new ShoalError('ROTATION_FAILED', { reason: next.refusal, peers: [] }, next.refusal)
     const { round, current, accepted } = next
     if (current !== this.#state.current) {
-      await this.#tellLocalClients(bytesOf(current))
+      await this.#updateClientKeyFile(bytesOf(current))
       await replaceSecretFile(join(this.#directory, MESH_KEY_FILE), current)
     }
     await replaceSecretFile(join(this.#directory, ROTATION_FILE), JSON.stringify({ round, accepted }))
@@ -74,7 +74,7 @@ export class KeyStore {
   }
 
   /** Commands on this machine read `.shoal/mesh.key`, and the rotation may run on another one. */
-  async #tellLocalClients(key: Uint8Array): Promise<void> {
+  async #updateClientKeyFile(key: Uint8Array): Promise<void> {
     const local = MeshDirectory.find(this.#directory)
     if (local?.dataDirectory(basename(this.#directory)) !== this.#directory) return
     await replaceMeshKeyFile(local.keyFile, this.ring.accepted, key)

@@ -80,7 +80,7 @@ export async function copyTree(
       }
       return contents
     },
-    optionsOf: copy => ({ ...shapeOf(copy.from), overwrite, parents: true }),
+    optionsOf: copy => ({ ...layoutOptionsOf(copy.from), overwrite, parents: true }),
     onStored: (_copy, reply) => {
       onBytes?.(reply.bytes)
       onFile?.(reply)
@@ -91,7 +91,7 @@ export async function copyTree(
 }
 
 /** The options that cut and replicate a copy like this file. */
-export function shapeOf({ format, partitionBytes, replication }: FileEntry): ClientPutOptions {
+export function layoutOptionsOf({ format, partitionBytes, replication }: FileEntry): ClientPutOptions {
   return {
     ...(format !== undefined && { format }),
     ...(partitionBytes !== undefined && { partitionBytes }),

@@ -10,7 +10,7 @@ import {
   localFailure,
   readLocal,
   refuseExisting,
-  showDraft,
+  commitDraft,
   writeLocal,
 } from './local-file.ts'
 import { writeSmall } from './small-local-file.ts'
@@ -52,11 +52,11 @@ export async function downloadFile(
   await refuseExisting(local, { overwrite })
   const { fileId, sizeBytes, partitions } = await files.locate(path, reading)
   const draft = draftOf(local, fileId.slice(0, 8))
-  const resumedAt = await goodBytes(draft, partitions)
+  const resumedAt = await truncateToVerified(draft, partitions)
   onBytes(resumedAt, true)
   const rest = files.get(path, { ...reading, start: resumedAt, fileId })
   await appendLocal(draft, counted(rest, onBytes))
-  const good = await goodBytes(draft, partitions)
+  const good = await truncateToVerified(draft, partitions)
   if (good !== sizeBytes) {
     throw new ShoalError(
       'LOCAL_FILE',
@@ -64,12 +64,12 @@ export async function downloadFile(
       `${draft} is not what ${path} is: only the first ${good} of ${sizeBytes} bytes are right; run the same command again`,
     )
   }
-  await showDraft(draft, local, { overwrite })
+  await commitDraft(draft, local, { overwrite })
   return resumedAt > 0 ? { path, local, bytes: sizeBytes, resumedAt } : { path, local, bytes: sizeBytes }
 }
 
 /** How many bytes of a draft are those of the file: whole partitions, the rest is cut off. */
-async function goodBytes(draft: string, partitions: readonly PartitionPlace[]): Promise<number> {
+async function truncateToVerified(draft: string, partitions: readonly PartitionPlace[]): Promise<number> {
   const size = await stat(draft).then(
     found => found.size,
     () => undefined,
@@ -228,7 +228,7 @@ async function makeFolder(path: string): Promise<void> {
   )
 }
 
-const ONE_FILE: ReadonlySet<string> = new Set([
+const PER_FILE_CODES: ReadonlySet<string> = new Set([
   'LOCAL_FILE',
   'ALREADY_EXISTS',
   'NOT_FOUND',
@@ -243,7 +243,7 @@ const ONE_FILE: ReadonlySet<string> = new Set([
 
 /** True when the error concerns this file alone, so that others may succeed. */
 export function isOfOneFile(error: unknown): boolean {
-  return error instanceof ShoalError && ONE_FILE.has(error.code)
+  return error instanceof ShoalError && PER_FILE_CODES.has(error.code)
 }
 
 export async function* counted(

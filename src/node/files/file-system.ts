@@ -8,7 +8,7 @@ import {
 } from '../../dht/client.ts'
 import { tellAtCaller } from '../../rdd/watch.ts'
 import { checksumOf, type FileChecksum } from './checksum.ts'
-import { copyTree, shapeOf, type TreeCopyOptions } from './copy-tree.ts'
+import { copyTree, layoutOptionsOf, type TreeCopyOptions } from './copy-tree.ts'
 import {
   downloadFile,
   downloadTree,
@@ -75,7 +75,7 @@ export class FileSystem extends FileClient {
     const { signal } = given
     const entry = await this.stat(from, { signal })
     return await this.put(to, this.#watched(from, entry.fileId, onBytes, signal), {
-      ...shapeOf(entry),
+      ...layoutOptionsOf(entry),
       ...given,
     })
   }

@@ -47,7 +47,7 @@ export async function readLocal(path: string): Promise<LocalSource> {
     }
     await file.close()
     const openAt = (start: number): AsyncIterable<Uint8Array> =>
-      localBytes(path, () => sameBytes(path, found, start))
+      localBytes(path, () => readUnchanged(path, found, start))
     return {
       label: path,
       sizeBytes: found.size,
@@ -106,7 +106,7 @@ export function readSmallLocal(path: string, sizeBytes: number): Uint8Array | un
  * A file as it was when it was looked at: what is written behind its end meanwhile is left out, as of a log.
  * @throws Error when it changed in another way: half of the old and half of the new would be neither
  */
-async function* sameBytes(path: string, found: Stats, start: number): AsyncGenerator<Uint8Array, void> {
+async function* readUnchanged(path: string, found: Stats, start: number): AsyncGenerator<Uint8Array, void> {
   const file = await open(path)
   try {
     const options = { start, highWaterMark: CHUNK_BYTES, autoClose: false }
@@ -146,7 +146,7 @@ export async function writeLocal(
   const draft = draftOf(path, randomBytes(4).toString('hex'))
   try {
     const bytes = await appendLocal(draft, source, 'wx')
-    await showDraft(draft, path, options)
+    await commitDraft(draft, path, options)
     return bytes
   } catch (error) {
     await rm(draft, { force: true })
@@ -161,10 +161,10 @@ const NAME_BYTES_MAX = 255
 export function draftOf(path: string, mark: string): string {
   const ending = `.${mark}.part`
   const name = Buffer.from(basename(path))
-  const room = NAME_BYTES_MAX - ending.length
-  if (name.length <= room) return path + ending
+  const bytesMax = NAME_BYTES_MAX - ending.length
+  if (name.length <= bytesMax) return path + ending
   // Cut between characters: their later bytes all begin with 10.
-  let end = room
+  let end = bytesMax
   while ((name[end]! & 0xc0) === 0x80) end--
   return join(dirname(path), name.toString('utf8', 0, end) + ending)
 }
@@ -203,7 +203,11 @@ async function written<T>(path: string, work: Promise<T>): Promise<T> {
 }
 
 /** Gives the finished draft the file's name. @throws LOCAL_FILE */
-export async function showDraft(draft: string, path: string, options: { overwrite: boolean }): Promise<void> {
+export async function commitDraft(
+  draft: string,
+  path: string,
+  options: { overwrite: boolean },
+): Promise<void> {
   await refuseExisting(path, options)
   await written(path, rename(draft, path))
 }

@@ -66,7 +66,7 @@ export async function scanLocal(path: string, options: { signal?: AbortSignal } 
       if (found instanceof Error) tree.failed.push({ local: entry.local, error: found })
       else if (found.isDirectory()) below.push(entry)
       else if (found.isFile()) add(tree, entry, found.size)
-      else tree.skipped.push({ local: entry.local, what: whatItIs(found) })
+      else tree.skipped.push({ local: entry.local, what: describeFileType(found) })
     })
     pending.push(...below.reverse())
   }
@@ -91,7 +91,7 @@ function add(tree: LocalTree, entry: LocalEntry, sizeBytes: number): void {
   tree.sizeBytes += sizeBytes
 }
 
-function whatItIs(found: Stats): string {
+function describeFileType(found: Stats): string {
   if (found.isSymbolicLink()) return 'a link'
   if (found.isSocket()) return 'a socket'
   if (found.isFIFO()) return 'a pipe'

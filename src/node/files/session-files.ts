@@ -81,16 +81,11 @@ export class SessionFiles {
   async local(path: string, format: FileFormat, options: AbortOptions = {}): Promise<StoredLocal[]> {
     const files = await localFiles(path)
     const places = new Map<LocalVersion, StoredAt>()
-    await inParallel(
-      parcelsOf(files),
-      SESSION_FILES.uploadsAtOnce,
-      options.signal,
-      async (parcel, signal) => {
-        const missing = parcel.filter(file => !this.#uploads.has(keyOf(file, format)))
-        if (missing.length > 0) this.#begin(missing, format)
-        for (const file of parcel) places.set(file, await this.#placeOf(keyOf(file, format), signal))
-      },
-    )
+    await inParallel(batchesOf(files), SESSION_FILES.uploadsAtOnce, options.signal, async (batch, signal) => {
+      const missing = batch.filter(file => !this.#uploads.has(keyOf(file, format)))
+      if (missing.length > 0) this.#begin(missing, format)
+      for (const file of batch) places.set(file, await this.#placeOf(keyOf(file, format), signal))
+    })
     return files.map(file => ({ ...places.get(file)!, shown: pathToFileURL(file.path).href, format }))
   }
 
@@ -133,7 +128,7 @@ export class SessionFiles {
     const [first] = files
     const all =
       files.length > 1
-        ? this.#uploadTogether(files, signal)
+        ? this.#uploadBatch(files, signal)
         : this.#upload(first!, format, signal).then(path => [{ path }])
     for (const [index, file] of files.entries()) {
       const key = keyOf(file, format)
@@ -158,7 +153,7 @@ export class SessionFiles {
 
   async #upload(file: LocalVersion, format: FileFormat, signal: AbortSignal): Promise<string> {
     const { path } = file
-    return await this.#charged([file], async () => {
+    return await this.#withQuota([file], async () => {
       const source = await readLocal(path)
       const stored = await this.#store(source, basename(path), format, { signal })
       await checkUnchanged(file)
@@ -167,15 +162,15 @@ export class SessionFiles {
   }
 
   /** Stores small files as one, in one block. */
-  async #uploadTogether(files: readonly LocalVersion[], signal: AbortSignal): Promise<StoredAt[]> {
-    return await this.#charged(files, async () => {
+  async #uploadBatch(files: readonly LocalVersion[], signal: AbortSignal): Promise<StoredAt[]> {
+    return await this.#withQuota(files, async () => {
       const contents: Uint8Array[] = []
       await inParallel(files.entries(), SESSION_FILES.readsAtOnce, signal, async ([index, file]) => {
         contents[index] = await collect((await readLocal(file.path)).bytes, Infinity)
         await checkUnchanged(file)
       })
       const source = sourceOf(`${files.length} small files`, Buffer.concat(contents))
-      const path = await this.#store(source, 'small-files', 'binary', { signal, isTold: false })
+      const path = await this.#store(source, 'small-files', 'binary', { signal, reportsProgress: false })
       let offset = 0
       return files.map((file, index) => {
         const content = contents[index]!
@@ -188,11 +183,11 @@ export class SessionFiles {
   }
 
   /** Counts the files among what the session has stored, if they can be. */
-  async #charged<T>(files: readonly LocalVersion[], store: () => Promise<T>): Promise<T> {
+  async #withQuota<T>(files: readonly LocalVersion[], store: () => Promise<T>): Promise<T> {
     const bytes = files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
     this.#storedBytes += bytes
     try {
-      if (this.#storedBytes > SESSION_FILES.localBytesMax) throw tooMuch(files[0]!.path)
+      if (this.#storedBytes > SESSION_FILES.localBytesMax) throw quotaExceeded(files[0]!.path)
       return await store()
     } catch (error) {
       this.#storedBytes -= bytes
@@ -204,7 +199,7 @@ export class SessionFiles {
     source: LocalSource,
     name: string,
     format: FileFormat,
-    { signal, isTold = true }: AbortOptions & { isTold?: boolean },
+    { signal, reportsProgress = true }: AbortOptions & { reportsProgress?: boolean },
   ): Promise<string> {
     this.#options.onStored()
     const path = `${this.folder}/${this.#stored++}-${name.replaceAll(/[^\w.-]/g, '_').slice(-NAME_MAX)}`
@@ -213,7 +208,7 @@ export class SessionFiles {
     let bytes = 0
     const onBytes = (more: number): void => {
       bytes += more
-      if (isTold) onProgress?.({ path: label, bytes, sizeBytes })
+      if (reportsProgress) onProgress?.({ path: label, bytes, sizeBytes })
     }
     const { replication } = SESSION_FILES
     await uploadFile(this.#files, source, path, { parents: true, format, replication, signal, onBytes })
@@ -226,22 +221,22 @@ function keyOf({ path, version }: LocalVersion, format: FileFormat): string {
 }
 
 /** What is stored together: small files, and each larger one alone. */
-function parcelsOf(files: readonly LocalVersion[]): LocalVersion[][] {
-  const parcels: LocalVersion[][] = []
-  let open: { files: LocalVersion[]; room: number } | undefined
+function batchesOf(files: readonly LocalVersion[]): LocalVersion[][] {
+  const batches: LocalVersion[][] = []
+  let open: { files: LocalVersion[]; freeBytes: number } | undefined
   for (const file of files) {
     if (file.sizeBytes > SESSION_FILES.smallBytesMax) {
-      parcels.push([file])
+      batches.push([file])
       continue
     }
-    if (open === undefined || open.room < file.sizeBytes) {
-      open = { files: [], room: SESSION_FILES.togetherBytesMax }
-      parcels.push(open.files)
+    if (open === undefined || open.freeBytes < file.sizeBytes) {
+      open = { files: [], freeBytes: SESSION_FILES.batchBytesMax }
+      batches.push(open.files)
     }
     open.files.push(file)
-    open.room -= file.sizeBytes
+    open.freeBytes -= file.sizeBytes
   }
-  return parcels
+  return batches
 }
 
 /** @throws LOCAL_FILE when another version of the file is there than the one that was to be stored */
@@ -251,7 +246,7 @@ async function checkUnchanged({ path, version }: LocalVersion): Promise<void> {
   throw new ShoalError('LOCAL_FILE', { path, reason }, `cannot read ${path}: ${reason}`)
 }
 
-function tooMuch(path: string): ShoalError {
+function quotaExceeded(path: string): ShoalError {
   const reason = `a session stores at most ${SESSION_FILES.localBytesMax / 2 ** 30} GiB of local files`
   const advice = `put it into the mesh (shoal fs put ${path} /…) and read it from there`
   return new ShoalError('LOCAL_FILE', { path, reason }, `${path}: ${reason}; ${advice}`)

@@ -15,8 +15,8 @@ export async function expandPattern(
 ): Promise<FileEntry[]> {
   if (!isPattern(pattern)) return [await files.stat(unescaped(pattern), options)]
   const found = new Map<string, FileEntry>()
-  for (const spelling of spellings(pattern)) {
-    for await (const entry of matches(files, spelling, options)) found.set(entry.path, entry)
+  for (const expansion of spellings(pattern)) {
+    for await (const entry of matches(files, expansion, options)) found.set(entry.path, entry)
   }
   if (found.size === 0) throw new ShoalError('NOT_FOUND', { path: pattern }, `nothing matches ${pattern}`)
   return [...found.values()].sort((a, b) => (a.path < b.path ? -1 : 1))

@@ -28,7 +28,7 @@ export interface Uploaded extends PutReply {
 }
 
 /** Errors after which another try may succeed: the peer is gone, or the mesh has no leader at the moment. */
-const WORTH_A_RETRY: readonly ErrorCode[] = [
+const RETRYABLE: readonly ErrorCode[] = [
   'CONNECTION_LOST',
   'UNREACHABLE',
   'TIMEOUT',
@@ -99,9 +99,9 @@ export async function uploadFile(
         }
       }
       // The stored partitions may have been dropped meanwhile, or another process may continue them.
-      const isHopeful =
-        WORTH_A_RETRY.some(code => hasCode(error, code)) || (isResumable && hasCode(error, 'LEASE_LOST'))
-      if (!isHopeful || tries >= TRIES_MAX) throw error
+      const isRetryable =
+        RETRYABLE.some(code => hasCode(error, code)) || (isResumable && hasCode(error, 'LEASE_LOST'))
+      if (!isRetryable || tries >= TRIES_MAX) throw error
       onRetry?.(error, furthest)
       await sleep(Math.min(RETRY_MS * 2 ** tries, RETRY_MS_MAX), { signal: put.signal })
     }

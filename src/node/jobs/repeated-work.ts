@@ -28,7 +28,7 @@ export class RepeatedWork {
     return this.#retried
   }
 
-  handedOut(stage: number, tasks: number): void {
+  onLaunched(stage: number, tasks: number): void {
     const again = Math.min(tasks, this.#lost[stage] ?? 0)
     if (again <= 0) return
     this.#lost[stage]! -= again

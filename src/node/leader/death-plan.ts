@@ -11,7 +11,7 @@ import {
 } from '../../dht/index.ts'
 import type { DeathPlan } from '../messages/placement-messages.ts'
 
-export interface DeathPlanParts {
+export interface FailureImpactParts {
   files: Pick<FileServicePorts, 'namespace' | 'slots' | 'isAlive' | 'nameOf'>
   /** Members that may own slots. */
   peers(): readonly RingPeer[]
@@ -27,8 +27,8 @@ const SLICE_BLOCKS = 5_000
  * Says what repair would do if this member died now: the moves that the leader would plan, and the copies that
  * follow. Changes nothing.
  */
-export async function deathPlan(
-  parts: DeathPlanParts,
+export async function failureImpact(
+  parts: FailureImpactParts,
   peer: PeerId,
   signal?: AbortSignal,
 ): Promise<DeathPlan> {
@@ -41,11 +41,11 @@ export async function deathPlan(
   const into = new Map<PeerId, number>()
   const lost = new Map<string, number>()
   const single = new Map<string, number>()
-  let [blocks, bytes, copyBlocks, copyBytes, unplaced, looked] = [0, 0, 0, 0, 0, 0]
+  let [blocks, bytes, copyBlocks, copyBytes, unplaced, scanned] = [0, 0, 0, 0, 0, 0]
   for (const slot of files.namespace().slotsWithData()) {
     const owners = newOwners.get(slot) ?? files.slots().row(slot).owners
     for (const block of files.namespace().blocksInSlot(slot)) {
-      looked++
+      scanned++
       if (!block.holders.includes(peer)) continue
       blocks++
       bytes += block.sizeBytes
@@ -57,27 +57,27 @@ export async function deathPlan(
       }
       const source = sources[slot % Math.max(1, sources.length)]
       const wanted = Math.max(0, block.replication - sources.length)
-      const takers = owners.filter(owner => alive(owner) && !sources.includes(owner)).slice(0, wanted)
-      unplaced += wanted - takers.length
+      const targets = owners.filter(owner => alive(owner) && !sources.includes(owner)).slice(0, wanted)
+      unplaced += wanted - targets.length
       if (source === undefined) continue
-      for (const taker of takers) {
-        const key = `${source}>${taker}`
+      for (const target of targets) {
+        const key = `${source}>${target}`
         const pair = pairs.get(key) ?? {
           from: files.nameOf(source),
-          to: files.nameOf(taker),
+          to: files.nameOf(target),
           blocks: 0,
           bytes: 0,
         }
         pair.blocks++
         pair.bytes += block.sizeBytes
         pairs.set(key, pair)
-        into.set(taker, (into.get(taker) ?? 0) + block.sizeBytes)
+        into.set(target, (into.get(target) ?? 0) + block.sizeBytes)
         copyBlocks++
         copyBytes += block.sizeBytes
       }
     }
-    if (looked < SLICE_BLOCKS) continue
-    looked = 0
+    if (scanned < SLICE_BLOCKS) continue
+    scanned = 0
     await setImmediate()
     signal?.throwIfAborted()
   }
@@ -108,7 +108,7 @@ export async function deathPlan(
 }
 
 async function planned(
-  { files }: DeathPlanParts,
+  { files }: FailureImpactParts,
   survivors: readonly RingPeer[],
   signal: AbortSignal | undefined,
 ): Promise<Plan> {

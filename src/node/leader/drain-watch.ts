@@ -2,7 +2,7 @@ import { toWire, withDeadline, type Logger, type PeerId } from '../../base/index
 import { PEER } from '../config.ts'
 import { drainProgress, type DrainParts } from './drain.ts'
 
-export interface DrainWatchPorts extends DrainParts {
+export interface DrainMonitorPorts extends DrainParts {
   self: PeerId
   /** Resolves when this peer has applied every entry that was acknowledged before the call. */
   readBarrier(options: { signal: AbortSignal }): Promise<void>
@@ -18,18 +18,18 @@ export interface DrainWatchPorts extends DrainParts {
  * Runs on each peer. It notices that the peer is being drained, and when everything has moved away, as a fresh view
  * of the log shows.
  */
-export class DrainWatch implements Disposable {
-  readonly #ports: DrainWatchPorts
+export class DrainMonitor implements Disposable {
+  readonly #ports: DrainMonitorPorts
   readonly #stop = new AbortController()
   #timer: NodeJS.Timeout | undefined
-  #looking = false
+  #checking = false
 
-  constructor(ports: DrainWatchPorts) {
+  constructor(ports: DrainMonitorPorts) {
     this.#ports = ports
   }
 
   start(): void {
-    this.#timer = setInterval(() => void this.#look(), PEER.drainLookMs)
+    this.#timer = setInterval(() => void this.#check(), PEER.drainPollMs)
     this.#timer.unref()
   }
 
@@ -38,14 +38,14 @@ export class DrainWatch implements Disposable {
     this.#stop.abort()
   }
 
-  async #look(): Promise<void> {
+  async #check(): Promise<void> {
     const { self, log } = this.#ports
     const isDraining = (): boolean =>
       this.#ports.records().some(({ peerId, draining }) => peerId === self && draining)
-    if (this.#looking || !isDraining()) return
-    this.#looking = true
+    if (this.#checking || !isDraining()) return
+    this.#checking = true
     try {
-      using deadline = withDeadline('a fresh view of the drain', PEER.drainViewMs, this.#stop.signal)
+      using deadline = withDeadline('a fresh view of the drain', PEER.drainCheckTimeoutMs, this.#stop.signal)
       await this.#ports.readBarrier({ signal: deadline })
       if (this.#ports.leads() && this.#ports.voters().length > 1) await this.#ports.handOver()
       const { done } = await drainProgress(this.#ports, self, deadline)
@@ -56,7 +56,7 @@ export class DrainWatch implements Disposable {
     } catch (error) {
       if (!this.#stop.signal.aborted) log.debug({ error: toWire(error) }, 'the drain waits')
     } finally {
-      this.#looking = false
+      this.#checking = false
     }
   }
 }

@@ -17,7 +17,7 @@ const SLICE_BLOCKS = 5_000
  * A member by name or id. When a new machine has the name of a dead one, the name means the one in state `wanted`.
  * @throws CONFIG_INVALID when there is none, or several
  */
-export function memberCalled(
+export function findMember(
   records: readonly MemberRecord[],
   nameOrId: string,
   wanted: MemberRecord['state'] = 'up',
@@ -67,9 +67,9 @@ export async function drainProgress(
   peer: PeerId,
   signal?: AbortSignal,
 ): Promise<DrainProgress> {
-  const looking = lookAtDrain(parts, peer)
+  const scan = lookAtDrain(parts, peer)
   for (;;) {
-    const { done, value } = looking.next()
+    const { done, value } = scan.next()
     if (done === true) return value
     await setImmediate()
     signal?.throwIfAborted()
@@ -80,8 +80,8 @@ export async function drainProgress(
 export function* lookAtDrain(parts: DrainParts, peer: PeerId): Generator<void, DrainProgress, void> {
   const { files } = parts
   const records = parts.records()
-  const member = memberCalled(records, peer)
-  const takers = records.filter(
+  const member = findMember(records, peer)
+  const targets = records.filter(
     each => each.peerId !== peer && each.state === 'up' && !each.draining && each.weight > 0,
   )
   const table = files.slots()
@@ -90,27 +90,27 @@ export function* lookAtDrain(parts: DrainParts, peer: PeerId): Generator<void, D
     const { owners, pending, retiring } = table.row(slot)
     if (owners.includes(peer) || pending.includes(peer) || retiring.includes(peer)) slots++
   }
-  let [blocks, bytes, unsafe, looked] = [0, 0, 0, 0]
+  let [blocks, bytes, unsafe, scanned] = [0, 0, 0, 0]
   for (const slot of files.namespace().slotsWithData()) {
     for (const block of files.namespace().blocksInSlot(slot)) {
-      looked++
+      scanned++
       if (!block.holders.includes(peer)) continue
       blocks++
       bytes += block.sizeBytes
       const elsewhere = block.holders.filter(
-        holder => takers.some(taker => taker.peerId === holder) && files.isAlive(holder),
+        holder => targets.some(target => target.peerId === holder) && files.isAlive(holder),
       ).length
-      if (elsewhere < Math.min(block.replication, takers.length)) unsafe++
+      if (elsewhere < Math.min(block.replication, targets.length)) unsafe++
     }
-    if (looked < SLICE_BLOCKS) continue
-    looked = 0
+    if (scanned < SLICE_BLOCKS) continue
+    scanned = 0
     yield
   }
   const voters = parts.voters()
   const votes =
     voters.includes(peer) &&
-    takers.some(taker => !voters.includes(taker.peerId) && files.isAlive(taker.peerId))
-  const moved = member.mayDegrade === true ? unsafe === 0 && takers.length > 0 : slots === 0 && blocks === 0
+    targets.some(target => !voters.includes(target.peerId) && files.isAlive(target.peerId))
+  const moved = member.mayDegrade === true ? unsafe === 0 && targets.length > 0 : slots === 0 && blocks === 0
   const { name, state, draining } = member
   return {
     peerId: peer,

@@ -17,7 +17,7 @@ import type { DetachedPorts } from '../jobs/detached/detached-ports.ts'
 import type { DeferredReplies } from '../jobs/leader/deferred-replies.ts'
 import { JobLeader, type JobLeaderPorts } from '../jobs/leader/job-leader.ts'
 import type { JobService } from '../jobs/leader/job-service.ts'
-import { MembersKeeper } from './members-keeper.ts'
+import { MemberReconciler } from './members-keeper.ts'
 import type { MembersView } from '../status/members-view.ts'
 import { REPORT } from '../config.ts'
 import type { MeshLog } from '../log/mesh-log.ts'
@@ -48,13 +48,13 @@ export interface LeaderRoleParts {
  */
 export class LeaderRole {
   readonly #parts: LeaderRoleParts
-  readonly #keeper: MembersKeeper
+  readonly #reconciler: MemberReconciler
   readonly #versions: VersionKeeper
 
   constructor(parts: LeaderRoleParts) {
     const { meshLog, membership } = parts
     this.#parts = parts
-    this.#keeper = new MembersKeeper({
+    this.#reconciler = new MemberReconciler({
       self: parts.transport.self,
       records: () => meshLog.state.members.members(),
       member: peer => membership.member(peer),
@@ -75,7 +75,7 @@ export class LeaderRole {
     parts.transport.handle(meshVersion, () => this.#versions.raise())
     meshLog.onApplied(({ part }) => {
       // The mesh version may have risen, and an outdated executor must get no more tasks.
-      if (part === 'mesh') void parts.jobs.leading?.executors.askNew()
+      if (part === 'mesh') void parts.jobs.leading?.executors.refresh()
     })
   }
 
@@ -84,7 +84,7 @@ export class LeaderRole {
     // The end of an earlier term may not have been noticed.
     this.resign()
     log.info({ term }, 'this peer leads')
-    this.#keeper.start()
+    this.#reconciler.start()
     this.#versions.start()
     repair.start(this.#parts.members.placed(), term)
     jobs.lead(
@@ -114,7 +114,7 @@ export class LeaderRole {
   }
 
   resign(): void {
-    this.#keeper.stop()
+    this.#reconciler.stop()
     this.#versions.stop()
     this.#parts.repair.stop()
     this.#parts.jobs.lead(undefined)
@@ -125,7 +125,7 @@ export class LeaderRole {
     // Voters first: readers ask them first, and one of them leads next.
     const candidates = (): PeerId[] => {
       const { voters } = meshLog.log.status()
-      const others = members.living().filter(peer => peer !== transport.self)
+      const others = members.live().filter(peer => peer !== transport.self)
       return others.sort().sort((a, b) => Number(voters.includes(b)) - Number(voters.includes(a)))
     }
     const replicator = new EventReplicator({
@@ -139,9 +139,9 @@ export class LeaderRole {
         events.append(traced)
         replicator.append(traced)
       },
-      keepApart: jobId => events.keepApart(jobId),
-      letGo: () => {
-        events.letGo()
+      useOwnFile: jobId => events.useOwnFile(jobId),
+      releaseJobs: () => {
+        events.releaseJobs()
         void replicator.flush()
       },
     }

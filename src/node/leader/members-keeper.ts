@@ -1,9 +1,9 @@
 import { toWire, type Logger, type PeerId } from '../../base/index.ts'
 import { isOutForGood } from '../../gossip/index.ts'
 import type { Member, MemberCommand, MemberRecord, MemberResult } from '../../gossip/index.ts'
-import { MEMBERS_KEEPER } from '../config.ts'
+import { MEMBER_RECONCILER } from '../config.ts'
 
-export interface MembersKeeperPorts {
+export interface MemberReconcilerPorts {
   self: PeerId
   /** The members in the log. */
   records(): MemberRecord[]
@@ -22,28 +22,28 @@ export interface MembersKeeperPorts {
  * Runs on the leader. It turns findings of gossip into log entries, which alone decide who is a member. A member goes
  * down when this peer's own probe failed and enough others accuse it. It comes up when it lives again.
  */
-export class MembersKeeper {
-  readonly #ports: MembersKeeperPorts
-  readonly #underWay = new Set<PeerId>()
+export class MemberReconciler {
+  readonly #ports: MemberReconcilerPorts
+  readonly #inFlight = new Set<PeerId>()
   #timer: NodeJS.Timeout | undefined
 
-  constructor(ports: MembersKeeperPorts) {
+  constructor(ports: MemberReconcilerPorts) {
     this.#ports = ports
   }
 
   start(): void {
-    this.#timer = setInterval(() => this.#compare(), MEMBERS_KEEPER.intervalMs)
+    this.#timer = setInterval(() => this.#reconcile(), MEMBER_RECONCILER.intervalMs)
     this.#timer.unref()
-    this.#compare()
+    this.#reconcile()
   }
 
   stop(): void {
     clearInterval(this.#timer)
   }
 
-  #compare(): void {
+  #reconcile(): void {
     for (const record of this.#ports.records()) {
-      if (this.#underWay.has(record.peerId)) continue
+      if (this.#inFlight.has(record.peerId)) continue
       const command = this.#commandFor(record)
       if (command !== undefined) void this.#propose(command)
     }
@@ -69,20 +69,20 @@ export class MembersKeeper {
         return undefined
       case undefined:
         if (state === 'up') this.#ports.introduce(record)
-        if (state !== 'left' || Date.now() - record.sinceMs < MEMBERS_KEEPER.leftListedMs) return undefined
+        if (state !== 'left' || Date.now() - record.sinceMs < MEMBER_RECONCILER.leftListedMs) return undefined
         return { type: 'peer-remove', peerId }
     }
   }
 
   async #propose(command: MemberCommand): Promise<void> {
-    this.#underWay.add(command.peerId)
+    this.#inFlight.add(command.peerId)
     try {
       await this.#ports.propose(command)
       this.#ports.log.info({ peer: command.peerId, command: command.type }, 'the log has a member change')
     } catch (error) {
       this.#ports.log.debug({ error: toWire(error) }, 'a member change was not committed')
     } finally {
-      this.#underWay.delete(command.peerId)
+      this.#inFlight.delete(command.peerId)
     }
   }
 }

@@ -1,8 +1,8 @@
 import { fromWire, ShoalError, type PeerId, type Transport } from '../../base/index.ts'
 import type { FileServicePorts } from '../../dht/index.ts'
 import type { MemberRecord } from '../../gossip/index.ts'
-import { deathPlan, type DeathPlanParts } from './death-plan.ts'
-import { checkDrain, drainProgress, memberCalled, type DrainParts } from './drain.ts'
+import { failureImpact, type FailureImpactParts } from './death-plan.ts'
+import { checkDrain, drainProgress, findMember, type DrainParts } from './drain.ts'
 import type { MeshLog } from '../log/mesh-log.ts'
 import {
   drainPeer,
@@ -13,28 +13,28 @@ import {
   type DrainProgress,
 } from '../messages/placement-messages.ts'
 
-export interface PlacementOrdersParts extends Omit<DeathPlanParts, 'files' | 'peers'> {
+export interface PlacementServiceParts extends Omit<FailureImpactParts, 'files' | 'peers'> {
   transport: Transport
   meshLog: MeshLog
   files: FileServicePorts
 }
 
 /** Answers drains, weights and plans at whichever peer a client is attached to. */
-export function handlePlacementOrders(parts: PlacementOrdersParts): DrainParts {
+export function servePlacementAdmin(parts: PlacementServiceParts): DrainParts {
   const { transport, meshLog, files } = parts
   const drain: DrainParts = {
     records: () => meshLog.state.members.members(),
     voters: () => meshLog.log.status().voters,
     files,
   }
-  const find = (peer: string, wanted?: 'down') => memberCalled(drain.records(), peer, wanted)
+  const find = (peer: string, wanted?: 'down') => findMember(drain.records(), peer, wanted)
   /** A peer that has just joined may not have applied the member's entry yet. Known members need no leader. */
   const lookUp = async (peer: string, signal: AbortSignal): Promise<MemberRecord> => {
     const isKnown = drain.records().some(({ peerId, name }) => peer === peerId || peer === name)
     if (!isKnown) await files.readBarrier({ signal })
     return find(peer)
   }
-  const deaths = { ...parts, peers: () => files.peers() }
+  const impactParts = { ...parts, peers: () => files.peers() }
   const progress = async (peer: PeerId, signal: AbortSignal): Promise<DrainProgress> =>
     await drainProgress(drain, peer, signal)
   transport.handle(drainPeer, async ({ head: { peer, cancel, degraded, forGood }, signal }) => {
@@ -46,7 +46,7 @@ export function handlePlacementOrders(parts: PlacementOrdersParts): DrainParts {
     if (cancel !== true && isOver) return await progress(peerId, signal)
     const isDead = state === 'down' && !files.isAlive(peerId)
     // It cannot give anything away, and will not notice when others have it all.
-    if (cancel !== true && isDead) await forgetDead(deaths, member, signal)
+    if (cancel !== true && isDead) await forgetDead(impactParts, member, signal)
     else if (cancel !== true && state !== 'left') checkDrain(drain.records(), member, degraded === true)
     const mark =
       cancel === true ? { cancel } : { mayDegrade: degraded === true, ...(forGood === true && { forGood }) }
@@ -57,7 +57,7 @@ export function handlePlacementOrders(parts: PlacementOrdersParts): DrainParts {
   transport.handle(forgetPeer, async ({ head, signal }) => {
     await files.readBarrier({ signal })
     const member = find(head.peer, 'down')
-    await forgetDead(deaths, member, signal)
+    await forgetDead(impactParts, member, signal)
     return { peerId: member.peerId, name: member.name }
   })
   transport.handle(drainStatus, async ({ head, signal }) => {
@@ -72,7 +72,7 @@ export function handlePlacementOrders(parts: PlacementOrdersParts): DrainParts {
   })
   transport.handle(planIfPeerDies, async ({ head, signal }) => {
     const { peerId } = await lookUp(head.peer, signal)
-    return await deathPlan(deaths, peerId, signal)
+    return await failureImpact(impactParts, peerId, signal)
   })
   return drain
 }
@@ -85,7 +85,7 @@ const NAMED_MAX = 3
  * @throws DRAIN_REFUSED when it lives, or when nobody else has a copy of something
  */
 async function forgetDead(
-  parts: DeathPlanParts & { meshLog: MeshLog },
+  parts: FailureImpactParts & { meshLog: MeshLog },
   { peerId, name, state }: MemberRecord,
   signal: AbortSignal,
 ): Promise<void> {
@@ -94,7 +94,7 @@ async function forgetDead(
     new ShoalError('DRAIN_REFUSED', { peer: name, reason }, `${name} cannot be forgotten: ${reason}`)
   if (parts.files.isAlive(peerId))
     throw refuse(`it is still alive. Use \`shoal drain ${name}\` to move its data off first`)
-  const { lost, lostBlocks } = await deathPlan(parts, peerId, signal)
+  const { lost, lostBlocks } = await failureImpact(parts, peerId, signal)
   if (lostBlocks > 0) {
     const files = lost.slice(0, NAMED_MAX).map(({ path }) => path)
     const more = lost.length > NAMED_MAX ? ', …' : ''

@@ -46,9 +46,9 @@ export class SessionSweeper {
       const seen = new Set(folders.map(({ name }) => name))
       for (const session of this.#unknown.keys()) if (!seen.has(session)) this.#unknown.delete(session)
       for (const { name, path } of folders) {
-        const looks = knows(name) === false ? (this.#unknown.get(name) ?? 0) + 1 : 0
-        this.#unknown.set(name, looks)
-        if (looks < SESSION_FILES.sweepsMin) continue
+        const sweeps = knows(name) === false ? (this.#unknown.get(name) ?? 0) + 1 : 0
+        this.#unknown.set(name, sweeps)
+        if (sweeps < SESSION_FILES.sweepsMin) continue
         await files.rm(path, { recursive: true, skipTrash: true })
         log.info({ session: name }, 'files of a session that is gone are removed')
       }

@@ -12,7 +12,7 @@ export interface ElectionViewParts {
 /**
  * Answers why the present leader leads. It asks the leader too, which alone knows who voted for it and who follows.
  */
-export function answerWhy(parts: ElectionViewParts): void {
+export function serveElectionView(parts: ElectionViewParts): void {
   const { transport, meshLog } = parts
   transport.handle(leaderWhy, async ({ from, signal }) => {
     const here = electionView(parts)

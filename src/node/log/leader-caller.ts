@@ -16,9 +16,15 @@ import {
 import { LEADER_CALL } from '../config.ts'
 
 /** Codes that prove that no leader has seen the request. If nothing better comes in time, the answer is NO_QUORUM. */
-const UNHEARD = new Set<ErrorCode>(['NOT_LEADER', 'NO_QUORUM', 'UNREACHABLE', 'STALE_LEADER'])
+const UNDELIVERED = new Set<ErrorCode>(['NOT_LEADER', 'NO_QUORUM', 'UNREACHABLE', 'STALE_LEADER'])
 /** Codes after which the request may be sent again, although a leader may have seen it. */
-const RETRYABLE = new Set<ErrorCode>([...UNHEARD, 'CONNECTION_LOST', 'TIMEOUT', 'BUSY', 'UNKNOWN_OUTCOME'])
+const RETRYABLE = new Set<ErrorCode>([
+  ...UNDELIVERED,
+  'CONNECTION_LOST',
+  'TIMEOUT',
+  'BUSY',
+  'UNKNOWN_OUTCOME',
+])
 
 export interface LeaderView {
   /** The leader, as this peer knows it; undefined when it knows none. */
@@ -75,7 +81,7 @@ export class LeaderCaller {
     let hint: PeerId | undefined
     let cause: unknown
     /** The error of the last try that a leader may have seen. */
-    let heard: ShoalError | undefined
+    let ambiguous: ShoalError | undefined
     for (;;) {
       options.signal?.throwIfAborted()
       const known = this.#view.leader()
@@ -101,31 +107,31 @@ export class LeaderCaller {
               options.onProgress?.()
             },
             isGone: () => isSuperseded() || isLost(),
-            guessMs:
+            hintTimeoutMs:
               leader === known ? undefined : Math.max(untilMs - this.#clock.nowMs(), LEADER_CALL.retryMinMs),
           })
         } catch (error) {
           if (!(error instanceof ShoalError) || !RETRYABLE.has(error.code)) throw error
           if (hasCode(error, 'STALE_LEADER') && (isSuperseded() || isLost())) {
             // The leader may have stored the request, and a later leader may carry it out.
-            heard = new ShoalError(
+            ambiguous = new ShoalError(
               'UNKNOWN_OUTCOME',
               { what: type.name },
               `the leader fell silent before it answered ${type.name}`,
             )
             if (isSuperseded()) continue
           }
-          if (leader === known && this.#clock.nowMs() >= untilMs && !UNHEARD.has(error.code)) throw error
+          if (leader === known && this.#clock.nowMs() >= untilMs && !UNDELIVERED.has(error.code)) throw error
           cause = error
-          if (!UNHEARD.has(error.code)) heard = error
+          if (!UNDELIVERED.has(error.code)) ambiguous = error
           if (hasCode(error, 'NOT_LEADER') && error.details.leader !== undefined) {
-            const said = error.details.leader as PeerId
-            if (said !== leader) hint = said
+            const redirect = error.details.leader as PeerId
+            if (redirect !== leader) hint = redirect
           }
         }
       }
       if (this.#clock.nowMs() >= untilMs) {
-        if (options.changes === true && heard !== undefined) throw heard
+        if (options.changes === true && ambiguous !== undefined) throw ambiguous
         const quorum = this.#view.quorum()
         throw new ShoalError(
           'NO_QUORUM',
@@ -152,7 +158,7 @@ export class LeaderCaller {
        * Set when another peer only said that this one leads: how long to wait before giving up on it, unless it is
        * known to lead by then.
        */
-      guessMs: number | undefined
+      hintTimeoutMs: number | undefined
     },
   ): Promise<Reply> {
     const superseded = new AbortController()
@@ -161,18 +167,18 @@ export class LeaderCaller {
       const { term } = this.#view.quorum()
       superseded.abort(new ShoalError('STALE_LEADER', { term: term - 1, seen: term }))
     })
-    const guess =
-      options.guessMs === undefined
+    const hintTimer =
+      options.hintTimeoutMs === undefined
         ? undefined
         : setTimeout(() => {
             if (this.#view.leader() === leader) return
             superseded.abort(
               new ShoalError('TIMEOUT', {
                 what: `${type.name} at a peer that may lead`,
-                timeoutMs: options.guessMs!,
+                timeoutMs: options.hintTimeoutMs!,
               }),
             )
-          }, options.guessMs)
+          }, options.hintTimeoutMs)
     const signal = AbortSignal.any([superseded.signal, ...(options.signal ? [options.signal] : [])])
     const { body } = options
     try {
@@ -181,7 +187,7 @@ export class LeaderCaller {
           signal,
           timeoutMs: LEADER_CALL.tryTimeoutMs,
           onProgress: () => {
-            guess?.refresh()
+            hintTimer?.refresh()
             options.onProgress?.()
           },
           ...(body === undefined ? {} : { body: body instanceof Uint8Array ? bodyOf(body) : body }),
@@ -191,7 +197,7 @@ export class LeaderCaller {
       return reply.head
     } finally {
       unwatch?.()
-      clearTimeout(guess)
+      clearTimeout(hintTimer)
     }
   }
 }

@@ -32,7 +32,7 @@ import type { JobsCommand } from '../../rdd/index.ts'
 import { MESH_LOG } from '../config.ts'
 import type { InvitationCommand, InvitationResult } from './invitations.machine.ts'
 import { LeaderCaller } from './leader-caller.ts'
-import { checkNames } from './names-limit.ts'
+import { checkNamespaceCapacity } from './names-limit.ts'
 import { proposeCommand } from './propose-message.ts'
 import type { PeerTransport } from '../../net/index.ts'
 import { replay } from './replay.ts'
@@ -140,7 +140,7 @@ export class MeshLog implements AsyncDisposable {
     })
     transport.handle(proposeCommand, async ({ head, signal }) => {
       const { files, directories } = state.namespace.usage()
-      checkNames(head, files + directories, HEAP_BYTES)
+      checkNamespaceCapacity(head, files + directories, HEAP_BYTES)
       state.version.requireAllowed(head.part, head.command.type)
       return await log.propose(pack(head), { signal })
     })

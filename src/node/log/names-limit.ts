@@ -3,7 +3,7 @@ import { MESH_LOG } from '../config.ts'
 import type { LogCommand } from './replicated-state.machine.ts'
 
 /** Commands that make files or directories. */
-const MAKING: ReadonlySet<string> = new Set([
+const CREATING_COMMANDS: ReadonlySet<string> = new Set([
   'mkdir',
   'begin-file',
   'begin-files',
@@ -13,7 +13,7 @@ const MAKING: ReadonlySet<string> = new Set([
 ])
 
 /** How many files and directories fit into the heap of a peer that has so many bytes for it. */
-export function namesThatFit(heapBytes: number): number {
+export function namespaceCapacity(heapBytes: number): number {
   return Math.floor((heapBytes * MESH_LOG.namesHeapShare) / MESH_LOG.nameBytes)
 }
 
@@ -22,9 +22,13 @@ export function namesThatFit(heapBytes: number): number {
  * is full. Not a rule of the replicated state, which must be the same on machines of all sizes.
  * @throws BUSY
  */
-export function checkNames({ part, command }: LogCommand, names: number, heapBytes: number): void {
-  if (part !== 'dht' || !MAKING.has(command.type)) return
-  const limit = namesThatFit(heapBytes)
+export function checkNamespaceCapacity(
+  { part, command }: LogCommand,
+  names: number,
+  heapBytes: number,
+): void {
+  if (part !== 'dht' || !CREATING_COMMANDS.has(command.type)) return
+  const limit = namespaceCapacity(heapBytes)
   if (names < limit) return
   throw new ShoalError(
     'BUSY',

@@ -11,7 +11,7 @@ function newMarker(): FileId {
 }
 
 /** Keeps and commits the output of a saved dataset for a client: one log entry makes all its files visible. */
-export function outputHandler(transport: Transport, meshLog: MeshLog): void {
+export function serveOutputCommits(transport: Transport, meshLog: MeshLog): void {
   transport.handle(commitOutput, async ({ head, signal }) => {
     const parts = head.parts.map(({ fileId, blockCount }) => ({ fileId: asFileId(fileId), blockCount }))
     const { path, winner, suffix, overwrite } = head

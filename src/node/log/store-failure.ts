@@ -1,6 +1,6 @@
 import { sleep, type Logger, type PeerId, type ShoalError } from '../../base/index.ts'
 import type { BlockStore } from '../../dht/index.ts'
-import { MEMBERS_KEEPER } from '../config.ts'
+import { MEMBER_RECONCILER } from '../config.ts'
 import type { MeshLog } from './mesh-log.ts'
 
 export interface StoreFailureParts {
@@ -16,8 +16,8 @@ export interface StoreFailureParts {
  * slots move to others. The audit tells the log which copies are gone. Whoever replaces the disk must set the weight
  * again.
  */
-export function giveUpFailedStore({ self, store, meshLog, log, signal }: StoreFailureParts): void {
-  const tell = async (failure: ShoalError): Promise<void> => {
+export function releaseSlotsOnStoreFailure({ self, store, meshLog, log, signal }: StoreFailureParts): void {
+  const report = async (failure: ShoalError): Promise<void> => {
     log.error({ reason: failure.message }, 'the block store has failed: this peer gives up its slots')
     while (!signal.aborted) {
       try {
@@ -29,8 +29,8 @@ export function giveUpFailedStore({ self, store, meshLog, log, signal }: StoreFa
       } catch (error) {
         log.debug({ reason: String(error) }, 'the failed store could not be reported yet')
       }
-      await sleep(MEMBERS_KEEPER.joinRetryMaxMs, { signal }).catch(() => undefined)
+      await sleep(MEMBER_RECONCILER.joinRetryMaxMs, { signal }).catch(() => undefined)
     }
   }
-  store.onFailure(failure => void tell(failure))
+  store.onFailure(failure => void report(failure))
 }

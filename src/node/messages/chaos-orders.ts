@@ -27,7 +27,7 @@ export const chaosFill = message({
 })
 
 /** Harms its own peer when `shoal chaos` orders it. Each harm ends by itself. */
-export class ChaosOrders implements Disposable {
+export class FaultInjector implements Disposable {
   /** The file system for the block store: the real one, except for the free space that it reports. */
   readonly fs: StoreFs
   #cutTimer: NodeJS.Timeout | undefined
@@ -37,8 +37,8 @@ export class ChaosOrders implements Disposable {
     this.fs = {
       ...systemFs,
       statfs: async path => {
-        const room = await systemFs.statfs(path)
-        return performance.now() < this.#fullUntilMs ? { ...room, bavail: 0 } : room
+        const stats = await systemFs.statfs(path)
+        return performance.now() < this.#fullUntilMs ? { ...stats, bavail: 0 } : stats
       },
     }
   }

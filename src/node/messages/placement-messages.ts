@@ -68,7 +68,7 @@ export const weighPeer = message({
 })
 
 const endangeredPath = z.object({ path: z.string(), blocks: count })
-const deathPlan = z.object({
+const failureImpact = z.object({
   peerId: z.string(),
   name: z.string(),
   /** Blocks that the member holds, and their bytes. */
@@ -90,12 +90,12 @@ const deathPlan = z.object({
   single: z.array(endangeredPath),
   singleBlocks: count,
 })
-export type DeathPlan = z.infer<typeof deathPlan>
+export type DeathPlan = z.infer<typeof failureImpact>
 
 /** Says what would be done if that member died now. Changes nothing. */
 export const planIfPeerDies = message({
   name: 'node.plan.death',
   from: 'everyone',
   request: z.object({ peer }),
-  reply: deathPlan,
+  reply: failureImpact,
 })

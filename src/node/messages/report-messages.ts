@@ -8,7 +8,7 @@ const count = z.int().nonnegative()
 /** Characters of texts that are for people only. The rest is cut. */
 const REASON_MAX = 1_000
 
-const poorLink = z.object({
+const degradedLink = z.object({
   peer: z.string().max(128),
   state: z.enum(['broken', 'relayed', 'slow']),
   /** Of a relayed link: the member in between. */
@@ -18,7 +18,7 @@ const poorLink = z.object({
   rttMs: count.optional(),
 })
 /** A peer's link to another living member that is not a good, direct one. */
-export type PoorLink = z.infer<typeof poorLink>
+export type PoorLink = z.infer<typeof degradedLink>
 
 const peerVitals = z.object({
   version: z.string(),
@@ -56,7 +56,7 @@ const peerVitals = z.object({
   appliedIndex: count,
   /** How long ago it last heard a leader. Peers before 0.3.0 report neither this nor `links`. */
   leaderSilentMs: z.number().optional(),
-  links: z.array(poorLink).max(REPORT.linksMax).optional(),
+  links: z.array(degradedLink).max(REPORT.linksMax).optional(),
   /** As in PeerStatus: `reserve` and `full` mean that it takes nothing but metadata, or nothing. */
   space: z.enum(['ok', 'low', 'reserve', 'full']),
   forgot: z.boolean(),

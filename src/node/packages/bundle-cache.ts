@@ -5,13 +5,13 @@ import { findPackage, type Bundle, type PackageNeed, type Packages } from '../..
 import {
   BundleDisk,
   readFailure,
-  shared,
+  memoized,
   type BundleDiskOptions,
   type UnpackedBundle,
 } from './bundle-disk.ts'
 import { BUNDLE_CACHE, BUNDLES } from './config.ts'
 import { DiskLedger } from './disk-ledger.machine.ts'
-import { fitBundle, type FittedBundle, type Misfit } from './fit-bundle.ts'
+import { fitBundle, type FittedBundle, type Incompatibility } from './fit-bundle.ts'
 import { parseManifest, type Manifest } from './manifest.ts'
 import { platformText, thisPlatform } from './platform.ts'
 
@@ -79,7 +79,7 @@ export class BundleCache {
   }
 
   #manifestOf(bundle: Bundle): Promise<Manifest> {
-    return shared(this.#manifests, bundle.hash, async () => {
+    return memoized(this.#manifests, bundle.hash, async () => {
       using signal = withStallTimeout(
         `reading ${bundle.path}`,
         BUNDLE_CACHE.manifestTimeoutMs,
@@ -142,7 +142,7 @@ export class BundleCache {
     throw new ShoalError('BUSY', { what, limit: this.#bytesMax }, text)
   }
 
-  #refusal({ package: { name, version }, reason }: Misfit): ShoalError {
+  #refusal({ package: { name, version }, reason }: Incompatibility): ShoalError {
     const { packages, peer } = this.#options
     const have = findPackage(name, packages.directory)?.manifest.version
     return new ShoalError(

@@ -80,7 +80,7 @@ export class BundleDisk {
 
   /** Fetches and unpacks what is missing. The caller holds the key in the ledger until this has settled. */
   async unpacked(key: string, manifest: Manifest, fitted: FittedBundle): Promise<UnpackedBundle> {
-    const { root, cwd } = await shared(this.#bundles, key, () => this.#prepare(manifest, fitted))
+    const { root, cwd } = await memoized(this.#bundles, key, () => this.#prepare(manifest, fitted))
     return { root, ...(cwd !== undefined && { cwd }) }
   }
 
@@ -127,7 +127,7 @@ export class BundleDisk {
     const lanes: Promise<unknown>[] = []
     let fetched = 0
     const folders = archives.map(archive =>
-      shared(this.#archives, archive.hash, () => {
+      memoized(this.#archives, archive.hash, () => {
         const lane = fetched++ % BUNDLES.archivesAtOnce
         // After a failure, the rest of the lane fails with it.
         const folder = Promise.resolve(lanes[lane]).then(() => this.#fetch(archive, thread, signal))
@@ -152,7 +152,7 @@ export class BundleDisk {
       await appendLocal(file, limited(chunks, sizeBytes, path), 'wx')
       const failure = await thread.run({ type: 'extract', file, hash, bytesMax: diskBytes, folder })
       if (failure === undefined) return folder
-      throw failure.isOfDisk ? this.#diskFailed(failure.reason) : damaged(path, failure.reason)
+      throw failure.isDiskError ? this.#diskFailed(failure.reason) : damaged(path, failure.reason)
     } catch (error) {
       this.#remove([Promise.resolve(folder)])
       throw readFailure(path, error)
@@ -208,7 +208,7 @@ export function readFailure(path: string, error: unknown): unknown {
 }
 
 /** Makes a value once for all who ask, and again after a failure. */
-export function shared<T>(
+export function memoized<T>(
   known: {
     get(key: string): Promise<T> | undefined
     set(key: string, value: Promise<T>): void

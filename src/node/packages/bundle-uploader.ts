@@ -1,6 +1,6 @@
 import { raceAbort, type AbortOptions } from '../../base/index.ts'
 import type { Bundle, Plan, RuntimeEnvOptions } from '../../rdd/client.ts'
-import { persistently } from '../access/persistently.ts'
+import { withFailover } from '../access/persistently.ts'
 import type { FileSystem } from '../files/file-system.ts'
 import type { LocalProgress } from '../files/session-files.ts'
 import type { BundleBuilder, BundleNeeds } from './bundle-builder.ts'
@@ -64,9 +64,9 @@ export class BundleUploader {
   /** The same bundle for a detached job. The leader keeps its archives for as long as the job's directory exists. */
   async pin({ hash, path: from }: Bundle, directory: string, { signal }: AbortOptions): Promise<Bundle> {
     const path = `${directory}/${BUNDLES.pinName}`
-    await persistently(() => this.#fs.cp(from, path, { parents: true, overwrite: true, signal }), {
+    await withFailover(() => this.#fs.cp(from, path, { parents: true, overwrite: true, signal }), {
       signal,
-      orAfter: 'UNKNOWN_OUTCOME',
+      alsoRetryOn: 'UNKNOWN_OUTCOME',
     })
     return { hash, path }
   }

@@ -2,7 +2,7 @@ import { isWithin, type Archive, type InstalledPackage, type Manifest } from './
 import { addonFits, declaresPlatform, platformText, type Platform } from './platform.ts'
 
 /** A package that cannot run on a platform. */
-export interface Misfit {
+export interface Incompatibility {
   package: InstalledPackage
   reason: string
 }
@@ -15,7 +15,7 @@ export interface FittedBundle {
   /** From the root of a package to the peer's own copy. */
   ownCopies: Map<string, string>
   /** By root: packages that do not fit, and of which the peer has no copy. They are left out. */
-  lacking: Map<string, Misfit>
+  lacking: Map<string, Incompatibility>
 }
 
 /**
@@ -29,9 +29,9 @@ export function fitBundle(
   ownCopy: (wanted: InstalledPackage) => string | undefined,
 ): FittedBundle {
   const ownCopies = new Map<string, string>()
-  const lacking = new Map<string, Misfit>()
+  const lacking = new Map<string, Incompatibility>()
   const isOut = { has: (root: string) => ownCopies.has(root) || lacking.has(root) }
-  for (let found = misfitsOf(manifest, platform); found.length > 0;) {
+  for (let found = incompatibilitiesOf(manifest, platform); found.length > 0;) {
     for (const misfit of found) {
       const copy = ownCopy(misfit.package)
       if (copy === undefined) lacking.set(misfit.package.root, misfit)
@@ -56,7 +56,7 @@ export function fitBundle(
   }
 }
 
-function misfitsOf({ packages, archives }: Manifest, platform: Platform): Misfit[] {
+function incompatibilitiesOf({ packages, archives }: Manifest, platform: Platform): Incompatibility[] {
   const addonsAt = new Map(archives.map(({ folder, addons }) => [folder, addons]))
   const native = new Map<string, { name: string; misfit: string | undefined }>()
   for (const installed of packages) {

@@ -1,6 +1,6 @@
 import { Worker } from 'node:worker_threads'
 import { moduleBeside } from '../../base/index.ts'
-import type { UnpackFailure, UnpackOrder } from './unpack-worker.ts'
+import type { UnpackFailure, UnpackRequest } from './unpack-worker.ts'
 
 /** Keeps hashing, unpacking and deleting off the peer's main thread. The thread starts with the first order. */
 export class UnpackThread implements AsyncDisposable {
@@ -16,13 +16,13 @@ export class UnpackThread implements AsyncDisposable {
   }
 
   /** @throws the reason of the signal */
-  async run(order: UnpackOrder): Promise<UnpackFailure> {
+  async run(request: UnpackRequest): Promise<UnpackFailure> {
     this.#signal.throwIfAborted()
     if (this.#ended !== undefined) return this.#ended
     const { promise, resolve } = Promise.withResolvers<UnpackFailure>()
     this.#worker ??= this.#start()
     this.#waiting.push(resolve)
-    this.#worker.postMessage(order)
+    this.#worker.postMessage(request)
     const failure = await promise
     this.#signal.throwIfAborted()
     return failure
@@ -34,7 +34,7 @@ export class UnpackThread implements AsyncDisposable {
     worker.on('message', (failure: UnpackFailure) => this.#waiting.shift()?.(failure))
     worker.on('error', (error: Error) => (reason += `: ${error.message}`))
     worker.on('exit', () => {
-      this.#ended = { reason, isOfDisk: true }
+      this.#ended = { reason, isDiskError: true }
       for (const resolve of this.#waiting.splice(0)) resolve(this.#ended)
     })
     return worker

@@ -4,27 +4,27 @@ import { BadArchive, extract, layOut, type Extraction, type Layout } from './unp
 
 /** Entry of the thread that does a peer's file work for bundles. It answers each order in turn. */
 
-export type UnpackOrder =
+export type UnpackRequest =
   | ({ type: 'extract' } & Extraction)
   | ({ type: 'lay-out' } & Layout)
   | { type: 'remove'; paths: string[] }
 
 /** Undefined when the order is done. */
-export type UnpackFailure = { reason: string; isOfDisk: boolean } | undefined
+export type UnpackFailure = { reason: string; isDiskError: boolean } | undefined
 
-async function perform(order: UnpackOrder): Promise<UnpackFailure> {
+async function perform(request: UnpackRequest): Promise<UnpackFailure> {
   try {
-    if (order.type === 'extract') await extract(order)
-    else if (order.type === 'lay-out') layOut(order)
-    else for (const path of order.paths) rmSync(path, { recursive: true, force: true })
+    if (request.type === 'extract') await extract(request)
+    else if (request.type === 'lay-out') layOut(request)
+    else for (const path of request.paths) rmSync(path, { recursive: true, force: true })
     return undefined
   } catch (error) {
-    const isOfDisk = error instanceof Error && !(error instanceof BadArchive) && 'syscall' in error
-    return { reason: error instanceof Error ? error.message : String(error), isOfDisk }
+    const isDiskError = error instanceof Error && !(error instanceof BadArchive) && 'syscall' in error
+    return { reason: error instanceof Error ? error.message : String(error), isDiskError }
   }
 }
 
 let queue = Promise.resolve()
-parentPort?.on('message', (order: UnpackOrder) => {
-  queue = queue.then(async () => parentPort?.postMessage(await perform(order)))
+parentPort?.on('message', (request: UnpackRequest) => {
+  queue = queue.then(async () => parentPort?.postMessage(await perform(request)))
 })

@@ -4,7 +4,7 @@ import { PEER } from '../config.ts'
 import { advertisable, isLoopback } from '../../net/client.ts'
 import type { PeerTransport } from '../../net/index.ts'
 
-export interface AddressKeeperPorts {
+export interface AddressTrackerPorts {
   transport: Pick<
     PeerTransport,
     'self' | 'addresses' | 'addAddresses' | 'forgetAddresses' | 'checkConnections'
@@ -20,8 +20,8 @@ export interface AddressKeeperPorts {
  * Keeps addresses current on machines that move. It announces this peer's when its interfaces change, and replaces those
  * of other members in the address book.
  */
-export class AddressKeeper implements Disposable {
-  readonly #ports: AddressKeeperPorts
+export class AddressTracker implements Disposable {
+  readonly #ports: AddressTrackerPorts
   /** What each member advertised last. Addresses from elsewhere, such as `--join`, are not among them, and stay. */
   readonly #advertised = new Map<PeerId, readonly string[]>()
   readonly #stopped = new AbortController()
@@ -30,7 +30,7 @@ export class AddressKeeper implements Disposable {
   #isAdmitted = false
   #isProposing = false
 
-  constructor(ports: AddressKeeperPorts) {
+  constructor(ports: AddressTrackerPorts) {
     this.#ports = ports
     this.#own = advertisable(ports.transport.addresses())
   }

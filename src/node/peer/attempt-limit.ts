@@ -11,7 +11,7 @@ const OTHERS = '*'
  * Allows each source some attempts in a window of time. An attempt counts from its start, so that many at once gain nothing.
  * There is no common limit, with which one source could lock out all others.
  */
-export class AttemptLimit {
+export class AttemptLimiter {
   readonly #limits: AttemptLimits
   readonly #windows = new Map<string, { untilMs: number; attempts: number }>()
 

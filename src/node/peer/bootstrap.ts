@@ -12,7 +12,7 @@ import {
   type PeerId,
   type Transport,
 } from '../../base/index.ts'
-import { MEMBERS_KEEPER, PEER } from '../config.ts'
+import { MEMBER_RECONCILER, PEER } from '../config.ts'
 import type { DataDirectory } from '../disk/data-directory.ts'
 import { KeyStore } from '../disk/key-store.ts'
 import { KnownAddresses } from '../disk/known-addresses.ts'
@@ -76,11 +76,11 @@ export async function bootstrap(
       return open(listen)
     },
   )
-  handleKeyOrders(transport, keys, log)
+  serveKeyRotation(transport, keys, log)
   try {
     let meshId = known
     if (meshId === undefined) {
-      const met = await meetMesh(transport, seeds, log, options.signal)
+      const met = await contactMesh(transport, seeds, log, options.signal)
       // The log names all members, but this peer may stop before it has the log. Then it asks the same seed again.
       await using addresses = new KnownAddresses(directory.path, log)
       addresses.save([transport.addressesOf(met.peer)])
@@ -136,8 +136,8 @@ async function ensureMeshKey(
   }
   if (founding) {
     // An earlier start may have stopped right after it stored the key.
-    const kept = given ?? (await readMeshKey(directory.path).catch(() => undefined))
-    await writeMeshKey(directory.path, kept ?? newMeshKey())
+    const stored = given ?? (await readMeshKey(directory.path).catch(() => undefined))
+    await writeMeshKey(directory.path, stored ?? newMeshKey())
     return
   }
   const secret = given ?? (await readMeshKey(directory.path).catch(() => undefined))
@@ -154,13 +154,13 @@ async function ensureMeshKey(
 /**
  * Tries the seeds until one answers. A peer that joins never founds a mesh instead. A wrong secret ends it at once.
  */
-async function meetMesh(
+async function contactMesh(
   transport: PeerTransport,
   seeds: readonly string[],
   log: Logger,
   signal: AbortSignal | undefined,
 ): Promise<{ peer: PeerId; meshId: MeshId }> {
-  let pauseMs: number = MEMBERS_KEEPER.joinRetryMinMs
+  let pauseMs: number = MEMBER_RECONCILER.joinRetryMinMs
   for (;;) {
     for (const seed of seeds) {
       signal?.throwIfAborted()
@@ -181,25 +181,25 @@ async function meetMesh(
       }
     }
     await sleep(pauseMs, { signal })
-    pauseMs = Math.min(pauseMs * 2, MEMBERS_KEEPER.joinRetryMaxMs)
+    pauseMs = Math.min(pauseMs * 2, MEMBER_RECONCILER.joinRetryMaxMs)
   }
 }
 
 async function directoryIdOf(directory: DataDirectory): Promise<string> {
   const path = join(directory.metaPath, 'directory.id')
-  const kept = await readFile(path, 'utf8').catch((error: unknown) => {
+  const stored = await readFile(path, 'utf8').catch((error: unknown) => {
     if (isErrno(error, 'ENOENT')) return ''
     throw error
   })
-  if (DIRECTORY_ID.test(kept)) return kept
+  if (DIRECTORY_ID.test(stored)) return stored
   // This also replaces a file that was half written when the process was killed. Nobody was told its id.
-  const drawn = randomBytes(12).toString('hex')
-  await writeFile(path, drawn, { mode: 0o600, flush: true })
-  return drawn
+  const generated = randomBytes(12).toString('hex')
+  await writeFile(path, generated, { mode: 0o600, flush: true })
+  return generated
 }
 
 /** Has this peer do its part of `shoal key rotate`. */
-function handleKeyOrders(transport: Transport, keys: KeyStore, log: Logger): void {
+function serveKeyRotation(transport: Transport, keys: KeyStore, log: Logger): void {
   transport.handle(keyRound, () => ({ round: keys.round }))
   transport.handle(keyStep, async ({ head }) => {
     const { step, round, spared } = head

@@ -6,7 +6,7 @@ import { isFar } from '../far-peers.ts'
 import { Executor } from '../executor/executor.ts'
 import type { DeferredReplies } from '../jobs/leader/deferred-replies.ts'
 import type { MembersView } from '../status/members-view.ts'
-import { defaultTaskPlace, defaultWorkers, thisMachine } from '../machine.ts'
+import { defaultTaskIsolation, defaultWorkers, thisMachine } from '../machine.ts'
 import { memoryBudget, type MemoryBudget } from './memory-budget.ts'
 import { storePart } from '../executor/results/part-files.ts'
 import type { PeerOptions } from '../peer-options.ts'
@@ -54,14 +54,14 @@ export function createExecutor(
       replicaTargets: key => replicaTargets(self, members.replicaTargets(), key),
       deliver,
       withAnswer: ready => answers.take(ready),
-      peers: () => members.living(),
+      peers: () => members.live(),
       log: log.child({ part: 'executor' }),
     },
     {
       name: base.name,
       workers,
       ...(hasLabels(options.resources) && { resources: options.resources }),
-      tasks: options.tasks ?? defaultTaskPlace(),
+      tasks: options.tasks ?? defaultTaskIsolation(),
       ...(options.packages === undefined ? {} : { packages: options.packages }),
       packagesDiskBytes: options.packagesDiskBytes,
       dataDirectory: directory.path,

@@ -17,7 +17,7 @@ import {
   type InvitationAnswer,
   type InvitationAttempt,
 } from '../../net/security/invitation.ts'
-import { AttemptLimit } from './attempt-limit.ts'
+import { AttemptLimiter } from './attempt-limit.ts'
 
 export interface InvitationParts {
   transport: Transport
@@ -42,7 +42,7 @@ export function serveInvitations(parts: InvitationParts): void {
     return { secret: secret.toString('hex'), validMs }
   })
 
-  const limit = new AttemptLimit(INVITATIONS)
+  const limit = new AttemptLimiter(INVITATIONS)
   keys.redeem = async (attempt, signal) => {
     const { source, joiner } = attempt
     const succeeded = limit.begin(source, systemClock.nowMs())

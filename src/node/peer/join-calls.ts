@@ -1,8 +1,8 @@
 import { hasCode, sleep, toWire, type Logger } from '../../base/index.ts'
-import { MEMBERS_KEEPER } from '../config.ts'
+import { MEMBER_RECONCILER } from '../config.ts'
 import type { PeerTransport } from '../../net/index.ts'
 
-export interface JoinCallsParts {
+export interface DialSeedsParts {
   transport: Pick<PeerTransport, 'dialAddress'>
   /** Addresses that the user named, with or without the id of the peer there. */
   addresses: readonly string[]
@@ -16,10 +16,10 @@ export interface JoinCallsParts {
  * Calls the addresses that the user named until each has answered, or this peer has found its mesh. A peer with data knows
  * the others by itself, but all of their addresses may have changed. What answers tells where the others are.
  */
-export async function callToJoin({ transport, addresses, ...parts }: JoinCallsParts): Promise<void> {
+export async function dialSeeds({ transport, addresses, ...parts }: DialSeedsParts): Promise<void> {
   const { isFound, signal, log } = parts
   let silent = [...addresses]
-  let pauseMs: number = MEMBERS_KEEPER.joinRetryMinMs
+  let pauseMs: number = MEMBER_RECONCILER.joinRetryMinMs
   while (silent.length > 0 && !isFound() && !signal.aborted) {
     const answered = await Promise.all(
       silent.map(async address => {
@@ -35,6 +35,6 @@ export async function callToJoin({ transport, addresses, ...parts }: JoinCallsPa
     )
     silent = silent.filter((_, i) => !answered[i])
     await sleep(pauseMs, { signal }).catch(() => {})
-    pauseMs = Math.min(pauseMs * 2, MEMBERS_KEEPER.joinRetryMaxMs)
+    pauseMs = Math.min(pauseMs * 2, MEMBER_RECONCILER.joinRetryMaxMs)
   }
 }

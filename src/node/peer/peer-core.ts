@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import type { Logger } from '../../base/index.ts'
 import { DiskBlockStore } from '../../dht/index.ts'
 import { bootstrap, type Bootstrapped } from './bootstrap.ts'
-import { ChaosOrders } from '../messages/chaos-orders.ts'
+import { FaultInjector } from '../messages/chaos-orders.ts'
 import { DataDirectory } from '../disk/data-directory.ts'
 import { EventLog } from '../jobs/events/event-log.ts'
 import { storeReplicatedEvents } from '../jobs/events/event-replicas.ts'
@@ -48,7 +48,7 @@ export async function openPeerCore(
   )
   if (base.genesis) await directory.writeMesh({ meshId: base.meshId, name: base.name, generation: 1 })
   const { diskReserveBytes } = options
-  const chaos = options.allowChaos === true ? stack.use(new ChaosOrders()) : undefined
+  const chaos = options.allowChaos === true ? stack.use(new FaultInjector()) : undefined
   chaos?.start(base.transport, log)
   const store = stack.use(
     await DiskBlockStore.open({

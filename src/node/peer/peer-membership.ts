@@ -1,11 +1,11 @@
 import { hostname } from 'node:os'
 import { hasLabels, type ShoalError, sleep, toWire, withDeadline, type Logger } from '../../base/index.ts'
 import { MembershipDriver } from '../../gossip/index.ts'
-import { AddressKeeper } from './address-keeper.ts'
-import { askToBeMember } from './admission.ts'
+import { AddressTracker } from './address-keeper.ts'
+import { requestAdmission } from './admission.ts'
 import type { Bootstrapped } from './bootstrap.ts'
 import { PEER } from '../config.ts'
-import { callToJoin } from './join-calls.ts'
+import { dialSeeds } from './join-calls.ts'
 import type { KnownAddresses } from '../disk/known-addresses.ts'
 import { MembersView } from '../status/members-view.ts'
 import type { MeshLog } from '../log/mesh-log.ts'
@@ -22,7 +22,7 @@ export class PeerMembership {
   readonly #base: Bootstrapped
   readonly #transport: PeerTransport
   readonly #meshLog: MeshLog
-  readonly #addresses: AddressKeeper
+  readonly #addresses: AddressTracker
   readonly #known: KnownAddresses
   readonly #log: Logger
   readonly #closing: AbortSignal
@@ -49,7 +49,7 @@ export class PeerMembership {
       logger: log.child({ part: 'members' }),
     })
     this.view = new MembersView(transport.self, meshLog, this.gossip)
-    this.#addresses = new AddressKeeper({
+    this.#addresses = new AddressTracker({
       transport,
       membership: this.gossip,
       record: peer => meshLog.state.members.member(peer),
@@ -107,7 +107,7 @@ export class PeerMembership {
       if (member.peerId !== this.#transport.self) seeds.push(...member.addresses)
     }
     if (seeds.length > 0) this.gossip.join(seeds)
-    void callToJoin({
+    void dialSeeds({
       transport: this.#transport,
       addresses: this.#options.join ?? [],
       isFound: () => log.status().leader !== undefined,
@@ -141,7 +141,7 @@ export class PeerMembership {
   async join(onRefused: (refusal: ShoalError) => void): Promise<void> {
     const signal = this.#closing
     const { weight } = this.#options
-    const refusal = await askToBeMember(
+    const refusal = await requestAdmission(
       this.#meshLog,
       {
         peerId: this.#transport.self,

@@ -11,15 +11,15 @@ import {
 } from '../../base/index.ts'
 import { FileService, RepairDriver, type FileServicePorts, type DhtCommand } from '../../dht/index.ts'
 import type { LeaderView } from '../../gossip/index.ts'
-import { DrainWatch } from '../leader/drain-watch.ts'
-import { handlePlacementOrders } from '../leader/placement-orders.ts'
-import { answerWhy } from '../log/election-view.ts'
-import { answerFindFiles } from '../client/file-search.ts'
+import { DrainMonitor } from '../leader/drain-watch.ts'
+import { servePlacementAdmin } from '../leader/placement-orders.ts'
+import { serveElectionView } from '../log/election-view.ts'
+import { serveFindFiles } from '../client/file-search.ts'
 import { serveInvitations } from './invitation-service.ts'
 import type { Executor } from '../executor/executor.ts'
 import { filePorts } from './file-ports.ts'
-import { answerEvents } from '../jobs/events/event-log.ts'
-import { answerDetached } from '../jobs/detached/detached-service.ts'
+import { serveJobEvents } from '../jobs/events/event-log.ts'
+import { serveDetachedStatus } from '../jobs/detached/detached-service.ts'
 import { DeferredReplies } from '../jobs/leader/deferred-replies.ts'
 import { JobService } from '../jobs/leader/job-service.ts'
 import { LeaderRole } from '../leader/leader-role.ts'
@@ -29,15 +29,15 @@ import type { MeshLog } from '../log/mesh-log.ts'
 import { Mesh } from '../client/mesh.ts'
 import { advertisable } from '../../net/client.ts'
 import type { PeerTransport } from '../../net/index.ts'
-import { outputHandler } from '../log/output-commits.ts'
+import { serveOutputCommits } from '../log/output-commits.ts'
 import { BundleSweeper } from '../packages/bundle-sweeper.ts'
 import { SessionSweeper } from '../leader/session-sweeper.ts'
 import { METERS, PeerMeter } from './peer-meter.ts'
 import type { PeerOptions } from '../peer-options.ts'
 import { PeerReporter } from '../status/peer-reporter.ts'
-import { leaderSilence, statusOf } from '../status/peer-status.ts'
+import { leaderSilence, serveStatus } from '../status/peer-status.ts'
 import { Relay } from './relay.ts'
-import { giveUpFailedStore } from '../log/store-failure.ts'
+import { releaseSlotsOnStoreFailure } from '../log/store-failure.ts'
 import { openPeerCore, type PeerCore } from './peer-core.ts'
 import { PeerMembership } from './peer-membership.ts'
 import { peerAccess, type PeerAccess } from './peer-access.ts'
@@ -106,7 +106,7 @@ class RunningPeer implements Peer {
   readonly #failure = Promise.withResolvers<ShoalError>()
   #guard: DirectoryGuard | undefined
   readonly #drained = Promise.withResolvers<void>()
-  readonly #drainWatch: DrainWatch
+  readonly #drainMonitor: DrainMonitor
   readonly #sessions: SessionSweeper
   readonly #bundles: BundleSweeper
   #reporter: PeerReporter | undefined
@@ -132,7 +132,7 @@ class RunningPeer implements Peer {
       ...options.files,
       ...(options.copyBytesPerSecond === undefined ? {} : { copyBytesPerSecond: options.copyBytesPerSecond }),
     })
-    giveUpFailedStore({ self: this.id, store, meshLog, log, signal: this.#closing.signal })
+    releaseSlotsOnStoreFailure({ self: this.id, store, meshLog, log, signal: this.#closing.signal })
     this.#repair = new RepairDriver(
       {
         ...this.#ports,
@@ -168,10 +168,10 @@ class RunningPeer implements Peer {
       members,
       log,
     })
-    answerEvents({ transport, events, replicas, leads: () => this.#jobs.leading?.term })
-    this.#drainWatch = new DrainWatch({
+    serveJobEvents({ transport, events, replicas, leads: () => this.#jobs.leading?.term })
+    this.#drainMonitor = new DrainMonitor({
       self: this.id,
-      ...handlePlacementOrders({
+      ...servePlacementAdmin({
         transport,
         meshLog,
         files: this.#ports,
@@ -209,7 +209,7 @@ class RunningPeer implements Peer {
    * Ends the peer. When its data directory is gone, it reports that instead of the failed write that follows from it.
    */
   async #onFatal(error: ShoalError): Promise<void> {
-    const lost = await this.#guard?.look()
+    const lost = await this.#guard?.check()
     this.#failure.resolve(lost ?? error)
   }
 
@@ -233,16 +233,16 @@ class RunningPeer implements Peer {
     this.#jobs.start()
     await this.#executor.start()
     this.#files.start()
-    outputHandler(this.#transport, this.#meshLog)
-    answerDetached({ transport: this.#transport, meshLog: this.#meshLog })
-    answerFindFiles(this.#transport, barrier => this.#ports.readBarrier(barrier))
+    serveOutputCommits(this.#transport, this.#meshLog)
+    serveDetachedStatus({ transport: this.#transport, meshLog: this.#meshLog })
+    serveFindFiles(this.#transport, barrier => this.#ports.readBarrier(barrier))
     serveInvitations({
       transport: this.#transport,
       keys: this.#core.base.keys.ring,
       meshLog: this.#meshLog,
       log: this.#core.log,
     })
-    answerWhy({ transport: this.#transport, meshLog: this.#meshLog, name: this.name })
+    serveElectionView({ transport: this.#transport, meshLog: this.#meshLog, name: this.name })
     const statusParts = reporterParts(this.#core, {
       executor: this.#executor,
       capacity: this.#capacity,
@@ -252,14 +252,14 @@ class RunningPeer implements Peer {
       http: () => this.#http,
       startedMs: this.#startedMs,
     })
-    statusOf(statusParts)
+    serveStatus(statusParts)
     this.#reporter = new PeerReporter(statusParts)
     this.#reporter.start()
     this.#meshLog.onLeader(view => this.#onLeader(view))
     this.#membership.discover(() => log.leader() === undefined || missesLeader(leaderSilence(statusParts)))
     this.mesh.start()
     this.#membership.startAnnouncing()
-    this.#drainWatch.start()
+    this.#drainMonitor.start()
     this.#sessions.start()
     this.#bundles.start()
     this.#transport.handlersComplete()
@@ -321,7 +321,7 @@ class RunningPeer implements Peer {
     this.#closing.abort(new ShoalError('CANCELLED', { what: 'this peer, which is stopping' }))
     this.#guard?.[Symbol.dispose]()
     this.#membership.stopAnnouncing()
-    this.#drainWatch[Symbol.dispose]()
+    this.#drainMonitor[Symbol.dispose]()
     this.#reporter?.[Symbol.dispose]()
     this.#sessions.stop()
     this.#bundles.stop()

@@ -35,7 +35,7 @@ export function reporterParts(
     resourcesInUse: () => executor.resourcesInUse,
     spilledBytes: () => executor.spilledBytes,
     shuffleTraffic: () => executor.shuffleTraffic,
-    kept: () => executor.kept,
+    cacheUsage: () => executor.kept,
     memoryBytes: options.memoryBytes,
     diskId: () => diskId(options.dataDirectory),
   }

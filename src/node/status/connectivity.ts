@@ -2,14 +2,14 @@ import { byName } from '../../base/units.ts'
 import type { MeshReport, PoorLink } from '../messages/report-messages.ts'
 
 /** Two living members without a good direct link. All peers are given by name. */
-export interface PoorPair extends Omit<PoorLink, 'peer'> {
+export interface DegradedPair extends Omit<PoorLink, 'peer'> {
   peers: [string, string]
 }
 
 /** Who reaches whom, and what that means for the quorum. */
 export interface Connectivity {
   /** Pairs that are not listed have a direct link, or have not needed one yet. */
-  pairs: PoorPair[]
+  pairs: DegradedPair[]
   /** So many more voters may fail, whichever they are, and a majority is still connected directly. Negative: so many are missing. */
   mayBeLost: number
   /** Names of the peers that the quorum depends on only because other voters have no direct link. */
@@ -30,9 +30,9 @@ export function connectivityOf(report: MeshReport): Connectivity {
   const alive = new Set(members.flatMap(({ peerId, liveness }) => (liveness === 'alive' ? [peerId] : [])))
   const edges = edgesOf(report).filter(({ ends }) => ends.every(peer => alive.has(peer)))
   const pairs = edges
-    .map(({ ends: [a, b], relay, ...rest }): PoorPair => {
+    .map(({ ends: [a, b], relay, ...rest }): DegradedPair => {
       const [x, y] = [nameOf(a), nameOf(b)]
-      const peers: PoorPair['peers'] = byName(x, y) <= 0 ? [x, y] : [y, x]
+      const peers: DegradedPair['peers'] = byName(x, y) <= 0 ? [x, y] : [y, x]
       return { peers, ...rest, ...(relay !== undefined && { relay: nameOf(relay) }) }
     })
     .sort((a, b) => byName(a.peers[0], b.peers[0]) || byName(a.peers[1], b.peers[1]))
@@ -67,13 +67,13 @@ function marginOf(
   const hasQuorum = (voters: readonly string[]): boolean =>
     voters.some(leader => voters.filter(voter => !apart.has(`${leader} ${voter}`)).length >= majority)
   /** Whether the quorum outlasts the loss of any so many of the voters from this index on. */
-  const outlasts = (voters: readonly string[], losses: number, from = 0): boolean =>
+  const survives = (voters: readonly string[], losses: number, from = 0): boolean =>
     losses === 0
       ? hasQuorum(voters)
-      : voters.every((_, at) => at < from || outlasts(voters.toSpliced(at, 1), losses - 1, at))
+      : voters.every((_, at) => at < from || survives(voters.toSpliced(at, 1), losses - 1, at))
   if (!hasQuorum(here))
     return { mayBeLost: 0, indispensable: [...new Set(gaps.flatMap(({ relay }) => relay ?? []))] }
   let mayBeLost = 0
-  while (mayBeLost < spare && outlasts(here, mayBeLost + 1)) mayBeLost++
+  while (mayBeLost < spare && survives(here, mayBeLost + 1)) mayBeLost++
   return { mayBeLost, indispensable: here.filter((_, at) => !hasQuorum(here.toSpliced(at, 1))) }
 }

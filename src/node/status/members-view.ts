@@ -22,7 +22,7 @@ export class MembersView {
     return seen === 'alive' || seen === 'suspect'
   }
 
-  living(): PeerId[] {
+  live(): PeerId[] {
     return this.#records()
       .map(({ peerId }) => peerId)
       .filter(peer => this.isAlive(peer))

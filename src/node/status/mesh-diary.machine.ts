@@ -6,22 +6,22 @@ import type { MeshEvent } from '../messages/history-messages.ts'
 export class MeshDiary {
   #events: MeshEvent[] = []
   /** Subject → the event that holds now. */
-  #holding = new Map<string, MeshEvent>()
+  #current = new Map<string, MeshEvent>()
 
   /** @param facts all that is so now, with the time of this look */
   note(facts: readonly MeshEvent[]): void {
-    const holding = new Map<string, MeshEvent>()
+    const current = new Map<string, MeshEvent>()
     for (const fact of facts) {
-      const before = this.#holding.get(subjectOf(fact))
+      const before = this.#current.get(subjectOf(fact))
       const isSame = before !== undefined && contentOf(before) === contentOf(fact)
       if (!isSame) this.#events.push(fact)
-      holding.set(subjectOf(fact), isSame ? before : fact)
+      current.set(subjectOf(fact), isSame ? before : fact)
     }
-    this.#holding = holding
+    this.#current = current
     // What still holds stays, however old it is: readers get the present by going through all events.
-    let surplus = this.#events.length - holding.size - HISTORY.eventsMax
+    let surplus = this.#events.length - current.size - HISTORY.eventsMax
     if (surplus > 0)
-      this.#events = this.#events.filter(event => holding.get(subjectOf(event)) === event || surplus-- <= 0)
+      this.#events = this.#events.filter(event => current.get(subjectOf(event)) === event || surplus-- <= 0)
   }
 
   since(timeMs: number): MeshEvent[] {
@@ -29,8 +29,8 @@ export class MeshDiary {
   }
 
   assertInvariants(): void {
-    invariant(this.#events.length <= this.#holding.size + HISTORY.eventsMax, 'past events are bounded')
-    for (const [subject, event] of this.#holding)
+    invariant(this.#events.length <= this.#current.size + HISTORY.eventsMax, 'past events are bounded')
+    for (const [subject, event] of this.#current)
       invariant(
         this.#events.findLast(each => subjectOf(each) === subject) === event,
         'what holds is the latest event of its subject',

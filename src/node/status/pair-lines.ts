@@ -1,5 +1,5 @@
 import { byName, humanBytes } from '../../base/units.ts'
-import type { PoorPair } from './connectivity.ts'
+import type { DegradedPair } from './connectivity.ts'
 
 /** Names in one line, and lines about one kind of pair. */
 const NAMES_MAX = 6
@@ -9,7 +9,7 @@ const LINES_MAX = 4
  * Describes the pairs in one state. The peer that is in most of them comes first, with all of its pairs in one line: as a
  * rule it is the cause.
  */
-export function pairLines(all: readonly PoorPair[], state: PoorPair['state']): string[] {
+export function pairLines(all: readonly DegradedPair[], state: DegradedPair['state']): string[] {
   const lines: string[] = []
   let rest = all.filter(pair => pair.state === state)
   while (rest.length > 0 && lines.length < LINES_MAX) {
@@ -26,7 +26,7 @@ export function pairLines(all: readonly PoorPair[], state: PoorPair['state']): s
   return lines
 }
 
-function lineOf(name: string, pairs: readonly PoorPair[], state: PoorPair['state']): string {
+function lineOf(name: string, pairs: readonly DegradedPair[], state: DegradedPair['state']): string {
   const others = someNames(pairs.map(({ peers: [a, b] }) => (a === name ? b : a)))
   if (state === 'broken') return `${name} has no connection to ${others}`
   if (state === 'relayed')

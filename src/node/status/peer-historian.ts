@@ -3,53 +3,53 @@ import { peerHistory, type MeshEvent, type PeerSample } from '../messages/histor
 import type { PeerStatus } from '../messages/log-messages.ts'
 import { processorMs } from './cpu-meter.ts'
 import { MeshDiary } from './mesh-diary.machine.ts'
-import { copyCounts, memberStatus, type StatusParts } from './peer-status.ts'
+import { replicaCounts, memberStatus, type StatusParts } from './peer-status.ts'
 
-type HistorianParts = StatusParts & { runningTasks(): number }
+type RecorderParts = StatusParts & { runningTasks(): number }
 
 /** Remembers the last minutes of this peer, and what it saw happen to the mesh. All of it is in memory only. */
-export class PeerHistorian implements Disposable {
-  readonly #parts: HistorianParts
-  readonly #diary = new MeshDiary()
+export class HistoryRecorder implements Disposable {
+  readonly #parts: RecorderParts
+  readonly #events = new MeshDiary()
   readonly #samples: PeerSample[] = []
   #spent = { atMs: 0, processorMs: 0 }
   #usedBytes = 0
   #isMeasuring = false
   /** The log's index at the last look; undefined before the first. */
-  #lookedAt: number | undefined
+  #observedIndex: number | undefined
   #timer: NodeJS.Timeout | undefined
-  #soon: NodeJS.Timeout | undefined
+  #debounce: NodeJS.Timeout | undefined
 
-  constructor(parts: HistorianParts) {
+  constructor(parts: RecorderParts) {
     this.#parts = parts
   }
 
   start(): void {
     const { transport, meshLog, membership } = this.#parts
     transport.handle(peerHistory, ({ head: { lastMs = Infinity, withEvents } }) => {
-      if (withEvents) this.#look()
+      if (withEvents) this.#observe()
       const nowMs = Date.now()
       return {
         nowMs,
         samples: this.#samples.filter(({ timeMs }) => timeMs >= nowMs - lastMs),
-        events: withEvents ? this.#diary.since(nowMs - lastMs) : [],
+        events: withEvents ? this.#events.since(nowMs - lastMs) : [],
       }
     })
     // An election is over sooner than the next sample is taken.
-    meshLog.onLeader(() => this.#lookSoon())
-    membership.onChange(() => this.#lookSoon())
+    meshLog.onLeader(() => this.#observeSoon())
+    membership.onChange(() => this.#observeSoon())
     this.#cores()
     void this.#measureStore()
     this.#timer = setInterval(() => {
       this.#sample()
-      if (meshLog.log.status().appliedIndex !== this.#lookedAt) this.#look()
+      if (meshLog.log.status().appliedIndex !== this.#observedIndex) this.#observe()
     }, HISTORY.sampleEveryMs).unref()
   }
 
   [Symbol.dispose](): void {
     clearInterval(this.#timer)
-    clearTimeout(this.#soon)
-    this.#lookedAt = undefined
+    clearTimeout(this.#debounce)
+    this.#observedIndex = undefined
   }
 
   #sample(): void {
@@ -83,25 +83,25 @@ export class PeerHistorian implements Disposable {
     this.#isMeasuring = false
   }
 
-  #lookSoon(): void {
+  #observeSoon(): void {
     // A peer that has just started is still learning how things are. That is nothing that happens to the mesh.
-    if (this.#lookedAt === undefined) return
-    this.#soon ??= setTimeout(() => {
-      this.#soon = undefined
-      this.#look()
-    }, HISTORY.gatherMs).unref()
+    if (this.#observedIndex === undefined) return
+    this.#debounce ??= setTimeout(() => {
+      this.#debounce = undefined
+      this.#observe()
+    }, HISTORY.debounceMs).unref()
   }
 
-  #look(): void {
+  #observe(): void {
     const { log, state } = this.#parts.meshLog
     // A peer that is joining would take all members for new ones.
     if (state.members.member(this.#parts.transport.self) === undefined) return
     const status = log.status()
     const { leader, term, voters } = status
-    const { short, ...copies } = copyCounts(this.#parts.files)
+    const { short, ...copies } = replicaCounts(this.#parts.files)
     const timeMs = Date.now()
-    this.#lookedAt = status.appliedIndex
-    this.#diary.note([
+    this.#observedIndex = status.appliedIndex
+    this.#events.note([
       ...state.members.members().map((member): MeshEvent => {
         const { peerId, name } = member
         return {

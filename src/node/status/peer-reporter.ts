@@ -2,9 +2,9 @@ import { asPeerId, hasLabels, type Resources, inParallel } from '../../base/inde
 import { REPORT } from '../config.ts'
 import { MESH_VERSION } from '../log/mesh-version.machine.ts'
 import { CpuMeter, processorMs } from './cpu-meter.ts'
-import { PeerHistorian } from './peer-historian.ts'
+import { HistoryRecorder } from './peer-historian.ts'
 import { leaderSilence, type StatusParts, countOwnedSlots } from './peer-status.ts'
-import { poorLinks, type LinkSource } from './poor-links.ts'
+import { degradedLinks, type LinkSource } from './poor-links.ts'
 import {
   meshVitals,
   vitals,
@@ -22,7 +22,7 @@ export interface ReporterParts extends StatusParts {
   shuffleTraffic(): PeerVitals['shuffles']
   /** The peer's memory budget; undefined when it was started without one. */
   memoryBytes: number | undefined
-  kept(): PeerVitals['kept']
+  cacheUsage(): PeerVitals['kept']
   /** Names the disk of the copies, with its size. */
   diskId(): Promise<{ disk: string; diskBytes: number }>
   /** Where the peer serves HTTP, if it does. */
@@ -33,11 +33,11 @@ export interface ReporterParts extends StatusParts {
 export class PeerReporter implements Disposable {
   readonly #parts: ReporterParts
   readonly #cpu: CpuMeter
-  readonly #historian: PeerHistorian
+  readonly #history: HistoryRecorder
 
   constructor(parts: ReporterParts) {
     this.#parts = parts
-    this.#historian = new PeerHistorian(parts)
+    this.#history = new HistoryRecorder(parts)
     this.#cpu = new CpuMeter(parts.clock, () => processorMs() + parts.workerUsage().processorMs)
   }
 
@@ -45,25 +45,25 @@ export class PeerReporter implements Disposable {
     const { transport } = this.#parts
     transport.handle(vitals, () => this.#vitals())
     transport.handle(meshVitals, async ({ head: { startAt }, signal }) => {
-      const living = this.#living()
-      const page = living.slice(startAt, startAt + REPORT.pagePeers)
+      const live = this.#liveMembers()
+      const page = live.slice(startAt, startAt + REPORT.pagePeers)
       let links = 0
       const peers = (await this.#ask(page, signal)).filter(
         peer => (links += peer.vitals?.links?.length ?? 0) <= REPORT.pageLinks,
       )
-      return { peers, more: startAt + peers.length < living.length }
+      return { peers, more: startAt + peers.length < live.length }
     })
     this.#cpu.start()
-    this.#historian.start()
+    this.#history.start()
   }
 
   [Symbol.dispose](): void {
     this.#cpu[Symbol.dispose]()
-    this.#historian[Symbol.dispose]()
+    this.#history[Symbol.dispose]()
   }
 
   /** Members to ask, in the order in which they joined. */
-  #living(): ReportedPeer[] {
+  #liveMembers(): ReportedPeer[] {
     const { meshLog, files } = this.#parts
     return meshLog.state.members
       .members()
@@ -93,14 +93,14 @@ export class PeerReporter implements Disposable {
   }
 
   /** Voters come first, as the quorum is computed from their links. */
-  #poorLinks(): PoorLink[] {
+  #degradedLinks(): PoorLink[] {
     const { transport, meshLog } = this.#parts
     const { voters } = meshLog.log.status()
-    const others = this.#living()
+    const others = this.#liveMembers()
       .map(({ peerId }) => asPeerId(peerId))
       .filter(peer => peer !== transport.self)
       .sort((a, b) => Number(voters.includes(b)) - Number(voters.includes(a)))
-    return poorLinks(transport, others)
+    return degradedLinks(transport, others)
   }
 
   async #vitals(): Promise<PeerVitals> {
@@ -131,10 +131,10 @@ export class PeerReporter implements Disposable {
       ...(memoryBytes === undefined ? {} : { memoryBytes }),
       spilledBytes: this.#parts.spilledBytes(),
       shuffles: this.#parts.shuffleTraffic(),
-      kept: this.#parts.kept(),
+      kept: this.#parts.cacheUsage(),
       appliedIndex,
       ...leaderSilence(this.#parts),
-      links: this.#poorLinks(),
+      links: this.#degradedLinks(),
       space,
       forgot,
       damagedLogs: damages.length,

@@ -30,7 +30,7 @@ export interface StatusParts {
  * Answers requests for the status of this peer and of the mesh. It needs local state only, so it works without a
  * leader.
  */
-export function statusOf(parts: StatusParts): void {
+export function serveStatus(parts: StatusParts): void {
   parts.transport.handle(peerStatus, async () => snapshot(parts, await parts.blocks()))
   parts.transport.handle(listJobs, () => ({
     jobs: parts.meshLog.state.jobs.list().map(({ variablesKey: _key, shuffles: _shuffles, ...job }) => job),
@@ -39,9 +39,9 @@ export function statusOf(parts: StatusParts): void {
 }
 
 /** How safe the files are with the peers that live now. */
-export function copyCounts(files: StatusParts['files']): ReplicaCounts {
-  const living = files.peers().flatMap(({ peerId }) => (files.isAlive(peerId) ? [peerId] : []))
-  return files.namespace().replicaCounts(new Set(living))
+export function replicaCounts(files: StatusParts['files']): ReplicaCounts {
+  const live = files.peers().flatMap(({ peerId }) => (files.isAlive(peerId) ? [peerId] : []))
+  return files.namespace().replicaCounts(new Set(live))
 }
 
 /** Empty for a peer that lost its log: it is reported as that. */
@@ -91,7 +91,7 @@ function snapshot(parts: StatusParts, storeHealth: StoreHealth): PeerStatus {
       blocks,
       sizeBytes,
       storedBytes,
-      ...copyCounts(parts.files),
+      ...replicaCounts(parts.files),
       slotsMoving: state.slots.moving().length,
       slotsOwned: countOwnedSlots(parts),
     },

@@ -13,7 +13,7 @@ export interface LinkSource {
  * so a slow peer is named by the others, and a mesh whose links are all alike has none.
  * @param peers those that matter most come first, as the list may be cut
  */
-export function poorLinks(source: LinkSource, peers: readonly PeerId[]): PoorLink[] {
+export function degradedLinks(source: LinkSource, peers: readonly PeerId[]): PoorLink[] {
   const links = peers.map(peer => ({ peer, link: source.linkTo(peer) }))
   const direct = links.flatMap(({ peer, link }) =>
     link === undefined || link.relay !== undefined ? [] : [{ peer, ...link }],

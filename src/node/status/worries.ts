@@ -23,7 +23,7 @@ export function peerWorries({ status, peers }: MeshReport): Worry[] {
       found.push(warn(`${name} did not report its state`))
   }
   return [
-    ...linkWorries({ status, peers }),
+    ...linkWarnings({ status, peers }),
     ...found,
     ...mixedVersions(peers, 'version', 'an upgrade is not finished'),
     ...mixedVersions(peers, 'duckdb', 'SQL runs only on the peers that have the DuckDB of its program'),
@@ -31,7 +31,7 @@ export function peerWorries({ status, peers }: MeshReport): Worry[] {
 }
 
 /** Slow links are not among them: nothing is at risk there. */
-function linkWorries(report: MeshReport): Worry[] {
+function linkWarnings(report: MeshReport): Worry[] {
   const { pairs } = connectivityOf(report)
   // Without a leader nobody hears one, and that is said already.
   const cutOff = report.peers.filter(

@@ -2,7 +2,7 @@ import { afterEach, expect, test, vi } from 'vitest'
 import { asPeerId, ShoalError, silentLogger } from '../../../src/base/index.ts'
 import type { Member, MemberRecord } from '../../../src/gossip/index.ts'
 import { PEER } from '../../../src/node/config.ts'
-import { AddressKeeper } from '../../../src/node/peer/address-keeper.ts'
+import { AddressTracker } from '../../../src/node/peer/address-keeper.ts'
 
 const SELF = asPeerId('self')
 const OTHER = asPeerId('other')
@@ -38,7 +38,7 @@ function setUp() {
     book: new Set<string>(),
     hasLeader: true,
   }
-  const keeper = new AddressKeeper({
+  const keeper = new AddressTracker({
     transport: {
       self: SELF,
       addresses: () => world.interfaces,

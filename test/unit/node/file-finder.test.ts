@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { collect } from '../../../src/base/index.ts'
 import { FileClient } from '../../../src/dht/index.ts'
-import { answerFindFiles } from '../../../src/node/client/file-search.ts'
+import { serveFindFiles } from '../../../src/node/client/file-search.ts'
 import { MeshFiles } from '../../../src/node/client/mesh-files.ts'
 import { Database } from '../../../src/sql/duckdb/database.ts'
 import { loadLibrary } from '../../../src/sql/duckdb/library.ts'
@@ -18,7 +18,7 @@ beforeAll(async () => {
   database = await Database.open(loadLibrary(), {})
   const { transport, ports } = mesh.peers.get('ada')
   barriers = vi.spyOn(ports, 'readBarrier')
-  answerFindFiles(transport, ports.readBarrier)
+  serveFindFiles(transport, ports.readBarrier)
   const client = mesh.client('ada')
   const parquet = database.newPath()
   await database.run(`COPY (SELECT hash(range) AS h FROM range(20000)) TO '${parquet}' (format parquet)`)

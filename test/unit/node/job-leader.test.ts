@@ -76,7 +76,7 @@ function leaderOf(transport: MemoryTransport, live: string[]): JobLeader {
     record: command => record(command),
     listedAsRunning: () => running,
     answers: new DeferredReplies(),
-    events: { append: events => told.push(...events), letGo: () => {} },
+    events: { append: events => told.push(...events), releaseJobs: () => {} },
     deliver: () => Promise.reject(new ShoalError('UNREACHABLE', { peer: 'client' })),
     clock: { nowMs: () => nowMs },
     log: silentLogger,
@@ -138,7 +138,7 @@ test('the end of a job never reaches the log before its start, however slow the 
   // All its results are there already: it ends as it is submitted.
   submit([0])
   void leader.close('s/1')
-  await vi.advanceTimersByTimeAsync(JOB_LEADER.gatherMs)
+  await vi.advanceTimersByTimeAsync(JOB_LEADER.lingerMs)
   slow.resolve()
   await vi.waitFor(() => expect(recorded.map(({ type }) => type)).toEqual(['job-start', 'job-end']), PATIENCE)
 })
@@ -217,7 +217,7 @@ test('an inventory may take longer than its timeout, as long as bytes arrive', a
   }
   network.join('b').handle(inventory, async () => ({ head: { workers: 1 }, body: slowly() }))
   leader = leaderOf(network.join('second'), ['b'])
-  await leader.executors.askNew()
+  await leader.executors.refresh()
   expect(leader.executors.has('b')).toBe(true)
 })
 
@@ -230,7 +230,7 @@ test.each(['before', 'after'])(
     leader.start()
     await leader.executors.readyFor(PLAN)
     meshVersion = 2
-    if (when === 'before') void leader.executors.askNew()
+    if (when === 'before') void leader.executors.refresh()
     submit()
     await vi.waitFor(() => expect(upgraded.handed).toEqual([0]), PATIENCE)
     expect(outdated.handed).toEqual([])

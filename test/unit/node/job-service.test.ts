@@ -46,7 +46,7 @@ function lead(): JobLeader {
     record: () => Promise.resolve(),
     listedAsRunning: () => [],
     answers: new DeferredReplies(),
-    events: { append: () => {}, letGo: () => {} },
+    events: { append: () => {}, releaseJobs: () => {} },
     deliver: () => Promise.reject(new Error('nobody there')),
     clock: { nowMs: () => 0 },
     log: silentLogger,

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { asPeerId, silentLogger } from '../../../src/base/index.ts'
 import type { MemberCommand, MemberRecord } from '../../../src/gossip/index.ts'
-import { MEMBERS_KEEPER } from '../../../src/node/config.ts'
-import { MembersKeeper } from '../../../src/node/leader/members-keeper.ts'
+import { MEMBER_RECONCILER } from '../../../src/node/config.ts'
+import { MemberReconciler } from '../../../src/node/leader/members-keeper.ts'
 
 const record = (name: string, state: MemberRecord['state'], agoMs: number): MemberRecord => ({
   peerId: asPeerId(name),
@@ -18,9 +18,9 @@ const record = (name: string, state: MemberRecord['state'], agoMs: number): Memb
 })
 
 test('a peer that left is removed from the log when it was listed long enough; one that is down stays', () => {
-  const long = MEMBERS_KEEPER.leftListedMs + 1_000
+  const long = MEMBER_RECONCILER.leftListedMs + 1_000
   const proposed: MemberCommand[] = []
-  const keeper = new MembersKeeper({
+  const keeper = new MemberReconciler({
     self: asPeerId('self'),
     records: () => [
       record('gone', 'left', long),

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { ShoalError, type MessageType, type Reply } from '../../../src/base/index.ts'
 import { MeshControl } from '../../../src/node/client/mesh-control.ts'
-import { patient } from '../../../src/node/client/patient-access.ts'
+import { withLeaderRetry } from '../../../src/node/client/patient-access.ts'
 import type { MeshAccess } from '../../../src/node/access/mesh-access.ts'
 
 const PROGRESS = {
@@ -49,19 +49,21 @@ const lost = [
 
 test('a drain of the leader is ordered again until somebody says how far it is, whatever is lost on the way', async () => {
   const { access, asked } = meshWith(...lost.map(error => error()))
-  const mesh = new MeshControl(patient(access))
+  const mesh = new MeshControl(withLeaderRetry(access))
   expect(await mesh.drain('p1', { degraded: true })).toEqual(PROGRESS)
   expect(asked).toEqual(Array.from({ length: lost.length + 1 }, () => ({ peer: 'p1', degraded: true })))
 })
 
 test('a new weight is ordered again, too', async () => {
   const { access, asked } = meshWith(...lost.map(error => error()))
-  await new MeshControl(patient(access)).weigh('p1', 2)
+  await new MeshControl(withLeaderRetry(access)).weigh('p1', 2)
   expect(asked).toHaveLength(lost.length + 1)
 })
 
 test('a refused drain is ordered once', async () => {
   const { access, asked } = meshWith(new ShoalError('DRAIN_REFUSED', { peer: 'p1', reason: 'too few' }))
-  await expect(new MeshControl(patient(access)).drain('p1')).rejects.toMatchObject({ code: 'DRAIN_REFUSED' })
+  await expect(new MeshControl(withLeaderRetry(access)).drain('p1')).rejects.toMatchObject({
+    code: 'DRAIN_REFUSED',
+  })
   expect(asked).toHaveLength(1)
 })

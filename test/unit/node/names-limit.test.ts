@@ -1,19 +1,19 @@
 import { expect, test } from 'vitest'
-import { checkNames, namesThatFit } from '../../../src/node/log/names-limit.ts'
+import { checkNamespaceCapacity, namespaceCapacity } from '../../../src/node/log/names-limit.ts'
 
 const GIB = 2 ** 30
 
 test('the leader makes no more files than its heap holds the names of; what removes some is never refused', () => {
-  const limit = namesThatFit(4 * GIB)
+  const limit = namespaceCapacity(4 * GIB)
   // Well within what Node gives a process by default, at half a kilobyte each.
   expect(limit).toBeGreaterThan(3_000_000)
   expect(limit * 530).toBeLessThan(3 * GIB)
   const make = { part: 'dht', command: { type: 'mkdir', path: '/a', parents: true } } as const
-  expect(() => checkNames(make, limit - 1, 4 * GIB)).not.toThrow()
-  expect(() => checkNames(make, limit, 4 * GIB)).toThrow(
+  expect(() => checkNamespaceCapacity(make, limit - 1, 4 * GIB)).not.toThrow()
+  expect(() => checkNamespaceCapacity(make, limit, 4 * GIB)).toThrow(
     expect.objectContaining({ code: 'BUSY', details: { what: 'files and directories', limit } }),
   )
-  expect(() => checkNames(make, limit, 8 * GIB)).not.toThrow()
+  expect(() => checkNamespaceCapacity(make, limit, 8 * GIB)).not.toThrow()
   const expunge = { part: 'dht', command: { type: 'expunge', ageMs: 0 } } as const
-  expect(() => checkNames(expunge, limit, 4 * GIB)).not.toThrow()
+  expect(() => checkNamespaceCapacity(expunge, limit, 4 * GIB)).not.toThrow()
 })

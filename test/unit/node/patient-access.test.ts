@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { z } from 'zod'
 import { message, ShoalError, type MessageType, type Reply } from '../../../src/base/index.ts'
 import type { MeshAccess } from '../../../src/node/access/mesh-access.ts'
-import { patient } from '../../../src/node/client/patient-access.ts'
+import { withLeaderRetry } from '../../../src/node/client/patient-access.ts'
 
 const ask = message({
   name: 'test.ask',
@@ -41,40 +41,42 @@ const noQuorum = (): ShoalError => new ShoalError('NO_QUORUM', { term: 3, voters
 test('a call that no leader heard is put again until one does, and says once that it waits', async () => {
   const { access, tries } = answering(noQuorum(), noQuorum())
   let told = 0
-  const calm = patient(access, { onWaiting: () => told++ })
+  const calm = withLeaderRetry(access, { onWaiting: () => told++ })
   expect(await calm.callLeader(ask, {})).toEqual({ tries: 3 })
   expect(tries()).toBe(3)
   expect(told).toBe(1)
   const { access: again } = answering(noQuorum())
-  expect((await patient(again).callAttached(ask, {})).head).toEqual({ tries: 2 })
+  expect((await withLeaderRetry(again).callAttached(ask, {})).head).toEqual({ tries: 2 })
 })
 
 const unknown = (): ShoalError => new ShoalError('UNKNOWN_OUTCOME', { what: 'mkdir' })
 
 test('a call whose leader was lost with it is put again until a leader says what became of it', async () => {
   const { access, tries } = answering(unknown(), noQuorum(), unknown())
-  expect((await patient(access).callAttached(ask, {})).head).toEqual({ tries: 4 })
+  expect((await withLeaderRetry(access).callAttached(ask, {})).head).toEqual({ tries: 4 })
   expect(tries()).toBe(4)
 })
 
 test('when patience ends after a call that may have had an effect, the last word is not that nothing was changed', async () => {
   const { access } = answering(unknown(), ...Array.from({ length: 100 }, noQuorum))
-  await expect(patient(access, { waitMs: 150 }).callAttached(ask, {})).rejects.toMatchObject({
+  await expect(withLeaderRetry(access, { waitMs: 150 }).callAttached(ask, {})).rejects.toMatchObject({
     code: 'UNKNOWN_OUTCOME',
   })
 })
 
 test('a refusal is the answer', async () => {
   const { access, tries } = answering(new ShoalError('NOT_FOUND', { path: '/a' }))
-  await expect(patient(access).callAttached(ask, {})).rejects.toMatchObject({ code: 'NOT_FOUND' })
+  await expect(withLeaderRetry(access).callAttached(ask, {})).rejects.toMatchObject({ code: 'NOT_FOUND' })
   expect(tries()).toBe(1)
 })
 
 test('a call with a stream is not put again, for its beginning may be gone, nor is any without patience', async () => {
   const { access, tries } = answering(noQuorum(), noQuorum())
   const body = (async function* () {})()
-  await expect(patient(access).callAttached(ask, {}, { body })).rejects.toMatchObject({ code: 'NO_QUORUM' })
-  await expect(patient(access, { waitMs: 0 }).callLeader(ask, {})).rejects.toMatchObject({
+  await expect(withLeaderRetry(access).callAttached(ask, {}, { body })).rejects.toMatchObject({
+    code: 'NO_QUORUM',
+  })
+  await expect(withLeaderRetry(access, { waitMs: 0 }).callLeader(ask, {})).rejects.toMatchObject({
     code: 'NO_QUORUM',
   })
   expect(tries()).toBe(2)

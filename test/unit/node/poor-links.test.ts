@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest'
 import { asPeerId, type Link } from '../../../src/base/index.ts'
-import { poorLinks } from '../../../src/node/status/poor-links.ts'
+import { degradedLinks } from '../../../src/node/status/poor-links.ts'
 
 describe('the poor links of a peer', () => {
   const of = (links: Record<string, Link | 'unreachable' | 'unneeded'>): unknown =>
-    poorLinks(
+    degradedLinks(
       {
         linkTo: peer => {
           const link = links[peer]

@@ -34,14 +34,14 @@ import {
 import { DETACHED_CLIENT } from '../../config.ts'
 import type { FileSystem } from '../../files/file-system.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
-import { persistently } from '../../access/persistently.ts'
+import { withFailover } from '../../access/persistently.ts'
 import { encryptVariables } from '../encrypted-variables.ts'
 import type { ProgramEnvironment } from '../requester/program-environment.ts'
 import { VersionGate } from '../version-gate.ts'
 import { changedInput } from './changed-inputs.ts'
 import { withStoredRows } from './stored-rows.ts'
 
-type Standing = Awaited<ReturnType<DetachedClient['standing']>>
+type StatusReply = Awaited<ReturnType<DetachedClient['fetchStatus']>>
 
 /**
  * The client's side of detached jobs: hands a job over to the mesh, and asks the mesh for its state and result. It
@@ -77,7 +77,7 @@ export class DetachedClient implements Detacher {
     options: AbortOptions & { name: string; callSite?: string },
   ): Promise<DetachedJob<R>> {
     const { signal, name, callSite } = options
-    await persistently(() => this.#gate.admit(plan.version, { signal }), { signal, triesMax })
+    await withFailover(() => this.#gate.admit(plan.version, { signal }), { signal, triesMax })
     const session = randomBytes(SESSION_BYTES).toString('hex')
     const jobId = `${session}/1`
     const { runtimeEnv, ...key } = encryptVariables(await this.#environment.of(plan, session, options))
@@ -99,9 +99,9 @@ export class DetachedClient implements Detacher {
     const planHash = createHash('sha256').update(bytes).digest('hex')
     await this.#files.mkdir(partsDirectory({ jobId }), { parents: true, signal })
     const path = `${detachedDirectory(jobId)}/plan`
-    await persistently(
+    await withFailover(
       () => this.#files.put(path, bodyOf(bytes), { format: 'binary', overwrite: true, signal }),
-      { signal, triesMax, orAfter: 'UNKNOWN_OUTCOME' },
+      { signal, triesMax, alsoRetryOn: 'UNKNOWN_OUTCOME' },
     )
     const sent = runtimeEnv.bundle && { bundle: runtimeEnv.bundle, packages: plan.packages ?? [] }
     const head = {
@@ -114,7 +114,7 @@ export class DetachedClient implements Detacher {
       ...key,
       ...sent,
     }
-    await persistently(() => this.#access.callLeader(detachJob, head, { signal }), { signal, triesMax })
+    await withFailover(() => this.#access.callLeader(detachJob, head, { signal }), { signal, triesMax })
     return this.job<R>(jobId)
   }
 
@@ -129,10 +129,10 @@ export class DetachedClient implements Detacher {
     const files: typeof node.files = []
     for (const file of node.files) {
       const path = `${detachedDirectory(jobId)}/table-${id}-${files.length}`
-      await persistently(() => this.#files.cp(file.path, path, { parents: true, overwrite: true, signal }), {
+      await withFailover(() => this.#files.cp(file.path, path, { parents: true, overwrite: true, signal }), {
         signal,
         triesMax,
-        orAfter: 'UNKNOWN_OUTCOME',
+        alsoRetryOn: 'UNKNOWN_OUTCOME',
       })
       const { fileId, partitions } = await this.#files.locate(path, { signal })
       files.push({ path, fileId, blocks: partitions.map(({ blockId, bytes }) => ({ blockId, bytes })) })
@@ -144,7 +144,7 @@ export class DetachedClient implements Detacher {
     let taken: Promise<unknown> | undefined
     const job: DetachedJob<R> = {
       jobId,
-      status: async (options = {}) => statusOf(await this.standing(jobId, 0, options)),
+      status: async (options = {}) => statusOf(await this.fetchStatus(jobId, 0, options)),
       wait: async (options = {}) => void (await this.#ended(jobId, options)),
       result: async (options = {}) => {
         taken ??= this.#result(jobId, options)
@@ -162,10 +162,10 @@ export class DetachedClient implements Detacher {
   }
 
   async #resume(jobId: string, { signal }: AbortOptions): Promise<void> {
-    const standing = await this.standing(jobId, 0, { signal })
-    const { status, partsDone, run = 0 } = standing
+    const record = await this.fetchStatus(jobId, 0, { signal })
+    const { status, partsDone, run = 0 } = record
     if (status === 'running') return
-    const refusal = whyNotResumable(standing)
+    const refusal = whyNotResumable(record)
     if (refusal !== undefined) throw refusal
     const plan = await this.#storedPlan(jobId, { signal })
     const changed = await changedInput(plan, new RemoteFiles(this.#resolver), { signal })
@@ -179,7 +179,7 @@ export class DetachedClient implements Detacher {
     if (startsOver)
       await this.#files.mkdir(partsDirectory({ jobId, partsRun: run + 1 }), { parents: true, signal })
     const ask = () => this.#access.callLeader(resumeJob, { jobId, run, startsOver }, { signal })
-    await persistently(ask, { signal, triesMax, orAfter: 'UNKNOWN_OUTCOME' })
+    await withFailover(ask, { signal, triesMax, alsoRetryOn: 'UNKNOWN_OUTCOME' })
   }
 
   async #storedPlan(jobId: string, options: AbortOptions): Promise<Plan> {
@@ -193,20 +193,20 @@ export class DetachedClient implements Detacher {
     }
   }
 
-  async standing(jobId: string, waitMs: number, options: AbortOptions) {
+  async fetchStatus(jobId: string, waitMs: number, options: AbortOptions) {
     const { signal } = options
     const timeoutMs = waitMs + DETACHED_CLIENT.answerTimeoutMs
     const ask = async () =>
       (await this.#access.callAttached(detachedStatus, { jobId, waitMs }, { signal, timeoutMs })).head
-    return await persistently(ask, { signal, triesMax })
+    return await withFailover(ask, { signal, triesMax })
   }
 
   /** Resolves when the job has ended. @throws the error that the job failed with */
-  async #ended(jobId: string, options: AbortOptions): Promise<Standing> {
+  async #ended(jobId: string, options: AbortOptions): Promise<StatusReply> {
     for (;;) {
-      const standing = await this.standing(jobId, JOBS.standingWaitMs, options)
-      if (standing.status === 'done') return standing
-      if (standing.status !== 'running') throw failureOf(standing)
+      const record = await this.fetchStatus(jobId, JOBS.standingWaitMs, options)
+      if (record.status === 'done') return record
+      if (record.status !== 'running') throw failureOf(record)
     }
   }
 
@@ -254,10 +254,10 @@ function folded(fold: DetachedFold, rows: unknown[]): unknown {
   }
 }
 
-function statusOf(standing: Standing): DetachedStatus {
-  const { jobId, name, status, startedMs, endedMs, reason, keptUntilMs, detached, partsDone } = standing
+function statusOf(record: StatusReply): DetachedStatus {
+  const { jobId, name, status, startedMs, endedMs, reason, keptUntilMs, detached, partsDone } = record
   const { output, partitions } = detached
-  const advice = adviceOf(standing)
+  const advice = adviceOf(record)
   return {
     jobId,
     name,
@@ -272,19 +272,19 @@ function statusOf(standing: Standing): DetachedStatus {
   }
 }
 
-function adviceOf(standing: Standing): string | undefined {
-  const { jobId, partsDone, detached, keptUntilMs = 0, code } = standing
-  if (!isResumable(standing)) return undefined
+function adviceOf(record: StatusReply): string | undefined {
+  const { jobId, partsDone, detached, keptUntilMs = 0, code } = record
+  if (!isResumable(record)) return undefined
   return resumeAdvice(jobId, { done: partsDone, of: detached.partitions }, { keptUntilMs, code })
 }
 
-function failureOf(standing: Standing): ShoalError {
-  const { jobId, status, reason = status, code } = standing
+function failureOf(record: StatusReply): ShoalError {
+  const { jobId, status, reason = status, code } = record
   if (status === 'cancelled' || code === undefined) {
     const text = `detached job ${jobId} was cancelled: ${reason}`
     return new ShoalError('JOB_CANCELLED', { job: jobId, reason }, text)
   }
-  const advice = adviceOf(standing)
+  const advice = adviceOf(record)
   const message = advice === undefined ? reason : `${reason}\n${advice}`
   // The log has only the code and the message of the error.
   return fromWire({ code, message, details: { job: jobId } })

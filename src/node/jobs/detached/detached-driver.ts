@@ -28,7 +28,7 @@ import {
 import { DETACHED_DRIVER } from '../../config.ts'
 import type { DetachedPorts, DetachedScheduling } from './detached-ports.ts'
 import { DetachedRecords } from './detached-records.ts'
-import { DutyRunner } from './duty-runner.ts'
+import { EffectRunner } from './duty-runner.ts'
 import { endOf, reconcileDetached, type DetachedEffect } from './reconcile-detached.ts'
 
 type JobEnd = Extract<JobChange, { type: 'job-end' }>
@@ -43,9 +43,9 @@ export class DetachedDriver {
   readonly #scheduling: DetachedScheduling
   readonly #jobs: DetachedRecords
   /** These three are by the id of the run. */
-  readonly #taken = new Set<string>()
+  readonly #adopted = new Set<string>()
   readonly #complete = new Map<string, { tasks: number; retried: number }>()
-  readonly #verdicts = new Map<string, JobEnd>()
+  readonly #pendingEnds = new Map<string, JobEnd>()
   /** Of the runs that save to S3. */
   readonly #aborters = new Map<string, () => Promise<boolean>>()
   /**
@@ -61,14 +61,14 @@ export class DetachedDriver {
   /** `#ledMs` at the last `age-results`. */
   #agedMs: number | undefined
   readonly #stopped = new AbortController()
-  readonly #runner: DutyRunner
+  readonly #runner: EffectRunner
 
   constructor(ports: DetachedPorts, scheduling: DetachedScheduling) {
     this.#ports = ports
     this.#scheduling = scheduling
     this.#jobs = new DetachedRecords(ports)
-    this.#runner = new DutyRunner(
-      { due: () => this.#duties(), perform: (duty, signal) => this.#perform(duty, signal) },
+    this.#runner = new EffectRunner(
+      { due: () => this.#dueEffects(), perform: (effect, signal) => this.#perform(effect, signal) },
       ports.log,
       this.#stopped.signal,
     )
@@ -81,14 +81,14 @@ export class DetachedDriver {
   /** Resolves when the log has the job. @throws BUSY, BAD_MESSAGE, NO_QUORUM */
   async accept(job: DetachJob['job']): Promise<JobsResult> {
     const result = await this.#ports.record({ type: 'detach', job }, { signal: this.#stopped.signal })
-    this.look()
+    this.reconcile()
     return result
   }
 
   /** Resolves when the next run has begun, so that its history does not end with the failure. */
   async resume(request: Omit<ResumeJob, 'type'>): Promise<JobsResult> {
     const result = await this.#ports.record({ type: 'resume', ...request }, { signal: this.#stopped.signal })
-    this.look()
+    this.reconcile()
     const job = this.#jobs.recordOf(request.jobId)
     if (job !== undefined) await this.#runner.attemptAt({ type: 'take-up', job })
     return result
@@ -96,10 +96,10 @@ export class DetachedDriver {
 
   /** Resolves when the log has it. @returns false when no such detached job runs or can be resumed */
   async cancel(jobId: string, reason: string): Promise<boolean> {
-    if (!this.isOurs(jobId)) return false
+    if (!this.manages(jobId)) return false
     const abortUploads = this.#aborters.get(runIdOf(this.#jobs.recordOf(jobId)!))
     await this.#recordCancellation(jobId, reason, this.#stopped.signal)
-    this.look()
+    this.reconcile()
     await this.#abort(jobId, abortUploads)
     return true
   }
@@ -117,7 +117,7 @@ export class DetachedDriver {
     const job = this.#jobs.recordOf(jobId)
     if (job === undefined) return
     const end = endOf(job, { status: 'cancelled', reason: reason.slice(0, REASON_MAX) })
-    if (job.status === 'running') this.#verdicts.set(runIdOf(job), end)
+    if (job.status === 'running') this.#pendingEnds.set(runIdOf(job), end)
     await this.#ports.record({ type: 'jobs', changes: [end] }, { signal })
   }
 
@@ -134,37 +134,37 @@ export class DetachedDriver {
     ) {
       const command = { type: 'read-shuffles', jobId: job.jobId, run: job.run ?? 0, term, ...reads } as const
       try {
-        using signal = withDeadline('logging the shuffles of a job', DETACHED_DRIVER.dutyTimeoutMs, stopped)
+        using signal = withDeadline('logging the shuffles of a job', DETACHED_DRIVER.effectTimeoutMs, stopped)
         const result = await this.#ports.record(command, { signal })
         if (!result.ok && result.error.code === 'TASK_NONDETERMINISTIC') this.#fail(runId, result.error)
-        this.look()
+        this.reconcile()
         return result.ok && this.#jobs.jobOf(runId) !== undefined
       } catch (error) {
         this.#ports.log.debug({ runId, error: toWire(error) }, 'the shuffles of a job will be logged again')
-        await sleep(DETACHED_DRIVER.againMs, { signal: stopped }).catch(() => {})
+        await sleep(DETACHED_DRIVER.retryMs, { signal: stopped }).catch(() => {})
       }
     }
     return false
   }
 
   /** The client has read the whole result. */
-  async taken(jobId: string): Promise<void> {
+  async resultFetched(jobId: string): Promise<void> {
     const changes: JobChange[] = [{ type: 'result-gone', jobId, taken: true }]
     await this.#ports.record({ type: 'jobs', changes }, { signal: this.#stopped.signal })
-    this.look()
+    this.reconcile()
   }
 
   /** True when the job is detached, and runs or can be resumed. */
-  isOurs(jobId: string): boolean {
+  manages(jobId: string): boolean {
     const job = this.#jobs.recordOf(jobId)
     return job !== undefined && (job.status === 'running' || isResumable(job))
   }
 
   /** The scheduler has finished the run: all parts are durable. */
-  completed(runId: string, figures: { tasks: number; retried: number }): void {
-    if (!this.#taken.has(runId)) return
-    this.#complete.set(runId, figures)
-    this.look()
+  completed(runId: string, totals: { tasks: number; retried: number }): void {
+    if (!this.#adopted.has(runId)) return
+    this.#complete.set(runId, totals)
+    this.reconcile()
   }
 
   /** The scheduler has failed the run. It notices a changed map output only after tasks may have read it. */
@@ -179,11 +179,11 @@ export class DetachedDriver {
     more: Pick<JobEnd, 'tasks' | 'hasMixedParts'> = {},
   ): void {
     const job = this.#jobs.jobOf(runId)
-    if (job === undefined || this.#verdicts.has(runId)) return
+    if (job === undefined || this.#pendingEnds.has(runId)) return
     const reason = message.replaceAll(runId, job.jobId).slice(0, REASON_MAX)
     const status = code === 'JOB_CANCELLED' ? 'cancelled' : 'failed'
-    this.#verdicts.set(runId, endOf(job, { status, reason, code, ...more }))
-    this.look()
+    this.#pendingEnds.set(runId, endOf(job, { status, reason, code, ...more }))
+    this.reconcile()
   }
 
   /** A file of the mesh became visible. It may be a part of a detached job. */
@@ -197,9 +197,9 @@ export class DetachedDriver {
    * Counts durable parts as done, whoever wrote them. Called before their tasks would run again, as their executor
    * may have died before its report.
    */
-  countParts(runIds: Iterable<string> = this.#taken): void {
+  countParts(runIds: Iterable<string> = this.#adopted): void {
     for (const runId of runIds) {
-      const job = this.#taken.has(runId) ? this.#jobs.jobOf(runId) : undefined
+      const job = this.#adopted.has(runId) ? this.#jobs.jobOf(runId) : undefined
       if (job !== undefined) this.#scheduling.accept(runId, this.#jobs.partsOf(job))
     }
   }
@@ -218,53 +218,53 @@ export class DetachedDriver {
       this.#renewedMs = nowMs
       this.#scheduling.renew(this.#jobs.running().map(runIdOf))
     }
-    this.look()
+    this.reconcile()
   }
 
   /** Begins every duty that is not under way yet. */
-  look(): void {
-    this.#runner.look()
+  reconcile(): void {
+    this.#runner.startDue()
   }
 
-  #duties(): DetachedEffect[] {
+  #dueEffects(): DetachedEffect[] {
     const jobs = this.#ports.jobs().filter(({ detached }) => detached !== undefined)
     const directories = this.#ports.list(DETACHED_ROOT) ?? []
-    if (jobs.length === 0 && directories.length === 0 && this.#taken.size === 0) return []
+    if (jobs.length === 0 && directories.length === 0 && this.#adopted.size === 0) return []
     return reconcileDetached({
       nowMs: this.#ports.epochMs(),
       ledMs: this.#ledMs,
       sinceAgedMs: this.#agedMs === undefined ? undefined : this.#ledMs - this.#agedMs,
       jobs,
-      taken: this.#taken,
+      adopted: this.#adopted,
       complete: this.#complete,
-      verdicts: this.#verdicts,
+      pendingEnds: this.#pendingEnds,
       directories,
       hasParts: job => this.#ports.exists(partsDirectory(job)),
       orphanMs: DETACHED_DRIVER.orphanMs,
     })
   }
 
-  async #perform(duty: DetachedEffect, signal: StallTimeout): Promise<void> {
-    switch (duty.type) {
+  async #perform(effect: DetachedEffect, signal: StallTimeout): Promise<void> {
+    switch (effect.type) {
       case 'take-up':
-        await this.#takeUp(duty.job, signal)
+        await this.#adopt(effect.job, signal)
         break
       case 'commit':
-        await this.#commit(duty, signal)
+        await this.#commit(effect, signal)
         break
       case 'end':
         // Before the end is known, or it could abort the uploads of the next save to that path.
-        if (duty.end.status === 'failed' && this.#aborters.size > 0)
-          await this.#abort(duty.end.jobId, this.#aborters.get(runIdOf(duty.end)))
-        await this.#ports.record({ type: 'jobs', changes: [duty.end] }, { signal })
-        this.#verdicts.delete(runIdOf(duty.end))
+        if (effect.end.status === 'failed' && this.#aborters.size > 0)
+          await this.#abort(effect.end.jobId, this.#aborters.get(runIdOf(effect.end)))
+        await this.#ports.record({ type: 'jobs', changes: [effect.end] }, { signal })
+        this.#pendingEnds.delete(runIdOf(effect.end))
         break
       case 'let-go':
-        this.#letGo(duty.runId)
+        this.#release(effect.runId)
         break
       case 'release':
         // A cancellation, unlike `result-gone`, also ends a run that has begun meanwhile.
-        await this.#recordCancellation(duty.jobId, 'its parts were removed', signal)
+        await this.#recordCancellation(effect.jobId, 'its parts were removed', signal)
         break
       case 'age':
         await this.#ports.record({ type: 'age-results' }, { signal })
@@ -272,29 +272,29 @@ export class DetachedDriver {
         break
       case 'expire':
         await this.#ports.record(
-          { type: 'jobs', changes: [{ type: 'result-gone', jobId: duty.jobId, taken: false }] },
+          { type: 'jobs', changes: [{ type: 'result-gone', jobId: effect.jobId, taken: false }] },
           { signal },
         )
         break
       case 'remove':
         // A leader that was replaced without noticing may have seen a directory, but not its job.
         await this.#ports.readBarrier({ signal })
-        if (this.#runner.isDue(duty)) await this.#ports.remove(duty.directory, { signal })
+        if (this.#runner.isDue(effect)) await this.#ports.remove(effect.directory, { signal })
         break
     }
   }
 
-  #letGo(runId: string): void {
+  #release(runId: string): void {
     this.#aborters.delete(runId)
     this.#complete.delete(runId)
-    this.#verdicts.delete(runId)
-    if (!this.#taken.delete(runId)) return
+    this.#pendingEnds.delete(runId)
+    if (!this.#adopted.delete(runId)) return
     const job = this.#jobs.recordOf(jobIdOf(runId))
     const { code = 'JOB_CANCELLED', reason: message = 'a new run takes its place' } = job ?? {}
-    this.#scheduling.letGo(runId, job?.status === 'done' ? undefined : { code, message, details: {} })
+    this.#scheduling.release(runId, job?.status === 'done' ? undefined : { code, message, details: {} })
   }
 
-  async #takeUp(job: JobRecord, signal: StallTimeout): Promise<void> {
+  async #adopt(job: JobRecord, signal: StallTimeout): Promise<void> {
     const { jobId } = job
     const runId = runIdOf(job)
     let plan: Uint8Array
@@ -310,22 +310,22 @@ export class DetachedDriver {
     }
     // The job was cancelled meanwhile, or this peer leads no more.
     if (signal.aborted || this.#jobs.jobOf(runId) === undefined) return
-    this.#taken.add(runId)
+    this.#adopted.add(runId)
     const done = this.#jobs.partsOf(job)
     this.#ports.log.info({ jobId, name: job.name, parts: done.length }, 'scheduling a detached job')
     try {
-      this.#scheduling.takeUp(job, plan, done)
+      this.#scheduling.adopt(job, plan, done)
     } catch (error) {
       this.#fail(runId, toWire(error))
     }
   }
 
   /** Makes the output visible by one log entry. When the entry is repeated, the first one counts. */
-  async #commit(duty: Extract<DetachedEffect, { type: 'commit' }>, signal: AbortSignal): Promise<void> {
-    const { type: _, job, ...figures } = duty
+  async #commit(effect: Extract<DetachedEffect, { type: 'commit' }>, signal: AbortSignal): Promise<void> {
+    const { type: _, job, ...totals } = effect
     const { jobId, detached } = job
     const runId = runIdOf(job)
-    const done = endOf(job, { status: 'done', ...figures })
+    const done = endOf(job, { status: 'done', ...totals })
     if (detached?.output.kind !== 'files') return
     const { path, overwrite, merge } = detached.output
     const gathered = { directory: partsDirectory(job), files: detached.partitions }
@@ -334,7 +334,7 @@ export class DetachedDriver {
       { path, winner: jobId, gathered, overwrite, marker, ...(merge && { merge }) },
       { signal },
     )
-    if (refusal === undefined) this.#verdicts.set(runId, done)
+    if (refusal === undefined) this.#pendingEnds.set(runId, done)
     else this.#fail(runId, refusal)
   }
 }

@@ -34,10 +34,10 @@ export interface DetachedPorts {
 
 /** What `DetachedDriver` has the leader of jobs do. The scheduler knows each run as a job of its own, by `runIdOf`. */
 export interface DetachedScheduling {
-  takeUp(job: JobRecord, planBytes: Uint8Array, done: readonly number[]): void
+  adopt(job: JobRecord, planBytes: Uint8Array, done: readonly number[]): void
   accept(runId: string, partitions: readonly number[]): void
   /** @param error absent when the job is done */
-  letGo(runId: string, error?: WireError): void
+  release(runId: string, error?: WireError): void
   /** Renews the leases of these jobs' sessions, which have no client. */
   renew(runIds: readonly string[]): void
 }

@@ -6,7 +6,7 @@ import type { MeshLog } from '../../log/mesh-log.ts'
  * Answers requests for the state of detached jobs. Any peer can, from its own copy of the log, once that is as new as
  * the request.
  */
-export function answerDetached(parts: {
+export function serveDetachedStatus(parts: {
   transport: Pick<Transport, 'handle'>
   meshLog: Pick<MeshLog, 'state' | 'readBarrier' | 'onApplied' | 'onRestored'>
 }): void {
@@ -25,18 +25,18 @@ export function answerDetached(parts: {
   const ended = async (jobId: string, waitMs: number, signal: AbortSignal): Promise<void> => {
     const over = new AbortController()
     const change = Promise.withResolvers<void>()
-    const look = (): void => {
+    const check = (): void => {
       if (state.jobs.get(jobId)?.status !== 'running') change.resolve()
     }
-    waiting.add(look)
+    waiting.add(check)
     try {
-      look()
+      check()
       await Promise.race([
         change.promise,
         sleep(waitMs, { signal: AbortSignal.any([signal, over.signal]) }).catch(() => undefined),
       ])
     } finally {
-      waiting.delete(look)
+      waiting.delete(check)
       over.abort()
     }
   }

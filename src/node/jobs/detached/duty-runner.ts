@@ -5,16 +5,16 @@ import type { DetachedEffect } from './reconcile-detached.ts'
 
 interface Work {
   due(): DetachedEffect[]
-  perform(duty: DetachedEffect, signal: StallTimeout): Promise<void>
+  perform(effect: DetachedEffect, signal: StallTimeout): Promise<void>
 }
 
 /** Performs the duties of detached jobs: each with a timeout, never twice at once, and again for as long as it is due. */
-export class DutyRunner {
+export class EffectRunner {
   readonly #work: Work
   readonly #log: Logger
   readonly #stopped: AbortSignal
   /** Duties under way, by the job or directory that they are for. */
-  readonly #busy = new Map<string, Promise<void>>()
+  readonly #inFlight = new Map<string, Promise<void>>()
 
   constructor(work: Work, log: Logger, stopped: AbortSignal) {
     this.#work = work
@@ -23,67 +23,67 @@ export class DutyRunner {
   }
 
   /** Begins every duty that is not under way yet. */
-  look(): void {
+  startDue(): void {
     if (this.#stopped.aborted) return
-    for (const duty of this.#work.due()) void this.#begin(duty)
+    for (const effect of this.#work.due()) void this.#begin(effect)
   }
 
-  isDue(duty: DetachedEffect): boolean {
-    return this.#work.due().some(due => nameOf(due) === nameOf(duty))
+  isDue(effect: DetachedEffect): boolean {
+    return this.#work.due().some(due => nameOf(due) === nameOf(effect))
   }
 
   /** Resolves when the current attempt at it is over. Undefined when there is none. */
-  attemptAt(duty: DetachedEffect): Promise<void> | undefined {
-    return this.#busy.get(nameOf(duty))
+  attemptAt(effect: DetachedEffect): Promise<void> | undefined {
+    return this.#inFlight.get(nameOf(effect))
   }
 
-  async #begin(duty: DetachedEffect): Promise<void> {
-    const key = nameOf(duty)
-    if (this.#busy.has(key)) return
+  async #begin(effect: DetachedEffect): Promise<void> {
+    const key = nameOf(effect)
+    if (this.#inFlight.has(key)) return
     const tried = Promise.withResolvers<void>()
-    this.#busy.set(key, tried.promise)
+    this.#inFlight.set(key, tried.promise)
     const stopped = this.#stopped
     try {
       using signal = withStallTimeout(
-        `${duty.type} of a detached job`,
-        DETACHED_DRIVER.dutyTimeoutMs,
+        `${effect.type} of a detached job`,
+        DETACHED_DRIVER.effectTimeoutMs,
         stopped,
       )
-      await this.#work.perform(duty, signal)
-      if (duty.type === 'expire') {
-        this.look()
+      await this.#work.perform(effect, signal)
+      if (effect.type === 'expire') {
+        this.startDue()
         // Log time may lag behind the wall clock, so the log may find the result too young. Then this is tried again, at
         // long intervals.
-        await sleep(DETACHED_DRIVER.expireAgainMs, { signal: stopped })
+        await sleep(DETACHED_DRIVER.expireRetryMs, { signal: stopped })
       }
     } catch (error) {
       if (stopped.aborted) return
       this.#log.debug({ duty: key, error: toWire(error) }, 'will be tried again')
       // A quorum, or a holder, takes a moment to come back.
-      await sleep(DETACHED_DRIVER.againMs, { signal: stopped }).catch(() => {})
+      await sleep(DETACHED_DRIVER.retryMs, { signal: stopped }).catch(() => {})
     } finally {
-      this.#busy.delete(key)
+      this.#inFlight.delete(key)
       tried.resolve()
     }
-    this.look()
+    this.startDue()
   }
 }
 
-function nameOf(duty: DetachedEffect): string {
-  switch (duty.type) {
+function nameOf(effect: DetachedEffect): string {
+  switch (effect.type) {
     case 'take-up':
     case 'commit':
-      return `${duty.type} ${runIdOf(duty.job)}`
+      return `${effect.type} ${runIdOf(effect.job)}`
     case 'end':
-      return `end ${duty.end.jobId}`
+      return `end ${effect.end.jobId}`
     case 'let-go':
-      return `let-go ${duty.runId}`
+      return `let-go ${effect.runId}`
     case 'release':
     case 'expire':
-      return `${duty.type} ${duty.jobId}`
+      return `${effect.type} ${effect.jobId}`
     case 'age':
       return 'age'
     case 'remove':
-      return `remove ${duty.directory}`
+      return `remove ${effect.directory}`
   }
 }

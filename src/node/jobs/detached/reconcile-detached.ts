@@ -21,11 +21,11 @@ export interface DetachedView {
   /** The records of all detached jobs in the replicated state. */
   jobs: readonly JobRecord[]
   /** Runs whose plan the scheduler of this leader has. These three are by `runIdOf`. */
-  taken: ReadonlySet<string>
+  adopted: ReadonlySet<string>
   /** Those of them that have all parts, with the number of their tasks. */
   complete: ReadonlyMap<string, { tasks: number; retried: number }>
   /** Ends of runs that this leader has decided on, and that are not in the log yet. */
-  verdicts: ReadonlyMap<string, JobEnd>
+  pendingEnds: ReadonlyMap<string, JobEnd>
   /** The directories below `/.jobs`. */
   directories: readonly { name: string; modifiedMs: number }[]
   /** True while the job's directory of parts exists. */
@@ -55,10 +55,10 @@ export type DetachedEffect =
  * leader began a duty or how far it came. Pure.
  */
 export function reconcileDetached(view: DetachedView): DetachedEffect[] {
-  const duties: DetachedEffect[] = []
+  const effects: DetachedEffect[] = []
   const current = new Set(view.jobs.filter(({ status }) => status === 'running').map(runIdOf))
-  for (const runId of new Set([...view.taken, ...view.verdicts.keys()]))
-    if (!current.has(runId)) duties.push({ type: 'let-go', runId })
+  for (const runId of new Set([...view.adopted, ...view.pendingEnds.keys()]))
+    if (!current.has(runId)) effects.push({ type: 'let-go', runId })
   const claimed = new Set<string>()
   const known = new Set<string>()
   for (const job of view.jobs) {
@@ -68,24 +68,24 @@ export function reconcileDetached(view: DetachedView): DetachedEffect[] {
     known.add(directory)
     if (status === 'running') {
       claimed.add(directory)
-      duties.push(...dutiesOf(job, view))
+      effects.push(...effectsOf(job, view))
       continue
     }
     if (keptUntilMs === undefined) continue
     claimed.add(directory)
-    if (isResumable(job) && !view.hasParts(job)) duties.push({ type: 'release', jobId })
+    if (isResumable(job) && !view.hasParts(job)) effects.push({ type: 'release', jobId })
     // Until this leader has aged the results, the deadline may include time in which the mesh was down.
     const isReliable = view.sinceAgedMs !== undefined || view.ledMs >= ttlOf(job)
-    if (isReliable && keptUntilMs <= view.nowMs) duties.push({ type: 'expire', jobId })
+    if (isReliable && keptUntilMs <= view.nowMs) effects.push({ type: 'expire', jobId })
   }
-  if (view.jobs.some(job => needsAging(job, view))) duties.push({ type: 'age' })
+  if (view.jobs.some(job => needsAging(job, view))) effects.push({ type: 'age' })
   for (const { name, modifiedMs } of view.directories) {
     const directory = `${DETACHED_ROOT}/${name}`
     if (claimed.has(directory)) continue
     if (known.has(directory) || modifiedMs + view.orphanMs <= view.nowMs)
-      duties.push({ type: 'remove', directory })
+      effects.push({ type: 'remove', directory })
   }
-  return duties
+  return effects
 }
 
 /** 0 for a job that keeps nothing after its end. */
@@ -101,25 +101,25 @@ function needsAging(job: JobRecord, { sinceAgedMs }: DetachedView): boolean {
   return (sinceAgedMs ?? Infinity) >= Math.max(ageEveryMinMs, ttlOf(job) / agingsPerTtl)
 }
 
-function dutiesOf(job: JobRecord, view: DetachedView): DetachedEffect[] {
+function effectsOf(job: JobRecord, view: DetachedView): DetachedEffect[] {
   const { detached } = job
   const runId = runIdOf(job)
-  const verdict = view.verdicts.get(runId)
-  if (verdict !== undefined) return [{ type: 'end', end: verdict }]
-  const figures = view.complete.get(runId)
+  const pendingEnd = view.pendingEnds.get(runId)
+  if (pendingEnd !== undefined) return [{ type: 'end', end: pendingEnd }]
+  const totals = view.complete.get(runId)
   const saves = detached?.output.kind === 'files'
   if (!view.hasParts(job)) {
     // The parts become the output all at once. That they are gone means that an earlier leader made them the output,
     // and died before it said so.
-    if (saves) return [{ type: 'commit', job, ...figures }]
+    if (saves) return [{ type: 'commit', job, ...totals }]
     const reason = 'its parts were removed while it ran'
     return [{ type: 'end', end: endOf(job, { status: 'failed', reason, code: 'NOT_FOUND' }) }]
   }
-  if (figures !== undefined) {
-    if (saves) return [{ type: 'commit', job, ...figures }]
-    return [{ type: 'end', end: endOf(job, { status: 'done', ...figures }) }]
+  if (totals !== undefined) {
+    if (saves) return [{ type: 'commit', job, ...totals }]
+    return [{ type: 'end', end: endOf(job, { status: 'done', ...totals }) }]
   }
-  return view.taken.has(runId) ? [] : [{ type: 'take-up', job }]
+  return view.adopted.has(runId) ? [] : [{ type: 'take-up', job }]
 }
 
 /** The end of the job's current run. That of a first run has no number, so peers of 0.2.0 can apply it. */

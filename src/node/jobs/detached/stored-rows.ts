@@ -1,6 +1,6 @@
 import { bodyOf, type AbortOptions } from '../../../base/index.ts'
 import { isMovable, ROWS, type ParallelizeNode, type Slice, type StoredBlock } from '../../../rdd/client.ts'
-import { persistently } from '../../access/persistently.ts'
+import { withFailover } from '../../access/persistently.ts'
 import { DETACHED_CLIENT } from '../../config.ts'
 import type { FileSystem } from '../../files/file-system.ts'
 
@@ -24,10 +24,10 @@ export async function withStoredRows(
       overwrite: true,
       signal,
     } as const
-    await persistently(() => files.put(path, bodyOf(...chunks), options), {
+    await withFailover(() => files.put(path, bodyOf(...chunks), options), {
       signal,
       triesMax: DETACHED_CLIENT.triesMax,
-      orAfter: 'UNKNOWN_OUTCOME',
+      alsoRetryOn: 'UNKNOWN_OUTCOME',
     })
     const { partitions } = await files.locate(path, { signal })
     for (const { blockId, bytes } of partitions) blocks.push({ blockId, bytes })
@@ -52,16 +52,16 @@ export async function withStoredRows(
 /** The slices one after the other, cut every `ROWS.fileBytes`. */
 function inFiles(slices: readonly Uint8Array[]): Uint8Array[][] {
   const files: Uint8Array[][] = []
-  let roomBytes = 0
+  let freeBytes = 0
   for (let rest of slices) {
     while (rest.byteLength > 0) {
-      if (roomBytes === 0) {
+      if (freeBytes === 0) {
         files.push([])
-        roomBytes = ROWS.fileBytes
+        freeBytes = ROWS.fileBytes
       }
-      const chunk = rest.subarray(0, roomBytes)
+      const chunk = rest.subarray(0, freeBytes)
       files.at(-1)!.push(chunk)
-      roomBytes -= chunk.byteLength
+      freeBytes -= chunk.byteLength
       rest = rest.subarray(chunk.byteLength)
     }
   }

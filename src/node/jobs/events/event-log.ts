@@ -23,7 +23,7 @@ interface OpenJob {
   /** True when the job outlived a write. Then it gets a file of its own. */
   isLong: boolean
   /** It may go on after its end, so all its events belong in a file of its own. */
-  isApart?: true
+  needsOwnFile?: true
 }
 
 interface StoredFile {
@@ -33,9 +33,9 @@ interface StoredFile {
 /** Prefix of files that short jobs share. No job id contains a dot. */
 const SHARED = 'short.'
 const LINES = '.jsonl'
-const PACKED = '.jsonl.zst'
+const COMPRESSED = '.jsonl.zst'
 /** Each piece costs a turn of the event loop, and the default of 16 KiB makes hundreds. */
-const UNPACKED_BYTES = 1024 * 1024
+const DECOMPRESS_CHUNK_BYTES = 1024 * 1024
 const compress = promisify(zstdCompress)
 const decompress = promisify(zstdDecompress)
 
@@ -78,13 +78,13 @@ export class EventLog implements AsyncDisposable {
     await mkdir(this.#directory, { recursive: true })
     const found: { name: string; bytes: number; mtimeMs: number }[] = []
     for (const name of await readdir(this.#directory)) {
-      if (!name.endsWith(LINES) && !name.endsWith(PACKED)) continue
+      if (!name.endsWith(LINES) && !name.endsWith(COMPRESSED)) continue
       const { size, mtimeMs } = await stat(join(this.#directory, name))
       found.push({ name, bytes: size, mtimeMs })
     }
     found.sort((a, b) => a.mtimeMs - b.mtimeMs)
     for (const { name, bytes } of found) this.#files.set(name, { bytes })
-    await this.#forgetOldest()
+    await this.#enforceRetention()
   }
 
   /** Adds events of one or more jobs, in order. Returns before they are written. */
@@ -102,8 +102,8 @@ export class EventLog implements AsyncDisposable {
   }
 
   /** Call before the first event of a job that may be resumed. */
-  keepApart(jobId: string): void {
-    this.#opened(jobId).isApart = true
+  useOwnFile(jobId: string): void {
+    this.#opened(jobId).needsOwnFile = true
   }
 
   #opened(jobId: string): OpenJob {
@@ -177,7 +177,7 @@ export class EventLog implements AsyncDisposable {
   }
 
   /** This peer leads no more. Another leader writes the further events of these jobs. */
-  letGo(): void {
+  releaseJobs(): void {
     for (const job of this.#open.values()) job.isLed = false
     void this.flush()
   }
@@ -192,7 +192,7 @@ export class EventLog implements AsyncDisposable {
       }
       try {
         while (job.written < job.events.length) await this.#writeSome(jobId, job)
-        if (job.ended) await this.#pack(jobId)
+        if (job.ended) await this.#compress(jobId)
         this.#failing = false
       } catch (error) {
         this.#warn(error)
@@ -205,12 +205,12 @@ export class EventLog implements AsyncDisposable {
         job.written -= surplus
       }
     }
-    await this.#forgetOldest()
+    await this.#enforceRetention()
   }
 
-  #mayShareFile(jobId: string, { written, events, isApart }: OpenJob): boolean {
+  #mayShareFile(jobId: string, { written, events, needsOwnFile }: OpenJob): boolean {
     const isShort = written === 0 && events.length <= EVENT_LOG.shortEventsMax
-    return isShort && !isApart && !this.#files.has(fileName(jobId) + LINES)
+    return isShort && !needsOwnFile && !this.#files.has(fileName(jobId) + LINES)
   }
 
   async #writeShort(): Promise<void> {
@@ -264,22 +264,23 @@ export class EventLog implements AsyncDisposable {
     this.#files.set(name, { bytes })
   }
 
-  async #pack(jobId: string): Promise<void> {
+  async #compress(jobId: string): Promise<void> {
     const name = fileName(jobId)
     const lines = this.#files.get(name + LINES)
     // A job whose file was packed before is led here again. This is rare, and readers take both files.
-    if (lines === undefined || lines.bytes < EVENT_LOG.packBytesMin || this.#files.has(name + PACKED)) return
+    if (lines === undefined || lines.bytes < EVENT_LOG.compressBytesMin || this.#files.has(name + COMPRESSED))
+      return
     const from = join(this.#directory, name + LINES)
-    const to = join(this.#directory, name + PACKED)
-    const packed = await compress(await readFile(from))
-    await writeFile(`${to}.new`, packed)
+    const to = join(this.#directory, name + COMPRESSED)
+    const compressed = await compress(await readFile(from))
+    await writeFile(`${to}.new`, compressed)
     await rename(`${to}.new`, to)
     await rm(from)
     this.#files.delete(name + LINES)
-    this.#count(name + PACKED, packed.byteLength)
+    this.#count(name + COMPRESSED, compressed.byteLength)
   }
 
-  async #forgetOldest(): Promise<void> {
+  async #enforceRetention(): Promise<void> {
     let bytes = 0
     for (const file of this.#files.values()) bytes += file.bytes
     for (const [name, file] of this.#files) {
@@ -302,13 +303,17 @@ export class EventLog implements AsyncDisposable {
   ): Promise<{ lines: string[]; more: boolean }> {
     const mine = `"jobId":${JSON.stringify(jobId)},`
     const lines: string[] = []
-    const files = [fileName(jobId) + PACKED, fileName(jobId) + LINES].filter(name => this.#files.has(name))
+    const files = [fileName(jobId) + COMPRESSED, fileName(jobId) + LINES].filter(name =>
+      this.#files.has(name),
+    )
     // A job that runs, or has a file of its own, has no events in shared files.
     const mayBeShort = files.length === 0 && !this.#open.has(jobId)
     const shared = [...this.#files.keys()].filter(name => name.startsWith(SHARED)).sort()
     for (const name of mayBeShort ? shared : files) {
       const bytes = await readFile(join(this.#directory, name))
-      const all = name.endsWith(PACKED) ? await decompress(bytes, { chunkSize: UNPACKED_BYTES }) : bytes
+      const all = name.endsWith(COMPRESSED)
+        ? await decompress(bytes, { chunkSize: DECOMPRESS_CHUNK_BYTES })
+        : bytes
       const start = mayBeShort || after === undefined ? 0 : startAfter(all, after)
       const end = mayBeShort ? all.length : lineEnd(all, start + bytesMax)
       const text = all.toString('utf8', start, end)
@@ -380,7 +385,7 @@ function cut(lines: readonly string[], bytesMax: number): { text: string; more: 
 }
 
 /** Answers requests for events of jobs that this peer leads or has led, or of which it has replicas. */
-export function answerEvents(parts: {
+export function serveJobEvents(parts: {
   transport: Transport
   events: EventLog
   replicas: EventLog

@@ -44,7 +44,7 @@ export async function* followJobEvents(
   options: JobEventsOptions = {},
 ): AsyncGenerator<JobEvent, void, undefined> {
   let after: EventCursor | undefined
-  const news = function* (events: readonly JobEvent[]): Generator<JobEvent, boolean, undefined> {
+  const emit = function* (events: readonly JobEvent[]): Generator<JobEvent, boolean, undefined> {
     for (const event of events) {
       after = { term: event.term, seq: event.seq }
       yield event
@@ -54,21 +54,21 @@ export async function* followJobEvents(
   for (;;) {
     const { events, leader } = await gather(access, jobId, after, options)
     if (events.length === 0 && after === undefined) await requireListed(access, jobId, options)
-    if ((yield* news(events)) || options.follow !== true) return
+    if ((yield* emit(events)) || options.follow !== true) return
     let from = leader
     while (from !== undefined) {
-      const said = await ask(access, from, jobId, after, { ...options, waitMs: JOB_EVENTS.waitMaxMs })
-      if (yield* news(said?.events ?? [])) return
+      const reply = await ask(access, from, jobId, after, { ...options, waitMs: JOB_EVENTS.waitMaxMs })
+      if (yield* emit(reply?.events ?? [])) return
       // A peer that leads no more, or does not answer, has no later events. The next round asks all peers again.
-      if (said?.leads === undefined) from = undefined
-      else if (said.events.length === 0 && !(await isRunning(access, jobId, options))) {
-        yield* news((await gather(access, jobId, after, options)).events)
+      if (reply?.leads === undefined) from = undefined
+      else if (reply.events.length === 0 && !(await isRunning(access, jobId, options))) {
+        yield* emit((await gather(access, jobId, after, options)).events)
         return
       }
     }
     await sleep(EVENT_READER.pauseMs, options)
     if (!(await isRunning(access, jobId, options))) {
-      yield* news((await gather(access, jobId, after, options)).events)
+      yield* emit((await gather(access, jobId, after, options)).events)
       return
     }
   }
@@ -146,7 +146,7 @@ async function ask(
       }
       const reply = await access.callPeer(asPeerId(peer), jobEvents, head, options)
       const bytes = await collect(reply.body, JOB_EVENTS.takenBytesMax)
-      const some = await parseInTurns(Buffer.from(bytes))
+      const some = await parseIncrementally(Buffer.from(bytes))
       events.push(...some)
       const last = some.at(-1)
       if (!reply.head.more || last === undefined) return { events, leads: reply.head.leads }
@@ -160,7 +160,7 @@ async function ask(
 }
 
 /** A peer that serves the page reads events on its main thread, and gossip must get its turns. */
-export async function parseInTurns(lines: Buffer): Promise<JobEvent[]> {
+export async function parseIncrementally(lines: Buffer): Promise<JobEvent[]> {
   const events: JobEvent[] = []
   for (let start = 0; start < lines.length;) {
     if (start > 0) await setImmediate()

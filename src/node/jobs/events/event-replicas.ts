@@ -2,7 +2,7 @@ import { bodyOf, collect, toWire, type Logger, type PeerId, type Transport } fro
 import { JOB_EVENTS, replicateEvents, type JobEvent } from '../../../rdd/index.ts'
 import { EVENT_LOG, EVENT_REPLICAS } from '../../config.ts'
 import type { EventLog } from './event-log.ts'
-import { parseInTurns } from './event-reader.ts'
+import { parseIncrementally } from './event-reader.ts'
 
 interface EventReplicatorParts {
   transport: Pick<Transport, 'call'>
@@ -91,17 +91,17 @@ export function storeReplicatedEvents(parts: {
   const { transport, replicas, isDetached } = parts
   let last = { term: -1, batch: -1 }
   transport.handle(replicateEvents, async ({ head, body }) => {
-    const events = await parseInTurns(Buffer.from(await collect(body, JOB_EVENTS.takenBytesMax)))
+    const events = await parseIncrementally(Buffer.from(await collect(body, JOB_EVENTS.takenBytesMax)))
     // A batch whose sender gave up may arrive after the next one. Files must stay sorted, as readers bisect them.
     if ((head.term - last.term || head.batch - last.batch) <= 0) return {}
     last = head
     for (const jobId of new Set(events.map(event => event.jobId)))
-      if (isDetached(jobId)) replicas.keepApart(jobId)
+      if (isDetached(jobId)) replicas.useOwnFile(jobId)
     replicas.append(events)
     return {}
   })
   // The end of a job may go to other peers, and its events would stay in memory here.
-  const timer = setInterval(() => replicas.letGo(), EVENT_REPLICAS.releaseEveryMs).unref()
+  const timer = setInterval(() => replicas.releaseJobs(), EVENT_REPLICAS.releaseEveryMs).unref()
   return {
     [Symbol.dispose]: () => {
       clearInterval(timer)

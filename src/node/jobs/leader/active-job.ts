@@ -16,7 +16,7 @@ import type { DetachedDriver } from '../detached/detached-driver.ts'
 import { decryptVariables } from '../encrypted-variables.ts'
 import type { EarlierProgress, RepeatedWork } from '../repeated-work.ts'
 import { AttachedListener, detachedListener, type JobListener } from './job-listener.ts'
-import { jobSpec, type InputPlaces, type JobIdentity } from './job-spec.ts'
+import { jobSpec, type InputLocations, type JobIdentity } from './job-spec.ts'
 import { SentLocations } from './sent-locations.ts'
 
 export interface Submission extends JobIdentity, Partial<QueryReport> {
@@ -50,7 +50,7 @@ export interface ActiveJob extends Partial<QueryReport> {
   resumedMs?: number | undefined
 }
 
-export interface ActiveJobsPorts extends Pick<InputPlaces, 'holdersOf'> {
+export interface ActiveJobsPorts extends Pick<InputLocations, 'holdersOf'> {
   transport: Transport
   term: number
   deliver: Deliver
@@ -60,10 +60,10 @@ export interface ActiveJobsPorts extends Pick<InputPlaces, 'holdersOf'> {
 
 /** The jobs that the scheduler has. Each gets its listener, attached or detached, when it is added. */
 export class ActiveJobs {
-  readonly #ports: ActiveJobsPorts & InputPlaces & { record(change: JobChange): void }
+  readonly #ports: ActiveJobsPorts & InputLocations & { record(change: JobChange): void }
   readonly #jobs = new Map<string, ActiveJob>()
 
-  constructor(ports: ActiveJobsPorts & InputPlaces & { record(change: JobChange): void }) {
+  constructor(ports: ActiveJobsPorts & InputLocations & { record(change: JobChange): void }) {
     this.#ports = ports
   }
 

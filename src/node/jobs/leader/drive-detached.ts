@@ -18,11 +18,11 @@ interface Leader {
 export function driveDetached(ports: DetachedPorts, leader: Leader): DetachedDriver {
   const inherited = new Set(ports.jobs().flatMap(job => (job.status === 'running' ? [runIdOf(job)] : [])))
   const driver: DetachedDriver = new DetachedDriver(ports, {
-    takeUp: (record, planBytes, done) => {
+    adopt: (record, planBytes, done) => {
       const job = leader.jobs.addDetached(record, planBytes, done, driver)
       driver.onFailure(job.spec.jobId, uploadsAborterOf(job.plan))
       leader.history.begin(record, ports.jobs())
-      leader.ports.events.keepApart?.(record.jobId)
+      leader.ports.events.useOwnFile?.(record.jobId)
       const hasBegun =
         done.length > 0 || record.run !== undefined || record.startedMs < (leader.ports.former?.heardMs ?? 0)
       leader.events.announce(job, hasBegun)
@@ -30,7 +30,7 @@ export function driveDetached(ports: DetachedPorts, leader: Leader): DetachedDri
     },
     accept: (jobId, partitions) =>
       leader.step([{ type: 'result-accepted', jobId, partitions: [...partitions] }]),
-    letGo: (jobId, error) => {
+    release: (jobId, error) => {
       if (ports.jobs().some(job => job.jobId === jobIdOf(jobId) && job.status === 'running'))
         leader.history.supersede(jobId)
       leader.step([

@@ -40,11 +40,11 @@ export class ExecutorRegistry {
   readonly #ports: ExecutorRegistryPorts
   /** Each with the newest version of the mesh that it knows. */
   readonly #executors = new Map<string, number>()
-  readonly #asking = new Set<string>()
+  readonly #registering = new Set<string>()
   readonly #begun = Promise.withResolvers<void>()
   /** True when each executor that was asked at the start of the term has replied or timed out. */
-  #hasHeard = false
-  readonly #heard = Promise.withResolvers<void>()
+  #hasInventories = false
+  readonly #inventories = Promise.withResolvers<void>()
   #isStopped = false
 
   constructor(ports: ExecutorRegistryPorts) {
@@ -53,10 +53,10 @@ export class ExecutorRegistry {
 
   /** Asks all executors for their inventory, and merges answers as they come. */
   start(onBegun: () => void): void {
-    const answers = this.askNew()
+    const answers = this.refresh()
     void answers.then(() => {
-      this.#hasHeard = true
-      this.#heard.resolve()
+      this.#hasInventories = true
+      this.#inventories.resolve()
     })
     void Promise.race([answers, sleep(JOB_LEADER.inventoryWaitMs)]).then(() => {
       this.#begun.resolve()
@@ -67,7 +67,7 @@ export class ExecutorRegistry {
   stop(): void {
     this.#isStopped = true
     this.#begun.resolve()
-    this.#heard.resolve()
+    this.#inventories.resolve()
   }
 
   /**
@@ -78,8 +78,8 @@ export class ExecutorRegistry {
    */
   async readyFor(planBytes: Uint8Array): Promise<void> {
     await this.#begun.promise
-    if (this.#hasHeard) return
-    if (decodePlan(planBytes).nodes.some(({ cached }) => cached)) await this.#heard.promise
+    if (this.#hasInventories) return
+    if (decodePlan(planBytes).nodes.some(({ cached }) => cached)) await this.#inventories.promise
   }
 
   /** Tells the scheduler of the members whose resources it does not know. */
@@ -104,19 +104,19 @@ export class ExecutorRegistry {
   }
 
   /** Drops executors that are gone or too old, and asks living ones that have not sent their inventory. */
-  async askNew(): Promise<void> {
+  async refresh(): Promise<void> {
     const live = new Set<string>(this.#ports.livePeers())
     for (const [peer, version] of this.#executors)
       if (!live.has(peer) || version < this.#ports.meshVersion()) this.remove(asPeerId(peer))
     const unknown = [...live].filter(peer => !this.#executors.has(peer))
-    await Promise.all(unknown.map(peer => this.#ask(asPeerId(peer))))
+    await Promise.all(unknown.map(peer => this.#register(asPeerId(peer))))
   }
 
   /** The connection to an executor has closed. Its tasks go to others, unless it replies now. */
   suspect(peer: PeerId): void {
     if (!this.has(peer)) return
     this.remove(peer)
-    void this.askNew()
+    void this.refresh()
   }
 
   /** Drops an executor that may be gone. The next `askNew` asks it again. */
@@ -125,9 +125,9 @@ export class ExecutorRegistry {
     this.#ports.onGone(peer)
   }
 
-  async #ask(peer: PeerId): Promise<void> {
-    if (this.#asking.has(peer)) return
-    this.#asking.add(peer)
+  async #register(peer: PeerId): Promise<void> {
+    if (this.#registering.has(peer)) return
+    this.#registering.add(peer)
     const { transport, term, log } = this.#ports
     try {
       const timeoutMs = JOB_LEADER.inventoryTimeoutMs
@@ -145,7 +145,7 @@ export class ExecutorRegistry {
     } catch (error) {
       log.debug({ peer, error: toWire(error) }, 'an executor did not send its inventory')
     } finally {
-      this.#asking.delete(peer)
+      this.#registering.delete(peer)
     }
   }
 }

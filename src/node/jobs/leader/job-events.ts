@@ -22,7 +22,7 @@ export interface JobEventsPorts {
   /** The leader that this peer followed last, and when it last heard from it, by the wall clock. */
   former?: { peer: PeerId; heardMs: number } | undefined
   /** Stores the events of jobs on this peer's disk, and replicates them. */
-  events: { append(events: readonly JobEvent[]): void; keepApart?(jobId: string): void; letGo(): void }
+  events: { append(events: readonly JobEvent[]): void; useOwnFile?(jobId: string): void; releaseJobs(): void }
 }
 
 interface JobEventsParts extends JobEventsPorts {
@@ -116,7 +116,7 @@ export class JobEvents {
 
   stop(nowMs: number): void {
     this.#post(this.#tracer.finish({ nowMs, epochMs: Date.now() }))
-    this.#parts.events.letGo()
+    this.#parts.events.releaseJobs()
   }
 
   /** Stores all events. Listeners do not get those of single tasks that went well. */

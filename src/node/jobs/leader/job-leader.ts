@@ -95,7 +95,7 @@ export class JobLeader {
     this.jobs = new ActiveJobs({ ...ports, cache, record: change => this.#record(change) })
     const events: JobEventsPorts['events'] = {
       append: traced => ports.events.append(this.#history.joined(traced)),
-      letGo: () => ports.events.letGo(),
+      releaseJobs: () => ports.events.releaseJobs(),
     }
     this.#events = new JobEvents({ ...ports, events, executors, jobs: this.jobs, scheduler: this.#scheduler })
     this.backend = new SchedulerBackend({ ...ports, executors, cache, step: events => this.#stepAll(events) })
@@ -112,7 +112,7 @@ export class JobLeader {
   }
 
   start(): void {
-    this.executors.start(() => this.detached?.look())
+    this.executors.start(() => this.detached?.reconcile())
     this.#tickTimer = setInterval(() => this.#tick(), JOB_LEADER.tickMs).unref()
   }
 
@@ -185,7 +185,7 @@ export class JobLeader {
   /** Resolves, for a detached job, when its end is in the log. @throws JOB_UNKNOWN */
   cancel(jobId: string, reason: string, hasFailed = false): void | Promise<void> {
     if (isQueryId(jobId)) return this.#endQuery(jobId, reason.slice(0, REASON_MAX), hasFailed)
-    if (this.detached?.isOurs(jobId) === true) return this.detached.cancel(jobId, reason).then(() => {})
+    if (this.detached?.manages(jobId) === true) return this.detached.cancel(jobId, reason).then(() => {})
     const known = this.#scheduler.hasJob(jobId)
     this.step({ type: 'job-cancelled', jobId, reason })
     if (known) return
@@ -271,7 +271,7 @@ export class JobLeader {
   }
 
   #tick(): void {
-    void this.executors.askNew()
+    void this.executors.refresh()
     this.detached?.tick(this.#clock.nowMs())
     this.#stepAll([this.executors.awaited(), this.executors.roundTrip(), { type: 'tick' }])
     const shuffles = this.cache.takeIdleExchanges(this.jobs, this.#ports.clock.nowMs())
@@ -408,7 +408,7 @@ export class JobLeader {
   }
 
   #flushSoon(): void {
-    this.#batchTimer ??= setTimeout(() => this.#flush(), JOB_LEADER.gatherMs)
+    this.#batchTimer ??= setTimeout(() => this.#flush(), JOB_LEADER.lingerMs)
   }
 
   #flush(): void {

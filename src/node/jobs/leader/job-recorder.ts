@@ -20,7 +20,7 @@ export class JobRecorder {
    * another.
    */
   #changes: { change: JobChange; atMs: number }[] = []
-  #onTheWay: { change: JobChange; atMs: number }[] = []
+  #inFlight: { change: JobChange; atMs: number }[] = []
   /** Job → since when it has been listed as running while this leader does not know it. */
   readonly #unclaimed = new Map<string, number>()
 
@@ -34,12 +34,12 @@ export class JobRecorder {
   }
 
   async write(): Promise<void> {
-    if (this.#onTheWay.length > 0) return
+    if (this.#inFlight.length > 0) return
     const { clock, log } = this.#ports
     while (this.#changes.length > 0) {
-      this.#onTheWay = this.#changes.splice(0, JOBS.changesMax)
+      this.#inFlight = this.#changes.splice(0, JOBS.changesMax)
       const nowMs = clock.nowMs()
-      const changes = this.#onTheWay.map(({ change, atMs }) =>
+      const changes = this.#inFlight.map(({ change, atMs }) =>
         change.type === 'result-gone' ? change : { ...change, agoMs: Math.round(nowMs - atMs) },
       )
       try {
@@ -49,7 +49,7 @@ export class JobRecorder {
         log.debug({ jobs, error: toWire(error) }, 'jobs could not be listed')
       }
     }
-    this.#onTheWay = []
+    this.#inFlight = []
   }
 
   /**
@@ -60,7 +60,7 @@ export class JobRecorder {
     const listed = new Set(this.#ports.listedAsRunning())
     for (const jobId of this.#unclaimed.keys()) if (!listed.has(jobId)) this.#unclaimed.delete(jobId)
     for (const jobId of listed) {
-      if (isLed(jobId) || this.#isOnTheWay(jobId)) this.#unclaimed.delete(jobId)
+      if (isLed(jobId) || this.#isPending(jobId)) this.#unclaimed.delete(jobId)
       else if (!this.#unclaimed.has(jobId)) this.#unclaimed.set(jobId, nowMs)
     }
     return [...this.#unclaimed].flatMap(([jobId, sinceMs]) =>
@@ -68,7 +68,7 @@ export class JobRecorder {
     )
   }
 
-  #isOnTheWay(jobId: string): boolean {
-    return [...this.#changes, ...this.#onTheWay].some(({ change }) => change.jobId === jobId)
+  #isPending(jobId: string): boolean {
+    return [...this.#changes, ...this.#inFlight].some(({ change }) => change.jobId === jobId)
   }
 }

@@ -104,7 +104,7 @@ export class JobService {
       return {}
     })
     transport.handle(takeResult, async ({ head }) => {
-      await this.#detached().taken(head.jobId)
+      await this.#detached().resultFetched(head.jobId)
       return {}
     })
     transport.handle(closeJob, async ({ head }) => {

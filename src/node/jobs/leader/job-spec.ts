@@ -11,14 +11,14 @@ import type { CacheTracker } from './cache-tracker.ts'
 
 export type JobIdentity = Pick<JobSpec, 'jobId' | 'name' | 'session' | 'requester' | 'accepted'>
 
-export interface InputPlaces {
+export interface InputLocations {
   cache: CacheTracker
   /** Peers that have the block, the best one first. */
   holdersOf(blockId: string): string[]
 }
 
 /** Makes what the scheduler needs of a job: its stages, and for each task the peers near its input. */
-export function jobSpec(submission: JobIdentity, plan: Plan, places: InputPlaces): JobSpec {
+export function jobSpec(submission: JobIdentity, plan: Plan, locations: InputLocations): JobSpec {
   const { jobId, name, session, requester, accepted } = submission
   const stages = planStages(plan)
   const ofProgram = programBlockHolders(plan)
@@ -33,21 +33,22 @@ export function jobSpec(submission: JobIdentity, plan: Plan, places: InputPlaces
       shuffles[stage.sink.node] = { key, maps: stage.partitions.length }
     }
     const preferredHere: Record<number, string[]> = (preferred[stage.id] = {})
-    const keptHere: Record<number, string[]> = (keptAt[stage.id] = {})
+    const cachedHere: Record<number, string[]> = (keptAt[stage.id] = {})
     const holdersHere: Record<number, Record<string, string[]>> = (holders[stage.id] = {})
     for (const partition of stage.partitions) {
       const inputs = partitionInputs(plan, stage.root, partition)
-      const best = inputs.cached.flatMap(key => places.cache.peers(key.fingerprint, key.partition))
-      if (best.length > 0) keptHere[partition] = [...best]
+      const best = inputs.cached.flatMap(key => locations.cache.peers(key.fingerprint, key.partition))
+      if (best.length > 0) cachedHere[partition] = [...best]
       if (inputs.planned !== undefined) (plannedAt[stage.id] ??= {})[partition] = [inputs.planned]
-      const held = new Map(inputs.blocks.map(id => [id, ofProgram.get(id) ?? places.holdersOf(id)]))
-      const near = new Set(best)
+      const held = new Map(inputs.blocks.map(id => [id, ofProgram.get(id) ?? locations.holdersOf(id)]))
+      const local = new Set(best)
       for (const [blockId, peers] of held) {
         if (held.size <= JOB_LEADER.namedBlocksMax || ofProgram.has(blockId))
           (holdersHere[partition] ??= {})[blockId] = peers
-        for (const peer of peers) near.add(peer)
+        for (const peer of peers) local.add(peer)
       }
-      if (near.size > 0) preferredHere[partition] = inputs.share ? holdingMost(inputs.share, held) : [...near]
+      if (local.size > 0)
+        preferredHere[partition] = inputs.share ? holdingMost(inputs.share, held) : [...local]
     }
   }
   const fillsCache = plan.nodes.some(({ cached }) => cached)
@@ -57,7 +58,7 @@ export function jobSpec(submission: JobIdentity, plan: Plan, places: InputPlaces
 }
 
 /** A peer that holds this part of what the best one holds is as good. */
-const NEARLY = 0.9
+const LOCALITY_FRACTION = 0.9
 
 /** The peers that hold most of these bytes. */
 function holdingMost(
@@ -68,5 +69,5 @@ function holdingMost(
   for (const { blockId, bytes } of share)
     for (const peer of holders.get(blockId) ?? []) held.set(peer, (held.get(peer) ?? 0) + bytes)
   const most = Math.max(...held.values())
-  return [...held].flatMap(([peer, bytes]) => (bytes >= NEARLY * most ? [peer] : []))
+  return [...held].flatMap(([peer, bytes]) => (bytes >= LOCALITY_FRACTION * most ? [peer] : []))
 }

@@ -27,7 +27,7 @@ export function runRequest(
 ): RunRequest {
   const { stage } = effect
   const { plan, planBytes } = job
-  const tasks = withKept(job, effect, cache)
+  const tasks = withCacheLocations(job, effect, cache)
   const output = stage.sink.kind === 'shuffle' ? job.spec.shuffles[stage.sink.node]!.key : undefined
   return {
     term,
@@ -43,14 +43,18 @@ export function runRequest(
     ...(plan.packages === undefined ? {} : { packages: plan.packages }),
     ...(plan.runtimeEnv === undefined ? {} : { runtimeEnv: plan.runtimeEnv }),
     ...(plan.broadcasts === undefined ? {} : { broadcasts: plan.broadcasts }),
-    ...(stage.sink.kind === 'result' ? saved(job) : {}),
+    ...(stage.sink.kind === 'result' ? saveOptions(job) : {}),
     ...(output === undefined ? {} : { output }),
     ...(plan.taskTimeoutMs === undefined ? {} : { timeoutMs: plan.taskTimeoutMs }),
   }
 }
 
 /** Adds the peers that keep cached inputs now, which may be more than when the job was submitted. */
-function withKept({ plan }: ActiveJob, { stage, tasks }: RunTasks, cache: CacheTracker): RunTasks['tasks'] {
+function withCacheLocations(
+  { plan }: ActiveJob,
+  { stage, tasks }: RunTasks,
+  cache: CacheTracker,
+): RunTasks['tasks'] {
   if (!plan.nodes.some(({ cached }) => cached)) return tasks
   return tasks.map(task => {
     const now = { ...task.holders }
@@ -86,7 +90,7 @@ function* bucketsRead(plan: Plan, of: PartitionOf, cache: CacheTracker): Generat
 }
 
 /** Tells result tasks where and in which format to write their part files. */
-function saved({ plan: { action }, saveTo }: ActiveJob): Pick<RunRequest, 'save'> {
+function saveOptions({ plan: { action }, saveTo }: ActiveJob): Pick<RunRequest, 'save'> {
   const format =
     action.kind === 'saveText' ? 'lines' : action.kind === 'saveBytes' ? action.format : undefined
   if (format === undefined || (action.kind !== 'saveText' && action.kind !== 'saveBytes')) return {}

@@ -37,7 +37,7 @@ export class SchedulerBackend {
     const { peer, jobId } = effect
     // A command to forget this job would end the new tasks if it arrived after them.
     if (this.#toForget.get(peer)?.has(jobId) === true) this.#flushTo(peer)
-    job.repeated?.handedOut(effect.stage.id, effect.tasks.length)
+    job.repeated?.onLaunched(effect.stage.id, effect.tasks.length)
     const isFirst = !job.sentTo.has(peer)
     job.sentTo.add(peer)
     try {

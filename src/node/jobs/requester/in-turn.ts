@@ -1,5 +1,5 @@
 /** Runs one piece of work at a time. All who ask while it runs share one more run after it. */
-export class InTurn {
+export class CoalescingRunner {
   readonly #work: () => Promise<void>
   #running: Promise<void> | undefined
   #next: Promise<void> | undefined

@@ -33,7 +33,7 @@ import {
 import { CLOSED_TOO_EARLY } from '../../access/closable-access.ts'
 import { JOB_CLIENT } from '../../config.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
-import { InTurn } from './in-turn.ts'
+import { CoalescingRunner } from './in-turn.ts'
 import { JobCloser } from './job-closer.ts'
 import { OutputClient } from './output-client.ts'
 import type { ProgramEnvironment } from './program-environment.ts'
@@ -59,7 +59,7 @@ export class JobClient implements JobRunner {
   readonly #log: Logger
   readonly #jobs = new Map<string, OpenJob>()
   readonly #listeners = new Set<(event: JobEvent) => void>()
-  readonly #closings: JobCloser
+  readonly #closer: JobCloser
   readonly #submitter: JobSubmitter
   readonly #fetcher: ResultFetcher
   readonly #lease: SessionLease
@@ -79,8 +79,8 @@ export class JobClient implements JobRunner {
     this.#environment = options.environment
     this.#isOneMachine = options.isOneMachine
     this.#log = log
-    this.#closings = new JobCloser(access, log, events => void this.#emitAll(events))
-    this.#submitter = new JobSubmitter(access, this.session, this.#closings)
+    this.#closer = new JobCloser(access, log, events => void this.#emitAll(events))
+    this.#submitter = new JobSubmitter(access, this.session, this.#closer)
     this.#fetcher = new ResultFetcher(access, log)
     this.#lease = new SessionLease({
       renew: () => this.#renew(),
@@ -157,11 +157,11 @@ export class JobClient implements JobRunner {
       isOrdered: options.ordered,
       results: new ResultQueue(partitions, options.ordered),
       failed: new AbortController(),
-      over: new AbortController(),
+      ended: new AbortController(),
       progress: undefined,
       isSmall: false,
       term: 0,
-      submissions: new InTurn(() => this.#submit(job)),
+      submissions: new CoalescingRunner(() => this.#submit(job)),
       wasSent: false,
     }
     if (partitions.length === 0) return
@@ -181,12 +181,12 @@ export class JobClient implements JobRunner {
       failure = error instanceof Error ? error : new Error(String(error))
       throw error
     } finally {
-      job.over.abort(new ShoalError('CANCELLED', { what: `job ${job.jobId}, which is over` }))
+      job.ended.abort(new ShoalError('CANCELLED', { what: `job ${job.jobId}, which is over` }))
       options.signal?.removeEventListener('abort', onAbort)
       this.#jobs.delete(job.jobId)
       this.#output.end(job.jobId)
       if (this.#jobs.size === 0) this.#lease.unref()
-      this.#closings.add(job, complete)
+      this.#closer.add(job, complete)
       const settled: JobEvent = { ...stamp(job), type: 'settled' }
       if (failure !== undefined) settled.error = pickError(failure)
       if (job.progress !== undefined) settled.progress = job.progress
@@ -199,7 +199,7 @@ export class JobClient implements JobRunner {
   }
 
   endQuery({ id }: QueryTrace, reason: string, hasFailed: boolean): void {
-    if (id !== undefined) this.#closings.endQuery(id, reason, hasFailed)
+    if (id !== undefined) this.#closer.endQuery(id, reason, hasFailed)
   }
 
   async #submit(job: OpenJob): Promise<void> {
@@ -255,8 +255,8 @@ export class JobClient implements JobRunner {
   }
 
   /** Parses events and gives them to the listeners. Types that this version does not know are left out. */
-  #emitAll(said: readonly unknown[] = []): JobEvent[] {
-    const events = said.map(asJobEvent).filter(event => event !== undefined)
+  #emitAll(raw: readonly unknown[] = []): JobEvent[] {
+    const events = raw.map(asJobEvent).filter(event => event !== undefined)
     for (const event of events) this.#emit(event)
     return events
   }
@@ -280,7 +280,7 @@ export class JobClient implements JobRunner {
       setImmediate(resolve)
     })
     using deadline = withDeadline('reporting closed jobs to the leader', JOB_CLIENT.closeTimeoutMs)
-    await raceAbort(this.#closings.flush(), deadline).catch(() => undefined)
+    await raceAbort(this.#closer.flush(), deadline).catch(() => undefined)
   }
 }
 

@@ -17,10 +17,10 @@ export class JobCloser {
   readonly #log: Logger
   readonly #onEvents: (events: readonly unknown[] | undefined) => void
   /** Small jobs that are over, and that the leader has not been told of. */
-  #over: string[] = []
-  #overTimer: NodeJS.Timeout | undefined
+  #deferred: string[] = []
+  #lingerTimer: NodeJS.Timeout | undefined
   /** Messages to the leader without an answer yet. */
-  readonly #telling = new Set<Promise<void>>()
+  readonly #inFlight = new Set<Promise<void>>()
 
   /** @param onEvents gets the last events of a closed job */
   constructor(access: MeshAccess, log: Logger, onEvents: (events: readonly unknown[] | undefined) => void) {
@@ -33,56 +33,56 @@ export class JobCloser {
   add({ jobId, isSmall }: ClosedJob, isComplete: boolean): void {
     if (!isComplete) {
       const cancelled = { jobId, reason: 'its requester stopped it' }
-      this.#untilTold(jobId, this.#access.callLeader(cancelJob, cancelled))
+      this.#track(jobId, this.#access.callLeader(cancelJob, cancelled))
       return
     }
-    if (!isSmall || this.#over.length === JOBS.overMax) {
-      this.say(jobId)
+    if (!isSmall || this.#deferred.length === JOBS.overMax) {
+      this.sendClose(jobId)
       return
     }
-    this.#over.push(jobId)
-    this.#overTimer ??= setTimeout(() => this.#sayAll(), JOB_CLIENT.overWaitMs)
+    this.#deferred.push(jobId)
+    this.#lingerTimer ??= setTimeout(() => this.#sendDeferred(), JOB_CLIENT.closeLingerMs)
   }
 
   /** Reports a query that stopped before its last job. */
   endQuery(queryId: string, reason: string, hasFailed: boolean): void {
     const ended = { jobId: queryId, reason: reason.slice(0, REASON_MAX), hasFailed }
-    this.#untilTold(queryId, this.#access.callLeader(cancelJob, ended))
+    this.#track(queryId, this.#access.callLeader(cancelJob, ended))
   }
 
   /** Takes the small jobs that are over, for the next submission to name. */
-  take(): string[] {
-    clearTimeout(this.#overTimer)
-    this.#overTimer = undefined
-    return this.#over.splice(0)
+  takeDeferred(): string[] {
+    clearTimeout(this.#lingerTimer)
+    this.#lingerTimer = undefined
+    return this.#deferred.splice(0)
   }
 
-  say(jobId: string): void {
-    const told = this.#access.callLeader(closeJob, { jobId })
-    this.#untilTold(
+  sendClose(jobId: string): void {
+    const request = this.#access.callLeader(closeJob, { jobId })
+    this.#track(
       jobId,
-      told.then(({ events }) => this.#onEvents(events)),
+      request.then(({ events }) => this.#onEvents(events)),
     )
   }
 
-  #sayAll(): void {
-    for (const jobId of this.take()) this.say(jobId)
+  #sendDeferred(): void {
+    for (const jobId of this.takeDeferred()) this.sendClose(jobId)
   }
 
-  #untilTold(jobId: string, told: Promise<unknown>): void {
-    const settled = told.then(
+  #track(jobId: string, request: Promise<unknown>): void {
+    const settled = request.then(
       () => undefined,
       (error: unknown) => {
         this.#log.debug({ jobId, error: toWire(error) }, 'the leader could not be told that a job is over')
       },
     )
-    this.#telling.add(settled)
-    void settled.then(() => this.#telling.delete(settled))
+    this.#inFlight.add(settled)
+    void settled.then(() => this.#inFlight.delete(settled))
   }
 
   /** Resolves when the leader has been told of all closed jobs, or cannot be reached. */
   async flush(): Promise<void> {
-    this.#sayAll()
-    await Promise.all(this.#telling)
+    this.#sendDeferred()
+    await Promise.all(this.#inFlight)
   }
 }

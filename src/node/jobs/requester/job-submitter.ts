@@ -11,20 +11,20 @@ import { takeResults, type OpenJob } from './open-job.ts'
 export class JobSubmitter {
   readonly #access: MeshAccess
   readonly #session: string
-  readonly #closings: JobCloser
+  readonly #closer: JobCloser
   readonly #gate: VersionGate
   /** Warnings about packages that were printed already. Each is printed once. */
   readonly #warned = new Set<string>()
 
-  constructor(access: MeshAccess, session: string, closings: JobCloser) {
+  constructor(access: MeshAccess, session: string, closer: JobCloser) {
     this.#access = access
     this.#session = session
-    this.#closings = closings
+    this.#closer = closer
     this.#gate = new VersionGate(access)
   }
 
   async submit(job: OpenJob): Promise<void> {
-    const over = this.#closings.take()
+    const over = this.#closer.takeDeferred()
     const { term, warnings, ready } = await this.#sendPlan(job, {
       jobId: job.jobId,
       name: job.name,
@@ -40,7 +40,7 @@ export class JobSubmitter {
       ...(over.length === 0 ? {} : { over }),
       ...(job.progress === undefined ? {} : { earlier: earlierProgress(job.progress) }),
     }).catch((error: unknown) => {
-      for (const jobId of over) this.#closings.say(jobId)
+      for (const jobId of over) this.#closer.sendClose(jobId)
       throw error
     })
     if (ready !== undefined) {
@@ -60,7 +60,7 @@ export class JobSubmitter {
     job: OpenJob,
     head: z.infer<typeof submitJob.request>,
   ): Promise<z.infer<typeof submitJob.reply>> {
-    const { signal } = job.over
+    const { signal } = job.ended
     const send = () => this.#access.callLeader(submitJob, head, { body: job.plan, signal })
     if (job.plan.byteLength <= JOBS.inlinePlanBytes)
       return await this.#gate.send(job.planVersion, { signal }, send)

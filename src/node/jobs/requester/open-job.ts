@@ -8,7 +8,7 @@ import {
   type Plan,
   type QueryReport,
 } from '../../../rdd/client.ts'
-import type { InTurn } from './in-turn.ts'
+import type { CoalescingRunner } from './in-turn.ts'
 import type { ResultQueue } from './result-queue.ts'
 
 /** The requester's state of a running job. */
@@ -27,14 +27,14 @@ export interface OpenJob {
   results: ResultQueue
   failed: AbortController
   /** Aborts when the job is over, so that no later message about it reaches the leader or an executor. */
-  over: AbortController
+  ended: AbortController
   progress: JobProgress | undefined
   /** All results came with the answer to the submission, so no executor and no leader will say more of this job. */
   isSmall: boolean
   /** Highest term of a leader that took the job. Messages of earlier leaders are ignored. */
   term: number
   /** One at a time: a second one would share the link with the first, and slow it down. */
-  submissions: InTurn
+  submissions: CoalescingRunner
   /** A leader may have the plan. */
   wasSent: boolean
 }

@@ -52,7 +52,7 @@ export class ResultFetcher {
     const jobId = job.jobId
     try {
       const fetched = async (tries = 1): Promise<PartialResult> => {
-        const { signal } = job.over
+        const { signal } = job.ended
         try {
           const head = { jobId, partition }
           const { body } = await this.#access.callPeer(executor, fetchResult, head, { signal })
@@ -70,7 +70,7 @@ export class ResultFetcher {
       return result
     } catch (error) {
       // Computing the result again would not repair this machine's disk.
-      if (job.over.signal.aborted || (spool !== undefined && hasCode(error, 'LOCAL_FILE'))) throw error
+      if (job.ended.signal.aborted || (spool !== undefined && hasCode(error, 'LOCAL_FILE'))) throw error
       this.#log.debug({ jobId, partition, error: toWire(error) }, 'a sealed result could not be fetched')
       if (job.results.lose(partition, sealed.executor)) void this.reportLost(job)
       return undefined
@@ -83,7 +83,7 @@ export class ResultFetcher {
    */
   async reportLost(job: OpenJob): Promise<void> {
     const { jobId } = job
-    const { signal } = job.over
+    const { signal } = job.ended
     try {
       for (const { partition, executor } of job.results.lost())
         await this.#access.callLeader(resultLost, { jobId, partition, executor }, { signal })

@@ -211,7 +211,7 @@ describe('the store', () => {
       bytes: shared(seed),
       ref: refOf(`value/${seed}`, shared(seed), 600),
     }))
-    for (const { ref, bytes } of stored) await store.keep({ ref, session: SESSION, generation: 0 }, bytes)
+    for (const { ref, bytes } of stored) await store.put({ ref, session: SESSION, generation: 0 }, bytes)
     expect(store.memoryBytes).toBeLessThanOrEqual(1_500)
     expect(readdirSync(directory)).toHaveLength(2)
     for (const { ref, bytes } of stored) {

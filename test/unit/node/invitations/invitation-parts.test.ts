@@ -6,7 +6,7 @@ import { INVITATIONS_MAX, type InvitationCommand } from '../../../../src/node/lo
 import { ReplicatedState } from '../../../../src/node/log/replicated-state.machine.ts'
 import { decodeInvitation, encodeInvitation } from '../../../../src/net/invitations.ts'
 import { passingIdentity } from '../../../../src/net/security/identity.ts'
-import { AttemptLimit } from '../../../../src/node/peer/attempt-limit.ts'
+import { AttemptLimiter } from '../../../../src/node/peer/attempt-limit.ts'
 
 const HOUR_MS = 3_600_000
 
@@ -86,7 +86,7 @@ describe('the log', () => {
 })
 
 test('failed attempts are limited for each source, in a table of bounded size', () => {
-  const limit = new AttemptLimit({ attemptsMax: 2, windowMs: 100, sourcesMax: 2 })
+  const limit = new AttemptLimiter({ attemptsMax: 2, windowMs: 100, sourcesMax: 2 })
   const allowed = (nowMs: number, sources: string): boolean[] =>
     sources.split('').map(source => limit.begin(source, nowMs) !== undefined)
   for (let successes = 0; successes < 5; successes++) limit.begin('a', 0)!()

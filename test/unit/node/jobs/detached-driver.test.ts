@@ -26,7 +26,7 @@ class World {
   readonly taken: { jobId: string; done: number[] }[] = []
   readonly accepted: number[][] = []
   readonly renewed: string[][] = []
-  readonly letGo: string[] = []
+  readonly released: string[] = []
   epochMs = 1_000
   /** Carried out, but nobody hears of it: as when the leader dies at that moment. */
   loses: (what: string) => boolean = () => false
@@ -87,7 +87,7 @@ class World {
   }
 
   /** Leads from here on. */
-  keeper(): DetachedDriver {
+  driver(): DetachedDriver {
     const ask = async <T>(what: string, answer: () => T): Promise<T> => {
       await Promise.resolve()
       if (this.refuses(what)) throw new ShoalError('NO_QUORUM', { term: 1, voters: [] })
@@ -95,7 +95,7 @@ class World {
       if (this.loses(what)) throw LOST
       return result
     }
-    const keeper = new DetachedDriver(
+    const driver = new DetachedDriver(
       {
         jobs: () => this.jobs.list(),
         exists: path => this.namespace.exists(path),
@@ -119,21 +119,21 @@ class World {
         log: silentLogger,
       },
       {
-        takeUp: ({ jobId }, _plan, done) => {
+        adopt: ({ jobId }, _plan, done) => {
           this.taken.push({ jobId, done: [...done] })
-          if (done.length === 2) keeper.completed(jobId, { tasks: 2, retried: 0 })
+          if (done.length === 2) driver.completed(jobId, { tasks: 2, retried: 0 })
         },
         accept: (_jobId, partitions) => this.accepted.push([...partitions]),
-        letGo: jobId => this.letGo.push(jobId),
+        release: jobId => this.released.push(jobId),
         renew: jobIds => this.renewed.push([...jobIds]),
       },
     )
-    this.#keepers.push(keeper)
-    return keeper
+    this.#keepers.push(driver)
+    return driver
   }
 
   stop(): void {
-    for (const keeper of this.#keepers) keeper.stop()
+    for (const driver of this.#keepers) driver.stop()
   }
 }
 
@@ -156,16 +156,16 @@ describe('a detached job', () => {
     world.prepare('a/1')
     world.finishPart('a/1', 1)
     world.detach('a/1')
-    const keeper = world.keeper()
-    keeper.look()
+    const driver = world.driver()
+    driver.reconcile()
     await vi.waitFor(() => expect(world.taken).toEqual([{ jobId: 'a/1', done: [1] }]), PATIENCE)
     world.finishPart('a/1', 0)
-    keeper.onFile(`${partsDirectory({ jobId: 'a/1' })}/part-00000`)
-    keeper.onFile('/somewhere/part-00000')
-    keeper.tick(0)
+    driver.onFile(`${partsDirectory({ jobId: 'a/1' })}/part-00000`)
+    driver.onFile('/somewhere/part-00000')
+    driver.tick(0)
     // Whoever made it has a moment to report it, with its figures.
     expect(world.accepted).toEqual([])
-    keeper.tick(500)
+    driver.tick(500)
     expect(world.accepted).toEqual([[0, 1]])
     expect(world.renewed).toEqual([['a/1']])
   })
@@ -178,18 +178,18 @@ describe('a detached job', () => {
       world.finishPart('a/1', 1)
       world.detach('a/1')
       let lost = 0
-      const first = world.keeper()
+      const first = world.driver()
       world.loses = what => {
         if (moment === 'both' ? what === 'read' : what !== moment) return false
         lost += 1
         first.stop()
         return true
       }
-      first.look()
+      first.reconcile()
       await vi.waitFor(() => expect(lost).toBe(1), PATIENCE)
       world.loses = () => false
       if (moment === 'commit') expect(world.namespace.exists('/out/_SUCCESS')).toBe(true)
-      world.keeper().look()
+      world.driver().reconcile()
       await statusIs('a/1', 'done')
       expect(world.commits).toBe(1)
       expect(world.namespace.list('/out').map(({ name }) => name)).toEqual([
@@ -208,7 +208,7 @@ describe('a detached job', () => {
     world.finishPart('a/1', 1)
     world.detach('a/1')
     world.apply({ type: 'mkdir', path: '/out' })
-    world.keeper().look()
+    world.driver().reconcile()
     await statusIs('a/1', 'failed')
     expect(world.jobs.get('a/1')).toMatchObject({ code: 'ALREADY_EXISTS' })
     expect(world.namespace.list('/out')).toEqual([])
@@ -218,7 +218,7 @@ describe('a detached job', () => {
     world.prepare('a/1', false)
     world.detach('a/1')
     world.detach('b/1')
-    world.keeper().look()
+    world.driver().reconcile()
     await statusIs('a/1', 'failed')
     await statusIs('b/1', 'failed')
     expect(world.jobs.get('a/1')?.code).toBe('NOT_FOUND')
@@ -228,27 +228,27 @@ describe('a detached job', () => {
   test('that failed says so once the log can be reached, and with its first error', async () => {
     world.prepare('a/1')
     world.detach('a/1')
-    const keeper = world.keeper()
-    keeper.look()
+    const driver = world.driver()
+    driver.reconcile()
     await vi.waitFor(() => expect(world.taken).toHaveLength(1), PATIENCE)
     let tries = 0
     world.refuses = what => what === 'jobs' && ++tries <= 2
-    keeper.failed('a/1', toWire(new ShoalError('PLAN_INVALID', { reason: 'bad' }, 'a bad plan')), 2)
-    keeper.failed('a/1', toWire(new ShoalError('JOB_CANCELLED', { job: 'a/1', reason: 'x' })), 2)
+    driver.failed('a/1', toWire(new ShoalError('PLAN_INVALID', { reason: 'bad' }, 'a bad plan')), 2)
+    driver.failed('a/1', toWire(new ShoalError('JOB_CANCELLED', { job: 'a/1', reason: 'x' })), 2)
     await statusIs('a/1', 'failed')
     expect(tries).toBe(3)
     expect(world.jobs.get('a/1')).toMatchObject({ code: 'PLAN_INVALID', reason: 'a bad plan', tasks: 2 })
-    await vi.waitFor(() => expect(world.letGo).toEqual(['a/1']), PATIENCE)
+    await vi.waitFor(() => expect(world.released).toEqual(['a/1']), PATIENCE)
   })
 
   test('that is cancelled has its end in the log before that is answered, whoever leads next', async () => {
     world.prepare('a/1')
     world.detach('a/1')
-    const keeper = world.keeper()
-    expect(await keeper.cancel('a/1', 'no more')).toBe(true)
+    const driver = world.driver()
+    expect(await driver.cancel('a/1', 'no more')).toBe(true)
     expect(world.jobs.get('a/1')).toMatchObject({ status: 'cancelled', reason: 'no more' })
-    expect(await keeper.cancel('a/1', 'again')).toBe(false)
-    expect(await keeper.cancel('s/7', 'an attached one')).toBe(false)
+    expect(await driver.cancel('a/1', 'again')).toBe(false)
+    expect(await driver.cancel('s/7', 'an attached one')).toBe(false)
     await vi.waitFor(() => expect(world.namespace.list('/.jobs')).toEqual([]), PATIENCE)
     expect(world.taken).toEqual([])
   })
@@ -260,16 +260,16 @@ describe('a detached job', () => {
       world.finishPart(jobId, 1)
       world.detach(jobId, { kind: 'result', fold: 'rows', ttlMs: 5_000 })
     }
-    const keeper = world.keeper()
-    keeper.look()
+    const driver = world.driver()
+    driver.reconcile()
     await statusIs('a/1', 'done')
     await statusIs('b/1', 'done')
-    await keeper.taken('a/1')
+    await driver.resultFetched('a/1')
     const left = (): string[] => world.namespace.list('/.jobs').map(({ name }) => name)
     await vi.waitFor(() => expect(left()).toEqual(['b-1']), PATIENCE)
     expect(world.namespace.list(partsDirectory({ jobId: 'b/1' }))).toHaveLength(2)
     world.epochMs += 5_000
-    keeper.tick(500)
+    driver.tick(500)
     await vi.waitFor(() => expect(left()).toEqual([]), PATIENCE)
   })
 
@@ -280,12 +280,12 @@ describe('a detached job', () => {
     world.detach('a/1', { kind: 'result', fold: 'rows', ttlMs: 10_000 })
     /** @returns how long a new leader has led when the result is gone; `forMs` at most */
     const lead = async (forMs: number): Promise<number> => {
-      const keeper = world.keeper()
+      const driver = world.driver()
       for (let ledMs = 0; ; ledMs += 500, world.epochMs += 500) {
-        keeper.tick(ledMs)
+        driver.tick(ledMs)
         await setImmediate()
         if (ledMs < forMs && world.jobs.get('a/1')?.keptUntilMs !== undefined) continue
-        keeper.stop()
+        driver.stop()
         world.epochMs += 30 * 86_400_000
         return ledMs
       }
@@ -296,13 +296,13 @@ describe('a detached job', () => {
 
 test('a directory that no job claims goes in the end, and not while its client may still hand the job over', async () => {
   world.prepare('a/1')
-  const keeper = world.keeper()
-  keeper.look()
+  const driver = world.driver()
+  driver.reconcile()
   world.epochMs += DETACHED_DRIVER.orphanMs - 1
-  keeper.look()
+  driver.reconcile()
   expect(world.namespace.exists(partsDirectory({ jobId: 'a/1' }))).toBe(true)
   world.epochMs += 1
-  keeper.tick(500)
+  driver.tick(500)
   await vi.waitFor(() => expect(world.namespace.list('/.jobs')).toEqual([]), PATIENCE)
 })
 
@@ -310,7 +310,7 @@ test('a leader that lags behind the log leaves the old directory of a job that i
   world.prepare('a/1')
   world.epochMs += DETACHED_DRIVER.orphanMs
   world.catchUp = () => world.detach('a/1')
-  world.keeper().look()
+  world.driver().reconcile()
   await vi.waitFor(() => expect(world.taken).toHaveLength(1), PATIENCE)
   expect(world.namespace.exists(partsDirectory({ jobId: 'a/1' }))).toBe(true)
 })

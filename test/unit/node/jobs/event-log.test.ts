@@ -183,7 +183,7 @@ test('a disk that refuses costs events, and nothing else', async () => {
 test('a job that another peer leads now is written out and let go of', async () => {
   await using log = await openLog()
   log.append([started('abc/1', 0)])
-  log.letGo()
+  log.releaseJobs()
   expect(await seqsOf(log, 'abc/1')).toEqual([0])
   log.append([started('abc/1', 0, { term: 7 })])
   expect(await seqsOf(log, 'abc/1')).toEqual([0, 0])

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { bodyOf, collect, silentLogger } from '../../../../src/base/index.ts'
 import { EVENT_REPLICAS } from '../../../../src/node/config.ts'
-import { answerEvents, EventLog } from '../../../../src/node/jobs/events/event-log.ts'
+import { serveJobEvents, EventLog } from '../../../../src/node/jobs/events/event-log.ts'
 import { EventReplicator, storeReplicatedEvents } from '../../../../src/node/jobs/events/event-replicas.ts'
 import { jobEvents, parseJobEvents, replicateEvents, type JobEvent } from '../../../../src/rdd/index.ts'
 import { MemoryNetwork } from '../../../support/memory-transport.ts'
@@ -30,7 +30,7 @@ async function scene() {
   const network = new MemoryNetwork()
   const [leader, old, follower] = [network.join('leader'), network.join('old'), network.join('follower')]
   const storing = stack.use(storeReplicatedEvents({ transport: follower, replicas, isDetached: () => false }))
-  answerEvents({ transport: follower, events, replicas, leads: () => undefined })
+  serveJobEvents({ transport: follower, events, replicas, leads: () => undefined })
   const candidates = () => [old.self, follower.self]
   return {
     replicator: new EventReplicator({ transport: leader, term: 1, candidates, log: silentLogger }),

@@ -29,9 +29,9 @@ function view(fields: Partial<DetachedView>): DetachedView {
     ledMs: 0,
     sinceAgedMs: 0,
     jobs: [],
-    taken: new Set(),
+    adopted: new Set(),
     complete: new Map(),
-    verdicts: new Map(),
+    pendingEnds: new Map(),
     directories: [],
     hasParts: () => true,
     orphanMs: 100,
@@ -43,16 +43,16 @@ test('a job goes through take-up, commit and end, wherever a new leader finds it
   const jobs = [record('a/1')]
   const [job] = jobs
   expect(reconcileDetached(view({ jobs }))).toEqual([{ type: 'take-up', job }])
-  expect(reconcileDetached(view({ jobs, taken: new Set(['a/1']) }))).toEqual([])
+  expect(reconcileDetached(view({ jobs, adopted: new Set(['a/1']) }))).toEqual([])
   const complete = new Map([['a/1', { tasks: 2, retried: 0 }]])
-  expect(reconcileDetached(view({ jobs, taken: new Set(['a/1']), complete }))).toEqual([
+  expect(reconcileDetached(view({ jobs, adopted: new Set(['a/1']), complete }))).toEqual([
     { type: 'commit', job, tasks: 2, retried: 0 },
   ])
   // An earlier leader committed its output, for its parts are elsewhere now: nothing is computed again.
   expect(reconcileDetached(view({ jobs, hasParts: () => false }))).toEqual([{ type: 'commit', job }])
   const end = { type: 'job-end', jobId: 'a/1', status: 'done' } as const
-  const verdicts = new Map([['a/1', end]])
-  expect(reconcileDetached(view({ jobs, complete, verdicts }))).toEqual([{ type: 'end', end }])
+  const pendingEnds = new Map([['a/1', end]])
+  expect(reconcileDetached(view({ jobs, complete, pendingEnds }))).toEqual([{ type: 'end', end }])
 })
 
 test('a result stays where its parts are; a job without parts cannot go on', () => {
@@ -75,13 +75,13 @@ test('directories go when nobody needs them: at once after the end, late when no
   const jobs = [record('kept/1', { ...kept, keptUntilMs: 1_001 }), record('over/1', kept), record('runs/1')]
   const directories = ['kept-1', 'over-1', 'runs-1', 'new-1'].map(name => ({ name, modifiedMs: 901 }))
   directories.push({ name: 'orphan-1', modifiedMs: 900 })
-  const duties = reconcileDetached(view({ jobs, directories, taken: new Set(['runs/1', 'over/1']) }))
-  expect(duties).toEqual([
+  const effects = reconcileDetached(view({ jobs, directories, adopted: new Set(['runs/1', 'over/1']) }))
+  expect(effects).toEqual([
     { type: 'let-go', runId: 'over/1' },
     { type: 'remove', directory: '/.jobs/over-1' },
     { type: 'remove', directory: '/.jobs/orphan-1' },
   ])
-  expect(reconcileDetached(view({ jobs, nowMs: 1_001, taken: new Set(['runs/1']) }))).toEqual([
+  expect(reconcileDetached(view({ jobs, nowMs: 1_001, adopted: new Set(['runs/1']) }))).toEqual([
     { type: 'expire', jobId: 'kept/1' },
   ])
 })
@@ -112,20 +112,20 @@ test('whatever the state: no directory that is needed is removed, and every runn
       ids,
       ids,
       (jobs, taken, complete, parts) => {
-        const duties = reconcileDetached(
+        const effects = reconcileDetached(
           view({
             jobs,
-            taken: new Set(taken),
+            adopted: new Set(taken),
             complete: new Map(complete.map(jobId => [jobId, { tasks: 1, retried: 0 }])),
             hasParts: ({ jobId }) => parts.includes(jobId),
             directories: ['a-1', 'b-1', 'c-1', 'd-1'].map(name => ({ name, modifiedMs: 950 })),
           }),
         )
-        const removed = duties.flatMap(duty => (duty.type === 'remove' ? [duty.directory] : []))
+        const removed = effects.flatMap(duty => (duty.type === 'remove' ? [duty.directory] : []))
         for (const { jobId, status, keptUntilMs } of jobs) {
           const needed = status === 'running' || keptUntilMs !== undefined
           expect(removed.includes(`/.jobs/${jobId.replace('/', '-')}`)).toBe(!needed)
-          const about = duties.filter(duty => JSON.stringify(duty).includes(`"${jobId}"`))
+          const about = effects.filter(duty => JSON.stringify(duty).includes(`"${jobId}"`))
           if (status === 'running') expect(about.length).toBeLessThanOrEqual(1)
           // Nothing stands still for want of somebody: only the executors are waited for.
           if (status === 'running' && about.length === 0) {

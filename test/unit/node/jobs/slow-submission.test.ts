@@ -97,7 +97,7 @@ class Scene {
       record: () => Promise.resolve(),
       listedAsRunning: () => [],
       answers: new DeferredReplies(),
-      events: { append: () => {}, letGo: () => {} },
+      events: { append: () => {}, releaseJobs: () => {} },
       deliver: () => Promise.reject(new Error('nobody there')),
       clock: systemClock,
       log: silentLogger,
