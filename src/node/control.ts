@@ -5,7 +5,7 @@
 import { openAccess, type ClientOptions } from './client/client-access.ts'
 import { findMesh, type MeshLocation } from './client/find-mesh.ts'
 import { MeshControl, type ControlOptions } from './client/mesh-control.ts'
-import { withLeaderRetry } from './client/patient-access.ts'
+import { withLeaderRetry } from './client/leader-retry.ts'
 
 export { findMesh } from './client/find-mesh.ts'
 export { rotateKey } from './client/rotate-key.ts'
@@ -41,7 +41,7 @@ export type { DeathPlan, DrainProgress } from './messages/placement-messages.ts'
 export { isRunning, lockHolder, type ProcessRun } from './disk/process-lock.ts'
 export { connectivityOf, type Connectivity } from './status/connectivity.ts'
 export { pairLines } from './status/pair-lines.ts'
-export { copyWorries, peerWorries, type Worry } from './status/worries.ts'
+export { copyWorries, peerWorries, type Worry } from './status/health-warnings.ts'
 export type { MeshReport, PeerVitals } from './messages/report-messages.ts'
 
 export interface ControlAttachOptions extends ControlOptions, ClientOptions {}

@@ -12,7 +12,7 @@ import {
 } from '../../base/index.ts'
 import { BROADCAST, destroyed, type Requester } from '../../rdd/index.ts'
 import type { Deliver } from '../access/mesh-access.ts'
-import type { IncomingBroadcast } from './arriving-broadcast.ts'
+import type { IncomingBroadcast } from './incoming-broadcast.ts'
 import { fetchBroadcast, readBroadcast, reportBroadcast, wantBroadcast } from './messages.ts'
 
 export interface BroadcastFetchPorts {

@@ -1,7 +1,7 @@
 import type { z } from 'zod'
 import { hasCode, ShoalError, systemClock, toWire, type PeerId } from '../../base/index.ts'
 import { destroyed, isProgramBlock, pieceCount, type BroadcastRef, type Requester } from '../../rdd/index.ts'
-import { IncomingBroadcast } from './arriving-broadcast.ts'
+import { IncomingBroadcast } from './incoming-broadcast.ts'
 import { BroadcastFetch, type BroadcastFetchPorts } from './broadcast-fetch.ts'
 import { BroadcastStore } from './broadcast-store.ts'
 import { BroadcastChain } from './chain.machine.ts'

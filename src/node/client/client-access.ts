@@ -10,7 +10,7 @@ import {
   type PeerId,
 } from '../../base/index.ts'
 import { Attachment, NEXT_PEER_MS } from './attachment.ts'
-import type { LeaderWaitOptions } from './patient-access.ts'
+import type { LeaderWaitOptions } from './leader-retry.ts'
 import { leaderChanged } from '../messages/log-messages.ts'
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { ClientTransport, dialFirst } from '../../net/client.ts'

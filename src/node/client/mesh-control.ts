@@ -9,7 +9,7 @@ import {
   type CachedDataset,
   type JobEvent,
 } from '../../rdd/watch.ts'
-import { chaosCut, chaosFill } from '../messages/chaos-orders.ts'
+import { chaosCut, chaosFill } from '../messages/fault-injector.ts'
 import { FileSystem } from '../files/file-system.ts'
 import {
   followJobEvents,
@@ -28,9 +28,9 @@ import {
 import type { MeshAccess } from '../access/mesh-access.ts'
 import { placedPartitions, type MeshHistory, type Placement } from '../messages/history-messages.ts'
 import { meshHistory, type HistoryOptions } from './mesh-history.ts'
-import type { LeaderWaitOptions } from './patient-access.ts'
+import type { LeaderWaitOptions } from './leader-retry.ts'
 import { markBehind } from './peers-behind.ts'
-import { withFailover } from '../access/persistently.ts'
+import { withFailover } from '../access/failover.ts'
 import {
   drainPeer,
   drainStatus,

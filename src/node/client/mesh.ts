@@ -22,7 +22,7 @@ import { MeshControl, type ControlOptions, type MeshOperations } from './mesh-co
 import { MeshFiles } from './mesh-files.ts'
 import { meshWorkers } from './mesh-workers.ts'
 import { checkFileOptions, CONTROL_OPTIONS } from './option-names.ts'
-import { withLeaderRetry } from './patient-access.ts'
+import { withLeaderRetry } from './leader-retry.ts'
 import { SqlContext } from '../../sql/client.ts'
 import { isLoopback } from '../../net/client.ts'
 

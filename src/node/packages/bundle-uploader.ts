@@ -1,6 +1,6 @@
 import { raceAbort, type AbortOptions } from '../../base/index.ts'
 import type { Bundle, Plan, RuntimeEnvOptions } from '../../rdd/client.ts'
-import { withFailover } from '../access/persistently.ts'
+import { withFailover } from '../access/failover.ts'
 import type { FileSystem } from '../files/file-system.ts'
 import type { LocalProgress } from '../files/session-files.ts'
 import type { BundleBuilder, BundleNeeds } from './bundle-builder.ts'

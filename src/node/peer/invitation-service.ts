@@ -17,7 +17,7 @@ import {
   type InvitationAnswer,
   type InvitationAttempt,
 } from '../../net/security/invitation.ts'
-import { AttemptLimiter } from './attempt-limit.ts'
+import { AttemptLimiter } from './attempt-limiter.ts'
 
 export interface InvitationParts {
   transport: Transport

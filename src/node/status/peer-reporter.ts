@@ -2,9 +2,9 @@ import { asPeerId, hasLabels, type Resources, inParallel } from '../../base/inde
 import { REPORT } from '../config.ts'
 import { MESH_VERSION } from '../log/mesh-version.machine.ts'
 import { CpuMeter, processorMs } from './cpu-meter.ts'
-import { HistoryRecorder } from './peer-historian.ts'
+import { HistoryRecorder } from './history-recorder.ts'
 import { leaderSilence, type StatusParts, countOwnedSlots } from './peer-status.ts'
-import { degradedLinks, type LinkSource } from './poor-links.ts'
+import { degradedLinks, type LinkSource } from './degraded-links.ts'
 import {
   meshVitals,
   vitals,

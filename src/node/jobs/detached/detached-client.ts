@@ -34,7 +34,7 @@ import {
 import { DETACHED_CLIENT } from '../../config.ts'
 import type { FileSystem } from '../../files/file-system.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
-import { withFailover } from '../../access/persistently.ts'
+import { withFailover } from '../../access/failover.ts'
 import { encryptVariables } from '../encrypted-variables.ts'
 import type { ProgramEnvironment } from '../requester/program-environment.ts'
 import { VersionGate } from '../version-gate.ts'

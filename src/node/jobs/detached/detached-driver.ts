@@ -28,7 +28,7 @@ import {
 import { DETACHED_DRIVER } from '../../config.ts'
 import type { DetachedPorts, DetachedScheduling } from './detached-ports.ts'
 import { DetachedRecords } from './detached-records.ts'
-import { EffectRunner } from './duty-runner.ts'
+import { EffectRunner } from './effect-runner.ts'
 import { endOf, reconcileDetached, type DetachedEffect } from './reconcile-detached.ts'
 
 type JobEnd = Extract<JobChange, { type: 'job-end' }>

@@ -1,6 +1,6 @@
 import { bodyOf, type AbortOptions } from '../../../base/index.ts'
 import { isMovable, ROWS, type ParallelizeNode, type Slice, type StoredBlock } from '../../../rdd/client.ts'
-import { withFailover } from '../../access/persistently.ts'
+import { withFailover } from '../../access/failover.ts'
 import { DETACHED_CLIENT } from '../../config.ts'
 import type { FileSystem } from '../../files/file-system.ts'
 

@@ -33,7 +33,7 @@ import {
 import { CLOSED_TOO_EARLY } from '../../access/closable-access.ts'
 import { JOB_CLIENT } from '../../config.ts'
 import type { MeshAccess } from '../../access/mesh-access.ts'
-import { CoalescingRunner } from './in-turn.ts'
+import { CoalescingRunner } from './coalescing-runner.ts'
 import { JobCloser } from './job-closer.ts'
 import { OutputClient } from './output-client.ts'
 import type { ProgramEnvironment } from './program-environment.ts'

@@ -8,7 +8,7 @@ import {
   type Plan,
   type QueryReport,
 } from '../../../rdd/client.ts'
-import type { CoalescingRunner } from './in-turn.ts'
+import type { CoalescingRunner } from './coalescing-runner.ts'
 import type { ResultQueue } from './result-queue.ts'
 
 /** The requester's state of a running job. */

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest'
-import { FileClient } from '../../../src/dht/index.ts'
-import type { MeshAccess } from '../../../src/node/access/mesh-access.ts'
-import { MeshFiles } from '../../../src/node/client/mesh-files.ts'
+import { FileClient } from '../../../../src/dht/index.ts'
+import type { MeshAccess } from '../../../../src/node/access/mesh-access.ts'
+import { MeshFiles } from '../../../../src/node/client/mesh-files.ts'
 
 it('keeps the parts of an unfinished dataset again and again, a bounded number in a request, until it is done', async () => {
   const asked: string[][] = []

@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { bodyOf, collect, seededRandom, ShoalError, systemClock } from '../../../src/base/index.ts'
-import { LeaderCaller } from '../../../src/node/log/leader-caller.ts'
-import { relayToLeader, relayToPeer } from '../../../src/node/messages/relay-messages.ts'
-import { Relay } from '../../../src/node/peer/relay.ts'
-import { cancelJob, fetchResult, jobUpdate, runTasks, submitJob } from '../../../src/rdd/index.ts'
-import { MemoryNetwork, type MemoryTransport } from '../../support/memory-transport.ts'
+import { bodyOf, collect, seededRandom, ShoalError, systemClock } from '../../../../src/base/index.ts'
+import { LeaderCaller } from '../../../../src/node/log/leader-caller.ts'
+import { relayToLeader, relayToPeer } from '../../../../src/node/messages/relay-messages.ts'
+import { Relay } from '../../../../src/node/peer/relay.ts'
+import { cancelJob, fetchResult, jobUpdate, runTasks, submitJob } from '../../../../src/rdd/index.ts'
+import { MemoryNetwork, type MemoryTransport } from '../../../support/memory-transport.ts'
 
 /** A client behind peer `relay`; `leader` leads; `executor` has results. */
 class Scene {

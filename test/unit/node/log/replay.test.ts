@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
-import { asFileId, asPeerId, pack, unpack } from '../../../src/base/index.ts'
-import { blockIdOf, type NamespaceCommand } from '../../../src/dht/index.ts'
-import { replay, type ReplayedCommand } from '../../../src/node/log/replay.ts'
-import { ReplicatedState, type LogCommand } from '../../../src/node/log/replicated-state.machine.ts'
-import { packParts, unpackParts } from '../../../src/node/log/state-bytes.ts'
+import { asFileId, asPeerId, pack, unpack } from '../../../../src/base/index.ts'
+import { blockIdOf, type NamespaceCommand } from '../../../../src/dht/index.ts'
+import { replay, type ReplayedCommand } from '../../../../src/node/log/replay.ts'
+import { ReplicatedState, type LogCommand } from '../../../../src/node/log/replicated-state.machine.ts'
+import { packParts, unpackParts } from '../../../../src/node/log/state-bytes.ts'
 
 const [ANN, BEN] = ['ann', 'ben'].map(asPeerId) as [ReturnType<typeof asPeerId>, ReturnType<typeof asPeerId>]
 

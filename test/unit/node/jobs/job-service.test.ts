@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto'
 import { beforeEach, expect, test } from 'vitest'
-import { bodyOf, silentLogger } from '../../../src/base/index.ts'
-import { DeferredReplies } from '../../../src/node/jobs/leader/deferred-replies.ts'
-import { JobLeader } from '../../../src/node/jobs/leader/job-leader.ts'
-import { JobService } from '../../../src/node/jobs/leader/job-service.ts'
-import { encodePlan, submitJob } from '../../../src/rdd/index.ts'
-import { MemoryNetwork, type MemoryTransport } from '../../support/memory-transport.ts'
+import { bodyOf, silentLogger } from '../../../../src/base/index.ts'
+import { DeferredReplies } from '../../../../src/node/jobs/leader/deferred-replies.ts'
+import { JobLeader } from '../../../../src/node/jobs/leader/job-leader.ts'
+import { JobService } from '../../../../src/node/jobs/leader/job-service.ts'
+import { encodePlan, submitJob } from '../../../../src/rdd/index.ts'
+import { MemoryNetwork, type MemoryTransport } from '../../../support/memory-transport.ts'
 
 const PLAN = encodePlan({
   version: 1,

@@ -1,7 +1,7 @@
 import { fromWire, ShoalError, type PeerId, type Transport } from '../../base/index.ts'
 import type { FileServicePorts } from '../../dht/index.ts'
 import type { MemberRecord } from '../../gossip/index.ts'
-import { failureImpact, type FailureImpactParts } from './death-plan.ts'
+import { failureImpact, type FailureImpactParts } from './failure-impact.ts'
 import { checkDrain, drainProgress, findMember, type DrainParts } from './drain.ts'
 import type { MeshLog } from '../log/mesh-log.ts'
 import {

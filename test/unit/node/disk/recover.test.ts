@@ -2,13 +2,13 @@ import { cp, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { asMeshId, asPeerId } from '../../../src/base/index.ts'
-import { DiskLogStore } from '../../../src/gossip/disk/disk-log-store.ts'
-import type { RaftEntry } from '../../../src/gossip/raft/raft-types.ts'
-import { DataDirectory, readMeshRecord } from '../../../src/node/disk/data-directory.ts'
-import { checkMesh } from '../../../src/net/hello.ts'
-import { loadIdentity } from '../../../src/net/index.ts'
-import { inspectDirectory, recoverMesh, rejoinMesh } from '../../../src/node/disk/recover.ts'
+import { asMeshId, asPeerId } from '../../../../src/base/index.ts'
+import { DiskLogStore } from '../../../../src/gossip/disk/disk-log-store.ts'
+import type { RaftEntry } from '../../../../src/gossip/raft/raft-types.ts'
+import { DataDirectory, readMeshRecord } from '../../../../src/node/disk/data-directory.ts'
+import { checkMesh } from '../../../../src/net/hello.ts'
+import { loadIdentity } from '../../../../src/net/index.ts'
+import { inspectDirectory, recoverMesh, rejoinMesh } from '../../../../src/node/disk/recover.ts'
 
 const MESH = asMeshId('00112233445566778899aabbccddeeff')
 const OTHERS = ['lost-1', 'lost-2'].map(asPeerId)
@@ -118,7 +118,7 @@ describe('recover', () => {
     const entries = await survivor(directory)
     await damage(0.5)
     const { lastIndex } = await inspectDirectory(directory)
-    const { setAside } = await import('../../../src/gossip/disk/log-damage.ts')
+    const { setAside } = await import('../../../../src/gossip/disk/log-damage.ts')
     await setAside(meta(), 'cut off', Date.now())
     await recoverMesh(directory)
     expect((await logNow()).state.entries.slice(0, -1)).toEqual(entries.slice(0, lastIndex))

@@ -1,9 +1,9 @@
 import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { FileClient } from '../../../src/dht/index.ts'
-import { LOCATE_SMALL_MAX } from '../../../src/dht/messages/file-messages.ts'
-import { DhtMesh } from '../../support/dht-mesh.ts'
-import { search } from '../../../src/node/client/file-search.ts'
+import { FileClient } from '../../../../src/dht/index.ts'
+import { LOCATE_SMALL_MAX } from '../../../../src/dht/messages/file-messages.ts'
+import { DhtMesh } from '../../../support/dht-mesh.ts'
+import { search } from '../../../../src/node/client/file-search.ts'
 
 const EMPTY_FILES = LOCATE_SMALL_MAX
 const GZIP = gzipSync('some text\n')

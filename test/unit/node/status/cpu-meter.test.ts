@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { CpuMeter } from '../../../src/node/status/cpu-meter.ts'
+import { CpuMeter } from '../../../../src/node/status/cpu-meter.ts'
 
 test('busy cores are those of the last whole window and what came after it, not of all time', () => {
   let [nowMs, spentMs] = [0, 0]

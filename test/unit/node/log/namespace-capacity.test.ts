@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { checkNamespaceCapacity, namespaceCapacity } from '../../../src/node/log/names-limit.ts'
+import { checkNamespaceCapacity, namespaceCapacity } from '../../../../src/node/log/namespace-capacity.ts'
 
 const GIB = 2 ** 30
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { ShoalError, type MessageType, type Reply } from '../../../src/base/index.ts'
-import { MeshControl } from '../../../src/node/client/mesh-control.ts'
-import { withLeaderRetry } from '../../../src/node/client/patient-access.ts'
-import type { MeshAccess } from '../../../src/node/access/mesh-access.ts'
+import { ShoalError, type MessageType, type Reply } from '../../../../src/base/index.ts'
+import { MeshControl } from '../../../../src/node/client/mesh-control.ts'
+import { withLeaderRetry } from '../../../../src/node/client/leader-retry.ts'
+import type { MeshAccess } from '../../../../src/node/access/mesh-access.ts'
 
 const PROGRESS = {
   peerId: 'a',

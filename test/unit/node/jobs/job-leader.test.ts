@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { asPeerId, pack, ShoalError, silentLogger, sleep } from '../../../src/base/index.ts'
-import { JOB_LEADER } from '../../../src/node/config.ts'
-import { DeferredReplies } from '../../../src/node/jobs/leader/deferred-replies.ts'
-import { JobLeader } from '../../../src/node/jobs/leader/job-leader.ts'
+import { asPeerId, pack, ShoalError, silentLogger, sleep } from '../../../../src/base/index.ts'
+import { JOB_LEADER } from '../../../../src/node/config.ts'
+import { DeferredReplies } from '../../../../src/node/jobs/leader/deferred-replies.ts'
+import { JobLeader } from '../../../../src/node/jobs/leader/job-leader.ts'
 import {
   dropCached,
   encodePlan,
@@ -14,9 +14,9 @@ import {
   type Inventory,
   type JobChange,
   type GatheredChanges,
-} from '../../../src/rdd/index.ts'
-import { MemoryNetwork, type MemoryTransport } from '../../support/memory-transport.ts'
-import { createLocal } from '../../../src/sql/index.ts'
+} from '../../../../src/rdd/index.ts'
+import { MemoryNetwork, type MemoryTransport } from '../../../support/memory-transport.ts'
+import { createLocal } from '../../../../src/sql/index.ts'
 
 /** The default second is short on a machine that is busy with other tests. */
 const PATIENCE = { timeout: 10_000 }

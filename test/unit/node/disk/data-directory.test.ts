@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { asMeshId } from '../../../src/base/index.ts'
-import { DataDirectory } from '../../../src/node/disk/data-directory.ts'
-import { loadIdentity } from '../../../src/net/security/identity.ts'
-import { newMeshKey, readMeshKey, writeMeshKey } from '../../../src/net/security/mesh-key.ts'
-import { VERSION } from '../../../src/node/version.ts'
+import { asMeshId } from '../../../../src/base/index.ts'
+import { DataDirectory } from '../../../../src/node/disk/data-directory.ts'
+import { loadIdentity } from '../../../../src/net/security/identity.ts'
+import { newMeshKey, readMeshKey, writeMeshKey } from '../../../../src/net/security/mesh-key.ts'
+import { VERSION } from '../../../../src/node/version.ts'
 
 let root: string
 let path: string
@@ -23,7 +23,7 @@ afterEach(async () => {
   await rm(root, { recursive: true, force: true })
 })
 
-const source = pathToFileURL(join(import.meta.dirname, '../../../src/node/disk/data-directory.ts')).href
+const source = pathToFileURL(join(import.meta.dirname, '../../../../src/node/disk/data-directory.ts')).href
 
 /** Another process that opens the directory, says how that went, and holds it until it is killed. */
 async function otherProcess() {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { byteCount } from '../../../src/cli/settings.ts'
-import { defaultWorkers } from '../../../src/node/machine.ts'
-import { memoryBudget } from '../../../src/node/peer/memory-budget.ts'
+import { byteCount } from '../../../../src/cli/settings.ts'
+import { defaultWorkers } from '../../../../src/node/machine.ts'
+import { memoryBudget } from '../../../../src/node/peer/memory-budget.ts'
 
 const MIB = 2 ** 20
 const GIB = 2 ** 30

@@ -1,8 +1,8 @@
 import { afterEach, expect, test, vi } from 'vitest'
-import { asPeerId, ShoalError, silentLogger } from '../../../src/base/index.ts'
-import type { Member, MemberRecord } from '../../../src/gossip/index.ts'
-import { PEER } from '../../../src/node/config.ts'
-import { AddressTracker } from '../../../src/node/peer/address-keeper.ts'
+import { asPeerId, ShoalError, silentLogger } from '../../../../src/base/index.ts'
+import type { Member, MemberRecord } from '../../../../src/gossip/index.ts'
+import { PEER } from '../../../../src/node/config.ts'
+import { AddressTracker } from '../../../../src/node/peer/address-tracker.ts'
 
 const SELF = asPeerId('self')
 const OTHER = asPeerId('other')

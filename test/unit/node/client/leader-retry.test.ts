@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { z } from 'zod'
-import { message, ShoalError, type MessageType, type Reply } from '../../../src/base/index.ts'
-import type { MeshAccess } from '../../../src/node/access/mesh-access.ts'
-import { withLeaderRetry } from '../../../src/node/client/patient-access.ts'
+import { message, ShoalError, type MessageType, type Reply } from '../../../../src/base/index.ts'
+import type { MeshAccess } from '../../../../src/node/access/mesh-access.ts'
+import { withLeaderRetry } from '../../../../src/node/client/leader-retry.ts'
 
 const ask = message({
   name: 'test.ask',

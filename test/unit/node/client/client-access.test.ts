@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto'
 import { expect, test } from 'vitest'
-import { silentLogger } from '../../../src/base/index.ts'
-import { openAccess } from '../../../src/node/client/client-access.ts'
-import { PeerTransport } from '../../../src/net/index.ts'
-import { passingIdentity } from '../../../src/net/security/identity.ts'
+import { silentLogger } from '../../../../src/base/index.ts'
+import { openAccess } from '../../../../src/node/client/client-access.ts'
+import { PeerTransport } from '../../../../src/net/index.ts'
+import { passingIdentity } from '../../../../src/net/security/identity.ts'
 
 function openPeer(): Promise<PeerTransport> {
   const { key } = passingIdentity()

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { silentLogger } from '../../../src/base/index.ts'
-import { SESSION_FILES } from '../../../src/node/config.ts'
-import { SessionSweeper } from '../../../src/node/leader/session-sweeper.ts'
+import { silentLogger } from '../../../../src/base/index.ts'
+import { SESSION_FILES } from '../../../../src/node/config.ts'
+import { SessionSweeper } from '../../../../src/node/leader/session-sweeper.ts'
 
 function sweeperOf(folders: Set<string>, known: Set<string>, leads: () => boolean): SessionSweeper {
   return new SessionSweeper({

@@ -1,8 +1,14 @@
 import { crc32 } from 'node:zlib'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { ShoalError, silentLogger, toWire, type Handler, type MessageType } from '../../../src/base/index.ts'
-import { JobClient } from '../../../src/node/jobs/requester/job-client.ts'
-import type { MeshAccess } from '../../../src/node/access/mesh-access.ts'
+import {
+  ShoalError,
+  silentLogger,
+  toWire,
+  type Handler,
+  type MessageType,
+} from '../../../../src/base/index.ts'
+import { JobClient } from '../../../../src/node/jobs/requester/job-client.ts'
+import type { MeshAccess } from '../../../../src/node/access/mesh-access.ts'
 import {
   closeJob,
   jobUpdate,
@@ -11,8 +17,8 @@ import {
   submitJob,
   type Plan,
   type PartialResult,
-} from '../../../src/rdd/index.ts'
-import { stillHeld } from '../../support/garbage.ts'
+} from '../../../../src/rdd/index.ts'
+import { stillHeld } from '../../../support/garbage.ts'
 
 /** The default second is short on a machine that is busy with other tests. */
 const PATIENCE = { timeout: 10_000 }

@@ -1,12 +1,12 @@
 import { afterEach, expect, test } from 'vitest'
-import { asMeshId, asPeerId, pack, unpack } from '../../../src/base/index.ts'
-import type { NamespaceCommand } from '../../../src/dht/index.ts'
-import { ReplicatedLog } from '../../../src/gossip/log/raft-driver.ts'
-import { ReplicatedState, type LogCommand } from '../../../src/node/log/replicated-state.machine.ts'
-import { packParts, unpackParts } from '../../../src/node/log/state-bytes.ts'
-import { MemoryNetwork } from '../../support/memory-transport.ts'
-import { waitFor } from '../../support/wait-for.ts'
-import { MemoryLogStore } from '../gossip/memory-log-store.ts'
+import { asMeshId, asPeerId, pack, unpack } from '../../../../src/base/index.ts'
+import type { NamespaceCommand } from '../../../../src/dht/index.ts'
+import { ReplicatedLog } from '../../../../src/gossip/log/raft-driver.ts'
+import { ReplicatedState, type LogCommand } from '../../../../src/node/log/replicated-state.machine.ts'
+import { packParts, unpackParts } from '../../../../src/node/log/state-bytes.ts'
+import { MemoryNetwork } from '../../../support/memory-transport.ts'
+import { waitFor } from '../../../support/wait-for.ts'
+import { MemoryLogStore } from '../../gossip/memory-log-store.ts'
 
 const NAMES = ['a', 'b', 'c']
 /** A fifth of the production timers. */

@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { z } from 'zod'
-import { bodyOf, collect, message, silentLogger } from '../../../src/base/index.ts'
-import { openAccess } from '../../../src/node/client/client-access.ts'
-import { CHANNEL_LIMITS } from '../../../src/net/config.ts'
-import { PeerTransport } from '../../../src/net/index.ts'
-import { passingIdentity } from '../../../src/net/security/identity.ts'
+import { bodyOf, collect, message, silentLogger } from '../../../../src/base/index.ts'
+import { openAccess } from '../../../../src/node/client/client-access.ts'
+import { CHANNEL_LIMITS } from '../../../../src/net/config.ts'
+import { PeerTransport } from '../../../../src/net/index.ts'
+import { passingIdentity } from '../../../../src/net/security/identity.ts'
 
 const put = message({ name: 'test.put', from: 'everyone', request: z.object({}), reply: z.number() })
 

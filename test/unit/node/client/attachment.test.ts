@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { asPeerId, bodyOf, ShoalError, type PeerId } from '../../../src/base/index.ts'
-import { Attachment } from '../../../src/node/client/attachment.ts'
-import { peerStatus } from '../../../src/node/messages/log-messages.ts'
+import { asPeerId, bodyOf, ShoalError, type PeerId } from '../../../../src/base/index.ts'
+import { Attachment } from '../../../../src/node/client/attachment.ts'
+import { peerStatus } from '../../../../src/node/messages/log-messages.ts'
 
 /** A client that was given the address of one peer; of the other it can only learn from that one. */
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { asPeerId, silentLogger } from '../../../src/base/index.ts'
-import type { MemberCommand, MemberRecord } from '../../../src/gossip/index.ts'
-import { MEMBER_RECONCILER } from '../../../src/node/config.ts'
-import { MemberReconciler } from '../../../src/node/leader/members-keeper.ts'
+import { asPeerId, silentLogger } from '../../../../src/base/index.ts'
+import type { MemberCommand, MemberRecord } from '../../../../src/gossip/index.ts'
+import { MEMBER_RECONCILER } from '../../../../src/node/config.ts'
+import { MemberReconciler } from '../../../../src/node/leader/member-reconciler.ts'
 
 const record = (name: string, state: MemberRecord['state'], agoMs: number): MemberRecord => ({
   peerId: asPeerId(name),

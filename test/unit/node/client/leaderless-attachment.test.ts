@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest'
-import { asPeerId, bodyOf, type PeerId } from '../../../src/base/index.ts'
-import { Attachment, type AttachmentOptions } from '../../../src/node/client/attachment.ts'
+import { asPeerId, bodyOf, type PeerId } from '../../../../src/base/index.ts'
+import { Attachment, type AttachmentOptions } from '../../../../src/node/client/attachment.ts'
 
 const [A, B, C] = [asPeerId('a'), asPeerId('b'), asPeerId('c')]
 const HEARS = { leader: 'c', leaderSilentMs: 100 }
